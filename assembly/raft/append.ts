@@ -35,10 +35,16 @@ function firstEntry(header: Header): Entry {
   return changetype<Entry>(changetype<usize>(header) + MessageFormat.APPEND);
 }
 
+/** Whether an Append continues this log at its end. Most do. */
+// @ts-ignore: decorator
+@inline
+function continuesLog(n: Node, append: Append): bool {
+  return (append.prevIndex == n.last) & (append.prevTerm == n.lastTerm);
+}
+
 /** Whether this Append would change a committed entry. */
 export function appendContradicts(n: Node, header: Header, append: Append): bool {
-  // Usually, its entries come right after this log.
-  if ((append.prevIndex > n.commit) | ((append.prevIndex == n.last) & (append.prevTerm == n.lastTerm))) return false;
+  if (continuesLog(n, append) || append.prevIndex > n.commit) return false;
   if (hasOtherTerm(n, append.prevIndex, append.prevTerm)) return true;
   let entry = firstEntry(header);
   for (let i: u32 = 0; i < append.count; i++) {
@@ -79,8 +85,9 @@ export function receiveAppend(n: Node, header: Header, append: Append): i32 {
   const matched = fitting ? take(n, header, append) : 0;
   if (n.failure != 0) return n.failure;
   if (fitting) {
-    n.verified = max(n.verified, matched);
-    commitTo(n, min(append.commit, n.verified));
+    const verified = max(n.verified, matched);
+    n.verified = verified;
+    commitTo(n, min(append.commit, verified));
     if ((header.flags & MessageFlag.QUIET) != 0) return StatusCode.OK;
   }
   // Not earlier: a configuration among the entries may have moved the sender's record.
@@ -111,7 +118,7 @@ function noteEcho(peer: Peer, round: u64, sent: u64): void {
 
 /** Whether the log contains the entry before the message's first one. Every later leader has all committed entries. */
 function fits(n: Node, append: Append): bool {
-  return append.prevIndex <= n.commit || hasTerm(n, append.prevIndex, append.prevTerm);
+  return continuesLog(n, append) || append.prevIndex <= n.commit || hasTerm(n, append.prevIndex, append.prevTerm);
 }
 
 /** Marks a rejection as due, with a hint where the logs may agree: entries after that place have terms above that of the
@@ -150,7 +157,7 @@ function take(n: Node, header: Header, append: Append): u64 {
   let entry = firstEntry(header);
   let index = append.prevIndex;
   // Entries that the log already contains stay.
-  while ((changetype<usize>(entry) != end) & (index < n.last)) {
+  while (index < n.last && changetype<usize>(entry) != end) {
     index++;
     if (conflicts(n, index, entry)) {
       if (!truncate(n, index)) return n.commit;

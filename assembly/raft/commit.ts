@@ -5,7 +5,7 @@
 
 import { EventKind } from "../abi/event";
 import { Node } from "../abi/node";
-import { note } from "./events";
+import { isObserved, note } from "./events";
 
 /** Raises the commit index. */
 // @ts-ignore: decorator
@@ -14,7 +14,7 @@ export function commitTo(n: Node, index: u64): void {
   if (index <= n.commit) return;
   assert(index <= n.last);
   n.commit = index;
-  note(n, EventKind.COMMIT, index, n.term);
+  if (isObserved(n, EventKind.COMMIT)) note(n, EventKind.COMMIT, index, n.term);
 }
 
 /** Leader: whether an entry of its own term is committed. Only then does it know everything that is committed (thesis 6.4). */

@@ -11,9 +11,16 @@ function argumentsOf(n: Node, kind: u32): usize {
   return eventsOf(n) + <usize>kind * 16;
 }
 
-/** Records an event. If nobody observes it, that costs one comparison. */
+/** Whether the observer gets events of a kind. */
+// @ts-ignore: decorator
+@inline
+export function isObserved(n: Node, kind: u32): bool {
+  return (n.eventMask & (1 << kind)) != 0;
+}
+
+/** Records an event. If nobody observes it, that costs a call and a comparison. */
 export function note(n: Node, kind: u32, first: u64, second: u64): void {
-  if ((n.eventMask & (1 << kind)) == 0) return;
+  if (!isObserved(n, kind)) return;
   store<u64>(argumentsOf(n, kind), first);
   store<u64>(argumentsOf(n, kind), second, 8);
   n.eventsPending |= 1 << kind;

@@ -102,8 +102,7 @@ function flushApplies<Sink extends Effects>(n: Node): i32 {
   // What was read back and is not applied yet.
   let stored: usize = 0;
   let end: usize = 0;
-  while (n.applied < until) {
-    const index = n.applied + 1;
+  for (let index = n.applied + 1; index <= until; index++) {
     let entry = entryWithin(n, index);
     if (index < n.first) {
       if (stored == end) {

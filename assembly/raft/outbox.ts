@@ -332,7 +332,8 @@ function encodeAppend<Sink extends Effects>(n: Node, peer: Peer, withEntries: bo
   }
   const packed: u64 = withEntries ? packEntries(n, peer.next, last, roomFor(n, peer)) : 0;
   const length = MessageFormat.APPEND + <u32>packed;
-  writeAppend(n, prevIndex, termAt(n, prevIndex), <u32>(packed >> 32), length);
+  const prevTerm = prevIndex >= n.termIndex ? n.term : termAt(n, prevIndex);
+  writeAppend(n, prevIndex, prevTerm, <u32>(packed >> 32), length);
   if (isWitness(peer)) return shrinkForWitness(n, length);
   n.sharedLength = length;
   n.sharedNext = peer.next;

@@ -11,10 +11,10 @@ import { nextPeer, peerAt } from "../state/peers";
 
 /** The questions to a quorum. */
 namespace Question {
-  /** Is the log durable there up to this index? */
+  /** Up to which index is the log durable there? */
   // @ts-ignore: decorator
   @inline export const HOLDS: u32 = 0;
-  /** Was this heartbeat round acknowledged? */
+  /** Which is the newest heartbeat round that was acknowledged? */
   // @ts-ignore: decorator
   @inline export const CONFIRMED: u32 = 1;
   /** Was there contact at this time or later? */
@@ -47,60 +47,75 @@ export function durableOn(n: Node, peer: Peer): u64 {
   return peer.id == planOf(n).id ? n.durable : peer.match;
 }
 
-/** A member's progress: the highest index durable on it (HOLDS), or the newest heartbeat round that it acknowledged (CONFIRMED).
- * This node, too, counts only entries that are durable. */
+/** A member's answer: an index, a round, or 1 for yes and 0 for no. This node, too, counts only entries that are durable. */
 // @ts-ignore: decorator
 @inline
-function reached(n: Node, peer: Peer, question: u32): u64 {
+function answerOf(n: Node, peer: Peer, question: u32, since: u64): u64 {
   if (question == Question.HOLDS) return durableOn(n, peer);
-  return peer.id == planOf(n).id ? n.round : peer.ackRound;
+  const isSelf = peer.id == planOf(n).id;
+  if (question == Question.CONFIRMED) return isSelf ? n.round : peer.ackRound;
+  if (question == Question.GRANTED) return u64(peer.vote == Vote.GRANTED);
+  if (question == Question.NOT_DENIED) return u64(peer.vote != Vote.DENIED);
+  const full = (question == Question.IN_CONTACT) | ((peer.roles & MemberRole.WITNESS) == 0);
+  return u64(full & (isSelf | (peer.lastAck >= since)));
 }
 
-/** A member's answer. */
+/** The highest answer that a majority of one set has reached, but at least `best`. Each pass leaves a member behind. */
 // @ts-ignore: decorator
 @inline
-function agrees(n: Node, peer: Peer, question: u32, value: u64): bool {
-  if (question <= Question.CONFIRMED) return reached(n, peer, question) >= value;
-  if (question == Question.GRANTED) return peer.vote == Vote.GRANTED;
-  if (question == Question.NOT_DENIED) return peer.vote != Vote.DENIED;
-  const full = (question == Question.IN_CONTACT) | ((peer.roles & MemberRole.WITNESS) == 0);
-  return full & ((peer.id == planOf(n).id) | (peer.lastAck >= value));
+function majorityReached(n: Node, set: u32, question: u32, best: u64, since: u64): u64 {
+  while (true) {
+    // The members that are beyond `best`, minus those that are not, and the lowest answer beyond it.
+    let balance: i32 = 0;
+    let lowest = u64.MAX_VALUE;
+    for (let i = n.members, peer = peerAt(n, 0); i != 0; i--, peer = nextPeer(peer)) {
+      if ((peer.roles & set) == 0) continue;
+      const answer = answerOf(n, peer, question, since);
+      if (answer > best) {
+        balance++;
+        lowest = min(lowest, answer);
+      } else {
+        balance--;
+      }
+    }
+    if (balance <= 0) return best;
+    // A bare majority is none without its slowest member.
+    if (balance <= 2) return lowest;
+    best = lowest;
+  }
 }
 
-/** Whether a majority of the voters agrees and, in a joint configuration, also one of the outgoing set. */
-function quorumAgrees(n: Node, question: u32, value: u64): bool {
+/** The same for a majority of the voters and, in a joint configuration, also one of the outgoing set. */
+// @ts-ignore: decorator
+@inline
+function quorumReached(n: Node, question: u32, best: u64, since: u64): u64 {
   let set = MemberRole.VOTER;
+  let reached = u64.MAX_VALUE;
   while (true) {
-    // The members of the set that agree, minus those that do not.
-    let balance: i32 = 0;
-    for (let i = n.members, peer = peerAt(n, 0); i != 0; i--, peer = nextPeer(peer)) {
-      if ((peer.roles & set) != 0) balance += agrees(n, peer, question, value) ? 1 : -1;
-    }
-    if (balance <= 0) return false;
-    if ((set == MemberRole.OUTGOING) | (n.configurationFlags == 0)) return true;
+    reached = min(reached, majorityReached(n, set, question, best, since));
+    if ((set == MemberRole.OUTGOING) | (n.configurationFlags == 0)) return reached;
     set = MemberRole.OUTGOING;
   }
 }
 
-/** The highest value that a quorum has reached, but at least `best`. */
-// @ts-ignore: decorator
-@inline
-function quorumReached(n: Node, question: u32, best: u64): u64 {
-  for (let i = n.members, peer = peerAt(n, 0); i != 0; i--, peer = nextPeer(peer)) {
-    const value = reached(n, peer, question);
-    if (value > best && quorumAgrees(n, question, value)) best = value;
-  }
-  return best;
+/** One copy of that for all questions but HOLDS, which every commit asks. */
+function askQuorum(n: Node, question: u32, best: u64, since: u64): u64 {
+  return quorumReached(n, question, best, since);
+}
+
+/** Whether a quorum answers yes. */
+function quorumAgrees(n: Node, question: u32, since: u64): bool {
+  return askQuorum(n, question, 0, since) != 0;
 }
 
 /** The highest index that is durable on a quorum, but at least the commit index. */
 export function quorumMatch(n: Node): u64 {
-  return quorumReached(n, Question.HOLDS, n.commit);
+  return quorumReached(n, Question.HOLDS, n.commit, 0);
 }
 
 /** The highest heartbeat round that a quorum has acknowledged, but at least the highest one known so far. */
 export function quorumRound(n: Node): u64 {
-  return quorumReached(n, Question.CONFIRMED, n.roundConfirmed);
+  return askQuorum(n, Question.CONFIRMED, n.roundConfirmed, 0);
 }
 
 /** The time `ms` milliseconds ago, but at least 0. */

@@ -29,30 +29,6 @@ export function readEntries<Sink extends Effects>(n: Node, index: u64, count: u3
   return bytes;
 }
 
-/** Counts the entries in `bytes` bytes. A remainder is a mistake of the host. */
-export function countEntries(entries: usize, bytes: u32): u32 {
-  const end = entries + bytes;
-  let count: u32 = 0;
-  while (entries < end) {
-    entries += sizeOf(changetype<Entry>(entries));
-    count++;
-  }
-  assert(entries == end);
-  return count;
-}
-
-/** The bytes of those entries that fit `room`, but at least one. */
-function fitting(entries: usize, bytes: u32, room: u32): u32 {
-  let end = sizeOf(changetype<Entry>(entries));
-  while (end < bytes) {
-    const size = sizeOf(changetype<Entry>(entries + end));
-    if (end + size > room) break;
-    end += size;
-  }
-  assert(end <= bytes);
-  return end;
-}
-
 /** Writes an Append with entries from storage, as many as fit `room`; see encodeAppend. */
 export function readBack<Sink extends Effects>(n: Node, next: u64, withEntries: bool, room: u32): i32 {
   const prevIndex = next - 1;
@@ -73,8 +49,15 @@ export function readBack<Sink extends Effects>(n: Node, next: u64, withEntries: 
     assert(next < n.first);
     const read = readEntries<Sink>(n, next, low(min(n.first - next, <u64>(room / EntryFrame.HEADER))));
     if (read <= 0) return read;
-    bytes = fitting(outboxEntries(n), <u32>read, room);
-    count = countEntries(outboxEntries(n), bytes);
+    // The first entry goes in any case.
+    do {
+      const size = sizeOf(changetype<Entry>(outboxEntries(n) + bytes));
+      if ((count != 0) & (bytes + size > room)) break;
+      bytes += size;
+      count++;
+    } while (bytes < <u32>read);
+    // Half an entry is a mistake of the host.
+    assert(bytes <= <u32>read);
   }
   const length = MessageFormat.APPEND + bytes;
   writeAppend(n, prevIndex, prevTerm, count, length);

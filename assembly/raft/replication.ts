@@ -72,11 +72,10 @@ export function advanceCommit(n: Node): void {
   if (n.unsettled != 0) changeByItself(n);
 }
 
-/** The log is durable up to `index`. */
+/** The log is durable up to `index`, which was written and was not durable before. */
 // @ts-ignore: decorator
 @inline
 export function markDurable(n: Node, index: u64): void {
-  assert((index > n.durable) & (index <= n.written));
   n.durable = index;
   if (n.role != Role.LEADER) return;
   // A witness may be waiting for these entries.

@@ -192,16 +192,17 @@ export function push(n: Node, term: u64, kind: u32, payload: usize, length: u32,
   const size = entrySize(length);
   if (n.last >= PlanLimit.NUMBER || !(hasRoom(n, size) || makeRoom(n, size, until))) return false;
   assert(term >= n.lastTerm);
-  const entry = changetype<Entry>(at(n, n.bytesOffset) + n.head);
+  const head = n.head;
+  const index = n.last + 1;
+  const entry = changetype<Entry>(at(n, n.bytesOffset) + head);
+  n.last = index;
+  n.lastTerm = term;
+  n.head = head + size;
+  n.room -= size;
+  store<u32>(slotAddress(n, <u32>index), head);
   entry.term = term;
   entry.length = length;
   setKind(entry, kind);
-  n.last++;
-  n.lastTerm = term;
-  store<u32>(slotAddress(n, <u32>n.last), n.head);
-  n.head += size;
-  n.room -= size;
-  if (length == 0) return true;
   const target = payloadOf(entry);
   const whole = length & ~7;
   copyWords(target, payload, whole);
@@ -235,11 +236,12 @@ export function pushEncoded(n: Node, from: usize, end: usize, until: u64): usize
     size = sizeOf(changetype<Entry>(next));
   } while ((next + size <= limit) & ((entry.kind | changetype<Entry>(next).kind) == EntryKind.NORMAL));
   const bytes = <u32>(next - from);
-  copyWords(at(n, n.bytesOffset) + n.head, from, bytes);
+  const target = at(n, n.bytesOffset) + n.head;
   n.last += index - <u32>n.last;
   n.lastTerm = entry.term;
   n.head += bytes;
   n.room -= bytes;
+  copyWords(target, from, bytes);
   return next;
 }
 

@@ -34,14 +34,21 @@ export const REPLICATION_MUTANTS: readonly Mutant[] = [
     name: "half-is-a-quorum",
     rule: "A quorum is more than half of the voters.",
     file: QUORUM,
-    text: "if (balance <= 0) return false;",
-    instead: "if (balance < 0) return false;",
+    text: "if (balance <= 0) return best;",
+    instead: "if (balance < 0) return best;",
+  },
+  {
+    name: "majority-reaches-its-fastest-member",
+    rule: "A majority has only what its slowest member has.",
+    file: QUORUM,
+    text: "lowest = min(lowest, answer);",
+    instead: "lowest = lowest == u64.MAX_VALUE ? answer : max(lowest, answer);",
   },
   {
     name: "append-without-a-match",
     rule: "Entries are appended only after one that equals the leader's.",
     file: APPEND,
-    text: "return append.prevIndex <= n.commit || hasTerm(n, append.prevIndex, append.prevTerm);",
+    text: "return continuesLog(n, append) || append.prevIndex <= n.commit || hasTerm(n, append.prevIndex, append.prevTerm);",
     instead: "return append.prevIndex <= n.last;",
   },
   {
@@ -62,7 +69,7 @@ export const REPLICATION_MUTANTS: readonly Mutant[] = [
     name: "follower-commits-what-it-was-not-sent",
     rule: "A follower commits only what is known to equal the leader's log.",
     file: APPEND,
-    text: "commitTo(n, min(append.commit, n.verified));",
+    text: "commitTo(n, min(append.commit, verified));",
     instead: "commitTo(n, min(append.commit, n.last));",
   },
   {

@@ -62,8 +62,8 @@ export const FOUND: readonly (Mutant & { readonly world: object; readonly rule: 
   {
     name: "counts half of the voters as a quorum",
     file: "assembly/raft/quorum.ts",
-    text: "if (balance <= 0) return false;",
-    instead: "if (balance < 0) return false;",
+    text: "if (balance <= 0) return best;",
+    instead: "if (balance < 0) return best;",
     world: { nodes: 2, maxTerm: 1, maxLog: 1 },
     rule: "nothing acknowledged is lost",
     steps: 2,
