@@ -9,6 +9,7 @@
 import { instantiateSync } from "@assemblyscript/loader";
 import { type CoreExports, type CoreImports, NodeFormat } from "./abi.js";
 import type { CoreModule } from "./module.js";
+import * as words from "./words.js";
 
 /** What a flush emits, in the order of the durability contract. Addresses refer to the instance's memory and are valid
  * only during the call. Storage effects return a StorageAnswer. */
@@ -33,15 +34,11 @@ export interface Effects {
 }
 
 const PAGE_BYTES = 65536;
-const HIGH_WORD = 2 ** 32;
 /** Arenas begin at multiples of this, so that no two share a cache line. */
 const ARENA_ALIGNMENT = 64;
 
-/** Joins the two words of a number that crossed the boundary. Most numbers are small, and stay integers for the
- * engine. */
-function join(low: number, high: number): number {
-  return high === 0 && low >= 0 ? low : (high >>> 0) * HIGH_WORD + (low >>> 0);
-}
+// A constant, which the engine folds into the code that uses it.
+const { join } = words;
 
 function outsideFlush(): never {
   throw new Error("the core called an import outside of a flush");
@@ -65,13 +62,14 @@ const NO_EFFECTS: Effects = {
 };
 
 export class CoreInstance {
-  readonly exports: CoreExports;
+  // `declare`: see CoreNode.
+  declare readonly exports: CoreExports;
   /** Views of the whole memory, replaced when it grows. */
-  bytes: Uint8Array;
+  declare bytes: Uint8Array;
   /** Signed, so that a loop that copies words works with small integers. */
-  words: Int32Array;
+  declare words: Int32Array;
   /** For copies of what the core aligns to 8 bytes. */
-  longs: BigInt64Array;
+  declare longs: BigInt64Array;
   view: DataView;
   /** Receives the effects of the running flush. */
   current: Effects = NO_EFFECTS;

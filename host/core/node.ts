@@ -4,17 +4,20 @@
  */
 
 import { expectBytes } from "../checks.js";
-import { type CoreExports, Flush, Node as Layout, Plan as PlanLayout, StatusCode, StatusCodeName } from "./abi.js";
+import { type CoreExports, Flush, MessageFormat, Node, Plan as PlanLayout, StatusCode, StatusCodeName } from "./abi.js";
 import { configurationLength, rolesIn } from "./configuration.js";
 import type { CoreInstance, Effects } from "./instance.js";
 import { describePlanProblem, type Plan, planFits, writePlan } from "./plan.js";
+import * as words from "./words.js";
+
+// The engine folds the constants of a file into its code, but looks up imported names at each use.
+const Layout = Node;
+const { high, low } = words;
+/** The length of an Append without entries. */
+const HEARTBEAT = MessageFormat.APPEND;
 
 /** Where the plan lies in the arena: after the node's own fields, at a multiple of 8. */
 const PLAN = Math.ceil(Layout.size / 8) * 8;
-
-const HIGH_WORD = 2 ** 32;
-/** Read after every message. The engine treats a constant of this file as one, and looks up what is imported each time. */
-const QUIET = Layout.quiet;
 
 /** The core rejected something because of a mistake of the host. */
 export class CoreError extends Error {
@@ -26,16 +29,6 @@ export class CoreError extends Error {
   ) {
     super(message);
   }
-}
-
-/** The low word of a number, for the boundary. */
-export function low(value: number): number {
-  return value | 0;
-}
-
-/** The high word of a number, for the boundary. */
-export function high(value: number): number {
-  return value < HIGH_WORD ? 0 : (value / HIGH_WORD) | 0;
 }
 
 /** The name of a status code, for messages. */
@@ -60,8 +53,11 @@ function badPlan(plan: Plan, status: number): CoreError {
 }
 
 export class CoreNode {
+  // With `declare`, a field is not undefined before it gets its value. The engine then knows its type, and checks it less often.
+  declare readonly instance: CoreInstance;
+  declare readonly effects: Effects;
   /** The arena's address. */
-  readonly handle: number;
+  declare readonly handle: number;
   /** The arena's size in bytes. */
   readonly size: number;
   /** Address of the buffer for input bytes; `maxMessage` bytes long. */
@@ -75,10 +71,12 @@ export class CoreNode {
   #heardBefore: number | undefined;
 
   constructor(
-    readonly instance: CoreInstance,
+    instance: CoreInstance,
     readonly plan: Plan,
-    readonly effects: Effects,
+    effects: Effects,
   ) {
+    this.instance = instance;
+    this.effects = effects;
     this.#receive = instance.exports.receive;
     this.#flush = instance.exports.flush;
     this.size = planBytes(instance, plan);
@@ -146,8 +144,11 @@ export class CoreNode {
 
   /** Input: a message that lies anywhere in the instance's memory, at a multiple of 8. */
   receiveAt(now: number, address: number, length: number): number {
-    // For a node that woke from a rest and has not heard from its leader yet. Most nodes never rest, and this path is
-    // hot.
+    // Only a heartbeat can begin a rest.
+    if (length !== HEARTBEAT && this.#heardBefore === undefined) {
+      return this.#receive(this.handle, low(now), high(now), address, length);
+    }
+    // For a node that woke from a rest and has not heard from its leader yet.
     const wokenClock = this.#heardBefore === undefined || this.quiet ? undefined : this.#electionClock();
     const status = this.#receive(this.handle, low(now), high(now), address, length);
     // A follower rests when its leader says so. Any message wakes it, and its clock is set then as well.
@@ -333,7 +334,7 @@ export class CoreNode {
   }
   /** Whether the group rests: no timer runs. */
   get quiet(): boolean {
-    return this.instance.u32(this.handle + QUIET) !== 0;
+    return this.instance.u32(this.handle + Layout.quiet) !== 0;
   }
   /** 0 while the node works, otherwise the status code that says why it stopped. */
   get failure(): number {

@@ -5,8 +5,9 @@
 
 import { Configuration, type CoreExports, Node as Layout, Member, StatusCode } from "../../host/core/abi.js";
 import { configurationLength } from "../../host/core/configuration.js";
-import { CoreError, high, low, statusName } from "../../host/core/node.js";
+import { CoreError, statusName } from "../../host/core/node.js";
 import { describePlanProblem, type Plan } from "../../host/core/plan.js";
+import { high, low } from "../../host/core/words.js";
 import { blankState, readState } from "../core-state.js";
 import type { NodeUnderTest, Region } from "../core-under-test.js";
 

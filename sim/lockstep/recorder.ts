@@ -6,8 +6,9 @@
 import { type CoreExports, Node as Layout, Plan as PlanLayout, StatusCode } from "../../host/core/abi.js";
 import { CoreInstance, type Effects } from "../../host/core/instance.js";
 import { type CoreModule, shippedCore } from "../../host/core/module.js";
-import { CoreNode, high, low } from "../../host/core/node.js";
+import { CoreNode } from "../../host/core/node.js";
 import { type Plan, writePlan } from "../../host/core/plan.js";
+import { high, low } from "../../host/core/words.js";
 import type { CoreEffects, CoreUnderTest, NodeUnderTest } from "../core-under-test.js";
 import { Digest } from "../digest.js";
 import { FrameBuffer } from "../driven/frames.js";

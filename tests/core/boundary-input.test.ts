@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from "vitest";
 import { EventKind, MessageKind, Node, PlanLimit, Role, StatusCode, TimerKind } from "../../host/core/abi.js";
-import { high, low } from "../../host/core/node.js";
+import { high, low } from "../../host/core/words.js";
 import { entry, noop } from "./messages.js";
 import { LONG, TestNode } from "./node-kit.js";
 

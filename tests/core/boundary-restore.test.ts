@@ -3,7 +3,7 @@
 import { describe, expect, it } from "vitest";
 import { EntryFrame, EntryKind, PlanLimit, StatusCode } from "../../host/core/abi.js";
 import { encodeConfiguration } from "../../host/core/configuration.js";
-import { high, low } from "../../host/core/node.js";
+import { high, low } from "../../host/core/words.js";
 import { badConfigurations, goodConfigurations } from "./configurations.js";
 import { configurationEntry, entry, noop } from "./messages.js";
 import { PLAN, TestNode } from "./node-kit.js";

@@ -3,8 +3,8 @@
 import { describe, expect, it } from "vitest";
 import { MessageFlag, MessageKind, Role, StatusCode, StorageAnswer } from "../../host/core/abi.js";
 import { encodeConfiguration } from "../../host/core/configuration.js";
-import { high, low } from "../../host/core/node.js";
 import type { Plan } from "../../host/core/plan.js";
+import { high, low } from "../../host/core/words.js";
 import { badConfigurations } from "./configurations.js";
 import { Disk, snapshotOf } from "./disk.js";
 import { END, follower } from "./message-cases.js";

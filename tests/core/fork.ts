@@ -6,8 +6,9 @@
 
 import { Header, Node, StatusCode, StorageAnswer } from "../../host/core/abi.js";
 import type { CoreInstance } from "../../host/core/instance.js";
-import { CoreNode, high, low, statusName } from "../../host/core/node.js";
+import { CoreNode, statusName } from "../../host/core/node.js";
 import type { Capacity } from "../../host/core/plan.js";
+import { high, low } from "../../host/core/words.js";
 import { configurationOf, type Disk, RecordingEffects, type Snapshot } from "./disk.js";
 import { readField, setFields } from "./messages.js";
 import { SHAPES, type State } from "./states.js";

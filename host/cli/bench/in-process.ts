@@ -12,18 +12,19 @@ import { CoreNode, statusName } from "../../core/node.js";
 import { type Capacity, SERVER_CAPACITY } from "../../core/plan.js";
 import { type BenchResult, timed } from "./result.js";
 
+const { DURABLE } = StorageAnswer;
 const NODES = 3;
 /** Words of 8 bytes in each node's stored log, a ring, because a benchmark reads nothing back. It keeps 8,192 commands of 16 bytes, as the
  * other implementations do in the comparison with them (tests/bench/peers/). */
 const LOG_WORDS = 1 << 15;
-/** Above this many words, creating a view for the engine's bulk copy is cheaper than a loop over words. */
+/** Above this many words, the engine's bulk copy is cheaper than a loop over words. */
 const SHORT_COPY = 64;
 const CAPACITY = { ...SERVER_CAPACITY, windowEntries: 4096, windowBytes: 1 << 20, maxMessage: 1 << 16 };
 const ELECTION_TIME = CAPACITY.electionTimeout + CAPACITY.electionJitter;
 
 /** The cluster, and counters of what crosses the boundary. */
 export class InProcessCluster {
-  readonly instance: CoreInstance;
+  declare readonly instance: CoreInstance;
   readonly nodes: CoreNode[] = [];
   readonly #hosts: MemoryHost[] = [];
   #turns = 0;
@@ -90,13 +91,15 @@ class MemoryHost implements Effects {
   crossings = 0;
   bytesCopied = 0;
   readonly #cluster: InProcessCluster;
-  readonly #log = new BigInt64Array(LOG_WORDS);
+  /** The first word of the log. It lies in the instance's memory, so that a copy needs no view of its source. */
+  readonly #log: number;
   readonly #chunk = new Uint8Array(SERVER_CAPACITY.maxMessage);
   /** Where the next entry goes in the log. */
   #end = 0;
 
   constructor(cluster: InProcessCluster) {
     this.#cluster = cluster;
+    this.#log = cluster.instance.allocate(8 * LOG_WORDS) >>> 3;
   }
 
   hardState(): number {
@@ -162,21 +165,21 @@ class MemoryHost implements Effects {
   /** Copies entries from the core's memory to the log. */
   #store(address: number, length: number): void {
     const log = this.#log;
-    const from = this.#cluster.instance.longs;
-    let first = address >>> 3;
+    const { longs } = this.#cluster.instance;
+    let from = address >>> 3;
     let words = length >>> 3;
-    for (; words > LOG_WORDS; first += LOG_WORDS, words -= LOG_WORDS) log.set(from.subarray(first, first + LOG_WORDS));
-    if (this.#end + words > LOG_WORDS) this.#end = 0;
-    const end = this.#end;
-    if (words > SHORT_COPY) log.set(from.subarray(first, first + words), end);
-    else for (let i = 0; i < words; i++) log[end + i] = from[first + i] as bigint;
-    this.#end = end + words;
+    for (; words > LOG_WORDS; from += LOG_WORDS, words -= LOG_WORDS) longs.copyWithin(log, from, from + LOG_WORDS);
+    const start = this.#end + words > LOG_WORDS ? 0 : this.#end;
+    const to = log + start;
+    if (words > SHORT_COPY) longs.copyWithin(to, from, from + words);
+    else for (let i = 0; i < words; i++) longs[to + i] = longs[from + i] as bigint;
+    this.#end = start + words;
     this.bytesCopied += length;
   }
 
   #durable(): number {
     this.crossings++;
-    return StorageAnswer.DURABLE;
+    return DURABLE;
   }
 }
 
