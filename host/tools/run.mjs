@@ -14,7 +14,7 @@ const USAGE = `usage: node host/tools/run.mjs <task> [arguments]
   start [arguments]     build, then run a three-node durable cluster on loopback (metalraft cluster)
   cli [arguments]       build, then run the metalraft command
   bench [arguments]     build, then run its benchmarks; with --instructions, count the core's instructions by function;
-                        with --peers, compare a commit with raft-rs and etcd/raft;
+                        with --peers, compare a commit with raft-rs and etcd/raft; with --tls, clusters with and without TLS;
                         with --store [--keys n] [--changes n] [--watchers n], fill a large store and measure it
   test [part ...]       build, then run the tests, or the named parts of them; with --all also what takes long:
                         every engine, whole searches, more random runs
@@ -77,7 +77,7 @@ const TASKS = {
     await becomeCli(args);
   },
   async bench(args) {
-    const own = args.find((argument) => ["--instructions", "--peers", "--store"].includes(argument));
+    const own = args.find((argument) => ["--instructions", "--peers", "--store", "--tls"].includes(argument));
     if (own === undefined) return becomeCli(["bench", ...args]);
     const rest = args.filter((argument) => argument !== own);
     if (own !== "--store" && rest.length > 0) throw new Error(`${own} takes no other arguments`);

@@ -1,12 +1,19 @@
-/** `npm run bench -- --instructions` and `npm run bench -- --peers`. */
+/** `npm run bench` with `--instructions`, `--peers` or `--tls`. */
 
 import { tableOf } from "./instructions.js";
-import { comparePeers, PeersError } from "./peers/compare.js";
+import { comparePeers } from "./peers/compare.js";
+import { BenchError } from "./programs.js";
+import { compareTls } from "./tls/compare.js";
+
+function measure(flag: string | undefined): string | Promise<string> {
+  if (flag === "--peers") return comparePeers();
+  return flag === "--tls" ? compareTls() : tableOf();
+}
 
 try {
-  process.stdout.write(`${process.argv[2] === "--peers" ? comparePeers() : tableOf()}\n`);
+  process.stdout.write(`${await measure(process.argv[2])}\n`);
 } catch (error) {
-  if (!(error instanceof PeersError)) throw error;
+  if (!(error instanceof BenchError)) throw error;
   process.stderr.write(`metalraft: ${error.message}\n`);
   process.exitCode = 1;
 }

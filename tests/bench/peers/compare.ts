@@ -1,16 +1,13 @@
 /**
  * `npm run bench -- --peers`: what a commit costs in MetalRaft and in other implementations of Raft. Each runs three nodes in one
  * thread, with storage in memory. The programs of the others are in raft-rs/ and etcd-raft/ here, with their versions pinned, and
- * are built under build/peers/.
+ * are built under build/bench/.
  */
 
 import { spawnSync } from "node:child_process";
-import { mkdirSync } from "node:fs";
 import { fileURLToPath } from "node:url";
+import { BenchError, BUILT, build, expectTools, median } from "../programs.js";
 
-const ROOT = fileURLToPath(new URL("../../../../", import.meta.url));
-const SOURCES = `${ROOT}tests/bench/peers`;
-const BUILT = `${ROOT}build/peers`;
 const METALRAFT = fileURLToPath(new URL("metalraft.js", import.meta.url));
 
 /** Runs of each row, which alternate, so that a disturbance does not affect only one of them. */
@@ -22,23 +19,6 @@ const MORE_IN_BATCHES = 8;
 
 /** Go's collector runs less often than by default, which saves etcd/raft about a quarter of its time. */
 const ENVIRONMENT = { ...process.env, GOGC: "800" };
-
-/** A program that the comparison needs. */
-interface Tool {
-  readonly name: string;
-  readonly version: string;
-  readonly install: string;
-}
-
-const TOOLS: readonly Tool[] = [
-  { name: "cargo", version: "--version", install: "install Rust: https://rustup.rs" },
-  {
-    name: "protoc",
-    version: "--version",
-    install: "on Debian: apt-get install protobuf-compiler; elsewhere: https://protobuf.dev/installation",
-  },
-  { name: "go", version: "version", install: "install Go 1.24 or newer: https://go.dev/dl" },
-];
 
 interface Row {
   readonly name: string;
@@ -58,27 +38,12 @@ const ROWS: readonly Row[] = [
   { name: "etcd/raft 3.6.0, messages not encoded", command: [ETCD_RAFT, "moved"], commits: 64 * 500 },
 ];
 
-/** Something that the user can put right. */
-export class PeersError extends Error {}
-
-/** Builds the others' programs, measures all, and returns a table. @throws {PeersError} */
+/** Builds the others' programs, measures all, and returns a table. @throws {BenchError} */
 export function comparePeers(): string {
-  const missing = TOOLS.filter(({ name, version }) => spawnSync(name, [version]).status !== 0);
-  if (missing.length > 0) {
-    const each = missing.map(({ install, name }) => `  ${name} is missing: ${install}`);
-    throw new PeersError(`the comparison builds programs in Rust and in Go:\n${each.join("\n")}`);
-  }
-  mkdirSync(BUILT, { recursive: true });
-  build("raft-rs", "cargo", ["build", "--release", "--locked", "--quiet", "--target-dir", BUILT]);
-  build("etcd-raft", "go", ["build", "-o", ETCD_RAFT, "."]);
+  expectTools("cargo", "protoc", "go");
+  build("peers/raft-rs", "cargo", ["build", "--release", "--locked", "--quiet", "--target-dir", BUILT]);
+  build("peers/etcd-raft", "go", ["build", "-o", ETCD_RAFT, "."]);
   return tableOf(measure());
-}
-
-function build(folder: string, program: string, args: readonly string[]): void {
-  process.stderr.write(`building ${folder} ...\n`);
-  const { status } = spawnSync(program, args, { cwd: `${SOURCES}/${folder}`, stdio: ["ignore", "inherit", "inherit"] });
-  if (status !== 0)
-    throw new PeersError(`${program} could not build tests/bench/peers/${folder}: see its messages above`);
 }
 
 /** The median CPU time of a commit in ns, by row and batch. */
@@ -90,7 +55,7 @@ function measure(): number[][] {
       for (const [j, batch] of BATCHES.entries()) times[i]?.[j]?.push(run(row, batch));
     }
   }
-  return times.map((row) => row.map((runs) => runs.sort((a, b) => a - b)[ROUNDS >> 1] ?? 0));
+  return times.map((row) => row.map(median));
 }
 
 function run({ command: [program, ...args], commits, name }: Row, batch: number): number {
@@ -100,7 +65,7 @@ function run({ command: [program, ...args], commits, name }: Row, batch: number)
     env: ENVIRONMENT,
   });
   const time = Number.parseFloat(stdout);
-  if (Number.isNaN(time)) throw new PeersError(`${name} did not finish: ${stderr}`);
+  if (Number.isNaN(time)) throw new BenchError(`${name} did not finish: ${stderr}`);
   return time;
 }
 

@@ -1,0 +1,46 @@
+/** What the comparisons share: programs in other languages, whose sources are under tests/bench/, and medians. */
+
+import { spawnSync } from "node:child_process";
+import { mkdirSync } from "node:fs";
+import { fileURLToPath } from "node:url";
+
+const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
+/** Where the programs are built. */
+export const BUILT = `${ROOT}build/bench`;
+
+/** For each tool, the argument that makes it print its version, and how to get it. */
+const TOOLS = {
+  cargo: { version: "--version", install: "install Rust: https://rustup.rs" },
+  protoc: {
+    version: "--version",
+    install: "on Debian: apt-get install protobuf-compiler; elsewhere: https://protobuf.dev/installation",
+  },
+  go: { version: "version", install: "install Go 1.24 or newer: https://go.dev/dl" },
+} as const;
+
+type Tool = keyof typeof TOOLS;
+
+/** Something that the user can put right. */
+export class BenchError extends Error {}
+
+/** @throws {BenchError} that names all tools that are missing */
+export function expectTools(...tools: readonly Tool[]): void {
+  const missing = tools.filter((tool) => spawnSync(tool, [TOOLS[tool].version]).status !== 0);
+  if (missing.length === 0) return;
+  const each = missing.map((tool) => `  ${tool} is missing: ${TOOLS[tool].install}`);
+  throw new BenchError(`the comparison has to build its programs:\n${each.join("\n")}`);
+}
+
+/** @param folder under tests/bench/ @throws {BenchError} */
+export function build(folder: string, tool: Tool, args: readonly string[]): void {
+  const sources = `tests/bench/${folder}`;
+  process.stderr.write(`building ${sources} ...\n`);
+  mkdirSync(BUILT, { recursive: true });
+  const { status } = spawnSync(tool, args, { cwd: ROOT + sources, stdio: ["ignore", "inherit", "inherit"] });
+  if (status !== 0) throw new BenchError(`${tool} could not build ${sources}: see its messages above`);
+}
+
+export function median(values: readonly number[]): number {
+  const sorted = values.toSorted((a, b) => a - b);
+  return ((sorted[(sorted.length - 1) >> 1] ?? 0) + (sorted[sorted.length >> 1] ?? 0)) / 2;
+}
