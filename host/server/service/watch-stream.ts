@@ -7,6 +7,7 @@ import type { Header, KeyRange, Permit, WatchMessage, WatchProblem, WatchRequest
 import { isEmptyRange, Watch } from "./watch.js";
 import { Batch } from "./watch-batch.js";
 import type { WatchHub } from "./watch-hub.js";
+import { WatchQueue } from "./watch-queue.js";
 
 /** It takes long to write a message with so many events. */
 const MANY_EVENTS = 100;
@@ -37,7 +38,7 @@ export class KeyWatchStream implements WatchStream {
   /** Messages that are ready without reading the history. */
   readonly #ready: WatchMessage[] = [];
   /** Watches that may have events, in the order of their turns. */
-  readonly #behind = new Set<Watch>();
+  readonly #behind = new WatchQueue();
   /** What the first of them has read so far, if it needs several turns. */
   #batch: Batch | undefined;
   /** Whether the last message had many events: a client that catches up gets one after the other. */
@@ -146,20 +147,18 @@ export class KeyWatchStream implements WatchStream {
     if (this.#isClosed) return;
     this.#isClosed = true;
     void this.#endWatches();
-    this.#behind.clear();
     this.#options.onClose(this);
     this.#wake();
   }
 
   /** A stream may have thousands. */
   async #endWatches(): Promise<void> {
-    const { hub, turns } = this.#options;
+    const { turns } = this.#options;
     let count = 0;
     for (const watch of this.#watches.values()) {
       if (++count % WATCHES_A_STEP === 0 && !turns.hasTime()) await turns.next();
-      hub.remove(watch);
+      this.#drop(watch);
     }
-    this.#watches.clear();
   }
 
   #header(): Header {
@@ -215,14 +214,14 @@ export class KeyWatchStream implements WatchStream {
 
   async #progress(): Promise<WatchMessage | undefined> {
     while (!this.#options.hub.catchUp()) await this.#options.turns.next();
-    if (this.#behind.size > 0) return undefined;
+    if (this.#behind.first !== undefined) return undefined;
     this.#wantsProgress = false;
     return { kind: "progress", id: ALL, header: this.#options.header(this.#options.space().revision) };
   }
 
   /** Reads for the watches that lag, until there is a message. If a batch remains, it continues in another turn. */
   #read(): WatchMessage | undefined {
-    for (const watch of this.#behind) {
+    for (let watch = this.#behind.first; watch !== undefined; watch = this.#behind.first) {
       const message = this.#readFor(watch);
       if (this.#batch !== undefined) return undefined;
       // A watch with much to read lets the others go first next time.

@@ -18,6 +18,9 @@ export class Watch {
   end: Uint8Array | undefined;
   /** The watches of the same range; known to the hub. */
   group: Group | undefined;
+  /** Its neighbours while it waits in its stream's queue. */
+  before: Watch | undefined;
+  after: Watch | undefined;
   /** What lets the client watch the range. */
   permit: Permit | undefined;
   /** Which changes in its range it wants to see, and how: equal numbers stand for equal wishes. */

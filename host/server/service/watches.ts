@@ -9,7 +9,7 @@ import { KeyWatchStream } from "./watch-stream.js";
 import { withinTurns } from "./within-turns.js";
 
 /** For how many ms watches are told of events in one turn, and send their messages: they need not wait for long work to end. */
-const TELLING_MS = 3;
+const TELLING_MS = 2;
 
 export interface WatchesOptions {
   readonly space: () => KeySpace;
