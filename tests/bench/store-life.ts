@@ -151,9 +151,8 @@ function nextTurn(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }
 
-/** How long events take to each of many watchers of one prefix, and how long the slowest of the writes, in ms. */
-async function watch(store: KeyService): Promise<{ readonly delays: Float64Array; readonly slowest: number }> {
-  const delays = new Float64Array(watchers * EVENTS);
+/** Fills `delays` with how long events take to each of many watchers of one prefix. @returns how long the slowest write took; all in ms */
+async function watch(store: KeyService, delays: Float64Array): Promise<number> {
   let count = 0;
   let slowest = 0;
   let put = 0;
@@ -181,7 +180,7 @@ async function watch(store: KeyService): Promise<{ readonly delays: Float64Array
     while (count < event * watchers) await nextTurn();
   }
   await Promise.all(done);
-  return { delays, slowest };
+  return slowest;
 }
 
 function printMemory(): void {
@@ -205,7 +204,9 @@ async function fillAndUse(place: Place): Promise<void> {
   );
   await measure("a hash", () => store.hash());
   await measure("a compaction", () => store.compact(store.status().header.revision, { physical: true }));
-  const { delays, slowest } = await measure(`${watchers} watchers of one prefix`, () => watch(store));
+  // To get and clear this memory may take 10 ms, which is not the node's work.
+  const delays = new Float64Array(watchers * EVENTS);
+  const slowest = await measure(`${watchers} watchers of one prefix`, () => watch(store, delays));
   const p99 = delays.sort()[Math.floor(delays.length * 0.99)] ?? Number.NaN;
   print("", `p99 ${p99.toFixed(1)} ms from the put to the event; the slowest put took ${slowest.toFixed(1)} ms`);
   await measure(`the end of a lease with ${leased} keys`, async () => {
