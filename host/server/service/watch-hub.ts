@@ -75,7 +75,9 @@ export class WatchHub implements EventSource {
 
   remove(watch: Watch): void {
     const { group } = watch;
-    if (group?.watches.delete(watch) !== true) return;
+    if (group === undefined) return;
+    group.watches.delete(watch);
+    watch.group = undefined;
     watch.isBehind = true;
     for (const list of ["synced", "due"] as const) {
       if (group[list].length > 2 * (group.watches.size + SPARE)) group[list] = group[list].filter(isSynced);
@@ -87,7 +89,7 @@ export class WatchHub implements EventSource {
 
   rest(watch: Watch): void {
     const { group } = watch;
-    if (group?.watches.has(watch) !== true) return;
+    if (group === undefined) return;
     if (watch.isBehind) keepSynced(group, watch);
     watch.isBehind = false;
   }
@@ -252,7 +254,7 @@ export class WatchHub implements EventSource {
     let left = most;
     for (; left > 0 && this.#unaware.length > 0; left--) {
       const watch = this.#unaware.pop() as Watch;
-      if (watch.group?.watches.has(watch) === true) watch.wake(watch);
+      if (watch.group !== undefined) watch.wake(watch);
     }
     if (this.#unaware.length > 0) this.#lookBy(this.#options.next);
     return left;

@@ -13,6 +13,8 @@ import { WatchQueue } from "./watch-queue.js";
 const MANY_EVENTS = 100;
 /** How many watches learn of their progress, or end with their stream, before the time is checked. */
 const WATCHES_A_STEP = 50;
+/** How many messages with the same events are taken at once. */
+const MOST_ALIKE = 256;
 /** The id in a message for all watches. */
 const ALL = -1;
 
@@ -46,7 +48,8 @@ export class KeyWatchStream implements WatchStream {
   #nextId = 0;
   #wantsProgress = false;
   #isClosed = false;
-  #wake: () => void = () => undefined;
+  /** Ends the wait of `next`. */
+  #resume: (() => void) | undefined;
 
   constructor(options: WatchStreamOptions) {
     this.#options = options;
@@ -136,11 +139,26 @@ export class KeyWatchStream implements WatchStream {
         if (progress !== undefined) return progress;
       } else {
         await new Promise<void>((resolve) => {
-          this.#wake = resolve;
+          this.#resume = resolve;
         });
       }
     }
     return undefined;
+  }
+
+  alike(message: WatchMessage): number[] {
+    const ids: number[] = [];
+    // A watch must not get events before the message that it was created.
+    if (message.kind !== "events" || this.#ready.length > 0 || this.#isClosed) return ids;
+    const space = this.#options.space();
+    for (let watch = this.#behind.first; watch !== undefined && ids.length < MOST_ALIKE; watch = this.#behind.first) {
+      const batch = this.#options.hub.shared(watch);
+      if (batch?.events !== message.events) break;
+      batch.pass(watch, space);
+      this.#endTurn(watch);
+      ids.push(watch.id);
+    }
+    return ids;
   }
 
   close(): void {
@@ -195,6 +213,12 @@ export class KeyWatchStream implements WatchStream {
     return this.#nextId++;
   }
 
+  /** Each further call of a promise's `resolve` would be reported to Node, which takes longer than a message does. */
+  #wake(): void {
+    this.#resume?.();
+    this.#resume = undefined;
+  }
+
   #say(message: WatchMessage): void {
     this.#ready.push(message);
     this.#wake();
@@ -224,12 +248,16 @@ export class KeyWatchStream implements WatchStream {
     for (let watch = this.#behind.first; watch !== undefined; watch = this.#behind.first) {
       const message = this.#readFor(watch);
       if (this.#batch !== undefined) return undefined;
-      // A watch with much to read lets the others go first next time.
-      this.#behind.delete(watch);
-      if (watch.isBehind && this.#watches.get(watch.id) === watch) this.#behind.add(watch);
+      this.#endTurn(watch);
       if (message !== undefined) return message;
     }
     return undefined;
+  }
+
+  /** A watch with much to read lets the others go first next time. */
+  #endTurn(watch: Watch): void {
+    this.#behind.delete(watch);
+    if (watch.isBehind && this.#watches.get(watch.id) === watch) this.#behind.add(watch);
   }
 
   #readFor(watch: Watch): WatchMessage | undefined {

@@ -16,7 +16,7 @@ export class Watch {
   isBehind = true;
   request: WatchRequest;
   end: Uint8Array | undefined;
-  /** The watches of the same range; known to the hub. */
+  /** The watches of the same range, while the hub has this one. */
   group: Group | undefined;
   /** Its neighbours while it waits in its stream's queue. */
   before: Watch | undefined;

@@ -13,6 +13,7 @@ import {
   WatchService,
 } from "../messages.js";
 import type { Draft } from "../protocol/schema.js";
+import { Copies } from "../rpc/copies.js";
 import { implement, type Method } from "../rpc/method.js";
 import { Code, RpcError } from "../rpc/status.js";
 import type { Context } from "./context.js";
@@ -46,7 +47,10 @@ export function watchMethods(context: Context): Method[] {
       });
       try {
         for (let message = await stream.next(); message !== undefined; message = await stream.next()) {
-          yield response(message, context);
+          const answer = response(message, context);
+          const others = stream.alike(message);
+          if (others.length === 0) yield answer;
+          else yield new Copies<WatchResponse>({ ...answer, watchId: undefined }, "watchId", [message.id, ...others]);
         }
       } finally {
         stream.close();

@@ -21,7 +21,8 @@ export function encode<Message>(type: MessageType<Message>, message: Draft<Messa
   return writer.finish();
 }
 
-class Writer {
+/** Each part goes before those written earlier. Writers share their memory: one has to finish before the next begins. */
+export class Writer {
   #bytes = DESK;
   /** Where the last byte written stands: free is what lies before it. */
   #at = DESK.length;
@@ -38,7 +39,7 @@ class Writer {
       const value = message[field.name];
       if (value === undefined) continue;
       if (field.repeated === true) this.#list(field, value as readonly unknown[]);
-      else if (field.oneof !== undefined || !isDefault(value)) this.#field(field, value);
+      else if (field.oneof !== undefined || !isDefault(value)) this.field(field, value);
     }
   }
 
@@ -51,21 +52,21 @@ class Writer {
   #list(field: Field, list: readonly unknown[]): void {
     if (list.length === 0) return;
     if (field.kind === "bytes" || field.kind === "string" || field.kind === "message") {
-      for (let i = list.length - 1; i >= 0; i--) this.#field(field, list[i]);
+      for (let i = list.length - 1; i >= 0; i--) this.field(field, list[i]);
       return;
     }
-    const end = this.#written();
+    const end = this.written();
     for (let i = list.length - 1; i >= 0; i--) this.#scalar(list[i] as number | bigint | boolean);
-    this.#number(this.#written() - end);
+    this.#number(this.written() - end);
     this.#number(field.number * 8 + DELIMITED);
   }
 
-  #field(field: Field, value: unknown): void {
+  field(field: Field, value: unknown): void {
     switch (field.kind) {
       case "message": {
-        const end = this.#written();
+        const end = this.written();
         if (field.type !== undefined) this.message(field.type(), value as Readonly<Record<string, unknown>>);
-        this.#number(this.#written() - end);
+        this.#number(this.written() - end);
         this.#number(field.number * 8 + DELIMITED);
         return;
       }
@@ -83,13 +84,18 @@ class Writer {
     }
   }
 
-  #written(): number {
+  written(): number {
     return this.#bytes.length - this.#at;
   }
 
-  #take(bytes: Uint8Array): void {
+  /** Bytes as they are. */
+  raw(bytes: Uint8Array): void {
     this.reserve(bytes.length);
     this.#bytes.set(bytes, this.#at);
+  }
+
+  #take(bytes: Uint8Array): void {
+    this.raw(bytes);
     this.#number(bytes.length);
   }
 

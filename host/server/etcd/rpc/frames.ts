@@ -3,7 +3,8 @@
 import { TURNS, type Turns } from "../../../node/turns.js";
 import { MessageParts } from "../protocol/parts.js";
 import type { Draft, MessageType } from "../protocol/schema.js";
-import { encode } from "../protocol/writer.js";
+import { encode, Writer } from "../protocol/writer.js";
+import type { Copies } from "./copies.js";
 import { Code, RpcError } from "./status.js";
 
 const HEAD_BYTES = 5;
@@ -42,6 +43,26 @@ export async function piecesOfFrame<Message>(
   }
   writeHead(head, length);
   return pieces;
+}
+
+/** The frames of all copies, several in each piece. A piece is made when it is asked for, so that a slow client costs little memory. */
+export function* framesOf<Message>(type: MessageType<Message>, copies: Copies<Message>): Generator<Uint8Array> {
+  const field = type.fields.find(({ name }) => name === copies.field);
+  if (field === undefined) throw new RangeError(`${type.name} has no field ${copies.field}`);
+  const common = encode(type, copies.common);
+  const head = new Uint8Array(HEAD_BYTES);
+  const count = Math.ceil(PIECE_BYTES / (HEAD_BYTES + common.length));
+  for (let first = 0; first < copies.values.length; first += count) {
+    const writer = new Writer();
+    for (const value of copies.values.slice(first, first + count).reverse()) {
+      const end = writer.written();
+      writer.field(field, value);
+      writer.raw(common);
+      writeHead(head, writer.written() - end);
+      writer.raw(head);
+    }
+    yield writer.finish();
+  }
 }
 
 function writeHead(bytes: Uint8Array, length: number): void {

@@ -15,7 +15,8 @@ import { isLong } from "../protocol/parts.js";
 import { decode } from "../protocol/reader.js";
 import { answer, answerLong, end, respond } from "./answer.js";
 import { Call } from "./call.js";
-import { frameOf, piecesOfFrame, wholeMessage } from "./frames.js";
+import { Copies } from "./copies.js";
+import { frameOf, framesOf, piecesOfFrame, wholeMessage } from "./frames.js";
 import type { Method } from "./method.js";
 import { type MessageReader, PartialRequests } from "./partial-requests.js";
 import { piecesOf } from "./requests.js";
@@ -155,7 +156,11 @@ export class GrpcServer {
       for await (const response of method.run(requests, call)) {
         if (stream.destroyed) return;
         if (!stream.hasResponded) respond(stream);
-        if (!stream.write(frameOf(method.response, response))) await stream.drained();
+        const type = method.response;
+        for (const piece of response instanceof Copies ? framesOf(type, response) : [frameOf(type, response)]) {
+          if (!stream.write(piece)) await stream.drained();
+          if (stream.destroyed) return;
+        }
       }
     } catch (error) {
       // That the client has gone is no failure.

@@ -2,6 +2,7 @@
 
 import type { Draft, MessageType } from "../protocol/schema.js";
 import type { Call } from "./call.js";
+import type { Copies } from "./copies.js";
 
 interface MethodType {
   readonly request: MessageType<unknown>;
@@ -16,11 +17,11 @@ export interface ServiceType {
 }
 
 type RequestOf<Type> = Type extends { readonly request: MessageType<infer Request> } ? Request : never;
-type ResponseOf<Type> = Type extends { readonly response: MessageType<infer Response> } ? Draft<Response> : never;
+type ResponseOf<Type> = Type extends { readonly response: MessageType<infer Response> } ? Response : never;
 type InputOf<Type> = Type extends { readonly requestStream: true } ? AsyncIterable<RequestOf<Type>> : RequestOf<Type>;
 type OutputOf<Type> = Type extends { readonly responseStream: true }
-  ? AsyncIterable<ResponseOf<Type>>
-  : Promise<ResponseOf<Type>>;
+  ? AsyncIterable<Draft<ResponseOf<Type>> | Copies<ResponseOf<Type>>>
+  : Promise<Draft<ResponseOf<Type>>>;
 
 /** What carries out the methods of a service; a method that is left out is not there for clients either. */
 export type Implementation<Service extends ServiceType> = {
