@@ -169,12 +169,12 @@ export class KeyWatchStream implements WatchStream {
     this.#wake();
   }
 
-  /** A stream may have thousands. */
+  /** A stream may have thousands, and many streams may end together. */
   async #endWatches(): Promise<void> {
     const { turns } = this.#options;
     let count = 0;
     for (const watch of this.#watches.values()) {
-      if (++count % WATCHES_A_STEP === 0 && !turns.hasTime()) await turns.next();
+      if (count++ % WATCHES_A_STEP === 0 && !turns.hasTime()) await turns.next();
       this.#drop(watch);
     }
   }

@@ -42,6 +42,14 @@ export async function answerLong(stream: Http2Stream, pieces: Iterable<Uint8Arra
   return Code.OK;
 }
 
+/** Sends pieces of frames as fast as the client reads them, until it has gone. They do not wait for long work: they are events. */
+export async function writeAll(stream: Http2Stream, pieces: Iterable<Uint8Array>): Promise<void> {
+  for (const piece of pieces) {
+    if (!stream.write(piece)) await stream.drained();
+    if (stream.destroyed) return;
+  }
+}
+
 /** Ends a call with nothing more than its status. */
 export function end(stream: Http2Stream, { code, message }: Pick<RpcError, "code" | "message">): void {
   const trailers = {

@@ -3,6 +3,9 @@
 import type { Caller } from "../../auth/caller.js";
 import type { RpcError } from "./status.js";
 
+/** The reason of every signal. Otherwise each would make an error with a stack trace, and many calls may end at once. */
+const OVER = new DOMException("the call is over", "AbortError");
+
 export interface CallOptions {
   /** When the client gives up, by `performance.now()`; undefined if it waits for as long as it takes. */
   readonly deadline: number | undefined;
@@ -41,7 +44,7 @@ export class Call {
   get signal(): AbortSignal {
     if (this.#controller === undefined) {
       this.#controller = new AbortController();
-      if (this.#isOver || this.#recipient.destroyed) this.#controller.abort();
+      if (this.#isOver || this.#recipient.destroyed) this.#controller.abort(OVER);
       else this.#recipient.once("close", () => this.end());
     }
     return this.#controller.signal;
@@ -57,6 +60,6 @@ export class Call {
     if (this.#isOver) return;
     this.#isOver = true;
     this.#reason = reason;
-    this.#controller?.abort();
+    this.#controller?.abort(OVER);
   }
 }

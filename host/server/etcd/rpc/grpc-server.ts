@@ -5,6 +5,7 @@
 
 import type { IncomingHttpHeaders } from "node:http2";
 import type { Socket } from "node:net";
+import { TURNS } from "../../../node/turns.js";
 import { type Caller, callerOf, saysWhoAsks } from "../../auth/caller.js";
 import { ErrorCode } from "../../http2/protocol.js";
 import type { CallHandler } from "../../http2/server.js";
@@ -13,7 +14,7 @@ import type { RequestRates } from "../../request-rates.js";
 import type { ServedSpan, Tracer } from "../../tracer.js";
 import { isLong } from "../protocol/parts.js";
 import { decode } from "../protocol/reader.js";
-import { answer, answerLong, end, respond } from "./answer.js";
+import { answer, answerLong, end, respond, writeAll } from "./answer.js";
 import { Call } from "./call.js";
 import { Copies } from "./copies.js";
 import { frameOf, framesOf, piecesOfFrame, wholeMessage } from "./frames.js";
@@ -156,11 +157,8 @@ export class GrpcServer {
       for await (const response of method.run(requests, call)) {
         if (stream.destroyed) return;
         if (!stream.hasResponded) respond(stream);
-        const type = method.response;
-        for (const piece of response instanceof Copies ? framesOf(type, response) : [frameOf(type, response)]) {
-          if (!stream.write(piece)) await stream.drained();
-          if (stream.destroyed) return;
-        }
+        if (response instanceof Copies) await writeAll(stream, framesOf(method.response, response));
+        else if (!stream.write(frameOf(method.response, response))) await stream.drained();
       }
     } catch (error) {
       // That the client has gone is no failure.
@@ -178,7 +176,13 @@ export class GrpcServer {
     { request }: Method,
   ): AsyncGenerator<unknown> {
     const read = this.#partial.reader(stream);
-    for await (const piece of pieces) for (const message of read(piece)) yield decode(request, message);
+    for await (const piece of pieces) {
+      for (const message of read(piece)) {
+        yield decode(request, message);
+        // A client that connects again asks for all its watches at once.
+        if (!TURNS.hasTime()) await TURNS.next();
+      }
+    }
   }
 }
 

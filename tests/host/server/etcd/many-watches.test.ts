@@ -1,7 +1,8 @@
 /** Watches on one stream that get the same events: their messages are made together. */
 
 import fc from "fast-check";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { TURNS } from "../../../../host/node/turns.js";
 import { FilterType, WatchResponse, WatchService } from "../../../../host/server/etcd/messages.js";
 import { decode } from "../../../../host/server/etcd/protocol/reader.js";
 import { encode } from "../../../../host/server/etcd/protocol/writer.js";
@@ -72,4 +73,22 @@ test("messages with the same events are taken together, but none before its watc
   const second = await next();
   expect([first.id, second.id, ...stream.alike(second)]).toEqual([0, 1, 2, 3]);
   store.close();
+});
+
+test("watches that a client asks for at once begin in several turns", async () => {
+  const { client, store } = await serveEtcd();
+  const hasTime = vi.spyOn(TURNS, "hasTime").mockReturnValue(false);
+  onTestFinished(() => hasTime.mockRestore());
+  const stream = store.watch();
+  const create = vi.spyOn(stream, "create");
+  vi.spyOn(store, "watch").mockReturnValue(stream);
+  const exchange = client.open(WatchService, "Watch");
+  for (let i = 0; i < 100; i++) exchange.send({ createRequest: { key: bytes("a") } });
+  const counts = new Set<number>();
+  while (!counts.has(100)) {
+    await new Promise(setImmediate);
+    counts.add(create.mock.calls.length);
+  }
+  exchange.cancel();
+  expect(counts.size).toBeGreaterThan(50);
 });
