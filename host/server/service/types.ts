@@ -229,7 +229,7 @@ export interface WatchStream {
   requestProgress(): void;
   /** The next message, as soon as there is one; undefined once the stream is closed. Only one call at a time. */
   next(): Promise<WatchMessage | undefined>;
-  /** Takes the next messages, as long as they differ from this one only in their id. @returns their ids */
+  /** Takes the next messages, as long as they differ from this one only in their id. @returns its id, and theirs */
   alike(message: WatchMessage): number[];
   /** Ends all watches; pending calls return undefined. */
   close(): void;

@@ -10,13 +10,12 @@ import type { Address } from "../store/record-log.js";
 import type { KeyValue, WatchEvent } from "./types.js";
 import { type Group, goTo, type Watch } from "./watch.js";
 import type { Batch, EventSource } from "./watch-batch.js";
+import { Queue } from "./watch-queue.js";
 
 /** How many times a change is compared with a range in one step. */
 const CHECKS_A_STEP = 5000;
 /** How many watches are told of events in one step: each will send a message before the next one. */
 const WATCHES_A_STEP = 256;
-/** How many watches that have ended a group may keep, beside as many as it has. */
-const SPARE = 16;
 /** How many events the watches share, and how many batches of them, so that each is made only once. */
 const SHARED_EVENTS = 1024;
 const SHARED_BATCHES = 16;
@@ -79,9 +78,7 @@ export class WatchHub implements EventSource {
     group.watches.delete(watch);
     watch.group = undefined;
     watch.isBehind = true;
-    for (const list of ["synced", "due"] as const) {
-      if (group[list].length > 2 * (group.watches.size + SPARE)) group[list] = group[list].filter(isSynced);
-    }
+    watch.inGroup.leave();
     if (group.watches.size === 0) this.#groupsOf(watch).delete(nameOf(watch));
     this.#size--;
     if (this.#size === 0) this.#rest();
@@ -128,9 +125,8 @@ export class WatchHub implements EventSource {
     this.#rest();
     this.#begin();
     for (const group of [...this.#single.values(), ...this.#ranges.values()]) {
-      group.synced = [];
-      group.due = [];
       for (const watch of group.watches) {
+        watch.inGroup.leave();
         watch.position = undefined;
         if (!watch.isBehind) goTo(watch, Math.max(watch.from, seen + 1));
         watch.isBehind = true;
@@ -287,29 +283,29 @@ function newGroup({ end, request }: Watch): Group {
     key: request.key,
     end,
     watches: new Set(),
-    synced: [],
-    due: [],
+    synced: new Queue(),
+    due: new Queue(),
     from: Number.POSITIVE_INFINITY,
   };
 }
 
 /** Whether there may be a watch in the group that has to be told of a change of this revision. */
 function hasWatchFor({ due, from }: Group, revision: number): boolean {
-  return due.length > 0 || from <= revision;
+  return due.first !== undefined || from <= revision;
 }
 
 /** Tells up to `most` watches that there is something to read. @returns how many more could be told */
 function wake(group: Group, begin: Position, revision: number, most: number): number {
   let left = most;
   while (left > 0 && hasWatchFor(group, revision)) {
-    const watch = group.due.pop();
+    const watch = group.due.first;
+    watch?.inGroup.leave();
     if (watch === undefined) {
-      group.due = group.synced;
-      group.synced = [];
+      [group.due, group.synced] = [group.synced, group.due];
       group.from = Number.POSITIVE_INFINITY;
-    } else if (isSynced(watch) && revision < watch.from) {
+    } else if (revision < watch.from) {
       keepSynced(group, watch);
-    } else if (isSynced(watch)) {
+    } else {
       left--;
       watch.isBehind = true;
       goTo(watch, revision);
@@ -321,12 +317,8 @@ function wake(group: Group, begin: Position, revision: number, most: number): nu
 }
 
 function keepSynced(group: Group, watch: Watch): void {
-  group.synced.push(watch);
+  group.synced.add(watch.inGroup);
   group.from = Math.min(group.from, watch.from);
-}
-
-function isSynced({ isBehind }: Watch): boolean {
-  return !isBehind;
 }
 
 function nameOf({ end, request }: Watch): string {

@@ -1,40 +1,39 @@
 /**
- * The watches of a stream that may have events, in the order of their turns. They are linked to each other. A `Set` would make new
- * tables all the time as watches come and go, among the engine's old objects, and to collect those takes its longest pauses.
+ * Watches that wait for their turn. Every event moves its watches from queue to queue, so a queue is a ring of links that the watches own.
+ * Arrays or sets would be made anew all the time, and end among the engine's old objects. To collect those takes its longest pauses.
  */
 
-import type { Watch } from "./watch.js";
+/** A place in at most one queue. */
+export class Link<Owner> {
+  before: Link<Owner | undefined> = this;
+  after: Link<Owner | undefined> = this;
 
-export class WatchQueue {
-  #first: Watch | undefined;
-  #last: Watch | undefined;
+  constructor(readonly owner: Owner) {}
 
-  /** The one whose turn it is. */
-  get first(): Watch | undefined {
-    return this.#first;
+  /** Leaves its queue, if it is in one. */
+  leave(): void {
+    this.before.after = this.after;
+    this.after.before = this.before;
+    this.before = this;
+    this.after = this;
+  }
+}
+
+export class Queue<Owner> {
+  /** Closes the ring: after the last link, and before the first. */
+  readonly #end = new Link<Owner | undefined>(undefined);
+
+  /** Whose turn it is. */
+  get first(): Owner | undefined {
+    return this.#end.after.owner;
   }
 
-  /** Puts a watch at the end. One that waits already keeps its place. */
-  add(watch: Watch): void {
-    if (this.#has(watch)) return;
-    watch.before = this.#last;
-    if (this.#last === undefined) this.#first = watch;
-    else this.#last.after = watch;
-    this.#last = watch;
-  }
-
-  delete(watch: Watch): void {
-    if (!this.#has(watch)) return;
-    const { after, before } = watch;
-    if (before === undefined) this.#first = after;
-    else before.after = after;
-    if (after === undefined) this.#last = before;
-    else after.before = before;
-    watch.before = undefined;
-    watch.after = undefined;
-  }
-
-  #has(watch: Watch): boolean {
-    return watch.before !== undefined || watch === this.#first;
+  /** Puts a link at the end. One that waits already keeps its place. */
+  add(link: Link<Owner>): void {
+    if (link.after !== link) return;
+    link.before = this.#end.before;
+    link.after = this.#end;
+    link.before.after = link;
+    this.#end.before = link;
   }
 }

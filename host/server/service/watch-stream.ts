@@ -7,7 +7,7 @@ import type { Header, KeyRange, Permit, WatchMessage, WatchProblem, WatchRequest
 import { isEmptyRange, Watch } from "./watch.js";
 import { Batch } from "./watch-batch.js";
 import type { WatchHub } from "./watch-hub.js";
-import { WatchQueue } from "./watch-queue.js";
+import { Queue } from "./watch-queue.js";
 
 /** It takes long to write a message with so many events. */
 const MANY_EVENTS = 100;
@@ -40,7 +40,7 @@ export class KeyWatchStream implements WatchStream {
   /** Messages that are ready without reading the history. */
   readonly #ready: WatchMessage[] = [];
   /** Watches that may have events, in the order of their turns. */
-  readonly #behind = new WatchQueue();
+  readonly #behind = new Queue<Watch>();
   /** What the first of them has read so far, if it needs several turns. */
   #batch: Batch | undefined;
   /** Whether the last message had many events: a client that catches up gets one after the other. */
@@ -147,7 +147,7 @@ export class KeyWatchStream implements WatchStream {
   }
 
   alike(message: WatchMessage): number[] {
-    const ids: number[] = [];
+    const ids = [message.id];
     // A watch must not get events before the message that it was created.
     if (message.kind !== "events" || this.#ready.length > 0 || this.#isClosed) return ids;
     const space = this.#options.space();
@@ -225,13 +225,13 @@ export class KeyWatchStream implements WatchStream {
   }
 
   readonly #isBehind = (watch: Watch): void => {
-    this.#behind.add(watch);
+    this.#behind.add(watch.inStream);
     this.#wake();
   };
 
   #drop(watch: Watch): void {
     this.#watches.delete(watch.id);
-    this.#behind.delete(watch);
+    watch.inStream.leave();
     if (this.#batch?.watch === watch) this.#batch = undefined;
     this.#options.hub.remove(watch);
   }
@@ -256,8 +256,8 @@ export class KeyWatchStream implements WatchStream {
 
   /** A watch with much to read lets the others go first next time. */
   #endTurn(watch: Watch): void {
-    this.#behind.delete(watch);
-    if (watch.isBehind && this.#watches.get(watch.id) === watch) this.#behind.add(watch);
+    watch.inStream.leave();
+    if (watch.isBehind && this.#watches.get(watch.id) === watch) this.#behind.add(watch.inStream);
   }
 
   #readFor(watch: Watch): WatchMessage | undefined {

@@ -4,6 +4,7 @@ import type { Position } from "../store/key-history.js";
 import { compareBytes } from "../store/key-order.js";
 import { endOf } from "./key-range.js";
 import type { KeyRange, Permit, WatchRequest } from "./types.js";
+import { Link, type Queue } from "./watch-queue.js";
 
 export class Watch {
   /** The first revision whose events it has not received. */
@@ -18,9 +19,9 @@ export class Watch {
   end: Uint8Array | undefined;
   /** The watches of the same range, while the hub has this one. */
   group: Group | undefined;
-  /** Its neighbours while it waits in its stream's queue. */
-  before: Watch | undefined;
-  after: Watch | undefined;
+  /** Its place among the watches of its stream that are behind, and among those of its group that are not. */
+  readonly inStream: Link<Watch> = new Link(this);
+  readonly inGroup: Link<Watch> = new Link(this);
   /** What lets the client watch the range. */
   permit: Permit | undefined;
   /** Which changes in its range it wants to see, and how: equal numbers stand for equal wishes. */
@@ -56,12 +57,12 @@ export interface Group {
   readonly key: Uint8Array;
   readonly end: Uint8Array | undefined;
   readonly watches: Set<Watch>;
-  /** Those that are not behind. Some may have ended since: these are marked as behind. */
-  synced: Watch[];
+  /** Those that are not behind. */
+  synced: Queue<Watch>;
   /** None of these has a lower `from`. */
   from: number;
   /** The same while the group is being told of a change: those that have not been looked at yet. */
-  due: Watch[];
+  due: Queue<Watch>;
 }
 
 /** The watch has received everything before this revision. */

@@ -8,8 +8,8 @@ import { WatchHub } from "./watch-hub.js";
 import { KeyWatchStream } from "./watch-stream.js";
 import { withinTurns } from "./within-turns.js";
 
-/** For how many ms watches are told of events in one turn, and send their messages: they need not wait for long work to end. */
-const TELLING_MS = 2;
+/** For how many ms watches are told of events in one turn: they need not wait for long work to end. Their sockets take about as long again. */
+const TELLING_MS = 1;
 
 export interface WatchesOptions {
   readonly space: () => KeySpace;

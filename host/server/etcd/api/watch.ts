@@ -47,10 +47,7 @@ export function watchMethods(context: Context): Method[] {
       });
       try {
         for (let message = await stream.next(); message !== undefined; message = await stream.next()) {
-          const answer = response(message, context);
-          const others = stream.alike(message);
-          if (others.length === 0) yield answer;
-          else yield new Copies<WatchResponse>({ ...answer, watchId: undefined }, "watchId", [message.id, ...others]);
+          yield responses(message, stream.alike(message), context);
         }
       } finally {
         stream.close();
@@ -84,9 +81,14 @@ function create(request: WatchCreateRequest, stream: WatchStream): void {
   });
 }
 
-function response(message: WatchMessage, context: Context): Draft<WatchResponse> {
+/** @param ids of the watches that get this message */
+function responses(message: WatchMessage, ids: number[], context: Context) {
+  if (ids.length === 1) return response(message, BigInt(message.id), context);
+  return new Copies<WatchResponse>(response(message, undefined, context), "watchId", ids);
+}
+
+function response(message: WatchMessage, watchId: bigint | undefined, context: Context): Draft<WatchResponse> {
   const header = context.header(message.header);
-  const watchId = BigInt(message.id);
   switch (message.kind) {
     case "created":
       return { header, watchId, created: true };

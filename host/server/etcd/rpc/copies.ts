@@ -8,11 +8,11 @@ export class Copies<Message> {
   /**
    * @param common all fields but that one
    * @param field its name
-   * @param values its value in each answer
+   * @param values its value in each answer. They are taken out as they are sent: a stream that waits still holds its last answer
    */
   constructor(
     readonly common: Draft<Message>,
     readonly field: keyof Message & string,
-    readonly values: readonly number[],
+    readonly values: number[],
   ) {}
 }

@@ -52,9 +52,9 @@ export function* framesOf<Message>(type: MessageType<Message>, copies: Copies<Me
   const common = encode(type, copies.common);
   const head = new Uint8Array(HEAD_BYTES);
   const count = Math.ceil(PIECE_BYTES / (HEAD_BYTES + common.length));
-  for (let first = 0; first < copies.values.length; first += count) {
+  while (copies.values.length > 0) {
     const writer = new Writer();
-    for (const value of copies.values.slice(first, first + count).reverse()) {
+    for (const value of copies.values.splice(0, count).reverse()) {
       const end = writer.written();
       writer.field(field, value);
       writer.raw(common);

@@ -15,7 +15,7 @@ test("copies of a message read like the messages one by one, and come in short p
   const ids = fc.array(fc.oneof(fc.nat(2), fc.maxSafeInteger()), { maxLength: 150, size: "max" });
   const readAlike = fc.property(ids, fc.constantFrom(0, 100, 5000, 20_000), (values, length) => {
     const common = { header: { revision: 7 }, events: [{ kv: { value: Buffer.alloc(length, "ab") } }] };
-    const pieces = [...framesOf(WatchResponse, new Copies<WatchResponse>(common, "watchId", values))];
+    const pieces = [...framesOf(WatchResponse, new Copies<WatchResponse>(common, "watchId", [...values]))];
     const read = new FrameReader(1 << 20).push(Buffer.concat(pieces)).map((one) => decode(WatchResponse, one));
     const hex = (message: typeof common | WatchResponse) => Buffer.from(encode(WatchResponse, message)).toString("hex");
     expect(read.map(hex)).toEqual(values.map((id) => ({ ...common, watchId: BigInt(id) })).map(hex));
@@ -68,10 +68,9 @@ test("messages with the same events are taken together, but none before its watc
   for (let id = 0; id < 3; id++) expect(await next()).toMatchObject({ kind: "created", id });
   const first = await next();
   stream.create(request);
-  expect(stream.alike(first)).toEqual([]);
+  expect(stream.alike(first)).toEqual([0]);
   expect(await next()).toMatchObject({ kind: "created", id: 3 });
-  const second = await next();
-  expect([first.id, second.id, ...stream.alike(second)]).toEqual([0, 1, 2, 3]);
+  expect(stream.alike(await next())).toEqual([1, 2, 3]);
   store.close();
 });
 
