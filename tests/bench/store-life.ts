@@ -5,7 +5,7 @@
  * process, and speak to the store directly.
  */
 
-import { fork } from "node:child_process";
+import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -23,7 +23,6 @@ import type { TxnOperation } from "../../host/server/service/types.js";
 import { TurnWatch } from "./turn-watch.js";
 
 const MAIN = fileURLToPath(new URL("./large-store.js", import.meta.url));
-const READER = fileURLToPath(new URL("./range-reader.js", import.meta.url));
 const HOST = "127.0.0.1";
 const FIRST_PORT = 24_100;
 const VALUE = new Uint8Array(100).fill(118);
@@ -31,10 +30,6 @@ const VALUE = new Uint8Array(100).fill(118);
  * many clients would send at once. */
 const CHANGES = 100;
 const CLIENTS = 4;
-/** Some of them meet a write that takes the disk long. */
-const EVENTS = 250;
-/** Clients of etcd put all watches of a program on one stream. */
-const WATCHES_A_STREAM = 100;
 const MS_PER_S = 1000;
 const MIB = 2 ** 20;
 /** The first keys belong to a lease, and as many after them are deleted at once. */
@@ -51,7 +46,7 @@ const { values } = parseArgs({
     unwatched: { type: "boolean", default: false },
   },
 });
-const [keys, changes, watchers] = [Number(values.keys), Number(values.changes), Number(values.watchers)];
+const [keys, changes] = [Number(values.keys), Number(values.changes)];
 
 function print(what: string, result: string): void {
   process.stdout.write(`${what.padEnd(34)} ${result}\n`);
@@ -123,16 +118,28 @@ function makeNode({ folder, http, raft }: Place): ServingNode {
   });
 }
 
-/** Measures how another process reads all keys. To start one is not part of it. */
-async function measureRead(what: string, url: string): Promise<void> {
-  const reader = fork(READER, [url, String(PREFIX.key), String(PREFIX.end)]);
-  await once(reader, "message");
+/**
+ * Starts a client of all keys in another process, where it waits. This has to happen while the store is empty: after starting a process,
+ * this one has a page fault for each page that it writes again. A server starts no processes.
+ */
+async function startClient(program: string, { http }: Place, ...args: string[]): Promise<ChildProcess> {
+  const range = [String(PREFIX.key), String(PREFIX.end)];
+  const client = fork(new URL(program, import.meta.url), [`http://${HOST}:${http}`, ...range, ...args]);
+  await once(client, "message");
+  return client;
+}
+
+/** Measures the node while a client works, and prints what that reports. */
+async function measureClient(what: string, client: ChildProcess): Promise<void> {
+  const reports: unknown[] = [];
+  client.on("message", (report) => reports.push(report));
   const [code] = await measure(what, () => {
-    const end = once(reader, "exit");
-    reader.send("begin");
+    const end = once(client, "exit");
+    client.send("begin");
     return end;
   });
-  if (code !== 0) throw new Error(`the program that reads a range ended with ${code}`);
+  if (code !== 0) throw new Error(`${what}: the client ended with ${code}`);
+  for (const report of reports) print("", String(report));
 }
 
 /** Resolves when the store answers. */
@@ -151,44 +158,14 @@ function nextTurn(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }
 
-/** Fills `delays` with how long events take to each of many watchers of one prefix. @returns how long the slowest write took; all in ms */
-async function watch(store: KeyService, delays: Float64Array): Promise<number> {
-  let count = 0;
-  let slowest = 0;
-  let put = 0;
-  const watchAll = async (size: number) => {
-    const stream = store.watch();
-    for (let i = 0; i < size; i++) stream.create(PREFIX);
-    for (let events = 0; events < size * EVENTS; ) {
-      const message = await stream.next();
-      if (message?.kind !== "events") continue;
-      events += message.events.length;
-      delays[count++] = performance.now() - put;
-    }
-    stream.close();
-  };
-  const done: Promise<void>[] = [];
-  for (let left = watchers; left > 0; left -= WATCHES_A_STREAM) {
-    done.push(watchAll(Math.min(left, WATCHES_A_STREAM)));
-    await nextTurn();
-  }
-  await new Promise((resolve) => setTimeout(resolve, 1000));
-  for (let event = 1; event <= EVENTS; event++) {
-    put = performance.now();
-    await store.put({ key: keyOf(keys - 1), value: VALUE });
-    slowest = Math.max(slowest, performance.now() - put);
-    while (count < event * watchers) await nextTurn();
-  }
-  await Promise.all(done);
-  return slowest;
-}
-
 function printMemory(): void {
   const [now, most] = [process.memoryUsage.rss() / MIB, process.resourceUsage().maxRSS / 1024];
   print("memory", `${Math.round(now)} MiB, ${Math.round(most)} at most`);
 }
 
 async function fillAndUse(place: Place): Promise<void> {
+  const reader = await startClient("range-reader.js", place);
+  const watchers = await startClient("watchers.js", place, values.watchers);
   const node = makeNode(place);
   const { store } = node;
   await node.start();
@@ -198,17 +175,14 @@ async function fillAndUse(place: Place): Promise<void> {
   // Spread over all keys, and the same in each run; no key comes twice in a transaction.
   await measure(`${changes} changes`, () => fill(store, changes - keys, (number) => (number * 7919) % keys, lease));
   await measure("a range of all keys", () => store.range(PREFIX));
-  await measureRead("the same over gRPC", `http://${HOST}:${place.http}`);
+  await measureClient("the same over gRPC", reader);
   await measure("the same, sorted by revision", () =>
     store.range({ ...PREFIX, limit: 10, sort: { target: "mod", descending: true } }),
   );
   await measure("a hash", () => store.hash());
   await measure("a compaction", () => store.compact(store.status().header.revision, { physical: true }));
-  // To get and clear this memory may take 10 ms, which is not the node's work.
-  const delays = new Float64Array(watchers * EVENTS);
-  const slowest = await measure(`${watchers} watchers of one prefix`, () => watch(store, delays));
-  const p99 = delays.sort()[Math.floor(delays.length * 0.99)] ?? Number.NaN;
-  print("", `p99 ${p99.toFixed(1)} ms from the put to the event; the slowest put took ${slowest.toFixed(1)} ms`);
+  await measureClient(`${values.watchers} watchers over gRPC`, watchers);
+  await store.deleteRange({ key: PREFIX.key });
   await measure(`the end of a lease with ${leased} keys`, async () => {
     await store.leaseRevoke(lease);
     while (store.status().keys > keys - leased) await new Promise((resolve) => setTimeout(resolve, 10));
