@@ -19,6 +19,8 @@ import type { Turns } from "./turns.js";
 const PIECE_BYTES = 128 << 10;
 const STEP_BYTES = 8 << 10;
 const FIRST_BYTES = 512;
+/** Bytes that are fetched from the disk at a time, while the event loop does other work. */
+const PREFETCH_BYTES = 32 * PIECE_BYTES;
 const NO_BYTES = new Uint8Array(0);
 
 export interface PreparedSnapshot extends KeptSnapshot {
@@ -43,7 +45,7 @@ export class StatePreparation {
     const { machine } = this;
     if (info === undefined || !restoresInPieces(machine)) return this.#whole(index);
     const piece = new Uint8Array(Math.min(PIECE_BYTES, info.bytes));
-    const first = this.#read(info, 0, piece);
+    const first = await this.#read(info, 0, piece);
     const parts = splitImage(first);
     if (parts === undefined) throw noConfiguration(index);
     const configuration = parts.configuration.slice();
@@ -103,7 +105,7 @@ export class StatePreparation {
     let size = FIRST_BYTES;
     await this.turns.next();
     for (let at = 0; at < info.bytes; at += PIECE_BYTES) {
-      const bytes = at === 0 ? first : this.#read(info, at, piece);
+      const bytes = at === 0 ? first : await this.#read(info, at, piece);
       for (let from = 0; from < bytes.length; ) {
         if (!this.turns.hasTime()) await this.turns.next();
         sink.write(bytes.subarray(from, from + size));
@@ -114,7 +116,8 @@ export class StatePreparation {
   }
 
   /** Reads the bytes from `at` on into `piece`. */
-  #read({ index }: SnapshotInfo, at: number, piece: Uint8Array): Uint8Array {
+  async #read({ index }: SnapshotInfo, at: number, piece: Uint8Array): Promise<Uint8Array> {
+    if (at % PREFETCH_BYTES === 0) await this.store.prefetch?.(index, at, PREFETCH_BYTES);
     return piece.subarray(0, this.store.read(index, at, piece));
   }
 }

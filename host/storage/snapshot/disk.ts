@@ -11,7 +11,15 @@ import { CheckedFileSystem } from "../wal/checked-file-system.js";
 import type { FileSystem } from "../wal/file-system.js";
 import { NodeFileSystem } from "../wal/node-file-system.js";
 import { SnapshotFile } from "./file.js";
-import { isPartial, partialFile, snapshotFile, snapshotIndex } from "./format.js";
+import {
+  BLOCK_BYTES,
+  blockOffset,
+  isPartial,
+  partialFile,
+  SNAPSHOT_HEADER_BYTES,
+  snapshotFile,
+  snapshotIndex,
+} from "./format.js";
 import type { LoadedSnapshot, SnapshotInfo, SnapshotStore, SnapshotWriter } from "./store.js";
 import { FileWriter } from "./writer.js";
 
@@ -67,6 +75,7 @@ export class DiskSnapshotStore implements SnapshotStore {
   }
 
   async info(index: number): Promise<SnapshotInfo> {
+    await this.fs.prefetch?.(snapshotFile(this.folder, index), 0, SNAPSHOT_HEADER_BYTES);
     const file = this.openFile(index);
     file.close();
     return file.info;
@@ -89,6 +98,12 @@ export class DiskSnapshotStore implements SnapshotStore {
       this.reading = this.openFile(index);
     }
     return this.reading.read(offset, into);
+  }
+
+  async prefetch(index: number, offset: number, length: number): Promise<void> {
+    const from = blockOffset(Math.floor(offset / BLOCK_BYTES));
+    const to = blockOffset(Math.ceil((offset + length) / BLOCK_BYTES));
+    await this.fs.prefetch?.(snapshotFile(this.folder, index), from, to - from);
   }
 
   begin(position: EntryPosition): SnapshotWriter {

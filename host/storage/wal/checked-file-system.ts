@@ -56,6 +56,10 @@ export class CheckedFileSystem implements FileSystem {
     await this.inner.pause?.();
   }
 
+  async prefetch(file: string, at: number, length: number): Promise<void> {
+    await this.inner.prefetch?.(file, at, length);
+  }
+
   list(folder: string): string[] {
     return attempt("list the folder", folder, () => this.inner.list(folder), this.next);
   }

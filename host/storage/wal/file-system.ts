@@ -43,6 +43,8 @@ export interface FileSystem {
   lockWhenFree?(folder: string): Promise<FolderLock>;
   /** Lets other work run before a long read continues. If this method is missing, it continues at once. */
   pause?(): Promise<void>;
+  /** Resolves when these bytes of a file can be read without waiting for the disk. Never rejects. */
+  prefetch?(file: string, at: number, length: number): Promise<void>;
   /** Resolves after a moment, for what need not be written at once. If this method is missing, nothing waits. */
   lull?(): Promise<void>;
   /** The names in a folder, in any order. */

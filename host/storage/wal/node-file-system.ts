@@ -1,6 +1,7 @@
 /**
  * The write-ahead log's file system on Node. Writes and syncs run on libuv's threads, so that they overlap with the
- * event loop. Reads, opening and renaming are synchronous calls that return quickly from the page cache.
+ * event loop. Reads, opening and renaming are synchronous calls that return quickly from the page cache. Recovery
+ * prefetches what it reads, because after a reboot nothing is there.
  */
 
 import * as fs from "node:fs";
@@ -8,6 +9,7 @@ import * as path from "node:path";
 import { codeOf } from "../file-problem.js";
 import { isLocal } from "../local-disk.js";
 import { type LockWaiting, lockFolder, lockFolderWhenFree } from "../lock/folder-lock.js";
+import { prefetch } from "../prefetch.js";
 import { removeFile } from "../remove-file.js";
 import type { FileSystem, FolderLock, OpenMode, WalFile } from "./file-system.js";
 import { readWhole, writeWhole } from "./whole.js";
@@ -49,6 +51,10 @@ export class NodeFileSystem implements FileSystem {
 
   pause(): Promise<void> {
     return new Promise((resolve) => setImmediate(resolve));
+  }
+
+  prefetch(file: string, at: number, length: number): Promise<void> {
+    return prefetch(file, at, length);
   }
 
   lull(): Promise<void> {

@@ -48,7 +48,9 @@ export interface RecoveredLog {
 
 /** @returns the log in the folder; undefined if there is no segment in it. */
 export async function recover(fs: FileSystem, folder: string): Promise<RecoveredLog | undefined> {
-  const headers = listSegments(fs, folder).map((number) => readHeader(fs, segmentFile(folder, number), number));
+  const headers: SegmentHeader[] = [];
+  for (const number of listSegments(fs, folder))
+    headers.push(await readHeader(fs, segmentFile(folder, number), number));
   const replay = new Replay();
   const window = new FileWindow();
   let recovered: RecoveredLog | undefined;
@@ -60,6 +62,7 @@ export async function recover(fs: FileSystem, folder: string): Promise<Recovered
       replay.begin(segment, header.state);
       const next = headers[i + 1];
       const limit = next === undefined ? file.size() : next.previousLength;
+      await fs.prefetch?.(segment.file, 0, limit);
       const { batch, end } = await scan(fs, replay, window, segment, limit);
       segment.end = end;
       segment.durable = end;
@@ -120,7 +123,8 @@ function listSegments(fs: FileSystem, folder: string): number[] {
   return numbers;
 }
 
-function readHeader(fs: FileSystem, name: string, number: number): SegmentHeader {
+async function readHeader(fs: FileSystem, name: string, number: number): Promise<SegmentHeader> {
+  await fs.prefetch?.(name, 0, SEGMENT_HEADER_BYTES);
   const file = fs.open(name, "read");
   try {
     const bytes = new Uint8Array(SEGMENT_HEADER_BYTES);
