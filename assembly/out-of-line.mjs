@@ -15,7 +15,7 @@ const OUT_OF_LINE = {
   "raft/events": ["note"],
   "raft/outbox": ["shrinkForWitness"],
   "raft/progress": ["adaptCredit", "forgetFlight"],
-  "raft/quorum": ["contactLimit", "quorumAgrees"],
+  "raft/quorum": ["contactLimit"],
   "raft/reads": ["requestRound"],
   "raft/role": ["clearDue", "patience", "setRole"],
   "raft/snapshot": ["needsSnapshot"],

@@ -44,7 +44,7 @@ function continuesLog(n: Node, append: Append): bool {
 
 /** Whether this Append would change a committed entry. */
 export function appendContradicts(n: Node, header: Header, append: Append): bool {
-  if (continuesLog(n, append) || append.prevIndex > n.commit) return false;
+  if ((append.prevIndex > n.commit) | continuesLog(n, append)) return false;
   if (hasOtherTerm(n, append.prevIndex, append.prevTerm)) return true;
   let entry = firstEntry(header);
   for (let i: u32 = 0; i < append.count; i++) {
@@ -118,7 +118,7 @@ function noteEcho(peer: Peer, round: u64, sent: u64): void {
 
 /** Whether the log contains the entry before the message's first one. Every later leader has all committed entries. */
 function fits(n: Node, append: Append): bool {
-  return continuesLog(n, append) || append.prevIndex <= n.commit || hasTerm(n, append.prevIndex, append.prevTerm);
+  return (append.prevIndex <= n.commit) | continuesLog(n, append) || hasTerm(n, append.prevIndex, append.prevTerm);
 }
 
 /** Marks a rejection as due, with a hint where the logs may agree: entries after that place have terms above that of the
@@ -157,7 +157,7 @@ function take(n: Node, header: Header, append: Append): u64 {
   let entry = firstEntry(header);
   let index = append.prevIndex;
   // Entries that the log already contains stay.
-  while (index < n.last && changetype<usize>(entry) != end) {
+  while ((changetype<usize>(entry) != end) & (index < n.last)) {
     index++;
     if (conflicts(n, index, entry)) {
       if (!truncate(n, index)) return n.commit;

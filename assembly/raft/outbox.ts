@@ -40,12 +40,11 @@ export function flushMessages<Sink extends Effects>(n: Node): i32 {
   n.sharedLength = 0;
   const dueToAll = n.dueToAll;
   n.dueToAll = 0;
-  const self = planOf(n).id;
   for (let i = n.members, peer = peerAt(n, 0); i != 0; i--, peer = nextPeer(peer)) {
     const due = peer.due | dueToAll;
     if (due == 0) continue;
     peer.due = 0;
-    if (peer.id == self) continue;
+    if (peer.id == planOf(n).id) continue;
     if ((due & ~(Due.APPEND | Due.HEARTBEAT)) != 0) flushAnswers<Sink>(n, peer, due);
     if (((due & (Due.APPEND | Due.HEARTBEAT)) == 0) | (n.role != Role.LEADER)) continue;
     const status = sendAppends<Sink>(n, peer, (due & Due.HEARTBEAT) != 0);

@@ -99,13 +99,13 @@ function quorumReached(n: Node, question: u32, best: u64, since: u64): u64 {
 }
 
 /** One copy of that for all questions but HOLDS, which every commit asks. */
-function askQuorum(n: Node, question: u32, best: u64, since: u64): u64 {
-  return quorumReached(n, question, best, since);
+function askQuorum(n: Node, question: u32, since: u64): u64 {
+  return quorumReached(n, question, 0, since);
 }
 
 /** Whether a quorum answers yes. */
 function quorumAgrees(n: Node, question: u32, since: u64): bool {
-  return askQuorum(n, question, 0, since) != 0;
+  return askQuorum(n, question, since) != 0;
 }
 
 /** The highest index that is durable on a quorum, but at least the commit index. */
@@ -115,7 +115,7 @@ export function quorumMatch(n: Node): u64 {
 
 /** The highest heartbeat round that a quorum has acknowledged, but at least the highest one known so far. */
 export function quorumRound(n: Node): u64 {
-  return askQuorum(n, Question.CONFIRMED, n.roundConfirmed, 0);
+  return max(n.roundConfirmed, askQuorum(n, Question.CONFIRMED, 0));
 }
 
 /** The time `ms` milliseconds ago, but at least 0. */

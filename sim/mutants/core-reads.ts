@@ -9,8 +9,8 @@ export const READ_MUTANTS: readonly Mutant[] = [
     name: "read-without-a-round",
     rule: "A read is answered after a round of heartbeats that began after it came in.",
     file: "assembly/raft/quorum.ts",
-    text: "askQuorum(n, Question.CONFIRMED, n.roundConfirmed, 0)",
-    instead: "askQuorum(n, Question.CONFIRMED, n.round, 0)",
+    text: "max(n.roundConfirmed, askQuorum(",
+    instead: "max(n.round, askQuorum(",
   },
   {
     name: "read-by-the-round-before",
