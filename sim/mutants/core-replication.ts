@@ -48,7 +48,7 @@ export const REPLICATION_MUTANTS: readonly Mutant[] = [
     name: "append-without-a-match",
     rule: "Entries are appended only after one that equals the leader's.",
     file: APPEND,
-    text: "return continuesLog(n, append) || append.prevIndex <= n.commit || hasTerm(n, append.prevIndex, append.prevTerm);",
+    text: "return (append.prevIndex <= n.commit) | continuesLog(n, append) || hasTerm(n, append.prevIndex, append.prevTerm);",
     instead: "return append.prevIndex <= n.last;",
   },
   {
