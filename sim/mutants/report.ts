@@ -34,11 +34,11 @@ export function outcomeOf(mutant: Mutant, kind: Outcome["kind"], findings: Reado
   };
 }
 
-/** The median of some numbers, that of an even number of them rounded; 0 if there are none. */
+/** The median of some numbers; 0 if there are none. */
 export function median(numbers: readonly number[]): number {
   const sorted = [...numbers].sort((a, b) => a - b);
   const upper = sorted[sorted.length >> 1] ?? 0;
-  return sorted.length % 2 === 1 ? upper : Math.round(((sorted[(sorted.length >> 1) - 1] ?? 0) + upper) / 2);
+  return sorted.length % 2 === 1 ? upper : ((sorted[(sorted.length >> 1) - 1] ?? 0) + upper) / 2;
 }
 
 function secondsOf(ms: number): string {
@@ -114,7 +114,7 @@ function figuresOfCheck(check: CheckName, outcomes: readonly Outcome[]): CheckFi
 }
 
 function timesOf(times: readonly number[]): { medianMs: number; longestMs: number } {
-  return { medianMs: median(times), longestMs: Math.max(0, ...times) };
+  return { medianMs: Math.round(median(times)), longestMs: Math.max(0, ...times) };
 }
 
 /** The figures, for a person. */

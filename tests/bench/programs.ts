@@ -1,4 +1,4 @@
-/** What the comparisons share: programs in other languages, whose sources are under tests/bench/, and medians. */
+/** What the comparisons share: programs in other languages, whose sources are under tests/bench/. */
 
 import { spawnSync } from "node:child_process";
 import { mkdirSync } from "node:fs";
@@ -38,9 +38,4 @@ export function build(folder: string, tool: Tool, args: readonly string[]): void
   mkdirSync(BUILT, { recursive: true });
   const { status } = spawnSync(tool, args, { cwd: ROOT + sources, stdio: ["ignore", "inherit", "inherit"] });
   if (status !== 0) throw new BenchError(`${tool} could not build ${sources}: see its messages above`);
-}
-
-export function median(values: readonly number[]): number {
-  const sorted = values.toSorted((a, b) => a - b);
-  return ((sorted[(sorted.length - 1) >> 1] ?? 0) + (sorted[sorted.length >> 1] ?? 0)) / 2;
 }

@@ -6,7 +6,8 @@
 
 import { spawnSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
-import { BenchError, BUILT, build, expectTools, median } from "../programs.js";
+import { median } from "../../../sim/mutants/report.js";
+import { BenchError, BUILT, build, expectTools } from "../programs.js";
 
 const METALRAFT = fileURLToPath(new URL("metalraft.js", import.meta.url));
 

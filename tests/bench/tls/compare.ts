@@ -12,7 +12,8 @@ import { LOOPBACK, settlePlan } from "../../../host/cli/cluster-folder.js";
 import { ClusterRun } from "../../../host/cli/cluster-run.js";
 import { makeTemporaryFolder, removeTemporary } from "../../../host/cli/temporary-folder.js";
 import { reasonOf } from "../../../host/storage/file-problem.js";
-import { BenchError, BUILT, build, expectTools, median } from "../programs.js";
+import { median } from "../../../sim/mutants/report.js";
+import { BenchError, BUILT, build, expectTools } from "../programs.js";
 
 const LOAD = `${BUILT}/tls-load`;
 const PROTOCOLS = ["gRPC", "HTTP/2", "HTTP/1.1"];
