@@ -158,6 +158,11 @@ test("pods with data start without Kubernetes, and one without answers its probe
   expect(await pods.ask(3, "/healthz")).toBe("ok\n");
   await pods.end(3);
   expect(await pods.voters(3)).toEqual(before);
+  // Pod 0 knew the members all the time, while this one may still be starting.
+  await eventually(
+    "pod 1 to be ready",
+    async () => (await fetch(`http://${pods.http(1)}/readyz`).catch(() => undefined))?.ok || undefined,
+  );
   await pods.put(1, "written", "without Kubernetes");
 });
 
