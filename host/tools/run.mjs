@@ -15,7 +15,8 @@ const USAGE = `usage: node host/tools/run.mjs <task> [arguments]
   cli [arguments]       build, then run the metalraft command
   bench [arguments]     build, then run its benchmarks; with --instructions, count the core's instructions by function;
                         with --peers, compare a commit with raft-rs and etcd/raft; with --tls, clusters with and without TLS;
-                        with --store [--keys n] [--changes n] [--watchers n], fill a large store and measure it
+                        with --store [--keys n] [--changes n] [--bytes n] [--watchers n], fill a large store and measure it;
+                        with --follower [--keys n], let a follower catch up with a large store
   test [part ...]       build, then run the tests, or the named parts of them; with --all also what takes long:
                         every engine, whole searches, more random runs
   build                 compile the core and the TypeScript and bundle the command, as far as they are stale
@@ -27,6 +28,18 @@ const USAGE = `usage: node host/tools/run.mjs <task> [arguments]
   reference             write the pages of the library's reference to build/reference/
   package-smoke         pack the npm package, install it in a temporary folder and use it
 `;
+
+/**
+ * Flags of `bench` that the command does not have, with their programs in tests/bench/.
+ * @type {Readonly<Record<string, string>>}
+ */
+const BENCHMARKS = {
+  "--follower": "follower",
+  "--instructions": "main",
+  "--peers": "main",
+  "--store": "large-store",
+  "--tls": "main",
+};
 
 /** How often to look whether npm is still there, in ms. */
 const NPM_CHECK_INTERVAL = 500;
@@ -77,15 +90,15 @@ const TASKS = {
     await becomeCli(args);
   },
   async bench(args) {
-    const own = args.find((argument) => ["--instructions", "--peers", "--store", "--tls"].includes(argument));
+    const own = args.find((argument) => Object.hasOwn(BENCHMARKS, argument));
     if (own === undefined) return becomeCli(["bench", ...args]);
     const rest = args.filter((argument) => argument !== own);
-    if (own !== "--store" && rest.length > 0) throw new Error(`${own} takes no other arguments`);
+    const program = BENCHMARKS[own];
+    if (program === "main" && rest.length > 0) throw new Error(`${own} takes no other arguments`);
     const { buildOrThrow } = await import("./build.mjs");
     await buildOrThrow();
     const { runNode } = await import("./process.mjs");
-    const [program, given] = own === "--store" ? ["large-store", rest] : ["main", [own]];
-    process.exitCode = (await runNode(`dist/tests/bench/${program}.js`, given)).status;
+    process.exitCode = (await runNode(`dist/tests/bench/${program}.js`, program === "main" ? [own] : rest)).status;
   },
   async test(args) {
     const { test } = await import("./test.mjs");

@@ -12,34 +12,31 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
-import { pino } from "#included/pino";
-import { findFreePorts } from "../../host/cli/ports.js";
-import { ServingNode } from "../../host/cli/serving-node.js";
-import { DEFAULT_SNAPSHOT_BYTES, DEFAULT_SNAPSHOT_ENTRIES } from "../../host/node/options.js";
-import { Turns } from "../../host/node/turns.js";
-import { DEFAULT_HISTORY_BYTES, DEFAULT_QUOTA_BYTES } from "../../host/server/service/limits.js";
-import type { KeyService } from "../../host/server/service/store-service.js";
-import type { TxnOperation } from "../../host/server/service/types.js";
-import { TurnWatch } from "./turn-watch.js";
+import {
+  answering,
+  fill,
+  findPlaces,
+  HOST,
+  keyOf,
+  MS_PER_S,
+  makeNode,
+  memoryText,
+  type Place,
+  PREFIX,
+  print,
+} from "./store-node.js";
+import { TurnWatch, turnText } from "./turn-watch.js";
 
 const MAIN = fileURLToPath(new URL("./large-store.js", import.meta.url));
-const HOST = "127.0.0.1";
-const FIRST_PORT = 24_100;
-const VALUE = new Uint8Array(100).fill(118);
-/** Changes in a transaction, and transactions under way at a time: the disk is not what is measured, and neither is a turn with more changes than
- * many clients would send at once. */
-const CHANGES = 100;
-const CLIENTS = 4;
-const MS_PER_S = 1000;
-const MIB = 2 ** 20;
 /** The first keys belong to a lease, and as many after them are deleted at once. */
 const LEASED = 0.1;
-const PREFIX = { key: Buffer.from("key/"), end: Buffer.from("key0") } as const;
 
 const { values } = parseArgs({
   options: {
     keys: { type: "string", default: "1000000" },
     changes: { type: "string", default: "10000000" },
+    /** Of a value. */
+    bytes: { type: "string", default: "100" },
     watchers: { type: "string", default: "10000" },
     /** For the processes that start again: where, and whether without watching the turns, which takes a tenth of the time. */
     restart: { type: "string" },
@@ -47,15 +44,10 @@ const { values } = parseArgs({
   },
 });
 const [keys, changes] = [Number(values.keys), Number(values.changes)];
-
-function print(what: string, result: string): void {
-  process.stdout.write(`${what.padEnd(34)} ${result}\n`);
-}
+const value = new Uint8Array(Number(values.bytes)).fill(118);
 
 const leased = keys * LEASED;
 const turns = new TurnWatch();
-/** Clients far away would not all come in the same turn. */
-const clients = new Turns();
 
 async function measure<Result>(what: string, work: () => Promise<Result>): Promise<Result> {
   // What came before belongs to a turn that has ended.
@@ -67,55 +59,9 @@ async function measure<Result>(what: string, work: () => Promise<Result>): Promi
   const seconds = ((performance.now() - begun) / MS_PER_S).toFixed(1);
   // The collector's pauses are reported a turn later.
   await new Promise((resolve) => setTimeout(resolve, 1));
-  const { collector, cpu, longest, total } = turns.take();
-  print(
-    what,
-    `${seconds.padStart(7)} s, ${(total / MS_PER_S).toFixed(1)} of CPU   longest turn ${longest.toFixed(1)} ms ` +
-      `(${cpu.toFixed(1)} of CPU, the collector ${collector.toFixed(1)})`,
-  );
+  const report = turns.take();
+  print(what, `${seconds.padStart(7)} s, ${(report.total / MS_PER_S).toFixed(1)} of CPU   ${turnText(report)}`);
   return result;
-}
-
-/** Sets the keys with these numbers, some at a time. */
-async function fill(store: KeyService, count: number, keyAt: (number: number) => number, lease: bigint): Promise<void> {
-  let next = 0;
-  const client = async () => {
-    while (next < count) {
-      await clients.next();
-      const success: TxnOperation[] = [];
-      for (; next < count && success.length < CHANGES; next++) {
-        const key = keyAt(next);
-        const put = { key: keyOf(key), value: VALUE, lease: key < leased ? lease : 0n };
-        success.push({ kind: "put", request: put });
-      }
-      await store.txn({ compare: [], success, failure: [] });
-    }
-  };
-  await Promise.all(Array.from({ length: CLIENTS }, client));
-}
-
-function keyOf(number: number): Uint8Array {
-  return Buffer.from(`key/${String(number).padStart(10, "0")}`);
-}
-
-interface Place {
-  readonly folder: string;
-  readonly raft: number;
-  readonly http: number;
-}
-
-function makeNode({ folder, http, raft }: Place): ServingNode {
-  return new ServingNode({
-    ...{ id: 1, cluster: 0xbe7cn, data: folder, origin: "first", join: [], boards: undefined },
-    members: [{ id: 1, priority: 0, witness: false, raft: `${HOST}:${raft}`, http: `${HOST}:${http}` }],
-    ...{ listen: { host: HOST, port: raft }, http: { host: HOST, port: http } },
-    log: pino({ level: "warn" }),
-    onLeader: () => undefined,
-    calledOff: new AbortController().signal,
-    ...{ electionTimeout: 1000, electionJitter: 100, heartbeat: 100, requestTimeout: 600_000, keepEntries: 1000 },
-    ...{ snapshotEntries: DEFAULT_SNAPSHOT_ENTRIES, snapshotBytes: DEFAULT_SNAPSHOT_BYTES },
-    ...{ leaseDrift: 0, quiesceRounds: 0, historyBytes: DEFAULT_HISTORY_BYTES, quotaBytes: DEFAULT_QUOTA_BYTES },
-  });
 }
 
 /**
@@ -142,25 +88,8 @@ async function measureClient(what: string, client: ChildProcess): Promise<void> 
   for (const report of reports) print("", String(report));
 }
 
-/** Resolves when the store answers. */
-async function answering(store: KeyService): Promise<void> {
-  for (;;) {
-    try {
-      await store.range({ ...PREFIX, countOnly: true });
-      return;
-    } catch {
-      await new Promise((resolve) => setTimeout(resolve, 10));
-    }
-  }
-}
-
 function nextTurn(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
-}
-
-function printMemory(): void {
-  const [now, most] = [process.memoryUsage.rss() / MIB, process.resourceUsage().maxRSS / 1024];
-  print("memory", `${Math.round(now)} MiB, ${Math.round(most)} at most`);
 }
 
 async function fillAndUse(place: Place): Promise<void> {
@@ -171,9 +100,10 @@ async function fillAndUse(place: Place): Promise<void> {
   await node.start();
   await answering(store);
   const { id: lease } = await store.leaseGrant({ ttl: 3600 });
-  await measure(`${keys} keys`, () => fill(store, keys, (number) => number, lease));
+  const putOf = (key: number) => ({ key: keyOf(key), value, lease: key < leased ? lease : 0n });
+  await measure(`${keys} keys`, () => fill(store, keys, putOf));
   // Spread over all keys, and the same in each run; no key comes twice in a transaction.
-  await measure(`${changes} changes`, () => fill(store, changes - keys, (number) => (number * 7919) % keys, lease));
+  await measure(`${changes} changes`, () => fill(store, changes - keys, (number) => putOf((number * 7919) % keys)));
   await measure("a range of all keys", () => store.range(PREFIX));
   await measureClient("the same over gRPC", reader);
   await measure("the same, sorted by revision", () =>
@@ -189,7 +119,7 @@ async function fillAndUse(place: Place): Promise<void> {
   });
   const range = { key: keyOf(leased), end: keyOf(2 * leased) };
   await measure(`a deletion of ${leased} keys`, () => store.deleteRange(range));
-  printMemory();
+  print("memory", memoryText());
   await measure("stop", () => node.stop({ handOver: false }));
 }
 
@@ -205,7 +135,7 @@ async function restart(place: Place): Promise<void> {
     const begun = performance.now();
     await work();
     print("restart", `${((performance.now() - begun) / MS_PER_S).toFixed(1).padStart(7)} s`);
-    printMemory();
+    print("memory", memoryText());
   } else await measure("another one, watched", work);
   const { count } = await node.store.range({ ...PREFIX, countOnly: true });
   const left = keys - 2 * leased;
@@ -216,8 +146,8 @@ async function restart(place: Place): Promise<void> {
 if (values.restart === undefined) {
   const folder = mkdtempSync(join(tmpdir(), "metalraft-store-"));
   try {
-    const [raft = 0, http = 0] = await findFreePorts(HOST, FIRST_PORT, 2);
-    const place = { folder, raft, http };
+    const [place] = await findPlaces(folder, 1);
+    if (place === undefined) throw new Error("there is no place for the node");
     await fillAndUse(place);
     const given = ["--keys", values.keys, "--restart", JSON.stringify(place)];
     for (const watching of [["--unwatched"], []]) {

@@ -64,6 +64,10 @@ export interface TurnReport {
   readonly total: number;
 }
 
+export function turnText({ collector, cpu, longest }: TurnReport): string {
+  return `longest turn ${longest.toFixed(1)} ms (${cpu.toFixed(1)} of CPU, the collector ${collector.toFixed(1)})`;
+}
+
 interface Turn {
   readonly begun: number;
   readonly ended: number;

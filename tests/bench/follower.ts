@@ -1,0 +1,117 @@
+/**
+ * `npm run bench -- --follower`: a follower has missed writes to a large store, and catches up: first by the log, then by a snapshot.
+ * It has its own old state then, and the leader's files are not in the page cache. The third member is a witness.
+ */
+
+import { type ChildProcess, fork, spawnSync } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { parseArgs } from "node:util";
+import { serverOptions } from "../../host/cli/engine-options.js";
+import type { Order } from "./follower-node.js";
+import { findPlaces, HOST, MIB, MS_PER_S, type Place, print } from "./store-node.js";
+
+/** The part of the keys that is written again while the follower is away. */
+const MISSED = 0.15;
+
+const { values } = parseArgs({ options: { keys: { type: "string", default: "1000000" } } });
+const keys = Number(values.keys);
+
+class Member {
+  #process: ChildProcess | undefined;
+
+  constructor(
+    readonly place: Place,
+    private readonly members: readonly Place[],
+  ) {}
+
+  async start(): Promise<void> {
+    this.#process = fork(new URL("./follower-node.js", import.meta.url), { execArgv: serverOptions() });
+    await this.#answer();
+    await this.order({ kind: "start", own: this.place, members: this.members });
+  }
+
+  order(order: Order): Promise<string> {
+    this.#process?.send(order);
+    return this.#answer();
+  }
+
+  async kill(): Promise<void> {
+    const child = this.#process;
+    this.#process = undefined;
+    if (child?.kill("SIGKILL") === true) await once(child, "exit");
+  }
+
+  async snapshot(): Promise<void> {
+    const answer = await fetch(`http://${HOST}:${this.place.http}/v1/snapshot`, { method: "POST" });
+    if (!answer.ok) throw new Error(`node ${this.place.id} took no snapshot: ${await answer.text()}`);
+  }
+
+  /** Takes its files out of the page cache. That needs GNU's dd. @returns whether it has worked */
+  evict(): boolean {
+    const { folder } = this.place;
+    const evict = (name: string) => spawnSync("dd", [`if=${join(folder, name)}`, "iflag=nocache", "count=0"]).status;
+    return readdirSync(folder).every((name) => evict(name) === 0);
+  }
+
+  #answer(): Promise<string> {
+    return new Promise((resolve, reject) => {
+      const ended = () => reject(new Error(`node ${this.place.id} has ended: see its messages above`));
+      this.#process?.once("exit", ended).once("message", (answer) => {
+        this.#process?.off("exit", ended);
+        resolve(String(answer));
+      });
+    });
+  }
+}
+
+/** The follower starts, and is watched together with the leader until it has all keys. */
+async function catchUp(what: string, leader: Member, follower: Member): Promise<void> {
+  const isCold = leader.evict();
+  await leader.order({ kind: "watch" });
+  await follower.start();
+  await follower.order({ kind: "watch" });
+  const begun = performance.now();
+  const count = Number(await follower.order({ kind: "catch up" }));
+  const seconds = ((performance.now() - begun) / MS_PER_S).toFixed(1);
+  if (count !== keys) throw new Error(`the follower has ${count} of ${keys} keys`);
+  print(what, `${seconds} s after its start${isCold ? "" : "; the leader's files may be in the page cache"}`);
+  print("  the follower", await follower.order({ kind: "report" }));
+  print("  the leader", await leader.order({ kind: "report" }));
+}
+
+async function measure(leader: Member, follower: Member, witness: Member): Promise<void> {
+  await Promise.all([leader, follower, witness].map((member) => member.start()));
+  await leader.order({ kind: "catch up" });
+  await leader.order({ kind: "fill", keys });
+  await follower.order({ kind: "catch up" });
+  await Promise.all([leader.snapshot(), follower.snapshot()]);
+  const status = await fetch(`http://${HOST}:${leader.place.http}/v3/maintenance/status`, {
+    method: "POST",
+    body: "{}",
+  });
+  const { dbSize } = (await status.json()) as { readonly dbSize: string };
+  print(`${keys} keys`, `${Math.round(Number(dbSize) / MIB)} MiB`);
+  for (const way of ["the log", "a snapshot"]) {
+    await follower.kill();
+    await leader.order({ kind: "fill", keys: keys * MISSED });
+    if (way === "a snapshot") await leader.snapshot();
+    await catchUp(`caught up by ${way}`, leader, follower);
+  }
+}
+
+const folder = mkdtempSync(join(tmpdir(), "metalraft-follower-"));
+const places = (await findPlaces(folder, 3)).map((place, i) => ({
+  ...place,
+  priority: i === 0 ? 1 : 0,
+  witness: i === 2,
+}));
+const members = places.map((place) => new Member(place, places));
+try {
+  await measure(...(members as [Member, Member, Member]));
+} finally {
+  await Promise.all(members.map((member) => member.kill()));
+  rmSync(folder, { recursive: true, force: true });
+}

@@ -1,0 +1,99 @@
+/** What the benchmarks of a large store share: nodes as `metalraft serve` runs them, and clients in their process. */
+
+import { join } from "node:path";
+import { pino } from "#included/pino";
+import { findFreePorts } from "../../host/cli/ports.js";
+import { ServingNode } from "../../host/cli/serving-node.js";
+import { DEFAULT_SNAPSHOT_BYTES, DEFAULT_SNAPSHOT_ENTRIES } from "../../host/node/options.js";
+import { Turns } from "../../host/node/turns.js";
+import { DEFAULT_HISTORY_BYTES, DEFAULT_QUOTA_BYTES } from "../../host/server/service/limits.js";
+import type { KeyService } from "../../host/server/service/store-service.js";
+import type { PutRequest, TxnOperation } from "../../host/server/service/types.js";
+
+export const HOST = "127.0.0.1";
+export const MS_PER_S = 1000;
+export const MIB = 2 ** 20;
+/** All keys. */
+export const PREFIX = { key: Buffer.from("key/"), end: Buffer.from("key0") } as const;
+
+const FIRST_PORT = 24_100;
+/** Changes in a transaction, and transactions under way at a time: the disk is not what is measured, and neither is a turn with more changes than
+ * many clients would send at once. */
+const CHANGES = 100;
+const CLIENTS = 4;
+
+/** Clients far away would not all come in the same turn. */
+const clients = new Turns();
+
+export interface Place {
+  readonly id: number;
+  readonly folder: string;
+  readonly raft: number;
+  readonly http: number;
+  readonly priority?: number;
+  readonly witness?: boolean;
+}
+
+/** Folders and ports for nodes with ids from 1 on. */
+export async function findPlaces(folder: string, count: number): Promise<Place[]> {
+  const ports = await findFreePorts(HOST, FIRST_PORT, 2 * count);
+  return Array.from({ length: count }, (_, i) => {
+    const [raft = 0, http = 0] = ports.slice(2 * i);
+    return { id: i + 1, folder: join(folder, String(i + 1)), raft, http };
+  });
+}
+
+export function makeNode(own: Place, members: readonly Place[] = [own]): ServingNode {
+  return new ServingNode({
+    ...{ id: own.id, cluster: 0xbe7cn, data: own.folder, origin: "first", join: [], boards: undefined },
+    members: members.map(({ http, id, priority = 0, raft, witness = false }) => {
+      return { id, priority, witness, raft: `${HOST}:${raft}`, http: `${HOST}:${http}` };
+    }),
+    ...{ listen: { host: HOST, port: own.raft }, http: { host: HOST, port: own.http } },
+    log: pino({ level: "error" }),
+    onLeader: () => undefined,
+    calledOff: new AbortController().signal,
+    ...{ electionTimeout: 1000, electionJitter: 100, heartbeat: 100, requestTimeout: 600_000 },
+    ...{ snapshotEntries: DEFAULT_SNAPSHOT_ENTRIES, snapshotBytes: DEFAULT_SNAPSHOT_BYTES, keepEntries: 1000 },
+    ...{ leaseDrift: 0, quiesceRounds: 0, historyBytes: DEFAULT_HISTORY_BYTES, quotaBytes: DEFAULT_QUOTA_BYTES },
+  });
+}
+
+export function keyOf(number: number): Uint8Array {
+  return Buffer.from(`key/${String(number).padStart(10, "0")}`);
+}
+
+/** Makes `count` puts, some at a time. */
+export async function fill(store: KeyService, count: number, putAt: (number: number) => PutRequest): Promise<void> {
+  let next = 0;
+  const client = async () => {
+    while (next < count) {
+      await clients.next();
+      const success: TxnOperation[] = [];
+      for (; next < count && success.length < CHANGES; next++) success.push({ kind: "put", request: putAt(next) });
+      await store.txn({ compare: [], success, failure: [] });
+    }
+  };
+  await Promise.all(Array.from({ length: CLIENTS }, client));
+}
+
+/** Resolves when the store answers. @returns the number of its keys */
+export async function answering(store: KeyService): Promise<number> {
+  for (;;) {
+    try {
+      return (await store.range({ ...PREFIX, countOnly: true })).count;
+    } catch {
+      await new Promise((resolve) => setTimeout(resolve, 10));
+    }
+  }
+}
+
+/** Of this process. */
+export function memoryText(): string {
+  const [now, most] = [process.memoryUsage.rss() / MIB, process.resourceUsage().maxRSS / 1024];
+  return `${Math.round(now)} MiB, ${Math.round(most)} at most`;
+}
+
+export function print(what: string, result: string): void {
+  process.stdout.write(`${what.padEnd(34)} ${result}\n`);
+}
