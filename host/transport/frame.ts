@@ -12,6 +12,7 @@
  */
 
 import { crc32c } from "@node-rs/crc32";
+import { SPARE_BUFFERS } from "../spare-buffers.js";
 
 export const FRAME_HEADER_BYTES = 12;
 /** What a frame adds to its payload: header and kind. */
@@ -138,20 +139,25 @@ export class FrameDecoder {
     }
     this.#held = 0;
     this.#deliver(this.#partial, 0, wanted);
-    if (this.#partial.length > MAX_KEPT_PARTIAL_BYTES) this.#partial = new Uint8Array(0);
+    if (this.#partial.length > MAX_KEPT_PARTIAL_BYTES) this.#collectIn(new Uint8Array(0));
     return next;
   }
 
   #hold(chunk: Uint8Array, at: number, count: number): number {
     const needed = this.#held + count;
     if (needed > this.#partial.length) {
-      const larger = new Uint8Array(Math.max(needed, 2 * this.#partial.length, MIN_PARTIAL_BYTES));
-      larger.set(this.#partial.subarray(0, this.#held));
-      this.#partial = larger;
+      this.#collectIn(SPARE_BUFFERS.take(Math.max(needed, 2 * this.#partial.length, MIN_PARTIAL_BYTES)));
     }
     this.#partial.set(chunk.subarray(at, at + count), this.#held);
     this.#held = needed;
     return at + count;
+  }
+
+  /** Moves what is held to another buffer. */
+  #collectIn(buffer: Uint8Array<ArrayBuffer>): void {
+    buffer.set(this.#partial.subarray(0, this.#held));
+    SPARE_BUFFERS.give(this.#partial);
+    this.#partial = buffer;
   }
 
   #acceptsHeader(bytes: Uint8Array, at: number): boolean {

@@ -7,6 +7,7 @@
  * in one write, and their bytes are copied only once, from the core's memory into the slab.
  */
 
+import { SPARE_BUFFERS } from "../spare-buffers.js";
 import { FRAME_OVERHEAD_BYTES, frameSizeAt, writeFrame } from "./frame.js";
 
 /** Size of a slab, which is what one write carries when much is waiting. Large enough that the cost of the system call
@@ -81,7 +82,7 @@ export class SendQueue {
 
   /** Returns a batch after its bytes have been written and nobody reads them any longer. */
   recycle(batch: Batch): void {
-    this.#keepSpare(batch.bytes.buffer);
+    this.#keepSpare(batch.bytes);
   }
 
   /** Drops everything. @returns how many messages that were. */
@@ -103,7 +104,7 @@ export class SendQueue {
     this.#bytes -= size;
     if (slab.messages > 0) return;
     this.#slabs.shift();
-    this.#keepSpare(slab.buffer.buffer);
+    this.#keepSpare(slab.buffer);
   }
 
   #slabWithRoom(size: number): Slab {
@@ -114,12 +115,13 @@ export class SendQueue {
     return slab;
   }
 
-  #keepSpare(buffer: ArrayBufferLike): void {
-    if (buffer.byteLength === SLAB_BYTES) this.#spare = new Uint8Array(buffer);
+  #keepSpare(bytes: Uint8Array): void {
+    if (bytes.buffer.byteLength === SLAB_BYTES) this.#spare = new Uint8Array(bytes.buffer);
+    else SPARE_BUFFERS.give(bytes);
   }
 
   #freeBuffer(size: number): Uint8Array {
-    if (size > SLAB_BYTES) return new Uint8Array(size);
+    if (size > SLAB_BYTES) return SPARE_BUFFERS.take(size);
     const spare = this.#spare ?? new Uint8Array(SLAB_BYTES);
     this.#spare = undefined;
     return spare;

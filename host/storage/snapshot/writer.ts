@@ -3,6 +3,7 @@
  * files are not touched before that one step.
  */
 
+import { SPARE_BUFFERS } from "../../spare-buffers.js";
 import type { EntryPosition } from "../../traits/machine.js";
 import type { FileSystem, WalFile } from "../wal/file-system.js";
 import {
@@ -50,11 +51,13 @@ export class FileWriter implements SnapshotWriter {
   ) {}
 
   write(bytes: Uint8Array): Promise<void> {
-    const copy = bytes.slice();
+    const copy = SPARE_BUFFERS.take(bytes.length);
+    copy.set(bytes);
     this.waiting += copy.length;
     return this.enqueue(async () => {
       await this.append(copy);
       this.waiting -= copy.length;
+      SPARE_BUFFERS.give(copy);
     });
   }
 

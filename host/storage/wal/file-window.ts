@@ -3,10 +3,11 @@
  * a file of any size needs only as much memory as its largest record.
  */
 
+import { SPARE_BUFFERS } from "../../spare-buffers.js";
 import type { WalFile } from "./file-system.js";
 
 /** Bytes read at a time. */
-const WINDOW_BYTES = 256 * 1024;
+export const WINDOW_BYTES = 256 * 1024;
 const OUTSIDE = -1;
 
 export class FileWindow {
@@ -39,8 +40,9 @@ export class FileWindow {
     const size = Math.max(length, WINDOW_BYTES);
     // The buffer has the size of a window, unless a single record needs more.
     if (this.bytes.length !== size) {
-      this.bytes = new Uint8Array(size);
-      this.view = new DataView(this.bytes.buffer);
+      SPARE_BUFFERS.give(this.bytes);
+      this.bytes = SPARE_BUFFERS.take(size);
+      this.view = new DataView(this.bytes.buffer, 0, size);
     }
     this.from = offset;
     this.to = offset;
