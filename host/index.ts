@@ -69,7 +69,14 @@ export type { TornTail } from "./storage/wal/recovery.js";
 export { type WalOptions, WalStorage } from "./storage/wal/wal.js";
 export { type ArmedTimer, ManualTimers, type ManualTimersOptions } from "./timer/manual.js";
 export { RealTimers, type RealTimersOptions } from "./timer/real.js";
-export type { AppliesInSteps, EntryPosition, RestoresInPieces, SnapshotSink, StateMachine } from "./traits/machine.js";
+export type {
+  AppliesInSteps,
+  EntryPosition,
+  MakesRoom,
+  RestoresInPieces,
+  SnapshotSink,
+  StateMachine,
+} from "./traits/machine.js";
 export type { Observer } from "./traits/observer.js";
 export * from "./traits/storage.js";
 export type { Timers } from "./traits/timer.js";

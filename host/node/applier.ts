@@ -1,6 +1,6 @@
 /**
  * Applies committed commands to the state machine. If one takes long, what the core emits meanwhile waits behind it: further commands, and
- * reads that must see them. The core counts those commands as applied.
+ * reads that must see them. The core counts those commands as applied. They also wait while the machine has no state, because it loads a snapshot.
  */
 
 import type { AppliesInSteps, EntryPosition, StateMachine } from "../traits/machine.js";
@@ -34,6 +34,10 @@ export class Applier<Result> {
   #next = 0;
   #waitingBytes = 0;
   #continues = false;
+  /** While the machine has no state: the last entry that it had applied. */
+  #vacatedAt: number | undefined;
+  /** The machine has the commands up to here from a snapshot, or is about to. The core may still emit them. */
+  #covered = 0;
 
   constructor(options: ApplierOptions<Result>) {
     this.#options = options;
@@ -41,21 +45,32 @@ export class Applier<Result> {
 
   /** Whether the machine has yet to apply what the core counts as applied. */
   get isBehind(): boolean {
-    return this.#current !== undefined || this.#waiting.length > 0;
+    return this.#hasWork || this.#vacatedAt !== undefined;
+  }
+
+  get #hasWork(): boolean {
+    return this.#vacatedAt === undefined && (this.#current !== undefined || this.#waiting.length > 0);
+  }
+
+  /** Whether the machine's state is that after this entry of the core, and not an earlier or a later one. */
+  isAt(applied: number): boolean {
+    return !this.isBehind && applied >= this.#covered;
   }
 
   /** The last entry that the machine has applied, when the core counts those up to `applied`. */
   reached(applied: number): number {
+    if (this.#vacatedAt !== undefined) return this.#vacatedAt;
     if (this.#current !== undefined) return this.#current.index - 1;
     for (let at = this.#next; at < this.#waiting.length; at++) {
       const waiting = this.#waiting[at];
       if (waiting?.command !== undefined) return waiting.position.index - 1;
     }
-    return applied;
+    return Math.max(applied, this.#covered);
   }
 
   /** @param command valid only during the call */
   apply(command: Uint8Array, position: EntryPosition): void {
+    if (position.index <= this.#covered) return;
     if (!this.isBehind) {
       this.#apply(command, position);
       if (this.#current !== undefined && !this.#continues) void this.#continue();
@@ -63,7 +78,7 @@ export class Applier<Result> {
     }
     this.#waiting.push({ command: new Uint8Array(command), position });
     this.#waitingBytes += command.length;
-    while (this.#waitingBytes > MAX_WAITING_BYTES) this.#step();
+    while (this.#waitingBytes > MAX_WAITING_BYTES && this.#hasWork) this.#step();
   }
 
   /** Runs something once the machine has applied all that the core has emitted so far. */
@@ -75,9 +90,30 @@ export class Applier<Result> {
   /** A snapshot is about to replace the state, with all these commands in it. */
   replaced(): void {
     const waiting = this.#waiting.slice(this.#next);
+    this.#covered = 0;
     this.#current = undefined;
     this.#forget();
     for (const one of waiting) if (one.command === undefined) one.run();
+  }
+
+  /**
+   * The machine gives up its state for a snapshot. Reads and later commands wait until {@link resume}.
+   * @param index that of the snapshot
+   * @param applied the last entry that the core counts as applied; below `index`
+   */
+  suspend(index: number, applied: number): void {
+    const reads = this.#waiting.slice(this.#next).filter(({ command }) => command === undefined);
+    this.#vacatedAt = this.reached(applied);
+    this.#covered = index;
+    this.#current = undefined;
+    this.#forget();
+    this.#waiting = reads;
+  }
+
+  /** The machine has the state of the snapshot. */
+  resume(): void {
+    this.#vacatedAt = undefined;
+    if (!this.#continues) void this.#continue();
   }
 
   #apply(command: Uint8Array, position: EntryPosition): void {
@@ -91,10 +127,10 @@ export class Applier<Result> {
     const { onCaughtUp, onFailure, running, turns } = this.#options;
     this.#continues = true;
     try {
-      while (this.isBehind) {
+      while (this.#hasWork) {
         if (!turns.hasTime()) await turns.next();
         if (!running()) return;
-        this.#step();
+        if (this.#hasWork) this.#step();
       }
       onCaughtUp();
     } catch (error) {

@@ -128,10 +128,8 @@ export class Engine<Result> implements NodeContext {
       machine,
       thresholds: options.snapshot ?? {},
       termAt: (index) => this.#log.termAt(index),
-      onInstalled: (snapshot) => {
-        this.#applier.replaced();
-        this.#pending.covered(snapshot);
-      },
+      applier: this.#applier,
+      onCovered: (snapshot) => this.#pending.covered(snapshot),
       promises,
       turns,
     });

@@ -1,6 +1,6 @@
 /**
  * Receives a snapshot from a leader. Its chunks are written to the store as they arrive. When the snapshot is complete,
- * it is made durable, read back and handed over. Until then, the node's own state does not change.
+ * it is made durable, read back and handed over. Until it is durable, the node's own state does not change.
  */
 
 import { StatusCode } from "../core/abi.js";
@@ -40,6 +40,8 @@ export class Incoming {
   #transfer: Transfer | undefined;
   /** The core expects chunks that this side cannot accept; it is told after the flush. */
   #isLost = false;
+  /** Settles when the latest durable snapshot has been handed over, or has failed. */
+  #handing: Promise<unknown> | undefined;
 
   constructor(context: NodeContext, store: SnapshotStore, keeper: SnapshotKeeper) {
     this.#context = context;
@@ -92,8 +94,16 @@ export class Incoming {
   }
 
   async #finish(transfer: Transfer): Promise<void> {
-    const { index, term, writer } = transfer;
-    const { bytes } = await writer.commit();
+    const { bytes } = await transfer.writer.commit();
+    // One after the other: a state machine may have room for only one of them.
+    const handOver = () => this.#handOver(transfer, bytes);
+    const handing = this.#handing?.then(handOver, handOver) ?? handOver();
+    this.#handing = handing;
+    await handing;
+  }
+
+  async #handOver(transfer: Transfer, bytes: number): Promise<void> {
+    const { index, term } = transfer;
     const prepared = await this.#keeper.prepare({ index, term, bytes });
     if (this.#transfer === transfer) this.#transfer = undefined;
     const status = this.#context.input(() => this.#keeper.install(prepared));

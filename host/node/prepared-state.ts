@@ -7,10 +7,10 @@ import { MemberRole } from "../core/abi.js";
 import { rolesIn } from "../core/configuration.js";
 import { type KeptSnapshot, splitImage } from "../storage/snapshot/image.js";
 import type { SnapshotInfo, SnapshotStore } from "../storage/snapshot/store.js";
-import type { RestoresInPieces, SnapshotSink, StateMachine } from "../traits/machine.js";
+import type { MakesRoom, RestoresInPieces, SnapshotSink, StateMachine } from "../traits/machine.js";
 import { StorageError } from "../traits/storage.js";
 import type { NodeId } from "../traits/transport.js";
-import { SnapshotError } from "./errors.js";
+import { SnapshotError, StoppedError } from "./errors.js";
 import type { PromiseWatch } from "./promise-watch.js";
 import type { Turns } from "./turns.js";
 
@@ -19,8 +19,6 @@ import type { Turns } from "./turns.js";
 const PIECE_BYTES = 128 << 10;
 const STEP_BYTES = 8 << 10;
 const FIRST_BYTES = 512;
-/** Bytes that are fetched from the disk at a time, while the event loop does other work. */
-const PREFETCH_BYTES = 32 * PIECE_BYTES;
 const NO_BYTES = new Uint8Array(0);
 
 export interface PreparedSnapshot extends KeptSnapshot {
@@ -36,7 +34,21 @@ export class StatePreparation {
     /** This node. */
     private readonly id: NodeId,
     private readonly promises: PromiseWatch,
+    /** False once the node has stopped. */
+    private readonly isWanted = () => true,
   ) {}
+
+  /** Reads all of a snapshot without loading it. @throws {StorageError} if it is damaged */
+  async check(info: SnapshotInfo): Promise<KeptSnapshot> {
+    const piece = new Uint8Array(Math.min(PIECE_BYTES, info.bytes));
+    const configuration = splitImage(await this.#read(info, 0, piece))?.configuration.slice();
+    if (configuration === undefined) throw noConfiguration(info.index);
+    for (let at = PIECE_BYTES; at < info.bytes; at += PIECE_BYTES) {
+      if (!this.turns.hasTime()) await this.turns.next();
+      await this.#read(info, at, piece);
+    }
+    return { ...info, configuration };
+  }
 
   /** @throws {StorageError} if the snapshot is damaged, and whatever the machine throws; the machine's state is
    * unchanged then */
@@ -117,7 +129,8 @@ export class StatePreparation {
 
   /** Reads the bytes from `at` on into `piece`. */
   async #read({ index }: SnapshotInfo, at: number, piece: Uint8Array): Promise<Uint8Array> {
-    if (at % PREFETCH_BYTES === 0) await this.store.prefetch?.(index, at, PREFETCH_BYTES);
+    await this.store.prefetch?.(index, at, piece.length);
+    if (!this.isWanted()) throw new StoppedError();
     return piece.subarray(0, this.store.read(index, at, piece));
   }
 }
@@ -125,6 +138,13 @@ export class StatePreparation {
 /** Whether a machine can load the state of a snapshot. */
 export function isRestorable(machine: StateMachine<unknown>): boolean {
   return machine.restore !== undefined || restoresInPieces(machine);
+}
+
+/** Whether a machine would rather give up its state than hold it beside that of a snapshot. */
+export function needsRoom(
+  machine: StateMachine<unknown> & Partial<MakesRoom>,
+): machine is StateMachine<unknown> & MakesRoom {
+  return machine.isLarge === true && machine.vacate !== undefined && restoresInPieces(machine);
 }
 
 function restoresInPieces(machine: object): machine is RestoresInPieces {

@@ -12,11 +12,12 @@ import type { KeptSnapshot } from "../storage/snapshot/image.js";
 import type { SnapshotInfo, SnapshotStore } from "../storage/snapshot/store.js";
 import type { EntryPosition, StateMachine } from "../traits/machine.js";
 import { StorageError } from "../traits/storage.js";
+import type { Applier } from "./applier.js";
 import type { NodeContext } from "./context.js";
 import { type RaftError, SnapshotError } from "./errors.js";
 import { Incoming } from "./incoming.js";
 import type { SnapshotThresholds } from "./options.js";
-import { isRestorable, type PreparedSnapshot, StatePreparation } from "./prepared-state.js";
+import { isRestorable, needsRoom, type PreparedSnapshot, StatePreparation } from "./prepared-state.js";
 import type { PromiseWatch } from "./promise-watch.js";
 import { SnapshotSchedule } from "./snapshot-schedule.js";
 import type { Turns } from "./turns.js";
@@ -36,8 +37,9 @@ export interface SnapshotsOptions {
   readonly thresholds: SnapshotThresholds;
   /** Term of the entry at an index of the log, undefined if it is not known now. */
   readonly termAt: (index: number) => number | undefined;
-  /** A snapshot replaced the entries up to this one. */
-  readonly onInstalled: (last: EntryPosition) => void;
+  readonly applier: Pick<Applier<unknown>, "isAt" | "replaced" | "resume" | "suspend">;
+  /** A snapshot took the place of the commands up to this entry: they are not applied here. */
+  readonly onCovered: (last: EntryPosition) => void;
   readonly promises: PromiseWatch;
   /** For reading and writing them. */
   readonly turns: Turns;
@@ -66,7 +68,9 @@ export class Snapshots {
   /** Indexes of all snapshots in the store. */
   #stored = new Set<number>();
   #demands: Demand[] = [];
-  #busy = false;
+  /** Resolves when the snapshot that is being taken is done with. */
+  #taking: Promise<void> | undefined;
+  #isClosed = false;
   #toldOfNoPlace = false;
   /** Nobody has been told yet that the machine takes no snapshots. */
   #lacksMethod: boolean;
@@ -79,23 +83,22 @@ export class Snapshots {
     this.#lacksMethod = store !== undefined && machine.snapshot === undefined;
     if (store === undefined) return;
     this.#incoming = new Incoming(context, store, {
-      prepare: (info) => this.prepare(info.index, info),
+      prepare: (info) => this.#prepareReceived(store, info),
       install: (image) => this.#install(store, image),
       discard: (index) => this.#removeUnneeded(store, index),
     });
   }
 
   /** Reads a stored snapshot back, so that the state machine can load it. */
-  prepare(index: number, known?: SnapshotInfo): Promise<PreparedSnapshot> {
-    const { machine, promises, store, turns } = this.#options;
+  prepare(index: number): Promise<PreparedSnapshot> {
+    const { store } = this.#options;
     if (store === undefined) return Promise.reject(new SnapshotError("the node has no snapshot store"));
-    return new StatePreparation(store, machine, turns, this.#context.id, promises).prepare(index, known);
+    return this.#preparation(store).prepare(index);
   }
 
   /** Records what recovery found; `grown` bytes of entries follow it. */
   recovered(newest: KeptSnapshot | undefined, stored: readonly number[], grown: number): void {
-    this.#newest = newest;
-    this.#older = newest?.index ?? 0;
+    if (newest !== undefined) this.#adopt(newest, newest.index);
     this.#found = this.#context.core.last;
     // A damaged snapshot, or one that its log does not reach, cannot serve as a fallback.
     this.#stored = new Set(stored);
@@ -134,8 +137,9 @@ export class Snapshots {
       this.#context.input(() => this.#tell());
       if (this.#options.store !== undefined) void this.#removeOthers(this.#options.store);
     }
-    if (this.#busy || this.#context.isBehind || (this.#demands.length === 0 && !this.#isDue())) return;
+    if (this.#taking !== undefined || (this.#demands.length === 0 && !this.#isDue())) return;
     const { core } = this.#context;
+    if (!this.#options.applier.isAt(core.applied)) return;
     // A snapshot begins with the configuration as of its index, and the current one has not been applied yet.
     if (core.configurationIndex > core.applied) return;
     const demands = this.#demands;
@@ -148,9 +152,8 @@ export class Snapshots {
     const { store } = this.#options;
     if (term === undefined || store === undefined) return;
     this.#demands = [];
-    this.#busy = true;
     this.#schedule.begins(core.applied);
-    void this.#take(store, core.applied, term)
+    this.#taking = this.#take(store, core.applied, term)
       .then(
         (info) => {
           for (const { resolve } of demands) resolve(info);
@@ -162,10 +165,15 @@ export class Snapshots {
         },
       )
       .finally(() => {
-        this.#busy = false;
+        this.#taking = undefined;
         // Others may have asked for one meanwhile.
         this.#context.input(() => StatusCode.OK);
       });
+  }
+
+  /** See {@link SnapshotStore.prefetch}. */
+  prefetch(index: number, offset: number, length: number): Promise<void> | undefined {
+    return this.#options.store?.prefetch?.(index, offset, length);
   }
 
   /** Effect: a piece of the newest snapshot, for a follower. */
@@ -193,6 +201,7 @@ export class Snapshots {
 
   /** The node stops. */
   async close(error: RaftError): Promise<void> {
+    this.#isClosed = true;
     for (const { reject } of this.#demands.splice(0)) reject(error);
     await this.#incoming?.abort();
     await this.#options.store?.close();
@@ -277,12 +286,48 @@ export class Snapshots {
     return info;
   }
 
+  #preparation(store: SnapshotStore): StatePreparation {
+    const { machine, promises, turns } = this.#options;
+    return new StatePreparation(store, machine, turns, this.#context.id, promises, () => !this.#isClosed);
+  }
+
+  /**
+   * Reads a snapshot from the leader back. Usually the old state stays until the core has taken the snapshot. A large one is replaced
+   * before that, so that memory holds only one of them. That is right whatever the core does, because a snapshot has only committed entries.
+   */
+  async #prepareReceived(store: SnapshotStore, info: SnapshotInfo): Promise<PreparedSnapshot> {
+    const { applier, machine, onCovered } = this.#options;
+    const preparation = this.#preparation(store);
+    if (!needsRoom(machine)) return preparation.prepare(info.index, info);
+    // Without the old state, the node could not go on if it were damaged.
+    const checked = { ...(await preparation.check(info)), adopt: () => undefined };
+    // This node's own snapshot holds on to the old state.
+    while (this.#taking !== undefined) await this.#taking;
+    const { core, running } = this.#context;
+    if (!running || info.index <= core.applied) return checked;
+    applier.suspend(info.index, core.applied);
+    onCovered(info);
+    try {
+      machine.vacate();
+      (await preparation.prepare(info.index, info)).adopt();
+    } catch (error) {
+      this.#cannotRestore(info.index, error);
+      throw error;
+    }
+    applier.resume();
+    return checked;
+  }
+
+  #cannotRestore(index: number, error: unknown): void {
+    this.#context.fail(`the state machine cannot be restored from the leader's snapshot of index ${index}`, error);
+  }
+
   /** A snapshot from the leader is durable. It replaces the state, unless the log has caught up on its own. Called as
    * an input. */
   #install(store: SnapshotStore, snapshot: PreparedSnapshot): number {
     const { index, term, configuration } = snapshot;
     const { core } = this.#context;
-    const { onInstalled } = this.#options;
+    const { applier, onCovered } = this.#options;
     this.#stored.add(index);
     // The log may have caught up while it was written; then it counts like a snapshot of this node's own.
     const isAhead = index > core.applied;
@@ -292,11 +337,12 @@ export class Snapshots {
       this.#adopt(snapshot, index);
       this.#installed = index;
       this.#schedule.starts(index, 0, this.#context.now());
-      onInstalled({ index, term });
+      applier.replaced();
+      onCovered({ index, term });
       try {
         if (!this.#isWitness()) snapshot.adopt();
       } catch (error) {
-        this.#context.fail(`the state machine cannot be restored from the leader's snapshot of index ${index}`, error);
+        this.#cannotRestore(index, error);
         return StatusCode.STOPPED;
       }
     }
@@ -304,6 +350,7 @@ export class Snapshots {
     return status;
   }
 
+  /** Keeps only these fields: a prepared snapshot would keep its state in memory. */
   #adopt({ bytes, configuration, index, term }: KeptSnapshot, older: number): void {
     this.#older = older;
     this.#newest = { index, term, bytes, configuration };

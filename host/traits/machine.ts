@@ -42,6 +42,18 @@ export interface RestoresInPieces {
 }
 
 /**
+ * What a machine that restores in pieces can offer in addition. If it does, a follower that gets a snapshot from the leader
+ * does not hold its old state and the new one at the same time.
+ */
+export interface MakesRoom extends RestoresInPieces {
+  /** Whether the state is too large to be kept while another one is loaded. */
+  readonly isLarge: boolean;
+  /** Forgets the state. A restoration follows, and if that fails, the node stops. Until its end, the node applies no command, lets
+   * `read` wait and takes no snapshot. Whoever looks at the machine without `read` has to check that it has a state. */
+  vacate(): void;
+}
+
+/**
  * What a machine can offer in addition if a command may be much work. Then `apply` does only a part of it, and the node can do other work before
  * it asks for the next one. Until the command is complete, the node applies no other, lets nobody read and takes no snapshot.
  */

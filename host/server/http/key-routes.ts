@@ -11,7 +11,7 @@ import { Refusal } from "./refusal.js";
 import { ANY_LENGTH, type Consistency, consistencyOf, KEY_PREFIX, keyOf } from "./request-target.js";
 import type { Route } from "./route.js";
 import { isWitness, keepsState } from "./served-node.js";
-import { permit } from "./store-refusal.js";
+import { permit, refuse } from "./store-refusal.js";
 
 /** The methods of the state machine that the routes call directly. */
 export type ReadableMachine = Pick<KvMachine, "get" | "size" | "logTime" | "space">;
@@ -71,9 +71,9 @@ class KeyReads {
       const message = "this node is a witness, which has no state: ask another, or without consistency=local";
       throw new Refusal(409, "no state", message, true);
     }
-    const { local, machine } = this.options;
+    const { local } = this.options;
     const headers = local.headers();
-    const entry = machine.get(key);
+    const entry = this.#entry(key);
     if (entry === undefined && local.isPartial) {
       const message = "this node has not caught up with a leader since its start, and may lack the key: ask another";
       throw new Refusal(503, "not ready", message, true, headers);
@@ -83,14 +83,14 @@ class KeyReads {
 
   /** From any node that has the state, once the leader has said how far it must have applied. */
   async #read(exchange: Exchange, key: string, consistency: Exclude<Consistency, "local">): Promise<Answer> {
-    const { gateway, machine, node } = this.options;
+    const { gateway, node } = this.options;
     const kind = consistency === "lease" ? "lease" : "index";
     const outcome = await gateway.run({
       act: async () => {
         if (!node.tryRead(kind)) await node.read(kind);
         const permitted = this.#admitReader(exchange, key);
         if (permitted instanceof Promise) await permitted;
-        return valueAnswer(key, machine.get(key), this.#applied());
+        return valueAnswer(key, this.#entry(key), this.#applied());
       },
       isDoneHere: () => keepsState(node),
       effect: "none",
@@ -99,6 +99,15 @@ class KeyReads {
       origin: exchange,
     });
     return outcome.kind === "forwarded" ? outcome.response : outcome.result;
+  }
+
+  /** @throws {Refusal} while the node loads a snapshot */
+  #entry(key: string): KvEntry | undefined {
+    try {
+      return this.options.machine.get(key);
+    } catch (error) {
+      return refuse(error);
+    }
   }
 
   /** At once, if possible. @throws {Refusal} when the client may not read the key */

@@ -38,7 +38,8 @@ export function permit(
   return permitted instanceof Promise ? permitted.catch(refuse) : permitted;
 }
 
-function refuse(error: unknown): never {
+/** Throws an error again; a StoreError as a {@link Refusal}. */
+export function refuse(error: unknown): never {
   throw error instanceof StoreError ? toRefusal(error) : error;
 }
 

@@ -61,7 +61,7 @@ export class Gate {
     return leader === 0 || leader === this.#backend.member || applied >= committed;
   }
 
-  /** The node no longer belongs to the cluster. If it comes back, it has to catch up again. */
+  /** The node no longer belongs to the cluster, or has no state. It has to catch up again. */
   shut(): void {
     if (!this.#isOpen) return;
     this.#isOpen = false;

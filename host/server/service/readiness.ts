@@ -54,6 +54,12 @@ export class Readiness {
     this.#gate.shut();
   }
 
+  /** The node gave up its state for a snapshot: it has to catch up again, as after its start. */
+  lostState(): void {
+    this.#gate.shut();
+    this.#gate.leaderChanged();
+  }
+
   /** Nobody waits any longer: the node stops. */
   stop(): void {
     this.#gate.stop();

@@ -32,7 +32,7 @@ export class Requests {
     const problem = grows(request) ? spaceProblem() : undefined;
     if (problem !== undefined) throw problem;
     for (;;) {
-      const allowed = access.allow(() => needsOf(request, machine.space), limits);
+      const allowed = access.allow(() => needsOf(request, machine.space.whole()), limits);
       const { revision } = allowed instanceof Promise ? await allowed : allowed;
       try {
         return await this.#ask(request, revision, limits);

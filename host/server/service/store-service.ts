@@ -161,6 +161,7 @@ export class KeyService implements StoreService {
       answer: (asker, outcome, revision) => this.#answers.answer(asker, outcome, revision),
       changed: () => this.#changed(),
       restored: () => {
+        if (machine.space.isVacant) this.#readiness.lostState();
         this.#watches.restored();
         this.#leases.restored();
         this.#endForbidden();
@@ -299,7 +300,7 @@ export class KeyService implements StoreService {
 
   async leaseKeepAlive(id: bigint, options: CallOptions = {}) {
     // Whoever keeps a lease alive keeps its keys: that takes what it takes to end it.
-    await this.access.allow(() => needsOf({ kind: "revoke", id }, this.#machine.space), options);
+    await this.access.allow(() => needsOf({ kind: "revoke", id }, this.#machine.space.whole()), options);
     // Those that come together share a request, which is this node's.
     const { revision, ttl } = await this.#renewals.renew(id, { ...options, caller: THIS_NODE });
     return { id, ttl, header: this.#header(revision) };
@@ -356,7 +357,7 @@ export class KeyService implements StoreService {
   }
 
   async hash(revision = 0) {
-    const { space } = this.#machine;
+    const space = this.#machine.space.whole();
     checkRevision(space, { key: new Uint8Array(0), revision });
     const hashRevision = revision === 0 ? space.revision : revision;
     const header = this.#header(space.revision);
@@ -382,9 +383,9 @@ export class KeyService implements StoreService {
     const agreed = this.#readiness.capable(1, limits.deadline);
     if (agreed !== undefined) await agreed;
     if (freshness !== "serializable") await this.#backend.read(freshness, limits);
-    const allowed = this.access.allow(() => needs(this.#machine.space), options);
+    const allowed = this.access.allow(() => needs(this.#machine.space.whole()), options);
     if (allowed instanceof Promise) await allowed;
-    return this.#machine.space;
+    return this.#machine.space.whole();
   }
 
   #submit(request: StoreRequest, options: CallOptions): Promise<Answered> {

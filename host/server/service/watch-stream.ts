@@ -130,17 +130,19 @@ export class KeyWatchStream implements WatchStream {
           continue;
         }
       }
-      const message = this.#ready.shift() ?? this.#read();
+      // Without keys, a watch would find no events, and pass over them. It is woken when they are back.
+      const waits = this.#behind.first !== undefined && this.#options.space().isVacant;
+      const message = this.#ready.shift() ?? (waits ? undefined : this.#read());
       if (message !== undefined) return message;
-      if (this.#batch !== undefined) {
+      if (waits) {
+        await this.#woken();
+      } else if (this.#batch !== undefined) {
         if (!this.#options.turns.hasTime()) await this.#options.turns.next();
       } else if (this.#wantsProgress) {
         const progress = await this.#progress();
         if (progress !== undefined) return progress;
       } else {
-        await new Promise<void>((resolve) => {
-          this.#resume = resolve;
-        });
+        await this.#woken();
       }
     }
     return undefined;
@@ -211,6 +213,12 @@ export class KeyWatchStream implements WatchStream {
   #freeId(): number {
     while (this.#watches.has(this.#nextId) || this.#asking.has(this.#nextId)) this.#nextId++;
     return this.#nextId++;
+  }
+
+  #woken(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#resume = resolve;
+    });
   }
 
   /** Each further call of a promise's `resolve` would be reported to Node, which takes longer than a message does. */

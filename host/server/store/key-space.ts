@@ -7,6 +7,7 @@
  */
 
 import { NO_RULES } from "../auth/rules.js";
+import { StoreError } from "../service/errors.js";
 import type { KeyValue } from "../service/types.js";
 import { type Change, KeyHistory, type PutChange } from "./key-history.js";
 import { Leases } from "./leases.js";
@@ -24,8 +25,26 @@ export class KeySpace {
   rules = NO_RULES;
   #level = 0;
 
-  constructor() {
+  /** @param isVacant whether it only stands in for one that was given up, see {@link vacated} */
+  constructor(readonly isVacant = false) {
     this.history.origin = Number.POSITIVE_INFINITY;
+  }
+
+  /** What stands in for this one while a snapshot is loaded. It has the same level, rules and revision, but no keys and leases. */
+  vacated(): KeySpace {
+    const vacant = new KeySpace(true);
+    vacant.history.origin = this.history.origin;
+    vacant.history.reach(this.history.revision);
+    vacant.compacted = this.compacted;
+    vacant.rules = this.rules;
+    vacant.#level = this.#level;
+    return vacant;
+  }
+
+  /** For whoever needs keys or leases. @throws {StoreError} if it is vacant */
+  whole(): KeySpace {
+    if (!this.isVacant) return this;
+    throw new StoreError("ErrUnhealthy", "this node is loading a snapshot from the leader: ask another");
   }
 
   /** The requests that all members understand, as the log says (request.ts). */

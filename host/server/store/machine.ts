@@ -10,13 +10,7 @@ import type { SessionAnswer } from "../../session/answers.js";
 import { decodeEnvelope, isEnvelope } from "../../session/envelope.js";
 import { SESSION_LIMITS } from "../../session/limits.js";
 import { SessionMachine, SessionSnapshotError } from "../../session/machine.js";
-import type {
-  AppliesInSteps,
-  EntryPosition,
-  RestoresInPieces,
-  SnapshotSink,
-  StateMachine,
-} from "../../traits/machine.js";
+import type { AppliesInSteps, EntryPosition, MakesRoom, SnapshotSink, StateMachine } from "../../traits/machine.js";
 import { isLimited } from "./command.js";
 import { isCurrent, unguarded } from "./guard.js";
 import type { KeySpace } from "./key-space.js";
@@ -25,6 +19,9 @@ import { KvSnapshotError } from "./snapshot-reader.js";
 import { type KvEntry, KvStore, type KvStoreResult, type StoreListener } from "./store.js";
 
 export { type KvEntry, KvSnapshotError };
+
+/** A store that takes more memory than this is not kept while a snapshot is loaded. A smaller one goes on serving old data meanwhile. */
+export const LARGE_BYTES = 32 << 20;
 
 /** The result of an entry; `index` is its index in the log. */
 export type KvResult =
@@ -48,7 +45,7 @@ export class KvSessionsError extends Error {
   }
 }
 
-export class KvMachine implements Required<StateMachine<KvResult>>, RestoresInPieces, AppliesInSteps<KvResult> {
+export class KvMachine implements Required<StateMachine<KvResult>>, MakesRoom, AppliesInSteps<KvResult> {
   readonly #store = new KvStore();
   readonly #machine: SessionMachine<KvStoreResult>;
   /** Whether a command with a size limit for the store was applied: then a board is a member. */
@@ -147,6 +144,17 @@ export class KvMachine implements Required<StateMachine<KvResult>>, RestoresInPi
     const reader = this.restoring();
     reader.write(snapshot);
     reader.end();
+  }
+
+  get isLarge(): boolean {
+    return this.space.history.log.bytes > LARGE_BYTES;
+  }
+
+  /** Until a restoration has ended, reading keys or leases fails with a `StoreError`. */
+  vacate(): void {
+    this.#store.vacate();
+    this.#digest = undefined;
+    this.#store.listener?.restored();
   }
 
   /** Like {@link restore}, from pieces. */

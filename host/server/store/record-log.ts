@@ -232,6 +232,11 @@ export class RecordLog {
     this.#live -= size;
   }
 
+  /** The memory of all segments. */
+  buffers(): Uint8Array[] {
+    return this.#segments.flatMap((segment) => (segment === undefined ? [] : [segment.bytes]));
+  }
+
   /** Frees a segment's memory. */
   free(segment: Segment): void {
     this.#segments[segment.id] = undefined;

@@ -35,6 +35,11 @@ export class SnapshotReader implements SnapshotSink {
     this.#adopt = adopt;
   }
 
+  /** The memory that the records take so far. */
+  get bytes(): number {
+    return this.#space.history.log.bytes;
+  }
+
   write(piece: Uint8Array): void {
     const bytes = this.#held === 0 ? piece : this.#hold(piece);
     const left = this.#read(bytes, false);

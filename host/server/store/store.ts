@@ -13,7 +13,7 @@
  */
 
 import type { InnerMachine } from "../../session/machine.js";
-import type { EntryPosition } from "../../traits/machine.js";
+import type { EntryPosition, SnapshotSink } from "../../traits/machine.js";
 import { StoreError } from "../service/errors.js";
 import {
   decodeLimited,
@@ -27,6 +27,7 @@ import {
 } from "./command.js";
 import { Executor, mayPause, type Steps, type StoreOutcome } from "./executor.js";
 import { KeySpace } from "./key-space.js";
+import { Leftovers } from "./leftovers.js";
 import type { Address } from "./record-log.js";
 import { type Asker, decodeRequest, isRequest, levelOf, StoreRequestError } from "./request.js";
 import { RECORD_BYTES, snapshotPieces } from "./snapshot.js";
@@ -61,7 +62,7 @@ export interface StoreListener {
   answer(asker: Asker, outcome: StoreOutcome, revision: number): void;
   /** Something may have changed. */
   changed(): void;
-  /** A snapshot replaced the state. */
+  /** A snapshot replaced the state, or the state was given up for one. */
   restored(): void;
 }
 
@@ -91,6 +92,7 @@ export class KvStore implements InnerMachine<KvStoreResult> {
   #executor = new Executor(this.#space);
   listener: StoreListener | undefined;
   #unfinished: Unfinished | undefined;
+  #leftovers: Leftovers | undefined;
 
   /** The keys with their revisions and leases. Replaced when a snapshot is restored. */
   get space(): KeySpace {
@@ -109,7 +111,7 @@ export class KvStore implements InnerMachine<KvStoreResult> {
 
   /** The key's entry on this node, which reflects the entries that the node has applied. */
   get(key: string): KvEntry | undefined {
-    const { history } = this.#space;
+    const { history } = this.#space.whole();
     const address = history.findAt(encoder.encode(key), history.revision);
     return address === 0 ? undefined : this.#entry(address);
   }
@@ -117,7 +119,7 @@ export class KvStore implements InnerMachine<KvStoreResult> {
   /** All keys and their entries, in the order of the keys' bytes. */
   entries(): IterableIterator<[string, KvEntry]> {
     const all: [string, KvEntry][] = [];
-    const { history } = this.#space;
+    const { history } = this.#space.whole();
     history.scan(new Uint8Array(0), history.revision, (address) => {
       if (address !== 0) all.push([decoder.decode(history.log.key(address)), this.#entry(address)]);
       return true;
@@ -175,7 +177,7 @@ export class KvStore implements InnerMachine<KvStoreResult> {
 
   /** The whole state after the last complete command, in pieces that may be read later. */
   snapshot(): Iterable<Uint8Array> {
-    return snapshotPieces(this.#space);
+    return snapshotPieces(this.#space.whole());
   }
 
   /**
@@ -189,12 +191,29 @@ export class KvStore implements InnerMachine<KvStoreResult> {
   }
 
   /** Like {@link restore}, from pieces. Whoever restores it tells the listener, once everything around it is restored, too. */
-  restoring(): SnapshotReader {
-    return new SnapshotReader((space) => {
-      this.#unfinished = undefined;
-      this.#space = space;
-      this.#executor = new Executor(space);
-    });
+  restoring(): SnapshotSink {
+    const reader = new SnapshotReader((space) => this.#replace(space));
+    return {
+      write: (piece) => {
+        reader.write(piece);
+        this.#leftovers?.makeRoom(reader.bytes);
+      },
+      end: () => reader.end(),
+    };
+  }
+
+  /** Forgets keys and leases, to make room for those of a snapshot. */
+  vacate(): void {
+    const leftovers = new Leftovers(this.#space.history.log.buffers());
+    this.#replace(this.#space.vacated());
+    this.#leftovers = leftovers;
+  }
+
+  #replace(space: KeySpace): void {
+    this.#leftovers = undefined;
+    this.#unfinished = undefined;
+    this.#space = space;
+    this.#executor = new Executor(space);
   }
 
   #request(bytes: Uint8Array, index: number, logTime: number): KvStoreResult {

@@ -68,7 +68,8 @@ function made() {
     machine: new Recorder(),
     thresholds: { entries: 0, bytes: 0 },
     termAt: () => TERM,
-    onInstalled: () => undefined,
+    applier: { isAt: () => true, replaced: () => undefined, resume: () => undefined, suspend: () => undefined },
+    onCovered: () => undefined,
     promises: new PromiseWatch(() => undefined),
     turns: TURNS,
   });

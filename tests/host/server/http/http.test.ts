@@ -102,6 +102,16 @@ describe("how fresh a read is", () => {
     ]);
   });
 
+  test("a node that loads a snapshot does not say that a key is missing", async () => {
+    const { node, url } = await startService();
+    await fetch(`${url}/v1/kv/a`, { method: "PUT", body: "1" });
+    node.machine.vacate();
+    for (const query of ["", "?consistency=local"]) {
+      const answer = await fetch(`${url}/v1/kv/a${query}`);
+      expect([answer.status, await answer.json()]).toMatchObject([503, { error: "not ready", definite: true }]);
+    }
+  });
+
   test("a local read says since when this node has heard of nothing newer", async () => {
     const { node, url } = await startService();
     node.silence = 17.2;

@@ -1,0 +1,129 @@
+/** A node whose store has given up its keys for a snapshot. Nothing may look as if these keys were deleted. */
+
+import { expect, onTestFinished, test } from "vitest";
+import type { StoreBackend } from "../../../../host/server/service/backend.js";
+import { NO_END } from "../../../../host/server/service/key-range.js";
+import { KeyService } from "../../../../host/server/service/store-service.js";
+import { KvMachine, LARGE_BYTES } from "../../../../host/server/store/machine.js";
+import { encodeRequest, REQUEST_LEVEL, type StoreRequest } from "../../../../host/server/store/request.js";
+import { encodeEnvelope } from "../../../../host/session/envelope.js";
+import { bufferBytes } from "../../../garbage.js";
+import { eventually } from "../../../integration/harness.js";
+
+const KEY = Buffer.from("k");
+const ALL = { key: NO_END, end: NO_END };
+const SERIALIZABLE = { freshness: "serializable" } as const;
+const ELSEWHERE = expect.objectContaining({ code: "ErrUnhealthy", definite: true }) as Error;
+
+/** A follower's service, and the machine of its leader. */
+async function following() {
+  const [machine, leader] = [new KvMachine(), new KvMachine()];
+  let index = 0;
+  const apply = (command: Uint8Array, machines = [machine, leader]) => {
+    index++;
+    for (const one of machines) one.apply(encodeEnvelope({ kind: "plain", time: 0, command }), { index, term: 1 });
+  };
+  const ask = (request: StoreRequest, machines?: KvMachine[]) =>
+    apply(encodeRequest(request, { node: 0, number: 0 }), machines);
+  ask({ kind: "level", level: REQUEST_LEVEL });
+  const backend: StoreBackend = {
+    ...{ member: 1, term: 1, propose: async (command) => apply(command) },
+    progress: () => ({ leader: 2, applied: index, committed: index, isLearner: false }),
+    read: () => eventually("the state", () => !machine.space.isVacant || undefined).then(() => undefined),
+    ...{ absence: () => undefined, objection: () => undefined, isOpen: () => false },
+  };
+  const store = new KeyService({ machine, backend });
+  onTestFinished(() => store.close());
+  await store.ready(true);
+  return {
+    ...{ leader, machine, store },
+    /** A put that the follower does not get. */
+    miss: (value: string) => ask({ kind: "put", request: { key: KEY, value: Buffer.from(value) } }, [leader]),
+    load: () => machine.restore(Buffer.concat([...leader.snapshot()])),
+  };
+}
+
+test("whoever needs keys or leases is sent to another node, until the snapshot is loaded", async () => {
+  const { load, machine, miss, store } = await following();
+  const { id } = await store.leaseGrant({ ttl: 60 });
+  const { header } = await store.put({ key: KEY, value: Buffer.from("old"), lease: id });
+  miss("new");
+  machine.vacate();
+  expect(store.isReady).toBe(false);
+  expect(store.status().header.revision).toBe(header.revision);
+  await expect(store.range(ALL, SERIALIZABLE)).rejects.toEqual(ELSEWHERE);
+  await expect(store.rangeStream(ALL, SERIALIZABLE).next()).rejects.toEqual(ELSEWHERE);
+  await expect(store.hash()).rejects.toEqual(ELSEWHERE);
+  for (const read of [
+    () => machine.get("k"),
+    () => machine.entries(),
+    () => machine.snapshot(),
+    () => machine.digest(),
+  ]) {
+    expect(read).toThrow("this node is loading a snapshot from the leader: ask another");
+  }
+  const linearizable = store.range(ALL);
+  load();
+  expect((await linearizable).kvs.map(({ value }) => String(Buffer.from(value)))).toEqual(["new"]);
+  await eventually("the node to be ready", () => store.isReady || undefined);
+});
+
+test("users stay in force, and nobody may end a lease because its keys seem to be gone", async () => {
+  const { load, machine, store } = await following();
+  const { id } = await store.leaseGrant({ ttl: 60 });
+  await store.put({ key: KEY, value: KEY, lease: id });
+  for (const user of ["root", "ann"]) await store.users.change({ kind: "addUser", user, password: user });
+  await store.users.change({ kind: "grantRole", user: "root", role: "root" });
+  await store.users.change({ kind: "enable" });
+  machine.vacate();
+  const caller = { certified: { kind: "user", name: "ann", since: undefined } } as const;
+  expect(machine.space.rules.isEnabled).toBe(true);
+  await expect(store.leaseRevoke(id, { caller })).rejects.toEqual(ELSEWHERE);
+  const renewal = store.leaseKeepAlive(id, { caller });
+  load();
+  await expect(renewal).rejects.toEqual(ELSEWHERE);
+});
+
+test("watches miss nothing, whether they began before or meanwhile", async () => {
+  const { load, machine, miss, store } = await following();
+  const [early, late] = [store.watch(), store.watch()];
+  early.create({ key: KEY });
+  await early.next();
+  const { header } = await store.put({ key: KEY, value: Buffer.from("1") });
+  miss("2");
+  machine.vacate();
+  late.create({ key: KEY, startRevision: header.revision });
+  await late.next();
+  late.requestProgress();
+  const messages = Promise.all([early.next(), late.next()]);
+  for (let turn = 0; turn < 5; turn++) await new Promise((resolve) => setImmediate(resolve));
+  load();
+  const values = (await messages).map((message) =>
+    message?.kind === "events" ? message.events.map(({ kv }) => String(Buffer.from(kv.value))) : message,
+  );
+  expect(values).toEqual([
+    ["1", "2"],
+    ["1", "2"],
+  ]);
+});
+
+test("the old state's memory goes at the pace at which the new one comes, also while it is watched", async () => {
+  const { leader, machine, store } = await following();
+  const watch = store.watch();
+  watch.create({ ...ALL, startRevision: 1 });
+  const value = new Uint8Array(1 << 19);
+  for (let i = 0; !machine.isLarge; i++) await store.put({ key: Buffer.from(String(i)), value });
+  expect(machine.space.history.log.bytes).toBeGreaterThan(LARGE_BYTES);
+  const pieces = [...leader.snapshot()];
+  const before = bufferBytes();
+  machine.vacate();
+  const sink = machine.restoring();
+  for (const [number, piece] of pieces.entries()) {
+    sink.write(piece);
+    if (number % 20 === 0) expect(Math.abs(bufferBytes() - before)).toBeLessThan(LARGE_BYTES / 4);
+  }
+  sink.end();
+  expect(bufferBytes() - before).toBeLessThan(LARGE_BYTES / 4);
+  expect(machine.digest()).toBe(leader.digest());
+  expect(pieces.length).toBeGreaterThan(20);
+});
