@@ -4,7 +4,7 @@
 import { EventKind, SnapshotAnswer, StatusCode, StorageAnswer } from "../core/abi.js";
 import type { CoreInstance, Effects } from "../core/instance.js";
 import type { Observer } from "../traits/observer.js";
-import { READ_FAILED, type Storage } from "../traits/storage.js";
+import { READ_FAILED, READ_LATER, type Storage } from "../traits/storage.js";
 import type { Timers } from "../traits/timer.js";
 import type { NodeId, Transport } from "../traits/transport.js";
 import type { Applier } from "./applier.js";
@@ -13,6 +13,9 @@ import type { DiskWatch } from "./disk-watch.js";
 import { ReadAhead } from "./read-ahead.js";
 import type { Reads } from "./reads.js";
 import type { Snapshots } from "./snapshots.js";
+
+/** When a turn has read so many bytes of entries for followers, the rest waits for the next one. */
+export const READ_BACK_BYTES = 1 << 20;
 
 export interface EffectTargets<Result> {
   readonly instance: CoreInstance;
@@ -34,6 +37,10 @@ export interface EffectTargets<Result> {
   readonly next: () => number;
   /** An entry was applied. */
   readonly applied: () => void;
+  /** A number that is another one in each turn. */
+  readonly turn: () => number;
+  /** Asks for another turn. */
+  readonly flushAgain: () => void;
   /** An effect failed with this error, and the core is about to stop. */
   readonly failed: (cause: unknown) => void;
 }
@@ -56,7 +63,23 @@ export function makeEffects<Result>(targets: EffectTargets<Result>): Effects {
       action();
       return storage.durable === storage.written ? StorageAnswer.DURABLE : StorageAnswer.TAKEN;
     }, StorageAnswer.FAILED);
+  /** Whether bytes are still on their way from the disk. The core then asks for them again when they have arrived. */
+  const isFetching = (fetching: Promise<void> | undefined): boolean => {
+    void fetching?.then(targets.flushAgain);
+    return fetching !== undefined;
+  };
   const ahead = new ReadAhead();
+  const readBack = { turn: 0, bytes: 0 };
+  const readForFollower = (index: number, count: number, into: Uint8Array): number => {
+    if (readBack.turn !== targets.turn()) Object.assign(readBack, { turn: targets.turn(), bytes: 0 });
+    if (readBack.bytes >= READ_BACK_BYTES) {
+      targets.flushAgain();
+      return READ_LATER;
+    }
+    const length = storage.read(index, count, into);
+    readBack.bytes += length;
+    return length;
+  };
   return {
     hardState: (term, vote) => write(() => storage.writeHardState({ term, vote })),
     truncate: (from) => {
@@ -72,8 +95,11 @@ export function makeEffects<Result>(targets: EffectTargets<Result>): Effects {
     compact: (index) => write(() => storage.compact(targets.snapshots().compaction(index))),
     read: (index, count, into, capacity) =>
       attempt(() => {
-        const most = index === targets.next() ? ahead.count(index, count) : count;
-        return storage.read(index, most, slice(into, capacity));
+        if (isFetching(storage.prefetch?.(index, capacity))) return READ_LATER;
+        const bytes = slice(into, capacity);
+        if (index === targets.next()) return storage.read(index, ahead.count(index, count), bytes);
+        // The core reads a single entry for its term, and needs the following ones in the same flush.
+        return count === 1 ? storage.read(index, count, bytes) : readForFollower(index, count, bytes);
       }, READ_FAILED),
     send: (to, message, length, held) => {
       if (disk.isSilent) return;
@@ -90,10 +116,11 @@ export function makeEffects<Result>(targets: EffectTargets<Result>): Effects {
         return 0;
       }, StatusCode.MACHINE_FAILED),
     readSnapshot: (index, offset, into, capacity, witness) =>
-      attempt(
-        () => targets.snapshots().readChunk(index, offset, slice(into, capacity), witness),
-        SnapshotAnswer.FAILED,
-      ),
+      attempt(() => {
+        const snapshots = targets.snapshots();
+        if (!witness && isFetching(snapshots.prefetch(index, offset, capacity))) return SnapshotAnswer.LATER;
+        return snapshots.readChunk(index, offset, slice(into, capacity), witness);
+      }, SnapshotAnswer.FAILED),
     writeSnapshot: (index, term, offset, bytes, length, last) =>
       targets.snapshots().writeChunk(index, term, offset, slice(bytes, length), last),
     reads: (ticket, _index, answered) => applier.after(() => targets.reads().answer(ticket, answered)),

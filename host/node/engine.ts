@@ -83,6 +83,8 @@ export class Engine<Result> implements NodeContext {
   #calledOff: Error | undefined;
   /** When the latest turn began, in ms. */
   #turnBegan = 0;
+  /** How many turns have begun. */
+  #turns = 0;
   #turnIsDue = false;
   /** The newest applied entry that was used to judge proposals. */
   #judged = 0;
@@ -406,6 +408,8 @@ export class Engine<Result> implements NodeContext {
         // One entry may be much work, and a flush applies many.
         if (options.timers.now() - this.#turnBegan >= TURN_MS) this.core.pauseApplying();
       },
+      turn: () => this.#turns,
+      flushAgain: () => this.#scheduleTurn(),
       failed: (cause) => {
         this.#cause = cause;
       },
@@ -444,6 +448,7 @@ export class Engine<Result> implements NodeContext {
     try {
       const begun = timers.now();
       this.#turnBegan = begun;
+      this.#turns++;
       for (let now = begun, i = 0; i < FLUSHES_A_TURN && status === StatusCode.MORE; i++, now = timers.now()) {
         if (now - begun >= TURN_MS) break;
         status = core.flush(now);

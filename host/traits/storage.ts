@@ -100,6 +100,12 @@ export interface Storage {
    * @returns the bytes copied (at least one entry), or READ_LATER, READ_COMPACTED or READ_FAILED.
    */
   read(index: number, count: number, into: Uint8Array): number;
+  /**
+   * Gets `length` bytes of entries ready, starting with `index`, so that {@link read} does not wait for a disk. Without this method,
+   * the node reads at once.
+   * @returns undefined if they are ready; otherwise a promise that resolves when they are, and never rejects
+   */
+  prefetch?(index: number, length: number): Promise<void> | undefined;
   /** Entries up to and including `index` are no longer needed. They can no longer be read, but their space may be freed
    * later. This is a write, unless `index` is not above the compaction point. `index` may be above the last index, for
    * example after a snapshot was installed. The log is then empty, and continues at `index` + 1. */

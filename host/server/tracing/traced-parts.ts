@@ -97,6 +97,10 @@ export class TracedStorage implements Storage {
     return this.inner.read(index, count, into);
   }
 
+  prefetch(index: number, length: number): Promise<void> | undefined {
+    return this.inner.prefetch?.(index, length);
+  }
+
   compact(index: number): void {
     this.inner.compact(index);
   }

@@ -7,6 +7,7 @@ import { resolve } from "node:path";
 import { expectObject, expectText } from "../../checks.js";
 import type { EntryPosition } from "../../traits/machine.js";
 import { StorageError } from "../../traits/storage.js";
+import { Prefetcher } from "../prefetcher.js";
 import { CheckedFileSystem } from "../wal/checked-file-system.js";
 import type { FileSystem } from "../wal/file-system.js";
 import { NodeFileSystem } from "../wal/node-file-system.js";
@@ -38,6 +39,7 @@ export class DiskSnapshotStore implements SnapshotStore {
   /** The folder's full path, if it is on the disk of this machine. */
   private readonly path: string | undefined;
   private readonly fs: FileSystem;
+  private readonly prefetcher: Prefetcher;
   /** The one that was read last, because most reads are of one snapshot, piece by piece. */
   private reading: SnapshotFile | undefined;
   private readonly writers = new Set<FileWriter>();
@@ -49,7 +51,9 @@ export class DiskSnapshotStore implements SnapshotStore {
     this.folder = options.folder;
     this.place = options.folder;
     this.path = options.fileSystem === undefined ? resolve(options.folder) : undefined;
-    this.fs = new CheckedFileSystem(options.fileSystem ?? new NodeFileSystem());
+    const inner = options.fileSystem ?? new NodeFileSystem();
+    this.fs = new CheckedFileSystem(inner);
+    this.prefetcher = new Prefetcher(inner);
   }
 
   reserve(): void {
@@ -100,10 +104,10 @@ export class DiskSnapshotStore implements SnapshotStore {
     return this.reading.read(offset, into);
   }
 
-  async prefetch(index: number, offset: number, length: number): Promise<void> {
+  prefetch(index: number, offset: number, length: number): Promise<void> | undefined {
     const from = blockOffset(Math.floor(offset / BLOCK_BYTES));
     const to = blockOffset(Math.ceil((offset + length) / BLOCK_BYTES));
-    await this.fs.prefetch?.(snapshotFile(this.folder, index), from, to - from);
+    return this.prefetcher.need(snapshotFile(this.folder, index), from, to - from);
   }
 
   begin(position: EntryPosition): SnapshotWriter {

@@ -60,8 +60,11 @@ export interface SnapshotStore {
    * @returns how many; fewer than fit only at the end of the image
    */
   read(index: number, offset: number, into: Uint8Array): number;
-  /** Resolves when {@link read} has these bytes of an image without waiting for a disk. Never rejects. */
-  prefetch?(index: number, offset: number, length: number): Promise<void>;
+  /**
+   * Gets these bytes of an image ready, so that {@link read} does not wait for a disk.
+   * @returns undefined if they are ready; otherwise a promise that resolves when they are, and never rejects
+   */
+  prefetch?(index: number, offset: number, length: number): Promise<void> | undefined;
   /** Begins an image. Several may be in progress. */
   begin(position: EntryPosition): SnapshotWriter;
   /** Removes a snapshot, if it exists. */

@@ -5,10 +5,11 @@
 
 import { entrySizeAt } from "../../core/entry.js";
 import type { EntryRun } from "../../traits/storage.js";
+import { both, type Prefetcher } from "../prefetcher.js";
 import { Batch } from "./batch.js";
 import { damage } from "./errors.js";
 import type { FileSystem, WalFile } from "./file-system.js";
-import { FileWindow } from "./file-window.js";
+import { FileWindow, WINDOW_BYTES } from "./file-window.js";
 import { isRecordHeader, isRecordSound, RECORD_HEADER_BYTES, recordSize } from "./format.js";
 import type { Log } from "./log.js";
 import type { RecordLocation } from "./log-index.js";
@@ -47,6 +48,19 @@ export class LogReader {
     }
     if (copied === 0) throw new Error(`read of entry ${index}: it does not fit into ${into.length} bytes`);
     return copied;
+  }
+
+  /** Fetches what {@link read} needs from the files for `length` bytes from `index` on, which is in the log. */
+  prefetch(index: number, length: number, prefetcher: Prefetcher): Promise<void> | undefined {
+    const { index: records, state } = this.log;
+    const { last, offset, source } = records.find(index, state.last);
+    if (source instanceof Batch) return undefined;
+    // A record is read whole, and the entry may be at its end.
+    const after = last < state.last ? records.find(last + 1, state.last) : undefined;
+    const end = (after?.source === source ? after.offset : source.durable) + length + WINDOW_BYTES;
+    const here = prefetcher.need(source.file, offset, Math.min(end, source.durable) - offset);
+    const next = end > source.durable ? records.segments[records.segments.indexOf(source) + 1] : undefined;
+    return next === undefined ? here : both(here, prefetcher.need(next.file, 0, end - source.durable));
   }
 
   /** The log from an index on, or all of it, a record at a time. */

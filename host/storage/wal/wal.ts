@@ -12,6 +12,7 @@ import { expectObject, expectText } from "../../checks.js";
 import type { HardState, OwnerNote, Recovered, Storage, StorageEvents } from "../../traits/storage.js";
 import { READ_COMPACTED, READ_FAILED, StorageError } from "../../traits/storage.js";
 import type { LockWaiting } from "../lock/folder-lock.js";
+import { Prefetcher } from "../prefetcher.js";
 import { CheckedFileSystem, type WalStats } from "./checked-file-system.js";
 import type { FileSystem, FolderLock } from "./file-system.js";
 import { SEGMENT_HEADER_BYTES } from "./format.js";
@@ -71,6 +72,7 @@ export class WalStorage implements Storage {
   private readonly random: () => number;
   private readonly onNotice: (notice: TornTail) => void;
   private readonly fs: CheckedFileSystem;
+  private readonly prefetcher: Prefetcher;
   private parts: Parts | undefined;
   private closing = false;
 
@@ -85,6 +87,7 @@ export class WalStorage implements Storage {
     const inner = options.fileSystem ?? new NodeFileSystem(options.waiting);
     // A node whose log fails has stopped.
     this.fs = new CheckedFileSystem(inner, options.onSync, "start the node again");
+    this.prefetcher = new Prefetcher(inner);
     this.owner = options.notesOwner === false ? undefined : new OwnerFile(options.folder, inner);
   }
 
@@ -147,6 +150,12 @@ export class WalStorage implements Storage {
       writer.fail(error);
       return READ_FAILED;
     }
+  }
+
+  prefetch(index: number, length: number): Promise<void> | undefined {
+    const { log, reader } = this.openParts();
+    const isThere = index > log.state.compacted && index <= log.state.last;
+    return isThere ? reader.prefetch(index, length, this.prefetcher) : undefined;
   }
 
   sync(): void {

@@ -1,4 +1,4 @@
-/** A start after a reboot, when no file is in the page cache. */
+/** Files that are not in the page cache: all after a reboot, and those that a leader wrote long ago. */
 
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -15,13 +15,20 @@ import {
 import { prefetch } from "../../../host/storage/prefetch.js";
 import type { OpenMode, WalFile } from "../../../host/storage/wal/file-system.js";
 import { NodeFileSystem } from "../../../host/storage/wal/node-file-system.js";
+import { MemoryCluster, QUICK, text, until } from "../memory-cluster.js";
 
 const STATE_BYTES = 9 << 20;
 
 /** Notes the reads of logs and snapshots that would wait for the disk. */
 class ColdFileSystem extends NodeFileSystem {
   readonly waits: string[] = [];
-  readonly #cached: { file: string; from: number; to: number }[] = [];
+  #cached: { file: string; from: number; to: number }[] = [];
+
+  /** From now on, it knows of nothing in the page cache, and of no reads. */
+  evict(): void {
+    this.#cached = [];
+    this.waits.length = 0;
+  }
 
   override async prefetch(file: string, from: number, length: number): Promise<void> {
     await super.prefetch(file, from, length);
@@ -33,11 +40,15 @@ class ColdFileSystem extends NodeFileSystem {
     const read = opened.read.bind(opened);
     opened.read = (into, at) => {
       const length = read(into, at);
-      const isCached = this.#cached.some(({ file, from, to }) => file === name && from <= at && at + length <= to);
-      if (!isCached && /\.(log|snap)$/.test(name)) this.waits.push(`${name} at ${at}`);
+      if (!this.#isCached(name, at, at + length) && /\.(log|snap)$/.test(name)) this.waits.push(`${name} at ${at}`);
       return length;
     };
     return opened;
+  }
+
+  #isCached(name: string, at: number, end: number): boolean {
+    const reach = this.#cached.flatMap(({ file, from, to }) => (file === name && from <= at && at < to ? [to] : []));
+    return at >= end || (reach.length > 0 && this.#isCached(name, Math.max(...reach), end));
   }
 }
 
@@ -77,6 +88,34 @@ test("the event loop does not wait for the disk while the log and the snapshot a
   expect(restored).toBe(STATE_BYTES);
   expect(cold.waits).toEqual([]);
 });
+
+test.each(["log", "snapshot"])(
+  "a leader does not wait for the disk while it reads its %s for a follower",
+  async (way) => {
+    const folder = mkdtempSync(join(tmpdir(), "metalraft-cold-"));
+    const fileSystem = new ColdFileSystem();
+    const capacity = { ...QUICK, maxMessage: 1 << 18, windowBytes: 1 << 20, uncommittedBytes: 1 << 19, keepEntries: 0 };
+    const cluster = new MemoryCluster(1, { capacity });
+    onTestFinished(async () => {
+      await cluster.stopAll();
+      rmSync(folder, { recursive: true });
+    });
+    const storage = new WalStorage({ folder, fileSystem, segmentBytes: 3 << 20 });
+    const { machine, node } = await cluster.start(1, {
+      storage,
+      snapshots: new DiskSnapshotStore({ folder, fileSystem }),
+    });
+    await cluster.leader();
+    for (let i = 0; i < 60; i++) await node.propose(text(String(i).padEnd(150_000)));
+    if (way === "snapshot") await node.snapshot();
+    fileSystem.evict();
+    const follower = await cluster.join(2);
+    await node.addMember({ id: 2, address: "memory:2" });
+    await until(() => follower.machine.applied.length === machine.applied.length);
+    expect(follower.machine.restored).toBe(way === "snapshot" ? 1 : 0);
+    expect(fileSystem.waits).toEqual([]);
+  },
+);
 
 test("a file that cannot be prefetched is left to the read that follows", async () => {
   await expect(prefetch(join(tmpdir(), "metalraft-no-such-file"), 0, 1)).resolves.toBeUndefined();

@@ -148,6 +148,8 @@ describe("entries that were removed", () => {
       followerRegressed: () => undefined,
       next: () => 1,
       applied: () => undefined,
+      turn: () => 0,
+      flushAgain: () => undefined,
       failed: () => {},
     });
     const reported: number[] = [];
