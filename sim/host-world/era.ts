@@ -8,6 +8,7 @@ import { encodeConfiguration, type MemberInfo } from "../../host/core/configurat
 import { History } from "../checkers/history.js";
 import type { Applications } from "./judged-machine.js";
 import { addressOf } from "./network.js";
+import type { StoreRecord } from "./store-record.js";
 
 /** The id of the first cluster. */
 const FIRST_CLUSTER = 0x4d52n;
@@ -31,6 +32,8 @@ export class Era {
   readonly history = new History();
   /** The voters once all membership changes are complete. */
   members: readonly number[];
+  /** What is known about its watches and leases, if there is a client for them. */
+  store: StoreRecord | undefined;
   readonly #leaders = new Map<number, number>();
 
   /**

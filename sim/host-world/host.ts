@@ -5,6 +5,7 @@
  */
 
 import { Node as NodeLayout, Role } from "../../host/core/abi.js";
+import { NodeFailedError } from "../../host/node/errors.js";
 import { StorageError } from "../../host/traits/storage.js";
 import type { Era } from "./era.js";
 import { describeError, isSimulated, objectionToMessage } from "./errors.js";
@@ -232,7 +233,8 @@ export class Host implements SimulatedHost {
       this.#lose();
     } else if (isSimulated(error)) {
       this.world.probe("starts that met an error of the disk");
-      this.#judgeMessage(error);
+      // The log may fail by itself, while the start waits for something else.
+      this.#judgeMessage(error instanceof NodeFailedError ? error.cause : error);
       this.end("kill");
     } else if (error instanceof StorageError && this.#isDamaged) {
       if (this.#couldFallBack()) {

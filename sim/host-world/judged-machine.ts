@@ -6,7 +6,14 @@
 
 import { createHash } from "node:crypto";
 import type { KvEntry, KvMachine, KvResult } from "../../host/server/store/machine.js";
-import type { AppliesInSteps, EntryPosition, StateMachine } from "../../host/traits/machine.js";
+import { WholeSnapshot } from "../../host/session/snapshot-reader.js";
+import type {
+  AppliesInSteps,
+  EntryPosition,
+  MakesRoom,
+  SnapshotSink,
+  StateMachine,
+} from "../../host/traits/machine.js";
 
 /** Reports a broken rule. The world stops after the event. */
 export type Judge = (rule: string, detail: string) => void;
@@ -146,7 +153,7 @@ export class Applications {
 }
 
 export type HostMachine = Pick<KvMachine, "apply" | "digest" | "get" | "restore" | "snapshot"> &
-  Partial<AppliesInSteps<KvResult>>;
+  Partial<AppliesInSteps<KvResult> & Pick<MakesRoom, "isLarge" | "vacate">>;
 
 export class JudgedMachine implements StateMachine<KvResult>, AppliesInSteps<KvResult> {
   /** Indexes, one of which is that of the last command applied. */
@@ -154,6 +161,8 @@ export class JudgedMachine implements StateMachine<KvResult>, AppliesInSteps<KvR
   /** The command that is not complete. */
   #current: { readonly index: number; readonly isFirst: boolean } | undefined;
   #takes = false;
+  /** Whether it has given up its state for a snapshot. */
+  isVacant = false;
   /** The last known value of each key. */
   readonly #looked = new Map<string, KvEntry | undefined>();
 
@@ -217,6 +226,7 @@ export class JudgedMachine implements StateMachine<KvResult>, AppliesInSteps<KvR
     const digest = createHash("sha256").update(snapshot).digest("hex");
     if (this.isAlive()) this.#behind = this.applications.restored(this.node, digest);
     this.inner.restore(snapshot);
+    this.isVacant = false;
     this.#look();
   }
 
@@ -230,5 +240,19 @@ export class JudgedMachine implements StateMachine<KvResult>, AppliesInSteps<KvR
       if (entry !== undefined && value !== null) this.applications.set(this.node, key, value, entry.modIndex);
       if (first !== undefined) this.applications.becomes(key, value, first);
     }
+  }
+}
+
+/** For a machine that says that it is large: the node has it give up its state before it loads a snapshot from the leader. */
+export class LargeJudgedMachine extends JudgedMachine implements MakesRoom {
+  readonly isLarge = true;
+
+  vacate(): void {
+    this.isVacant = true;
+    this.inner.vacate?.();
+  }
+
+  restoring(): SnapshotSink {
+    return new WholeSnapshot((snapshot) => this.restore(snapshot));
   }
 }

@@ -12,7 +12,7 @@ const ROUNDING = 2;
 /** Reads a key, and checks the result. */
 export function readLocally(world: Surroundings, host: SimulatedHost, key: string): void {
   const { up } = host;
-  if (up === undefined) return;
+  if (up === undefined || up.machine.isVacant) return;
   const { machine, node } = up;
   const { applied } = node.status;
   const value = textOf(machine.inner.get(key)?.value);

@@ -9,7 +9,7 @@ import { DiskSnapshotStore } from "../../host/storage/snapshot/disk.js";
 import { WalStorage } from "../../host/storage/wal/wal.js";
 import { Contacts } from "./contacts.js";
 import { FOLDER } from "./folder.js";
-import { JudgedMachine } from "./judged-machine.js";
+import { JudgedMachine, LargeJudgedMachine } from "./judged-machine.js";
 import { JudgedSnapshots } from "./judged-snapshots.js";
 import { JudgedStorage } from "./judged-storage.js";
 import { Life } from "./life.js";
@@ -81,7 +81,9 @@ export function makeRunning(world: Surroundings, place: Place, events: RunningEv
     onNotice,
   });
   const kv = new KvMachine(sessions);
-  const machine = new JudgedMachine(id, sabotage.machine?.(kv) ?? kv, applications, keys, () => life.alive);
+  const inner = sabotage.machine?.(kv) ?? kv;
+  const Machine = inner.isLarge === true ? LargeJudgedMachine : JudgedMachine;
+  const machine = new Machine(id, inner, applications, keys, () => life.alive);
   const instance = new OwnInstance(module);
   sabotage.instance?.(instance);
   const contacts = new Contacts(id);
@@ -117,10 +119,10 @@ export function makeRunning(world: Surroundings, place: Place, events: RunningEv
     },
   });
   const store =
-    world.store === undefined
+    era.store === undefined
       ? undefined
       : new StoreSide({
-          ...{ life, kv, record: world.store },
+          ...{ life, kv, record: era.store },
           time: () => world.milliseconds,
           leads: () => node.isLeader,
           propose: (command) => node.propose(command),

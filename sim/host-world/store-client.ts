@@ -43,6 +43,19 @@ export class StoreClient {
       : `a watch waits for revision ${this.#next} of ${this.record.last}`;
   }
 
+  /** The client ends with its cluster. */
+  get #isRunning(): boolean {
+    return this.world.isRunning && this.world.era.store === this.record;
+  }
+
+  get #isServing(): boolean {
+    return this.world.isServing && this.#isRunning;
+  }
+
+  get #leader(): StoreSide | undefined {
+    return this.world.era.store === this.record ? this.world.leader()?.store : undefined;
+  }
+
   begin(): void {
     const failed = (error: unknown) =>
       this.world.judge("client", error instanceof Error ? `${error.stack}` : `${error}`);
@@ -51,11 +64,11 @@ export class StoreClient {
   }
 
   async #write(): Promise<void> {
-    while (this.world.isServing && this.world.leader()?.store?.counts !== true) {
+    while (this.#isServing && this.#leader?.counts !== true) {
       await this.#ask({ kind: "level", level: REQUEST_LEVEL });
       await this.world.sleep(100);
     }
-    while (this.world.isServing) {
+    while (this.#isServing) {
       this.#leases++;
       await this.#keepLease(this.#leases);
     }
@@ -64,17 +77,18 @@ export class StoreClient {
   /** Grants a lease and keeps it alive until it ends, which may happen if no leader answers for too long. */
   async #keepLease(id: bigint): Promise<void> {
     await this.#ask({ kind: "grant", id, ttl: TTL });
-    while (this.world.isServing) {
+    while (this.#isServing) {
       const value = bytesOf(`${++this.#values}`);
       const put = { key: bytesOf(`watched/${this.#random.below(4)}`), value, lease: id };
       if ((await this.#ask({ kind: "put", request: put })) === false) return;
       const sent = this.world.milliseconds;
       const renewed = await this.#ask({ kind: "renew", ids: [id] });
-      const { store } = this.world.leader() ?? {};
+      const store = this.#leader;
       if (renewed === true && store?.hasLease(id) === true) {
         // The leader's clock may be fast.
         const lifetime = (1000 * TTL) / (1 + mostDrift(this.world.settings));
-        this.record.promise(id, sent + Math.floor(lifetime), store.revision);
+        // A grant makes no revision, so a node at the leader's revision may not have the lease yet.
+        this.record.promise(id, sent + Math.floor(lifetime), store.revision + 1);
         this.world.probe("leases renewed");
       }
       if (this.#random.oneIn(8)) await this.#ask({ kind: "compact", revision: Math.max(1, this.record.last - KEPT) });
@@ -85,15 +99,15 @@ export class StoreClient {
 
   /** @returns whether it was done; undefined if that is unknown */
   async #ask(request: StoreRequest): Promise<boolean | undefined> {
-    const store = this.world.leader()?.store;
+    const store = this.#leader;
     if (store === undefined) return undefined;
     const outcome = await this.world.within<KvResult>(PATIENCE, () => store.propose(request));
     return outcome.kind === "ok" && outcome.value.kind === "request" ? outcome.value.done : undefined;
   }
 
   async #watch(): Promise<void> {
-    while (this.world.isRunning) {
-      const up = this.world.hosts.filter(({ up }) => up?.store?.counts === true);
+    while (this.#isRunning) {
+      const up = this.world.hosts.filter(({ era, up }) => era?.store === this.record && up?.store?.counts === true);
       const host = up[this.#random.below(Math.max(1, up.length))];
       const running = host?.up;
       if (running?.store === undefined) await this.world.sleep(100);
@@ -106,7 +120,7 @@ export class StoreClient {
     const stream = store.watch();
     stream.create({ key: NO_END, end: NO_END, startRevision: this.#next });
     let coming: Promise<WatchMessage | undefined> | undefined;
-    for (let left = 5 + this.#random.below(100); left > 0 && isUp() && this.world.isRunning; left--) {
+    for (let left = 5 + this.#random.below(100); left > 0 && isUp() && this.#isRunning; left--) {
       const next = coming ?? stream.next();
       coming = next;
       const outcome = await this.world.within(PATIENCE, () => next);
@@ -115,7 +129,7 @@ export class StoreClient {
       if (outcome.value !== undefined) this.#told(outcome.value);
       if (outcome.value === undefined || outcome.value.kind === "canceled") break;
       // Even a slow reader must not miss anything.
-      if (this.#random.oneIn(10) && this.world.isServing) await this.world.sleep(this.#random.below(3000));
+      if (this.#random.oneIn(10) && this.#isServing) await this.world.sleep(this.#random.below(3000));
     }
     stream.close();
   }

@@ -51,6 +51,7 @@ export class StoreSide {
         this.#leases.changed();
       },
       restored: () => {
+        if (life.alive && !kv.space.isVacant) record.look(life.id, kv.space);
         this.#hub.restored();
         this.#leases.restored();
       },

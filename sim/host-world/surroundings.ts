@@ -14,7 +14,6 @@ import type { Life } from "./life.js";
 import type { LogRecord } from "./log-record.js";
 import type { Network } from "./network.js";
 import type { HostSettings } from "./settings.js";
-import type { StoreRecord } from "./store-record.js";
 import type { StoreSide } from "./store-side.js";
 import type { Stream } from "./stream.js";
 import type { Volume } from "./volume.js";
@@ -88,8 +87,6 @@ export interface Surroundings {
   /** The cluster that clients know. */
   readonly era: Era;
   readonly applications: Applications;
-  /** What is known about watches and leases, if there are clients for them. */
-  readonly store: StoreRecord | undefined;
   readonly members: readonly number[];
   readonly milliseconds: number;
   /** Whether clients send new requests. */

@@ -55,8 +55,8 @@ export class HostWorld implements Surroundings {
   readonly clients: readonly Client[];
   readonly hosts: Host[] = [];
   readonly keys: readonly string[];
-  readonly store: StoreRecord | undefined;
-  readonly storeClient: StoreClient | undefined;
+  /** That of the current cluster. */
+  storeClient: StoreClient | undefined;
   violation: HostViolation | undefined;
   /** Events so far. */
   steps = 0;
@@ -89,11 +89,9 @@ export class HostWorld implements Surroundings {
     this.eras = [new Era(0, members, new Applications((rule, detail) => this.judge(rule, detail)))];
     this.operator = new Operator(this);
     this.keys = Array.from({ length: settings.keys }, (_, i) => `k${i}`);
-    const judge = (rule: string, detail: string) => this.judge(rule, detail);
-    this.store = settings.watches ? new StoreRecord(() => this.milliseconds, judge) : undefined;
     for (const id of members) this.hosts.push(new Host(this, id, false));
     this.clients = Array.from({ length: settings.clients }, (_, i) => new Client(this, i + 1));
-    this.storeClient = this.store === undefined ? undefined : new StoreClient(this, this.store);
+    this.storeClient = this.#storeClientOf(this.era);
   }
 
   /** The cluster that clients know. */
@@ -214,6 +212,16 @@ export class HostWorld implements Surroundings {
   begins(era: Era): void {
     this.eras.push(era);
     for (const client of this.clients) client.meets(era);
+    this.storeClient = this.#storeClientOf(era);
+    this.storeClient?.begin();
+  }
+
+  /** Each cluster has its own: one that was recovered may give the same revisions to other changes. */
+  #storeClientOf(era: Era): StoreClient | undefined {
+    if (!this.settings.watches) return undefined;
+    const judge = (rule: string, detail: string) => this.judge(rule, detail);
+    era.store = new StoreRecord(() => this.milliseconds, judge);
+    return new StoreClient(this, era.store);
   }
 
   /** Resolves after this many ms. */

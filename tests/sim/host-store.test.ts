@@ -10,3 +10,9 @@ test.each([1, 2, 3])("hold whatever happens to the nodes, seed %i", async (seed)
   expect(result.probes["events watched"]).toBeGreaterThan(10);
   expect(result.probes["leases renewed"]).toBeGreaterThan(5);
 });
+
+test.each([2, 4])("a cluster that was recovered after a disaster is judged by itself, seed %i", async (seed) => {
+  const result = await runHostWorld({ seed, faults: parseHostFaults("all"), watches: true, steps: 40_000, clients: 3 });
+  expect(result.detail).toBeNull();
+  expect(result.probes["clusters recovered"]).toBeGreaterThan(0);
+});

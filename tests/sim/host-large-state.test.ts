@@ -1,0 +1,21 @@
+/** Machines that give up their state before they load a snapshot from the leader: nobody sees that, whatever happens to the nodes. */
+
+import { expect, test } from "vitest";
+import { parseHostFaults, runHostWorld } from "../../sim/host-world/index.js";
+import type { HostMachine } from "../../sim/host-world/judged-machine.js";
+
+test.each([1, 2, 3, 4])("reads, watches, leases and snapshots are right, seed %i", async (seed) => {
+  let vacated = 0;
+  const machine = (inner: HostMachine) => {
+    const vacate = inner.vacate?.bind(inner);
+    const counted = () => {
+      vacated++;
+      vacate?.();
+    };
+    return Object.defineProperties(inner, { isLarge: { value: true }, vacate: { value: counted } });
+  };
+  const faults = parseHostFaults("power,kill,drop,partition,pause,snapshot,transfer,membership");
+  const result = await runHostWorld({ seed, faults, sabotage: { machine }, watches: true, steps: 20_000, clients: 3 });
+  expect(result.detail).toBeNull();
+  expect(vacated).toBeGreaterThan(0);
+});
