@@ -10,14 +10,12 @@ import type { NodeId, Transport } from "../traits/transport.js";
 import type { Applier } from "./applier.js";
 import type { Barrier } from "./barrier.js";
 import type { DiskWatch } from "./disk-watch.js";
+import { FollowerReads, type NodeTurns } from "./follower-reads.js";
 import { ReadAhead } from "./read-ahead.js";
 import type { Reads } from "./reads.js";
 import type { Snapshots } from "./snapshots.js";
 
-/** When a turn has read so many bytes of entries for followers, the rest waits for the next one. */
-export const READ_BACK_BYTES = 1 << 20;
-
-export interface EffectTargets<Result> {
+export interface EffectTargets<Result> extends NodeTurns {
   readonly instance: CoreInstance;
   readonly storage: Storage;
   readonly transport: Transport;
@@ -37,10 +35,6 @@ export interface EffectTargets<Result> {
   readonly next: () => number;
   /** An entry was applied. */
   readonly applied: () => void;
-  /** A number that is another one in each turn. */
-  readonly turn: () => number;
-  /** Asks for another turn. */
-  readonly flushAgain: () => void;
   /** An effect failed with this error, and the core is about to stop. */
   readonly failed: (cause: unknown) => void;
 }
@@ -69,17 +63,7 @@ export function makeEffects<Result>(targets: EffectTargets<Result>): Effects {
     return fetching !== undefined;
   };
   const ahead = new ReadAhead();
-  const readBack = { turn: 0, bytes: 0 };
-  const readForFollower = (index: number, count: number, into: Uint8Array): number => {
-    if (readBack.turn !== targets.turn()) Object.assign(readBack, { turn: targets.turn(), bytes: 0 });
-    if (readBack.bytes >= READ_BACK_BYTES) {
-      targets.flushAgain();
-      return READ_LATER;
-    }
-    const length = storage.read(index, count, into);
-    readBack.bytes += length;
-    return length;
-  };
+  const forFollowers = new FollowerReads(storage, targets);
   return {
     hardState: (term, vote) => write(() => storage.writeHardState({ term, vote })),
     truncate: (from) => {
@@ -98,8 +82,7 @@ export function makeEffects<Result>(targets: EffectTargets<Result>): Effects {
         if (isFetching(storage.prefetch?.(index, capacity))) return READ_LATER;
         const bytes = slice(into, capacity);
         if (index === targets.next()) return storage.read(index, ahead.count(index, count), bytes);
-        // The core reads a single entry for its term, and needs the following ones in the same flush.
-        return count === 1 ? storage.read(index, count, bytes) : readForFollower(index, count, bytes);
+        return forFollowers.read(index, count, bytes);
       }, READ_FAILED),
     send: (to, message, length, held) => {
       if (disk.isSilent) return;

@@ -18,6 +18,8 @@ import type { Ranked } from "./survivor.js";
 /** A peer is given up after this many pings, one per interval, without any byte from it: one may be late, three are
  * not. */
 const MAX_UNANSWERED_PINGS = 3;
+/** After so many bytes, the rest waits for the next turn of the event loop. Node would read 2 MiB at once. */
+const TURN_BYTES = 512 << 10;
 const NOTHING = new Uint8Array(0);
 const PING = encodeFrame(FRAME_KIND.ping, NOTHING);
 const PONG = encodeFrame(FRAME_KIND.pong, NOTHING);
@@ -79,6 +81,8 @@ export class Connection implements Ranked {
   #writing = false;
   /** That batch was already there at the last ping, because the kernel's buffer is full. */
   #stuck = false;
+  /** Bytes that have arrived since the socket last waited for another turn. */
+  #taken = 0;
 
   constructor(socket: Socket, remote: string, dialled: boolean, context: TcpContext, greeter: ConnectionGreeter) {
     const { connectTimeoutMs, helloTimeoutMs } = context.limits;
@@ -166,6 +170,11 @@ export class Connection implements Ranked {
     if (this.#state === "open") this.#unansweredPings = 0;
     const refusal = this.#decoder.push(chunk);
     if (refusal !== undefined) this.#endBadFrame(refusal);
+    this.#taken += chunk.length;
+    if (this.#taken < TURN_BYTES) return;
+    this.#taken = 0;
+    this.#socket.pause();
+    setImmediate(() => this.#socket.resume());
   }
 
   #receive(kind: number, payload: Uint8Array): void {

@@ -66,6 +66,17 @@ export class Recorder implements StateMachine<EntryPosition>, AppliesInSteps<Ent
 /** Short times, but for many round trips: the tests wait for elections. */
 export const QUICK = { electionTimeout: 60, electionJitter: 60, heartbeat: 10 };
 
+/** A small window and no entries kept after a snapshot: a follower that was away needs the snapshot. */
+export const SMALL = {
+  ...QUICK,
+  windowEntries: 64,
+  windowBytes: 16384,
+  maxMessage: 2048,
+  inflightBytes: 4096,
+  uncommittedBytes: 8192,
+  keepEntries: 0,
+};
+
 /** Any one id of a cluster. */
 export interface Part {
   readonly node: RaftNode<EntryPosition>;

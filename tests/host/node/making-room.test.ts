@@ -14,17 +14,8 @@ import { Applier } from "../../../host/node/applier.js";
 import { TURNS } from "../../../host/node/turns.js";
 import { WholeSnapshot } from "../../../host/session/snapshot-reader.js";
 import { collectGarbage } from "../../garbage.js";
-import { MemoryCluster, type Part, QUICK, Recorder, text, until } from "../memory-cluster.js";
+import { MemoryCluster, type Part, Recorder, SMALL, text, until } from "../memory-cluster.js";
 
-/** A small window and no entries kept after a snapshot: a follower that was away needs the snapshot. */
-const SMALL = {
-  ...QUICK,
-  windowEntries: 64,
-  windowBytes: 16384,
-  maxMessage: 2048,
-  uncommittedBytes: 8192,
-  keepEntries: 0,
-};
 const MISSED = 100;
 
 class LargeRecorder extends Recorder implements MakesRoom {

@@ -2,10 +2,10 @@
 
 import { expect, onTestFinished, test } from "vitest";
 import { MemoryStorage } from "../../../host/index.js";
-import { READ_BACK_BYTES } from "../../../host/node/effects.js";
+import { TURN_BYTES } from "../../../host/node/follower-reads.js";
 import { MemoryCluster, QUICK, text, until } from "../memory-cluster.js";
 
-const MAX_MESSAGE = 1 << 18;
+const MAX_MESSAGE = 2 << 20;
 
 /** Notes the most bytes that were read without a break. */
 class CountingStorage extends MemoryStorage {
@@ -15,7 +15,8 @@ class CountingStorage extends MemoryStorage {
   override read(index: number, count: number, into: Uint8Array): number {
     const length = super.read(index, count, into);
     if (this.#bytes === 0) queueMicrotask(() => this.#pause());
-    if (count > 1) this.#bytes += length;
+    // The first entry is empty, and says nothing about the others.
+    if (count > 1 && index > 1) this.#bytes += length;
     this.most = Math.max(this.most, this.#bytes);
     return length;
   }
@@ -26,7 +27,7 @@ class CountingStorage extends MemoryStorage {
 }
 
 test("a turn reads only so much, although the follower could take more", async () => {
-  const capacity = { ...QUICK, maxMessage: MAX_MESSAGE, windowBytes: 1 << 20, uncommittedBytes: 1 << 19 };
+  const capacity = { ...QUICK, maxMessage: MAX_MESSAGE, windowBytes: 4 << 20, uncommittedBytes: 2 << 20 };
   const cluster = new MemoryCluster(1, { capacity });
   onTestFinished(() => cluster.stopAll());
   const storage = new CountingStorage();
@@ -36,6 +37,6 @@ test("a turn reads only so much, although the follower could take more", async (
   const follower = await cluster.join(2);
   await node.addMember({ id: 2, address: "memory:2" });
   await until(() => follower.machine.applied.length === machine.applied.length);
-  expect(storage.most).toBeGreaterThanOrEqual(READ_BACK_BYTES);
-  expect(storage.most).toBeLessThan(READ_BACK_BYTES + MAX_MESSAGE);
+  expect(storage.most).toBeGreaterThanOrEqual(TURN_BYTES);
+  expect(storage.most).toBeLessThan(2 * TURN_BYTES);
 });

@@ -11,18 +11,7 @@ import {
   type StateMachine,
   StorageError,
 } from "../../../host/index.js";
-import { MemoryCluster, QUICK, Recorder, text, until } from "../memory-cluster.js";
-
-/** A small window and no entries kept after a snapshot: a follower that was away needs the snapshot. */
-const SMALL = {
-  ...QUICK,
-  windowEntries: 64,
-  windowBytes: 16384,
-  maxMessage: 2048,
-  inflightBytes: 4096,
-  uncommittedBytes: 8192,
-  keepEntries: 0,
-};
+import { MemoryCluster, Recorder, SMALL, text, until } from "../memory-cluster.js";
 
 let cluster: MemoryCluster | undefined;
 
