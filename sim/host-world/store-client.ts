@@ -44,8 +44,12 @@ export class StoreClient {
   }
 
   /** The client ends with its cluster. */
+  get #isCurrent(): boolean {
+    return this.world.era.store === this.record;
+  }
+
   get #isRunning(): boolean {
-    return this.world.isRunning && this.world.era.store === this.record;
+    return this.world.isRunning && this.#isCurrent;
   }
 
   get #isServing(): boolean {
@@ -53,7 +57,7 @@ export class StoreClient {
   }
 
   get #leader(): StoreSide | undefined {
-    return this.world.era.store === this.record ? this.world.leader()?.store : undefined;
+    return this.#isCurrent ? this.world.leader()?.store : undefined;
   }
 
   begin(): void {

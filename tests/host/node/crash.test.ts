@@ -12,20 +12,12 @@ import {
 } from "../../../host/index.js";
 import { EVENT_LOOP } from "../../../host/node/runtime.js";
 import { byExtent } from "../../extent.js";
-import { QUICK, Recorder, text, until } from "../memory-cluster.js";
+import { Recorder, SMALL, text, until } from "../memory-cluster.js";
 import { type Draw, drawFrom, FaultyDisk } from "../storage/faulty-disk.js";
 
 const FOLDER = "/node";
 const DISKS = byExtent({ quick: 20, all: 60 });
-const CAPACITY = {
-  ...QUICK,
-  windowEntries: 64,
-  windowBytes: 16384,
-  maxMessage: 2048,
-  inflightBytes: 4096,
-  uncommittedBytes: 8192,
-  keepEntries: 5,
-};
+const CAPACITY = { ...SMALL, keepEntries: 5 };
 
 /** A node on a disk, in one of its lives, alone in its cluster. */
 class Life {
