@@ -12,3 +12,13 @@ export function bufferBytes(): number {
   collectGarbage();
   return process.memoryUsage().arrayBuffers;
 }
+
+/** Collects garbage until those who learn of it have made a condition true. */
+export async function untilCollected(isDone: () => boolean): Promise<void> {
+  for (let attempt = 0; !isDone(); attempt++) {
+    if (attempt === 100) throw new Error(`this is still false after ${attempt} collections: ${isDone}`);
+    collectGarbage();
+    // Node tells its observers two turns later.
+    for (let turn = 0; turn < 3; turn++) await new Promise((resolve) => setImmediate(resolve));
+  }
+}

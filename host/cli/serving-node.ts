@@ -19,6 +19,7 @@ import { ClusterStore } from "../server/service/cluster-store.js";
 import { longestMessage, MAX_MESSAGE_BYTES } from "../server/service/message-length.js";
 import type { KeyService } from "../server/service/store-service.js";
 import { KvMachine, type KvResult } from "../server/store/machine.js";
+import { SLABS } from "../server/store/slabs.js";
 import type { NodeTracing } from "../server/tracer.js";
 import { NO_SESSIONS, SESSION_LIMITS } from "../session/limits.js";
 import { reasonOf } from "../storage/file-problem.js";
@@ -124,7 +125,7 @@ export class ServingNode {
     this.#events = events;
     this.#credentials = loadCredentials(options, events);
     // Over TCP there are no boards. So the transport tells all members alike what to store for clients.
-    const machine = new KvMachine(boards === undefined ? SESSION_LIMITS : NO_SESSIONS);
+    const machine = new KvMachine(boards === undefined ? SESSION_LIMITS : NO_SESSIONS, SLABS);
     const longest = () => longestMessage(machine.space.level);
     const surroundings = { events, longest, placeOf: this.#moved.placeOf, tls: this.#credentials };
     const { asker, connected, roundTrip, seenAt, transport } = makeTransport(options, surroundings);

@@ -1,5 +1,6 @@
 /** A node of `npm run bench -- --follower`, in a process of its own. It answers each order with a text, when that is carried out. */
 
+import { setTimeout as sleep } from "node:timers/promises";
 import { shortenPauses } from "../../host/cli/short-pauses.js";
 import type { Place } from "./store-node.js";
 import { TurnWatch, turnText } from "./turn-watch.js";
@@ -9,16 +10,25 @@ export type Order =
   | { readonly kind: "fill"; readonly keys: number }
   /** Waits until the node has all that was written, and tells the number of its keys. */
   | { readonly kind: "catch up" }
+  /** Puts the first key again and again. */
+  | { readonly kind: "repeat"; readonly times: number }
+  /** Deletes all keys but one, and compacts. */
+  | { readonly kind: "empty" }
+  /** Waits until the store's memory has gone back to the system. */
+  | { readonly kind: "shrink" }
   | { readonly kind: "watch" }
   /** Ends the watch, and tells the longest turn and the memory. */
   | { readonly kind: "report" };
 
 // Before the server's modules are loaded, as in the bundled command.
 shortenPauses();
-const { answering, fill, keyOf, makeNode, memoryText } = await import("./store-node.js");
+const { answering, fill, keyOf, makeNode, memoryText, PREFIX } = await import("./store-node.js");
+const { SLAB_BYTES, SLABS } = await import("../../host/server/store/slabs.js");
 
 /** With its key and what the store adds, a million of them are 1 GiB. */
 const VALUE = new Uint8Array(1016).fill(118);
+/** What may stay of the memory of an empty store. */
+const FEW_SLABS = 3;
 
 let node: ReturnType<typeof makeNode> | undefined;
 let turns: TurnWatch | undefined;
@@ -36,6 +46,19 @@ async function carryOut(order: Order): Promise<string> {
       return "";
     case "catch up":
       return String(await answering(node.store));
+    case "repeat":
+      for (let done = 0; done < order.times; done++) await node.store.put({ key: keyOf(0), value: VALUE });
+      return "";
+    case "empty": {
+      await node.store.deleteRange({ key: keyOf(1), end: PREFIX.end });
+      // A compaction keeps what its revision has replaced.
+      const { header } = await node.store.put({ key: keyOf(0), value: VALUE });
+      await node.store.compact(header.revision, { physical: true });
+      return "";
+    }
+    case "shrink":
+      while (SLABS.bytes > FEW_SLABS * SLAB_BYTES) await sleep(100);
+      return "";
     case "watch":
       turns = new TurnWatch();
       return "";

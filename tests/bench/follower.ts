@@ -1,6 +1,7 @@
 /**
  * `npm run bench -- --follower`: a follower has missed writes to a large store, and catches up: first by the log, then by a snapshot.
- * It has its own old state then, and the leader's files are not in the page cache. The third member is a witness.
+ * It has its own old state then, and the leader's files are not in the page cache. The third member is a witness. In the end, the leader
+ * deletes nearly all keys, and the follower gets a small snapshot: both give back their memory.
  */
 
 import { type ChildProcess, fork, spawnSync } from "node:child_process";
@@ -11,7 +12,7 @@ import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { serverOptions } from "../../host/cli/engine-options.js";
 import type { Order } from "./follower-node.js";
-import { findPlaces, HOST, MIB, MS_PER_S, type Place, print } from "./store-node.js";
+import { findPlaces, HOST, KEPT_ENTRIES, MIB, MS_PER_S, type Place, print } from "./store-node.js";
 
 /** The part of the keys that is written again while the follower is away. */
 const MISSED = 0.15;
@@ -82,6 +83,16 @@ async function catchUp(what: string, leader: Member, follower: Member): Promise<
   print("  the leader", await leader.order({ kind: "report" }));
 }
 
+/** A member is watched during some work, and until its memory has gone back to the system. */
+async function shrink(what: string, member: Member, work: Order): Promise<void> {
+  await member.order({ kind: "watch" });
+  await member.order(work);
+  const done = performance.now();
+  await member.order({ kind: "shrink" });
+  print(what, `the memory is back ${((performance.now() - done) / MS_PER_S).toFixed(1)} s later`);
+  print("", await member.order({ kind: "report" }));
+}
+
 async function measure(leader: Member, follower: Member, witness: Member): Promise<void> {
   await Promise.all([leader, follower, witness].map((member) => member.start()));
   await leader.order({ kind: "catch up" });
@@ -100,6 +111,13 @@ async function measure(leader: Member, follower: Member, witness: Member): Promi
     if (way === "a snapshot") await leader.snapshot();
     await catchUp(`caught up by ${way}`, leader, follower);
   }
+  await follower.kill();
+  await shrink("the leader deletes and compacts", leader, { kind: "empty" });
+  // More entries than the leader keeps after a snapshot.
+  await leader.order({ kind: "repeat", times: KEPT_ENTRIES + 1 });
+  await leader.snapshot();
+  await follower.start();
+  await shrink("the follower gets that snapshot", follower, { kind: "catch up" });
 }
 
 const folder = mkdtempSync(join(tmpdir(), "metalraft-follower-"));

@@ -13,6 +13,8 @@ import type { PutRequest, TxnOperation } from "../../host/server/service/types.j
 export const HOST = "127.0.0.1";
 export const MS_PER_S = 1000;
 export const MIB = 2 ** 20;
+/** How many entries a node keeps before its snapshot. */
+export const KEPT_ENTRIES = 1000;
 /** All keys. */
 export const PREFIX = { key: Buffer.from("key/"), end: Buffer.from("key0") } as const;
 
@@ -54,7 +56,7 @@ export function makeNode(own: Place, members: readonly Place[] = [own]): Serving
     onLeader: () => undefined,
     calledOff: new AbortController().signal,
     ...{ electionTimeout: 1000, electionJitter: 100, heartbeat: 100, requestTimeout: 600_000 },
-    ...{ snapshotEntries: DEFAULT_SNAPSHOT_ENTRIES, snapshotBytes: DEFAULT_SNAPSHOT_BYTES, keepEntries: 1000 },
+    ...{ snapshotEntries: DEFAULT_SNAPSHOT_ENTRIES, snapshotBytes: DEFAULT_SNAPSHOT_BYTES, keepEntries: KEPT_ENTRIES },
     ...{ leaseDrift: 0, quiesceRounds: 0, historyBytes: DEFAULT_HISTORY_BYTES, quotaBytes: DEFAULT_QUOTA_BYTES },
   });
 }

@@ -262,7 +262,7 @@ export class WatchHub implements EventSource {
     const revision = space.shown(log.revision(address));
     let left = most;
     if (this.#single.size > 0) {
-      const group = this.#single.get(Buffer.from(log.key(address)).toString("latin1"));
+      const group = this.#single.get(Buffer.from(log.peekKey(address)).toString("latin1"));
       if (group !== undefined) left = wake(group, begin, revision, left);
     }
     for (const group of this.#ranges.values()) {

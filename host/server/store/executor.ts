@@ -23,7 +23,9 @@ import { compareBytes } from "./key-order.js";
 import type { KeySpace } from "./key-space.js";
 import { ENDED, type Leases } from "./leases.js";
 import { RangeRead } from "./range-read.js";
+import { copyOf } from "./record.js";
 import type { StoreRequest } from "./request.js";
+import type { StoredKeyValue } from "./stored-key-value.js";
 
 /** How many keys the end of a lease deletes at once; further entries delete the rest. */
 export const KEYS_AN_EXPIRY = 1000;
@@ -173,7 +175,7 @@ export class Executor {
     const before = wantsOld ? history.find(key) : 0;
     const prevKv = wanted && request.prevKv === true && before !== 0 ? this.#space.keyValue(before) : undefined;
     const lease = ignoreLease === true ? history.log.lease(before) : (request.lease ?? 0n);
-    const value = ignoreValue === true ? history.log.value(before) : request.value;
+    const value = ignoreValue === true ? history.log.peekValue(before) : request.value;
     this.#space.put({ key, value, lease, revision, index });
     return { prevKv };
   }
@@ -185,7 +187,7 @@ export class Executor {
     let deleted = 0;
     yield* eachExisting(this.#space.history, request, (found) => {
       if (wantsOld) for (const address of found) prevKvs.push(this.#space.keyValue(address));
-      for (const address of found) this.#space.delete({ ...moment, key: log.key(address) });
+      for (const address of found) this.#space.delete({ ...moment, key: log.peekKey(address) });
       deleted += found.length;
       return true;
     });
@@ -334,16 +336,18 @@ function eachOperation(
   }
 }
 
-const ABSENT: KeyValue = {
-  key: new Uint8Array(0),
-  value: new Uint8Array(0),
+/** What a comparison looks at. */
+type Compared = Omit<StoredKeyValue, "key" | "value" | "peekKey">;
+
+const ABSENT: Compared = {
+  peekValue: () => new Uint8Array(0),
   createRevision: 0,
   modRevision: 0,
   version: 0,
   lease: 0n,
 };
 
-function compares(kv: KeyValue, compare: Compare): boolean {
+function compares(kv: Compared, compare: Compare): boolean {
   const order = orderOf(kv, compare);
   switch (compare.result) {
     case "equal":
@@ -358,10 +362,10 @@ function compares(kv: KeyValue, compare: Compare): boolean {
 }
 
 /** Below 0 if the key's value is less than the other one. */
-function orderOf(kv: KeyValue, compare: Compare): number {
+function orderOf(kv: Compared, compare: Compare): number {
   switch (compare.target) {
     case "value":
-      return compareBytes(kv.value, compare.operand);
+      return compareBytes(kv.peekValue(), compare.operand);
     case "lease":
       return kv.lease < compare.operand ? -1 : Number(kv.lease > compare.operand);
     case "version":
@@ -390,8 +394,4 @@ function futureError(asked: number, latest: number): StoreError {
 
 function noLease(id: bigint): StoreError {
   return new StoreError("ErrLeaseNotFound", `there is no lease ${id}, or no more`);
-}
-
-function copyOf(bytes: Uint8Array): Uint8Array {
-  return new Uint8Array(bytes);
 }

@@ -32,7 +32,7 @@ export function* eachExisting(
     history.scan(from, history.latest, (address, newest) => {
       if (end !== undefined && history.log.compareKey(end, newest) <= 0) return false;
       if (left-- === 0) {
-        next = new Uint8Array(history.log.key(newest));
+        next = history.log.key(newest);
         return false;
       }
       if (address !== 0) found.push(address);

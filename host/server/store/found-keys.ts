@@ -4,10 +4,8 @@
  * store needs them no longer.
  */
 
-import type { KeyValue } from "../service/types.js";
-import type { KeySpace } from "./key-space.js";
-import { type Segment, UNIT_BYTES } from "./record.js";
-import { type Address, offsetOf } from "./record-log.js";
+import { type Block, UNIT_BYTES } from "./record.js";
+import { type Address, offsetOf, type RecordLog } from "./record-log.js";
 import { StoredKey, StoredKeyValue } from "./stored-key-value.js";
 
 /** Stands for a record. */
@@ -17,39 +15,36 @@ export type Found = number;
 const UNITS = 2 ** 17;
 /** The maximum length of an array in a list. */
 const CHUNK = 4096;
-/** So many segments are looked through faster than a map. */
-const FEW_SEGMENTS = 8;
+/** So many blocks are looked through faster than a map. */
+const FEW_BLOCKS = 8;
 /** A result of at most so many keys is an array like any other. */
 const SHORT = 1000;
 
 export class FoundRecords {
-  readonly #space: KeySpace;
-  readonly #segments: Segment[] = [];
+  readonly #blocks: Block[] = [];
   /** Where each is in the list; undefined while that has few. */
-  #indexes: Map<Segment, number> | undefined;
+  #indexes: Map<Block, number> | undefined;
 
-  constructor(space: KeySpace) {
-    this.#space = space;
-  }
+  /** @param origin the change after which revisions are counted */
+  constructor(private readonly origin: number) {}
 
-  note(address: Address): Found {
-    const segment = this.#space.history.log.segmentOf(address);
-    return this.#indexOf(segment) * UNITS + offsetOf(address) / UNIT_BYTES;
+  note(log: RecordLog, address: Address): Found {
+    return this.#indexOf(log.segmentOf(address).block) * UNITS + offsetOf(address) / UNIT_BYTES;
   }
 
   /** @param keyOnly without the value */
-  keyValue(found: Found, keyOnly: boolean): KeyValue {
+  keyValue(found: Found, keyOnly: boolean): StoredKeyValue {
     const Kind = keyOnly ? StoredKey : StoredKeyValue;
-    const segment = this.#segments[Math.floor(found / UNITS)] as Segment;
-    return new Kind(this.#space, segment, (found % UNITS) * UNIT_BYTES);
+    const block = this.#blocks[Math.floor(found / UNITS)] as Block;
+    return new Kind(block, (found % UNITS) * UNIT_BYTES, this.origin);
   }
 
-  #indexOf(segment: Segment): number {
-    const known = this.#indexes?.get(segment) ?? (this.#indexes === undefined ? this.#segments.indexOf(segment) : -1);
+  #indexOf(block: Block): number {
+    const known = this.#indexes?.get(block) ?? (this.#indexes === undefined ? this.#blocks.indexOf(block) : -1);
     if (known >= 0) return known;
-    const index = this.#segments.push(segment) - 1;
-    if (index >= FEW_SEGMENTS) this.#indexes ??= new Map(this.#segments.map((one, at) => [one, at]));
-    this.#indexes?.set(segment, index);
+    const index = this.#blocks.push(block) - 1;
+    if (index >= FEW_BLOCKS) this.#indexes ??= new Map(this.#blocks.map((one, at) => [one, at]));
+    this.#indexes?.set(block, index);
     return index;
   }
 }

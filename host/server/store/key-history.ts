@@ -8,9 +8,11 @@
  * the segments are freed.
  */
 
+import type { Allocator } from "./allocator.js";
 import { KeyIndex } from "./key-index.js";
-import { revisionIn, versionIn } from "./record.js";
+import { revisionIn } from "./record.js";
 import { type Address, HEADER_BYTES, offsetOf, RecordLog, type Segment } from "./record-log.js";
+import { shownVersion } from "./revisions.js";
 
 /** A segment is cleared when less than this share of it is in use. */
 const SPARSE = 2 / 3;
@@ -43,14 +45,14 @@ export interface Hold {
 }
 
 export class KeyHistory {
-  readonly log = new RecordLog();
-  readonly #index = new KeyIndex(this.log);
+  readonly log: RecordLog;
+  readonly #index: KeyIndex;
   /** The number of the latest change that is complete: what readers see. */
   revision = 0;
   /** The number of the latest change of all: what its author sees. */
   latest = 0;
   #isOpen = false;
-  /** Changes up to here came before versions were counted: a key set by one of them counts as set once. */
+  /** Changes up to here came before revisions and versions were counted (revisions.ts). */
   origin = 0;
   /** Total length of the existing keys and their values. */
   dataBytes = 0;
@@ -67,6 +69,11 @@ export class KeyHistory {
   /** Sparse segments, and how far the first of them is cleared. */
   readonly #sparse = new Set<Segment>();
   #cleared = 0;
+
+  constructor(allocator?: Allocator) {
+    this.log = new RecordLog(allocator);
+    this.#index = new KeyIndex(this.log);
+  }
 
   /** Number of existing keys. */
   get size(): number {
@@ -129,13 +136,7 @@ export class KeyHistory {
 
   /** How many times the key has been set since it was created; 0 if it is deleted. */
   version(address: Address): number {
-    return this.versionIn(this.log.segmentOf(address), offsetOf(address));
-  }
-
-  /** The same for the record that begins at this byte of a segment. */
-  versionIn(segment: Segment, at: number): number {
-    const version = versionIn(segment, at);
-    return version > 1 && revisionIn(segment, at) <= this.origin ? 1 : version;
+    return shownVersion(this.log.segmentOf(address), offsetOf(address), this.origin);
   }
 
   /** @returns the previous record of the key; 0 if it did not exist */
@@ -320,14 +321,14 @@ export class KeyHistory {
     const address = this.log.addressOf(segment, this.#cleared);
     this.#cleared += this.log.size(address);
     if (this.log.isDead(address)) return true;
-    this.#replace(address, this.#settle(this.log.fields(address)));
+    this.#replace(address, this.#settle(this.log.peekFields(address)));
     this.log.kill(address);
     return true;
   }
 
   /** Replaces a record by `by`; 0 removes it. */
   #replace(address: Address, by: Address): void {
-    const key = this.log.key(address);
+    const key = this.log.peekKey(address);
     const newest = this.#index.find(key);
     if (newest !== address) this.log.setPrevious(this.log.successor(newest, address), by);
     else if (by === 0) this.#index.remove(key);

@@ -98,7 +98,7 @@ interface Split {
 
 export class KeyIndex {
   readonly #log: RecordLog;
-  readonly #leaves = new Leaves();
+  readonly #leaves: Leaves;
   #root: Node;
   #size = 0;
   /** How the entry changes the counts on its path. */
@@ -113,6 +113,7 @@ export class KeyIndex {
 
   constructor(log: RecordLog) {
     this.#log = log;
+    this.#leaves = new Leaves(log.allocator);
     this.#leaf = this.#leaves.take();
     this.#root = this.#leaf;
   }
@@ -267,7 +268,7 @@ export class KeyIndex {
     node.take(leaf, atEnd ? WIDTH : WIDTH / 2);
     for (let at = 0; at < node.size; at++) node.live += Number(this.#isLive(node.address(at)));
     leaf.live -= node.live;
-    const bound = this.#log.key(node.address(0)).slice();
+    const bound = this.#log.peekKey(node.address(0)).slice();
     this.#align(leaf, { from, end: bound });
     this.#align(node, { from: bound, end });
     return { node, bound };

@@ -1,5 +1,6 @@
 /** The leaves of the index (key-index.ts). */
 
+import type { Allocator } from "./allocator.js";
 import { endOfHead, headsBelow, NO_HEAD, WIDTH } from "./key-heads.js";
 import type { Address } from "./record-log.js";
 
@@ -87,13 +88,17 @@ export class Leaves {
   readonly #unused: Leaf[] = [];
   #made = 0;
 
+  constructor(private readonly allocator: Allocator) {}
+
   /** An empty leaf. */
   take(): Leaf {
     const unused = this.#unused.pop();
     if (unused !== undefined) return unused;
     // A small index has small arrays.
     const count = Math.min(LEAVES_AN_ARRAY, Math.max(1, this.#made));
-    const words = new Uint32Array(count * LEAF_WORDS);
+    const length = count * LEAF_WORDS;
+    const make = (buffer: ArrayBuffer, offset: number) => new Uint32Array(buffer, offset, length);
+    const words = this.allocator.take("index", length * Uint32Array.BYTES_PER_ELEMENT, make);
     for (let at = count - 1; at > 0; at--) this.#unused.push(new Leaf(words, at * LEAF_WORDS));
     this.#made += count;
     return new Leaf(words, 0);

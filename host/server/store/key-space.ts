@@ -8,16 +8,15 @@
 
 import { NO_RULES } from "../auth/rules.js";
 import { StoreError } from "../service/errors.js";
-import type { KeyValue } from "../service/types.js";
+import type { Allocator } from "./allocator.js";
 import { type Change, KeyHistory, type PutChange } from "./key-history.js";
 import { Leases } from "./leases.js";
-import type { Address } from "./record-log.js";
-
-export const FIRST_REVISION = 1;
-const NO_BYTES = new Uint8Array(0);
+import { type Address, offsetOf } from "./record-log.js";
+import { FIRST_REVISION, shownRevision } from "./revisions.js";
+import { StoredKey, StoredKeyValue } from "./stored-key-value.js";
 
 export class KeySpace {
-  readonly history = new KeyHistory();
+  readonly history: KeyHistory;
   readonly leases = new Leases();
   /** The lowest revision that can be read; 0 before the first compaction. */
   compacted = 0;
@@ -26,13 +25,17 @@ export class KeySpace {
   #level = 0;
 
   /** @param isVacant whether it only stands in for one that was given up, see {@link vacated} */
-  constructor(readonly isVacant = false) {
+  constructor(
+    allocator?: Allocator,
+    readonly isVacant = false,
+  ) {
+    this.history = new KeyHistory(allocator);
     this.history.origin = Number.POSITIVE_INFINITY;
   }
 
   /** What stands in for this one while a snapshot is loaded. It has the same level, rules and revision, but no keys and leases. */
   vacated(): KeySpace {
-    const vacant = new KeySpace(true);
+    const vacant = new KeySpace(this.history.log.allocator, true);
     vacant.history.origin = this.history.origin;
     vacant.history.reach(this.history.revision);
     vacant.compacted = this.compacted;
@@ -70,7 +73,7 @@ export class KeySpace {
 
   /** The revision of a change. */
   shown(change: number): number {
-    return change <= this.history.origin ? FIRST_REVISION : change - this.history.origin + FIRST_REVISION;
+    return shownRevision(change, this.history.origin);
   }
 
   /** The last change of a revision. */
@@ -109,17 +112,9 @@ export class KeySpace {
   }
 
   /** The content of a record. The address of a deletion gives the key and its revision. */
-  keyValue(address: Address, keyOnly = false): KeyValue {
-    const { history } = this;
-    const { log } = history;
-    const version = history.version(address);
-    return {
-      key: log.key(address),
-      value: keyOnly ? NO_BYTES : log.value(address),
-      createRevision: version === 0 ? 0 : this.shown(log.created(address)),
-      modRevision: this.shown(log.revision(address)),
-      version,
-      lease: log.lease(address),
-    };
+  keyValue(address: Address, keyOnly = false): StoredKeyValue {
+    const { log, origin } = this.history;
+    const Kind = keyOnly ? StoredKey : StoredKeyValue;
+    return new Kind(log.segmentOf(address).block, offsetOf(address), origin);
   }
 }

@@ -11,6 +11,7 @@ import { decodeEnvelope, isEnvelope } from "../../session/envelope.js";
 import { SESSION_LIMITS } from "../../session/limits.js";
 import { SessionMachine, SessionSnapshotError } from "../../session/machine.js";
 import type { AppliesInSteps, EntryPosition, MakesRoom, SnapshotSink, StateMachine } from "../../traits/machine.js";
+import type { Allocator } from "./allocator.js";
 import { isLimited } from "./command.js";
 import { isCurrent, unguarded } from "./guard.js";
 import type { KeySpace } from "./key-space.js";
@@ -46,14 +47,16 @@ export class KvSessionsError extends Error {
 }
 
 export class KvMachine implements Required<StateMachine<KvResult>>, MakesRoom, AppliesInSteps<KvResult> {
-  readonly #store = new KvStore();
+  readonly #store: KvStore;
   readonly #machine: SessionMachine<KvStoreResult>;
   /** Whether a command with a size limit for the store was applied: then a board is a member. */
   #limited = false;
   /** The digest of the content; undefined if that may have changed since the last one. */
   #digest: string | undefined;
 
-  constructor(limits = SESSION_LIMITS) {
+  /** @param allocator only for the server, which manages the memory of its store itself */
+  constructor(limits = SESSION_LIMITS, allocator?: Allocator) {
+    this.#store = new KvStore(allocator);
     this.#machine = new SessionMachine(this.#store, STORE_RESULTS, limits);
   }
 

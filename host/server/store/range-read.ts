@@ -7,6 +7,7 @@ import { compareBytes } from "./key-order.js";
 import type { KeySpace } from "./key-space.js";
 import type { Address } from "./record-log.js";
 import { Sorter } from "./sorter.js";
+import type { StoredKeyValue } from "./stored-key-value.js";
 
 export { endOf };
 
@@ -52,7 +53,7 @@ export class RangeRead {
     const { countOnly = false, limit = 0 } = request;
     this.#needsAll = needsAll(request);
     this.#most = countOnly ? 0 : limit > 0 && !this.#needsAll ? limit : Number.POSITIVE_INFINITY;
-    this.#records = new FoundRecords(space);
+    this.#records = new FoundRecords(space.history.origin);
     this.#sorter = sorterOf(request, this.#records);
     // The index knows the number only for the latest change.
     this.#countsAll = change < space.history.revision || space.history.isOpen;
@@ -109,7 +110,7 @@ export class RangeRead {
       this.#short.push(this.#space.keyValue(address, this.#request.keysOnly));
       return undefined;
     }
-    const found = this.#records.note(address);
+    const found = this.#records.note(this.#space.history.log, address);
     if (!this.#isWanted(found)) return undefined;
     if (this.#sorter !== undefined) return found;
     this.#found.push(found);
@@ -170,7 +171,9 @@ export class RangeRead {
 
   #keyValues(length: number, foundAt: (index: number) => Found): readonly KeyValue[] {
     const keyOnly = this.#request.keysOnly === true;
-    return arrayOf(length, (index) => this.#records.keyValue(foundAt(index), keyOnly));
+    // The result must not refer to this read, and through it to the whole store.
+    const records = this.#records;
+    return arrayOf(length, (index) => records.keyValue(foundAt(index), keyOnly));
   }
 }
 
@@ -202,11 +205,11 @@ function sorterOf({ end, limit = 0, sort }: RangeRequest, records: FoundRecords)
   return new Sorter(sort.descending ? (left, right) => order(right, left) : order, most);
 }
 
-type Order = (left: KeyValue, right: KeyValue) => number;
+type Order = (left: StoredKeyValue, right: StoredKeyValue) => number;
 
 const ORDERS: Readonly<Record<NonNullable<RangeRequest["sort"]>["target"], Order>> = {
-  key: (left, right) => compareBytes(left.key, right.key),
-  value: (left, right) => compareBytes(left.value, right.value),
+  key: (left, right) => compareBytes(left.peekKey(), right.peekKey()),
+  value: (left, right) => compareBytes(left.peekValue(), right.peekValue()),
   version: (left, right) => left.version - right.version,
   create: (left, right) => left.createRevision - right.createRevision,
   mod: (left, right) => left.modRevision - right.modRevision,

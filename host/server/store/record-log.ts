@@ -6,8 +6,10 @@
  * bytes. 0 is no address.
  */
 
+import { type Allocator, OWN_BUFFERS } from "./allocator.js";
 import { headOf } from "./key-order.js";
 import {
+  copyOf,
   createdIn,
   DEPTH,
   dataBytesIn,
@@ -55,6 +57,8 @@ export class RecordLog {
   #births = 0;
   #bytes = 0;
   #live = 0;
+
+  constructor(readonly allocator: Allocator = OWN_BUFFERS) {}
 
   /** Bytes of memory taken. */
   get bytes(): number {
@@ -132,21 +136,31 @@ export class RecordLog {
     return leaseIn(this.segmentOf(address), offsetOf(address));
   }
 
-  /** The key, without a copy: the bytes stay as they are while they are referenced. */
+  /** A copy of the key. */
   key(address: Address): Uint8Array {
+    return copyOf(this.peekKey(address));
+  }
+
+  /** A copy of the value. */
+  value(address: Address): Uint8Array {
+    return copyOf(this.peekValue(address));
+  }
+
+  /** The key without a copy, only for this turn of the event loop: afterwards, the memory may be reused. */
+  peekKey(address: Address): Uint8Array {
     return keyIn(this.segmentOf(address), offsetOf(address));
   }
 
-  /** The value, like {@link key}. */
-  value(address: Address): Uint8Array {
+  /** The value, like {@link peekKey}. */
+  peekValue(address: Address): Uint8Array {
     return valueIn(this.segmentOf(address), offsetOf(address));
   }
 
-  /** The whole content of the record. */
-  fields(address: Address): RecordFields {
+  /** The whole content of the record, like {@link peekKey}. */
+  peekFields(address: Address): RecordFields {
     return {
-      key: this.key(address),
-      value: this.value(address),
+      key: this.peekKey(address),
+      value: this.peekValue(address),
       revision: this.revision(address),
       created: this.created(address),
       version: this.version(address),
@@ -232,12 +246,7 @@ export class RecordLog {
     this.#live -= size;
   }
 
-  /** The memory of all segments. */
-  buffers(): Uint8Array[] {
-    return this.#segments.flatMap((segment) => (segment === undefined ? [] : [segment.bytes]));
-  }
-
-  /** Frees a segment's memory. */
+  /** Lets go of a segment. Its memory stays for as long as a result refers to it. */
   free(segment: Segment): void {
     this.#segments[segment.id] = undefined;
     this.#freeIds.push(segment.id);
@@ -249,7 +258,12 @@ export class RecordLog {
     const id = this.#freeIds.pop() ?? this.#segments.length;
     if (id >= MAX_SEGMENTS) throw new RangeError("the store has reached its limit of 32 GiB: delete keys, and compact");
     const usual = Math.min(SEGMENT_BYTES, Math.max(FIRST_SEGMENT_BYTES, roundUp(this.#live / SEGMENTS_AT_LEAST)));
-    const segment = new Segment(id, ++this.#births, new Uint8Array(Math.max(usual, size)));
+    const length = Math.max(usual, size);
+    const block = this.allocator.take("records", length, (buffer, offset) => ({
+      bytes: new Uint8Array(buffer, offset, length),
+      view: new DataView(buffer, offset, length),
+    }));
+    const segment = new Segment(id, ++this.#births, block);
     this.#segments[id] = segment;
     this.#bytes += segment.bytes.length;
     return segment;

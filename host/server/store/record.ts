@@ -50,7 +50,14 @@ export interface RecordFields {
 
 export const MARK_BYTES = 4 << 10;
 
-export class Segment {
+/** The memory of a segment, and its owner (allocator.ts). */
+export interface Block {
+  readonly bytes: Uint8Array;
+  readonly view: DataView;
+}
+
+export class Segment implements Block {
+  readonly bytes: Uint8Array;
   readonly view: DataView;
   /** Bytes that are taken. */
   end = 0;
@@ -70,14 +77,15 @@ export class Segment {
     readonly id: number,
     /** Later segments have higher numbers, while ids are reused. */
     readonly birth: number,
-    readonly bytes: Uint8Array,
+    readonly block: Block,
   ) {
-    this.view = new DataView(bytes.buffer);
+    this.bytes = block.bytes;
+    this.view = block.view;
   }
 }
 
 /** Writes all of a record except its links. */
-export function writeRecord({ bytes, view }: Segment, at: number, fields: RecordFields): void {
+export function writeRecord({ bytes, view }: Block, at: number, fields: RecordFields): void {
   const { created, index, key, lease, revision, value, version } = fields;
   view.setUint32(at + VERSION, version, true);
   put48(view, at + REVISION, at + REVISION_HIGH, revision);
@@ -95,54 +103,65 @@ export function writeRecord({ bytes, view }: Segment, at: number, fields: Record
   bytes.set(value, data + key.length);
 }
 
-/** The key, without a copy: the bytes stay as they are while they are referenced. */
-export function keyIn({ bytes, view }: Segment, at: number): Uint8Array {
+/** The key without a copy, only for this turn of the event loop: afterwards, the memory may be reused. */
+export function keyIn({ bytes, view }: Block, at: number): Uint8Array {
   const data = keyOffset(view, at);
   return bytes.subarray(data, data + keyLength(view, at));
 }
 
 /** The value, like {@link keyIn}. */
-export function valueIn({ bytes, view }: Segment, at: number): Uint8Array {
+export function valueIn({ bytes, view }: Block, at: number): Uint8Array {
   const data = keyOffset(view, at) + keyLength(view, at);
   return bytes.subarray(data, data + view.getUint32(at + VALUE_LENGTH, true));
 }
 
-export function leaseIn({ view }: Segment, at: number): bigint {
+/**
+ * A copy that may be kept. Short ones share a buffer, which is faster than making one for each. It is no `Buffer`, because V8
+ * compiles the code of the store for one kind of array.
+ */
+export function copyOf(bytes: Uint8Array): Uint8Array {
+  const { buffer, byteOffset } = Buffer.allocUnsafe(bytes.length);
+  const copy = new Uint8Array(buffer, byteOffset, bytes.length);
+  copy.set(bytes);
+  return copy;
+}
+
+export function leaseIn({ view }: Block, at: number): bigint {
   return hasLease(view, at) ? view.getBigInt64(at + HEADER_BYTES, true) : 0n;
 }
 
-export function versionIn({ view }: Segment, at: number): number {
+export function versionIn({ view }: Block, at: number): number {
   return view.getUint32(at + VERSION, true);
 }
 
-export function revisionIn({ view }: Segment, at: number): number {
+export function revisionIn({ view }: Block, at: number): number {
   return get48(view, at + REVISION, at + REVISION_HIGH);
 }
 
-export function createdIn({ view }: Segment, at: number): number {
+export function createdIn({ view }: Block, at: number): number {
   return get48(view, at + CREATED, at + CREATED_HIGH);
 }
 
-export function indexIn({ view }: Segment, at: number): number {
+export function indexIn({ view }: Block, at: number): number {
   return get48(view, at + INDEX, at + INDEX_HIGH);
 }
 
 /** Bytes of key and value together. */
-export function dataBytesIn({ view }: Segment, at: number): number {
+export function dataBytesIn({ view }: Block, at: number): number {
   return keyLength(view, at) + view.getUint32(at + VALUE_LENGTH, true);
 }
 
 /** The length of the record in bytes. */
-export function sizeIn({ view }: Segment, at: number): number {
+export function sizeIn({ view }: Block, at: number): number {
   return recordSize(keyLength(view, at), view.getUint32(at + VALUE_LENGTH, true), hasLease(view, at));
 }
 
-export function isDeadIn({ view }: Segment, at: number): boolean {
+export function isDeadIn({ view }: Block, at: number): boolean {
   return (view.getUint16(at + FLAGS, true) & DEAD) !== 0;
 }
 
 /** The record is no longer needed. */
-export function markDead({ view }: Segment, at: number): void {
+export function markDead({ view }: Block, at: number): void {
   view.setUint16(at + FLAGS, view.getUint16(at + FLAGS, true) | DEAD, true);
 }
 

@@ -2,9 +2,11 @@
 
 import type { SnapshotSink } from "../../traits/machine.js";
 import { readRules } from "../auth/format.js";
+import type { Allocator } from "./allocator.js";
 import { ByteReader } from "./bytes.js";
 import type { KeyHistory } from "./key-history.js";
-import { FIRST_REVISION, KeySpace } from "./key-space.js";
+import { KeySpace } from "./key-space.js";
+import { FIRST_REVISION } from "./revisions.js";
 import { oldest, PLAIN_FORMAT, REVISION_FORMAT, RULES_FORMAT, Tag } from "./snapshot.js";
 
 /** Bytes that are not a snapshot, or not a complete one. */
@@ -20,7 +22,7 @@ type Part = "head" | "key" | "lease" | "record" | "end";
 
 export class SnapshotReader implements SnapshotSink {
   readonly #adopt: (space: KeySpace) => void;
-  readonly #space = new KeySpace();
+  readonly #space: KeySpace;
   #next: Part = "head";
   /** Begins with the bytes that have arrived and are not read yet: those of an incomplete part. */
   #buffer: Uint8Array = NO_BYTES;
@@ -31,13 +33,9 @@ export class SnapshotReader implements SnapshotSink {
   #revision = 0;
 
   /** @param adopt receives the state when it is complete */
-  constructor(adopt: (space: KeySpace) => void) {
+  constructor(adopt: (space: KeySpace) => void, allocator?: Allocator) {
     this.#adopt = adopt;
-  }
-
-  /** The memory that the records take so far. */
-  get bytes(): number {
-    return this.#space.history.log.bytes;
+    this.#space = new KeySpace(allocator);
   }
 
   write(piece: Uint8Array): void {

@@ -22,8 +22,9 @@
 import { FieldWriter } from "../../session/bytes.js";
 import { encodeRules } from "../auth/format.js";
 import type { Hold, Position } from "./key-history.js";
-import { FIRST_REVISION, type KeySpace } from "./key-space.js";
+import type { KeySpace } from "./key-space.js";
 import type { Address } from "./record-log.js";
+import { FIRST_REVISION } from "./revisions.js";
 
 export const PLAIN_FORMAT = 1;
 export const REVISION_FORMAT = 3;
@@ -71,10 +72,10 @@ function* plain(space: KeySpace, hold: Hold): Generator<Uint8Array> {
   head.u32(size);
   yield head.finish();
   yield* keysAsOf(space, hold.revision, (writer, address) => {
-    const key = log.key(address);
+    const key = log.peekKey(address);
     writer.u16(key.length);
     writer.bytes(key);
-    writer.value(log.value(address));
+    writer.value(log.peekValue(address));
     writer.u64(log.index(address));
   });
   hold.end();
@@ -184,9 +185,9 @@ function* changes(space: KeySpace, from: Position, latest: number): Generator<Ui
 
 function writeChange(writer: FieldWriter, space: KeySpace, address: Address): void {
   const { log } = space.history;
-  writer.value(log.key(address));
+  writer.value(log.peekKey(address));
   if (log.version(address) > 0) {
-    writer.value(log.value(address));
+    writer.value(log.peekValue(address));
     writer.i64(log.lease(address));
   }
   writer.u64(log.index(address));

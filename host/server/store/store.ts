@@ -15,6 +15,7 @@
 import type { InnerMachine } from "../../session/machine.js";
 import type { EntryPosition, SnapshotSink } from "../../traits/machine.js";
 import { StoreError } from "../service/errors.js";
+import type { Allocator } from "./allocator.js";
 import {
   decodeLimited,
   isLater,
@@ -27,7 +28,6 @@ import {
 } from "./command.js";
 import { Executor, mayPause, type Steps, type StoreOutcome } from "./executor.js";
 import { KeySpace } from "./key-space.js";
-import { Leftovers } from "./leftovers.js";
 import type { Address } from "./record-log.js";
 import { type Asker, decodeRequest, isRequest, levelOf, StoreRequestError } from "./request.js";
 import { RECORD_BYTES, snapshotPieces } from "./snapshot.js";
@@ -88,11 +88,15 @@ const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 export class KvStore implements InnerMachine<KvStoreResult> {
-  #space = new KeySpace();
-  #executor = new Executor(this.#space);
+  #space: KeySpace;
+  #executor: Executor;
   listener: StoreListener | undefined;
   #unfinished: Unfinished | undefined;
-  #leftovers: Leftovers | undefined;
+
+  constructor(private readonly allocator?: Allocator) {
+    this.#space = new KeySpace(allocator);
+    this.#executor = new Executor(this.#space);
+  }
 
   /** The keys with their revisions and leases. Replaced when a snapshot is restored. */
   get space(): KeySpace {
@@ -121,7 +125,7 @@ export class KvStore implements InnerMachine<KvStoreResult> {
     const all: [string, KvEntry][] = [];
     const { history } = this.#space.whole();
     history.scan(new Uint8Array(0), history.revision, (address) => {
-      if (address !== 0) all.push([decoder.decode(history.log.key(address)), this.#entry(address)]);
+      if (address !== 0) all.push([decoder.decode(history.log.peekKey(address)), this.#entry(address)]);
       return true;
     });
     return all.values();
@@ -192,25 +196,15 @@ export class KvStore implements InnerMachine<KvStoreResult> {
 
   /** Like {@link restore}, from pieces. Whoever restores it tells the listener, once everything around it is restored, too. */
   restoring(): SnapshotSink {
-    const reader = new SnapshotReader((space) => this.#replace(space));
-    return {
-      write: (piece) => {
-        reader.write(piece);
-        this.#leftovers?.makeRoom(reader.bytes);
-      },
-      end: () => reader.end(),
-    };
+    return new SnapshotReader((space) => this.#replace(space), this.allocator);
   }
 
   /** Forgets keys and leases, to make room for those of a snapshot. */
   vacate(): void {
-    const leftovers = new Leftovers(this.#space.history.log.buffers());
     this.#replace(this.#space.vacated());
-    this.#leftovers = leftovers;
   }
 
   #replace(space: KeySpace): void {
-    this.#leftovers = undefined;
     this.#unfinished = undefined;
     this.#space = space;
     this.#executor = new Executor(space);

@@ -1,45 +1,60 @@
-/** A key in the result of a range. It reads its record when it is asked. */
+/** A key in a result or an event. It reads its record when it is asked, and keeps only that record's block in memory. */
 
 import type { KeyValue } from "../service/types.js";
-import type { KeySpace } from "./key-space.js";
-import { createdIn, keyIn, leaseIn, revisionIn, type Segment, valueIn } from "./record.js";
+import { type Block, copyOf, createdIn, keyIn, leaseIn, revisionIn, valueIn } from "./record.js";
+import { shownRevision, shownVersion } from "./revisions.js";
 
 const NO_BYTES = new Uint8Array(0);
 
 export class StoredKeyValue implements KeyValue {
-  readonly #space: KeySpace;
-  readonly #segment: Segment;
+  readonly #block: Block;
   readonly #at: number;
+  readonly #origin: number;
 
-  /** @param at where the record begins in its segment; it does not delete the key */
-  constructor(space: KeySpace, segment: Segment, at: number) {
-    this.#space = space;
-    this.#segment = segment;
+  /**
+   * @param at where the record begins in its block
+   * @param origin the change after which revisions are counted
+   */
+  constructor(block: Block, at: number, origin: number) {
+    this.#block = block;
     this.#at = at;
+    this.#origin = origin;
   }
 
+  /** Another copy each time. */
   get key(): Uint8Array {
-    return keyIn(this.#segment, this.#at);
+    return copyOf(this.peekKey());
   }
 
+  /** Another copy each time. */
   get value(): Uint8Array {
-    return valueIn(this.#segment, this.#at);
+    return copyOf(this.peekValue());
   }
 
   get createRevision(): number {
-    return this.#space.shown(createdIn(this.#segment, this.#at));
+    return this.version === 0 ? 0 : shownRevision(createdIn(this.#block, this.#at), this.#origin);
   }
 
   get modRevision(): number {
-    return this.#space.shown(revisionIn(this.#segment, this.#at));
+    return shownRevision(revisionIn(this.#block, this.#at), this.#origin);
   }
 
   get version(): number {
-    return this.#space.history.versionIn(this.#segment, this.#at);
+    return shownVersion(this.#block, this.#at, this.#origin);
   }
 
   get lease(): bigint {
-    return leaseIn(this.#segment, this.#at);
+    return leaseIn(this.#block, this.#at);
+  }
+
+  /** The key without a copy, only for this turn of the event loop. */
+  peekKey(): Uint8Array {
+    return keyIn(this.#block, this.#at);
+  }
+
+  /** The value, like {@link peekKey}. */
+  peekValue(): Uint8Array {
+    return valueIn(this.#block, this.#at);
   }
 }
 

@@ -4,10 +4,13 @@ import { expect, onTestFinished, test } from "vitest";
 import type { StoreBackend } from "../../../../host/server/service/backend.js";
 import { NO_END } from "../../../../host/server/service/key-range.js";
 import { KeyService } from "../../../../host/server/service/store-service.js";
+import type { Allocator } from "../../../../host/server/store/allocator.js";
 import { KvMachine, LARGE_BYTES } from "../../../../host/server/store/machine.js";
 import { encodeRequest, REQUEST_LEVEL, type StoreRequest } from "../../../../host/server/store/request.js";
+import { Slabs } from "../../../../host/server/store/slabs.js";
 import { encodeEnvelope } from "../../../../host/session/envelope.js";
-import { bufferBytes } from "../../../garbage.js";
+import { SESSION_LIMITS } from "../../../../host/session/limits.js";
+import { untilCollected } from "../../../garbage.js";
 import { eventually } from "../../../integration/harness.js";
 
 const KEY = Buffer.from("k");
@@ -16,8 +19,8 @@ const SERIALIZABLE = { freshness: "serializable" } as const;
 const ELSEWHERE = expect.objectContaining({ code: "ErrUnhealthy", definite: true }) as Error;
 
 /** A follower's service, and the machine of its leader. */
-async function following() {
-  const [machine, leader] = [new KvMachine(), new KvMachine()];
+async function following(allocator?: Allocator) {
+  const [machine, leader] = [new KvMachine(SESSION_LIMITS, allocator), new KvMachine()];
   let index = 0;
   const apply = (command: Uint8Array, machines = [machine, leader]) => {
     index++;
@@ -107,23 +110,19 @@ test("watches miss nothing, whether they began before or meanwhile", async () =>
   ]);
 });
 
-test("the old state's memory goes at the pace at which the new one comes, also while it is watched", async () => {
-  const { leader, machine, store } = await following();
+test("the new state takes the memory of the old one, also while that is watched", async () => {
+  const slabs = new Slabs(() => undefined);
+  const { leader, load, machine, store } = await following(slabs);
   const watch = store.watch();
   watch.create({ ...ALL, startRevision: 1 });
   const value = new Uint8Array(1 << 19);
   for (let i = 0; !machine.isLarge; i++) await store.put({ key: Buffer.from(String(i)), value });
-  expect(machine.space.history.log.bytes).toBeGreaterThan(LARGE_BYTES);
-  const pieces = [...leader.snapshot()];
-  const before = bufferBytes();
+  const { bytes, used } = slabs;
+  expect(used).toBeGreaterThan(LARGE_BYTES);
   machine.vacate();
-  const sink = machine.restoring();
-  for (const [number, piece] of pieces.entries()) {
-    sink.write(piece);
-    if (number % 20 === 0) expect(Math.abs(bufferBytes() - before)).toBeLessThan(LARGE_BYTES / 4);
-  }
-  sink.end();
-  expect(bufferBytes() - before).toBeLessThan(LARGE_BYTES / 4);
+  await untilCollected(() => slabs.used === 0);
+  load();
+  expect(slabs.used).toBeGreaterThan(LARGE_BYTES);
+  expect(slabs.bytes).toBe(bytes);
   expect(machine.digest()).toBe(leader.digest());
-  expect(pieces.length).toBeGreaterThan(20);
 });

@@ -1,0 +1,19 @@
+/** Where a store gets the memory for its records and its index. */
+
+/** Memory of one use is kept apart from that of the other, because an index lives much longer than most records. */
+export type Use = "records" | "index";
+
+export interface Allocator {
+  /**
+   * Takes `length` bytes with any content. They begin at a multiple of 8.
+   *
+   * @param make makes their owner. They may be reused once nothing refers to the owner, although not in the same turn of the event
+   * loop. A view of them does not prevent that, so whatever outlives the turn must keep the owner or have a copy.
+   */
+  take<Owner extends object>(use: Use, length: number, make: (buffer: ArrayBuffer, offset: number) => Owner): Owner;
+}
+
+/** Each owner has a buffer of its own, which the garbage collector frees. */
+export const OWN_BUFFERS: Allocator = {
+  take: (_use, length, make) => make(new ArrayBuffer(length), 0),
+};

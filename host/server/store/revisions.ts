@@ -1,0 +1,19 @@
+/**
+ * How clients see the numbers of changes. A cluster that was founded without revisions begins to count them after a change, the
+ * origin. Earlier changes have the first revision, and a key that one of them has set counts as set once.
+ */
+
+import { type Block, revisionIn, versionIn } from "./record.js";
+
+export const FIRST_REVISION = 1;
+
+/** The revision of a change. */
+export function shownRevision(change: number, origin: number): number {
+  return change <= origin ? FIRST_REVISION : change - origin + FIRST_REVISION;
+}
+
+/** How many times the key of a record has been set since it was created; 0 if the record deletes it. */
+export function shownVersion(block: Block, at: number, origin: number): number {
+  const version = versionIn(block, at);
+  return version > 1 && revisionIn(block, at) <= origin ? 1 : version;
+}
