@@ -3,6 +3,8 @@
 import type { Writable } from "node:stream";
 import { TURNS } from "../node/turns.js";
 
+const PIECE_LENGTH = 16 << 10;
+
 /** Resolves when the client has read on, or has gone. */
 export function drained(stream: Writable): Promise<void> {
   return new Promise((resolve) => {
@@ -24,15 +26,34 @@ export async function sendPieces(
   pieces: Iterable<Uint8Array | string>,
   end?: string,
 ): Promise<void> {
+  await writePieces(response, pieces);
+  if (!response.closed) response.end(end);
+}
+
+/** The same for a part of an answer. The first piece does not wait for long work. An empty one only lets other work continue. */
+export async function writePieces(response: Writable, pieces: Iterable<Uint8Array | string>): Promise<void> {
+  let count = 0;
   try {
     for (const piece of pieces) {
+      // A wait for a fast reader may end in the same turn.
+      if (count++ > 0 && !TURNS.hasTime()) await TURNS.next();
       if (response.closed) return;
-      if (!response.write(piece)) await drained(response);
-      else if (!TURNS.hasTime()) await TURNS.next();
+      if (piece.length > 0 && !response.write(piece)) await drained(response);
     }
   } catch (error) {
     response.destroy();
     throw error;
   }
-  response.end(end);
+}
+
+/** Short texts, joined into pieces that take a fraction of a millisecond to make. */
+export function* joined(texts: Iterable<string>): Generator<string, void> {
+  let piece = "";
+  for (const text of texts) {
+    piece += text;
+    if (piece.length < PIECE_LENGTH) continue;
+    yield piece;
+    piece = "";
+  }
+  if (piece !== "") yield piece;
 }

@@ -4,8 +4,9 @@
  */
 
 import { reasonOf } from "../../storage/file-problem.js";
-import { drained, sendPieces } from "../drained.js";
+import { drained, writePieces } from "../drained.js";
 import { type Answer, jsonAnswer } from "../http/answer.js";
+import { sendLongJson } from "../http/long-answer.js";
 import { type HttpResponse, isSentWhole } from "../http/message.js";
 import { Refusal } from "../http/refusal.js";
 import type { Exchange, Route } from "../http/route.js";
@@ -13,11 +14,14 @@ import { JSON_PATHS } from "./json-paths.js";
 import { fromJson, parseJson, toJson } from "./protocol/json.js";
 import { longJson } from "./protocol/long-json.js";
 import { isLong } from "./protocol/parts.js";
+import type { Draft, MessageType } from "./protocol/schema.js";
 import { Call } from "./rpc/call.js";
 import type { Method } from "./rpc/method.js";
 import { Code, HTTP_STATUS, RpcError } from "./rpc/status.js";
 
 const PREFIX = "/v3/";
+/** A message on a stream is divided once it is longer. */
+const CHUNK_BYTES = 2 << 20;
 
 export interface JsonGatewayOptions {
   readonly methods: readonly Method[];
@@ -61,7 +65,7 @@ export class JsonGateway {
       if (method.kind === "unary") {
         const result = await method.run(request, call);
         if (isLong(method.response, result) && !isSentWhole(recipient)) {
-          return await sendLong(longJson(method.response, result), recipient);
+          return await sendLongJson(longJson(method.response, result), recipient);
         }
         return jsonAnswer(200, toJson(method.response, result));
       }
@@ -82,15 +86,14 @@ export class JsonGateway {
     call: Call,
     response: HttpResponse,
   ): Promise<Answer> {
-    const write = (value: unknown) => {
-      if (!response.headersSent) response.writeHead(200, { "content-type": "application/json" });
-      return response.write(`${JSON.stringify(value)}\n`);
-    };
+    const write = (value: unknown) => response.write(`${JSON.stringify(value)}\n`);
     let failure: RpcError | undefined;
     try {
       for await (const one of method.run(only(request), call)) {
         if (response.closed) break;
-        if (!write({ result: toJson(method.response, one) })) await drained(response);
+        if (!response.headersSent) response.writeHead(200, { "content-type": "application/json" });
+        if (isLong(method.response, one)) await writePieces(response, longLine(method.response, one));
+        else if (!write({ result: toJson(method.response, one) })) await drained(response);
       }
     } catch (error) {
       failure = this.#options.errorOf(error);
@@ -103,10 +106,17 @@ export class JsonGateway {
   }
 }
 
-async function sendLong(pieces: Iterable<string>, response: HttpResponse): Promise<Answer> {
-  response.writeHead(200, { ...jsonAnswer(200, {}).headers, "cache-control": "no-store" });
-  await sendPieces(response, pieces, "\n");
-  return { status: 200, headers: {}, body: "" };
+/** The line of a long message on a stream. Some clients take each chunk for a message, so it is one chunk if that takes little time. */
+function* longLine(type: MessageType<unknown>, message: Draft<unknown>): Generator<Uint8Array | string> {
+  const chunk = [Buffer.from('{"result":')];
+  let length = 0;
+  for (const text of longJson(type, message)) {
+    if (length > CHUNK_BYTES) yield Buffer.concat(chunk.splice(0));
+    else yield "";
+    chunk.push(Buffer.from(text));
+    length += text.length;
+  }
+  yield Buffer.concat([...chunk, Buffer.from("}\n")]);
 }
 
 /** @throws {RpcError} as etcd's gateway says it of what is no such request */

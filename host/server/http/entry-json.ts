@@ -4,6 +4,7 @@
  */
 
 import { isUtf8 } from "node:buffer";
+import { jsonString } from "../json-strings.js";
 import type { KeyValue } from "../service/types.js";
 
 export interface EntryJson {
@@ -19,16 +20,32 @@ export interface EntryJson {
   readonly lease?: string | undefined;
 }
 
-export function entryJson(kv: KeyValue, withValue = true): EntryJson {
-  const { key, value } = kv;
+/** A longer value is written in pieces. */
+const SHORT_BYTES = 64 << 10;
+
+/** The JSON of an entry, in short texts. */
+export function* entryTexts(kv: KeyValue, withValue = true): Generator<string> {
+  const value = withValue ? kv.value : undefined;
+  if (value === undefined || value.length <= SHORT_BYTES) {
+    yield JSON.stringify(entryJson(kv, value));
+    return;
+  }
+  const isText = isUtf8(value);
+  yield `${JSON.stringify(entryJson(kv, undefined)).slice(0, -1)},"${isText ? "value" : "base64"}":`;
+  yield* jsonString(value, isText ? "utf8" : "base64");
+  yield "}";
+}
+
+function entryJson(kv: KeyValue, value: Uint8Array | undefined): EntryJson {
+  const { key } = kv;
   const hasTextKey = isUtf8(key);
-  const hasText = isUtf8(value);
+  const hasText = value !== undefined && isUtf8(value);
   // JSON leaves out what is undefined. A page has thousands of these, and objects of one shape are made fast.
   return {
     key: hasTextKey ? textOf(key, "utf8") : undefined,
     keyBase64: hasTextKey ? undefined : textOf(key, "base64"),
-    value: withValue && hasText ? textOf(value, "utf8") : undefined,
-    base64: withValue && !hasText ? textOf(value, "base64") : undefined,
+    value: hasText ? textOf(value, "utf8") : undefined,
+    base64: value !== undefined && !hasText ? textOf(value, "base64") : undefined,
     revision: kv.modRevision,
     created: kv.createRevision,
     version: kv.version,

@@ -4,11 +4,11 @@
  */
 
 import { TURNS } from "../../node/turns.js";
-import { drained } from "../drained.js";
+import { joined, writePieces } from "../drained.js";
 import { NO_END, prefixEnd } from "../service/key-range.js";
-import type { KeyRange, KeyValue, StoreService, WatchMessage, WatchStream } from "../service/types.js";
+import type { KeyRange, KeyValue, StoreService, WatchEvent, WatchMessage, WatchStream } from "../service/types.js";
 import { type Answer, jsonAnswer } from "./answer.js";
-import { entryJson } from "./entry-json.js";
+import { entryTexts } from "./entry-json.js";
 import type { LocalState } from "./local-state.js";
 import type { HttpResponse } from "./message.js";
 import { badRequest, Refusal, unavailable } from "./refusal.js";
@@ -72,7 +72,7 @@ async function pageOf(kvs: readonly KeyValue[], withValues: boolean): Promise<re
   for (const kv of kvs) {
     bytes += kv.key.length + kv.value.length;
     if (page.length > 0 && bytes > PAGE_BYTES) break;
-    page.push(JSON.stringify(entryJson(kv, withValues)));
+    page.push([...entryTexts(kv, withValues)].join(""));
     if (page.length % KEYS_A_STEP === 0 && !TURNS.hasTime()) await TURNS.next();
   }
   return page;
@@ -174,7 +174,7 @@ async function tellAll(stream: WatchStream, response: HttpResponse, hasLeader: (
   try {
     for (let message = await stream.next(); message !== undefined; message = await stream.next()) {
       // For a slow reader, the store keeps the events until a compaction.
-      if (!response.write(textOf(message))) await drained(response);
+      await writePieces(response, joined(textsOf(message)));
       if (message.kind === "canceled") break;
     }
   } finally {
@@ -184,22 +184,28 @@ async function tellAll(stream: WatchStream, response: HttpResponse, hasLeader: (
   }
 }
 
-function textOf(message: WatchMessage): string {
-  if (message.kind === "canceled" && message.error !== undefined) {
-    return `event: forbidden\ndata: ${JSON.stringify({ message: message.error.message })}\n\n`;
+function* textsOf(message: WatchMessage): Generator<string> {
+  if (message.kind === "events") yield* eventTexts(message.events);
+  else if (message.kind !== "canceled") yield `id: ${message.header.revision}\n\n`;
+  else if (message.error === undefined) yield compacted(message.compactRevision ?? 0);
+  else yield `event: forbidden\ndata: ${JSON.stringify({ message: message.error.message })}\n\n`;
+}
+
+/** Only the last event of a revision has an id: a client that reconnects after a part of it gets all of it again. */
+function* eventTexts(events: readonly WatchEvent[]): Generator<string> {
+  let last: WatchEvent | undefined;
+  for (const event of events) {
+    if (last !== undefined) yield* eventText(last, last.kv.modRevision !== event.kv.modRevision);
+    last = event;
   }
-  if (message.kind === "canceled") {
-    return compacted(message.compactRevision ?? 0);
-  }
-  if (message.kind !== "events") return `id: ${message.header.revision}\n\n`;
-  const { events } = message;
-  const lines = events.map(({ kind, kv }, at) => {
-    // A client that reconnects after part of a revision gets all of that revision again.
-    const isLast = events[at + 1]?.kv.modRevision !== kv.modRevision;
-    const id = isLast ? `id: ${kv.modRevision}\n` : "";
-    return `${id}event: ${kind}\ndata: ${JSON.stringify(entryJson(kv, kind === "put"))}\n\n`;
-  });
-  return lines.join("");
+  if (last !== undefined) yield* eventText(last, true);
+}
+
+function* eventText({ kind, kv }: WatchEvent, hasId: boolean): Generator<string> {
+  const id = hasId ? `id: ${kv.modRevision}\n` : "";
+  yield `${id}event: ${kind}\ndata: `;
+  yield* entryTexts(kv, kind === "put");
+  yield "\n\n";
 }
 
 /** The client has to list the keys again. */

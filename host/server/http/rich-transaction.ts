@@ -11,9 +11,17 @@
 
 import * as v from "#included/valibot";
 import { NO_END, prefixEnd } from "../service/key-range.js";
-import type { Compare, KeyRange, TxnOperation, TxnOperationResult, TxnRequest, TxnResult } from "../service/types.js";
+import type {
+  Compare,
+  KeyRange,
+  RangeResult,
+  TxnOperation,
+  TxnOperationResult,
+  TxnRequest,
+  TxnResult,
+} from "../service/types.js";
 import { base64, newKey as newKeyText, text } from "../store/transaction.js";
-import { entryJson } from "./entry-json.js";
+import { entryTexts } from "./entry-json.js";
 import { problemIn } from "./json-problem.js";
 import { badRequest } from "./refusal.js";
 
@@ -111,16 +119,36 @@ function rangeOf(prefix: Uint8Array): KeyRange {
   return prefix.length === 0 ? { key: NO_END, end: NO_END } : { key: prefix, end: prefixEnd(prefix) };
 }
 
-/** The results as JSON. */
-export function resultJson({ results, succeeded }: TxnResult, request: TxnRequest, at: number): object {
+/** The results as JSON, in short texts. */
+export function* resultJson({ results, succeeded }: TxnResult, request: TxnRequest, at: number): Generator<string> {
   const done = succeeded ? request.success : request.failure;
-  return { revision: at, succeeded, results: results.map((result, number) => operationJson(result, done[number])) };
+  yield `{"revision":${at},"succeeded":${succeeded},"results":[`;
+  for (const [number, result] of results.entries()) {
+    if (number > 0) yield ",";
+    yield* operationJson(result, done[number]);
+  }
+  yield "]}";
 }
 
-function operationJson(one: TxnOperationResult, asked: TxnOperation | undefined): object {
-  if (one.kind === "deleteRange") return { deleted: one.result.deleted };
-  if (one.kind !== "range") return { put: true };
-  const entries = one.result.kvs.map((kv) => entryJson(kv));
-  const isList = asked?.kind === "range" && asked.request.end !== undefined;
-  return isList ? { list: entries, more: one.result.more } : { get: entries[0] ?? null };
+function* operationJson(one: TxnOperationResult, asked: TxnOperation | undefined): Generator<string> {
+  if (one.kind === "deleteRange") yield JSON.stringify({ deleted: one.result.deleted });
+  else if (one.kind !== "range") yield JSON.stringify({ put: true });
+  else if (asked?.kind === "range" && asked.request.end !== undefined) yield* listJson(one.result);
+  else {
+    const [kv] = one.result.kvs;
+    yield '{"get":';
+    yield* kv === undefined ? ["null"] : entryTexts(kv);
+    yield "}";
+  }
+}
+
+function* listJson({ kvs, more }: RangeResult): Generator<string> {
+  yield '{"list":[';
+  let before = "";
+  for (const kv of kvs) {
+    yield before;
+    yield* entryTexts(kv);
+    before = ",";
+  }
+  yield `],"more":${more}}`;
 }

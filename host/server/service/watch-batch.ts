@@ -5,6 +5,7 @@ import type { KeySpace } from "../store/key-space.js";
 import type { Address } from "../store/record-log.js";
 import type { Header, WatchEvent } from "./types.js";
 import { goTo, type Watch } from "./watch.js";
+import { FoundEvents } from "./watch-events.js";
 
 /** With this many events, or bytes of them, a message ends at the end of the revision; a fragment ends at once. */
 const MESSAGE_EVENTS = 1000;
@@ -14,14 +15,15 @@ const CHANGES_A_STEP = 1000;
 
 /** What the hub does for those who read. */
 export interface EventSource {
-  /** The event for a record. */
-  event(space: KeySpace, address: Address, withPrevious: boolean): WatchEvent;
+  /** The event for a record. @param previous the record before it; 0 if there is none, or if it is not wanted */
+  event(space: KeySpace, address: Address, previous: Address): WatchEvent;
   /** The watch has read all changes: from now on, it is told when there is something to read. */
   rest(watch: Watch): void;
 }
 
 export class Batch {
-  readonly events: WatchEvent[] = [];
+  /** Once the message is complete. */
+  events: readonly WatchEvent[] = [];
   /** Whether more events of the last revision follow. */
   isFragment = false;
   /** The store's revision up to which it has read. */
@@ -31,6 +33,9 @@ export class Batch {
   /** Where the watch was, and where it is now. */
   readonly #begin: Pick<Watch, "from" | "taken">;
   #next: Pick<Watch, "from" | "taken" | "position">;
+  /** The first events, and those that a long revision has besides. */
+  readonly #first: WatchEvent[] = [];
+  #rest: FoundEvents | undefined;
   #space: KeySpace | undefined;
   #bytes = 0;
   #last = 0;
@@ -74,7 +79,9 @@ export class Batch {
     }
     this.#space = space;
     this.#next = { from: watch.from, taken: watch.taken, position: end };
-    return isAtEnd || isComplete;
+    if (!isAtEnd && !isComplete) return false;
+    this.events = this.#rest?.after(this.#first) ?? this.#first;
+    return true;
   }
 
   /** Whether a watch would read the same. */
@@ -94,7 +101,7 @@ export class Batch {
 
   /** Whether the message ends before a change of this revision. */
   #isFull(revision: number): boolean {
-    if (this.events.length < MESSAGE_EVENTS && this.#bytes < MESSAGE_BYTES) return false;
+    if (this.#first.length < MESSAGE_EVENTS && this.#bytes < MESSAGE_BYTES) return false;
     this.isFragment = revision === this.#last;
     if (this.isFragment && this.watch.request.fragment !== true) {
       this.isFragment = false;
@@ -111,8 +118,13 @@ export class Batch {
     if (end !== undefined && log.compareKey(end, address) <= 0) return;
     const isDeletion = log.version(address) === 0;
     if (isDeletion ? request.noDelete : request.noPut) return;
-    this.events.push(this.source.event(space, address, request.prevKv ?? false));
-    this.#bytes += log.dataBytes(address);
+    const previous = request.prevKv === true ? space.history.before(address) : 0;
+    if (this.#first.length < MESSAGE_EVENTS) this.#first.push(this.source.event(space, address, previous));
+    else {
+      this.#rest ??= new FoundEvents();
+      this.#rest.add(space, address, previous);
+    }
+    this.#bytes += log.dataBytes(address) + (previous === 0 ? 0 : log.dataBytes(previous));
     this.#last = revision;
   }
 }

@@ -7,9 +7,10 @@
 import type { Position } from "../store/key-history.js";
 import type { KeySpace } from "../store/key-space.js";
 import type { Address } from "../store/record-log.js";
-import type { KeyValue, WatchEvent } from "./types.js";
+import type { WatchEvent } from "./types.js";
 import { type Group, goTo, type Watch } from "./watch.js";
 import type { Batch, EventSource } from "./watch-batch.js";
+import { eventOf } from "./watch-events.js";
 import { Queue } from "./watch-queue.js";
 
 /** How many times a change is compared with a range in one step. */
@@ -136,18 +137,13 @@ export class WatchHub implements EventSource {
     this.changed();
   }
 
-  event(space: KeySpace, address: Address, withPrevious: boolean): WatchEvent {
+  event(space: KeySpace, address: Address, previous: Address): WatchEvent {
     const { log } = space.history;
     // Another record, of a later revision, may get the same address.
-    const name = `${withPrevious ? "+" : "-"}${address} ${log.revision(address)}`;
+    const name = `${previous === 0 ? "-" : "+"}${address} ${log.revision(address)}`;
     const known = this.#events.get(name);
     if (known !== undefined) return known;
-    const kv = space.keyValue(address);
-    const event = {
-      kind: kv.version === 0 ? ("delete" as const) : ("put" as const),
-      kv,
-      prevKv: withPrevious ? previousOf(space, log.previous(address)) : undefined,
-    };
+    const event = eventOf(space.keyValue(address), previous === 0 ? undefined : space.keyValue(previous));
     if (this.#events.size >= SHARED_EVENTS) this.#events.clear();
     this.#events.set(name, event);
     return event;
@@ -325,8 +321,4 @@ function nameOf({ end, request }: Watch): string {
   const key = Buffer.from(request.key).toString("latin1");
   if (request.end === undefined) return key;
   return `${request.key.length} ${key}${end === undefined ? "" : Buffer.from(end).toString("latin1")}`;
-}
-
-function previousOf(space: KeySpace, previous: Address): KeyValue | undefined {
-  return previous === 0 || space.history.version(previous) === 0 ? undefined : space.keyValue(previous);
 }

@@ -9,7 +9,6 @@ import type {
   Compare,
   DeleteRangeRequest,
   DeleteRangeResult,
-  KeyValue,
   Lease,
   PutRequest,
   PutResult,
@@ -18,8 +17,8 @@ import type {
   TxnRequest,
 } from "../service/types.js";
 import { eachExisting } from "./existing-keys.js";
+import { FoundList, FoundRecords } from "./found-keys.js";
 import type { Hold } from "./key-history.js";
-import { compareBytes } from "./key-order.js";
 import type { KeySpace } from "./key-space.js";
 import { ENDED, type Leases } from "./leases.js";
 import { RangeRead } from "./range-read.js";
@@ -181,17 +180,17 @@ export class Executor {
   }
 
   *#deleteRange(request: DeleteRangeRequest, moment: Moment): Steps<DeleteRangeResult> {
-    const { log } = this.#space.history;
+    const { history } = this.#space;
     const wantsOld = moment.wanted && request.prevKv === true;
-    const prevKvs: KeyValue[] = [];
+    const [records, old] = [new FoundRecords(), new FoundList()];
     let deleted = 0;
-    yield* eachExisting(this.#space.history, request, (found) => {
-      if (wantsOld) for (const address of found) prevKvs.push(this.#space.keyValue(address));
-      for (const address of found) this.#space.delete({ ...moment, key: log.peekKey(address) });
+    yield* eachExisting(history, request, (found) => {
+      if (wantsOld) for (const address of found) old.push(records.note(history, address));
+      for (const address of found) this.#space.delete({ ...moment, key: history.log.peekKey(address) });
       deleted += found.length;
       return true;
     });
-    return { deleted, prevKvs };
+    return { deleted, prevKvs: records.listed(old) };
   }
 
   /** All comparisons are made before anything changes. */
@@ -337,7 +336,7 @@ function eachOperation(
 }
 
 /** What a comparison looks at. */
-type Compared = Omit<StoredKeyValue, "key" | "value" | "peekKey">;
+type Compared = Omit<StoredKeyValue, "key" | "value" | "dataBytes" | "peekKey">;
 
 const ABSENT: Compared = {
   peekValue: () => new Uint8Array(0),
@@ -365,7 +364,7 @@ function compares(kv: Compared, compare: Compare): boolean {
 function orderOf(kv: Compared, compare: Compare): number {
   switch (compare.target) {
     case "value":
-      return compareBytes(kv.peekValue(), compare.operand);
+      return Buffer.compare(kv.peekValue(), compare.operand);
     case "lease":
       return kv.lease < compare.operand ? -1 : Number(kv.lease > compare.operand);
     case "version":

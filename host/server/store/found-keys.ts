@@ -4,8 +4,10 @@
  * store needs them no longer.
  */
 
+import { arrayOf } from "../lazy-array.js";
+import type { KeyHistory } from "./key-history.js";
 import { type Block, UNIT_BYTES } from "./record.js";
-import { type Address, offsetOf, type RecordLog } from "./record-log.js";
+import { type Address, offsetOf } from "./record-log.js";
 import { StoredKey, StoredKeyValue } from "./stored-key-value.js";
 
 /** Stands for a record. */
@@ -17,26 +19,30 @@ const UNITS = 2 ** 17;
 const CHUNK = 4096;
 /** So many blocks are looked through faster than a map. */
 const FEW_BLOCKS = 8;
-/** A result of at most so many keys is an array like any other. */
-const SHORT = 1000;
 
 export class FoundRecords {
   readonly #blocks: Block[] = [];
+  /** Of the history that each belongs to: a snapshot may replace it while a watch reads. */
+  readonly #origins: number[] = [];
   /** Where each is in the list; undefined while that has few. */
   #indexes: Map<Block, number> | undefined;
 
-  /** @param origin the change after which revisions are counted */
-  constructor(private readonly origin: number) {}
-
-  note(log: RecordLog, address: Address): Found {
-    return this.#indexOf(log.segmentOf(address).block) * UNITS + offsetOf(address) / UNIT_BYTES;
+  note({ log, origin }: KeyHistory, address: Address): Found {
+    const index = this.#indexOf(log.segmentOf(address).block);
+    this.#origins[index] = origin;
+    return index * UNITS + offsetOf(address) / UNIT_BYTES;
   }
 
   /** @param keyOnly without the value */
   keyValue(found: Found, keyOnly: boolean): StoredKeyValue {
     const Kind = keyOnly ? StoredKey : StoredKeyValue;
-    const block = this.#blocks[Math.floor(found / UNITS)] as Block;
-    return new Kind(block, (found % UNITS) * UNIT_BYTES, this.origin);
+    const index = Math.floor(found / UNITS);
+    return new Kind(this.#blocks[index] as Block, (found % UNITS) * UNIT_BYTES, this.#origins[index] as number);
+  }
+
+  /** The same for all of a list. The result refers to nothing else, so it does not keep the store in memory. */
+  listed(list: Pick<FoundList, "at" | "length">, keyOnly = false): readonly StoredKeyValue[] {
+    return arrayOf(list.length, (index) => this.keyValue(list.at(index), keyOnly));
   }
 
   #indexOf(block: Block): number {
@@ -66,33 +72,4 @@ export class FoundList {
   at(index: number): Found {
     return this.#chunks[Math.floor(index / CHUNK)]?.[index % CHUNK] ?? 0;
   }
-}
-
-/** An array whose items are made when they are asked for. @param make gives an item, each time another one */
-export function arrayOf<Item>(length: number, make: (index: number) => Item): readonly Item[] {
-  const slice = (from = 0, to = length): Item[] => {
-    const [first, end] = [from, to].map((at) => Math.min(length, at < 0 ? Math.max(0, length + at) : at)) as [
-      number,
-      number,
-    ];
-    return Array.from({ length: Math.max(0, end - first) }, (_, at) => make(first + at));
-  };
-  if (length <= SHORT) return slice();
-  function* values(): Generator<Item> {
-    for (let at = 0; at < length; at++) yield make(at);
-  }
-  const indexOf = (name: string | symbol): number => {
-    const index = typeof name === "string" && /^\d+$/.test(name) ? Number(name) : -1;
-    return index < length ? index : -1;
-  };
-  return new Proxy<Item[]>([], {
-    get: (target, name) => {
-      if (name === "length") return length;
-      if (name === "slice") return slice;
-      if (name === Symbol.iterator) return values;
-      const index = indexOf(name);
-      return index < 0 ? Reflect.get(target, name) : make(index);
-    },
-    has: (target, name) => indexOf(name) >= 0 || Reflect.has(target, name),
-  });
 }

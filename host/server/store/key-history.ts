@@ -139,6 +139,12 @@ export class KeyHistory {
     return shownVersion(this.log.segmentOf(address), offsetOf(address), this.origin);
   }
 
+  /** The record that a change has replaced; 0 if the key did not exist, or if that is compacted. */
+  before(address: Address): Address {
+    const previous = this.log.previous(address);
+    return previous !== 0 && this.log.version(previous) > 0 ? previous : 0;
+  }
+
   /** @returns the previous record of the key; 0 if it did not exist */
   put({ index, key, lease, revision, value }: PutChange): Address {
     const newest = this.#index.find(key);

@@ -2,7 +2,7 @@
 
 import { endOf } from "../service/key-range.js";
 import type { KeyValue, RangeRequest, RangeResult } from "../service/types.js";
-import { arrayOf, type Found, FoundList, FoundRecords } from "./found-keys.js";
+import { type Found, FoundList, FoundRecords } from "./found-keys.js";
 import { compareBytes } from "./key-order.js";
 import type { KeySpace } from "./key-space.js";
 import type { Address } from "./record-log.js";
@@ -53,7 +53,7 @@ export class RangeRead {
     const { countOnly = false, limit = 0 } = request;
     this.#needsAll = needsAll(request);
     this.#most = countOnly ? 0 : limit > 0 && !this.#needsAll ? limit : Number.POSITIVE_INFINITY;
-    this.#records = new FoundRecords(space.history.origin);
+    this.#records = new FoundRecords();
     this.#sorter = sorterOf(request, this.#records);
     // The index knows the number only for the latest change.
     this.#countsAll = change < space.history.revision || space.history.isOpen;
@@ -93,7 +93,9 @@ export class RangeRead {
       if (this.#countsAll) this.#count++;
       if (this.#taken < this.#most) {
         this.#taken++;
-        bytes -= history.log.dataBytes(address);
+        const length = history.log.dataBytes(address);
+        bytes -= length;
+        this.#sorter?.allowFor(length);
         const found = this.#take(address);
         if (found !== undefined) unsorted.push(found);
       }
@@ -110,7 +112,7 @@ export class RangeRead {
       this.#short.push(this.#space.keyValue(address, this.#request.keysOnly));
       return undefined;
     }
-    const found = this.#records.note(this.#space.history.log, address);
+    const found = this.#records.note(this.#space.history, address);
     if (!this.#isWanted(found)) return undefined;
     if (this.#sorter !== undefined) return found;
     this.#found.push(found);
@@ -145,7 +147,7 @@ export class RangeRead {
     }
     const found = this.#found;
     this.#found = new FoundList();
-    return this.#keyValues(found.length, (index) => found.at(index));
+    return this.#records.listed(found, this.#request.keysOnly);
   }
 
   get count(): number {
@@ -160,20 +162,11 @@ export class RangeRead {
   /** The result, once everything is read. */
   result(): RangeResult {
     if (!this.#needsAll) return { kvs: this.take(), count: this.#count, more: this.more };
-    const { limit = 0 } = this.#request;
-    const [found, sorted] = [this.#found, this.#sorter?.sorted];
-    const kvs =
-      sorted === undefined
-        ? this.#keyValues(found.length, (index) => found.at(index))
-        : this.#keyValues(sorted.length, (index) => sorted[index] ?? 0);
+    const { keysOnly, limit = 0 } = this.#request;
+    const sorted = this.#sorter?.sorted;
+    const found = sorted === undefined ? this.#found : { length: sorted.length, at: (at: number) => sorted[at] ?? 0 };
+    const kvs = this.#records.listed(found, keysOnly);
     return { kvs, count: this.#count, more: limit > 0 && this.#wanted > limit };
-  }
-
-  #keyValues(length: number, foundAt: (index: number) => Found): readonly KeyValue[] {
-    const keyOnly = this.#request.keysOnly === true;
-    // The result must not refer to this read, and through it to the whole store.
-    const records = this.#records;
-    return arrayOf(length, (index) => records.keyValue(foundAt(index), keyOnly));
   }
 }
 
@@ -209,7 +202,7 @@ type Order = (left: StoredKeyValue, right: StoredKeyValue) => number;
 
 const ORDERS: Readonly<Record<NonNullable<RangeRequest["sort"]>["target"], Order>> = {
   key: (left, right) => compareBytes(left.peekKey(), right.peekKey()),
-  value: (left, right) => compareBytes(left.peekValue(), right.peekValue()),
+  value: (left, right) => Buffer.compare(left.peekValue(), right.peekValue()),
   version: (left, right) => left.version - right.version,
   create: (left, right) => left.createRevision - right.createRevision,
   mod: (left, right) => left.modRevision - right.modRevision,

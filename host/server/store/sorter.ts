@@ -3,8 +3,9 @@
  * in their order.
  */
 
-/** How many values are merged in one step. */
+/** How many values are merged in one step, and how many bytes may be compared for it. */
 const STEP_VALUES = 1000;
+const STEP_BYTES = 4 << 20;
 
 export class Sorter {
   readonly #order: (left: number, right: number) => number;
@@ -12,6 +13,7 @@ export class Sorter {
   /** Each is sorted. */
   #runs: ArrayLike<number>[] = [];
   #merging: Generator<undefined, void> | undefined;
+  #stepValues = STEP_VALUES;
 
   /** @param most how many values are needed: those that come first */
   constructor(order: (left: number, right: number) => number, most: number) {
@@ -22,6 +24,11 @@ export class Sorter {
   /** Adds values, few enough to be sorted at once. */
   add(values: readonly number[]): void {
     if (values.length > 0) this.#runs.push([...values].sort(this.#order).slice(0, this.#most));
+  }
+
+  /** A comparison may have to read so many bytes. */
+  allowFor(bytes: number): void {
+    this.#stepValues = Math.min(this.#stepValues, Math.ceil(STEP_BYTES / bytes));
   }
 
   /** Continues for a short time, once all values are there. @returns whether there is more to do */
@@ -48,7 +55,7 @@ export class Sorter {
           both[i] = (isLeft ? one : other) ?? 0;
           if (isLeft) l++;
           else r++;
-          if (++values % STEP_VALUES === 0) yield;
+          if (++values % this.#stepValues === 0) yield;
         }
         merged.push(both);
       }

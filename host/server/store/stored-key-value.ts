@@ -1,7 +1,7 @@
 /** A key in a result or an event. It reads its record when it is asked, and keeps only that record's block in memory. */
 
 import type { KeyValue } from "../service/types.js";
-import { type Block, copyOf, createdIn, keyIn, leaseIn, revisionIn, valueIn } from "./record.js";
+import { type Block, copyOf, createdIn, dataBytesIn, keyIn, leaseIn, revisionIn, valueIn } from "./record.js";
 import { shownRevision, shownVersion } from "./revisions.js";
 
 const NO_BYTES = new Uint8Array(0);
@@ -47,6 +47,11 @@ export class StoredKeyValue implements KeyValue {
     return leaseIn(this.#block, this.#at);
   }
 
+  /** Bytes of key and value together. */
+  get dataBytes(): number {
+    return dataBytesIn(this.#block, this.#at);
+  }
+
   /** The key without a copy, only for this turn of the event loop. */
   peekKey(): Uint8Array {
     return keyIn(this.#block, this.#at);
@@ -62,5 +67,9 @@ export class StoredKeyValue implements KeyValue {
 export class StoredKey extends StoredKeyValue {
   override get value(): Uint8Array {
     return NO_BYTES;
+  }
+
+  override get dataBytes(): number {
+    return this.peekKey().length;
   }
 }

@@ -1,5 +1,6 @@
 /** etcd's service "Lease": keys that go when nobody keeps them alive. */
 
+import { mapped } from "../../lazy-array.js";
 import { LeaseService } from "../messages.js";
 import { implement, type Method } from "../rpc/method.js";
 import type { Context } from "./context.js";
@@ -31,7 +32,7 @@ export function leaseMethods(context: Context): Method[] {
     },
     LeaseLeases: async (_, call) => {
       const { header, leases } = await store.leases(context.limits(call));
-      return { header: context.header(header), leases: leases.map((ID) => ({ ID })) };
+      return { header: context.header(header), leases: mapped(leases, (ID) => ({ ID })) };
     },
   });
 }

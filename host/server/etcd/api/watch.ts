@@ -1,5 +1,6 @@
 /** etcd's service "Watch": any number of watches on one stream. */
 
+import { mapped } from "../../lazy-array.js";
 import type { StoreError } from "../../service/errors.js";
 import type { WatchEvent, WatchMessage, WatchProblem, WatchStream } from "../../service/types.js";
 import { toRpcError } from "../errors.js";
@@ -95,7 +96,7 @@ function response(message: WatchMessage, watchId: bigint | undefined, context: C
     case "progress":
       return { header, watchId };
     case "events":
-      return { header, watchId, fragment: message.fragment, events: message.events.map(eventOf) };
+      return { header, watchId, fragment: message.fragment, events: mapped(message.events, eventOf) };
     case "canceled": {
       const { compactRevision, error, problem, reason } = message;
       const refusal = error === undefined ? undefined : forbidden(error);

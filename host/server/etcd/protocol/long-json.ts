@@ -1,31 +1,41 @@
 /** The JSON of a long message, piece by piece. */
 
+import { jsonString } from "../../json-strings.js";
 import { toJson } from "./json.js";
-import { MessageParts } from "./parts.js";
+import { partsOf } from "./parts.js";
 import type { Draft, Field, MessageType } from "./schema.js";
-
-const ITEMS_A_PIECE = 50;
 
 /** @returns the text of what {@link toJson} makes */
 export function* longJson<Message>(type: MessageType<Message>, message: Draft<Message>): Generator<string> {
-  const parts = new MessageParts(type, message);
   let before = "{";
   /** The list whose items are being written. */
   let open: Field | undefined;
-  for (;;) {
-    const { list } = parts;
-    const part = parts.take(ITEMS_A_PIECE);
-    if (part === undefined) break;
-    const json = JSON.stringify(toJson(type, part));
-    if (json === "{}") continue;
-    if (list === undefined) yield before + json.slice(1, -1);
-    else {
-      const items = json.slice(json.indexOf("[") + 1, -2);
-      yield open === list ? `,${items}` : `${before}"${list.original}":[${items}`;
-      open = parts.list === list ? list : undefined;
-      if (open === undefined) yield "]";
+  for (const part of partsOf(type, message)) {
+    const list = part.kind !== "fields" && part.field.repeated === true ? part.field : undefined;
+    const continues = open !== undefined && open === list;
+    if (open !== undefined && !continues) yield "]";
+    open = list;
+    if (part.kind === "fields") {
+      const json = contentOf(toJson(type, part.fields as Draft<Message>));
+      if (json === "") continue;
+      yield before + json;
+    } else {
+      const { original } = part.field;
+      const head = continues ? "," : `${before}"${original}":${list === undefined ? "" : "["}`;
+      if (part.kind === "items") yield head + contentOf(toJson(type, part.fields as Draft<Message>)[original]);
+      else {
+        yield head;
+        yield* part.kind === "bytes"
+          ? jsonString(part.bytes, "base64")
+          : longJson(part.type, part.message as Draft<unknown>);
+      }
     }
     before = ",";
   }
   yield before === "{" ? "{}" : "}";
+}
+
+/** The JSON of an object or an array, without its brackets. */
+function contentOf(value: unknown): string {
+  return JSON.stringify(value).slice(1, -1);
 }

@@ -57,7 +57,12 @@ export class Writer {
     }
     const end = this.written();
     for (let i = list.length - 1; i >= 0; i--) this.#scalar(list[i] as number | bigint | boolean);
-    this.#number(this.written() - end);
+    this.head(field, this.written() - end);
+  }
+
+  /** What stands before the `length` bytes of a field. */
+  head(field: Field, length: number): void {
+    this.#number(length);
     this.#number(field.number * 8 + DELIMITED);
   }
 
@@ -66,8 +71,7 @@ export class Writer {
       case "message": {
         const end = this.written();
         if (field.type !== undefined) this.message(field.type(), value as Readonly<Record<string, unknown>>);
-        this.#number(this.written() - end);
-        this.#number(field.number * 8 + DELIMITED);
+        this.head(field, this.written() - end);
         return;
       }
       case "bytes":

@@ -33,16 +33,22 @@ export function answer(stream: Http2Stream, frame: Uint8Array): Code {
 export async function answerLong(stream: Http2Stream, pieces: Iterable<Uint8Array>): Promise<Code> {
   if (stream.destroyed) return Code.CANCELLED;
   respond(stream);
-  for (const piece of pieces) {
-    if (!stream.write(piece)) await stream.drained();
-    else if (!TURNS.hasTime()) await TURNS.next();
-    if (stream.destroyed) return Code.CANCELLED;
-  }
+  await writeLong(stream, pieces);
+  if (stream.destroyed) return Code.CANCELLED;
   stream.end(OK_TRAILERS);
   return Code.OK;
 }
 
-/** Sends pieces of frames as fast as the client reads them, until it has gone. They do not wait for long work: they are events. */
+/** Sends pieces of long frames as fast as the client reads them, until it has gone. Other work continues. */
+export async function writeLong(stream: Http2Stream, pieces: Iterable<Uint8Array>): Promise<void> {
+  for (const piece of pieces) {
+    if (!stream.write(piece)) await stream.drained();
+    if (!TURNS.hasTime()) await TURNS.next();
+    if (stream.destroyed) return;
+  }
+}
+
+/** The same for short frames. They do not wait for long work: they are events. */
 export async function writeAll(stream: Http2Stream, pieces: Iterable<Uint8Array>): Promise<void> {
   for (const piece of pieces) {
     if (!stream.write(piece)) await stream.drained();

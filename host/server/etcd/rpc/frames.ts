@@ -1,7 +1,7 @@
 /** Messages on a stream of gRPC: a byte that says whether the message is compressed, its length in four more, and then it. */
 
 import { TURNS, type Turns } from "../../../node/turns.js";
-import { MessageParts } from "../protocol/parts.js";
+import { type LongBinary, longBinary } from "../protocol/long-binary.js";
 import type { Draft, MessageType } from "../protocol/schema.js";
 import { encode, Writer } from "../protocol/writer.js";
 import type { Copies } from "./copies.js";
@@ -9,9 +9,8 @@ import { Code, RpcError } from "./status.js";
 
 const HEAD_BYTES = 5;
 const MAX_LENGTH = 2 ** 32 - 1;
-/** A long message is written in pieces of about this length, and with at most so many items of a list in one. */
+/** Short copies are written in pieces of about this length. */
 const PIECE_BYTES = 12 << 10;
-const PIECE_ITEMS = 64;
 
 export function frameOf<Message>(type: MessageType<Message>, message: Draft<Message>): Uint8Array {
   const bytes = encode(type, message, HEAD_BYTES);
@@ -24,25 +23,38 @@ export async function piecesOfFrame<Message>(
   type: MessageType<Message>,
   message: Draft<Message>,
   turns: Turns = TURNS,
-): Promise<readonly Uint8Array[]> {
-  const parts = new MessageParts(type, message);
-  const head = new Uint8Array(HEAD_BYTES);
-  const pieces: Uint8Array[] = [head];
-  let length = 0;
-  let items = 1;
-  for (let part = parts.take(items); part !== undefined; part = parts.take(items)) {
-    const piece = encode(type, part);
-    pieces.push(piece);
-    length += piece.length;
-    items = Math.max(1, Math.min(PIECE_ITEMS, Math.floor((items * PIECE_BYTES) / (piece.length + 1))));
-    if (!turns.hasTime()) await turns.next();
+): Promise<Iterable<Uint8Array>> {
+  return framed(await longBinary(type, message, turns));
+}
+
+/** The frames of all copies of a long message, like {@link piecesOfFrame}. */
+export async function piecesOfCopies<Message>(
+  type: MessageType<Message>,
+  { common, field, values }: Copies<Message>,
+  turns: Turns = TURNS,
+): Promise<Iterable<Uint8Array>> {
+  const binary = await longBinary(type, common, turns);
+  function* all(): Generator<Uint8Array> {
+    for (const value of values.splice(0)) yield* framed(binary, encode(type, { [field]: value } as Draft<Message>));
   }
+  return all();
+}
+
+/** @param first more fields of the message. @throws {RpcError} */
+function framed(binary: LongBinary, first: Uint8Array = new Uint8Array(0)): Iterable<Uint8Array> {
+  const length = first.length + binary.length;
   if (length > MAX_LENGTH) {
     const reason = `grpc: trying to send message larger than max (${length} vs. ${MAX_LENGTH}): ask for less at a time`;
     throw new RpcError(Code.RESOURCE_EXHAUSTED, reason);
   }
+  const head = new Uint8Array(HEAD_BYTES + first.length);
   writeHead(head, length);
-  return pieces;
+  head.set(first, HEAD_BYTES);
+  function* pieces(): Generator<Uint8Array> {
+    yield head;
+    yield* binary.pieces();
+  }
+  return pieces();
 }
 
 /** The frames of all copies, several in each piece. A piece is made when it is asked for, so that a slow client costs little memory. */

@@ -14,10 +14,11 @@ import type { RequestRates } from "../../request-rates.js";
 import type { ServedSpan, Tracer } from "../../tracer.js";
 import { isLong } from "../protocol/parts.js";
 import { decode } from "../protocol/reader.js";
-import { answer, answerLong, end, respond, writeAll } from "./answer.js";
+import type { MessageType } from "../protocol/schema.js";
+import { answer, answerLong, end, respond, writeAll, writeLong } from "./answer.js";
 import { Call } from "./call.js";
 import { Copies } from "./copies.js";
-import { frameOf, framesOf, piecesOfFrame, wholeMessage } from "./frames.js";
+import { frameOf, framesOf, piecesOfCopies, piecesOfFrame, wholeMessage } from "./frames.js";
 import type { Method } from "./method.js";
 import { type MessageReader, PartialRequests } from "./partial-requests.js";
 import { piecesOf } from "./requests.js";
@@ -127,7 +128,7 @@ export class GrpcServer {
   /** @returns what the client was told */
   async #answer(stream: Http2Stream, method: UnaryMethod, message: Uint8Array, call: Call): Promise<Code> {
     const { request, response, run } = method;
-    let frame: Uint8Array | readonly Uint8Array[];
+    let frame: Uint8Array | Iterable<Uint8Array>;
     try {
       const result = await run(decode(request, message), call);
       frame = isLong(response, result) ? await piecesOfFrame(response, result) : frameOf(response, result);
@@ -157,8 +158,10 @@ export class GrpcServer {
       for await (const response of method.run(requests, call)) {
         if (stream.destroyed) return;
         if (!stream.hasResponded) respond(stream);
-        if (response instanceof Copies) await writeAll(stream, framesOf(method.response, response));
-        else if (!stream.write(frameOf(method.response, response))) await stream.drained();
+        const type = method.response;
+        if (response instanceof Copies) await writeCopies(stream, type, response);
+        else if (isLong(type, response)) await writeLong(stream, await piecesOfFrame(type, response));
+        else if (!stream.write(frameOf(type, response))) await stream.drained();
       }
     } catch (error) {
       // That the client has gone is no failure.
@@ -184,6 +187,15 @@ export class GrpcServer {
       }
     }
   }
+}
+
+async function writeCopies<Message>(
+  stream: Http2Stream,
+  type: MessageType<Message>,
+  copies: Copies<Message>,
+): Promise<void> {
+  if (isLong(type, copies.common)) await writeLong(stream, await piecesOfCopies(type, copies));
+  else await writeAll(stream, framesOf(type, copies));
 }
 
 function deadlineOf(headers: IncomingHttpHeaders): number | undefined {

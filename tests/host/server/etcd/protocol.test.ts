@@ -8,6 +8,7 @@ import { Turns } from "../../../../host/node/turns.js";
 import * as messages from "../../../../host/server/etcd/messages.js";
 import { DecodeError } from "../../../../host/server/etcd/protocol/errors.js";
 import { fromJson, parseJson, toJson } from "../../../../host/server/etcd/protocol/json.js";
+import { KEPT_BYTES } from "../../../../host/server/etcd/protocol/long-binary.js";
 import { longJson } from "../../../../host/server/etcd/protocol/long-json.js";
 import { decode } from "../../../../host/server/etcd/protocol/reader.js";
 import type { Draft, Field, MessageType } from "../../../../host/server/etcd/protocol/schema.js";
@@ -81,6 +82,20 @@ function anyMessage(type: MessageType<unknown>, depth: number): fc.Arbitrary<unk
 }
 
 const isLongList = ({ kind, repeated }: Field) => ["message", "bytes", "string"].includes(kind) && repeated === true;
+
+/** The message with the items of each list `times` as often, that many levels down. */
+function stretched(type: MessageType<unknown>, message: unknown, times: number, depth: number): object {
+  const result = { ...(message as Record<string, unknown>) };
+  for (const field of type.fields) {
+    const value = result[field.name];
+    const inside = (one: unknown) => (field.type === undefined ? one : stretched(field.type(), one, times, depth - 1));
+    if (value === undefined) continue;
+    if (depth > 0) result[field.name] = field.repeated === true ? (value as unknown[]).map(inside) : inside(value);
+    else if (isLongList(field)) result[field.name] = Array.from({ length: times }, () => value).flat();
+  }
+  return result;
+}
+
 const anyTyped = fc.constantFrom(...TYPES).chain((type) => fc.tuple(fc.constant(type), anyMessage(type, 3)));
 
 describe("etcd's messages", () => {
@@ -109,28 +124,39 @@ describe("etcd's messages", () => {
     );
   });
 
-  test("long messages come to the same in pieces, each of which has its turn", async () => {
-    const long = anyTyped
-      .filter(([type]) => type.fields.some(isLongList))
-      .chain(([type, message]) =>
-        fc.tuple(fc.constant(type), fc.constant(message as Record<string, unknown>), fc.integer({ min: 70, max: 300 })),
-      );
+  test("long messages come to the same in pieces, wherever inside they are long", async () => {
+    const long = fc.tuple(anyTyped, fc.integer({ min: 70, max: 300 }), fc.nat(2));
     let pieces = 0;
     await fc.assert(
-      fc.asyncProperty(long, async ([type, message, times]) => {
-        const stretched = { ...message };
-        for (const field of type.fields.filter(isLongList)) {
-          const list = message[field.name] as readonly unknown[];
-          stretched[field.name] = Array.from({ length: times }, () => list).flat();
-        }
-        const made = await piecesOfFrame(type, stretched, new Turns());
+      fc.asyncProperty(long, async ([[type, message], times, depth]) => {
+        const draft = stretched(type, message, times, depth);
+        const made = [...(await piecesOfFrame(type, draft, new Turns()))];
         pieces = Math.max(pieces, made.length);
-        expect(Buffer.compare(Buffer.concat(made), frameOf(type, stretched))).toBe(0);
-        expect([...longJson(type, stretched)].join("")).toBe(JSON.stringify(toJson(type, stretched)));
+        expect(Buffer.compare(Buffer.concat(made), frameOf(type, draft))).toBe(0);
+        expect([...longJson(type, draft)].join("")).toBe(JSON.stringify(toJson(type, draft)));
       }),
-      { numRuns: 60, seed: 4 },
+      { numRuns: 400, seed: 4 },
     );
     expect(pieces).toBeGreaterThan(10);
+  });
+
+  test("a very long message is not kept while it is sent, and comes to the same", async () => {
+    const value = new Uint8Array(KEPT_BYTES / 20).fill(7);
+    let reads = 0;
+    const kv = {
+      dataBytes: value.length,
+      get value() {
+        reads++;
+        return value;
+      },
+    };
+    const range = (length: number) => ({ responseRange: { kvs: Array.from({ length }, () => kv), count: length } });
+    const draft = { succeeded: true, responses: [range(3), { responseTxn: { responses: [range(20), range(0)] } }] };
+    const pieces = await piecesOfFrame(messages.TxnResponse, draft, new Turns());
+    const measuring = reads;
+    const frame = Buffer.concat([...pieces]);
+    expect(reads).toBe(2 * measuring);
+    expect(frame.equals(frameOf(messages.TxnResponse, draft))).toBe(true);
   });
 
   test("any bytes are a message or a DecodeError", () => {

@@ -1,0 +1,38 @@
+/** The events of changes. */
+
+import { arrayOf } from "../lazy-array.js";
+import { FoundList, FoundRecords } from "../store/found-keys.js";
+import type { KeySpace } from "../store/key-space.js";
+import type { Address } from "../store/record-log.js";
+import type { KeyValue, WatchEvent } from "./types.js";
+
+/** Stands for no record. */
+const NONE = -1;
+
+export function eventOf(kv: KeyValue, prevKv: KeyValue | undefined): WatchEvent {
+  return { kind: kv.version === 0 ? "delete" : "put", kv, prevKv };
+}
+
+/** Any number of events, as one revision has them when it deletes a range. Each is two numbers until somebody looks at it. */
+export class FoundEvents {
+  readonly #records = new FoundRecords();
+  readonly #changes = new FoundList();
+  readonly #previous = new FoundList();
+
+  /** @param previous the record before the change; 0 for none */
+  add({ history }: KeySpace, address: Address, previous: Address): void {
+    this.#changes.push(this.#records.note(history, address));
+    this.#previous.push(previous === 0 ? NONE : this.#records.note(history, previous));
+  }
+
+  /** Other events, followed by these. */
+  after(first: readonly WatchEvent[]): readonly WatchEvent[] {
+    return arrayOf(first.length + this.#changes.length, (at) => first[at] ?? this.#at(at - first.length));
+  }
+
+  #at(index: number): WatchEvent {
+    const previous = this.#previous.at(index);
+    const kv = this.#records.keyValue(this.#changes.at(index), false);
+    return eventOf(kv, previous === NONE ? undefined : this.#records.keyValue(previous, false));
+  }
+}
