@@ -39,6 +39,14 @@ export class Turns {
     });
   }
 
+  /** Does all steps of some work, in as many turns as it takes. @returns its result */
+  async finish<Result>(steps: Iterator<unknown, Result>): Promise<Result> {
+    for (let step = steps.next(); ; step = steps.next()) {
+      if (step.done === true) return step.value;
+      if (!this.hasTime()) await this.next();
+    }
+  }
+
   /** The time of a turn begins. */
   #endOf(now: number): number {
     const end = now + LONG_WORK_MS;

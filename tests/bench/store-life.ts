@@ -10,8 +10,11 @@ import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
+import type { KeyService } from "../../host/server/service/store-service.js";
+import type { Way } from "./range-reader.js";
 import {
   answering,
   fill,
@@ -30,6 +33,12 @@ import { TurnWatch, turnText } from "./turn-watch.js";
 const MAIN = fileURLToPath(new URL("./large-store.js", import.meta.url));
 /** The first keys belong to a lease, and as many after them are deleted at once. */
 const LEASED = 0.1;
+const LEASE_CLIENTS = 32;
+
+interface Range {
+  readonly key: Uint8Array;
+  readonly end: Uint8Array;
+}
 
 const { values } = parseArgs({
   options: {
@@ -37,6 +46,7 @@ const { values } = parseArgs({
     changes: { type: "string", default: "10000000" },
     /** Of a value. */
     bytes: { type: "string", default: "100" },
+    leases: { type: "string", default: "100000" },
     watchers: { type: "string", default: "10000" },
     /** For the processes that start again: where, and whether without watching the turns, which takes a tenth of the time. */
     restart: { type: "string" },
@@ -65,12 +75,12 @@ async function measure<Result>(what: string, work: () => Promise<Result>): Promi
 }
 
 /**
- * Starts a client of all keys in another process, where it waits. This has to happen while the store is empty: after starting a process,
+ * Starts a client of a range in another process, where it waits. This has to happen while the store is empty: after starting a process,
  * this one has a page fault for each page that it writes again. A server starts no processes.
  */
-async function startClient(program: string, { http }: Place, ...args: string[]): Promise<ChildProcess> {
-  const range = [String(PREFIX.key), String(PREFIX.end)];
-  const client = fork(new URL(program, import.meta.url), [`http://${HOST}:${http}`, ...range, ...args]);
+async function startClient(program: string, { http }: Place, { end, key }: Range, last: string): Promise<ChildProcess> {
+  const range = [key, end].map((bytes) => String(Buffer.from(bytes)));
+  const client = fork(new URL(program, import.meta.url), [`http://${HOST}:${http}`, ...range, last]);
   await once(client, "message");
   return client;
 }
@@ -92,9 +102,25 @@ function nextTurn(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }
 
+/** Grants many leases without keys, of which half soon expire. The others stay for the restart. */
+async function useLeases(store: KeyService): Promise<void> {
+  const count = Number(values.leases);
+  let next = 0;
+  const client = async () => {
+    while (next < count) await store.leaseGrant({ ttl: next++ % 2 === 0 ? 3600 : 5 });
+  };
+  const living = async () => (await store.leases()).leases.length;
+  await measure(`${count} leases`, () => Promise.all(Array.from({ length: LEASE_CLIENTS }, client)));
+  await measure("their list, and the end of half", async () => {
+    while ((await living()) > count / 2) await sleep(500);
+  });
+}
+
 async function fillAndUse(place: Place): Promise<void> {
-  const reader = await startClient("range-reader.js", place);
-  const watchers = await startClient("watchers.js", place, values.watchers);
+  const startReader = (way: Way, range: Range = PREFIX) => startClient("range-reader.js", place, range, way);
+  const [reader, transacter] = [await startReader("range"), await startReader("transaction")];
+  const deleter = await startReader("deletion", { key: keyOf(leased), end: keyOf(2 * leased) });
+  const watchers = await startClient("watchers.js", place, PREFIX, values.watchers);
   const node = makeNode(place);
   const { store } = node;
   await node.start();
@@ -106,6 +132,7 @@ async function fillAndUse(place: Place): Promise<void> {
   await measure(`${changes} changes`, () => fill(store, changes - keys, (number) => putOf((number * 7919) % keys)));
   await measure("a range of all keys", () => store.range(PREFIX));
   await measureClient("the same over gRPC", reader);
+  await measureClient("the same in a transaction", transacter);
   await measure("the same, sorted by revision", () =>
     store.range({ ...PREFIX, limit: 10, sort: { target: "mod", descending: true } }),
   );
@@ -117,8 +144,8 @@ async function fillAndUse(place: Place): Promise<void> {
     await store.leaseRevoke(lease);
     while (store.status().keys > keys - leased) await new Promise((resolve) => setTimeout(resolve, 10));
   });
-  const range = { key: keyOf(leased), end: keyOf(2 * leased) };
-  await measure(`a deletion of ${leased} keys`, () => store.deleteRange(range));
+  await measureClient(`a watched deletion of ${leased} keys`, deleter);
+  await useLeases(store);
   print("memory", memoryText());
   await measure("stop", () => node.stop({ handOver: false }));
 }

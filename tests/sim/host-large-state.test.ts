@@ -4,7 +4,8 @@ import { expect, test } from "vitest";
 import { parseHostFaults, runHostWorld } from "../../sim/host-world/index.js";
 import type { HostMachine } from "../../sim/host-world/judged-machine.js";
 
-test.each([1, 2, 3, 4])("reads, watches, leases and snapshots are right, seed %i", async (seed) => {
+/** @returns how often a machine gave up its state */
+async function run(seed: number): Promise<number> {
   let vacated = 0;
   const machine = (inner: HostMachine) => {
     const vacate = inner.vacate?.bind(inner);
@@ -16,6 +17,13 @@ test.each([1, 2, 3, 4])("reads, watches, leases and snapshots are right, seed %i
   };
   const faults = parseHostFaults("power,kill,drop,partition,pause,snapshot,transfer,membership");
   const result = await runHostWorld({ seed, faults, sabotage: { machine }, watches: true, steps: 20_000, clients: 3 });
-  expect(result.detail).toBeNull();
+  expect(result.detail, `seed ${seed}`).toBeNull();
+  return vacated;
+}
+
+test.each([1, 11, 21, 31])("reads, watches, leases and snapshots are right, from seed %i on", async (first) => {
+  let vacated = 0;
+  // In a few runs, no follower needs a snapshot.
+  for (let seed = first; seed < first + 10 && vacated === 0; seed++) vacated = await run(seed);
   expect(vacated).toBeGreaterThan(0);
 });

@@ -6,10 +6,13 @@
 
 import * as v from "#included/valibot";
 import { reasonOf } from "../../storage/file-problem.js";
+import { joined } from "../drained.js";
+import { mapped } from "../lazy-array.js";
 import type { StoreService } from "../service/types.js";
 import { type Answer, jsonAnswer } from "./answer.js";
 import { refuseIdempotencyKey } from "./idempotency.js";
 import { problemIn } from "./json-problem.js";
+import { jsonOfPieces } from "./long-answer.js";
 import { badRequest, Refusal } from "./refusal.js";
 import { expectParameters, KEY_PREFIX, keyOf } from "./request-target.js";
 import type { Exchange, Route } from "./route.js";
@@ -47,10 +50,11 @@ export function leaseRoutes(options: LeaseRoutesOptions): Route[] {
   ];
 }
 
-async function list({ store }: LeaseRoutesOptions, { caller, deadline, signal, target }: Exchange): Promise<Answer> {
+async function list({ store }: LeaseRoutesOptions, exchange: Exchange): Promise<Answer> {
+  const { caller, deadline, signal, target } = exchange;
   expectParameters(target.query, []);
   const { leases } = await withStore(() => store.leases({ caller, deadline, signal }));
-  return jsonAnswer(200, { leases: leases.map(String) });
+  return jsonWithList({}, "leases", mapped(leases, String), exchange);
 }
 
 async function grant({ store }: LeaseRoutesOptions, exchange: Exchange): Promise<Answer> {
@@ -74,13 +78,28 @@ function parseGrant(body: Uint8Array): v.InferOutput<typeof grantSchema> {
   throw badRequest(`the body is not {"ttl": seconds}: ${reason}`);
 }
 
-async function show({ store }: LeaseRoutesOptions, { caller, deadline, signal, target }: Exchange): Promise<Answer> {
+async function show({ store }: LeaseRoutesOptions, exchange: Exchange): Promise<Answer> {
+  const { caller, deadline, signal, target } = exchange;
   expectParameters(target.query, []);
   const id = leaseOf(target.path);
   const lease = await withStore(() => store.leaseTimeToLive(id, { caller, deadline, signal, keys: true }));
   if (lease.ttl < 0) throw noLease(id);
-  const keys = lease.keys.map((key) => Buffer.from(key).toString());
-  return jsonAnswer(200, { id: String(id), ttl: Math.ceil(lease.ttl), granted: lease.grantedTtl, keys });
+  const keys = mapped(lease.keys, (key) => Buffer.from(key).toString());
+  return jsonWithList({ id: String(id), ttl: Math.ceil(lease.ttl), granted: lease.grantedTtl }, "keys", keys, exchange);
+}
+
+/** An answer with some fields, and a list of any length after them. */
+function jsonWithList(fields: object, name: string, list: readonly string[], { response }: Exchange): Promise<Answer> {
+  function* texts(): Generator<string> {
+    yield JSON.stringify({ ...fields, [name]: [] }).slice(0, -"]}".length);
+    let before = "";
+    for (const item of list) {
+      yield before + JSON.stringify(item);
+      before = ",";
+    }
+    yield "]}";
+  }
+  return jsonOfPieces(joined(texts()), response);
 }
 
 async function keepAlive(

@@ -11,6 +11,7 @@ import { KEYS_AN_EXPIRY } from "../store/executor.js";
 import type { KeySpace } from "../store/key-space.js";
 import { ENDED, type LeaseRecord } from "../store/leases.js";
 import type { StoreRequest } from "../store/request.js";
+import { LeaseTimers } from "./lease-timers.js";
 
 /** ms between two checks for expired leases. */
 export const LEASE_TICK_MS = 250;
@@ -19,10 +20,6 @@ const GRACE_MS = 30_000;
 /** The maximum number of leases that one entry ends, and of keys that it deletes: one step for all members. */
 const LEASES_AN_ENTRY = 100;
 const KEYS_AN_ENTRY = KEYS_AN_EXPIRY;
-/** Leases that expire within this many ms are checked together. */
-const SLOT_MS = 1000;
-/** How many leases are looked at before the time is checked. */
-const LEASES_A_STEP = 200;
 
 export interface LeaseKeeperOptions {
   readonly space: () => KeySpace;
@@ -36,27 +33,17 @@ export interface LeaseKeeperOptions {
   readonly turns: Turns;
 }
 
-interface Timer {
-  /** When the lease expires, by this node's clock. */
-  due: number;
-  /** Where it is among the slots: not after the slot of `due`. */
-  slot: number;
-}
-
 export class LeaseKeeper {
   readonly #options: LeaseKeeperOptions;
-  #timers = new Map<bigint, Timer>();
-  /** Leases that may expire in a slot of time. One that is renewed stays where it is, and moves when that time has come. */
-  #slots = new Map<number, Set<bigint>>();
+  #timers: LeaseTimers;
   #leads = false;
   /** Since when, by this node's clock. */
   #ledSince = 0;
   #isProposing = false;
-  /** The first slot that may have leases. */
-  #slot = 0;
 
   constructor(options: LeaseKeeperOptions) {
     this.#options = options;
+    this.#timers = this.#newTimers();
   }
 
   /** An entry was applied. */
@@ -67,15 +54,14 @@ export class LeaseKeeper {
     const now = this.#options.now();
     for (const id of ids) {
       const lease = leases.get(id);
-      if (lease === undefined) this.#remove(id);
-      else this.#set(id, lease.deadline === ENDED ? now : now + lease.ttl * 1000);
+      if (lease === undefined) this.#timers.delete(id);
+      else this.#timers.set(id, lease.deadline === ENDED ? now : now + lease.ttl * 1000);
     }
   }
 
   /** A snapshot replaced the leases; the log says how much time they have. If there are many, some may end a little later. */
   restored(): void {
-    this.#timers = new Map();
-    this.#slots = new Map();
+    this.#timers = this.#newTimers();
     void this.#takeOver(this.#timers, this.#options.now(), this.#options.logTime());
   }
 
@@ -91,7 +77,7 @@ export class LeaseKeeper {
     const led = this.#leads;
     this.#leads = leads();
     // Also while a proposal of an earlier time is under way.
-    if (this.#leads && !led) this.#begin(now());
+    if (this.#leads && !led) this.#ledSince = now();
     if (!this.#leads || this.#isProposing) return;
     this.#isProposing = true;
     try {
@@ -108,98 +94,55 @@ export class LeaseKeeper {
     }
   }
 
-  /** This node leads from now on. */
-  #begin(now: number): void {
-    this.#ledSince = now;
-    this.#slot = slotOf(now);
-    for (const slot of this.#slots.keys()) this.#slot = Math.min(this.#slot, slot);
-  }
-
   /** @param timers are replaced when there is another snapshot */
-  async #takeOver(timers: Map<bigint, Timer>, now: number, logTime: number): Promise<void> {
+  async #takeOver(timers: LeaseTimers, now: number, logTime: number): Promise<void> {
     const { space, turns } = this.#options;
-    let steps = 0;
-    for (const { deadline, id } of space().leases.each()) {
-      // It may have been renewed meanwhile.
-      if (!timers.has(id)) this.#set(id, now + Math.max(0, deadline - logTime));
-      if (++steps % LEASES_A_STEP === 0 && !turns.hasTime()) await turns.next();
+    for (const some of space().leases.steps()) {
+      for (const { deadline, id } of some) {
+        // It may have been renewed meanwhile.
+        if (timers.dueOf(id) === undefined) timers.set(id, now + Math.max(0, deadline - logTime));
+      }
+      if (!turns.hasTime()) await turns.next();
       if (timers !== this.#timers) return;
     }
   }
 
   /** When a lease expires. Clients could renew nothing while there was no leader. */
   #dueOf(id: bigint): number | undefined {
-    const due = this.#timers.get(id)?.due;
+    const due = this.#timers.dueOf(id);
     const lease = this.#options.space().leases.living(id);
     if (due === undefined || lease === undefined || !this.#leads) return due;
     return Math.max(due, this.#ledSince + Math.min(GRACE_MS, lease.ttl * 1000));
   }
 
-  #set(id: bigint, due: number): void {
-    const slot = Math.max(this.#slot, slotOf(due));
-    const timer = this.#timers.get(id);
-    if (timer === undefined) {
-      this.#timers.set(id, { due, slot });
-      this.#add(id, slot);
-      return;
-    }
-    timer.due = due;
-    if (slot < timer.slot) this.#move(id, timer, slot);
-  }
-
-  #move(id: bigint, timer: Timer, slot: number): void {
-    this.#leave(id, timer);
-    timer.slot = slot;
-    this.#add(id, slot);
-  }
-
-  #remove(id: bigint): void {
-    const timer = this.#timers.get(id);
-    if (timer === undefined) return;
-    this.#leave(id, timer);
-    this.#timers.delete(id);
-  }
-
-  #add(id: bigint, slot: number): void {
-    const ids = this.#slots.get(slot) ?? new Set();
-    ids.add(id);
-    this.#slots.set(slot, ids);
-  }
-
-  #leave(id: bigint, { slot }: Timer): void {
-    const ids = this.#slots.get(slot);
-    ids?.delete(id);
-    if (ids?.size === 0) this.#slots.delete(slot);
-  }
-
-  /** The next leases that have expired, as many as an entry may end. */
+  /** The next leases that have expired, as many as an entry may end. They keep their timers until that is applied. */
   async #findEnded(now: number): Promise<readonly Pick<LeaseRecord, "id" | "deadline">[]> {
     const { space, turns } = this.#options;
+    const timers = this.#timers;
     const ended: Pick<LeaseRecord, "id" | "deadline">[] = [];
     let keys = 0;
     let steps = 0;
-    for (const last = slotOf(now); ; this.#slot++) {
-      for (const id of this.#slots.get(this.#slot) ?? []) {
-        if (++steps % LEASES_A_STEP === 0 && !turns.hasTime()) await turns.next();
-        const { leases } = space();
-        const timer = this.#timers.get(id);
+    for (const ids of timers.ringing(now)) {
+      const { leases } = space();
+      for (const id of ids) {
         const lease = leases.get(id);
         const due = this.#dueOf(id);
-        if (timer === undefined || lease === undefined || due === undefined) continue;
+        if (lease === undefined || due === undefined) continue;
         if (due > now) {
-          if (slotOf(due) > this.#slot) this.#move(id, timer, slotOf(due));
+          timers.postpone(id, due);
           continue;
         }
         keys += Math.min(leases.countKeys(id), KEYS_AN_ENTRY);
         if (ended.length === LEASES_AN_ENTRY || (ended.length > 0 && keys > KEYS_AN_ENTRY)) return ended;
         ended.push({ id, deadline: lease.deadline });
       }
-      // Those that have expired stay where they are until the entry is applied.
-      if (ended.length > 0 || this.#slot >= last) return ended;
+      if (steps++ > 0 && !turns.hasTime()) await turns.next();
+      if (timers !== this.#timers) break;
     }
+    return ended;
   }
-}
 
-function slotOf(time: number): number {
-  return Math.floor(time / SLOT_MS);
+  #newTimers(): LeaseTimers {
+    return new LeaseTimers(this.#options.space().history.log.allocator);
+  }
 }

@@ -12,8 +12,8 @@ interface Batch {
   readonly done: Promise<Renewed>;
 }
 
-/** The maximum number of leases in one entry: any command has room for that many. */
-const LEASES_AN_ENTRY = 1000;
+/** The maximum number of leases in one entry: it is one step for all members, of about 2 ms. */
+const LEASES_AN_ENTRY = 200;
 
 export class Renewals {
   #batch: Batch | undefined;

@@ -8,7 +8,6 @@ import { Passwords } from "../auth/passwords.js";
 import type { Rules } from "../auth/rules.js";
 import { checkRevision, type StoreOutcome } from "../store/executor.js";
 import type { KeySpace } from "../store/key-space.js";
-import type { Leases } from "../store/leases.js";
 import type { KvMachine } from "../store/machine.js";
 import { RangeRead } from "../store/range-read.js";
 import type { StoreRequest } from "../store/request.js";
@@ -54,8 +53,6 @@ const HISTORY_TICK_MS = 1000;
 const PROGRESS_MS = 600_000;
 /** The shortest time to live of a lease, in seconds: a leader may be missing for as long. */
 const MIN_TTL = 2;
-/** How many keys of a lease are listed before the time is checked. */
-const LEASE_KEYS_A_STEP = 500;
 /** How many records are looked at to free memory before the time is checked. */
 const CLEANING_STEPS = 100;
 
@@ -313,26 +310,14 @@ export class KeyService implements StoreService {
     const header = this.#header(revision);
     const lease = leases.living(id);
     if (lease === undefined) return { id, ttl: -1, grantedTtl: 0, keys: [], header };
-    const keys = options.keys === true ? await this.#keysOf(leases, id) : [];
+    const keys = options.keys === true ? await this.#turns.finish(leases.keys(id)) : [];
     return { id, ttl: this.#leases.left(id) ?? lease.ttl, grantedTtl: lease.ttl, keys, header };
-  }
-
-  /** All keys of a lease, which may be many. */
-  async #keysOf(leases: Leases, id: bigint): Promise<Uint8Array[]> {
-    const keys = leases.keys(id, LEASE_KEYS_A_STEP);
-    for (let more = keys.length === LEASE_KEYS_A_STEP; more; ) {
-      if (!this.#turns.hasTime()) await this.#turns.next();
-      const next = leases.keys(id, LEASE_KEYS_A_STEP, keys.at(-1));
-      keys.push(...next);
-      more = next.length === LEASE_KEYS_A_STEP;
-    }
-    return keys;
   }
 
   async leases(options: CallOptions = {}) {
     const { leases, revision } = await this.#fresh(options, () => [LOGIN]);
-    const living = leases.all().filter(({ id }) => leases.living(id) !== undefined);
-    return { leases: living.map(({ id }) => id), header: this.#header(revision) };
+    const header = this.#header(revision);
+    return { leases: await this.#turns.finish(leases.livingIds()), header };
   }
 
   status(): StoreStatus {

@@ -11,7 +11,7 @@ import { FoundEvents } from "./watch-events.js";
 const MESSAGE_EVENTS = 1000;
 const MESSAGE_BYTES = 1 << 20;
 /** How many changes are read in one step. */
-const CHANGES_A_STEP = 1000;
+const CHANGES_A_STEP = 250;
 
 /** What the hub does for those who read. */
 export interface EventSource {

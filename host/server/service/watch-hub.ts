@@ -14,7 +14,7 @@ import { eventOf } from "./watch-events.js";
 import { Queue } from "./watch-queue.js";
 
 /** How many times a change is compared with a range in one step. */
-const CHECKS_A_STEP = 5000;
+const CHECKS_A_STEP = 2000;
 /** How many watches are told of events in one step: each will send a message before the next one. */
 const WATCHES_A_STEP = 256;
 /** How many events the watches share, and how many batches of them, so that each is made only once. */

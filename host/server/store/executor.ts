@@ -30,6 +30,9 @@ import type { StoredKeyValue } from "./stored-key-value.js";
 export const KEYS_AN_EXPIRY = 1000;
 /** How many comparisons and operations of a transaction are one step. */
 export const PARTS_A_STEP = 200;
+/** How many leases end in one step, and how many of their keys are deleted in one. */
+const LEASES_A_STEP = 16;
+const LEASED_KEYS_A_STEP = 100;
 const MS_PER_SECOND = 1000;
 
 /** A range in a transaction: complete, or as far as it could be read at once. */
@@ -78,7 +81,7 @@ interface Path {
   readonly inner: readonly (Path | undefined)[];
 }
 
-type LongRequest = StoreRequest & { readonly kind: "deleteRange" | "txn" };
+type LongRequest = StoreRequest & { readonly kind: "deleteRange" | "txn" | "revoke" | "expire" };
 
 /** Pauses after each step, and returns what comes out. Nothing else may change the keys before that. */
 export type Steps<Result> = Generator<undefined, Result>;
@@ -86,7 +89,7 @@ export type Steps<Result> = Generator<undefined, Result>;
 export class Executor {
   readonly #space: KeySpace;
   readonly #leases: Leases;
-  /** How many comparisons and operations of the present transaction are done. */
+  /** How many comparisons and operations of the present transaction are done, or keys of leases since the last pause. */
   #parts = 0;
 
   constructor(space: KeySpace) {
@@ -106,14 +109,27 @@ export class Executor {
   /** Carries out a request that may concern many keys. */
   *steps(asked: LongRequest, context: Omit<Moment, "revision">): Steps<StoreOutcome> {
     const moment = this.#moment(context);
+    this.#parts = 0;
     try {
-      if (asked.kind === "deleteRange") {
-        return { kind: "deleteRange", result: yield* this.#deleteRange(asked.request, moment) };
+      switch (asked.kind) {
+        case "deleteRange":
+          return { kind: "deleteRange", result: yield* this.#deleteRange(asked.request, moment) };
+        case "txn": {
+          const path = yield* this.#decide(asked.request);
+          this.#checkTxn(asked.request, path);
+          return { kind: "txn", result: yield* this.#txn(asked.request, path, moment) };
+        }
+        case "revoke":
+          if (this.#leases.living(asked.id) === undefined) throw noLease(asked.id);
+          yield* this.#end(asked.id, moment);
+          return { kind: "revoke" };
+        case "expire":
+          for (const [at, { deadline, id }] of asked.leases.entries()) {
+            if (at > 0 && at % LEASES_A_STEP === 0) yield;
+            if (this.#leases.get(id)?.deadline === deadline) yield* this.#end(id, moment);
+          }
+          return { kind: "expire" };
       }
-      this.#parts = 0;
-      const path = yield* this.#decide(asked.request);
-      this.#checkTxn(asked.request, path);
-      return { kind: "txn", result: yield* this.#txn(asked.request, path, moment) };
     } catch (error) {
       return refusalOf(error);
     }
@@ -135,17 +151,8 @@ export class Executor {
         return { kind: "compact" };
       case "grant":
         return { kind: "grant", result: this.#grant(asked, moment) };
-      case "revoke":
-        if (this.#leases.living(asked.id) === undefined) throw noLease(asked.id);
-        this.#end(asked.id, moment);
-        return { kind: "revoke" };
       case "renew":
         return { kind: "renew", result: this.#renew(asked.ids, moment) };
-      case "expire":
-        for (const { deadline, id } of asked.leases) {
-          if (this.#leases.get(id)?.deadline === deadline) this.#end(id, moment);
-        }
-        return { kind: "expire" };
       case "level":
         // Older programs begin to count revisions at any level.
         this.#space.raise(Math.max(1, asked.level));
@@ -289,15 +296,29 @@ export class Executor {
   }
 
   /** A lease ends, and its keys are deleted; if there are many, the rest are deleted later. */
-  #end(id: bigint, moment: Moment): void {
-    this.#space.deleteKeysOf(id, KEYS_AN_EXPIRY, moment);
+  *#end(id: bigint, moment: Moment): Steps<void> {
+    for (let left = KEYS_AN_EXPIRY; left > 0; left -= LEASED_KEYS_A_STEP) {
+      const deleted = this.#space.deleteKeysOf(id, Math.min(left, LEASED_KEYS_A_STEP), moment);
+      this.#parts += deleted;
+      if (this.#parts >= LEASED_KEYS_A_STEP) {
+        this.#parts = 0;
+        yield;
+      }
+      if (deleted < LEASED_KEYS_A_STEP) break;
+    }
     const lease = this.#leases.get(id);
     if (lease !== undefined && this.#leases.countKeys(id) > 0) this.#leases.set({ ...lease, deadline: ENDED });
     else this.#leases.remove(id);
   }
 }
 
-/** Whether a request may need several steps. */
+/** Whether a request is one for {@link Executor.steps}. */
+export function isLongRequest(asked: StoreRequest): asked is LongRequest {
+  const { kind } = asked;
+  return kind === "deleteRange" || kind === "txn" || kind === "revoke" || kind === "expire";
+}
+
+/** Whether a request may need its bytes after a pause. */
 export function mayPause(asked: StoreRequest): boolean {
   if (asked.kind === "deleteRange") return asked.request.end !== undefined;
   return asked.kind === "txn" && (hasRange(asked.request) || partsOf(asked.request) >= PARTS_A_STEP);

@@ -17,7 +17,7 @@ import { StoredKey, StoredKeyValue } from "./stored-key-value.js";
 
 export class KeySpace {
   readonly history: KeyHistory;
-  readonly leases = new Leases();
+  readonly leases: Leases;
   /** The lowest revision that can be read; 0 before the first compaction. */
   compacted = 0;
   /** Who may do what. */
@@ -30,6 +30,7 @@ export class KeySpace {
     readonly isVacant = false,
   ) {
     this.history = new KeyHistory(allocator);
+    this.leases = new Leases(allocator);
     this.history.origin = Number.POSITIVE_INFINITY;
   }
 
@@ -100,9 +101,11 @@ export class KeySpace {
     return true;
   }
 
-  /** Deletes the first keys of a lease. */
-  deleteKeysOf(lease: bigint, most: number, { index, revision }: Omit<Change, "key">): void {
-    for (const key of this.leases.takeKeys(lease, most)) this.history.delete({ key, index, revision });
+  /** Deletes the first keys of a lease. @returns how many */
+  deleteKeysOf(lease: bigint, most: number, { index, revision }: Omit<Change, "key">): number {
+    const keys = this.leases.takeKeys(lease, most);
+    for (const key of keys) this.history.delete({ key, index, revision });
+    return keys.length;
   }
 
   /** Compacts everything older than `revision`. */

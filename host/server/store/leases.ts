@@ -3,9 +3,14 @@
  * not decided here, but by a log entry (see the service's lease-keeper).
  */
 
-import { SortedKeys } from "./sorted-keys.js";
+import { arrayOf, mapped } from "../lazy-array.js";
+import type { Allocator } from "./allocator.js";
+import { FoundList, FoundRecords } from "./found-keys.js";
+import type { Hold } from "./key-history.js";
+import { bigintIn, FIELD_BYTES, numberIn, packed } from "./packed.js";
+import { copyOf } from "./record.js";
+import { EVERYTHING, type Span, Table } from "./table.js";
 
-/** Replaced as a whole and never modified, so it may be kept. */
 export interface LeaseRecord {
   readonly id: bigint;
   /** In seconds. */
@@ -18,33 +23,62 @@ export const ENDED = 0;
 const NOTHING: readonly bigint[] = [];
 
 export class Leases {
-  readonly #leases = new Map<bigint, LeaseRecord>();
+  /** Leases are numbered as they are granted: that is their order in a snapshot. By id, the number of each. */
+  readonly #numbers: Table;
+  /** By number, the id, the time to live and the deadline. */
+  readonly #records: Table;
+  /** For each key that has a lease, the id and the key, without a value. */
+  readonly #keys: Table;
   readonly #changed = new Set<bigint>();
-  /** The keys of each, with one character per byte. */
-  readonly #keys = new Map<bigint, SortedKeys>();
+  #granted = 0;
+
+  constructor(allocator?: Allocator) {
+    this.#numbers = new Table(allocator);
+    this.#records = new Table(allocator);
+    this.#keys = new Table(allocator);
+  }
 
   get size(): number {
-    return this.#leases.size;
+    return this.#records.size;
   }
 
   /** The lease, even if it has ended and still has keys. */
   get(id: bigint): LeaseRecord | undefined {
-    return this.#leases.get(id);
+    const number = this.#numbers.peek(packed([id]));
+    const record = number === undefined ? undefined : this.#records.peek(number);
+    return record === undefined ? undefined : leaseIn(record);
   }
 
   /** The lease, unless it has ended. */
   living(id: bigint): LeaseRecord | undefined {
-    const lease = this.#leases.get(id);
+    const lease = this.get(id);
     return lease?.deadline === ENDED ? undefined : lease;
   }
 
-  all(): LeaseRecord[] {
-    return [...this.#leases.values()];
+  /** Keeps the present leases for {@link steps}. */
+  hold(): Hold {
+    return this.#records.hold();
   }
 
-  /** The same one by one. Leases may be added, changed and removed meanwhile. */
-  each(): IterableIterator<LeaseRecord> {
-    return this.#leases.values();
+  /** All leases, some at a time. Without a hold, each is as it is at the time of its step. */
+  *steps(hold?: Hold): Generator<readonly LeaseRecord[], void> {
+    const { log } = this.#records.history;
+    for (const found of this.#records.steps(EVERYTHING, hold)) {
+      yield found.map((address) => leaseIn(log.peekValue(address)));
+    }
+  }
+
+  /** Lists the ids of the leases that live at its first step. It pauses in between. */
+  *livingIds(): Generator<undefined, readonly bigint[]> {
+    const ids = new BigInt64Array(this.size);
+    const hold = this.hold();
+    let count = 0;
+    for (const some of this.steps(hold)) {
+      for (const { deadline, id } of some) if (deadline !== ENDED) ids[count++] = id;
+      yield;
+    }
+    hold.end();
+    return arrayOf(count, (at) => ids[at] ?? 0n);
   }
 
   /** The ids of the leases that were granted, renewed or ended since the last call. */
@@ -56,66 +90,72 @@ export class Leases {
   }
 
   /** Adds a lease of a snapshot. */
-  restore(lease: LeaseRecord): void {
-    this.#leases.set(lease.id, lease);
+  restore({ deadline, id, ttl }: LeaseRecord): void {
+    const key = packed([id]);
+    let number = this.#numbers.peek(key);
+    if (number === undefined) {
+      number = packed([this.#granted++]);
+      this.#numbers.set(key, number);
+    }
+    this.#records.set(number, packed([id, ttl, deadline]));
   }
 
   set(lease: LeaseRecord): void {
     this.#changed.add(lease.id);
-    this.#leases.set(lease.id, lease);
+    this.restore(lease);
   }
 
+  /** Removes a lease that has no keys. */
   remove(id: bigint): void {
     this.#changed.add(id);
-    this.#leases.delete(id);
-    this.#keys.delete(id);
+    const key = packed([id]);
+    const number = this.#numbers.peek(key);
+    if (number === undefined) return;
+    this.#records.delete(number);
+    this.#numbers.delete(key);
   }
 
   attach(id: bigint, key: Uint8Array): void {
-    if (id === 0n) return;
-    let keys = this.#keys.get(id);
-    if (keys === undefined) {
-      keys = new SortedKeys();
-      this.#keys.set(id, keys);
-    }
-    keys.add(Buffer.from(key).toString("latin1"));
+    if (id !== 0n) this.#keys.set(packed([id], key));
   }
 
   detach(id: bigint, key: Uint8Array): void {
-    if (id !== 0n) this.#keys.get(id)?.delete(Buffer.from(key).toString("latin1"));
+    if (id !== 0n) this.#keys.delete(packed([id], key));
   }
 
   countKeys(id: bigint): number {
-    return this.#keys.get(id)?.size ?? 0;
+    return this.#keys.count(keysOf(id));
   }
 
   /** The first key of a lease that is not below another key. */
   keyFrom(id: bigint, key: Uint8Array): Uint8Array | undefined {
-    const found = this.#keys.get(id)?.from(Buffer.from(key).toString("latin1"));
-    return found === undefined ? undefined : bytesOf([found])[0];
+    const [found] = this.#keys.peekKeys(keysOf(id, key), 1);
+    return found === undefined ? undefined : copyOf(found.subarray(FIELD_BYTES));
   }
 
-  /** The first keys of a lease, or those that follow a key, in the order of their bytes. */
-  keys(id: bigint, most = Number.POSITIVE_INFINITY, after?: Uint8Array): Uint8Array[] {
-    const last = after === undefined ? undefined : Buffer.from(after).toString("latin1");
-    return bytesOf(this.#keys.get(id)?.first(most, last) ?? []);
+  /** Lists the keys of a lease in the order of their bytes. It pauses in between, and they may change meanwhile. */
+  *keys(id: bigint): Generator<undefined, readonly Uint8Array[]> {
+    const [records, list] = [new FoundRecords(), new FoundList()];
+    for (const found of this.#keys.steps(keysOf(id))) {
+      for (const address of found) list.push(records.note(this.#keys.history, address));
+      yield;
+    }
+    return mapped(records.listed(list), ({ key }) => key.subarray(FIELD_BYTES));
   }
 
-  /** The same, and the lease no longer has them. */
+  /** Takes its first keys from a lease. @returns them without a copy, only for this turn of the event loop */
   takeKeys(id: bigint, most: number): Uint8Array[] {
-    return bytesOf(this.#keys.get(id)?.take(most) ?? []);
+    const entries = this.#keys.peekKeys(keysOf(id), most);
+    this.#keys.deleteAll(entries);
+    return entries.map((entry) => entry.subarray(FIELD_BYTES));
   }
 }
 
-/**
- * The bytes of each key. They are no Buffers, because the keys of requests are none either: V8 compiles the code of the store for
- * one of them, and begins again when it meets the other.
- */
-function bytesOf(keys: readonly string[]): Uint8Array[] {
-  const { buffer, byteOffset } = Buffer.from(keys.join(""), "latin1");
-  let end = byteOffset;
-  return keys.map(({ length }) => {
-    end += length;
-    return new Uint8Array(buffer, end - length, length);
-  });
+function leaseIn(record: Uint8Array): LeaseRecord {
+  return { id: bigintIn(record, 0), ttl: numberIn(record, 1), deadline: numberIn(record, 2) };
+}
+
+/** The entries for the keys of a lease, from a key on. Of all ids, -1 has the highest bytes. */
+function keysOf(id: bigint, from?: Uint8Array): Span {
+  return { from: packed([id], from), end: id === -1n ? undefined : packed([id + 1n]) };
 }

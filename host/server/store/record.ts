@@ -116,12 +116,17 @@ export function valueIn({ bytes, view }: Block, at: number): Uint8Array {
 }
 
 /**
- * A copy that may be kept. Short ones share a buffer, which is faster than making one for each. It is no `Buffer`, because V8
+ * An array with any content. Short ones share a buffer, which is faster than making one for each. It is no `Buffer`, because V8
  * compiles the code of the store for one kind of array.
  */
+export function pooledBytes(length: number): Uint8Array {
+  const { buffer, byteOffset } = Buffer.allocUnsafe(length);
+  return new Uint8Array(buffer, byteOffset, length);
+}
+
+/** A copy that may be kept. */
 export function copyOf(bytes: Uint8Array): Uint8Array {
-  const { buffer, byteOffset } = Buffer.allocUnsafe(bytes.length);
-  const copy = new Uint8Array(buffer, byteOffset, bytes.length);
+  const copy = pooledBytes(bytes.length);
   copy.set(bytes);
   return copy;
 }

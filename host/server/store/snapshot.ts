@@ -48,10 +48,12 @@ export function snapshotPieces(space: KeySpace): Iterable<Uint8Array> {
   const { history } = space;
   const since = space.counts ? space.change(oldest(space)) : history.revision;
   const hold = history.hold(since);
-  const rest = space.counts ? withRevisions(space, hold) : plain(space, hold);
+  const leases = space.counts ? space.leases.hold() : undefined;
+  const rest = leases === undefined ? plain(space, hold) : withRevisions(space, hold, leases);
   // The head is made at once: it says how much follows, and what will not be there any more.
   const pieces = after(rest.next(), rest);
   unread.register(pieces, hold);
+  if (leases !== undefined) unread.register(pieces, leases);
   return pieces;
 }
 
@@ -81,9 +83,8 @@ function* plain(space: KeySpace, hold: Hold): Generator<Uint8Array> {
   hold.end();
 }
 
-function* withRevisions(space: KeySpace, hold: Hold): Generator<Uint8Array> {
+function* withRevisions(space: KeySpace, hold: Hold, leasesHold: Hold): Generator<Uint8Array> {
   const { compacted, history, leases, level, revision, rules } = space;
-  const all = leases.all();
   const latest = history.revision;
   const position = history.position(hold.revision + 1);
   const head = new FieldWriter();
@@ -94,17 +95,18 @@ function* withRevisions(space: KeySpace, hold: Hold): Generator<Uint8Array> {
     head.u32(level);
     head.bytes(encodeRules(rules));
   }
-  head.u32(all.length);
+  head.u32(leases.size);
   yield head.finish();
-  for (let at = 0; at < all.length; at += PIECE_RECORDS) {
+  for (const some of leases.steps(leasesHold)) {
     const writer = new FieldWriter();
-    for (const { deadline, id, ttl } of all.slice(at, at + PIECE_RECORDS)) {
+    for (const { deadline, id, ttl } of some) {
       writer.i64(id);
       writer.u64(ttl);
       writer.u64(deadline);
     }
     yield writer.finish();
   }
+  leasesHold.end();
   yield* records(space, hold.revision, position, latest);
   yield Uint8Array.of(Tag.END);
   hold.end();

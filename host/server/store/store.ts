@@ -26,7 +26,7 @@ import {
   plainPut,
   UNKNOWN_COMPARISON,
 } from "./command.js";
-import { Executor, mayPause, type Steps, type StoreOutcome } from "./executor.js";
+import { Executor, isLongRequest, mayPause, type Steps, type StoreOutcome } from "./executor.js";
 import { KeySpace } from "./key-space.js";
 import type { Address } from "./record-log.js";
 import { type Asker, decodeRequest, isRequest, levelOf, StoreRequestError } from "./request.js";
@@ -225,9 +225,7 @@ export class KvStore implements InnerMachine<KvStoreResult> {
     const client = { asker, index, wanted };
     if (levelOf(asked) > this.#space.level) return this.#answer(client, { kind: "error", error: tooEarly() });
     const context = { index, logTime, wanted };
-    if (asked.kind === "deleteRange" || asked.kind === "txn") {
-      return this.#begin({ ...client, steps: this.#executor.steps(asked, context) });
-    }
+    if (isLongRequest(asked)) return this.#begin({ ...client, steps: this.#executor.steps(asked, context) });
     return this.#answer(client, this.#executor.run(asked, context));
   }
 

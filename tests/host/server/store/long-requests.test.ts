@@ -215,3 +215,19 @@ test("are abandoned when a snapshot replaces the state", () => {
   expect(machine.isBusy).toBe(false);
   expect(machine.digest()).toBe(digest);
 });
+
+test.each<[string, StoreRequest]>([
+  ["a revocation", { kind: "revoke", id: 1n }],
+  ["an expiry", { kind: "expire", leases: [{ id: 1n, deadline: KEYS + 2 + 60_000 }] }],
+])("%s deletes the keys of a lease in steps, and nobody sees a part of that", (_, asked) => {
+  const subject = new Subject();
+  const { machine } = subject;
+  subject.apply({ kind: "grant", id: 1n, ttl: 60 });
+  for (let at = 0; at < KEYS; at++)
+    subject.apply({ kind: "put", request: { key: keyAt(at), value: bytes(""), lease: 1n } });
+  const [before, { revision }] = [subject.look(), machine.space];
+  let steps = 0;
+  for (subject.apply(asked, false); machine.isBusy; machine.proceed(), steps++) expect(subject.look()).toBe(before);
+  expect(steps).toBeGreaterThan(5);
+  expect([machine.size, machine.space.leases.size, machine.space.revision]).toEqual([0, 0, revision + 1]);
+});

@@ -2,6 +2,7 @@
 
 import { expect, test } from "vitest";
 import { KeyHistory } from "../../../../host/server/store/key-history.js";
+import { KvMachine } from "../../../../host/server/store/machine.js";
 import { bufferBytes } from "../../../garbage.js";
 
 test("a key that stays does not keep the compacted changes after it in memory", () => {
@@ -20,4 +21,25 @@ test("a key that stays does not keep the compacted changes after it in memory", 
   }
   expect(history.log.bytes).toBeLessThan(5 << 20);
   expect(bufferBytes() - before).toBeLessThan(10 << 20);
+});
+
+test("leases and their keys take no objects, and renewals take no memory for good", () => {
+  const machine = new KvMachine();
+  const { leases } = machine.space;
+  machine.space.raise(1);
+  const renew = (deadline: number) => {
+    for (let id = 1n; id <= 30_000n; id++) leases.set({ id, ttl: 10, deadline });
+    leases.takeChanged();
+  };
+  bufferBytes();
+  const { heapUsed } = process.memoryUsage();
+  renew(1);
+  for (let id = 1n; id <= 30_000n; id++) leases.attach(id, Buffer.from(`key/${id}`));
+  const buffers = bufferBytes();
+  expect(process.memoryUsage().heapUsed - heapUsed).toBeLessThan(30_000 * 100);
+  // These must not keep the old leases once they are done.
+  expect([...machine.snapshot(), ...leases.livingIds()].length).toBeGreaterThan(100);
+  for (let deadline = 2; deadline < 8; deadline++) renew(deadline);
+  expect(bufferBytes() - buffers).toBeLessThan(4 << 20);
+  expect(leases.size).toBe(30_000);
 });

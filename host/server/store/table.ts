@@ -1,0 +1,103 @@
+/**
+ * An ordered map from bytes to bytes, of any size. It is a history that forgets each change at once, so it is outside of the JavaScript
+ * heap like the keys of the store. A `Map` takes 140 ms to grow beyond half a million entries.
+ */
+
+import type { Allocator } from "./allocator.js";
+import { type Hold, KeyHistory } from "./key-history.js";
+import type { Address } from "./record-log.js";
+
+/** How many entries are visited in one step: a fraction of a millisecond. */
+const ENTRIES_A_STEP = 128;
+/** How many steps of freeing memory follow a change, besides the one that forgets it: more than it can make necessary. */
+const CLEANING_STEPS = 16;
+const NO_BYTES = new Uint8Array(0);
+
+/** The keys from `from` up to `end`, `end` excluded; without `end`, all that follow. */
+export interface Span {
+  readonly from: Uint8Array;
+  readonly end?: Uint8Array | undefined;
+}
+
+export const EVERYTHING: Span = { from: NO_BYTES };
+
+export class Table {
+  readonly history: KeyHistory;
+
+  constructor(allocator?: Allocator) {
+    this.history = new KeyHistory(allocator);
+  }
+
+  get size(): number {
+    return this.history.size;
+  }
+
+  /** The value without a copy, only for this turn of the event loop. */
+  peek(key: Uint8Array): Uint8Array | undefined {
+    const address = this.history.find(key);
+    return address === 0 ? undefined : this.history.log.peekValue(address);
+  }
+
+  set(key: Uint8Array, value: Uint8Array = NO_BYTES): void {
+    this.history.put({ key, value, lease: 0n, index: 0, revision: this.history.revision + 1 });
+    this.#forget(1);
+  }
+
+  delete(key: Uint8Array): void {
+    this.deleteAll([key]);
+  }
+
+  /** Faster than one by one: those that follow are not moved together in between. */
+  deleteAll(keys: readonly Uint8Array[]): void {
+    const revision = this.history.revision + 1;
+    for (const key of keys) this.history.delete({ key, index: 0, revision });
+    this.#forget(keys.length);
+  }
+
+  count({ end, from }: Span): number {
+    return this.history.count(from, end);
+  }
+
+  /** The first keys of a span, like {@link peek}. */
+  peekKeys({ end, from }: Span, most: number): Uint8Array[] {
+    const { log, revision } = this.history;
+    const keys: Uint8Array[] = [];
+    this.history.scan(from, revision, (address, newest) => {
+      if (keys.length === most || (end !== undefined && log.compareKey(end, newest) <= 0)) return false;
+      if (address !== 0) keys.push(log.peekKey(address));
+      return true;
+    });
+    return keys;
+  }
+
+  /** Keeps the present content for {@link steps}. */
+  hold(): Hold {
+    return this.history.hold(this.history.revision);
+  }
+
+  /**
+   * The records of a span in their order, some at a time. The table may change in between, and then they are no longer valid.
+   * @param hold the content that is read; without one, that at the time of each step
+   */
+  *steps({ end, from }: Span, hold?: Hold): Generator<readonly Address[], void> {
+    const { history } = this;
+    for (let next: Uint8Array | undefined = from; next !== undefined; ) {
+      const first: Uint8Array = next;
+      const found: Address[] = [];
+      let left = ENTRIES_A_STEP;
+      next = undefined;
+      history.scan(first, hold?.revision ?? history.revision, (address, newest) => {
+        if (end !== undefined && history.log.compareKey(end, newest) <= 0) return false;
+        if (left-- === 0) next = history.log.key(newest);
+        else if (address !== 0) found.push(address);
+        return next === undefined;
+      });
+      if (found.length > 0 || next !== undefined) yield found;
+    }
+  }
+
+  #forget(changes: number): void {
+    this.history.release(this.history.revision);
+    this.history.clean(changes + CLEANING_STEPS);
+  }
+}
