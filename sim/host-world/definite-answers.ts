@@ -11,12 +11,14 @@ import type { SimulatedHost, Surroundings } from "./surroundings.js";
 /** Sends a request to a running node for one entry of its log, and checks the answer. */
 export async function judgeLoss<T>(world: Surroundings, host: SimulatedHost, ask: () => Promise<T>): Promise<T> {
   const running = host.up;
-  const outcome = ask();
-  if (running === undefined) return outcome;
+  if (running === undefined) return ask();
   const { handle } = running.instance;
   const read = (field: number) => running.instance.u64(handle + field);
-  // The entry was appended before `ask` returned, if it was appended.
+  const before = read(NodeLayout.last);
+  const outcome = ask();
   const index = read(NodeLayout.last);
+  // A promotion that waits for its learner is appended later, at an index that is not known here.
+  if (index === before) return outcome;
   const term = read(NodeLayout.term);
   try {
     return await outcome;

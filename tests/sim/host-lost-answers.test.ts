@@ -3,6 +3,7 @@
 import { afterEach, describe, expect, it, vi } from "vitest";
 import { LostError } from "../../host/node/errors.js";
 import { PendingProposals } from "../../host/node/pending.js";
+import { drawHostSwarm, runHostWorld } from "../../sim/host-world/index.js";
 import { huntInWorlds, namedWorlds } from "../../sim/mutants/worlds.js";
 import { byExtent } from "../extent.js";
 
@@ -43,4 +44,8 @@ describe("a command whose index a leader uses again", () => {
     expect(worlds()).toHaveLength(SEEDS);
     expect(await huntInWorlds(worlds())).toBeUndefined();
   });
+});
+
+it("a promotion that is appended only when its learner has caught up may be lost", async () => {
+  expect((await runHostWorld(drawHostSwarm(326))).detail).toBeNull();
 });
