@@ -102,7 +102,7 @@ function nextTurn(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }
 
-/** Grants many leases without keys, of which half soon expire. The others stay for the restart. */
+/** Grants many leases without keys, of which half soon expire. */
 async function useLeases(store: KeyService): Promise<void> {
   const count = Number(values.leases);
   let next = 0;
@@ -145,7 +145,6 @@ async function fillAndUse(place: Place): Promise<void> {
     while (store.status().keys > keys - leased) await new Promise((resolve) => setTimeout(resolve, 10));
   });
   await measureClient(`a watched deletion of ${leased} keys`, deleter);
-  await useLeases(store);
   print("memory", memoryText());
   await measure("stop", () => node.stop({ handOver: false }));
 }
@@ -167,6 +166,7 @@ async function restart(place: Place): Promise<void> {
   const { count } = await node.store.range({ ...PREFIX, countOnly: true });
   const left = keys - 2 * leased;
   if (count !== left) throw new Error(`${count} keys are there after the restart, and ${left} were before`);
+  if (!values.unwatched) await useLeases(node.store);
   await node.stop({ handOver: false });
 }
 
@@ -176,7 +176,7 @@ if (values.restart === undefined) {
     const [place] = await findPlaces(folder, 1);
     if (place === undefined) throw new Error("there is no place for the node");
     await fillAndUse(place);
-    const given = ["--keys", values.keys, "--restart", JSON.stringify(place)];
+    const given = ["--keys", values.keys, "--leases", values.leases, "--restart", JSON.stringify(place)];
     for (const watching of [["--unwatched"], []]) {
       const [code] = await once(fork(MAIN, [...given, ...watching]), "exit");
       process.exitCode ||= Number(code ?? 1);

@@ -6,7 +6,7 @@
 import { reasonOf } from "../../storage/file-problem.js";
 import { drained, writePieces } from "../drained.js";
 import { type Answer, jsonAnswer } from "../http/answer.js";
-import { sendLongJson } from "../http/long-answer.js";
+import { longJsonAnswer } from "../http/long-answer.js";
 import { type HttpResponse, isSentWhole } from "../http/message.js";
 import { Refusal } from "../http/refusal.js";
 import type { Exchange, Route } from "../http/route.js";
@@ -65,7 +65,7 @@ export class JsonGateway {
       if (method.kind === "unary") {
         const result = await method.run(request, call);
         if (isLong(method.response, result) && !isSentWhole(recipient)) {
-          return await sendLongJson(longJson(method.response, result), recipient);
+          return await longJsonAnswer(longJson(method.response, result), recipient);
         }
         return jsonAnswer(200, toJson(method.response, result));
       }

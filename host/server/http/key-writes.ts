@@ -5,7 +5,6 @@
 
 import { LogClock } from "../../session/log-clock.js";
 import type { Need } from "../auth/decision.js";
-import { joined } from "../drained.js";
 import type { StoreService, TxnRequest } from "../service/types.js";
 import {
   encodeCommand,
@@ -26,7 +25,7 @@ import type { Exchange } from "./exchange.js";
 import type { ForwardedRequest } from "./forwarder.js";
 import type { Gateway } from "./gateway.js";
 import { idempotencyKeyOf, onceAnswer, refuseIdempotencyKey, wrapOnce } from "./idempotency.js";
-import { jsonOfPieces } from "./long-answer.js";
+import { longJsonAnswer } from "./long-answer.js";
 import { comparisonsOf, entityTag, preconditionFailed } from "./preconditions.js";
 import { badRequest, KEYED_WAY_OUT, Refusal, storeFull, tooLarge, WRITE_WAY_OUT } from "./refusal.js";
 import { expectParameters, keyOf } from "./request-target.js";
@@ -195,7 +194,7 @@ async function transactRichly(store: StoreService, request: TxnRequest, exchange
   refuseIdempotencyKey(exchange);
   const { caller, deadline, signal } = exchange;
   const done = await withStore(() => store.txn(request, { caller, deadline, signal }));
-  return jsonOfPieces(joined(resultJson(done, request, done.header.revision)), exchange.response);
+  return longJsonAnswer(resultJson(done, request, done.header.revision), exchange.response);
 }
 
 /** The original request, to be forwarded to another node. */

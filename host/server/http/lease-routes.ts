@@ -6,13 +6,12 @@
 
 import * as v from "#included/valibot";
 import { reasonOf } from "../../storage/file-problem.js";
-import { joined } from "../drained.js";
 import { mapped } from "../lazy-array.js";
 import type { StoreService } from "../service/types.js";
 import { type Answer, jsonAnswer } from "./answer.js";
 import { refuseIdempotencyKey } from "./idempotency.js";
 import { problemIn } from "./json-problem.js";
-import { jsonOfPieces } from "./long-answer.js";
+import { longJsonAnswer } from "./long-answer.js";
 import { badRequest, Refusal } from "./refusal.js";
 import { expectParameters, KEY_PREFIX, keyOf } from "./request-target.js";
 import type { Exchange, Route } from "./route.js";
@@ -99,7 +98,7 @@ function jsonWithList(fields: object, name: string, list: readonly string[], { r
     }
     yield "]}";
   }
-  return jsonOfPieces(joined(texts()), response);
+  return longJsonAnswer(texts(), response);
 }
 
 async function keepAlive(

@@ -3,13 +3,13 @@
  * happen.
  */
 
-import { TURNS } from "../../node/turns.js";
 import { joined, writePieces } from "../drained.js";
 import { NO_END, prefixEnd } from "../service/key-range.js";
-import type { KeyRange, KeyValue, StoreService, WatchEvent, WatchMessage, WatchStream } from "../service/types.js";
-import { type Answer, jsonAnswer } from "./answer.js";
+import type { KeyRange, RangeResult, StoreService, WatchEvent, WatchMessage, WatchStream } from "../service/types.js";
+import type { Answer } from "./answer.js";
 import { entryTexts } from "./entry-json.js";
 import type { LocalState } from "./local-state.js";
+import { longJsonAnswer } from "./long-answer.js";
 import type { HttpResponse } from "./message.js";
 import { badRequest, Refusal, unavailable } from "./refusal.js";
 import { ANY_LENGTH, CONSISTENCIES, expectParameters, keyProblem } from "./request-target.js";
@@ -20,8 +20,6 @@ const DEFAULT_LIMIT = 1000;
 const MAX_LIMIT = 10_000;
 /** Bytes of keys and values after which a page ends. */
 const PAGE_BYTES = 1 << 20;
-/** How many keys are written before the time is checked. */
-const KEYS_A_STEP = 50;
 /** ms between two checks of a stream. */
 const CHECK_MS = 5000;
 /** After this many checks a stream sends its revision: proxies close silent connections. */
@@ -60,22 +58,24 @@ async function list(store: StoreService, local: LocalState, exchange: Exchange):
   const headers = isLocal ? local.headers() : {};
   const { header, kvs, more } = await withStore(() => store.range(request, options));
   const revision = request.revision === 0 ? header.revision : request.revision;
-  const keys = await pageOf(kvs, withValues);
-  const head = JSON.stringify({ revision, more: more || keys.length < kvs.length });
-  return { ...jsonAnswer(200, {}, headers), body: `${head.slice(0, -1)},"keys":[${keys.join(",")}]}\n` };
+  return longJsonAnswer(pageTexts(revision, { kvs, more }, withValues), exchange.response, headers);
 }
 
 /** The JSON of the keys that fit into one answer: at least one. */
-async function pageOf(kvs: readonly KeyValue[], withValues: boolean): Promise<readonly string[]> {
-  const page: string[] = [];
-  let bytes = 0;
+function* pageTexts(
+  revision: number,
+  { kvs, more }: Pick<RangeResult, "kvs" | "more">,
+  withValues: boolean,
+): Generator<string> {
+  let [count, bytes] = [0, 0];
+  yield `{"revision":${revision},"keys":[`;
   for (const kv of kvs) {
     bytes += kv.key.length + kv.value.length;
-    if (page.length > 0 && bytes > PAGE_BYTES) break;
-    page.push([...entryTexts(kv, withValues)].join(""));
-    if (page.length % KEYS_A_STEP === 0 && !TURNS.hasTime()) await TURNS.next();
+    if (count > 0 && bytes > PAGE_BYTES) break;
+    if (count++ > 0) yield ",";
+    yield* entryTexts(kv, withValues);
   }
-  return page;
+  yield `],"more":${more || count < kvs.length}}`;
 }
 
 function lastKeyOf(query: URLSearchParams): Buffer | undefined {

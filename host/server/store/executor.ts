@@ -21,8 +21,8 @@ import { FoundList, FoundRecords } from "./found-keys.js";
 import type { Hold } from "./key-history.js";
 import type { KeySpace } from "./key-space.js";
 import { ENDED, type Leases } from "./leases.js";
+import { copyOf } from "./pooled-bytes.js";
 import { RangeRead } from "./range-read.js";
-import { copyOf } from "./record.js";
 import type { StoreRequest } from "./request.js";
 import type { StoredKeyValue } from "./stored-key-value.js";
 

@@ -8,7 +8,7 @@ import type { Allocator } from "./allocator.js";
 import { FoundList, FoundRecords } from "./found-keys.js";
 import type { Hold } from "./key-history.js";
 import { bigintIn, FIELD_BYTES, numberIn, packed } from "./packed.js";
-import { copyOf } from "./record.js";
+import { copyOf } from "./pooled-bytes.js";
 import { EVERYTHING, type Span, Table } from "./table.js";
 
 export interface LeaseRecord {

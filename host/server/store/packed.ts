@@ -1,6 +1,6 @@
 /** Keys and values of a table (table.ts) that consist of numbers. */
 
-import { pooledBytes } from "./record.js";
+import { pooledBytes } from "./pooled-bytes.js";
 
 export const FIELD_BYTES = 8;
 

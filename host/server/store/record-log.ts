@@ -8,8 +8,8 @@
 
 import { type Allocator, OWN_BUFFERS } from "./allocator.js";
 import { headOf } from "./key-order.js";
+import { copyOf } from "./pooled-bytes.js";
 import {
-  copyOf,
   createdIn,
   DEPTH,
   dataBytesIn,

@@ -115,22 +115,6 @@ export function valueIn({ bytes, view }: Block, at: number): Uint8Array {
   return bytes.subarray(data, data + view.getUint32(at + VALUE_LENGTH, true));
 }
 
-/**
- * An array with any content. Short ones share a buffer, which is faster than making one for each. It is no `Buffer`, because V8
- * compiles the code of the store for one kind of array.
- */
-export function pooledBytes(length: number): Uint8Array {
-  const { buffer, byteOffset } = Buffer.allocUnsafe(length);
-  return new Uint8Array(buffer, byteOffset, length);
-}
-
-/** A copy that may be kept. */
-export function copyOf(bytes: Uint8Array): Uint8Array {
-  const copy = pooledBytes(bytes.length);
-  copy.set(bytes);
-  return copy;
-}
-
 export function leaseIn({ view }: Block, at: number): bigint {
   return hasLease(view, at) ? view.getBigInt64(at + HEADER_BYTES, true) : 0n;
 }

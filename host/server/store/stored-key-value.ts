@@ -1,7 +1,8 @@
 /** A key in a result or an event. It reads its record when it is asked, and keeps only that record's block in memory. */
 
 import type { KeyValue } from "../service/types.js";
-import { type Block, copyOf, createdIn, dataBytesIn, keyIn, leaseIn, revisionIn, valueIn } from "./record.js";
+import { copyOf } from "./pooled-bytes.js";
+import { type Block, createdIn, dataBytesIn, keyIn, leaseIn, revisionIn, valueIn } from "./record.js";
 import { shownRevision, shownVersion } from "./revisions.js";
 
 const NO_BYTES = new Uint8Array(0);

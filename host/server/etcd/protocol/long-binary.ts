@@ -6,7 +6,7 @@ import type { Draft, Field, MessageType } from "./schema.js";
 import { encode, Writer } from "./writer.js";
 
 /** A longer message is encoded twice, for its length and while it is sent, so that it takes no memory. */
-export const KEPT_BYTES = 8 << 20;
+export const KEPT_BYTES = 32 << 20;
 
 export interface LongBinary {
   readonly length: number;

@@ -184,3 +184,16 @@ test("a server takes its memory from the slabs", async () => {
   await store.put({ key: keyOf(0), value: bytesOf(0, 100_000) });
   expect(take.mock.calls.filter(([use, length]) => use === "records" && length > 100_000)).toHaveLength(1);
 });
+
+test("a value that is sent to another thread takes no other along", () => {
+  const store = new Store();
+  store.put(2);
+  const [sent, other] = ["key/000000", "key/000001"].map((key) => store.machine.get(key)?.value);
+  try {
+    structuredClone(sent, { transfer: [sent?.buffer as ArrayBuffer] });
+  } catch (error) {
+    // Node 20 makes a copy instead.
+    expect(error).toMatchObject({ name: "DataCloneError" });
+  }
+  expect([other, store.machine.get("key/000000")?.value]).toEqual([bytesOf(1), bytesOf(0)]);
+});
