@@ -16,6 +16,8 @@ import { shownVersion } from "./revisions.js";
 
 /** A segment is cleared when less than this share of it is in use. */
 const SPARSE = 2 / 3;
+/** A version stays at this number: a record has no room for more, and 0 would delete the key. */
+const MAX_VERSION = 2 ** 32 - 1;
 
 /** A change, without what follows from the state. */
 export interface Change {
@@ -152,7 +154,7 @@ export class KeyHistory {
     const created = version === 0 ? revision : this.log.created(newest);
     if (version > 0) this.dataBytes -= this.log.dataBytes(newest);
     this.dataBytes += key.length + value.length;
-    const fields = { key, value, revision, created, version: version + 1, index, lease };
+    const fields = { key, value, revision, created, version: Math.min(version + 1, MAX_VERSION), index, lease };
     this.#append(fields, newest, version > 0);
     return version > 0 ? newest : 0;
   }

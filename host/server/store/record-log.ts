@@ -46,6 +46,8 @@ const SEGMENTS_AT_LEAST = 8;
 const OFFSET_MASK = (1 << SEGMENT_BITS) - 1;
 /** 32 GiB in all. */
 const MAX_SEGMENTS = 1 << 15;
+/** A key may be written any number of times. Its depth begins again after so many, and only makes jumps shorter by that. */
+const DEPTHS = 1 << 30;
 
 /** The position of a record. */
 export type Address = number;
@@ -82,7 +84,7 @@ export class RecordLog {
     const { view } = target;
     view.setUint32(at + PREVIOUS, previous, true);
     view.setUint32(at + JUMP, this.#jumpFrom(previous), true);
-    view.setUint32(at + DEPTH, previous === 0 ? 0 : this.depth(previous) + 1, true);
+    view.setUint32(at + DEPTH, previous === 0 ? 0 : (this.depth(previous) + 1) % DEPTHS, true);
     writeRecord(target, at, fields);
     if (at >= target.marks.length * MARK_BYTES) target.marks.push(at);
     target.end += size;

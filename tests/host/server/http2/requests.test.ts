@@ -80,7 +80,8 @@ async function serveAll() {
 test("a long range in etcd's JSON is written bit by bit over HTTP/2, too", async () => {
   const { port } = await serveAll();
   const ask = over2(connect2(port));
-  for (let i = 0; i <= 200; i++) await ask(post("/v3/kv/put", { key: base64(`k${i}`), value: base64("v".repeat(100)) }));
+  for (let i = 0; i <= 200; i++)
+    await ask(post("/v3/kv/put", { key: base64(`k${i}`), value: base64("v".repeat(100)) }));
   const long = await ask(post("/v3/kv/range", { key: base64("k"), range_end: base64("l") }));
   expect(JSON.parse(long.body)).toMatchObject({ count: "201" });
   expect(long.headers).not.toHaveProperty("content-length");

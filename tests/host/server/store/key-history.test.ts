@@ -3,6 +3,8 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { KeyHistory, type Position } from "../../../../host/server/store/key-history.js";
+import { DEPTH } from "../../../../host/server/store/record.js";
+import { offsetOf } from "../../../../host/server/store/record-log.js";
 
 interface Kept {
   readonly value: string;
@@ -157,4 +159,22 @@ test("what is given up is given back", () => {
   }
   expect(history.log.live).toBeLessThan(1000 * 200);
   expect(history.log.bytes).toBeLessThan(1 << 20);
+});
+
+test("a key that has been set billions of times can be set again", () => {
+  const history = new KeyHistory();
+  const change = (revision: number) => {
+    return { key: Buffer.from("counter"), value: Buffer.from(`${revision}`), revision, index: revision, lease: 0n };
+  };
+  history.restore({ ...change(1), created: 1, version: 2 ** 32 - 3 });
+  const { key } = change(1);
+  const first = history.find(key);
+  history.log.segmentOf(first).view.setUint32(offsetOf(first) + DEPTH, 2 ** 30 - 5, true);
+  for (let revision = 2; revision <= 20; revision++) history.put(change(revision));
+  expect([history.size, history.version(history.find(key))]).toEqual([1, 2 ** 32 - 1]);
+  // At 2 ** 31, the choice of a jump would never end.
+  expect(history.log.depth(history.find(key))).toBe(14);
+  for (let revision = 1; revision <= 20; revision++) {
+    expect(history.log.revision(history.findAt(key, revision))).toBe(revision);
+  }
 });
