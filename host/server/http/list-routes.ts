@@ -70,7 +70,7 @@ function* pageTexts(
   let [count, bytes] = [0, 0];
   yield `{"revision":${revision},"keys":[`;
   for (const kv of kvs) {
-    bytes += kv.key.length + kv.value.length;
+    bytes += kv.dataBytes;
     if (count > 0 && bytes > PAGE_BYTES) break;
     if (count++ > 0) yield ",";
     yield* entryTexts(kv, withValues);

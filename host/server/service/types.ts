@@ -29,6 +29,8 @@ export interface KeyValue {
   readonly version: number;
   /** The lease that the key is attached to; 0n for none. */
   readonly lease: bigint;
+  /** Bytes of key and value together. Reading this copies neither. */
+  readonly dataBytes: number;
 }
 
 /** The state of the store when the result was made. */

@@ -115,9 +115,14 @@ export class KvStore implements InnerMachine<KvStoreResult> {
 
   /** The key's entry on this node, which reflects the entries that the node has applied. */
   get(key: string): KvEntry | undefined {
-    const { history } = this.#space.whole();
-    const address = history.findAt(encoder.encode(key), history.revision);
+    const address = this.#find(key);
     return address === 0 ? undefined : this.#entry(address);
+  }
+
+  /** @returns 0 if the key does not exist */
+  #find(key: string): Address {
+    const { history } = this.#space.whole();
+    return history.findAt(encoder.encode(key), history.revision);
   }
 
   /** All keys and their entries, in the order of the keys' bytes. */
@@ -282,18 +287,20 @@ export class KvStore implements InnerMachine<KvStoreResult> {
   }
 
   #holds(compare: KvCompare): boolean {
-    const entry = this.get(compare.key);
+    const { log } = this.#space.history;
+    const address = this.#find(compare.key);
+    const modIndex = address === 0 ? undefined : log.index(address);
     switch (compare.kind) {
       case "absent":
-        return entry === undefined;
+        return address === 0;
       case "modIndex":
-        return entry?.modIndex === compare.modIndex;
+        return modIndex === compare.modIndex;
       case "modIndexIn":
-        return compare.modIndexes.includes(entry?.modIndex ?? 0);
+        return compare.modIndexes.includes(modIndex ?? 0);
       case "modIndexNotIn":
-        return !compare.modIndexes.includes(entry?.modIndex ?? 0);
+        return !compare.modIndexes.includes(modIndex ?? 0);
       default:
-        return entry !== undefined && Buffer.compare(entry.value, compare.value) === 0;
+        return address !== 0 && Buffer.compare(log.peekValue(address), compare.value) === 0;
     }
   }
 

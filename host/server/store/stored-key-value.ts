@@ -48,7 +48,6 @@ export class StoredKeyValue implements KeyValue {
     return leaseIn(this.#block, this.#at);
   }
 
-  /** Bytes of key and value together. */
   get dataBytes(): number {
     return dataBytesIn(this.#block, this.#at);
   }

@@ -1,6 +1,7 @@
 /** Memory that history no longer needs goes back to the system, whatever else the store keeps. */
 
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
+import { encodeCommand } from "../../../../host/server/store/command.js";
 import { KeyHistory } from "../../../../host/server/store/key-history.js";
 import { KvMachine } from "../../../../host/server/store/machine.js";
 import { bufferBytes } from "../../../garbage.js";
@@ -42,4 +43,18 @@ test("leases and their keys take no objects, and renewals take no memory for goo
   for (let deadline = 2; deadline < 8; deadline++) renew(deadline);
   expect(bufferBytes() - buffers).toBeLessThan(4 << 20);
   expect(leases.size).toBe(30_000);
+});
+
+test("comparisons do not copy the values of their keys", () => {
+  const machine = new KvMachine();
+  const [key, value] = ["k", new Uint8Array(100_000)];
+  machine.apply(encodeCommand({ kind: "put", key, value }), { index: 1, term: 1 });
+  const copy = vi.spyOn(machine.space.history.log, "value");
+  const compare = [
+    { kind: "modIndex", key, modIndex: 1 },
+    { kind: "value", key, value },
+  ] as const;
+  const result = machine.apply(encodeCommand({ kind: "txn", compare, then: [] }), { index: 2, term: 1 });
+  expect(result).toMatchObject({ succeeded: true });
+  expect(copy).not.toHaveBeenCalled();
 });
