@@ -34,7 +34,7 @@ export function endOf({ end, key }: KeyRange): Uint8Array | undefined {
 }
 
 /** The next key after one: it has a zero byte more. */
-function keyAfter(key: Uint8Array): Uint8Array {
+export function keyAfter(key: Uint8Array): Uint8Array {
   const next = new Uint8Array(key.length + 1);
   next.set(key);
   return next;

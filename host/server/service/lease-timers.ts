@@ -6,6 +6,7 @@
 import type { Allocator } from "../store/allocator.js";
 import { bigintIn, numberIn, packed } from "../store/packed.js";
 import { EVERYTHING, Table } from "../store/table.js";
+import { keyAfter } from "./key-range.js";
 
 /** Of all ids, it has the highest bytes. */
 const LAST_ID = -1n;
@@ -46,7 +47,7 @@ export class LeaseTimers {
   /** The ids of the timers that ring by a time, the earliest first, some at a time. */
   *ringing(now: number): Generator<readonly bigint[], void> {
     const { log } = this.#order.history;
-    const end = Uint8Array.of(...orderKey(now, LAST_ID), 0);
+    const end = keyAfter(orderKey(now, LAST_ID));
     for (const found of this.#order.steps({ ...EVERYTHING, end })) {
       yield found.map((address) => bigintIn(log.peekKey(address), 1));
     }

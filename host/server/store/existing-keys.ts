@@ -4,10 +4,10 @@ import type { KeyRange } from "../service/types.js";
 import type { KeyHistory } from "./key-history.js";
 import { endOf } from "./range-read.js";
 import type { Address } from "./record-log.js";
+import { type ScanStep, scanStep } from "./scan-step.js";
 
-/** How many keys to visit at a time, and how many of their bytes, which may be compared: a fraction of a millisecond. */
+/** How many keys to visit at a time: a fraction of a millisecond. */
 const KEYS_A_STEP = 200;
-const BYTES_A_STEP = 2 << 20;
 
 /**
  * Shows the existing keys of a range, as the author of the latest change sees them, some at a time, until `use` returns false. It pauses in between.
@@ -27,21 +27,7 @@ export function* eachExisting(
   const end = endOf(range);
   let from: Uint8Array | undefined = range.key;
   while (from !== undefined) {
-    const found: Address[] = [];
-    let left = KEYS_A_STEP;
-    let bytes = 0;
-    let next: Uint8Array | undefined;
-    history.scan(from, history.latest, (address, newest) => {
-      if (end !== undefined && history.log.compareKey(end, newest) <= 0) return false;
-      if (left-- === 0 || bytes >= BYTES_A_STEP) {
-        next = history.log.key(newest);
-        return false;
-      }
-      if (address === 0) return true;
-      found.push(address);
-      bytes += history.log.dataBytes(address);
-      return true;
-    });
+    const { found, next }: ScanStep = scanStep(history, { from, end }, history.latest, KEYS_A_STEP);
     if (!use(found)) return;
     from = next;
     if (from !== undefined) yield;

@@ -9,7 +9,8 @@ import { FoundList, FoundRecords } from "./found-keys.js";
 import type { Hold } from "./key-history.js";
 import { bigintIn, FIELD_BYTES, numberIn, packed } from "./packed.js";
 import { copyOf } from "./pooled-bytes.js";
-import { EVERYTHING, type Span, Table } from "./table.js";
+import type { Span } from "./scan-step.js";
+import { EVERYTHING, Table } from "./table.js";
 
 export interface LeaseRecord {
   readonly id: bigint;

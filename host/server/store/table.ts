@@ -6,18 +6,13 @@
 import type { Allocator } from "./allocator.js";
 import { type Hold, KeyHistory } from "./key-history.js";
 import type { Address } from "./record-log.js";
+import { type ScanStep, type Span, scanStep } from "./scan-step.js";
 
 /** How many entries are visited in one step: a fraction of a millisecond. */
 const ENTRIES_A_STEP = 128;
 /** How many steps of freeing memory follow a change, besides the one that forgets it: more than it can make necessary. */
 const CLEANING_STEPS = 16;
 const NO_BYTES = new Uint8Array(0);
-
-/** The keys from `from` up to `end`, `end` excluded; without `end`, all that follow. */
-export interface Span {
-  readonly from: Uint8Array;
-  readonly end?: Uint8Array | undefined;
-}
 
 export const EVERYTHING: Span = { from: NO_BYTES };
 
@@ -79,20 +74,13 @@ export class Table {
    * The records of a span in their order, some at a time. The table may change in between, and then they are no longer valid.
    * @param hold the content that is read; without one, that at the time of each step
    */
-  *steps({ end, from }: Span, hold?: Hold): Generator<readonly Address[], void> {
+  *steps(span: Span, hold?: Hold): Generator<readonly Address[], void> {
     const { history } = this;
-    for (let next: Uint8Array | undefined = from; next !== undefined; ) {
-      const first: Uint8Array = next;
-      const found: Address[] = [];
-      let left = ENTRIES_A_STEP;
-      next = undefined;
-      history.scan(first, hold?.revision ?? history.revision, (address, newest) => {
-        if (end !== undefined && history.log.compareKey(end, newest) <= 0) return false;
-        if (left-- === 0) next = history.log.key(newest);
-        else if (address !== 0) found.push(address);
-        return next === undefined;
-      });
+    for (let from: Uint8Array | undefined = span.from; from !== undefined; ) {
+      const change = hold?.revision ?? history.revision;
+      const { found, next }: ScanStep = scanStep(history, { from, end: span.end }, change, ENTRIES_A_STEP);
       if (found.length > 0 || next !== undefined) yield found;
+      from = next;
     }
   }
 

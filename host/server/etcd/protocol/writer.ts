@@ -75,12 +75,10 @@ export class Writer {
         return;
       }
       case "bytes":
-        this.#take(value as Uint8Array);
-        this.#number(field.number * 8 + DELIMITED);
+        this.#take(field, value as Uint8Array);
         return;
       case "string":
-        this.#take(Buffer.from(value as string, "utf8"));
-        this.#number(field.number * 8 + DELIMITED);
+        this.#take(field, Buffer.from(value as string, "utf8"));
         return;
       default:
         this.#scalar(value as number | bigint | boolean);
@@ -98,9 +96,9 @@ export class Writer {
     this.#bytes.set(bytes, this.#at);
   }
 
-  #take(bytes: Uint8Array): void {
+  #take(field: Field, bytes: Uint8Array): void {
     this.raw(bytes);
-    this.#number(bytes.length);
+    this.head(field, bytes.length);
   }
 
   #scalar(value: number | bigint | boolean): void {

@@ -31,9 +31,8 @@ export async function piecesOfFrame<Message>(
 export async function piecesOfCopies<Message>(
   type: MessageType<Message>,
   { common, field, values }: Copies<Message>,
-  turns: Turns = TURNS,
 ): Promise<Iterable<Uint8Array>> {
-  const binary = await longBinary(type, common, turns);
+  const binary = await longBinary(type, common, TURNS);
   function* all(): Generator<Uint8Array> {
     for (const value of values.splice(0)) yield* framed(binary, encode(type, { [field]: value } as Draft<Message>));
   }
