@@ -13,7 +13,7 @@ export function bufferBytes(): number {
   return process.memoryUsage().arrayBuffers;
 }
 
-/** Collects garbage until those who learn of it have made a condition true. */
+/** Collects garbage until a condition is true, and lets observers and finalizers run in between. */
 export async function untilCollected(isDone: () => boolean): Promise<void> {
   for (let attempt = 0; !isDone(); attempt++) {
     if (attempt === 100) throw new Error(`this is still false after ${attempt} collections: ${isDone}`);

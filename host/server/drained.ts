@@ -3,6 +3,7 @@
 import type { Writable } from "node:stream";
 import { TURNS } from "../node/turns.js";
 
+/** {@link joined} ends a piece once it has this many characters. */
 const PIECE_LENGTH = 16 << 10;
 
 /** Resolves when the client has read on, or has gone. */
@@ -30,7 +31,7 @@ export async function sendPieces(
   if (!response.closed) response.end(end);
 }
 
-/** The same for a part of an answer. The first piece does not wait for long work. An empty one only lets other work continue. */
+/** Writes pieces without ending the answer. The first piece is written at once. An empty piece only lets other work run. */
 export async function writePieces(response: Writable, pieces: Iterable<Uint8Array | string>): Promise<void> {
   let count = 0;
   try {
@@ -46,7 +47,7 @@ export async function writePieces(response: Writable, pieces: Iterable<Uint8Arra
   }
 }
 
-/** Short texts, joined into pieces that take a fraction of a millisecond to make. */
+/** Joins short texts into pieces that take a fraction of a millisecond to make. */
 export function* joined(texts: Iterable<string>): Generator<string, void> {
   let piece = "";
   for (const text of texts) {

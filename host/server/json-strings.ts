@@ -1,4 +1,4 @@
-/** Long bytes as a string of JSON, piece by piece. */
+/** Writes a long byte array as a JSON string, piece by piece. */
 
 import { StringDecoder } from "node:string_decoder";
 
@@ -6,7 +6,7 @@ const PIECE_BYTES = 24 << 10;
 
 /** @param encoding "utf8" only for bytes that are valid in it. @returns the string with its quotes */
 export function* jsonString(bytes: Uint8Array, encoding: "utf8" | "base64"): Generator<string> {
-  // It holds back a character that a piece ends in.
+  // The decoder holds back a character that is split between two pieces.
   const decoder = new StringDecoder(encoding);
   yield '"';
   for (let at = 0; at < bytes.length; at += PIECE_BYTES) {

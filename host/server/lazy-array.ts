@@ -1,6 +1,6 @@
 /** Arrays whose items are made on demand. A million objects would take much memory, and the garbage collector would pause to move them. */
 
-/** One of at most so many items is an array like any other. */
+/** An array with at most this many items is an ordinary one. */
 const SHORT = 1000;
 
 /** An array whose items are made when they are asked for. @param make gives an item, each time another one */

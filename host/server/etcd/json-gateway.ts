@@ -20,7 +20,7 @@ import type { Method } from "./rpc/method.js";
 import { Code, HTTP_STATUS, RpcError } from "./rpc/status.js";
 
 const PREFIX = "/v3/";
-/** A message on a stream is divided once it is longer. */
+/** A streamed message up to this length is sent as one HTTP chunk: some clients take each chunk for a whole message. */
 const CHUNK_BYTES = 2 << 20;
 
 export interface JsonGatewayOptions {
@@ -106,7 +106,7 @@ export class JsonGateway {
   }
 }
 
-/** The line of a long message on a stream. Some clients take each chunk for a message, so it is one chunk if that takes little time. */
+/** The JSON line of a long streamed message, in chunks. */
 function* longLine(type: MessageType<unknown>, message: Draft<unknown>): Generator<Uint8Array | string> {
   const chunk = [Buffer.from('{"result":')];
   let length = 0;

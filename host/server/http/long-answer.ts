@@ -5,8 +5,7 @@ import { type Answer, jsonAnswer } from "./answer.js";
 import type { HttpResponse } from "./message.js";
 
 /**
- * A short answer is like any other, with its length. A long one is sent here, as fast as the client reads it, and what is returned only
- * stands for it.
+ * Returns a short answer for the caller to send. Sends a long one itself, as fast as the client reads it, and returns it without a body.
  * @param texts the JSON, in parts that take little time to make
  */
 export async function longJsonAnswer(

@@ -1,6 +1,6 @@
 /**
- * When each lease expires, by this node's clock. Its timer rings then or earlier: a renewal leaves the timer as it is, and whoever hears it
- * ring postpones it.
+ * When each lease expires, by this node's clock. Its timer rings then or earlier: a renewal leaves the timer as it is, and the keeper
+ * postpones the timer when it rings.
  */
 
 import type { Allocator } from "../store/allocator.js";
@@ -8,7 +8,7 @@ import { bigintIn, numberIn, packed } from "../store/packed.js";
 import { EVERYTHING, Table } from "../store/table.js";
 import { keyAfter } from "./key-range.js";
 
-/** Of all ids, it has the highest bytes. */
+/** The id that comes last in byte order. */
 const LAST_ID = -1n;
 
 export class LeaseTimers {
@@ -31,7 +31,7 @@ export class LeaseTimers {
     this.#put(id, due, Math.min(due, before ?? due), before);
   }
 
-  /** The timer rings later. When the lease is due stays as it is. */
+  /** Makes the timer ring later, without changing when the lease expires. */
   postpone(id: bigint, rings: number): void {
     const timer = this.#timer(id);
     if (timer !== undefined) this.#put(id, timer.due, rings, timer.rings);
@@ -58,7 +58,7 @@ export class LeaseTimers {
     return times === undefined ? undefined : { due: numberIn(times, 0), rings: numberIn(times, 1) };
   }
 
-  /** @param before when it was to ring until now */
+  /** @param before the time for which the timer was set until now */
   #put(id: bigint, due: number, rings: number, before: number | undefined): void {
     this.#times.set(packed([id]), packed([due, rings]));
     if (rings === before) return;

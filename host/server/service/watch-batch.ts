@@ -22,7 +22,7 @@ export interface EventSource {
 }
 
 export class Batch {
-  /** Once the message is complete. */
+  /** Empty until the message is complete. */
   events: readonly WatchEvent[] = [];
   /** Whether more events of the last revision follow. */
   isFragment = false;
@@ -33,7 +33,7 @@ export class Batch {
   /** Where the watch was, and where it is now. */
   readonly #begin: Pick<Watch, "from" | "taken">;
   #next: Pick<Watch, "from" | "taken" | "position">;
-  /** The first events, and those that a long revision has besides. */
+  /** The first events are objects. The further events of a long revision are kept as numbers. */
   readonly #first: WatchEvent[] = [];
   #rest: FoundEvents | undefined;
   #space: KeySpace | undefined;

@@ -13,7 +13,7 @@ export function eventOf(kv: KeyValue, prevKv: KeyValue | undefined): WatchEvent 
   return { kind: kv.version === 0 ? "delete" : "put", kv, prevKv };
 }
 
-/** Any number of events, as one revision has them when it deletes a range. Each is two numbers until somebody looks at it. */
+/** A list of any number of events, such as those of a deleted range. Each event takes two numbers until it is read. */
 export class FoundEvents {
   readonly #records = new FoundRecords();
   readonly #changes = new FoundList();
@@ -25,7 +25,7 @@ export class FoundEvents {
     this.#previous.push(previous === 0 ? NONE : this.#records.note(history, previous));
   }
 
-  /** Other events, followed by these. */
+  /** @returns the events of `first`, followed by these */
   after(first: readonly WatchEvent[]): readonly WatchEvent[] {
     return arrayOf(first.length + this.#changes.length, (at) => first[at] ?? this.#at(at - first.length));
   }

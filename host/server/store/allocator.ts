@@ -1,6 +1,6 @@
 /** Where a store gets the memory for its records and its index. */
 
-/** Memory of one use is kept apart from that of the other, because an index lives much longer than most records. */
+/** Records and indexes get separate memory, because an index lives much longer than most records. */
 export type Use = "records" | "index";
 
 export interface Allocator {

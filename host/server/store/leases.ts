@@ -156,7 +156,7 @@ function leaseIn(record: Uint8Array): LeaseRecord {
   return { id: bigintIn(record, 0), ttl: numberIn(record, 1), deadline: numberIn(record, 2) };
 }
 
-/** The entries for the keys of a lease, from a key on. Of all ids, -1 has the highest bytes. */
+/** The entries for the keys of a lease, from a key on. The id -1 comes last in byte order. */
 function keysOf(id: bigint, from?: Uint8Array): Span {
   return { from: packed([id], from), end: id === -1n ? undefined : packed([id + 1n]) };
 }

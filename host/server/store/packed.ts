@@ -8,7 +8,7 @@ const NO_BYTES = new Uint8Array(0);
 const FIELD = new DataView(new ArrayBuffer(FIELD_BYTES));
 const BYTES_OF_FIELD = new Uint8Array(FIELD.buffer);
 
-/** A key or a value with fields of 8 bytes, and `rest` after them. Keys that begin with a number from 0 on are in its order. */
+/** A key or a value with fields of 8 bytes, and `rest` after them. Keys that begin with a non-negative number sort by that number. */
 export function packed(fields: readonly (number | bigint)[], rest: Uint8Array = NO_BYTES): Uint8Array {
   const bytes = pooledBytes(fields.length * FIELD_BYTES + rest.length);
   for (let at = 0; at < fields.length; at++) {

@@ -27,7 +27,7 @@ export function copyOf(bytes: Uint8Array): Uint8Array {
   return copy;
 }
 
-/** Whoever sends one array to another thread must not take the others along. */
+/** A pool cannot be transferred to another thread, because that would empty all arrays in it. */
 function newPool(): ArrayBuffer {
   const buffer = new ArrayBuffer(POOL_BYTES);
   markAsUntransferable(buffer);

@@ -46,7 +46,7 @@ const SEGMENTS_AT_LEAST = 8;
 const OFFSET_MASK = (1 << SEGMENT_BITS) - 1;
 /** 32 GiB in all. */
 const MAX_SEGMENTS = 1 << 15;
-/** A key may be written any number of times. Its depth begins again after so many, and only makes jumps shorter by that. */
+/** A key may be written any number of times. Its depth wraps around at this number, which only makes some jumps shorter. */
 const DEPTHS = 1 << 30;
 
 /** The position of a record. */

@@ -27,7 +27,7 @@ interface Taken {
 
 class Slab {
   readonly buffer = new ArrayBuffer(SLAB_BYTES);
-  /** In their order. */
+  /** Sorted by position. */
   #blocks: Taken[] = [];
   #used = 0;
 
@@ -126,7 +126,7 @@ export class Slabs implements Allocator {
 /** For all stores of this process. */
 export const SLABS = new Slabs();
 
-/** Only such a collection clears weak references. */
+/** Only a full collection clears weak references. */
 function isFullCollection(entry: PerformanceEntry & { readonly detail?: NodeGCPerformanceDetail }): boolean {
   return entry.detail?.kind === constants.NODE_PERFORMANCE_GC_MAJOR;
 }

@@ -26,7 +26,7 @@ export class Sorter {
     if (values.length > 0) this.#runs.push([...values].sort(this.#order).slice(0, this.#most));
   }
 
-  /** A comparison may have to read so many bytes. */
+  /** Shortens the steps, if a comparison may read this many bytes. */
   allowFor(bytes: number): void {
     this.#stepValues = Math.min(this.#stepValues, Math.ceil(STEP_BYTES / bytes));
   }

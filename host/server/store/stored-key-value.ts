@@ -22,12 +22,12 @@ export class StoredKeyValue implements KeyValue {
     this.#origin = origin;
   }
 
-  /** Another copy each time. */
+  /** Each read makes a copy. */
   get key(): Uint8Array {
     return copyOf(this.peekKey());
   }
 
-  /** Another copy each time. */
+  /** Each read makes a copy. */
   get value(): Uint8Array {
     return copyOf(this.peekValue());
   }

@@ -10,7 +10,7 @@ import { type ScanStep, type Span, scanStep } from "./scan-step.js";
 
 /** How many entries are visited in one step: a fraction of a millisecond. */
 const ENTRIES_A_STEP = 128;
-/** How many steps of freeing memory follow a change, besides the one that forgets it: more than it can make necessary. */
+/** How many extra cleaning steps follow a change. A change never needs as many. */
 const CLEANING_STEPS = 16;
 const NO_BYTES = new Uint8Array(0);
 
@@ -42,7 +42,7 @@ export class Table {
     this.deleteAll([key]);
   }
 
-  /** Faster than one by one: those that follow are not moved together in between. */
+  /** Faster than deleting them one by one, because the remaining records are not moved in between. */
   deleteAll(keys: readonly Uint8Array[]): void {
     const revision = this.history.revision + 1;
     for (const key of keys) this.history.delete({ key, index: 0, revision });
@@ -71,8 +71,8 @@ export class Table {
   }
 
   /**
-   * The records of a span in their order, some at a time. The table may change in between, and then they are no longer valid.
-   * @param hold the content that is read; without one, that at the time of each step
+   * The records of a span in their order, some at a time. The addresses of a step are valid until the table changes.
+   * @param hold selects the content to read; without a hold, each step reads the present content
    */
   *steps(span: Span, hold?: Hold): Generator<readonly Address[], void> {
     const { history } = this;

@@ -10,11 +10,11 @@ export const KEPT_BYTES = 32 << 20;
 
 export interface LongBinary {
   readonly length: number;
-  /** Each takes a fraction of a millisecond to make. They can be had any number of times. */
+  /** Each piece takes a fraction of a millisecond to make. Every call starts again from the first one. */
   pieces(): Iterable<Uint8Array>;
 }
 
-/** Stands before a message inside. The length is known after the last piece of that. */
+/** The tag and length before a nested message. The length is known after the last piece of that message. */
 interface Head {
   readonly field: Field;
   length: number;
@@ -42,7 +42,7 @@ export async function longBinary<Message>(
   return { length: next.value, pieces: () => withHeads(kept ?? piecesOf(type, message), heads) };
 }
 
-/** @returns the length of them all */
+/** @returns the total length */
 function* piecesOf<Message>(type: MessageType<Message>, message: Draft<Message>): Generator<Piece, number> {
   let length = 0;
   for (const part of partsOf(type, message)) {
@@ -65,7 +65,7 @@ function* piecesOf<Message>(type: MessageType<Message>, message: Draft<Message>)
   return length;
 }
 
-/** @param heads those of the pieces, with their lengths */
+/** @param heads the heads from the first pass, which know their lengths */
 function* withHeads(pieces: Iterable<Piece>, heads: readonly Head[]): Generator<Uint8Array> {
   let next = 0;
   for (const piece of pieces) yield piece instanceof Uint8Array ? piece : bytesOf(heads[next++] as Head);

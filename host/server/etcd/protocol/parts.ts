@@ -6,9 +6,9 @@
 
 import type { Draft, Field, MessageType } from "./schema.js";
 
-/** Weights are in bytes. To write a message or an item takes about as long as so many bytes do. */
+/** Weights are in bytes. Writing a message or an item takes about as long as writing this many bytes. */
 const ITEM_WEIGHT = 512;
-/** What weighs more is long. */
+/** A message that weighs more is long. */
 const SHORT_WEIGHT = 200 * ITEM_WEIGHT;
 /** A part ends with the item that brings it to this weight: a fraction of a millisecond. */
 const PART_WEIGHT = 32 << 10;
@@ -23,7 +23,7 @@ export type Part =
   | { readonly kind: "items"; readonly field: Field; readonly fields: Fields }
   /** A long field of bytes. */
   | { readonly kind: "bytes"; readonly field: Field; readonly bytes: Uint8Array }
-  /** A long message inside: a field, or the next item of a list. */
+  /** A long nested message: a field, or the next item of a list. */
   | { readonly kind: "inner"; readonly field: Field; readonly type: MessageType<unknown>; readonly message: unknown };
 
 /** Whether it takes long to write the message. */
@@ -74,7 +74,7 @@ function* partsOfList(field: Field, list: Iterable<unknown>): Generator<Part> {
   if (items.length > 0) yield part();
 }
 
-/** Like those below, it ends its count once that is above `most`. */
+/** Stops counting once the weight is above `most`, as the functions below do. */
 function messageWeight({ fields }: MessageType<unknown>, message: Fields, most: number): number {
   if (message.dataBytes !== undefined) return ITEM_WEIGHT + message.dataBytes;
   let weight = ITEM_WEIGHT;
@@ -85,7 +85,7 @@ function messageWeight({ fields }: MessageType<unknown>, message: Fields, most: 
   return weight;
 }
 
-/** The others are numbers, of which no answer has many. */
+/** Numbers have no weight, because no answer has many of them. */
 function hasWeight({ kind }: Field): boolean {
   return kind === "message" || kind === "bytes" || kind === "string";
 }

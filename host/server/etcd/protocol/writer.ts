@@ -60,7 +60,7 @@ export class Writer {
     this.head(field, this.written() - end);
   }
 
-  /** What stands before the `length` bytes of a field. */
+  /** Writes the tag and the length that precede the content of a field. */
   head(field: Field, length: number): void {
     this.#number(length);
     this.#number(field.number * 8 + DELIMITED);

@@ -39,7 +39,7 @@ export async function piecesOfCopies<Message>(
   return all();
 }
 
-/** @param first more fields of the message. @throws {RpcError} */
+/** @param first encoded fields that go before the others. @throws {RpcError} */
 function framed(binary: LongBinary, first: Uint8Array = new Uint8Array(0)): Iterable<Uint8Array> {
   const length = first.length + binary.length;
   if (length > MAX_LENGTH) {
