@@ -12,14 +12,13 @@ import type { TcpContext } from "./context.js";
 import { encodeFrame, FRAME_KIND, FrameDecoder } from "./frame.js";
 import { checkHello, encodeHello, type Hello, ITSELF, MAX_HELLO_BYTES } from "./hello.js";
 import type { NoticeKind } from "./notice.js";
+import { PacedSocket } from "./paced-socket.js";
 import type { Batch } from "./send-queue.js";
 import type { Ranked } from "./survivor.js";
 
 /** A peer is given up after this many pings, one per interval, without any byte from it: one may be late, three are
  * not. */
 const MAX_UNANSWERED_PINGS = 3;
-/** After so many bytes, the rest waits for the next turn of the event loop. Node would read 2 MiB at once. */
-const TURN_BYTES = 512 << 10;
 const NOTHING = new Uint8Array(0);
 const PING = encodeFrame(FRAME_KIND.ping, NOTHING);
 const PONG = encodeFrame(FRAME_KIND.pong, NOTHING);
@@ -57,6 +56,7 @@ export class Connection implements Ranked {
   /** The peer's address, as "host:port". */
   readonly remote: string;
   readonly #socket: Socket;
+  readonly #paced: PacedSocket;
   readonly #context: TcpContext;
   readonly #decoder: FrameDecoder;
   readonly #greeter: ConnectionGreeter;
@@ -81,8 +81,6 @@ export class Connection implements Ranked {
   #writing = false;
   /** That batch was already there at the last ping, because the kernel's buffer is full. */
   #stuck = false;
-  /** Bytes that have arrived since the socket last waited for another turn. */
-  #taken = 0;
 
   constructor(socket: Socket, remote: string, dialled: boolean, context: TcpContext, greeter: ConnectionGreeter) {
     const { connectTimeoutMs, helloTimeoutMs } = context.limits;
@@ -100,7 +98,7 @@ export class Connection implements Ranked {
     context.sockets.add(socket);
     const isSecure = context.impostureOf !== undefined;
     if (dialled) socket.on(isSecure ? "secureConnect" : "connect", () => this.#sayHello());
-    socket.on("data", (chunk: Buffer) => this.#take(chunk));
+    this.#paced = new PacedSocket(socket, (chunk) => this.#take(chunk));
     socket.on("error", (error) => {
       this.#error = describe(error);
     });
@@ -154,7 +152,7 @@ export class Connection implements Ranked {
     this.#state = "leaving";
     clearTimeout(this.#timer);
     this.#timer = setTimeout(() => this.#end(undefined), this.#context.limits.connectTimeoutMs);
-    this.#socket.end(FAREWELL);
+    this.#paced.end(FAREWELL);
   }
 
   /** Ends the connection at once. Its owner gets no more calls. */
@@ -170,11 +168,6 @@ export class Connection implements Ranked {
     if (this.#state === "open") this.#unansweredPings = 0;
     const refusal = this.#decoder.push(chunk);
     if (refusal !== undefined) this.#endBadFrame(refusal);
-    this.#taken += chunk.length;
-    if (this.#taken < TURN_BYTES) return;
-    this.#taken = 0;
-    this.#socket.pause();
-    setImmediate(() => this.#socket.resume());
   }
 
   #receive(kind: number, payload: Uint8Array): void {
@@ -258,13 +251,13 @@ export class Connection implements Ranked {
   }
 
   #answerPing(): void {
-    if (!this.#pongDue || this.#state !== "open" || this.#socket.writableLength > 0) return;
+    if (!this.#pongDue || this.#state !== "open" || !this.#paced.isDrained) return;
     this.#pongDue = false;
     this.#write(PONG);
   }
 
   #write(bytes: Uint8Array, done?: () => void): void {
-    this.#socket.write(bytes, (error) => {
+    this.#paced.write(bytes, (error) => {
       // When a socket is destroyed, it also reports the data that it had, as written or as failed, and may still hold
       // it.
       if (this.#state === "closed" || error) return;

@@ -1,0 +1,81 @@
+/**
+ * Reads and writes a socket, a part in each turn of the event loop. Node would read 2 MiB at once, and the kernel would take several:
+ * it needs new memory for them, and the event loop waits for that.
+ */
+
+import type { Duplex } from "node:stream";
+
+/** After so many bytes in one direction, the rest waits for the next turn. */
+export const TURN_BYTES = 256 << 10;
+
+type Done = (error?: Error | null) => void;
+
+interface Write {
+  bytes: Uint8Array;
+  readonly done: Done;
+}
+
+export class PacedSocket {
+  readonly #socket: Duplex;
+  /** What the socket does not have yet, oldest first. */
+  readonly #waiting: Write[] = [];
+  /** Bytes since the last pause in each direction. Writing pauses as long as there are enough of them. */
+  #read = 0;
+  #written = 0;
+
+  constructor(socket: Duplex, take: (chunk: Buffer) => void) {
+    this.#socket = socket;
+    socket.on("data", (chunk: Buffer) => {
+      take(chunk);
+      this.#read += chunk.length;
+      if (this.#read >= TURN_BYTES) this.#pauseReading();
+    });
+  }
+
+  /** Whether the kernel has everything that was written. */
+  get isDrained(): boolean {
+    return this.#waiting.length === 0 && this.#socket.writableLength === 0;
+  }
+
+  /** Calls `done` when the kernel has all of these bytes. If the socket fails, it may never be called. */
+  write(bytes: Uint8Array, done: Done): void {
+    this.#waiting.push({ bytes, done });
+    this.#pass();
+  }
+
+  /** Writes the last bytes. All that waits goes before them without a pause: Node ends a socket as soon as its peer has. */
+  end(last: Uint8Array): void {
+    for (const { bytes, done } of this.#waiting.splice(0)) this.#socket.write(bytes, done);
+    this.#socket.end(last);
+  }
+
+  #pauseReading(): void {
+    this.#read = 0;
+    this.#socket.pause();
+    setImmediate(() => this.#socket.resume());
+  }
+
+  #pass(): void {
+    for (let write = this.#waiting[0]; write !== undefined && this.#written < TURN_BYTES; write = this.#waiting[0]) {
+      const { bytes, done } = write;
+      const isWhole = bytes.length <= TURN_BYTES;
+      if (isWhole) this.#waiting.shift();
+      else write.bytes = bytes.subarray(TURN_BYTES);
+      this.#written += bytes.length;
+      if (this.#written < TURN_BYTES) this.#socket.write(bytes, done);
+      else this.#writeAndPause(bytes.subarray(0, TURN_BYTES), isWhole ? done : undefined);
+    }
+  }
+
+  #writeAndPause(bytes: Uint8Array, done: Done | undefined): void {
+    this.#socket.write(bytes, (error) => {
+      if (!error) setImmediate(this.#resumeWriting);
+      done?.(error);
+    });
+  }
+
+  readonly #resumeWriting = (): void => {
+    this.#written = 0;
+    this.#pass();
+  };
+}
