@@ -10,7 +10,7 @@ import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
+import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import type { KeyService } from "../../host/server/service/store-service.js";
@@ -60,15 +60,12 @@ const leased = keys * LEASED;
 const turns = new TurnWatch();
 
 async function measure<Result>(what: string, work: () => Promise<Result>): Promise<Result> {
-  // What came before belongs to a turn that has ended.
-  await nextTurn();
-  await nextTurn();
+  await endOfTurn();
   turns.take();
   const begun = performance.now();
   const result = await work();
   const seconds = ((performance.now() - begun) / MS_PER_S).toFixed(1);
-  // The collector's pauses are reported a turn later.
-  await new Promise((resolve) => setTimeout(resolve, 1));
+  await endOfTurn();
   const report = turns.take();
   print(what, `${seconds.padStart(7)} s, ${(report.total / MS_PER_S).toFixed(1)} of CPU   ${turnText(report)}`);
   return result;
@@ -98,8 +95,11 @@ async function measureClient(what: string, client: ChildProcess): Promise<void> 
   for (const report of reports) print("", String(report));
 }
 
-function nextTurn(): Promise<void> {
-  return new Promise((resolve) => setImmediate(resolve));
+/** Resolves when the watch knows all about the present turn. The collector's pauses are reported a turn later. */
+async function endOfTurn(): Promise<void> {
+  await nextTurn();
+  await nextTurn();
+  await sleep(1);
 }
 
 /** Grants many leases without keys, of which half soon expire. */

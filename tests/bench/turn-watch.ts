@@ -4,12 +4,17 @@
  * What others do on the machine does not count: the time in which other threads had the processor, and that in which a virtual machine
  * had none. Linux tells only the first. It also tells whether the thread gave up its processor to wait for something. If it did not, its
  * CPU time is all that the turn needed.
+ *
+ * The watch lets the event loop sleep. Otherwise it would keep a processor from the threads that work for the event loop.
  */
 
-import { closeSync, openSync, readSync } from "node:fs";
-import { PerformanceObserver } from "node:perf_hooks";
+import { closeSync, openSync, readFileSync, readSync } from "node:fs";
+import { PerformanceObserver, performance } from "node:perf_hooks";
 
 const NS_PER_MS = 1e6;
+/** Of /proc/stat. */
+const STEAL_COLUMN = 8;
+const MS_PER_TICK = 10;
 
 /** What the system knows of a thread, in ms. */
 interface ThreadTimes {
@@ -18,6 +23,8 @@ interface ThreadTimes {
   readonly delayed: number;
   /** How often it got a processor. */
   readonly resumed: number;
+  /** How long its event loop had nothing to do. */
+  readonly idle: number;
 }
 
 /** Times of the thread with the event loop. Other systems than Linux only tell the CPU time of the process. */
@@ -29,9 +36,10 @@ class ThreadClock {
   now(): ThreadTimes {
     // Linux counts the time of a running thread up to the last tick, unless it is asked for that of the process.
     const { user } = process.cpuUsage();
-    if (this.#times === undefined) return { cpu: user / 1000, delayed: 0, resumed: Number.NaN };
+    const idle = performance.nodeTiming.idleTime;
+    if (this.#times === undefined) return { cpu: user / 1000, delayed: 0, resumed: Number.NaN, idle };
     const [cpu = 0, delayed = 0, resumed = 0] = this.#read(this.#times).split(" ").map(Number);
-    return { cpu: cpu / NS_PER_MS, delayed: delayed / NS_PER_MS, resumed };
+    return { cpu: cpu / NS_PER_MS, delayed: delayed / NS_PER_MS, resumed, idle };
   }
 
   /** How often the thread has waited for something. */
@@ -53,6 +61,12 @@ function procFile(name: string): number | undefined {
   return process.platform === "linux" ? openSync(`/proc/self/task/${process.pid}/${name}`, "r") : undefined;
 }
 
+/** For how many ms the host of a virtual machine has kept its processors waiting, all together. */
+function stolenTime(): number {
+  if (process.platform !== "linux") return 0;
+  return Number(readFileSync("/proc/stat", "latin1").split(/\s+/, STEAL_COLUMN + 1)[STEAL_COLUMN]) * MS_PER_TICK;
+}
+
 /** All in ms. */
 export interface TurnReport {
   /** How long the longest turn took, without what others did meanwhile. */
@@ -62,10 +76,13 @@ export interface TurnReport {
   readonly collector: number;
   /** CPU time of all turns. */
   readonly total: number;
+  /** Steal time of the machine during all turns. If there is much of it, some is in the longest turn, too. */
+  readonly stolen: number;
 }
 
-export function turnText({ collector, cpu, longest }: TurnReport): string {
-  return `longest turn ${longest.toFixed(1)} ms (${cpu.toFixed(1)} of CPU, the collector ${collector.toFixed(1)})`;
+export function turnText({ collector, cpu, longest, stolen }: TurnReport): string {
+  const parts = `${cpu.toFixed(1)} of CPU, the collector ${collector.toFixed(1)}`;
+  return `longest turn ${longest.toFixed(1)} ms (${parts}), steal ${stolen} ms`;
 }
 
 interface Turn {
@@ -84,6 +101,7 @@ export class TurnWatch {
   #times = this.#clock.now();
   #waits = this.#clock.waits();
   #taken = this.#times.cpu;
+  #stolen = stolenTime();
   #longest = NO_TURN;
   #pauses: { readonly at: number; readonly duration: number }[] = [];
   readonly #collector = new PerformanceObserver((list) => {
@@ -92,19 +110,22 @@ export class TurnWatch {
 
   constructor() {
     this.#collector.observe({ entryTypes: ["gc"] });
-    setImmediate(this.#next);
+    setImmediate(this.#next).unref();
   }
 
   /** What has happened since the last call. The collector's pauses are known a turn later. */
   take(): TurnReport {
     const { begun, cpu, ended, length } = this.#longest;
     const within = this.#pauses.filter(({ at }) => at >= begun && at < ended);
+    const stolen = stolenTime();
     const report = {
       longest: length,
       cpu,
       collector: within.reduce((sum, { duration }) => sum + duration, 0),
       total: this.#times.cpu - this.#taken,
+      stolen: stolen - this.#stolen,
     };
+    this.#stolen = stolen;
     this.#longest = NO_TURN;
     this.#pauses = [];
     this.#taken = this.#times.cpu;
@@ -122,19 +143,22 @@ export class TurnWatch {
     const ended = performance.now();
     const times = this.#clock.now();
     const cpu = times.cpu - this.#times.cpu;
-    const delayed = times.delayed - this.#times.delayed;
-    const length = this.#hasWaited(times) ? ended - this.#at - delayed : cpu;
+    const idle = times.idle - this.#times.idle;
+    // The delay may be that at the end of the sleep, so only the longer of the two is sure not to belong to the turn.
+    const awake = ended - this.#at - Math.max(idle, times.delayed - this.#times.delayed);
+    const sleeps = idle > 0 ? 1 : 0;
+    const length = this.#waitsUntil(times) <= sleeps ? cpu : awake;
     if (length > this.#longest.length) this.#longest = { begun: this.#at, ended, cpu, length };
     this.#at = ended;
     this.#times = times;
-    setImmediate(this.#next);
+    setImmediate(this.#next).unref();
   };
 
-  /** Whether the thread waited for something in this turn. It can only have if it got its processor anew. */
-  #hasWaited({ resumed }: ThreadTimes): boolean {
-    if (resumed === this.#times.resumed) return false;
+  /** How often the thread waited for something in this turn. It can only have if it got its processor anew. */
+  #waitsUntil({ resumed }: ThreadTimes): number {
+    if (resumed === this.#times.resumed) return 0;
     const before = this.#waits;
     this.#waits = this.#clock.waits();
-    return this.#waits !== before;
+    return this.#waits - before;
   }
 }
