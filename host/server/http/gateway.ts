@@ -51,7 +51,7 @@ export interface Origin {
   readonly forwardedBy: string | undefined;
   /** The deadline for the answer, by `performance.now()`. */
   readonly deadline: number;
-  /** Whether the client has disconnected, so that the answer is no longer needed. */
+  /** Whether no further attempt is wanted: the client has disconnected, or had better ask another node. */
   readonly isGone: boolean;
   /** Who asks: a node that does it instead decides whether they may. */
   readonly caller?: Caller | undefined;

@@ -37,4 +37,6 @@ export interface CallLimits {
   /** By `performance.now()`. */
   readonly deadline: number;
   readonly signal: AbortSignal | undefined;
+  /** See `CallOptions.givesUp`. */
+  readonly givesUp?: (() => boolean) | undefined;
 }

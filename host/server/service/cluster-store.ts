@@ -93,8 +93,8 @@ export class ClusterStore {
       this.#unknownRules = new UnknownRules({
         ...{ node, forwarder: this.#forwarder, memory: usersMemory },
         rules: () => machine.space.rules,
-        refresh: ({ deadline = performance.now() + timeout, signal }) =>
-          backend.read("linearizable", { deadline, signal }),
+        refresh: ({ deadline = performance.now() + timeout, givesUp, signal }) =>
+          backend.read("linearizable", { deadline, givesUp, signal }),
       });
     }
     const unknownRules = this.#unknownRules;

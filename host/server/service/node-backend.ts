@@ -113,17 +113,15 @@ class OwnWork implements Work<unknown>, Origin {
   readonly wayOut = WRITE_WAY_OUT;
   readonly forwardedBy = undefined;
   readonly deadline: number;
-  readonly #signal: AbortSignal | undefined;
 
   constructor(
     readonly effect: "none" | "again",
     private readonly body: Uint8Array,
-    { deadline, signal }: CallLimits,
+    private readonly limits: CallLimits,
     readonly act: () => Promise<unknown>,
     private readonly machine: KvMachine,
   ) {
-    this.deadline = deadline;
-    this.#signal = signal;
+    this.deadline = limits.deadline;
   }
 
   isDoneHere(): boolean {
@@ -135,7 +133,8 @@ class OwnWork implements Work<unknown>, Origin {
   }
 
   get isGone(): boolean {
-    return this.#signal?.aborted === true;
+    const { givesUp, signal } = this.limits;
+    return signal?.aborted === true || givesUp?.() === true;
   }
 
   /** Only another node asks for a signature, which takes long to make. */

@@ -37,9 +37,9 @@ export class Readiness {
     return this.#gate.admits();
   }
 
-  /** See {@link StoreService.cutOffIn}. */
-  get cutOffIn(): number {
-    return this.isReady ? this.#leaderlessSince + CUT_OFF_MS - performance.now() : Number.POSITIVE_INFINITY;
+  /** See {@link StoreService.isCutOff}. */
+  get isCutOff(): boolean {
+    return this.isReady && performance.now() - this.#leaderlessSince >= CUT_OFF_MS;
   }
 
   /** Call this when the node follows another leader, or leads, or knows of none any more. */

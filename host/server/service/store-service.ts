@@ -198,8 +198,8 @@ export class KeyService implements StoreService {
     return this.#readiness.isReady;
   }
 
-  get cutOffIn(): number {
-    return this.#readiness.cutOffIn;
+  get isCutOff(): boolean {
+    return this.#readiness.isCutOff;
   }
 
   /** Whether a client that has just connected is let in: see {@link Gate.admits}. */
@@ -378,8 +378,8 @@ export class KeyService implements StoreService {
   }
 
   /** Until when, and for whom. */
-  #limits({ caller, deadline, signal }: CallOptions): CallLimits & CallOptions {
-    return { caller, deadline: deadline ?? performance.now() + this.#timeout, signal };
+  #limits({ caller, deadline, givesUp, signal }: CallOptions): CallLimits & CallOptions {
+    return { caller, deadline: deadline ?? performance.now() + this.#timeout, givesUp, signal };
   }
 
   async #renew(ids: readonly bigint[], options: CallOptions) {

@@ -49,6 +49,8 @@ export interface CallOptions {
   readonly deadline?: number | undefined;
   /** Aborted when the answer is no longer needed. A proposed write may still take effect. */
   readonly signal?: AbortSignal | undefined;
+  /** Asked between two attempts to reach a leader: whether to refuse the call now, before its deadline. */
+  readonly givesUp?: (() => boolean) | undefined;
 }
 
 /**
@@ -303,11 +305,8 @@ export interface StoreService {
 
   /** Whether this node serves clients: not in the first moment after its start, and never if it is a witness or was removed. */
   readonly isReady: boolean;
-  /**
-   * ms until this node has been without a leader for so long that it is probably cut off, and others have one; not positive from then on,
-   * infinite while it knows a leader.
-   */
-  readonly cutOffIn: number;
+  /** Whether this node has been without a leader for so long that it is probably cut off, and others have one. */
+  readonly isCutOff: boolean;
   /**
    * For protocols, before they begin anything: resolves when this node serves clients. Rejects with "ErrUnhealthy" or
    * "ErrNotSupportedForLearner" if they have to ask another node.

@@ -37,7 +37,7 @@ export class Users implements UserService {
     await access.allow(() => [ROOT_ROLE], options);
     const change = await this.#settled(order);
     // A password may take long on a busy machine. The time for the change itself begins after that.
-    await submit({ kind: "rules", change }, { caller: options.caller, signal: options.signal });
+    await submit({ kind: "rules", change }, { ...options, deadline: undefined });
     return { header: header() };
   }
 

@@ -7,10 +7,10 @@ import type { ResponseHeader } from "../messages.js";
 import type { Call } from "../rpc/call.js";
 
 /**
- * ms in which a node that is cut off answers. Clients then ask another one; without a pause they would ask all in a loop when there is no
+ * ms after which a node that is cut off answers. Clients then ask another one; without a pause they would ask all in a loop when there is no
  * leader anywhere.
  */
-const CUT_OFF_TIMEOUT_MS = 300;
+const CUT_OFF_PAUSE_MS = 300;
 
 export interface ContextOptions {
   readonly store: StoreService;
@@ -19,6 +19,11 @@ export interface ContextOptions {
   readonly requestTimeout: number;
   /** Whether members speak TLS with their clients and each other; not unless stated. */
   readonly isSecure?: boolean;
+}
+
+interface Limits extends ServiceOptions {
+  readonly deadline: number;
+  readonly givesUp: () => boolean;
 }
 
 export class Context {
@@ -41,25 +46,33 @@ export class Context {
     return { clusterId: this.#cluster, memberId: BigInt(member), revision, raftTerm: term };
   }
 
-  /** Who asks, and until when. */
-  limits({ caller, deadline = Number.POSITIVE_INFINITY }: Call): ServiceOptions & { readonly deadline: number } {
-    const timeout = Math.min(this.#requestTimeout, Math.max(0, this.store.cutOffIn) + CUT_OFF_TIMEOUT_MS);
-    return { caller, deadline: Math.min(deadline, performance.now() + timeout) };
+  /** Who asks, and until when. The node may be cut off at any time while a call waits. */
+  limits({ caller, deadline = Number.POSITIVE_INFINITY }: Call): Limits {
+    const begun = performance.now();
+    const givesUp = () => this.store.isCutOff && performance.now() - begun >= CUT_OFF_PAUSE_MS;
+    return { caller, deadline: Math.min(deadline, begun + this.#requestTimeout), givesUp };
   }
 
   /** What a call ends with. If this node found no leader for it, and nothing happened, another one may. */
   reasonOf(error: unknown): unknown {
     const isWithoutLeader = error instanceof StoreError && error.code === "ErrNoLeader" && error.definite;
-    return isWithoutLeader && this.store.cutOffIn <= 0 ? new StoreError("ErrUnhealthy", error.message) : error;
+    return isWithoutLeader && this.store.isCutOff ? new StoreError("ErrUnhealthy", error.message) : error;
   }
 
   /** A request to the administration, in the form in which another node understands it. */
   asked(call: Call, method: string, target: string, body?: unknown): Asked {
     const bytes = Buffer.from(body === undefined ? "" : JSON.stringify(body));
-    const { deadline } = this.limits(call);
+    const { caller, deadline, givesUp } = this.limits(call);
     return {
       request: { method, target, body: bytes, idempotencyKey: undefined },
-      origin: { forwardedBy: undefined, deadline, isGone: false, caller: call.caller },
+      origin: {
+        forwardedBy: undefined,
+        deadline,
+        caller,
+        get isGone() {
+          return givesUp();
+        },
+      },
     };
   }
 }

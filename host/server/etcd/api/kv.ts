@@ -11,8 +11,8 @@ import { toDeleteRange, toPut, toRange, toTxn } from "./requests.js";
 export function kvMethods(context: Context): Method[] {
   const { store } = context;
   const reading = ({ serializable }: RangeRequest, call: Call): RangeOptions => {
-    const { caller, deadline } = context.limits(call);
-    return { caller, deadline, freshness: serializable ? "serializable" : "linearizable" };
+    const { caller, deadline, givesUp } = context.limits(call);
+    return { caller, deadline, givesUp, freshness: serializable ? "serializable" : "linearizable" };
   };
   return implement(KVService, {
     Range: async (request, call) => {

@@ -26,6 +26,8 @@ export interface NodesOptions {
   readonly certs?: string;
   /** Ids of those without data. */
   readonly witnesses?: readonly number[];
+  /** In ms. */
+  readonly requestTimeout?: number;
 }
 
 export class Nodes {
@@ -46,7 +48,7 @@ export class Nodes {
   async start(id: number): Promise<ServingNode> {
     const place = this.members.find((member) => member.id === id);
     if (place === undefined) throw new RangeError(`there is no place for node ${id}`);
-    const { certs, witnesses = [] } = this.options;
+    const { certs, requestTimeout = 10_000, witnesses = [] } = this.options;
     const node = new ServingNode({
       id,
       cluster: 0x5707en,
@@ -68,7 +70,7 @@ export class Nodes {
       log: pino({ level: "silent" }),
       onLeader: () => undefined,
       calledOff: new AbortController().signal,
-      ...{ electionTimeout: 300, electionJitter: 300, heartbeat: 50, requestTimeout: 10_000 },
+      ...{ electionTimeout: 300, electionJitter: 300, heartbeat: 50, requestTimeout },
       ...{
         snapshotEntries: 1000,
         snapshotBytes: 1 << 20,
