@@ -1,6 +1,6 @@
 /**
- * Reads and writes a socket, a part in each turn of the event loop. Node would read 2 MiB at once, and the kernel would take several:
- * it needs new memory for them, and the event loop waits for that.
+ * Reads and writes a socket, a part in each turn of the event loop. Otherwise Node reads up to 2 MiB in one turn, and a long write
+ * blocks the event loop while the kernel allocates memory for it.
  */
 
 import type { Duplex } from "node:stream";
@@ -17,9 +17,9 @@ interface Write {
 
 export class PacedSocket {
   readonly #socket: Duplex;
-  /** What the socket does not have yet, oldest first. */
+  /** Writes that have not been passed to the socket yet, oldest first. */
   readonly #waiting: Write[] = [];
-  /** Bytes since the last pause in each direction. Writing pauses as long as there are enough of them. */
+  /** Bytes since the last pause in each direction. Writing is paused while its count is at least TURN_BYTES. */
   #read = 0;
   #written = 0;
 
@@ -43,7 +43,7 @@ export class PacedSocket {
     this.#pass();
   }
 
-  /** Writes the last bytes. All that waits goes before them without a pause: Node ends a socket as soon as its peer has. */
+  /** Writes the last bytes. Waiting writes go first, without a pause, because Node ends a socket as soon as its peer does. */
   end(last: Uint8Array): void {
     for (const { bytes, done } of this.#waiting.splice(0)) this.#socket.write(bytes, done);
     this.#socket.end(last);

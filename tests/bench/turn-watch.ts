@@ -12,7 +12,7 @@ import { closeSync, openSync, readFileSync, readSync } from "node:fs";
 import { PerformanceObserver, performance } from "node:perf_hooks";
 
 const NS_PER_MS = 1e6;
-/** Of /proc/stat. */
+/** The position of the steal time in the first line of /proc/stat. */
 const STEAL_COLUMN = 8;
 const MS_PER_TICK = 10;
 
@@ -144,7 +144,7 @@ export class TurnWatch {
     const times = this.#clock.now();
     const cpu = times.cpu - this.#times.cpu;
     const idle = times.idle - this.#times.idle;
-    // The delay may be that at the end of the sleep, so only the longer of the two is sure not to belong to the turn.
+    // Idle time and delay may overlap, so only the longer one is subtracted.
     const awake = ended - this.#at - Math.max(idle, times.delayed - this.#times.delayed);
     const sleeps = idle > 0 ? 1 : 0;
     const length = this.#waitsUntil(times) <= sleeps ? cpu : awake;
@@ -154,7 +154,7 @@ export class TurnWatch {
     setImmediate(this.#next).unref();
   };
 
-  /** How often the thread waited for something in this turn. It can only have if it got its processor anew. */
+  /** How often the thread waited for something in this turn. A thread that was not scheduled again has not waited. */
   #waitsUntil({ resumed }: ThreadTimes): number {
     if (resumed === this.#times.resumed) return 0;
     const before = this.#waits;

@@ -10,7 +10,7 @@ import { type ScanStep, type Span, scanStep } from "./scan-step.js";
 
 /** How many entries are visited in one step: a fraction of a millisecond. */
 const ENTRIES_A_STEP = 128;
-/** How many extra cleaning steps follow a change. With fewer, dead records pile up. With more, an entry with many leases takes several ms. */
+/** How many extra cleaning steps follow a change. With fewer, dead records pile up. With more, a log entry with many leases takes several ms. */
 const CLEANING_STEPS = 4;
 const NO_BYTES = new Uint8Array(0);
 
