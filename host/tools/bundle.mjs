@@ -63,6 +63,8 @@ const { outputFiles } = await build({
   entryPoints: { main: join(ROOT, "host/cli/command.ts") },
   outdir: FOLDER,
   ...{ bundle: true, splitting: true, format: "esm", platform: "node", target: "node20", packages: "external" },
+  // Otherwise such a literal becomes a call of RegExp(), which compiles it each time.
+  supported: { "regexp-unicode-property-escapes": true },
   plugins: [placesOfModules, included, required],
   banner: { js: REQUIRE },
   write: false,
