@@ -68,7 +68,7 @@ export async function sendAnswer(
 /** Names and values in turn: Node takes them as they are. */
 function headerLines({ headers, status }: Answer, length: number, last: boolean): string[] {
   const lines: string[] = [];
-  for (const [name, value] of Object.entries(headers)) lines.push(name, value);
+  for (const name of Object.keys(headers)) lines.push(name, headers[name] ?? "");
   // An answer may be outdated soon after it is sent.
   if (headers["cache-control"] === undefined) lines.push("cache-control", "no-store");
   // For every answer that says "not now".

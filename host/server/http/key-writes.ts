@@ -68,7 +68,9 @@ export class KeyWrites {
     expectParameters(exchange.target.query, []);
     const compare = comparisonsOf(exchange, key);
     const value = await exchange.readBody({ what: "the value", maxBytes: this.#maxValueBytes(exchange, key, compare) });
-    return this.#write(exchange, { kind: "put", key, value }, compare, value);
+    const put = { kind: "put", key, value } as const;
+    // To return a promise without awaiting it takes three rounds of microtasks.
+    return await this.#write(exchange, put, compare, value);
   }
 
   async delete(exchange: Exchange): Promise<Answer> {
@@ -93,13 +95,12 @@ export class KeyWrites {
   }
 
   /** Writes a key; if there are preconditions, by a transaction that compares. */
-  async #write(
-    exchange: Exchange,
-    operation: KvOperation,
-    compare: readonly KvCompare[],
-    body: Uint8Array,
-  ): Promise<Answer> {
-    if (compare.length === 0) return this.#run(exchange, operation, requestOf(exchange, body));
+  #write(exchange: Exchange, operation: KvOperation, compare: readonly KvCompare[], body: Uint8Array): Promise<Answer> {
+    if (compare.length > 0) return this.#writeIf(exchange, operation, compare);
+    return this.#run(exchange, operation, requestOf(exchange, body));
+  }
+
+  async #writeIf(exchange: Exchange, operation: KvOperation, compare: readonly KvCompare[]): Promise<Answer> {
     const asked = conditional(operation, compare);
     const done = await this.#run(exchange, asked, {
       // It is forwarded as a transaction, too: an older release would ignore the preconditions.

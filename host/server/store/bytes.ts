@@ -30,14 +30,34 @@ export class ByteReader extends FieldReader {
 export class ByteWriter extends FieldWriter {
   key(key: string): void {
     if (typeof key !== "string") throw new TypeError(`a key is ${kindOf(key)}: give a text`);
+    if (isAscii(key)) this.#ascii(key);
+    else this.#unicode(key);
+  }
+
+  /** Most keys are short and ASCII. The encoder would make a buffer for each. */
+  #ascii(key: string): void {
+    this.#keyLength(key.length);
+    for (let at = 0; at < key.length; at++) this.u8(key.charCodeAt(at));
+  }
+
+  #unicode(key: string): void {
     // It would be stored as a different key.
     if (/\p{Surrogate}/u.test(key)) this.fail("a key holds half a surrogate pair, which is no UTF-8");
     const bytes = encoder.encode(key);
-    const problem = keyProblem(bytes.length);
-    if (problem !== undefined) this.fail(problem);
-    this.u16(bytes.length);
+    this.#keyLength(bytes.length);
     this.bytes(bytes);
   }
+
+  #keyLength(length: number): void {
+    const problem = keyProblem(length);
+    if (problem !== undefined) this.fail(problem);
+    this.u16(length);
+  }
+}
+
+function isAscii(text: string): boolean {
+  for (let at = 0; at < text.length; at++) if (text.charCodeAt(at) > 0x7f) return false;
+  return true;
 }
 
 function keyProblem(length: number): string | undefined {
