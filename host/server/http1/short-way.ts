@@ -5,9 +5,10 @@
  */
 
 import type { Socket } from "node:net";
+import { readDirectly } from "../direct-reads.js";
 import type { WholeRequest, WholeResponse } from "../http/message.js";
 import { PlainRequests } from "./plain-request.js";
-import { WholeAnswer } from "./whole-answer.js";
+import { type AnswerOptions, WholeAnswer } from "./whole-answer.js";
 
 /** Node closes an unused connection later than it says, because a request may be under way. */
 const GRACE_MS = 1000;
@@ -40,10 +41,16 @@ export class ShortWay {
 
 class Connection {
   readonly #requests: PlainRequests;
+  readonly #answerOptions: AnswerOptions;
+  readonly #stopReading: () => void;
   /** To the request that is being served. */
   #answer: WholeAnswer | undefined;
   /** What came before that was answered. */
   #early: Buffer | undefined;
+  /** When it began or sent its last answer, by `performance.now()`. */
+  #usedAt = performance.now();
+  /** Looks whether it is still used. The socket's own time limit would be set anew with each read and each write. */
+  #timer: NodeJS.Timeout | undefined;
 
   /** @param onLeft called when it has closed or been handed over */
   constructor(
@@ -52,19 +59,28 @@ class Connection {
     private readonly onLeft: () => void,
   ) {
     this.#requests = new PlainRequests(socket);
-    socket.setTimeout(options.keepAlive + GRACE_MS);
-    socket.on("data", this.#read).on("end", this.#end).on("timeout", this.closeIfIdle);
-    socket.on("error", ignore).on("close", this.#close);
+    this.#answerOptions = { keepAlive: options.keepAlive / 1000, onSent: this.#sent };
+    this.#stopReading = readDirectly(socket, this.#read);
+    socket.on("end", this.#end).on("error", ignore).on("close", this.#close);
+    this.#closeIfUnused();
   }
 
-  readonly closeIfIdle = (): void => {
+  closeIfIdle(): void {
     if (this.#answer === undefined) this.#finish();
+  }
+
+  readonly #closeIfUnused = (): void => {
+    const unused = this.#answer === undefined ? performance.now() - this.#usedAt : 0;
+    const left = this.options.keepAlive + GRACE_MS - unused;
+    if (left > 0) this.#timer = setTimeout(this.#closeIfUnused, Math.ceil(left)).unref();
+    else this.#finish();
   };
 
   readonly #read = (bytes: Buffer): void => {
     const { options, socket } = this;
     if (this.#answer !== undefined) {
       this.#early = bytes;
+      this.#stopReading();
       socket.pause();
       return;
     }
@@ -74,13 +90,14 @@ class Connection {
       this.#handOver(bytes);
       return;
     }
-    this.#answer = new WholeAnswer(socket, { keepAlive: options.keepAlive / 1000, onSent: this.#sent });
+    this.#answer = new WholeAnswer(socket, this.#answerOptions);
     options.onRequest(request, this.#answer);
   };
 
   readonly #sent = (last: boolean): void => {
     const early = this.#early;
     this.#answer = undefined;
+    this.#usedAt = performance.now();
     if (last) this.#finish();
     else if (early !== undefined) this.#handOver(early);
   };
@@ -91,21 +108,26 @@ class Connection {
   };
 
   readonly #close = (): void => {
-    this.onLeft();
+    this.#leave();
     this.#answer?.close();
   };
 
   /** Sends what is left, and closes. What still comes is not read: nobody would get the answer. */
   #finish(): void {
-    this.socket.off("data", this.#read).destroySoon();
+    this.#stopReading();
+    this.socket.destroySoon();
+  }
+
+  #leave(): void {
+    clearTimeout(this.#timer);
+    this.onLeft();
   }
 
   #handOver(bytes: Buffer): void {
     const { options, socket } = this;
-    socket.off("data", this.#read).off("end", this.#end).off("timeout", this.closeIfIdle);
-    socket.off("error", ignore).off("close", this.#close);
-    this.onLeft();
-    socket.setTimeout(0);
+    this.#stopReading();
+    socket.off("end", this.#end).off("error", ignore).off("close", this.#close);
+    this.#leave();
     socket.pause();
     socket.unshift(bytes);
     options.handOver(socket);

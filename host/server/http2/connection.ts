@@ -7,7 +7,7 @@
 
 import type { IncomingHttpHeaders } from "node:http2";
 import type { Socket } from "node:net";
-import { readDirectly } from "./direct-reads.js";
+import { readDirectly } from "../direct-reads.js";
 import { ReceiveWindow, Sender } from "./flow-control.js";
 import { FrameInput } from "./frame-input.js";
 import { FrameOutput } from "./frame-output.js";
@@ -97,7 +97,10 @@ export class Http2Connection implements StreamOwner {
     // What follows is "close".
     socket.on("error", () => undefined);
     socket.once("close", () => this.#closed());
+    // It never pauses, because flow control bounds what a client sends.
     readDirectly(socket, (chunk) => this.#read(chunk));
+    // In a new process, the first connection runs much code that is not compiled yet: that gets a turn of its own.
+    setImmediate(() => socket.resume());
   }
 
   /** Whether no request is under way. */

@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { Agent, request } from "node:http";
 import { createServer } from "node:net";
 import { connect } from "node:tls";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { Forwarder } from "../../../../host/server/http/forwarder.js";
 import { ShortWay } from "../../../../host/server/http1/short-way.js";
 import { Places } from "../../../../host/server/places.js";
@@ -141,13 +141,13 @@ test("closing ends idle connections, and the others after their answer", async (
   await Promise.all([busy.closed, closed]);
 });
 
-test("a connection that is not used for long is closed, and one that waits for its answer is not", async () => {
-  const { open, opened } = gate();
+/** The short way alone. It answers for the key "slow" only when `slow` resolves. @returns its port */
+async function startShortWay(keepAlive: number, slow?: Promise<void>): Promise<number> {
   const shortWay = new ShortWay({
-    keepAlive: 0,
+    keepAlive,
     handOver: (socket) => void socket.destroy(),
     onRequest: async ({ url }, response) => {
-      if (url === "/v1/kv/slow") await opened;
+      if (url === "/v1/kv/slow") await slow;
       response.send(200, ["content-length", "0"], { data: "", encoding: "latin1" }, false);
     },
   });
@@ -156,9 +156,28 @@ test("a connection that is not used for long is closed, and one that waits for i
   onTestFinished(() => void server.close());
   const address = server.address();
   if (address === null || typeof address === "string") throw new Error("it listens on a port");
-  const waits = new Client(address.port);
+  return address.port;
+}
+
+test("each answer gives a connection its whole time again", async () => {
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] });
+  onTestFinished(() => void vi.useRealTimers());
+  const client = new Client(await startShortWay(30_000));
+  for (const pause of [20_000, 30_000, 30_000, 31_000]) {
+    await client.says(get("a"));
+    expect(await Promise.race([client.answer(), client.closed])).toContain("200 OK");
+    vi.advanceTimersByTime(pause);
+  }
+  await client.closed;
+  expect(vi.getTimerCount()).toBe(0);
+});
+
+test("a connection that is not used for long is closed, and one that waits for its answer is not", async () => {
+  const { open, opened } = gate();
+  const port = await startShortWay(0, opened);
+  const waits = new Client(port);
   await waits.says(get("slow"));
-  const idle = new Client(address.port);
+  const idle = new Client(port);
   await idle.says(get("a"));
   expect(await idle.answer()).toContain("200 OK");
   await idle.closed;
