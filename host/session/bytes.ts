@@ -10,8 +10,11 @@ import { expectBytes } from "../checks.js";
 const NO_BYTES = new Uint8Array(0);
 /** Enough for most commands without growing. */
 const INITIAL_CAPACITY = 1024;
-/** Larger memory is not kept for the next writer. */
-const MAX_SPARE_BYTES = 64 << 10;
+/**
+ * Larger memory is not kept for the next writer. A writer that has to grow makes a buffer for each doubling, and while V8 searches for
+ * garbage, it does a step of that work for each new buffer. So this is enough for the longest command of a server.
+ */
+const MAX_SPARE_BYTES = 4 << 20;
 const TWO_TO_32 = 2 ** 32;
 /** The high word of the largest number that JavaScript holds exactly. */
 const MAX_HIGH_WORD = 2 ** 21 - 1;
@@ -225,7 +228,8 @@ export class FieldWriter {
   #extend(count: number): void {
     this.#length += count;
     if (this.#length <= this.#bytes.length) return;
-    const bytes = new Uint8Array(Math.max(this.#length, 2 * this.#bytes.length));
+    // Memory that is full to the last byte would not be kept.
+    const bytes = new Uint8Array(Math.max(this.#length + INITIAL_CAPACITY, 2 * this.#bytes.length));
     bytes.set(this.#bytes);
     this.#bytes = bytes;
   }

@@ -21,6 +21,17 @@ test("what a writer has finished stays as it is, whatever it and others write af
   expect([...other.finish(), ...third.finish(), ...fourth.finish()].filter((byte) => byte > 0)).toEqual([2, 4, 5]);
 });
 
+test("a long command is written into the memory of the one before it", () => {
+  const value = new Uint8Array(2 << 20).fill(7);
+  const first = new FieldWriter();
+  first.value(value);
+  const finished = first.finish();
+  const next = new FieldWriter();
+  next.u32(0);
+  expect(next.take().buffer.byteLength).toBeGreaterThanOrEqual(finished.length);
+  expect(Buffer.compare(new FieldReader(finished).part(), value)).toBe(0);
+});
+
 test("any 64 bits come back", () => {
   const numbers = [0n, 1n, -1n, 2n ** 32n, -(2n ** 32n), 2n ** 63n - 1n, -(2n ** 63n)];
   const writer = new FieldWriter();
