@@ -3,12 +3,11 @@
 import { expect, onTestFinished, test, vi } from "vitest";
 import { Context } from "../../../../host/server/etcd/api/context.js";
 import type { Call } from "../../../../host/server/etcd/rpc/call.js";
+import type { StoreBackend } from "../../../../host/server/service/backend.js";
+import { Readiness } from "../../../../host/server/service/readiness.js";
 import type { StoreService } from "../../../../host/server/service/types.js";
 import { eventually } from "../../../integration/harness.js";
-import { Nodes, places } from "./nodes.js";
-
-/** No test waits so long. */
-const AN_HOUR = 3_600_000;
+import { AN_HOUR, Nodes, places } from "./nodes.js";
 
 test("a node without a leader soon sends clients of etcd to another one, also with writes", async () => {
   const nodes = new Nodes(await places(3), { requestTimeout: AN_HOUR });
@@ -31,6 +30,27 @@ test("a node without a leader soon sends clients of etcd to another one, also wi
   expect(await put()).toMatchObject(elsewhere);
   expect(await call("range", {})).toMatchObject(elsewhere);
   expect(await call("range", { serializable: true })).toMatchObject({ status: 200, body: { count: "1" } });
+});
+
+test("a node counts as cut off after 3 s without a leader, until it has one again", async () => {
+  vi.useFakeTimers({ toFake: ["performance"] });
+  onTestFinished(() => void vi.useRealTimers());
+  let leader = 2;
+  const backend: StoreBackend = {
+    ...{ member: 1, term: 1, progress: () => ({ leader, applied: 1, committed: 1, isLearner: false }) },
+    ...{ propose: () => Promise.resolve(), read: () => Promise.resolve() },
+    ...{ absence: () => undefined, objection: () => undefined, isOpen: () => false },
+  };
+  const readiness = new Readiness(backend);
+  await readiness.ready(true, AN_HOUR);
+  const isCutOffAfter = (ms: number, following: number) => {
+    leader = following;
+    readiness.leaderChanged();
+    vi.advanceTimersByTime(ms);
+    return readiness.isCutOff;
+  };
+  expect([isCutOffAfter(10_000, 2), isCutOffAfter(2999, 0), isCutOffAfter(1, 0)]).toEqual([false, false, true]);
+  expect([isCutOffAfter(0, 3), isCutOffAfter(2999, 0)]).toEqual([false, false]);
 });
 
 test("a call waits for a leader until the node is cut off, and for 0.3 s in any case", () => {

@@ -8,6 +8,8 @@ import { eventually, temporaryFolder } from "../../../integration/harness.js";
 import { freePort } from "../../../integration/ports.js";
 
 const HOST = "127.0.0.1";
+/** A time limit for which no test waits. */
+export const AN_HOUR = 3_600_000;
 
 export interface NodePlace {
   readonly id: number;

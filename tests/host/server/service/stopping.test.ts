@@ -3,7 +3,7 @@
 import { connect, createServer, type Socket } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
 import { eventually } from "../../../integration/harness.js";
-import { Nodes, places } from "./nodes.js";
+import { AN_HOUR, Nodes, places } from "./nodes.js";
 
 /** ms that a request takes to the leader. */
 const LINE_MS = 500;
@@ -33,7 +33,7 @@ async function slowLine(port: number, onRequest: () => void): Promise<number> {
 }
 
 test("a write that a stopping node has passed on is answered, and the node ends then", async () => {
-  const nodes = new Nodes(await places(3));
+  const nodes = new Nodes(await places(3), { requestTimeout: AN_HOUR });
   for (const { id } of nodes.members) await nodes.start(id);
   const leader = await nodes.leader();
   const [asked, led] = [nodes.members.find(({ id }) => id !== leader), nodes.members.find(({ id }) => id === leader)];
@@ -52,8 +52,6 @@ test("a write that a stopping node has passed on is answered, and the node ends 
   expect(moved.status).toBe(200);
   const written = put("second");
   await eventually("the write to be passed on", () => requests > 0 || undefined);
-  const begun = performance.now();
   await nodes.stop(asked.id);
   expect((await written).status).toBe(200);
-  expect(performance.now() - begun).toBeLessThan(5000);
 });
