@@ -10,6 +10,9 @@
  * Old objects: V8 searches all of them whenever the program has taken some MB, and counts what is outside of its heap. There a busy store takes and gives back
  * hundreds of MB a second. So V8 would search several times a second, find nearly nothing, and some of the pauses would take 10 ms. It may search later. Old
  * objects stay where they are: to move them together takes up to 15 ms, and saves a few MB, because the records of a store are not among them.
+ *
+ * Code: V8 drops that of a function which has not run during the last few searches. In a busy store those are seconds, so each snapshot would compile
+ * its functions again, for some ms. To keep all code takes a few MB.
  */
 
 import { PerformanceObserver } from "node:perf_hooks";
@@ -47,6 +50,7 @@ export function growthLimit(space: YoungSpace): () => void {
 /** For the whole process. What the operator has chosen stays. */
 export function shortenPauses(): void {
   if (!isChosen("heap-growing-percent")) setFlagsFromString(`--heap-growing-percent=${GROWTH}`);
+  if (!isChosen("flush-bytecode")) setFlagsFromString("--no-flush-bytecode");
   if (isChosen("semi-space")) return;
   for (const flag of ["--no-parallel-scavenge", "--no-compact"]) setFlagsFromString(flag);
   const limit = growthLimit(YOUNG_SPACE);

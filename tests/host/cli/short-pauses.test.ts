@@ -51,3 +51,24 @@ test("a space that is large enough when a program begins does not grow in its fi
   `);
   expect(size).toBeLessThanOrEqual(8 * MIB);
 });
+
+/** Bytes of compiled code that a program still has after many collections. Functions that it calls once have more than a MiB. */
+function codeKept(beginning: string): number {
+  const program = `
+    import { getHeapCodeStatistics } from "node:v8";
+    import { shortenPauses } from "./dist/host/cli/short-pauses.js";
+    ${beginning}
+    const body = "n = n * 3 + 1;".repeat(1000);
+    const rare = Array.from({ length: 200 }, (_, id) => new Function("return (n) => {" + body + "return n + " + id + "}")());
+    for (const once of rare) once(1);
+    for (let array = 0; array < 4000; array++) globalThis.last = new Array(10_000).fill(array);
+    console.log(getHeapCodeStatistics().bytecode_and_metadata_size, rare.length);
+  `;
+  // Each collection is a full one. Those that a program asks for do not count.
+  const options = ["--gc-global", "--max-semi-space-size=4", "--input-type=module"];
+  return Number.parseFloat(execFileSync(process.execPath, [...options, "-e", program], { encoding: "utf8" }));
+}
+
+test("the code of functions that rarely run is kept", () => {
+  expect(codeKept("shortenPauses();") - codeKept("")).toBeGreaterThan(MIB);
+});
