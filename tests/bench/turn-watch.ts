@@ -15,6 +15,8 @@ const NS_PER_MS = 1e6;
 /** The position of the steal time in the first line of /proc/stat. */
 const STEAL_COLUMN = 8;
 const MS_PER_TICK = 10;
+/** No turn should take longer. */
+const LIMIT_MS = 10;
 
 /** What the system knows of a thread, in ms. */
 interface ThreadTimes {
@@ -67,8 +69,11 @@ function stolenTime(): number {
   return Number(readFileSync("/proc/stat", "latin1").split(/\s+/, STEAL_COLUMN + 1)[STEAL_COLUMN]) * MS_PER_TICK;
 }
 
-/** All in ms. */
+/** Times are in ms. */
 export interface TurnReport {
+  readonly turns: number;
+  /** How many of them took longer than the limit. */
+  readonly late: number;
   /** How long the longest turn took, without what others did meanwhile. */
   readonly longest: number;
   /** Of that turn: its CPU time, and for how long the garbage collector paused it, by the clock. */
@@ -80,9 +85,9 @@ export interface TurnReport {
   readonly stolen: number;
 }
 
-export function turnText({ collector, cpu, longest, stolen }: TurnReport): string {
+export function turnText({ collector, cpu, late, longest, stolen, turns }: TurnReport): string {
   const parts = `${cpu.toFixed(1)} of CPU, the collector ${collector.toFixed(1)}`;
-  return `longest turn ${longest.toFixed(1)} ms (${parts}), steal ${stolen} ms`;
+  return `longest turn ${longest.toFixed(1)} ms (${parts}), ${late} of ${turns} above ${LIMIT_MS} ms, steal ${stolen} ms`;
 }
 
 interface Turn {
@@ -103,6 +108,7 @@ export class TurnWatch {
   #taken = this.#times.cpu;
   #stolen = stolenTime();
   #longest = NO_TURN;
+  #counts = { turns: 0, late: 0 };
   #pauses: { readonly at: number; readonly duration: number }[] = [];
   readonly #collector = new PerformanceObserver((list) => {
     for (const { duration, startTime } of list.getEntries()) this.#pauses.push({ at: startTime, duration });
@@ -119,6 +125,7 @@ export class TurnWatch {
     const within = this.#pauses.filter(({ at }) => at >= begun && at < ended);
     const stolen = stolenTime();
     const report = {
+      ...this.#counts,
       longest: length,
       cpu,
       collector: within.reduce((sum, { duration }) => sum + duration, 0),
@@ -127,6 +134,7 @@ export class TurnWatch {
     };
     this.#stolen = stolen;
     this.#longest = NO_TURN;
+    this.#counts = { turns: 0, late: 0 };
     this.#pauses = [];
     this.#taken = this.#times.cpu;
     return report;
@@ -149,6 +157,8 @@ export class TurnWatch {
     const sleeps = idle > 0 ? 1 : 0;
     const length = this.#waitsUntil(times) <= sleeps ? cpu : awake;
     if (length > this.#longest.length) this.#longest = { begun: this.#at, ended, cpu, length };
+    this.#counts.turns += 1;
+    if (length > LIMIT_MS) this.#counts.late += 1;
     this.#at = ended;
     this.#times = times;
     setImmediate(this.#next).unref();
