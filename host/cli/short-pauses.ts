@@ -11,8 +11,8 @@
  * hundreds of MB a second. So V8 would search several times a second, find nearly nothing, and some of the pauses would take 10 ms. It may search later. Old
  * objects stay where they are: to move them together takes up to 15 ms, and saves a few MB, because the records of a store are not among them.
  *
- * Code: V8 drops that of a function which has not run during the last few searches. In a busy store those are seconds, so each snapshot would compile
- * its functions again, for some ms. To keep all code takes a few MB.
+ * Bytecode: V8 drops a function's bytecode if it has not run for five full collections. A busy store has one every second, so each snapshot would
+ * compile its functions again. Here all bytecode is kept.
  */
 
 import { PerformanceObserver } from "node:perf_hooks";

@@ -11,8 +11,8 @@ const NO_BYTES = new Uint8Array(0);
 /** Enough for most commands without growing. */
 const INITIAL_CAPACITY = 1024;
 /**
- * Larger memory is not kept for the next writer. A writer that has to grow makes a buffer for each doubling, and while V8 searches for
- * garbage, it does a step of that work for each new buffer. So this is enough for the longest command of a server.
+ * Larger memory is not kept for the next writer. A writer that has to grow makes a buffer for each doubling, and during a garbage
+ * collection each new buffer costs a marking step. So this is enough for the longest command of a server.
  */
 const MAX_SPARE_BYTES = 4 << 20;
 const TWO_TO_32 = 2 ** 32;

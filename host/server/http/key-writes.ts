@@ -69,7 +69,7 @@ export class KeyWrites {
     const compare = comparisonsOf(exchange, key);
     const value = await exchange.readBody({ what: "the value", maxBytes: this.#maxValueBytes(exchange, key, compare) });
     const put = { kind: "put", key, value } as const;
-    // To return a promise without awaiting it takes three rounds of microtasks.
+    // Without `await`, passing the promise on takes three microtasks instead of one.
     return await this.#write(exchange, put, compare, value);
   }
 

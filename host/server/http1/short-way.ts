@@ -49,7 +49,7 @@ class Connection {
   #early: Buffer | undefined;
   /** When it began or sent its last answer, by `performance.now()`. */
   #usedAt = performance.now();
-  /** Looks whether it is still used. The socket's own time limit would be set anew with each read and each write. */
+  /** Closes it when it is unused. The socket's own timeout costs more, because each read and each write resets it. */
   #timer: NodeJS.Timeout | undefined;
 
   /** @param onLeft called when it has closed or been handed over */
