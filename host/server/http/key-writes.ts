@@ -68,9 +68,8 @@ export class KeyWrites {
     expectParameters(exchange.target.query, []);
     const compare = comparisonsOf(exchange, key);
     const value = await exchange.readBody({ what: "the value", maxBytes: this.#maxValueBytes(exchange, key, compare) });
-    const put = { kind: "put", key, value } as const;
     // Without `await`, passing the promise on takes three microtasks instead of one.
-    return await this.#write(exchange, put, compare, value);
+    return await this.#write(exchange, { kind: "put", key, value }, compare, value);
   }
 
   async delete(exchange: Exchange): Promise<Answer> {

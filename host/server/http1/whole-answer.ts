@@ -12,19 +12,6 @@ export interface AnswerOptions {
   readonly onSent: (last: boolean) => void;
 }
 
-/** Values that need no closer look. */
-const PRINTABLE = /^[ -~]*$/;
-const statusLines = new Map<number, string>();
-
-function statusLine(status: number): string {
-  let line = statusLines.get(status);
-  if (line === undefined) {
-    line = `HTTP/1.1 ${status} ${STATUS_CODES[status] ?? "unknown"}\r\n`;
-    statusLines.set(status, line);
-  }
-  return line;
-}
-
 export class WholeAnswer implements WholeResponse {
   headersSent = false;
   #onClose: (() => void)[] | undefined;
@@ -72,11 +59,11 @@ export class WholeAnswer implements WholeResponse {
 
   /** @throws {TypeError} if a header would break out of its line */
   #head(status: number, headers: readonly string[], last: boolean): string {
-    let head = statusLine(status);
+    let head = `HTTP/1.1 ${status} ${STATUS_CODES[status] ?? "unknown"}\r\n`;
     for (let i = 0; i + 1 < headers.length; i += 2) {
       const name = headers[i] ?? "";
       const value = headers[i + 1] ?? "";
-      if (!PRINTABLE.test(value)) validateHeaderValue(name, value);
+      validateHeaderValue(name, value);
       head += `${name}: ${value}\r\n`;
     }
     head += `Date: ${dateNow()}\r\n`;

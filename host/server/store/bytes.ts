@@ -8,6 +8,7 @@ import { FieldReader, FieldWriter } from "../../session/bytes.js";
 
 /** The longest key, in bytes of UTF-8: keys must stay cheap in memory and in URLs. */
 export const MAX_KEY_BYTES = 512;
+export const MAX_ASCII = 0x7f;
 
 const encoder = new TextEncoder();
 // In a key, a byte order mark is a character like any other.
@@ -56,7 +57,7 @@ export class ByteWriter extends FieldWriter {
 }
 
 function isAscii(text: string): boolean {
-  for (let at = 0; at < text.length; at++) if (text.charCodeAt(at) > 0x7f) return false;
+  for (let at = 0; at < text.length; at++) if (text.charCodeAt(at) > MAX_ASCII) return false;
   return true;
 }
 

@@ -16,7 +16,7 @@
  * refuses the same ones.
  */
 
-import { ByteReader, ByteWriter, MAX_KEY_BYTES } from "./bytes.js";
+import { ByteReader, ByteWriter, MAX_ASCII, MAX_KEY_BYTES } from "./bytes.js";
 
 export { MAX_KEY_BYTES };
 
@@ -64,7 +64,6 @@ const PUT = 0;
 const KEY_START = 4;
 /** Of the length of a value. */
 const LENGTH_BYTES = 4;
-const MAX_ASCII = 0x7f;
 const COMPARISONS = ["value", "absent", "modIndex", "modIndexIn", "modIndexNotIn"] as const;
 
 /** Encodes a command. @throws {KvCommandError} if it breaks a limit */
