@@ -6,8 +6,8 @@
 import type { Socket } from "node:net";
 
 /**
- * Calls `take` with each piece, once the socket is resumed. It is paused, and may have received something.
- * @returns a function that stops it: what comes then goes to the queue again
+ * Calls `take` with each piece. The socket must be paused, and may have data in its queue. The caller resumes it.
+ * @returns a function that stops direct reading: later pieces go to the queue again
  */
 export function readDirectly(socket: Socket, take: (piece: Buffer) => void): () => void {
   const { push } = socket;

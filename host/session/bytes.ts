@@ -12,7 +12,7 @@ const NO_BYTES = new Uint8Array(0);
 const INITIAL_CAPACITY = 1024;
 /**
  * Larger memory is not kept for the next writer. A writer that has to grow makes a buffer for each doubling, and during a garbage
- * collection each new buffer costs a marking step. So this is enough for the longest command of a server.
+ * collection each new buffer costs a marking step. The limit therefore covers the longest command of a server.
  */
 const MAX_SPARE_BYTES = 4 << 20;
 const TWO_TO_32 = 2 ** 32;
@@ -228,7 +228,7 @@ export class FieldWriter {
   #extend(count: number): void {
     this.#length += count;
     if (this.#length <= this.#bytes.length) return;
-    // Memory that is full to the last byte would not be kept.
+    // Leave some room: finish() does not reuse a buffer that is exactly full.
     const bytes = new Uint8Array(Math.max(this.#length + INITIAL_CAPACITY, 2 * this.#bytes.length));
     bytes.set(this.#bytes);
     this.#bytes = bytes;

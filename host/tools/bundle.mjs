@@ -63,7 +63,7 @@ const { outputFiles } = await build({
   entryPoints: { main: join(ROOT, "host/cli/command.ts") },
   outdir: FOLDER,
   ...{ bundle: true, splitting: true, format: "esm", platform: "node", target: "node20", packages: "external" },
-  // Otherwise such a literal becomes a call of RegExp(), which compiles it each time.
+  // Without this, esbuild turns a literal with \p{...} into a call of RegExp(), which runs on every use.
   supported: { "regexp-unicode-property-escapes": true },
   plugins: [placesOfModules, included, required],
   banner: { js: REQUIRE },

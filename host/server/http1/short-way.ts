@@ -47,9 +47,9 @@ class Connection {
   #answer: WholeAnswer | undefined;
   /** What came before that was answered. */
   #early: Buffer | undefined;
-  /** When it began or sent its last answer, by `performance.now()`. */
+  /** When the connection opened or sent its last answer, by `performance.now()`. */
   #usedAt = performance.now();
-  /** Closes it when it is unused. The socket's own timeout costs more, because each read and each write resets it. */
+  /** Closes the connection when it is idle. The socket's own timeout costs more, because each read and each write resets it. */
   #timer: NodeJS.Timeout | undefined;
 
   /** @param onLeft called when it has closed or been handed over */

@@ -97,7 +97,7 @@ export class Http2Connection implements StreamOwner {
     // What follows is "close".
     socket.on("error", () => undefined);
     socket.once("close", () => this.#closed());
-    // It never pauses, because flow control bounds what a client sends.
+    // This reader never pauses, because flow control bounds what a client sends.
     readDirectly(socket, (chunk) => this.#read(chunk));
     // In a new process, the first connection runs much code that is not compiled yet: that gets a turn of its own.
     setImmediate(() => socket.resume());
