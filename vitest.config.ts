@@ -14,7 +14,7 @@ const TIMEOUT = 30_000;
 const ALL = "tests/**/*.test.ts";
 const APART = [
   // It counts the sockets of its process.
-  "tests/host/transport/tcp.test.ts",
+  "tests/host/transport/tcp/tcp.test.ts",
   "tests/sim/host-world-checksum.test.ts",
   "tests/sim/host-world-memory.test.ts",
 ];

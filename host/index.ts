@@ -14,6 +14,15 @@ export { type Capacity, MICRO_CAPACITY, type Plan, SERVER_CAPACITY } from "./cor
 export { GROUP_CAPACITY } from "./groups/capacity.js";
 export { GroupHost, type GroupHostOptions, type GroupHostStats, type GroupOptions } from "./groups/host.js";
 export { GroupWal, type GroupWalOptions, type GroupWalStats } from "./groups/wal/wal.js";
+export {
+  encodeCommand,
+  encodeLimited,
+  type KvCommand,
+  type KvCompare,
+  type KvOperation,
+} from "./kv/command.js";
+export { KvMachine, type KvResult } from "./kv/machine.js";
+export type { KvEntry, KvStoreResult } from "./kv/store.js";
 export * from "./node/errors.js";
 export {
   type ChangeOptions,
@@ -37,15 +46,6 @@ export {
   type StoppedState,
   type WrittenConfiguration,
 } from "./node/stopped-node.js";
-export {
-  encodeCommand,
-  encodeLimited,
-  type KvCommand,
-  type KvCompare,
-  type KvOperation,
-} from "./server/store/command.js";
-export { KvMachine, type KvResult } from "./server/store/machine.js";
-export type { KvEntry, KvStoreResult } from "./server/store/store.js";
 export {
   type Refused,
   resultOf,
@@ -82,7 +82,6 @@ export * from "./traits/storage.js";
 export type { Timers } from "./traits/timer.js";
 export * from "./traits/transport.js";
 export { parseAddress, type SocketAddress } from "./transport/address.js";
-export type { TcpStats } from "./transport/context.js";
 export {
   MemoryNetwork,
   type MemoryNetworkOptions,
@@ -91,8 +90,8 @@ export {
   type MessageFilter,
 } from "./transport/memory.js";
 export type { Notice } from "./transport/notice.js";
-export { type ClusterKey, clusterKey, KeyFile, type KeySource } from "./transport/seal/keys.js";
-export { TcpTransport, type TcpTransportOptions } from "./transport/tcp.js";
+export type { TcpStats } from "./transport/tcp/context.js";
+export { TcpTransport, type TcpTransportOptions } from "./transport/tcp/tcp.js";
 export {
   type CredentialFiles,
   type CredentialSource,
@@ -100,5 +99,6 @@ export {
   type CredentialsOptions,
   type LoadedCredentials,
 } from "./transport/tls/credentials.js";
-export { UdpTransport, type UdpTransportOptions } from "./transport/udp.js";
-export type { UdpStats } from "./transport/udp-options.js";
+export { type ClusterKey, clusterKey, KeyFile, type KeySource } from "./transport/udp/seal/keys.js";
+export { UdpTransport, type UdpTransportOptions } from "./transport/udp/udp.js";
+export type { UdpStats } from "./transport/udp/udp-options.js";

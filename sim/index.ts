@@ -1,27 +1,29 @@
 /** The simulator: worlds in which a test decides everything, random runs, and the checkers for both. */
 
+export { Digest } from "./base/digest.js";
+export { FaultListError, type FaultMix } from "./base/fault-list.js";
+export { LogPath, LogTree } from "./base/log-tree.js";
+export * from "./base/messages.js";
+export { Random } from "./base/random.js";
+export { type Circumstances, InvariantViolation } from "./base/violation.js";
 export * from "./checkers/conduct.js";
 export * from "./checkers/history.js";
 export * from "./checkers/invariants.js";
-export * from "./checkers/linearizability.js";
+export * from "./checkers/linearizability/linearizability.js";
 export type { ConformanceCase } from "./conformance/case.js";
 export { type StoragePlace, storageConformance } from "./conformance/storage.js";
 export { type TransportPlace, transportConformance } from "./conformance/transport.js";
-export type * from "./core-under-test.js";
 export { formatFaultMix, parseFaultMix, weightsOf } from "./core-world/fault-mix.js";
 export { FAULTS, type Fault, RARER_FAULTS, USUAL_FAULTS } from "./core-world/faults.js";
 export { INJECTED_FAULTS, type InjectedCounts, type InjectedFault } from "./core-world/injected.js";
 export { type Applied, RecordingMachine, type SimMachine } from "./core-world/machine.js";
-export type { NodeSetup } from "./core-world/node-setup.js";
+export type { NodeSetup } from "./core-world/node/setup.js";
 export * from "./core-world/run.js";
 export { type SettingsOptions, settle } from "./core-world/settings.js";
 export { FailingEffect, SimNode } from "./core-world/sim-node.js";
 export { World, type WorldOptions } from "./core-world/world.js";
-export { Digest } from "./digest.js";
-export { FaultListError, type FaultMix } from "./fault-list.js";
-export { LogPath, LogTree } from "./log-tree.js";
-export * from "./messages.js";
-export { Random } from "./random.js";
+export type * from "./engines/core-under-test.js";
+export { V8Core } from "./engines/v8-core.js";
 export * from "./real-time/index.js";
 export {
   MOST_REAL_TIME_NODES as MOST_TIMEFULL_NODES,
@@ -35,5 +37,3 @@ export {
   type RealTimeRunResult as TimefullRunResult,
   runRealTime as runTimefull,
 } from "./real-time/index.js";
-export { V8Core } from "./v8-core.js";
-export { type Circumstances, InvariantViolation } from "./violation.js";

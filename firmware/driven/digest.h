@@ -1,4 +1,4 @@
-/* The digest that driven mode compares engines by: that of sim/digest.ts, two lanes of 32 bits. Not cryptographic. */
+/* The digest that driven mode compares engines by: that of sim/base/digest.ts, two lanes of 32 bits. Not cryptographic. */
 #ifndef METALRAFT_DRIVEN_DIGEST_H
 #define METALRAFT_DRIVEN_DIGEST_H
 

@@ -1,6 +1,6 @@
 /*
  * Datagrams between nodes: one core message each, little-endian, the same as the UDP transport of the TypeScript hosts
- * (host/transport/udp-frame.ts).
+ * (host/transport/udp/udp-frame.ts).
  *
  *   offset 0   u32  magic, the bytes "MRU" and 0x01
  *          4   u16  version of the format, 1

@@ -22,7 +22,7 @@ static mr_frame_answer open_frame(const uint8_t *bytes, uint32_t length, uint32_
 }
 
 int main(void) {
-  /* "raft" in a frame, as in tests/host/transport/udp.test.ts. */
+  /* "raft" in a frame, as in tests/host/transport/udp/udp.test.ts. */
   static const uint8_t known[16] = {'M', 'R', 'U', 1, 1, 0, 4, 0, 0x9f, 0x7f, 0x50, 0x81, 'r', 'a', 'f', 't'};
   uint8_t bytes[MR_FRAME_HEADER + 300];
   uint8_t message[300];

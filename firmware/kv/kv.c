@@ -5,14 +5,14 @@
 #include "bytes.h"
 #include "kv_reader.h"
 
-/* The snapshot's fields (host/session/machine.ts, host/server/store/store.ts). */
+/* The snapshot's fields (host/session/machine.ts, host/kv/store.ts). */
 #define AT_LOG_TIME 1u
 #define AT_SESSIONS 9u
 #define AT_KEYS 13u
 #define AT_STORE_VERSION 17u
 #define AT_COUNT 18u
 #define VERSION 1u
-/* Of a command with a limit (host/server/store/command.ts), and what stands for none. */
+/* Of a command with a limit (host/kv/command.ts), and what stands for none. */
 #define LIMITED_VERSION 2u
 #define NO_LIMIT UINT32_MAX
 
@@ -21,7 +21,7 @@
 #define ENVELOPE_HEAD 11u
 enum { ENVELOPE_PLAIN, ENVELOPE_REGISTER, ENVELOPE_COMMAND, ENVELOPE_KEEP_ALIVE, ENVELOPE_CLOSE, ENVELOPE_KEYED, ENVELOPE_KINDS };
 
-/* Commands, and what a transaction may ask (host/server/store/command.ts). */
+/* Commands, and what a transaction may ask (host/kv/command.ts). */
 enum { PUT, DELETE, GET, TXN };
 enum { VALUE, ABSENT, MOD_INDEX };
 #define MOST_PARTS 1024u

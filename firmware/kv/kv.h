@@ -1,5 +1,5 @@
 /*
- * A key-value store of fixed size, the one of the TypeScript hosts (host/server/store/store.ts): the same commands in the log, the
+ * A key-value store of fixed size, the one of the TypeScript hosts (host/kv/store.ts): the same commands in the log, the
  * same state, the same snapshot, byte for byte, and so the same digest.
  *
  * The state is kept as the snapshot's bytes: keys in the order of their bytes, each with its value and the index of the

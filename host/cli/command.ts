@@ -1,6 +1,6 @@
 /** The `metalraft` command, as a process. */
 
-import { survivePipes } from "./output.js";
+import { survivePipes } from "./process/output.js";
 import { runCommand } from "./program.js";
 
 survivePipes();

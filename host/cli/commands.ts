@@ -29,13 +29,13 @@ export const COMMANDS: readonly Listing[] = [
     group: RUN,
     name: "cluster",
     summary: "run a durable cluster of three processes on this machine",
-    load: async () => (await import("./cluster.js")).clusterCommand(),
+    load: async () => (await import("./cluster/cluster.js")).clusterCommand(),
   },
   {
     group: RUN,
     name: "serve",
     summary: "run one node: Raft over TCP, or UDP with boards, the log on disk, the store over HTTP",
-    load: async () => (await import("./serve.js")).serveCommand(),
+    load: async () => (await import("./serve/serve.js")).serveCommand(),
   },
   {
     group: RUN,
@@ -47,7 +47,7 @@ export const COMMANDS: readonly Listing[] = [
     group: RUN,
     name: "boards",
     summary: "run a cluster of three emulated microcontrollers, and a server that shows it",
-    load: async () => (await import("./boards.js")).boardsCommand(),
+    load: async () => (await import("./boards/boards.js")).boardsCommand(),
   },
   {
     group: RUN,
@@ -167,7 +167,7 @@ export const COMMANDS: readonly Listing[] = [
     group: ADMINISTER,
     name: "import",
     summary: "copy the keys and leases of a running etcd into the cluster",
-    load: async () => (await import("./import.js")).importCommand(),
+    load: async () => (await import("./import/import.js")).importCommand(),
   },
   {
     group: ADMINISTER,
@@ -209,7 +209,7 @@ export const COMMANDS: readonly Listing[] = [
     group: LOOK,
     name: "bench",
     summary: "measure the core, the simulator, a durable cluster, and its administration",
-    load: async () => (await import("./bench.js")).benchCommand(),
+    load: async () => (await import("./bench/bench.js")).benchCommand(),
   },
 ];
 

@@ -2,7 +2,7 @@
 /** Starts the `metalraft` command: from its bundle, which Node loads faster, or from its modules if there is none. */
 
 import { existsSync } from "node:fs";
-import { takeServerOptions } from "./engine-options.js";
+import { takeServerOptions } from "./process/engine-options.js";
 
 /** Seen from dist/host/cli/; host/tools/bundle.mjs makes it. */
 const BUNDLE = new URL("../../../build/program/main.js", import.meta.url);

@@ -2,8 +2,8 @@
 
 import { Command, CommanderError, InvalidArgumentError } from "#included/commander";
 import { COMMANDS, calledCommand, loadCommand, unloadedCommand } from "./commands.js";
-import { forgetEmptyVariables } from "./environment.js";
-import { packageVersion, sayFailure, sayJson } from "./output.js";
+import { forgetEmptyVariables } from "./process/environment.js";
+import { packageVersion, sayFailure, sayJson } from "./process/output.js";
 
 const EXAMPLES = `
 Examples:

@@ -1,6 +1,6 @@
 /** Configurations in wire form (assembly/abi/configuration.ts): who the members are. */
 
-import { expectWhole, kindOf } from "../checks.js";
+import { expectWhole, kindOf } from "../base/checks.js";
 import { Configuration, ConfigurationFlag, Member, MemberRole, PlanLimit } from "./abi.js";
 
 /** One member of a configuration. */

@@ -3,7 +3,7 @@
  * codes. Nothing here decides anything about Raft.
  */
 
-import { expectBytes } from "../checks.js";
+import { expectBytes } from "../base/checks.js";
 import { type CoreExports, Flush, MessageFormat, Node, Plan as PlanLayout, StatusCode, StatusCodeName } from "./abi.js";
 import { configurationLength, rolesIn } from "./configuration.js";
 import type { CoreInstance, Effects } from "./instance.js";

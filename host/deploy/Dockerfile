@@ -32,6 +32,6 @@ USER 1000:1000
 VOLUME /data
 # HTTP, Raft between the nodes, and metrics where --metrics-port says so.
 EXPOSE 8101 8201 9101
-# The option is explained in host/cli/engine-options.ts.
+# The option is explained in host/cli/process/engine-options.ts.
 ENTRYPOINT ["node", "--v8-pool-size=1", "/opt/metalraft/dist/host/cli/main.js"]
 CMD ["--help"]

@@ -5,7 +5,7 @@
  * A host has one node id, which its nodes use in all groups. Groups that rest cost memory and nothing else.
  */
 
-import { expectFunction, expectObject, expectWhole } from "../checks.js";
+import { expectFunction, expectObject, expectWhole } from "../base/checks.js";
 import { type CoreModule, shippedCore } from "../core/module.js";
 import type { Capacity } from "../core/plan.js";
 import { checkIdentity, TIMERS } from "../node/check-options.js";

@@ -7,7 +7,7 @@
  * until then. When no timer is armed and the cancelled ones are gone, nothing wakes the process.
  */
 
-import { kindOf } from "../checks.js";
+import { kindOf } from "../base/checks.js";
 import type { Timers } from "../traits/timer.js";
 
 export interface GroupTimersOptions {

@@ -1,4 +1,4 @@
 /** Programs written for earlier versions import the HTTP service from here; it is now in
- * host/server/http/service.ts. */
+ * host/server/http-server.ts. */
 
-export * from "../server/http/service.js";
+export * from "../server/http-server.js";

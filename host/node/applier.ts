@@ -3,8 +3,8 @@
  * reads that must see them. The core counts those commands as applied. They also wait while the machine has no state, because it loads a snapshot.
  */
 
+import type { Turns } from "../base/time-slicer.js";
 import type { AppliesInSteps, EntryPosition, StateMachine } from "../traits/machine.js";
-import type { Turns } from "./turns.js";
 
 /** More bytes of commands do not wait: then the machine has no time for other work until it has caught up. */
 const MAX_WAITING_BYTES = 64 << 20;

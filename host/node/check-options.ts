@@ -1,7 +1,7 @@
 /** Checks whether a node can be created from these options. What only its log can show is checked when it starts
  * (recovery). */
 
-import { expectFunction, expectNodeId, expectNumber, expectObject, expectTime, kindOf } from "../checks.js";
+import { expectFunction, expectNodeId, expectNumber, expectObject, expectTime, kindOf } from "../base/checks.js";
 import { MemberRole } from "../core/abi.js";
 import { encodeConfiguration, type MemberInfo } from "../core/configuration.js";
 import { SERVER_CAPACITY } from "../core/plan.js";

@@ -9,11 +9,11 @@ import type { Timers } from "../traits/timer.js";
 import type { NodeId, Transport } from "../traits/transport.js";
 import type { Applier } from "./applier.js";
 import type { Barrier } from "./barrier.js";
-import type { DiskWatch } from "./disk-watch.js";
+import type { DiskWatch } from "./disk-monitor.js";
 import { FollowerReads, type NodeTurns } from "./follower-reads.js";
 import { ReadAhead } from "./read-ahead.js";
 import type { Reads } from "./reads.js";
-import type { Snapshots } from "./snapshots.js";
+import type { Snapshots } from "./snapshot/snapshots.js";
 
 export interface EffectTargets<Result> extends NodeTurns {
   readonly instance: CoreInstance;

@@ -3,28 +3,28 @@
  * all inputs before it share one append, one message per peer and one sync.
  */
 
-import { bytesProblem, isBytes } from "../checks.js";
+import { bytesProblem, isBytes } from "../base/checks.js";
+import { reasonOf } from "../base/fs-errors.js";
+import { Turns } from "../base/time-slicer.js";
 import { EventKind, Header, MessageKind, StatusCode, TimerKind } from "../core/abi.js";
 import { encodeConfiguration } from "../core/configuration.js";
 import { CoreInstance } from "../core/instance.js";
 import { type CoreModule, shippedCore } from "../core/module.js";
 import { CoreError, CoreNode, statusName } from "../core/node.js";
 import { drawIncarnation, SERVER_CAPACITY } from "../core/plan.js";
-import { reasonOf } from "../storage/file-problem.js";
 import type { Recovered, Storage } from "../traits/storage.js";
 import type { Timers } from "../traits/timer.js";
 import type { NodeId } from "../traits/transport.js";
 import { Applier } from "./applier.js";
 import { Barrier } from "./barrier.js";
-import { Changes } from "./changes.js";
 import { checkOptions } from "./check-options.js";
 import type { NodeContext } from "./context.js";
-import { Dialing } from "./dialing.js";
-import { DiskWatch } from "./disk-watch.js";
+import { DiskWatch } from "./disk-monitor.js";
 import { makeEffects } from "./effects.js";
 import { NodeFailedError, OutcomeUnknownError, StoppedError, TooLargeError } from "./errors.js";
-import { CommittedLog } from "./fate.js";
-import { Gathering } from "./gathering.js";
+import { Changes } from "./membership/changes.js";
+import { Dialing } from "./membership/peer-sync.js";
+import { Transfers } from "./membership/transfers.js";
 import {
   DEFAULT_PROPOSAL_TIMEOUT,
   DEFAULT_TRANSFER_TIMEOUT,
@@ -33,15 +33,15 @@ import {
 } from "./options.js";
 import { expectFirst, isFromAnotherCluster, settleOwner } from "./owner.js";
 import { PendingProposals } from "./pending.js";
-import { PromiseWatch } from "./promise-watch.js";
+import { PromiseWatch } from "./promise-monitor.js";
+import { Gathering } from "./proposal-batching.js";
+import { CommittedLog } from "./proposal-outcome.js";
 import { Reads } from "./reads.js";
 import { findSnapshot, restoreCore } from "./recovery.js";
 import { refusal } from "./refusal.js";
 import { EVENT_LOOP, type Runtime } from "./runtime.js";
-import { Snapshots } from "./snapshots.js";
+import { Snapshots } from "./snapshot/snapshots.js";
 import { TermReader } from "./term-reader.js";
-import { Transfers } from "./transfers.js";
-import { Turns } from "./turns.js";
 
 /** Flushes in one turn before the event loop continues: a long backlog of applies must not starve the sockets. */
 const FLUSHES_A_TURN = 16;

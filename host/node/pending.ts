@@ -4,12 +4,12 @@
  * good. Nothing less proves that (see fate.ts).
  */
 
+import { RecentMap } from "../base/id-map.js";
 import type { EntryPosition } from "../traits/machine.js";
+import { type TimeLimit, TimeLimits } from "./deadline-queue.js";
 import { LostError, OutcomeUnknownError, type RaftError } from "./errors.js";
-import { excludes } from "./fate.js";
-import { RecentMap } from "./recent-map.js";
+import { excludes } from "./proposal-outcome.js";
 import { EVENT_LOOP, type Runtime } from "./runtime.js";
-import { type TimeLimit, TimeLimits } from "./time-limits.js";
 
 interface Pending<Result> {
   readonly resolve: (result: Result) => void;

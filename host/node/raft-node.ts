@@ -3,7 +3,7 @@
  * node/engine.ts.
  */
 
-import { kindOf } from "../checks.js";
+import { kindOf } from "../base/checks.js";
 import { Role } from "../core/abi.js";
 import type { ConfigurationInfo, MemberInfo } from "../core/configuration.js";
 import type { SnapshotInfo } from "../storage/snapshot/store.js";
@@ -16,12 +16,12 @@ import {
   type NewMember,
   type ReconfigureOptions,
   type RemovalOptions,
-} from "./membership.js";
+} from "./membership/membership.js";
 import { DEFAULT_CHANGE_TIMEOUT, type RaftNodeOptions } from "./options.js";
 import type { ReadConsistency } from "./reads.js";
 import { membersOf, type NodeReport, type NodeStatus, stalenessOf, statusOf } from "./status.js";
 
-export type { ChangeOptions, NewMember, ReconfigureOptions, RemovalOptions } from "./membership.js";
+export type { ChangeOptions, NewMember, ReconfigureOptions, RemovalOptions } from "./membership/membership.js";
 export type { NodeNotice, RaftNodeOptions, SnapshotThresholds } from "./options.js";
 export type { Progress } from "./peers.js";
 export type { ReadConsistency } from "./reads.js";

@@ -3,7 +3,6 @@
 import { StatusCode } from "../core/abi.js";
 import type { MemberInfo } from "../core/configuration.js";
 import { type CoreNode, statusName } from "../core/node.js";
-import { configurationProblem } from "./configuration-problem.js";
 import {
   BadChangeError,
   BadConfigurationError,
@@ -20,6 +19,7 @@ import {
   TransferringError,
   UnknownNodeError,
 } from "./errors.js";
+import { configurationProblem } from "./membership/configuration-problem.js";
 
 /** Errors that have the same text whichever core refused; undefined for the others. */
 export function plainRefusal(status: number): RaftError | undefined {

@@ -3,7 +3,7 @@
  * provides its own, and then nothing that a node does depends on the machine.
  */
 
-import { TURNS, type Turns } from "./turns.js";
+import { TURNS, type Turns } from "../base/time-slicer.js";
 
 export interface Runtime {
   /** Runs a task in a later turn, never at once. Tasks run in the order in which they were given. */

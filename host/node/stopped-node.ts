@@ -5,7 +5,7 @@
  * records of its own kind at its next start. A power failure at any moment leaves a folder that can be recovered again.
  */
 
-import { expectNodeId, expectText } from "../checks.js";
+import { expectNodeId, expectText } from "../base/checks.js";
 import { Entry, EntryKind, MemberRole } from "../core/abi.js";
 import {
   type ConfigurationInfo,

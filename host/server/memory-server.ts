@@ -1,26 +1,26 @@
 /** A server of one node in memory: for tests of programs that use etcd, instead of a container. */
 
-import { expectFunction, expectText, expectTime } from "../checks.js";
+import { expectFunction, expectText, expectTime } from "../base/checks.js";
 import { MemberRole } from "../core/abi.js";
+import { StoreError } from "../kv/errors.js";
+import { NO_END } from "../kv/key-range.js";
+import { KvMachine, type KvResult } from "../kv/machine.js";
 import { RaftNode } from "../node/raft-node.js";
 import { MemoryStorage } from "../storage/memory.js";
 import { MemorySnapshotStore } from "../storage/snapshot/memory.js";
 import { RealTimers } from "../timer/real.js";
 import { formatAddress } from "../transport/address.js";
-import { emptyStats } from "../transport/context.js";
 import { MemoryNetwork, MemoryTransport } from "../transport/memory.js";
+import { emptyStats } from "../transport/tcp/context.js";
+import { EtcdApi } from "./api/etcd/etcd-api.js";
 import { Passwords } from "./auth/passwords.js";
-import { EtcdApi } from "./etcd/etcd-api.js";
-import { BackupSource } from "./http/backup-source.js";
-import { formatMemberAddress, MAX_ADDRESS_BYTES } from "./http/member-address.js";
-import { KvService } from "./http/service.js";
-import { ClusterStore } from "./service/cluster-store.js";
-import { StoreError } from "./service/errors.js";
-import { NO_END } from "./service/key-range.js";
+import { BackupSource } from "./cluster/backup-source.js";
+import { formatMemberAddress, MAX_ADDRESS_BYTES } from "./cluster/member-address.js";
+import { ClusterStore } from "./cluster-store.js";
+import { KvService } from "./http-server.js";
 import { DEFAULT_HISTORY_BYTES, DEFAULT_QUOTA_BYTES } from "./service/limits.js";
 import { MAX_MESSAGE_BYTES } from "./service/message-length.js";
 import type { KeyService } from "./service/store-service.js";
-import { KvMachine, type KvResult } from "./store/machine.js";
 
 const ID = 1;
 const CLUSTER = 1n;

@@ -4,11 +4,11 @@
  */
 
 import type { IncomingHttpHeaders } from "node:http";
+import type { KvResult } from "../kv/machine.js";
 import type { RaftNode, RaftNodeOptions } from "../node/raft-node.js";
 import type { NodeId } from "../traits/transport.js";
 import type { SocketAddress } from "../transport/address.js";
-import type { AnyRequest } from "./http/message.js";
-import type { KvResult } from "./store/machine.js";
+import type { AnyRequest } from "./net/http/message.js";
 
 /** Follows requests. Each method returns undefined for a request that is not part of a recorded trace. */
 export interface Tracer {

@@ -3,7 +3,7 @@
  * nothing. You may encode and propose a command again, on any node, until its answer arrives.
  */
 
-import { expectWhole } from "../checks.js";
+import { expectWhole } from "../base/checks.js";
 import { encodeEnvelope } from "./envelope.js";
 
 export class ClientSession {

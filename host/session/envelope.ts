@@ -14,7 +14,7 @@
  * begins with this byte.
  */
 
-import { FieldReader, FieldWriter } from "./bytes.js";
+import { FieldReader, FieldWriter } from "../base/bytes.js";
 
 /** What a client sends. Sequence numbers start with 1. */
 export type Envelope =

@@ -5,8 +5,8 @@
  */
 
 import { createHash } from "node:crypto";
+import { type FieldReader, FieldWriter } from "../base/bytes.js";
 import { refused } from "./answers.js";
-import { type FieldReader, FieldWriter } from "./bytes.js";
 import { idempotencyKeyProblem, readKey } from "./envelope.js";
 import type { SessionLimits } from "./limits.js";
 import { inPieces } from "./pieces.js";

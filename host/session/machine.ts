@@ -8,10 +8,10 @@
  * A snapshot is a version byte, the log time as a u64, the sessions, the keys, and then the inner machine's snapshot.
  */
 
-import { expectObject, isBytes } from "../checks.js";
+import { FieldReader, FieldWriter } from "../base/bytes.js";
+import { expectObject, isBytes } from "../base/checks.js";
 import type { EntryPosition, RestoresInPieces, SnapshotSink, StateMachine } from "../traits/machine.js";
 import { refused, type SessionAnswer } from "./answers.js";
-import { FieldReader, FieldWriter } from "./bytes.js";
 import { decodeEnvelope, type Envelope, EnvelopeError, isEnvelope } from "./envelope.js";
 import { KeyTable } from "./key-table.js";
 import { SESSION_LIMITS, type SessionLimits } from "./limits.js";

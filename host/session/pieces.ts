@@ -1,6 +1,6 @@
 /** Writes snapshots in pieces, so that a node can do other work after each. */
 
-import type { FieldWriter } from "./bytes.js";
+import type { FieldWriter } from "../base/bytes.js";
 
 /** Size from which a piece is passed on, in bytes: small enough to be made in a moment, and large enough to be worth a
  * write. */

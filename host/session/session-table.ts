@@ -4,8 +4,8 @@
  * first.
  */
 
+import { type FieldReader, FieldWriter } from "../base/bytes.js";
 import { type Refused, refused } from "./answers.js";
-import { type FieldReader, FieldWriter } from "./bytes.js";
 import type { SessionLimits } from "./limits.js";
 import { inPieces } from "./pieces.js";
 

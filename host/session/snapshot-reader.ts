@@ -1,7 +1,7 @@
 /** Reads the snapshot of a machine with sessions from pieces, as they arrive. */
 
+import { FieldReader } from "../base/bytes.js";
 import type { SnapshotSink } from "../traits/machine.js";
-import { FieldReader } from "./bytes.js";
 
 /** The bytes are not a snapshot of a machine with sessions, or not a complete one. */
 export class SessionSnapshotError extends Error {

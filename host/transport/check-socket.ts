@@ -1,6 +1,6 @@
 /** Checks what all transports with sockets are told alike. */
 
-import { kindOf } from "../checks.js";
+import { kindOf } from "../base/checks.js";
 import { TransportError } from "../traits/transport.js";
 import { bracketProblem } from "./address.js";
 

@@ -1,7 +1,7 @@
 /** The counters that both kinds of transports have. */
 
-import type { TcpStats } from "./context.js";
-import type { UdpStats } from "./udp-options.js";
+import type { TcpStats } from "./tcp/context.js";
+import type { UdpStats } from "./udp/udp-options.js";
 
 /** Without connections there is less to count. */
 export type TransportStats = Readonly<TcpStats> | Readonly<UdpStats>;

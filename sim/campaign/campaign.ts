@@ -1,7 +1,7 @@
 /** A campaign runs as many seeds as fit the time, on several workers, each seed with its own mix of faults. */
 
 import { type CoreModule, shippedCore } from "../../host/core/module.js";
-import { V8Core } from "../v8-core.js";
+import { V8Core } from "../engines/v8-core.js";
 import { type OnProgress, runAllSeeds, type SeedsOptions } from "./all-seeds.js";
 import { coreSimulator } from "./core-simulator.js";
 import type { Failure } from "./failure.js";

@@ -1,7 +1,7 @@
 /** The simulator of the core, as campaigns use it: each seed stands for a swarm of its own. */
 
-import type { CoreUnderTest } from "../core-under-test.js";
 import { runSimulation, type SimulationResult } from "../core-world/run.js";
+import type { CoreUnderTest } from "../engines/core-under-test.js";
 import { drawTrace, formatTrace, recordRun, shrinkTrace, type Trace } from "../trace/index.js";
 import type { Broken, Simulator } from "./simulator.js";
 import { drawSwarm } from "./swarm.js";

@@ -4,9 +4,9 @@
  * earlier term on a majority that a later leader lacks. A mix here has few kinds of faults, which come often.
  */
 
+import type { Random } from "../base/random.js";
 import { type Fault, WEIGHTS, type Weights } from "../core-world/faults.js";
 import { type Membership, ROOMY_CAPACITY, type SettingsOptions, TINY_CAPACITY } from "../core-world/settings.js";
-import type { Random } from "../random.js";
 
 type Capacity = typeof TINY_CAPACITY;
 

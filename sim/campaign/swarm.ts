@@ -4,9 +4,9 @@
  * does. Some states need more than that; they have mixes of their own (mixes.ts), which a fixed share of the seeds use.
  */
 
+import { Random } from "../base/random.js";
 import { type Draw, type Fault, RARER_FAULTS, USUAL_FAULTS, WEIGHTS, type Weights } from "../core-world/faults.js";
 import { ROOMY_CAPACITY, type SettingsOptions, TINY_CAPACITY } from "../core-world/settings.js";
-import { Random } from "../random.js";
 import { drawMix, MIX_NAMES, type MixName } from "./mixes.js";
 
 /** Numbers of nodes, each as often as it appears here. A single node is rare, because little can go wrong with it. */

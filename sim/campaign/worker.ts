@@ -2,7 +2,7 @@
 
 import { parentPort, workerData } from "node:worker_threads";
 import type { CoreModule } from "../../host/core/module.js";
-import { V8Core } from "../v8-core.js";
+import { V8Core } from "../engines/v8-core.js";
 import { coreSimulator } from "./core-simulator.js";
 import { runSeeds } from "./runner.js";
 import type { SeedsTask } from "./seeds.js";

@@ -7,8 +7,8 @@
  * break it.
  */
 
-import type { LogPath } from "../log-tree.js";
-import type { Report } from "../violation.js";
+import type { LogPath } from "../base/log-tree.js";
+import type { Report } from "../base/violation.js";
 
 /**
  * Pre-Vote (thesis 9.6): a timer alone does not raise a node's term. The node first asks whether it would be elected.

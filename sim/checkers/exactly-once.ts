@@ -8,7 +8,7 @@
  */
 
 import type { SessionAnswer } from "../../host/session/answers.js";
-import type { Report } from "../violation.js";
+import type { Report } from "../base/violation.js";
 
 const RULE = "exactly once";
 

@@ -8,7 +8,7 @@
  */
 
 import * as v from "#included/valibot";
-import { reasonOf } from "../../host/storage/file-problem.js";
+import { reasonOf } from "../../host/base/fs-errors.js";
 
 /** What a key holds; null when it is absent. */
 export type Value = string | null;

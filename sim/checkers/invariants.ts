@@ -4,9 +4,9 @@
  * next step, and reports by throwing. `LogTree` itself checks the log matching property.
  */
 
-import { equalBytes } from "../bytes.js";
-import { EMPTY_LOG, LogPath, type LogTree } from "../log-tree.js";
-import type { Report } from "../violation.js";
+import { equalBytes } from "../base/bytes.js";
+import { EMPTY_LOG, LogPath, type LogTree } from "../base/log-tree.js";
+import type { Report } from "../base/violation.js";
 import { ChunksOfOneLeader, Compaction, Loyalty, PreVote, RemovedLeadersLeave, VoterChanges } from "./conduct.js";
 
 /** Election Safety: at most one node leads in a term, ever. */

@@ -2,9 +2,9 @@
 
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { say, sayJson, tell } from "../../host/cli/output.js";
-import { shellWord } from "../../host/cli/shell-word.js";
-import { reasonOf } from "../../host/storage/file-problem.js";
+import { reasonOf } from "../../host/base/fs-errors.js";
+import { say, sayJson, tell } from "../../host/cli/process/output.js";
+import { shellWord } from "../../host/cli/process/shell-word.js";
 import { type Failure, SIMULATOR_ERROR } from "../campaign/index.js";
 import { onCore } from "./core.js";
 import type { SimFlags } from "./sim-flags.js";

@@ -1,7 +1,7 @@
 /** `metalraft sim --campaign`: as many seeds as fit the time, a report, and a folder with the failures. */
 
 import type { Command } from "#included/commander";
-import { positiveNumber, wholeNumber } from "../../host/cli/flags.js";
+import { positiveNumber, wholeNumber } from "../../host/cli/flags/flags.js";
 import { type CampaignResult, MOST_JOBS, runCampaign } from "../campaign/index.js";
 import { CampaignReport } from "./campaign-report.js";
 import { moduleOf } from "./core.js";

@@ -1,8 +1,8 @@
 /** `metalraft check`: the model checker. */
 
 import { Command, InvalidArgumentError, Option } from "#included/commander";
-import { wholeNumber } from "../../host/cli/flags.js";
-import { say, sayJson, tell, UsageError } from "../../host/cli/output.js";
+import { wholeNumber } from "../../host/cli/flags/flags.js";
+import { say, sayJson, tell, UsageError } from "../../host/cli/process/output.js";
 import {
   AssumptionBroken,
   type CheckOptions,
@@ -17,7 +17,7 @@ import {
   MOST_TERM,
   MOST_UNDER_WAY,
   type Trace,
-} from "../check/index.js";
+} from "../model-check/index.js";
 import { sumChecks, WORLDS } from "./worlds.js";
 
 const EXAMPLES = `

@@ -1,11 +1,11 @@
 /** Resolves the values of `--core` and `--against`: an engine, or a file with a core. */
 
-import { UsageError } from "../../host/cli/output.js";
-import { shellWord } from "../../host/cli/shell-word.js";
+import { reasonOf } from "../../host/base/fs-errors.js";
+import { readFile } from "../../host/base/text-file.js";
+import { UsageError } from "../../host/cli/process/output.js";
+import { shellWord } from "../../host/cli/process/shell-word.js";
 import { type CoreModule, compileCore, shippedCore } from "../../host/core/module.js";
-import { reasonOf } from "../../host/storage/file-problem.js";
-import { readFile } from "../../host/storage/text-file.js";
-import { ENGINES, type OpenCore, openCore } from "../engines.js";
+import { ENGINES, type OpenCore, openCore } from "../engines/engines.js";
 import { V8Core } from "../index.js";
 
 const WASM = ".wasm";

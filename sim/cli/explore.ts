@@ -3,11 +3,11 @@
 import { spawn } from "node:child_process";
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
-import { tell, UsageError } from "../../host/cli/output.js";
-import { onStopSignals } from "../../host/cli/stop-signals.js";
+import { readFile } from "../../host/base/text-file.js";
+import { tell, UsageError } from "../../host/cli/process/output.js";
+import { onStopSignals } from "../../host/cli/process/stop-signals.js";
 import { wasmFile } from "../../host/core/wasm-file.js";
-import { PageFiles } from "../../host/server/http/page-files.js";
-import { readFile } from "../../host/storage/text-file.js";
+import { PageFiles } from "../../host/server/api/v1/page-files.js";
 import { formatTrace, type Trace } from "../trace/index.js";
 
 const HOST = "127.0.0.1";

@@ -1,6 +1,6 @@
 /** The output of `metalraft sim --host` for a run, and for a campaign. */
 
-import { tell } from "../../host/cli/output.js";
+import { tell } from "../../host/cli/process/output.js";
 import type { HostCampaignResult, HostRunResult } from "../host-world/index.js";
 
 const SECOND = 1000;

@@ -1,6 +1,6 @@
 /** `metalraft sim --host`: complete production nodes on simulated disks, in one run, a replay, or a campaign. */
 
-import { say, sayJson, tell, UsageError } from "../../host/cli/output.js";
+import { say, sayJson, tell, UsageError } from "../../host/cli/process/output.js";
 import {
   drawHostSwarm,
   FaultListError,

@@ -4,7 +4,7 @@
  */
 
 import type { Command } from "#included/commander";
-import { UsageError } from "../../host/cli/output.js";
+import { UsageError } from "../../host/cli/process/output.js";
 import type { SimFlags } from "./sim-flags.js";
 
 type Flag = keyof SimFlags;

@@ -2,8 +2,8 @@
 
 import { accessSync, constants, statSync } from "node:fs";
 import { dirname } from "node:path";
-import { UsageError } from "../../host/cli/output.js";
-import { fileProblem } from "../../host/storage/file-problem.js";
+import { fileProblem } from "../../host/base/fs-errors.js";
+import { UsageError } from "../../host/cli/process/output.js";
 
 /**
  * Call this before a run, which would be lost if its result could not be written. It changes nothing.

@@ -1,9 +1,9 @@
 /** `metalraft sim --real-time`: a random run in real time, with real timers, transports and files. */
 
 import { type Command, Option } from "#included/commander";
-import { wholeNumber } from "../../host/cli/flags.js";
-import { say, sayJson, tell, UsageError } from "../../host/cli/output.js";
-import { makeTemporaryFolder, removeTemporary } from "../../host/cli/temporary-folder.js";
+import { wholeNumber } from "../../host/cli/flags/flags.js";
+import { say, sayJson, tell, UsageError } from "../../host/cli/process/output.js";
+import { makeTemporaryFolder, removeTemporary } from "../../host/cli/process/temporary-folder.js";
 import { type FaultMix, formatFaultMix } from "../index.js";
 import {
   MOST_REAL_TIME_NODES,

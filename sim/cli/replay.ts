@@ -1,9 +1,9 @@
 /** `metalraft sim --trace`: replays a trace, draws or shrinks it, or compares it with another run. */
 
 import { existsSync } from "node:fs";
-import { say, sayJson, tell, UsageError } from "../../host/cli/output.js";
-import { shellWord } from "../../host/cli/shell-word.js";
-import type { OpenCore } from "../engines.js";
+import { say, sayJson, tell, UsageError } from "../../host/cli/process/output.js";
+import { shellWord } from "../../host/cli/process/shell-word.js";
+import type { OpenCore } from "../engines/engines.js";
 import {
   describeStep,
   drawTrace,

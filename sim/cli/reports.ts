@@ -2,10 +2,10 @@
 
 import { buffer } from "node:stream/consumers";
 import * as v from "#included/valibot";
-import { UsageError } from "../../host/cli/output.js";
-import { reasonOf } from "../../host/storage/file-problem.js";
-import { decodeText, linesOf } from "../../host/storage/text.js";
-import { readTextFile } from "../../host/storage/text-file.js";
+import { reasonOf } from "../../host/base/fs-errors.js";
+import { decodeText, linesOf } from "../../host/base/text.js";
+import { readTextFile } from "../../host/base/text-file.js";
+import { UsageError } from "../../host/cli/process/output.js";
 
 /**
  * The reports in a file, or in standard input for "-": one a line, or a single one. Lines that are no JSON objects are progress,

@@ -1,8 +1,8 @@
 /** `metalraft sim --shrink`: the shortest trace that breaks the same rule. */
 
-import { tell } from "../../host/cli/output.js";
-import { shellWord } from "../../host/cli/shell-word.js";
-import type { OpenCore } from "../engines.js";
+import { tell } from "../../host/cli/process/output.js";
+import { shellWord } from "../../host/cli/process/shell-word.js";
+import type { OpenCore } from "../engines/engines.js";
 import { drawTrace, shrinkTrace, type Trace, writeTrace } from "../trace/index.js";
 import { onCore } from "./core.js";
 

@@ -1,9 +1,9 @@
 /** `metalraft sim`: simulated runs with every check, as one run, a replay, or as many as fit the time. */
 
 import { Command } from "#included/commander";
-import { wholeNumber } from "../../host/cli/flags.js";
-import { UsageError } from "../../host/cli/output.js";
-import { ENGINES } from "../engines.js";
+import { wholeNumber } from "../../host/cli/flags/flags.js";
+import { UsageError } from "../../host/cli/process/output.js";
+import { ENGINES } from "../engines/engines.js";
 import { HOST_FAULTS } from "../host-world/index.js";
 import {
   type Fault,

@@ -1,8 +1,8 @@
 /** `metalraft sim --spec-trace`: writes a run for TLC, which checks it against the specification in docs/spec/. */
 
 import { writeFileSync } from "node:fs";
-import { tell } from "../../host/cli/output.js";
-import { shellWord } from "../../host/cli/shell-word.js";
+import { tell } from "../../host/cli/process/output.js";
+import { shellWord } from "../../host/cli/process/shell-word.js";
 import type { CoreUnderTest } from "../index.js";
 import { formatSpecTrace, recordSpecTrace } from "../spec/index.js";
 import type { Trace } from "../trace/index.js";

@@ -1,7 +1,7 @@
 /** `metalraft sim --sum`: campaigns of several machines as one. */
 
 import * as v from "#included/valibot";
-import { say, sayJson, UsageError } from "../../host/cli/output.js";
+import { say, sayJson, UsageError } from "../../host/cli/process/output.js";
 import type { CampaignResult } from "../campaign/index.js";
 import { missedProbes } from "../campaign/probes.js";
 import { addTally, emptyTally } from "../campaign/tally.js";

@@ -1,8 +1,8 @@
 /** The worlds of docs/model-checking.md, by number, and their reports as one: so that several machines can share them. */
 
 import * as v from "#included/valibot";
-import { say, sayJson, UsageError } from "../../host/cli/output.js";
-import type { CheckOptions } from "../check/index.js";
+import { say, sayJson, UsageError } from "../../host/cli/process/output.js";
+import type { CheckOptions } from "../model-check/index.js";
 import { readReports } from "./reports.js";
 
 /** Each can be searched completely, most in less than a minute. */

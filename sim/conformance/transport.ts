@@ -8,7 +8,7 @@
 
 import { deepEqual, equal, ok } from "node:assert/strict";
 import type { NodeId, Transport, TransportEvents } from "../../host/traits/transport.js";
-import { encodeAppend } from "../messages.js";
+import { encodeAppend } from "../base/messages.js";
 import type { ConformanceCase } from "./case.js";
 
 /** What connects the transports of a test. */

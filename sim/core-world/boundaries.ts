@@ -12,17 +12,17 @@
  * already checked them before.
  */
 
-import type { CoreUnderTest } from "../core-under-test.js";
-import { Random } from "../random.js";
+import { Random } from "../base/random.js";
+import type { CoreUnderTest } from "../engines/core-under-test.js";
+import { V8Core } from "../engines/v8-core.js";
 import { recordRun } from "../trace/record.js";
 import { Replay } from "../trace/replay.js";
-import type { Step, TraceStep } from "../trace/step.js";
 import type { Trace } from "../trace/trace.js";
-import { V8Core } from "../v8-core.js";
 import { EFFECT_KINDS, type EffectKind } from "./effect-gate.js";
 import { WEIGHTS, type Weights } from "./faults.js";
 import type { SimulationOptions } from "./run.js";
 import type { Settings } from "./settings.js";
+import type { Step, TraceStep } from "./step.js";
 import { judge, type Verdict } from "./verdict.js";
 import type { World } from "./world.js";
 

@@ -9,9 +9,9 @@
  */
 
 import { encodePlain } from "../../host/session/envelope.js";
+import type { Random } from "../base/random.js";
 import type { Operation } from "../checkers/history.js";
-import type { Region } from "../core-under-test.js";
-import type { Random } from "../random.js";
+import type { Region } from "../engines/core-under-test.js";
 import type { SimMachine } from "./machine.js";
 import { COMMAND_BYTES, KEYS, WRITE } from "./register-command.js";
 import type { SessionClients } from "./session-clients.js";

@@ -6,22 +6,22 @@
 
 import { EntryKind, EventKind } from "../../host/core/abi.js";
 import { type Capacity, MICRO_CAPACITY } from "../../host/core/plan.js";
+import { Digest } from "../base/digest.js";
+import { EMPTY_LOG, LogTree } from "../base/log-tree.js";
+import { voterSets } from "../base/messages.js";
+import { Random } from "../base/random.js";
+import { InvariantViolation, type Report } from "../base/violation.js";
 import { Rules } from "../checkers/invariants.js";
-import type { CoreUnderTest } from "../core-under-test.js";
-import { Digest } from "../digest.js";
-import { EMPTY_LOG, LogTree } from "../log-tree.js";
-import { voterSets } from "../messages.js";
-import { Random } from "../random.js";
-import { InvariantViolation, type Report } from "../violation.js";
+import type { CoreUnderTest } from "../engines/core-under-test.js";
 import { type Action, ActionLog } from "./action.js";
+import type { Surroundings } from "./context.js";
 import type { Disk } from "./disk.js";
 import { RecordingMachine, type SimMachine } from "./machine.js";
 import { Network } from "./network.js";
-import { NodeJudge } from "./node-judge.js";
-import { type NodeSetup, prepareDisk } from "./node-setup.js";
+import { NodeJudge } from "./node/judge.js";
+import { type NodeSetup, prepareDisk } from "./node/setup.js";
 import { OperationCounts } from "./operation-counts.js";
 import { SimNode } from "./sim-node.js";
-import type { Surroundings } from "./surroundings.js";
 
 export interface WorldOptions {
   readonly core: CoreUnderTest;

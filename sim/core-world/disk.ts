@@ -8,7 +8,7 @@
  * disk is a lost node. Reads see every write, durable or not, and may be deferred.
  */
 
-import { EMPTY_LOG, LogPath, type LogTree } from "../log-tree.js";
+import { EMPTY_LOG, LogPath, type LogTree } from "../base/log-tree.js";
 
 export const WriteKind = { HARD_STATE: 0, TRUNCATE: 1, APPEND: 2, COMPACT: 3 } as const;
 

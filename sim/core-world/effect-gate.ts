@@ -6,7 +6,7 @@
  */
 
 import { SnapshotAnswer, StorageAnswer } from "../../host/core/abi.js";
-import type { CoreEffects, Region } from "../core-under-test.js";
+import type { CoreEffects, Region } from "../engines/core-under-test.js";
 
 /** Kinds of effects: the imports of the core. */
 export const EFFECT_KINDS = [

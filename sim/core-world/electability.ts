@@ -4,7 +4,7 @@
  * different fault than a slow cluster, and is reported separately.
  */
 
-import { voterSets } from "../messages.js";
+import { voterSets } from "../base/messages.js";
 import type { SimNode } from "./sim-node.js";
 
 /** Whether some node can win an election if all messages arrive and no other node returns. */

@@ -2,7 +2,7 @@
  * Faults of the core's simulator as written on a command line, and how their factors change how often each is drawn.
  */
 
-import { type FaultMix, type FaultWords, formatFaultList, parseFaultList } from "../fault-list.js";
+import { type FaultMix, type FaultWords, formatFaultList, parseFaultList } from "../base/fault-list.js";
 import { FAULT_DRAWS, FAULTS, type Fault, USUAL_FAULTS, type Weights } from "./faults.js";
 
 const isDrawn = (fault: Fault) => FAULT_DRAWS.some((draw) => draw === fault);

@@ -5,8 +5,8 @@
  * rare paths.
  */
 
+import type { DrawCounts } from "./driver/driver.js";
 import { FAULTS, type Fault } from "./faults.js";
-import type { DrawCounts } from "./random-driver.js";
 import type { SimNode } from "./sim-node.js";
 import type { World } from "./world.js";
 

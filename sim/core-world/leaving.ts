@@ -1,8 +1,8 @@
 /** What is checked of a message when it leaves its node: that what it says is durable there, and true. */
 
 import { AppendReply, Header, MessageFlag, MessageKind, SnapshotReply } from "../../host/core/abi.js";
+import type { SimulatedNode } from "./context.js";
 import { type Envelope, kindOf } from "./network.js";
-import type { SimulatedNode } from "./surroundings.js";
 
 /**
  * Checks a message of a node. Pre-votes and their requests depend on nothing durable, but not every node may grant

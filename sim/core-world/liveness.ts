@@ -11,8 +11,8 @@
  */
 
 import { RoleName } from "../../host/core/abi.js";
-import { equalBytes } from "../bytes.js";
-import { membersOf } from "../messages.js";
+import { equalBytes } from "../base/bytes.js";
+import { membersOf } from "../base/messages.js";
 import { describeConfiguration } from "../trace/words.js";
 import { RegisterMachine } from "./clients.js";
 import { someCanBeElected } from "./electability.js";

@@ -3,8 +3,8 @@
  * crashed for good. But a cluster recovers only while it has its majorities. The operator must make sure of that.
  */
 
-import { EMPTY_LOG } from "../log-tree.js";
-import { voterSets } from "../messages.js";
+import { EMPTY_LOG } from "../base/log-tree.js";
+import { voterSets } from "../base/messages.js";
 import type { SimNode } from "./sim-node.js";
 import type { World } from "./world.js";
 

@@ -1,6 +1,6 @@
 /** State machines of simulated nodes. */
 
-import type { Region } from "../core-under-test.js";
+import type { Region } from "../engines/core-under-test.js";
 
 /** A node's state machine. It is in memory only: a crash resets it to its latest snapshot. */
 export interface SimMachine {

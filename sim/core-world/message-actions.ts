@@ -3,14 +3,14 @@
  */
 
 import { Header } from "../../host/core/abi.js";
-import { toText } from "../bytes.js";
-import type { CoreState } from "../core-under-test.js";
-import type { Step, Tap } from "../trace/step.js";
+import { toText } from "../base/bytes.js";
+import type { CoreState } from "../engines/core-under-test.js";
 import { Action } from "./action.js";
 import type { Cluster } from "./cluster.js";
 import { damage } from "./damage.js";
 import { type Envelope, isOfThisVersion, kindOf, type Link } from "./network.js";
 import type { SimNode } from "./sim-node.js";
+import type { Step, Tap } from "./step.js";
 import type { WorldCounts } from "./world-counts.js";
 
 /** The rule that a malformed message, or one of another version, does nothing. */

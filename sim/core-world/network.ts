@@ -10,7 +10,7 @@
  */
 
 import { Header, MessageFormat } from "../../host/core/abi.js";
-import type { Region } from "../core-under-test.js";
+import type { Region } from "../engines/core-under-test.js";
 
 /** A message under way, or one that must still wait before it may leave. */
 export interface Envelope extends Region {

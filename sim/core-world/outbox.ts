@@ -3,10 +3,10 @@
  * durable. Each is checked when it leaves.
  */
 
-import type { Region } from "../core-under-test.js";
+import type { Region } from "../engines/core-under-test.js";
+import type { SimulatedNode } from "./context.js";
 import { judgeLeaving } from "./leaving.js";
 import type { Envelope } from "./network.js";
-import type { SimulatedNode } from "./surroundings.js";
 
 export class Outbox {
   /** Messages that wait for writes to become durable, oldest first. */

@@ -1,13 +1,13 @@
 /** One simulated run: a world, random actions, every rule on, and a summary that is the same for the same seed. */
 
 import { EventKindName } from "../../host/core/abi.js";
-import type { CoreUnderTest } from "../core-under-test.js";
-import type { Tap } from "../trace/step.js";
-import { V8Core } from "../v8-core.js";
+import type { CoreUnderTest } from "../engines/core-under-test.js";
+import { V8Core } from "../engines/v8-core.js";
+import { type DrawCounts, RandomDriver } from "./driver/driver.js";
 import type { Fault } from "./faults.js";
 import { type InjectedCounts, injectedIn } from "./injected.js";
-import { type DrawCounts, RandomDriver } from "./random-driver.js";
 import { type Membership, type OpenRun, openRun, type SettingsOptions, settle } from "./settings.js";
+import type { Tap } from "./step.js";
 import { judge, type Verdict } from "./verdict.js";
 
 export {

@@ -8,15 +8,15 @@
 import type { SessionAnswer } from "../../host/session/answers.js";
 import { ClientSession } from "../../host/session/client.js";
 import { encodeEnvelope } from "../../host/session/envelope.js";
+import type { Random } from "../base/random.js";
+import type { Report } from "../base/violation.js";
 import { ExactlyOnce } from "../checkers/exactly-once.js";
 import type { Operation } from "../checkers/history.js";
-import type { Random } from "../random.js";
-import type { Step } from "../trace/step.js";
-import type { Report } from "../violation.js";
 import { COMMAND_BYTES, KEYS, WRITE } from "./register-command.js";
 import { type Attempt, SessionAttempts } from "./session-attempts.js";
 import { type Command, SessionCommands } from "./session-commands.js";
 import type { SimNode } from "./sim-node.js";
+import type { Step } from "./step.js";
 
 /** Number of clients in a run: more than the maximum number of sessions. */
 const CLIENTS = 8;

@@ -7,9 +7,9 @@ import { decodeEnvelope, type Envelope, isEnvelope } from "../../host/session/en
 import { SESSION_LIMITS, type SessionLimits } from "../../host/session/limits.js";
 import { type InnerMachine, type ResultCodec, SessionMachine } from "../../host/session/machine.js";
 import type { EntryPosition } from "../../host/traits/machine.js";
-import { joinBytes } from "../bytes.js";
+import { joinBytes } from "../base/bytes.js";
 import type { CommandName } from "../checkers/exactly-once.js";
-import type { Region } from "../core-under-test.js";
+import type { Region } from "../engines/core-under-test.js";
 import { type Clients, RegisterMachine } from "./clients.js";
 import type { SessionClients } from "./session-clients.js";
 

@@ -6,8 +6,8 @@
 import { ConfigurationFlag, EntryFrame, MemberRole, MessageFormat } from "../../host/core/abi.js";
 import { encodeConfiguration } from "../../host/core/configuration.js";
 import type { Capacity } from "../../host/core/plan.js";
-import type { CoreUnderTest } from "../core-under-test.js";
-import { Random } from "../random.js";
+import { Random } from "../base/random.js";
+import type { CoreUnderTest } from "../engines/core-under-test.js";
 import { Clients, RegisterMachine } from "./clients.js";
 import { type Draw, type Fault, RARER_FAULTS, USUAL_FAULTS, WEIGHTS, type Weights } from "./faults.js";
 import { SessionClients } from "./session-clients.js";

@@ -5,21 +5,21 @@
 
 import { Header, MessageFlag, MessageKind, Role, StatusCode } from "../../host/core/abi.js";
 import type { Plan } from "../../host/core/plan.js";
-import type { NodeUnderTest } from "../core-under-test.js";
-import { voterSets } from "../messages.js";
+import { voterSets } from "../base/messages.js";
+import type { NodeUnderTest } from "../engines/core-under-test.js";
+import type { Surroundings } from "./context.js";
 import { Disk } from "./disk.js";
 import { EffectGate } from "./effect-gate.js";
 import type { SimMachine } from "./machine.js";
 import { type Envelope, kindOf } from "./network.js";
-import { NodeCounts } from "./node-counts.js";
-import { type FailingEffect, NodeEffects, UNARMED } from "./node-effects.js";
-import { NodeLog } from "./node-log.js";
-import { NodeReads } from "./node-reads.js";
-import { NodeSnapshots } from "./node-snapshots.js";
+import { NodeCounts } from "./node/counts.js";
+import { type FailingEffect, NodeEffects, UNARMED } from "./node/effects.js";
+import { NodeLog } from "./node/log.js";
+import { NodeReads } from "./node/reads.js";
+import { NodeSnapshots } from "./node/snapshots.js";
 import { Outbox } from "./outbox.js";
-import type { Surroundings } from "./surroundings.js";
 
-export { FailingEffect, TIMER_KINDS, UNARMED } from "./node-effects.js";
+export { FailingEffect, TIMER_KINDS, UNARMED } from "./node/effects.js";
 
 /** Capacity for reads and heartbeat rounds between two restarts: more than any run needs. */
 const LIFE = 2 ** 32;

@@ -1,7 +1,7 @@
 /** The verdict on a run or a replay: the rules during it, then liveness, then what the clients observed. */
 
-import { type CheckResult, checkLinearizable } from "../checkers/linearizability.js";
-import { InvariantViolation } from "../violation.js";
+import { InvariantViolation } from "../base/violation.js";
+import { type CheckResult, checkLinearizable } from "../checkers/linearizability/linearizability.js";
 import { type Recovery, recover } from "./liveness.js";
 import type { OpenRun, Settings } from "./settings.js";
 import type { World } from "./world.js";

@@ -9,13 +9,13 @@
  */
 
 import { ReadKind, StatusCode, type TimerKind } from "../../host/core/abi.js";
-import { toText } from "../bytes.js";
-import type { Step, Tap } from "../trace/step.js";
+import { toText } from "../base/bytes.js";
 import { Action } from "./action.js";
 import { Cluster } from "./cluster.js";
 import { MessageActions } from "./message-actions.js";
 import type { Envelope, Hindrance, Link } from "./network.js";
 import { type FailingEffect, type SimNode, UNARMED } from "./sim-node.js";
+import type { Step, Tap } from "./step.js";
 import { WorldCounts } from "./world-counts.js";
 
 export { DEFAULT_CLUSTER, type WorldOptions } from "./cluster.js";

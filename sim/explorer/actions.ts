@@ -1,11 +1,11 @@
 /** What a person can do to a cluster, and the steps that it comes to. */
 
 import { ReadKind, Role, TimerKind } from "../../host/core/abi.js";
-import { toText } from "../bytes.js";
+import { toText } from "../base/bytes.js";
 import { kindOf } from "../core-world/network.js";
 import { COMMAND_BYTES, KEYS } from "../core-world/register-command.js";
 import { UNARMED } from "../core-world/sim-node.js";
-import type { Step } from "../trace/step.js";
+import type { Step } from "../core-world/step.js";
 import { MessageColumn } from "./history.js";
 import type { Line } from "./line.js";
 import type { Wish } from "./operator.js";

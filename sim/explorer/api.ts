@@ -1,8 +1,8 @@
 /** What a page can ask of the worker that runs the world. */
 
 import type { CoreModule } from "../../host/core/module.js";
+import { WasmCore } from "../engines/wasm-core.js";
 import { formatTrace, parseTrace } from "../trace/trace.js";
-import { WasmCore } from "../wasm-core.js";
 import type { Action } from "./actions.js";
 import { Moment } from "./history.js";
 import { type Overview, overviewOf } from "./overview.js";

@@ -6,7 +6,7 @@
 import type { Envelope } from "../core-world/network.js";
 import { kindOf } from "../core-world/network.js";
 import { type SimNode, TIMER_KINDS, UNARMED } from "../core-world/sim-node.js";
-import type { Step } from "../trace/step.js";
+import type { Step } from "../core-world/step.js";
 import { MessageColumn, Moment, NodeColumn } from "./history.js";
 import type { Line } from "./line.js";
 import { nextChange } from "./operator.js";

@@ -2,8 +2,8 @@
 
 import { EntryKind } from "../../host/core/abi.js";
 import { decodeEnvelope, isEnvelope } from "../../host/session/envelope.js";
+import type { LogTree } from "../base/log-tree.js";
 import { COMMAND_BYTES, KEYS, WRITE } from "../core-world/register-command.js";
-import type { LogTree } from "../log-tree.js";
 
 /** Requests are numbered from 1 on; a text of four letters is a larger number than any of them. */
 const MOST_REQUESTS = 1 << 24;

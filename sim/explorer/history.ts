@@ -6,7 +6,7 @@
  * Entries are named by their ids in the world's tree of all logs, which only grows.
  */
 
-import type { TraceStep } from "../trace/step.js";
+import type { TraceStep } from "../core-world/step.js";
 import type { Wish } from "./operator.js";
 import { Table } from "./table.js";
 

@@ -3,15 +3,15 @@
  * the same steps up to the place from where it is to go on differently.
  */
 
-import { checkLinearizable } from "../checkers/linearizability.js";
-import type { CoreUnderTest } from "../core-under-test.js";
+import { InvariantViolation } from "../base/violation.js";
+import { checkLinearizable } from "../checkers/linearizability/linearizability.js";
 import { recover } from "../core-world/liveness.js";
 import type { OpenRun, Settings } from "../core-world/settings.js";
+import type { Step, TraceStep } from "../core-world/step.js";
 import { LINEARIZABILITY } from "../core-world/verdict.js";
 import type { World } from "../core-world/world.js";
+import type { CoreUnderTest } from "../engines/core-under-test.js";
 import { Replay } from "../trace/replay.js";
-import type { Step, TraceStep } from "../trace/step.js";
-import { InvariantViolation } from "../violation.js";
 import type { History } from "./history.js";
 import type { Wish } from "./operator.js";
 import { Recorder } from "./recorder.js";

@@ -1,7 +1,7 @@
 /** Who belongs to the cluster at a position, as whoever leads has it. */
 
 import { MemberRole, Role } from "../../host/core/abi.js";
-import { membersOf } from "../messages.js";
+import { membersOf } from "../base/messages.js";
 import { NodeBit, NodeColumn } from "./history.js";
 import type { Line } from "./line.js";
 

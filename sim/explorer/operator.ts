@@ -5,12 +5,12 @@
 
 import { MemberRole } from "../../host/core/abi.js";
 import { decodeConfiguration, encodeConfiguration } from "../../host/core/configuration.js";
-import { planChange, rolesOf, withLearners } from "../../host/node/change-plan.js";
-import { toText } from "../bytes.js";
+import { planChange, rolesOf, withLearners } from "../../host/node/membership/change-plan.js";
+import { toText } from "../base/bytes.js";
 import { mayAskFor } from "../core-world/lost-disks.js";
 import type { SimNode } from "../core-world/sim-node.js";
+import type { Step } from "../core-world/step.js";
 import type { World } from "../core-world/world.js";
-import type { Step } from "../trace/step.js";
 
 /** The members that are wanted. */
 export interface Wish {

@@ -1,6 +1,6 @@
 /** Text that fits into a link: compressed, in characters that need no escape there. */
 
-import { toBytes, toText } from "../bytes.js";
+import { toBytes, toText } from "../base/bytes.js";
 
 async function through(bytes: Uint8Array, stream: CompressionStream | DecompressionStream): Promise<Uint8Array> {
   const piped = new Blob([bytes as Uint8Array<ArrayBuffer>]).stream().pipeThrough(stream);

@@ -1,13 +1,13 @@
 /** Listens to a run, and writes down what is to be known of each position. The run does not notice. */
 
 import { Header, MemberRole, MessageKind, TimerKind } from "../../host/core/abi.js";
+import { EMPTY_LOG } from "../base/log-tree.js";
+import { membersOf } from "../base/messages.js";
 import type { Envelope, MessageWatcher } from "../core-world/network.js";
 import { kindOf } from "../core-world/network.js";
 import { type SimNode, UNARMED } from "../core-world/sim-node.js";
+import type { Step, Tap } from "../core-world/step.js";
 import type { World } from "../core-world/world.js";
-import { EMPTY_LOG } from "../log-tree.js";
-import { membersOf } from "../messages.js";
-import type { Step, Tap } from "../trace/step.js";
 import { Fate, History, LIST_EVERY, LinkState, MessageColumn, Moment, NodeBit, NodeColumn } from "./history.js";
 import { STEP_TICKS } from "./scene.js";
 import { Table } from "./table.js";

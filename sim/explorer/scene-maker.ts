@@ -1,8 +1,8 @@
 /** Draws up the scene of a position from a run's history. */
 
 import { EntryKind, MemberRole, MessageKind, StatusCodeName } from "../../host/core/abi.js";
+import { EMPTY_LOG } from "../base/log-tree.js";
 import { UNARMED } from "../core-world/sim-node.js";
-import { EMPTY_LOG } from "../log-tree.js";
 import { latencyOf } from "./director.js";
 import { entryText } from "./entry-text.js";
 import { Fate, type History, LinkState, MessageColumn, Moment, NodeBit, NodeColumn } from "./history.js";

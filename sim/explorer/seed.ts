@@ -1,9 +1,9 @@
 /** Runs of the simulator's random driver, as `metalraft sim --seed` takes them. */
 
-import type { CoreUnderTest } from "../core-under-test.js";
+import { RandomDriver } from "../core-world/driver/driver.js";
 import { parseFaultMix, weightsOf } from "../core-world/fault-mix.js";
-import { RandomDriver } from "../core-world/random-driver.js";
 import { openRun, type SettingsOptions, settle } from "../core-world/settings.js";
+import type { CoreUnderTest } from "../engines/core-under-test.js";
 import { Line } from "./line.js";
 
 /** What a run follows from, as the command's flags have it. */

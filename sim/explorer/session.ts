@@ -3,8 +3,8 @@
  * done at the end of a run goes on with it; what is done earlier begins another one.
  */
 
-import type { CoreUnderTest } from "../core-under-test.js";
 import type { SimNode } from "../core-world/sim-node.js";
+import type { CoreUnderTest } from "../engines/core-under-test.js";
 import { CHANGED } from "../trace/json-lines.js";
 import type { Trace } from "../trace/trace.js";
 import { type Action, remarkOn, stepsOf } from "./actions.js";

@@ -1,6 +1,6 @@
 /** The worlds that people steer: times that an eye can follow, and room for two more nodes than there are members. */
 
-import { expectWhole } from "../../host/checks.js";
+import { expectWhole } from "../../host/base/checks.js";
 import type { Capacity } from "../../host/core/plan.js";
 import { WEIGHTS } from "../core-world/faults.js";
 import type { Settings } from "../core-world/settings.js";

@@ -1,7 +1,7 @@
 /** What a node's state machine holds, told from its log. */
 
 import { EntryKind } from "../../host/core/abi.js";
-import { EMPTY_LOG } from "../log-tree.js";
+import { EMPTY_LOG } from "../base/log-tree.js";
 import { entryText } from "./entry-text.js";
 import type { Line } from "./line.js";
 

@@ -1,8 +1,8 @@
 /** Steps as sentences: what happened, to whom. */
 
 import { MessageKind, TimerKind } from "../../host/core/abi.js";
-import { toBytes } from "../bytes.js";
-import type { Step } from "../trace/step.js";
+import { toBytes } from "../base/bytes.js";
+import type { Step } from "../core-world/step.js";
 import { describeConfiguration, describeStep } from "../trace/words.js";
 import { describeCommand, keyName } from "./entry-text.js";
 import { Fate, type History, MessageColumn, Moment } from "./history.js";

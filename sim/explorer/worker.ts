@@ -2,7 +2,7 @@
 
 import { sha256 } from "@noble/hashes/sha2.js";
 import { bytesToHex } from "@noble/hashes/utils.js";
-import { reasonOf } from "../../host/storage/file-problem.js";
+import { reasonOf } from "../../host/base/fs-errors.js";
 import { Api } from "./api.js";
 import type { Call, Reply } from "./rpc.js";
 

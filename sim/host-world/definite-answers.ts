@@ -6,7 +6,7 @@
 
 import { Node as NodeLayout } from "../../host/core/abi.js";
 import { LostError } from "../../host/node/errors.js";
-import type { SimulatedHost, Surroundings } from "./surroundings.js";
+import type { SimulatedHost, Surroundings } from "./context.js";
 
 /** Sends a request to a running node for one entry of its log, and checks the answer. */
 export async function judgeLoss<T>(world: Surroundings, host: SimulatedHost, ask: () => Promise<T>): Promise<T> {

@@ -10,17 +10,17 @@ import type { MemberInfo } from "../../host/core/configuration.js";
 import { StoppedNode, type StoppedState } from "../../host/node/stopped-node.js";
 import type { FileSystem, FolderLock } from "../../host/storage/wal/file-system.js";
 import { WalStorage } from "../../host/storage/wal/wal.js";
-import { shuffled } from "../random.js";
-import { Era } from "./era.js";
+import { shuffled } from "../base/random.js";
+import type { SimulatedHost, Surroundings } from "./context.js";
 import { describeError, isSimulated, objectionToMessage } from "./errors.js";
 import { EventLabel } from "./event-queue.js";
 import { FOLDER } from "./folder.js";
+import { Era } from "./generation.js";
+import { Life } from "./incarnation.js";
 import { JudgedStorage } from "./judged-storage.js";
-import { Life } from "./life.js";
 import { Mount } from "./mount.js";
 import { addressOf } from "./network.js";
 import type { Stream } from "./stream.js";
-import type { SimulatedHost, Surroundings } from "./surroundings.js";
 
 /** ms between two attempts of the operator. */
 const PAUSE = 200;

@@ -3,7 +3,7 @@
  * a rate (below, times a factor that a run may choose), and a counter.
  */
 
-import { type FaultMix, type FaultWords, formatFaultList, parseFaultList } from "../fault-list.js";
+import { type FaultMix, type FaultWords, formatFaultList, parseFaultList } from "../base/fault-list.js";
 import type { EventQueue } from "./event-queue.js";
 import { CHAOS, type ChaosFault, HOST_FAULTS, type HostFault } from "./fault-kinds.js";
 import type { Place, Script } from "./script.js";

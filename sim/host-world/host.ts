@@ -7,16 +7,16 @@
 import { Node as NodeLayout, Role } from "../../host/core/abi.js";
 import { NodeFailedError } from "../../host/node/errors.js";
 import { StorageError } from "../../host/traits/storage.js";
-import type { Era } from "./era.js";
+import type { Ending, Running, SimulatedHost, Surroundings } from "./context.js";
 import { describeError, isSimulated, objectionToMessage } from "./errors.js";
 import { EventLabel } from "./event-queue.js";
 import { FOLDER } from "./folder.js";
+import type { Era } from "./generation.js";
+import type { Life } from "./incarnation.js";
 import { SnapshotRecord } from "./judged-snapshots.js";
-import type { Life } from "./life.js";
 import { type Finding, LogRecord } from "./log-record.js";
 import { makeRunning } from "./running.js";
 import { mostDrift } from "./settings.js";
-import type { Ending, Running, SimulatedHost, Surroundings } from "./surroundings.js";
 import { Volume } from "./volume.js";
 import { Votes } from "./votes.js";
 

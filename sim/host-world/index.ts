@@ -1,6 +1,6 @@
 /** The host world: whole production nodes on simulated disks. */
 
-export { FaultListError } from "../fault-list.js";
+export { FaultListError } from "../base/fault-list.js";
 export { type HostCampaignResult, runHostCampaign } from "./campaign.js";
 export { drawHostTrace } from "./diagram.js";
 export { formatHostFaults, HOST_FAULTS, parseHostFaults } from "./faults.js";

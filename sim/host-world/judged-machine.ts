@@ -5,7 +5,7 @@
  */
 
 import { createHash } from "node:crypto";
-import type { KvEntry, KvMachine, KvResult } from "../../host/server/store/machine.js";
+import type { KvEntry, KvMachine, KvResult } from "../../host/kv/machine.js";
 import { WholeSnapshot } from "../../host/session/snapshot-reader.js";
 import type {
   AppliesInSteps,

@@ -1,11 +1,11 @@
 /** The network between nodes: messages take time, overtake each other, get lost, arrive twice, and meet cut links. */
 
 import type { NodeId, Transport, TransportEvents } from "../../host/traits/transport.js";
-import type { Digest } from "../digest.js";
-import { describeMessage } from "../messages.js";
+import type { Digest } from "../base/digest.js";
+import { describeMessage } from "../base/messages.js";
 import { EventLabel, type EventQueue } from "./event-queue.js";
 import type { Faults } from "./faults.js";
-import type { Life } from "./life.js";
+import type { Life } from "./incarnation.js";
 import type { Place } from "./script.js";
 import type { Stream } from "./stream.js";
 

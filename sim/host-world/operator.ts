@@ -5,11 +5,11 @@
  */
 
 import { MemberRole } from "../../host/core/abi.js";
+import type { Running, SimulatedHost, Surroundings } from "./context.js";
 import { judgeLoss } from "./definite-answers.js";
 import { Disaster } from "./disaster.js";
 import { EventLabel } from "./event-queue.js";
 import { addressOf } from "./network.js";
-import type { Running, SimulatedHost, Surroundings } from "./surroundings.js";
 
 /** ms between two checks of a change in progress. */
 const PAUSE = 150;

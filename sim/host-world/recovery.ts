@@ -5,8 +5,8 @@
  */
 
 import type { Operation } from "../checkers/history.js";
-import { checkLinearizable } from "../checkers/linearizability.js";
-import type { Era } from "./era.js";
+import { checkLinearizable } from "../checkers/linearizability/linearizability.js";
+import type { Era } from "./generation.js";
 import type { Host } from "./host.js";
 import type { HostWorld } from "./world.js";
 

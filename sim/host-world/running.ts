@@ -3,21 +3,21 @@
 
 import { EventKind, Header } from "../../host/core/abi.js";
 import { CoreInstance } from "../../host/core/instance.js";
+import { KvMachine, type KvResult } from "../../host/kv/machine.js";
 import { RaftNode } from "../../host/node/raft-node.js";
-import { KvMachine, type KvResult } from "../../host/server/store/machine.js";
 import { DiskSnapshotStore } from "../../host/storage/snapshot/disk.js";
 import { WalStorage } from "../../host/storage/wal/wal.js";
 import { Contacts } from "./contacts.js";
+import type { Place, Running, Surroundings } from "./context.js";
 import { FOLDER } from "./folder.js";
+import { Life } from "./incarnation.js";
 import { JudgedMachine, LargeJudgedMachine } from "./judged-machine.js";
 import { JudgedSnapshots } from "./judged-snapshots.js";
 import { JudgedStorage } from "./judged-storage.js";
-import { Life } from "./life.js";
 import type { Finding } from "./log-record.js";
 import { Mount } from "./mount.js";
 import { SimTransport } from "./network.js";
 import { StoreSide } from "./store-side.js";
-import type { Place, Running, Surroundings } from "./surroundings.js";
 
 const ALL_EVENTS = 2 ** EventKind.COUNT - 1;
 

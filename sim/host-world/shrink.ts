@@ -5,7 +5,7 @@
  */
 
 import { type CoreModule, shippedCore } from "../../host/core/module.js";
-import { answerLater, DeltaDebugging, type Search, type Shrunk } from "../delta-debugging.js";
+import { answerLater, DeltaDebugging, type Search, type Shrunk } from "../base/delta-debugging.js";
 import { TraceError } from "../trace/json-lines.js";
 import { replayHostTrace } from "./replay.js";
 import type { Injection } from "./script.js";

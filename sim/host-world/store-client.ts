@@ -3,15 +3,15 @@
  * and watches, on one node after the other. What it receives is compared with the record of all nodes.
  */
 
-import { NO_END } from "../../host/server/service/key-range.js";
-import type { WatchMessage } from "../../host/server/service/types.js";
-import type { KvResult } from "../../host/server/store/machine.js";
-import { REQUEST_LEVEL, type StoreRequest } from "../../host/server/store/request.js";
+import { NO_END } from "../../host/kv/key-range.js";
+import type { KvResult } from "../../host/kv/machine.js";
+import { REQUEST_LEVEL, type StoreRequest } from "../../host/kv/request.js";
+import type { WatchMessage } from "../../host/kv/types.js";
+import type { Surroundings } from "./context.js";
 import { mostDrift } from "./settings.js";
 import { changeText, type StoreRecord } from "./store-record.js";
 import type { StoreSide } from "./store-side.js";
 import type { Stream } from "./stream.js";
-import type { Surroundings } from "./surroundings.js";
 import { bytesOf } from "./values.js";
 
 /** Lifetime of a lease in seconds, and average ms between two renewals. */

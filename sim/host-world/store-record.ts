@@ -3,8 +3,8 @@
  * first node applied them, and when leases end. Watches and leases are checked against it.
  */
 
-import type { KeySpace } from "../../host/server/store/key-space.js";
-import { FIRST_REVISION } from "../../host/server/store/revisions.js";
+import type { KeySpace } from "../../host/kv/key-space.js";
+import { FIRST_REVISION } from "../../host/kv/mvcc/revisions.js";
 import type { Judge } from "./judged-machine.js";
 
 export class StoreRecord {

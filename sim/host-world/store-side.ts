@@ -3,14 +3,14 @@
  * together with its usual state machine.
  */
 
-import { Turns } from "../../host/node/turns.js";
-import { LEASE_TICK_MS, LeaseKeeper } from "../../host/server/service/lease-keeper.js";
-import { WatchHub } from "../../host/server/service/watch-hub.js";
-import { KeyWatchStream } from "../../host/server/service/watch-stream.js";
-import type { KvMachine, KvResult } from "../../host/server/store/machine.js";
-import { encodeRequest, type StoreRequest } from "../../host/server/store/request.js";
+import { Turns } from "../../host/base/time-slicer.js";
+import type { KvMachine, KvResult } from "../../host/kv/machine.js";
+import { encodeRequest, type StoreRequest } from "../../host/kv/request.js";
+import { LEASE_TICK_MS, LeaseKeeper } from "../../host/server/service/lease/lessor.js";
+import { WatchHub } from "../../host/server/service/watch/watch-hub.js";
+import { KeyWatchStream } from "../../host/server/service/watch/watch-stream.js";
 import { encodeEnvelope } from "../../host/session/envelope.js";
-import type { Life } from "./life.js";
+import type { Life } from "./incarnation.js";
 import type { StoreRecord } from "./store-record.js";
 
 export interface StoreSideOptions {

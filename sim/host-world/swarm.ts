@@ -2,7 +2,7 @@
  * behaviour. */
 
 import { SESSION_LIMITS } from "../../host/session/limits.js";
-import { Random } from "../random.js";
+import { Random } from "../base/random.js";
 import { HOST_FAULTS, type HostFault } from "./faults.js";
 import { HOST_CAPACITY, type HostSettings } from "./settings.js";
 

@@ -5,8 +5,8 @@
 
 import { writeFileSync } from "node:fs";
 import * as v from "#included/valibot";
-import { linesOf } from "../../host/storage/text.js";
-import { FaultListError } from "../fault-list.js";
+import { linesOf } from "../../host/base/text.js";
+import { FaultListError } from "../base/fault-list.js";
 import {
   capacitySchema,
   digest,

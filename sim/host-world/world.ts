@@ -12,12 +12,13 @@
 
 import { EventKind, EventKindName } from "../../host/core/abi.js";
 import { type CoreModule, shippedCore } from "../../host/core/module.js";
-import { Digest } from "../digest.js";
+import { Digest } from "../base/digest.js";
 import { Chaos } from "./chaos.js";
 import { Client } from "./clients.js";
-import { Era } from "./era.js";
+import type { Surroundings, Within } from "./context.js";
 import { EventLabel, EventQueue, type SimEvent } from "./event-queue.js";
 import { Faults } from "./faults.js";
+import { Era } from "./generation.js";
 import { Host } from "./host.js";
 import { Applications } from "./judged-machine.js";
 import { Network } from "./network.js";
@@ -27,7 +28,6 @@ import type { HostSettings } from "./settings.js";
 import { StoreClient } from "./store-client.js";
 import { StoreRecord } from "./store-record.js";
 import { Stream } from "./stream.js";
-import type { Surroundings, Within } from "./surroundings.js";
 
 const MICROSECONDS = 1000;
 /** Number of events in a report. */

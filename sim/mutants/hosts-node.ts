@@ -4,18 +4,18 @@ import type { HostMutant } from "./mutant.js";
 
 const BARRIER = "host/node/barrier.ts";
 const CORE_NODE = "host/core/node.ts";
-const DIALING = "host/node/dialing.ts";
+const DIALING = "host/node/membership/peer-sync.ts";
 const EFFECTS = "host/node/effects.ts";
 const PENDING = "host/node/pending.ts";
 const RECOVERY = "host/node/recovery.ts";
-const SNAPSHOTS = "host/node/snapshots.ts";
+const SNAPSHOTS = "host/node/snapshot/snapshots.ts";
 const STOPPED_NODE = "host/node/stopped-node.ts";
 const SESSION_TABLE = "host/session/session-table.ts";
 
 const ANSWERS = "tests/host/node/answers.test.ts";
 const GUARDS = "tests/host/node/guards.test.ts";
 const BARRIER_TESTS = ["tests/host/node/barrier.test.ts", "tests/host/node/durability.test.ts"];
-const CRASH_TESTS = ["tests/host/node/crash.test.ts", "tests/host/node/snapshots.test.ts"];
+const CRASH_TESTS = ["tests/host/node/crash.test.ts", "tests/host/node/snapshot/snapshots.test.ts"];
 const NODE_TESTS = ["tests/host/node/node.test.ts", "tests/host/node/parts.test.ts", "tests/host/node/crash.test.ts"];
 const READ_TESTS = ["tests/host/node/reads.test.ts", "tests/host/node/parts.test.ts", "tests/host/node/node.test.ts"];
 const STOPPED_TESTS = ["tests/host/node/stopped-node.test.ts"];
@@ -137,7 +137,7 @@ export const NODE_MUTANTS: readonly HostMutant[] = [
   {
     name: "change-lost-when-truncated",
     rule: "A change of membership is lost only when what is committed proves it, not when this node's log loses it.",
-    file: "host/node/changes.ts",
+    file: "host/node/membership/changes.ts",
     text: "    const fate = waiting.committed ?",
     instead: `    const isGone = this.#context.core.configurationIndex < waiting.index;
     const fate = isGone ? "lost" : waiting.committed ?`,
@@ -157,7 +157,7 @@ export const NODE_MUTANTS: readonly HostMutant[] = [
     file: SNAPSHOTS,
     text: "    if (core.configurationIndex > core.applied) return;\n",
     instead: "",
-    tests: [...CRASH_TESTS, "tests/host/node/membership.test.ts"],
+    tests: [...CRASH_TESTS, "tests/host/node/membership/membership.test.ts"],
   },
   {
     name: "machine-not-restored-from-the-leaders-snapshot",
@@ -194,7 +194,7 @@ export const NODE_MUTANTS: readonly HostMutant[] = [
   {
     name: "chunks-of-an-incoming-snapshot-mixed",
     rule: "A chunk is written only after the one before it.",
-    file: "host/node/incoming.ts",
+    file: "host/node/snapshot/receiver.ts",
     text: "transfer.index !== index || transfer.offset !== offset || ",
     instead: "",
     tests: [...CRASH_TESTS, GUARDS],
@@ -249,23 +249,23 @@ export const NODE_MUTANTS: readonly HostMutant[] = [
   {
     name: "corrupted-frames-delivered",
     rule: "A frame whose checksum is wrong is not delivered.",
-    file: "host/transport/frame.ts",
+    file: "host/transport/tcp/frame.ts",
     text: "    if (stated !== computed) {",
     instead: "    if (stated < 0) {",
-    tests: ["tests/host/transport/frame.test.ts"],
+    tests: ["tests/host/transport/tcp/frame.test.ts"],
   },
   {
     name: "strangers-messages-delivered",
     rule: "Nothing is believed before the hello.",
-    file: "host/transport/connection.ts",
+    file: "host/transport/tcp/connection.ts",
     text: "if (known && kind === FRAME_KIND.message) {",
     instead: "if (kind === FRAME_KIND.message) {",
-    tests: ["tests/host/transport/tcp-hostile.test.ts", "tests/host/transport/connection.test.ts"],
+    tests: ["tests/host/transport/tcp/tcp-hostile.test.ts", "tests/host/transport/tcp/connection.test.ts"],
   },
   {
     name: "each-keeps-what-it-dialled",
     rule: "Of two connections that crossed, both nodes keep the same.",
-    file: "host/transport/survivor.ts",
+    file: "host/transport/tcp/tie-break.ts",
     text: "return later.dialled === ownIsLower;",
     instead: "return later.dialled;",
     tests: ["tests/host/transport"],
@@ -273,7 +273,7 @@ export const NODE_MUTANTS: readonly HostMutant[] = [
   {
     name: "connections-outlive-their-process",
     rule: "The connection with a new process of a peer replaces that with an earlier one.",
-    file: "host/transport/survivor.ts",
+    file: "host/transport/tcp/tie-break.ts",
     text: "  if (later.peerIncarnation !== current.peerIncarnation) return true;\n",
     instead: "",
     tests: ["tests/host/transport"],
@@ -316,7 +316,7 @@ export const NODE_MUTANTS: readonly HostMutant[] = [
     file: SNAPSHOTS,
     text: "index === this.#newest?.index || ",
     instead: "",
-    tests: ["tests/host/node/incoming.test.ts"],
+    tests: ["tests/host/node/snapshot/receiver.test.ts"],
   },
   {
     name: "members-let-go-without-a-configuration",

@@ -8,7 +8,7 @@ export const STORE_MUTANTS: readonly HostMutant[] = [
   {
     name: "watch-misses-the-first-event",
     rule: "A watch that is told of a change goes on with that very change.",
-    file: "host/server/service/watch-batch.ts",
+    file: "host/server/service/watch/watch-batch.ts",
     text: "    const position = watch.position ?? positionOf(watch, space);",
     instead: "    const position = watch.taken > 0 ? watch.position : history.position(history.revision);",
     tests: WORLD,
@@ -16,7 +16,7 @@ export const STORE_MUTANTS: readonly HostMutant[] = [
   {
     name: "lease-ends-early",
     rule: "A lease lives for its whole time after each renewal.",
-    file: "host/server/service/lease-keeper.ts",
+    file: "host/server/service/lease/lessor.ts",
     text: "now + lease.ttl * 1000)",
     instead: "now + lease.ttl * 100)",
     tests: WORLD,

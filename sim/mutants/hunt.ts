@@ -7,9 +7,9 @@
 import { readFileSync } from "node:fs";
 import { compileCore } from "../../host/core/module.js";
 import { huntingRuns } from "../campaign/index.js";
-import { AssumptionBroken, type CheckOptions, check } from "../check/index.js";
 import { runSimulation } from "../core-world/run.js";
-import { V8Core } from "../v8-core.js";
+import { V8Core } from "../engines/v8-core.js";
+import { AssumptionBroken, type CheckOptions, check } from "../model-check/index.js";
 import type { Finding } from "./finding.js";
 import { huntInWorlds, namedWorlds } from "./worlds.js";
 

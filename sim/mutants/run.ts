@@ -4,7 +4,7 @@
  */
 
 import { parseArgs } from "node:util";
-import { reasonOf } from "../../host/storage/file-problem.js";
+import { reasonOf } from "../../host/base/fs-errors.js";
 import {
   askAboutCore,
   askAboutHost,

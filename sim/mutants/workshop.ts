@@ -6,7 +6,7 @@
 import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import ts from "typescript";
-import { makeTemporaryFolder, removeTemporary } from "../../host/cli/temporary-folder.js";
+import { makeTemporaryFolder, removeTemporary } from "../../host/cli/process/temporary-folder.js";
 import { type Ending, runProgram } from "./child.js";
 import { applyMutant, type Mutant } from "./mutant.js";
 import { rootOfSources } from "./root.js";

@@ -1,11 +1,11 @@
 /** How a client sends its requests: to which node, for how long, how often, and what it knows if nobody has
  * answered. */
 
+import type { KvResult } from "../../host/kv/machine.js";
 import { NotLeaderError, RaftError } from "../../host/node/errors.js";
-import type { KvResult } from "../../host/server/store/machine.js";
 import type { NodeId } from "../../host/traits/transport.js";
+import type { Random } from "../base/random.js";
 import type { JudgedMachine } from "../host-world/judged-machine.js";
-import type { Random } from "../random.js";
 import type { Life, RealTimeCluster } from "./cluster.js";
 import type { SessionCounts } from "./counts.js";
 import { pause, within } from "./waiting.js";

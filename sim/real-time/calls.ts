@@ -1,7 +1,7 @@
 /** Converts clients' calls to commands of the key-value machine, and its results to the clients' results. */
 
-import type { KvCommand } from "../../host/server/store/command.js";
-import type { KvStoreResult } from "../../host/server/store/store.js";
+import type { KvCommand } from "../../host/kv/command.js";
+import type { KvStoreResult } from "../../host/kv/store.js";
 import type { Call, Result } from "../checkers/history.js";
 import { bytesOf, textOf } from "../host-world/values.js";
 

@@ -6,13 +6,13 @@
  * any other error leaves the outcome unknown. It repeats writes in a session or under a key until they are answered.
  */
 
+import { encodeCommand } from "../../host/kv/command.js";
+import type { KvStoreResult } from "../../host/kv/store.js";
 import type { ReadConsistency } from "../../host/node/raft-node.js";
-import { encodeCommand } from "../../host/server/store/command.js";
-import type { KvStoreResult } from "../../host/server/store/store.js";
+import type { Random } from "../base/random.js";
 import type { Call, History, Result, Value } from "../checkers/history.js";
 import type { Applications, Judge, JudgedMachine } from "../host-world/judged-machine.js";
 import { textOf } from "../host-world/values.js";
-import type { Random } from "../random.js";
 import { Asker, type KvCluster, type KvLife, type Outcome } from "./asker.js";
 import { commandOf, toldOf, type WriteCall } from "./calls.js";
 import type { ClientCounts, SessionCounts } from "./counts.js";

@@ -4,9 +4,9 @@
  */
 
 import { SESSION_LIMITS, type SessionLimits } from "../../host/session/limits.js";
+import type { Random } from "../base/random.js";
 import { History } from "../checkers/history.js";
 import type { Applications, Judge } from "../host-world/judged-machine.js";
-import type { Random } from "../random.js";
 import { type KvCluster, MOST_INSISTENCE } from "./asker.js";
 import { KvClient } from "./client.js";
 import { PatienceError } from "./cluster.js";

@@ -8,7 +8,7 @@
 
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
-import { expectFunction, expectObject, expectWhole, kindOf } from "../../host/checks.js";
+import { expectFunction, expectObject, expectWhole, kindOf } from "../../host/base/checks.js";
 import { PlanLimit } from "../../host/core/abi.js";
 import type { MemberInfo } from "../../host/core/configuration.js";
 import type { CoreModule } from "../../host/core/module.js";

@@ -1,13 +1,13 @@
 /** Faults in real time. Each kind comes and goes independently, so they may overlap. */
 
 import { MemberRole } from "../../host/core/abi.js";
+import type { KvResult } from "../../host/kv/machine.js";
 import { RaftError } from "../../host/node/errors.js";
 import type { RaftNode } from "../../host/node/raft-node.js";
-import type { KvResult } from "../../host/server/store/machine.js";
 import type { NodeId } from "../../host/traits/transport.js";
+import type { FaultMix } from "../base/fault-list.js";
+import type { Random } from "../base/random.js";
 import type { Fault } from "../core-world/faults.js";
-import type { FaultMix } from "../fault-list.js";
-import type { Random } from "../random.js";
 import type { KvCluster } from "./asker.js";
 import { PatienceError } from "./cluster.js";
 import { pause } from "./waiting.js";

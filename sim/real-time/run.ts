@@ -8,12 +8,12 @@
  */
 
 import { type CoreModule, shippedCore } from "../../host/core/module.js";
-import { KvMachine, type KvResult } from "../../host/server/store/machine.js";
+import { KvMachine, type KvResult } from "../../host/kv/machine.js";
 import { NO_SESSIONS } from "../../host/session/limits.js";
-import { checkLinearizable } from "../checkers/linearizability.js";
-import type { FaultMix } from "../fault-list.js";
+import type { FaultMix } from "../base/fault-list.js";
+import { Random } from "../base/random.js";
+import { checkLinearizable } from "../checkers/linearizability/linearizability.js";
 import { Applications, type HostMachine, JudgedMachine } from "../host-world/judged-machine.js";
-import { Random } from "../random.js";
 import type { KvCluster } from "./asker.js";
 import { KvClients, REAL_TIME_SESSIONS } from "./clients.js";
 import { PatienceError, RealTimeCluster } from "./cluster.js";

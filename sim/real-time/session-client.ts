@@ -4,8 +4,8 @@
  */
 
 import { isDeepStrictEqual } from "node:util";
-import type { KvResult } from "../../host/server/store/machine.js";
-import type { KvStoreResult } from "../../host/server/store/store.js";
+import type { KvResult } from "../../host/kv/machine.js";
+import type { KvStoreResult } from "../../host/kv/store.js";
 import { ClientSession } from "../../host/session/client.js";
 import { encodeEnvelope } from "../../host/session/envelope.js";
 import type { Judge } from "../host-world/judged-machine.js";

@@ -1,7 +1,7 @@
 /** What must happen once the faults are over: the cluster commits one more command, and all nodes reach the same
  * state. */
 
-import { encodeCommand } from "../../host/server/store/command.js";
+import { encodeCommand } from "../../host/kv/command.js";
 import type { KvCluster, KvLife } from "./asker.js";
 import { within } from "./waiting.js";
 

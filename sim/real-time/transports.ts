@@ -2,8 +2,8 @@
 
 import type { NodeId } from "../../host/traits/transport.js";
 import { MemoryNetwork, MemoryTransport } from "../../host/transport/memory.js";
-import { TcpTransport } from "../../host/transport/tcp.js";
-import { UdpTransport } from "../../host/transport/udp.js";
+import { TcpTransport } from "../../host/transport/tcp/tcp.js";
+import { UdpTransport } from "../../host/transport/udp/udp.js";
 import { Directory, LinkedTransport, type Links, nameOf } from "./links.js";
 
 export const TRANSPORTS = ["memory", "tcp", "udp"] as const;

@@ -5,7 +5,7 @@
  */
 
 import { crc32c } from "@node-rs/crc32";
-import { isBytes } from "../../host/checks.js";
+import { isBytes } from "../../host/base/checks.js";
 import { EventKind, Role } from "../../host/core/abi.js";
 import type { NodeStatus } from "../../host/node/raft-node.js";
 import type { AppliesInSteps, EntryPosition, RestoresInPieces, StateMachine } from "../../host/traits/machine.js";

@@ -1,16 +1,16 @@
 /** Repeats the steps of a trace, and writes down what each does to its node. */
 
 import { Role, TimerKind } from "../../host/core/abi.js";
-import { toBytes } from "../bytes.js";
-import type { CoreState, CoreUnderTest } from "../core-under-test.js";
+import { toBytes } from "../base/bytes.js";
+import type { LogPath, LogTree } from "../base/log-tree.js";
 import { type Envelope, isOfThisVersion } from "../core-world/network.js";
 import { nodesOf } from "../core-world/settings.js";
 import type { SimNode } from "../core-world/sim-node.js";
+import type { Step } from "../core-world/step.js";
 import type { World } from "../core-world/world.js";
-import type { LogPath, LogTree } from "../log-tree.js";
+import type { CoreState, CoreUnderTest } from "../engines/core-under-test.js";
 import { TraceError } from "../trace/json-lines.js";
 import { replayTrace } from "../trace/replay.js";
-import type { Step } from "../trace/step.js";
 import type { Trace } from "../trace/trace.js";
 import {
   type LogChange,

@@ -17,7 +17,7 @@ import {
   VoteRequest,
 } from "../../host/core/abi.js";
 import { entrySizeAt } from "../../host/core/entry.js";
-import { membersOf } from "../messages.js";
+import { membersOf } from "../base/messages.js";
 
 /** Sets of ids, in ascending order. */
 export interface SpecConfiguration {

@@ -8,13 +8,13 @@
  */
 
 import { Role, RoleName } from "../../host/core/abi.js";
-import type { CoreUnderTest } from "../core-under-test.js";
+import { describeMessage } from "../base/messages.js";
 import { DAMAGE_NAMES } from "../core-world/damage.js";
 import type { SimNode } from "../core-world/sim-node.js";
+import type { Step } from "../core-world/step.js";
 import type { World } from "../core-world/world.js";
-import { describeMessage } from "../messages.js";
+import type { CoreUnderTest } from "../engines/core-under-test.js";
 import { type Replayed, replayTrace } from "./replay.js";
-import type { Step } from "./step.js";
 import type { Trace } from "./trace.js";
 import { describeStep } from "./words.js";
 

@@ -1,5 +1,6 @@
 /** Traces of runs: recorded, replayed, shrunk, drawn and compared. */
 
+export type { Step, StepName, Tap, TraceStep } from "../core-world/step.js";
 export { drawTrace } from "./diagram.js";
 export { readTrace, writeTrace } from "./file.js";
 export { endsOtherwise, TraceError } from "./json-lines.js";
@@ -7,6 +8,5 @@ export { findParting, type Parting, type Side } from "./part.js";
 export { recordRun, rerecord } from "./record.js";
 export { Replay, type Replayed, type ReplayOptions, replayTrace } from "./replay.js";
 export { type ShrinkOptions, type Shrunk, shrinkTrace } from "./shrink.js";
-export type { Step, StepName, Tap, TraceStep } from "./step.js";
 export { formatTrace, parseTrace, type Trace } from "./trace.js";
 export { describeStep } from "./words.js";

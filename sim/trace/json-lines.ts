@@ -1,8 +1,8 @@
 /** What all traces share: they are files of JSON lines from anywhere, and each line is checked against a schema. */
 
 import * as v from "#included/valibot";
+import type { TextLine } from "../../host/base/text.js";
 import { PlanLimit } from "../../host/core/abi.js";
-import type { TextLine } from "../../host/storage/text.js";
 
 /** A trace that cannot be read, or does not apply. */
 export class TraceError extends Error {

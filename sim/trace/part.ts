@@ -7,8 +7,8 @@
  * bracket is a single step.
  */
 
-import type { CoreUnderTest } from "../core-under-test.js";
-import { InvariantViolation } from "../violation.js";
+import { InvariantViolation } from "../base/violation.js";
+import type { CoreUnderTest } from "../engines/core-under-test.js";
 import { Replay } from "./replay.js";
 import type { Trace } from "./trace.js";
 

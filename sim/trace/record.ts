@@ -1,11 +1,11 @@
 /** Records the steps of a run, or of a replay. */
 
-import type { CoreUnderTest } from "../core-under-test.js";
 import { runSimulation, type SimulationOptions, type SimulationResult } from "../core-world/run.js";
 import { settle } from "../core-world/settings.js";
-import { V8Core } from "../v8-core.js";
+import type { Tap, TraceStep } from "../core-world/step.js";
+import type { CoreUnderTest } from "../engines/core-under-test.js";
+import { V8Core } from "../engines/v8-core.js";
 import { type Replayed, replayTrace } from "./replay.js";
-import type { Tap, TraceStep } from "./step.js";
 import type { Trace } from "./trace.js";
 
 /** Stores every step that it is told of. */

@@ -4,19 +4,19 @@
  */
 
 import { Role } from "../../host/core/abi.js";
-import { toBytes } from "../bytes.js";
-import type { CoreUnderTest } from "../core-under-test.js";
+import { toBytes } from "../base/bytes.js";
+import { Random } from "../base/random.js";
 import { DAMAGE_NAMES } from "../core-world/damage.js";
 import { JudgedActions } from "../core-world/judged-actions.js";
 import { mayAskFor, mayLoseDisk } from "../core-world/lost-disks.js";
 import { type Envelope, kindOf, type Link } from "../core-world/network.js";
 import { type OpenRun, openRun } from "../core-world/settings.js";
 import { type SimNode, UNARMED } from "../core-world/sim-node.js";
+import type { Step, StepName, Tap, TraceStep } from "../core-world/step.js";
 import { judge, type Standing, type Verdict } from "../core-world/verdict.js";
 import type { World } from "../core-world/world.js";
-import { Random } from "../random.js";
+import type { CoreUnderTest } from "../engines/core-under-test.js";
 import { CHANGED, TraceError } from "./json-lines.js";
-import type { Step, StepName, Tap, TraceStep } from "./step.js";
 import type { Trace } from "./trace.js";
 
 type Of<Name extends StepName> = Extract<Step, { do: Name }>;

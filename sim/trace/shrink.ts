@@ -4,13 +4,19 @@
  * simplifies steps, and removes a few at random.
  */
 
-import type { CoreUnderTest } from "../core-under-test.js";
+import {
+  answer,
+  DeltaDebugging,
+  type Outcome,
+  type Search,
+  type Shrunk as ShrunkTrace,
+} from "../base/delta-debugging.js";
+import { Random } from "../base/random.js";
 import { nodesOf } from "../core-world/settings.js";
-import { answer, DeltaDebugging, type Outcome, type Search, type Shrunk as ShrunkTrace } from "../delta-debugging.js";
-import { Random } from "../random.js";
+import type { TraceStep } from "../core-world/step.js";
+import type { CoreUnderTest } from "../engines/core-under-test.js";
 import { TraceError } from "./json-lines.js";
 import { rerecord } from "./record.js";
-import type { TraceStep } from "./step.js";
 import type { Trace } from "./trace.js";
 
 /** Actions of all replays together, unless the caller says otherwise: about a minute. */

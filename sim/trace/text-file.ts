@@ -1,7 +1,7 @@
 /** Reads the files of traces, for both simulators. */
 
-import { TextError } from "../../host/storage/text.js";
-import { readTextFile } from "../../host/storage/text-file.js";
+import { TextError } from "../../host/base/text.js";
+import { readTextFile } from "../../host/base/text-file.js";
 import { TraceError } from "./json-lines.js";
 
 /** The text of a file. @throws {TraceError} when it cannot be read */

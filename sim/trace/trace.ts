@@ -3,9 +3,10 @@
  */
 
 import * as v from "#included/valibot";
-import { linesOf } from "../../host/storage/text.js";
+import { linesOf } from "../../host/base/text.js";
 import { type Draw, FAULTS, LATER_DRAWS, RARER_FAULTS, WEIGHTS } from "../core-world/faults.js";
 import { MEMBERSHIPS, MOST_NODES, type Settings } from "../core-world/settings.js";
+import { type Step, stepSchema, type TraceStep } from "../core-world/step.js";
 import {
   capacitySchema,
   digest,
@@ -17,7 +18,6 @@ import {
   version,
   whole,
 } from "./json-lines.js";
-import { type Step, stepSchema, type TraceStep } from "./step.js";
 
 /** The version of the format that this code writes and reads. */
 const FORMAT = 1;

@@ -1,12 +1,12 @@
 /** Steps in words. */
 
 import { MemberRole, MessageKindName, ReadKindName, TimerKindName } from "../../host/core/abi.js";
-import { toBytes } from "../bytes.js";
+import { toBytes } from "../base/bytes.js";
+import { membersOf } from "../base/messages.js";
 import { DAMAGE_NAMES } from "../core-world/damage.js";
 import type { Hindrance } from "../core-world/network.js";
 import { FailingEffect } from "../core-world/sim-node.js";
-import { membersOf } from "../messages.js";
-import type { Step } from "./step.js";
+import type { Step } from "../core-world/step.js";
 
 const EFFECTS = Object.keys(FailingEffect);
 

@@ -10,7 +10,7 @@ import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { serverOptions } from "../../host/cli/engine-options.js";
+import { serverOptions } from "../../host/cli/process/engine-options.js";
 import type { Order } from "./follower-node.js";
 import { findPlaces, HOST, KEPT_ENTRIES, MIB, MS_PER_S, type Place, print } from "./store-node.js";
 

@@ -3,8 +3,8 @@
 import { fork } from "node:child_process";
 import { once } from "node:events";
 import { fileURLToPath } from "node:url";
-import { serverOptions } from "../../host/cli/engine-options.js";
-import { shortenPauses } from "../../host/cli/short-pauses.js";
+import { serverOptions } from "../../host/cli/process/engine-options.js";
+import { shortenPauses } from "../../host/cli/serve/gc-tuning.js";
 
 const missing = serverOptions();
 if (missing.length > 0) {

@@ -7,9 +7,9 @@
 
 import { once } from "node:events";
 import { connect } from "node:http2";
-import { KVService, WatchService } from "../../host/server/etcd/messages.js";
-import type { Draft, MessageType } from "../../host/server/etcd/protocol/schema.js";
-import { frameOf } from "../../host/server/etcd/rpc/frames.js";
+import { KVService, WatchService } from "../../host/server/api/etcd/messages.js";
+import { frameOf } from "../../host/server/net/grpc/frames.js";
+import type { Draft, MessageType } from "../../host/server/net/protobuf/schema.js";
 
 /** The last one deletes the keys, and gets them from a watch. */
 export type Way = "range" | "transaction" | "deletion";

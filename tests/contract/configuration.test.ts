@@ -6,7 +6,7 @@
 import { describe, expect, it } from "vitest";
 import { ConfigurationFlag, EntryKind, MemberRole } from "../../host/core/abi.js";
 import { encodeConfiguration } from "../../host/core/configuration.js";
-import { encodeAppend, encodeVoteRequest } from "../../sim/messages.js";
+import { encodeAppend, encodeVoteRequest } from "../../sim/base/messages.js";
 import { cores } from "./cores.js";
 import { from, Scenario } from "./scenario.js";
 

@@ -7,10 +7,10 @@
 import { readFileSync } from "node:fs";
 import { onTestFinished } from "vitest";
 import { compileCore } from "../../host/core/module.js";
-import type { CoreUnderTest } from "../../sim/core-under-test.js";
-import { DrivenCore } from "../../sim/driven-core.js";
-import { ENGINES, type EngineName, engineIsBuilt, openCore } from "../../sim/engines.js";
-import { V8Core } from "../../sim/v8-core.js";
+import type { CoreUnderTest } from "../../sim/engines/core-under-test.js";
+import { DrivenCore } from "../../sim/engines/driven-core.js";
+import { ENGINES, type EngineName, engineIsBuilt, openCore } from "../../sim/engines/engines.js";
+import { V8Core } from "../../sim/engines/v8-core.js";
 import { byExtent } from "../extent.js";
 
 export interface Engine {

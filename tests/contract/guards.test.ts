@@ -16,7 +16,7 @@ import {
   Role,
   TimerKind,
 } from "../../host/core/abi.js";
-import { encodeAppend } from "../../sim/messages.js";
+import { encodeAppend } from "../../sim/base/messages.js";
 import { cores } from "./cores.js";
 import { CAPACITY, from, OK, Scenario } from "./scenario.js";
 

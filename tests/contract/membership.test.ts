@@ -3,7 +3,7 @@
 import { describe, expect, it } from "vitest";
 import { EntryKind, MemberRole } from "../../host/core/abi.js";
 import { encodeConfiguration, type MemberInfo } from "../../host/core/configuration.js";
-import { encodeAppend, encodeVoteRequest, membersOf } from "../../sim/messages.js";
+import { encodeAppend, encodeVoteRequest, membersOf } from "../../sim/base/messages.js";
 import { cores } from "./cores.js";
 import { CAPACITY, from, OK, Scenario, type ScenarioOptions } from "./scenario.js";
 

@@ -6,7 +6,7 @@
 
 import { describe, expect, it } from "vitest";
 import { ConfigurationFlag, MemberRole, ReadKind } from "../../host/core/abi.js";
-import { encodeAppendReply } from "../../sim/messages.js";
+import { encodeAppendReply } from "../../sim/base/messages.js";
 import { cores } from "./cores.js";
 import { CAPACITY, from, OK, Scenario, type ScenarioOptions, text } from "./scenario.js";
 

@@ -4,7 +4,7 @@
  */
 
 import { describe, expect, it } from "vitest";
-import { encodeAppend, encodeAppendReply } from "../../sim/messages.js";
+import { encodeAppend, encodeAppendReply } from "../../sim/base/messages.js";
 import { cores } from "./cores.js";
 import { CAPACITY, entriesOf, from, OK, Scenario, text } from "./scenario.js";
 

@@ -1,7 +1,7 @@
 /** Restarts: what a node reads from storage, and how it uses that. */
 
 import { describe, expect, it } from "vitest";
-import { encodeAppend } from "../../sim/messages.js";
+import { encodeAppend } from "../../sim/base/messages.js";
 import { cores } from "./cores.js";
 import { from, Scenario } from "./scenario.js";
 

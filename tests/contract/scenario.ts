@@ -15,14 +15,14 @@ import {
 } from "../../host/core/abi.js";
 import { encodeConfiguration, type MemberInfo } from "../../host/core/configuration.js";
 import type { Capacity } from "../../host/core/plan.js";
-import type { CoreState, CoreUnderTest } from "../../sim/core-under-test.js";
+import { type Address, describeMessage, type EntrySpec, encodeEntries, membersOf } from "../../sim/base/messages.js";
 import { RecordingMachine } from "../../sim/core-world/machine.js";
 import type { Envelope, Link } from "../../sim/core-world/network.js";
-import type { NodeSetup } from "../../sim/core-world/node-setup.js";
+import type { NodeSetup } from "../../sim/core-world/node/setup.js";
 import { TINY_CAPACITY } from "../../sim/core-world/run.js";
 import { type FailingEffect, type SimNode, UNARMED } from "../../sim/core-world/sim-node.js";
 import { DEFAULT_CLUSTER, World } from "../../sim/core-world/world.js";
-import { type Address, describeMessage, type EntrySpec, encodeEntries, membersOf } from "../../sim/messages.js";
+import type { CoreState, CoreUnderTest } from "../../sim/engines/core-under-test.js";
 
 /** If the network is not quiet after this many deliveries, there is a bug. */
 const DELIVERIES = 10_000;

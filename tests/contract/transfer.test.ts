@@ -5,7 +5,7 @@
 
 import { describe, expect, it } from "vitest";
 import { ConfigurationFlag, MemberRole } from "../../host/core/abi.js";
-import { encodeVoteRequest } from "../../sim/messages.js";
+import { encodeVoteRequest } from "../../sim/base/messages.js";
 import { cores } from "./cores.js";
 import { CAPACITY, from, OK, Scenario, type ScenarioOptions, text } from "./scenario.js";
 

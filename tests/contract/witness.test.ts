@@ -7,7 +7,7 @@
 import { describe, expect, it } from "vitest";
 import { ConfigurationFlag, EntryKind, MemberRole, PlanLimit } from "../../host/core/abi.js";
 import { configurationLength, encodeConfiguration } from "../../host/core/configuration.js";
-import { encodeVoteRequest } from "../../sim/messages.js";
+import { encodeVoteRequest } from "../../sim/base/messages.js";
 import { cores } from "./cores.js";
 import { CAPACITY, from, OK, Scenario, type ScenarioOptions } from "./scenario.js";
 

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { V8Core } from "../../sim/engines/v8-core.js";
 import { Director } from "../../sim/explorer/director.js";
 import { Moment, NodeColumn } from "../../sim/explorer/history.js";
 import { Line } from "../../sim/explorer/line.js";
@@ -6,7 +7,6 @@ import { membershipAt } from "../../sim/explorer/membership.js";
 import { Mark, overviewOf } from "../../sim/explorer/overview.js";
 import { Session } from "../../sim/explorer/session.js";
 import { settingsOf } from "../../sim/explorer/stage.js";
-import { V8Core } from "../../sim/v8-core.js";
 
 const core = new V8Core();
 

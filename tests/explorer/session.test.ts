@@ -1,10 +1,10 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { shippedCore } from "../../host/core/module.js";
 import { LINEARIZABILITY } from "../../sim/core-world/verdict.js";
+import { V8Core } from "../../sim/engines/v8-core.js";
 import { Api } from "../../sim/explorer/api.js";
 import { Session } from "../../sim/explorer/session.js";
 import { parseTrace } from "../../sim/trace/index.js";
-import { V8Core } from "../../sim/v8-core.js";
 import { FalsifiedCore } from "../sim/falsified-core.js";
 
 let session: Session;

@@ -1,11 +1,11 @@
 import { beforeAll, expect, test } from "vitest";
+import { V8Core } from "../../sim/engines/v8-core.js";
 import { Director } from "../../sim/explorer/director.js";
 import { NodeColumn } from "../../sim/explorer/history.js";
 import { Line } from "../../sim/explorer/line.js";
 import { settingsOf } from "../../sim/explorer/stage.js";
 import type { Topic } from "../../sim/explorer/why/explanation.js";
 import { explain } from "../../sim/explorer/why/why.js";
-import { V8Core } from "../../sim/v8-core.js";
 
 const line = Line.begin(new V8Core(), settingsOf({ nodes: 5, seed: 1 }));
 const director = new Director(line);

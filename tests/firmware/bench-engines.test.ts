@@ -3,7 +3,7 @@
 import { spawnSync } from "node:child_process";
 import { describe, expect, it } from "vitest";
 import { type EngineLoad, runEngine } from "../../host/cli/bench/engines.js";
-import { engineCommand, engineIsBuilt } from "../../sim/engines.js";
+import { engineCommand, engineIsBuilt } from "../../sim/engines/engines.js";
 
 const LOAD: EngineLoad = { payload: 16, batches: [1, 64], commitsOnV8: 2560, commits: 640, repetitions: 1 };
 

@@ -8,9 +8,9 @@ import { ConfigurationFlag, EventKind, StatusCode, StorageAnswer } from "../../h
 import { encodeConfiguration } from "../../host/core/configuration.js";
 import { CoreError } from "../../host/core/node.js";
 import type { Capacity, Plan } from "../../host/core/plan.js";
-import type { CoreEffects, CoreUnderTest, NodeUnderTest, Region } from "../../sim/core-under-test.js";
-import { region } from "../../sim/driven/region.js";
-import { Random } from "../../sim/random.js";
+import { Random } from "../../sim/base/random.js";
+import type { CoreEffects, CoreUnderTest, NodeUnderTest, Region } from "../../sim/engines/core-under-test.js";
+import { region } from "../../sim/engines/driven/region.js";
 import { ChaosDisk } from "./chaos-disk.js";
 
 const NODES = 4;

@@ -6,7 +6,7 @@
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { flashOf, INTERPRETERS, imageFile, sizes } from "../../host/tools/firmware-rv32.mjs";
-import { engineIsBuilt } from "../../sim/engines.js";
+import { engineIsBuilt } from "../../sim/engines/engines.js";
 
 /** A bound on hanging, in ms. */
 const TIMEOUT = 60_000;

@@ -12,8 +12,8 @@ import { shippedCore } from "../../host/core/module.js";
 import { MICRO_CAPACITY } from "../../host/core/plan.js";
 import { emulator, type Image, INTERPRETERS, imageFile, runBench } from "../../host/tools/firmware-rv32.mjs";
 import { runSimulation } from "../../sim/core-world/run.js";
-import { DrivenCore } from "../../sim/driven-core.js";
-import { engineIsBuilt, openCore } from "../../sim/engines.js";
+import { DrivenCore } from "../../sim/engines/driven-core.js";
+import { engineIsBuilt, openCore } from "../../sim/engines/engines.js";
 
 /** Exit statuses: board.h. */
 const OK = 0;

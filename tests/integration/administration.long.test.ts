@@ -1,7 +1,7 @@
 /** The administration commands on real processes: a cluster grows, changes and shrinks while clients work on it. */
 
 import { expect, test } from "vitest";
-import { checkLinearizable } from "../../sim/checkers/linearizability.js";
+import { checkLinearizable } from "../../sim/checkers/linearizability/linearizability.js";
 import { GrowingCluster, type Members } from "./growing-cluster.js";
 import { readAll, Workload } from "./workload.js";
 

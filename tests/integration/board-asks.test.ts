@@ -5,10 +5,17 @@ import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { MemberRole, StatusCode } from "../../host/core/abi.js";
 import { encodeConfiguration } from "../../host/core/configuration.js";
-import { encodeCommand, encodeLimited } from "../../host/server/store/command.js";
+import { encodeCommand, encodeLimited } from "../../host/kv/command.js";
 import { encodeEnvelope } from "../../host/session/envelope.js";
-import { type Ask, type AskAnswer, AskKind, AskStatus, decodeAnswer, encodeAsk } from "../../host/transport/udp-ask.js";
-import { decodeDatagram, encodeDatagram } from "../../host/transport/udp-frame.js";
+import {
+  type Ask,
+  type AskAnswer,
+  AskKind,
+  AskStatus,
+  decodeAnswer,
+  encodeAsk,
+} from "../../host/transport/udp/udp-ask.js";
+import { decodeDatagram, encodeDatagram } from "../../host/transport/udp/udp-frame.js";
 import { Board, boardIsBuilt } from "./board.js";
 import { eventually, temporaryFolder } from "./harness.js";
 import { freePorts } from "./ports.js";

@@ -6,7 +6,7 @@ import { createSocket } from "node:dgram";
 import { readFileSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { encodeDatagram } from "../../host/transport/udp-frame.js";
+import { encodeDatagram } from "../../host/transport/udp/udp-frame.js";
 import { BOARD, Board, type BoardOptions, boardIsBuilt } from "./board.js";
 import { eventually, temporaryFolder } from "./harness.js";
 import { freePorts } from "./ports.js";

@@ -1,7 +1,7 @@
 /** Three real processes under sixteen clients, while the leader is killed again and again. */
 
 import { expect, test } from "vitest";
-import { checkLinearizable } from "../../sim/checkers/linearizability.js";
+import { checkLinearizable } from "../../sim/checkers/linearizability/linearizability.js";
 import { byExtent } from "../extent.js";
 import { eventually, ServeCluster } from "./harness.js";
 import { readAll, Workload } from "./workload.js";

@@ -7,14 +7,14 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect } from "vitest";
 import { CLIENT, filesOf } from "../../host/cli/certs/certs-folder.js";
-import { readReport } from "../../host/cli/serve-report.js";
+import { readReport } from "../../host/cli/serve/serve-report.js";
 import { HOST, HttpClient } from "./http-client.js";
 import { type Lifetime, untilTestEnds } from "./lifetime.js";
 import { freePort } from "./ports.js";
 
 export const MAIN = fileURLToPath(new URL("../../dist/host/cli/main.js", import.meta.url));
 const PROGRAM = new URL("../../dist/host/cli/program.js", import.meta.url).href;
-const CLIENT_OF_COMMANDS = new URL("../../dist/host/cli/admin/client.js", import.meta.url).href;
+const CLIENT_OF_COMMANDS = new URL("../../dist/host/client/admin-client.js", import.meta.url).href;
 
 /** Bound on waiting for a state, in ms: on a hang, not on speed. */
 const PATIENCE_MS = 25_000;
@@ -176,7 +176,7 @@ function runHere(args: readonly string[], cwd = process.cwd()): Promise<Ran> {
     assertBuilt();
     // As it was built: its workers are files beside it.
     const { runCommand }: typeof import("../../host/cli/program.js") = await import(PROGRAM);
-    const { logInAs }: typeof import("../../host/cli/admin/client.js") = await import(CLIENT_OF_COMMANDS);
+    const { logInAs }: typeof import("../../host/client/admin-client.js") = await import(CLIENT_OF_COMMANDS);
     const before = { cwd: process.cwd(), exitCode: process.exitCode };
     const [stdout, stderr] = [capture(process.stdout), capture(process.stderr)];
     process.chdir(cwd);

@@ -14,10 +14,10 @@ import {
   RaftNode,
   RealTimers,
 } from "../../host/index.js";
-import { KvService } from "../../host/server/http/service.js";
-import type { KvResult } from "../../host/server/store/machine.js";
-import { emptyStats } from "../../host/transport/context.js";
-import { UdpTransport } from "../../host/transport/udp.js";
+import type { KvResult } from "../../host/kv/machine.js";
+import { KvService } from "../../host/server/http-server.js";
+import { emptyStats } from "../../host/transport/tcp/context.js";
+import { UdpTransport } from "../../host/transport/udp/udp.js";
 import { Board, type BoardStatus, boardIsBuilt } from "./board.js";
 import { temporaryFolder } from "./harness.js";
 import { freePorts } from "./ports.js";

@@ -6,7 +6,7 @@
 import { join } from "node:path";
 import { expect, onTestFinished } from "vitest";
 import { History, type Value } from "../../sim/checkers/history.js";
-import { checkLinearizable } from "../../sim/checkers/linearizability.js";
+import { checkLinearizable } from "../../sim/checkers/linearizability/linearizability.js";
 import { type AnyBoard, Board, type BoardStatus, Chip } from "./board.js";
 import {
   askStatus,

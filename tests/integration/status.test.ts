@@ -1,7 +1,7 @@
 /** What `metalraft status` makes of members that answer. */
 
 import { expect, test } from "vitest";
-import { HOST, startService } from "../host/server/http/http-fixture.js";
+import { HOST, startService } from "../host/server/api/v1/http-fixture.js";
 import { runCli } from "./harness.js";
 
 test("a node that has become one of another cluster does not count as a member", async () => {

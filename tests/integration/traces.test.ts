@@ -3,8 +3,8 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { KVService } from "../../host/server/etcd/messages.js";
-import { GrpcClient } from "../../host/server/etcd/rpc/grpc-client.js";
+import { KVService } from "../../host/server/api/etcd/messages.js";
+import { GrpcClient } from "../../host/server/net/grpc/grpc-client.js";
 import { loadedWith } from "../structure/import-graph.js";
 import { type TakenSpan, TestCollector, treeOf } from "./collector.js";
 import { CliProcess, eventually, runCli, ServeCluster, temporaryFolder } from "./harness.js";
@@ -158,10 +158,10 @@ test.each([
 test("without --otlp nothing that traces is loaded", () => {
   const isTracing = (file: string) => file.startsWith("host/server/tracing/");
   for (const start of [
-    "host/cli/serve.ts",
-    "host/cli/run-node.ts",
+    "host/cli/serve/serve.ts",
+    "host/cli/serve/run-node.ts",
     "host/cli/pod/pod.ts",
-    "host/cli/cluster.ts",
+    "host/cli/cluster/cluster.ts",
     "host/index.ts",
   ]) {
     expect([...loadedWith(start)].filter(isTracing), start).toEqual([]);

@@ -2,7 +2,6 @@
 
 import { describe, expect, it } from "vitest";
 import { shippedCore } from "../../host/core/module.js";
-import type { CoreUnderTest, NodeUnderTest } from "../../sim/core-under-test.js";
 import {
   type BoundaryFailure,
   type BoundaryOptions,
@@ -13,9 +12,10 @@ import { EFFECT_KINDS, type EffectKind } from "../../sim/core-world/effect-gate.
 import { type Fault, USUAL_FAULTS, WEIGHTS } from "../../sim/core-world/faults.js";
 import { runSimulation } from "../../sim/core-world/run.js";
 import { openRun, settle } from "../../sim/core-world/settings.js";
+import type { CoreUnderTest, NodeUnderTest } from "../../sim/engines/core-under-test.js";
+import { V8Core } from "../../sim/engines/v8-core.js";
 import { formatTrace, parseTrace, recordRun, replayTrace } from "../../sim/trace/index.js";
 import { Replay } from "../../sim/trace/replay.js";
-import { V8Core } from "../../sim/v8-core.js";
 import { choose, SHORT_RUNS } from "./boundary-runs.js";
 import { compileNamed } from "./check-mutants.js";
 

@@ -7,7 +7,7 @@
 import { type BoundaryOptions, DENSE_WEIGHTS } from "../../sim/core-world/boundaries.js";
 import { WEIGHTS, type Weights } from "../../sim/core-world/faults.js";
 import { ROOMY_CAPACITY, runSimulation, TINY_CAPACITY } from "../../sim/core-world/run.js";
-import { V8Core } from "../../sim/v8-core.js";
+import { V8Core } from "../../sim/engines/v8-core.js";
 
 export interface ShortRun {
   readonly about: string;

@@ -8,7 +8,7 @@ import { recover } from "../../sim/core-world/liveness.js";
 import { runSimulation } from "../../sim/core-world/run.js";
 import { openRun, settle, TINY_CAPACITY } from "../../sim/core-world/settings.js";
 import type { SimNode } from "../../sim/core-world/sim-node.js";
-import { V8Core } from "../../sim/v8-core.js";
+import { V8Core } from "../../sim/engines/v8-core.js";
 import { FalsifiedCore, type Falsify, kindAt } from "./falsified-core.js";
 
 const FAULTS: readonly Fault[] = ["drop", "reorder", "durability", "crash"];

@@ -10,10 +10,10 @@ import { coreSimulator } from "../../sim/campaign/core-simulator.js";
 import { SIMULATOR_ERROR } from "../../sim/campaign/index.js";
 import { MOST_FAILURES, sharedWords, takeSeeds, takeUnfinished } from "../../sim/campaign/seeds.js";
 import type { Simulator, Sums } from "../../sim/campaign/simulator.js";
-import type { CoreUnderTest } from "../../sim/core-under-test.js";
 import { ELECTABILITY } from "../../sim/core-world/liveness.js";
+import type { CoreUnderTest } from "../../sim/engines/core-under-test.js";
+import { V8Core } from "../../sim/engines/v8-core.js";
 import { parseTrace, replayTrace } from "../../sim/trace/index.js";
-import { V8Core } from "../../sim/v8-core.js";
 import { runSome } from "./campaign-runs.js";
 import { FalsifiedCore, withoutBarrier } from "./falsified-core.js";
 

@@ -5,11 +5,11 @@
 
 import { describe, expect, it } from "vitest";
 import { shippedCore } from "../../host/core/module.js";
-import { Explorer } from "../../sim/check/explorer.js";
-import { type CheckOptions, DEFAULT_OPTIONS } from "../../sim/check/options.js";
-import { SearchWorker } from "../../sim/check/search.js";
-import { reserveTables } from "../../sim/check/tables.js";
-import { WorldTable } from "../../sim/check/world-table.js";
+import { Explorer } from "../../sim/model-check/explorer.js";
+import { type CheckOptions, DEFAULT_OPTIONS } from "../../sim/model-check/options.js";
+import { SearchWorker } from "../../sim/model-check/search.js";
+import { reserveTables } from "../../sim/model-check/tables.js";
+import { WorldTable } from "../../sim/model-check/world-table.js";
 import { byExtent } from "../extent.js";
 
 /** A bound on hanging, in ms. */

@@ -4,7 +4,7 @@
  */
 
 import { describe, expect, it } from "vitest";
-import { AssumptionBroken, check } from "../../sim/check/index.js";
+import { AssumptionBroken, check } from "../../sim/model-check/index.js";
 import { compileMutant, FOUND, UNFIT } from "./check-mutants.js";
 
 /** MiB that searches in tests reserve; they touch a fraction of it. */

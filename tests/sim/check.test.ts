@@ -1,7 +1,7 @@
 /** The model checker: small worlds are searched completely. Larger ones, and removed rules, are in check.long.test.ts. */
 
 import { describe, expect, it } from "vitest";
-import { check } from "../../sim/check/index.js";
+import { check } from "../../sim/model-check/index.js";
 
 /** MiB that searches in tests reserve; they touch a fraction of it. */
 const MEMORY = 1024;

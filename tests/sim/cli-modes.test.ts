@@ -3,7 +3,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
-import { UsageError } from "../../host/cli/output.js";
+import { UsageError } from "../../host/cli/process/output.js";
 import { checkFlags, KNOWN_FLAGS } from "../../sim/cli/modes.js";
 import { repeat } from "../../sim/cli/run.js";
 import { simCommand } from "../../sim/cli/sim.js";

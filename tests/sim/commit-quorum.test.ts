@@ -5,7 +5,7 @@
 
 import { expect, it } from "vitest";
 import { MemberRole } from "../../host/core/abi.js";
-import { V8Core } from "../../sim/v8-core.js";
+import { V8Core } from "../../sim/engines/v8-core.js";
 import { OK, Scenario } from "../contract/scenario.js";
 
 const { LEARNER, PROMOTE } = MemberRole;

@@ -6,6 +6,8 @@
 import { beforeAll, describe, expect, it } from "vitest";
 import { Header, MessageFlag, MessageKind } from "../../host/core/abi.js";
 import type { CoreModule } from "../../host/core/module.js";
+import { LogPath } from "../../sim/base/log-tree.js";
+import { InvariantViolation, type Report } from "../../sim/base/violation.js";
 import type { MixName } from "../../sim/campaign/index.js";
 import {
   ChunksOfOneLeader,
@@ -16,10 +18,8 @@ import {
   VoterChanges,
   type VoterSets,
 } from "../../sim/checkers/conduct.js";
-import type { CoreUnderTest, NodeUnderTest } from "../../sim/core-under-test.js";
-import { LogPath } from "../../sim/log-tree.js";
-import { V8Core } from "../../sim/v8-core.js";
-import { InvariantViolation, type Report } from "../../sim/violation.js";
+import type { CoreUnderTest, NodeUnderTest } from "../../sim/engines/core-under-test.js";
+import { V8Core } from "../../sim/engines/v8-core.js";
 import { TAKES_ALL } from "../extent.js";
 import { compileNamed } from "./check-mutants.js";
 import { FalsifiedCore, type Falsify, kindAt } from "./falsified-core.js";

@@ -1,7 +1,7 @@
 /** Delta debugging on traces that are words: what it says of the one that is left. */
 
 import { describe, expect, it } from "vitest";
-import { answer, DeltaDebugging, type Search } from "../../sim/delta-debugging.js";
+import { answer, DeltaDebugging, type Search } from "../../sim/base/delta-debugging.js";
 
 interface Word {
   readonly letters: string;

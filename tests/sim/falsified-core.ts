@@ -1,8 +1,8 @@
 /** The shipped core after effects that are falsified: what the simulator has to catch. */
 
 import { Header } from "../../host/core/abi.js";
-import type { CoreEffects, CoreUnderTest, NodeUnderTest, Region } from "../../sim/core-under-test.js";
-import { V8Core } from "../../sim/v8-core.js";
+import type { CoreEffects, CoreUnderTest, NodeUnderTest, Region } from "../../sim/engines/core-under-test.js";
+import { V8Core } from "../../sim/engines/v8-core.js";
 
 /** Falsifies the effects of a core. */
 export type Falsify = (effects: CoreEffects) => Partial<CoreEffects>;

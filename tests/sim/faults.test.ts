@@ -2,9 +2,12 @@
 
 import { describe, expect, it } from "vitest";
 import { MemberRole, MessageFormat, MessageKind, Role, StatusCode } from "../../host/core/abi.js";
-import type { CoreUnderTest, NodeUnderTest } from "../../sim/core-under-test.js";
+import { encodeVoteRequest, membersOf } from "../../sim/base/messages.js";
 import { Agenda } from "../../sim/core-world/agenda.js";
 import { DAMAGE_NAMES } from "../../sim/core-world/damage.js";
+import { RandomDriver } from "../../sim/core-world/driver/driver.js";
+import { RandomNetwork } from "../../sim/core-world/driver/network.js";
+import { RandomProcess } from "../../sim/core-world/driver/process.js";
 import {
   FAULTS,
   type Fault,
@@ -17,17 +20,14 @@ import { INJECTED_FAULTS, injectedIn } from "../../sim/core-world/injected.js";
 import { recover } from "../../sim/core-world/liveness.js";
 import { keepsMajority, mayLoseDisk } from "../../sim/core-world/lost-disks.js";
 import { type Hindrance, Network, OTHER_VERSION, UNHINDERED } from "../../sim/core-world/network.js";
-import { RandomDriver } from "../../sim/core-world/random-driver.js";
-import { RandomNetwork } from "../../sim/core-world/random-network.js";
-import { RandomProcess } from "../../sim/core-world/random-process.js";
 import { ROOMY_CAPACITY, runSimulation, type SimulationOptions, TINY_CAPACITY } from "../../sim/core-world/run.js";
 import { openRun, type SettingsOptions, settle } from "../../sim/core-world/settings.js";
 import { FailingEffect } from "../../sim/core-world/sim-node.js";
 import { judge } from "../../sim/core-world/verdict.js";
 import type { World } from "../../sim/core-world/world.js";
-import { encodeVoteRequest, membersOf } from "../../sim/messages.js";
+import type { CoreUnderTest, NodeUnderTest } from "../../sim/engines/core-under-test.js";
+import { V8Core } from "../../sim/engines/v8-core.js";
 import { formatTrace, parseTrace, recordRun, replayTrace, type Step } from "../../sim/trace/index.js";
-import { V8Core } from "../../sim/v8-core.js";
 
 /** A world of a run, which nothing happens in by itself. */
 function open(options: Partial<SettingsOptions> = {}) {

@@ -6,7 +6,7 @@
 
 import { beforeAll, describe, expect, it } from "vitest";
 import type { CoreModule } from "../../host/core/module.js";
-import { V8Core } from "../../sim/v8-core.js";
+import { V8Core } from "../../sim/engines/v8-core.js";
 import { byExtent } from "../extent.js";
 import { compileNamed } from "./check-mutants.js";
 import { huntInMix } from "./mix-hunt.js";

@@ -7,6 +7,7 @@ import type { CoreInstance } from "../../host/core/instance.js";
 import { decodeEnvelope, encodePlain, isEnvelope } from "../../host/session/envelope.js";
 import { snapshotIndex } from "../../host/storage/snapshot/format.js";
 import { MemorySnapshotStore } from "../../host/storage/snapshot/memory.js";
+import { encodeEntries, encodeVoteRequest } from "../../sim/base/messages.js";
 import { EventQueue } from "../../sim/host-world/event-queue.js";
 import { Faults, parseHostFaults } from "../../sim/host-world/faults.js";
 import { runHostWorld } from "../../sim/host-world/index.js";
@@ -18,7 +19,6 @@ import { HOST_CAPACITY, type HostSettings, type Sabotage } from "../../sim/host-
 import { Stream } from "../../sim/host-world/stream.js";
 import { Volume } from "../../sim/host-world/volume.js";
 import { Votes } from "../../sim/host-world/votes.js";
-import { encodeEntries, encodeVoteRequest } from "../../sim/messages.js";
 import { brokenBy, withFiles, withMachine } from "./host-sabotage.js";
 
 /** Few files, of which the newest snapshot is one. */

@@ -2,6 +2,9 @@
 
 import { describe, expect, it } from "vitest";
 import { EntryKind } from "../../host/core/abi.js";
+import { EMPTY_LOG, LogPath, LogTree } from "../../sim/base/log-tree.js";
+import { type EntrySpec, encodeEntries } from "../../sim/base/messages.js";
+import { InvariantViolation, type Report } from "../../sim/base/violation.js";
 import {
   AcknowledgedMatches,
   ApplyOrder,
@@ -18,9 +21,6 @@ import {
   OneVoteATerm,
   StateMachineSafety,
 } from "../../sim/checkers/invariants.js";
-import { EMPTY_LOG, LogPath, LogTree } from "../../sim/log-tree.js";
-import { type EntrySpec, encodeEntries } from "../../sim/messages.js";
-import { InvariantViolation, type Report } from "../../sim/violation.js";
 
 const report: Report = (rule, detail) => {
   throw new InvariantViolation(rule, detail, { seed: null, step: 0, actions: [] });

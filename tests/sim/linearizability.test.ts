@@ -14,10 +14,14 @@ import {
   toJsonLines,
   type Value,
 } from "../../sim/checkers/history.js";
-import { checkLinearizable, DEFAULT_LIMITS, registerModel } from "../../sim/checkers/linearizability.js";
-import { ConfigurationCache } from "../../sim/checkers/linearizability-cache.js";
-import { Configuration, type Mark } from "../../sim/checkers/linearizability-configuration.js";
-import { NONE, type Step } from "../../sim/checkers/linearizability-problem.js";
+import { ConfigurationCache } from "../../sim/checkers/linearizability/cache.js";
+import { Configuration, type Mark } from "../../sim/checkers/linearizability/configuration.js";
+import {
+  checkLinearizable,
+  DEFAULT_LIMITS,
+  registerModel,
+} from "../../sim/checkers/linearizability/linearizability.js";
+import { NONE, type Step } from "../../sim/checkers/linearizability/problem.js";
 import { byExtent } from "../extent.js";
 
 const KEY = "k";

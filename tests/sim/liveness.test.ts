@@ -3,7 +3,7 @@
 import { describe, expect, it } from "vitest";
 import { MessageKind, ReadKind, StatusCode, TimerKind } from "../../host/core/abi.js";
 import { encodeConfiguration } from "../../host/core/configuration.js";
-import type { CoreUnderTest, NodeUnderTest } from "../../sim/core-under-test.js";
+import { membersOf } from "../../sim/base/messages.js";
 import { someCanBeElected } from "../../sim/core-world/electability.js";
 import { WEIGHTS } from "../../sim/core-world/faults.js";
 import { JudgedActions } from "../../sim/core-world/judged-actions.js";
@@ -11,9 +11,9 @@ import { recover } from "../../sim/core-world/liveness.js";
 import { runSimulation } from "../../sim/core-world/run.js";
 import { openRun, settle, TINY_CAPACITY } from "../../sim/core-world/settings.js";
 import type { SimNode } from "../../sim/core-world/sim-node.js";
-import { membersOf } from "../../sim/messages.js";
+import type { CoreUnderTest, NodeUnderTest } from "../../sim/engines/core-under-test.js";
+import { V8Core } from "../../sim/engines/v8-core.js";
 import { recordRun, replayTrace, shrinkTrace } from "../../sim/trace/index.js";
-import { V8Core } from "../../sim/v8-core.js";
 import { FalsifiedCore, type Falsify, kindAt } from "./falsified-core.js";
 
 /** Election timeouts that a cluster needs at the most, in these runs. */

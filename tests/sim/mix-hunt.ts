@@ -2,8 +2,8 @@
 
 import { drawMix, type MixName } from "../../sim/campaign/index.js";
 import { generatorOf } from "../../sim/campaign/swarm.js";
-import type { CoreUnderTest } from "../../sim/core-under-test.js";
 import { runSimulation } from "../../sim/core-world/run.js";
+import type { CoreUnderTest } from "../../sim/engines/core-under-test.js";
 
 /** The first of so many seeds that breaks a rule, and what it breaks; null if none does. */
 export function huntInMix(mix: MixName, seeds: number, core: CoreUnderTest) {

@@ -1,7 +1,7 @@
 /** Clients with sessions on running nodes: what they have to have been through, and that a worse session machine is noticed. */
 
 import { describe, expect, it } from "vitest";
-import { KvMachine, type KvResult } from "../../host/server/store/machine.js";
+import { KvMachine, type KvResult } from "../../host/kv/machine.js";
 import type { SessionRefusal } from "../../host/session/answers.js";
 import { decodeEnvelope, encodePlain } from "../../host/session/envelope.js";
 import { NO_SESSIONS } from "../../host/session/limits.js";

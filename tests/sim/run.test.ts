@@ -1,7 +1,10 @@
 /** Random runs: the same seed is the same run, every rule holds, and the rare paths are reached often. */
 
 import { describe, expect, it } from "vitest";
-import { checkLinearizable } from "../../sim/checkers/linearizability.js";
+import { Digest } from "../../sim/base/digest.js";
+import { FaultListError, MOST_FACTOR } from "../../sim/base/fault-list.js";
+import { Random } from "../../sim/base/random.js";
+import { checkLinearizable } from "../../sim/checkers/linearizability/linearizability.js";
 import { Clients, RegisterMachine } from "../../sim/core-world/clients.js";
 import { formatFaultMix, parseFaultMix, weightsOf } from "../../sim/core-world/fault-mix.js";
 import { FAULTS, USUAL_FAULTS, WEIGHTS } from "../../sim/core-world/faults.js";
@@ -12,10 +15,7 @@ import {
   type SimulationOptions,
   TINY_CAPACITY,
 } from "../../sim/core-world/run.js";
-import { Digest } from "../../sim/digest.js";
-import { FaultListError, MOST_FACTOR } from "../../sim/fault-list.js";
-import { Random } from "../../sim/random.js";
-import { V8Core } from "../../sim/v8-core.js";
+import { V8Core } from "../../sim/engines/v8-core.js";
 import { byExtent } from "../extent.js";
 
 /** Of runs that differ in nothing else. */

@@ -5,12 +5,12 @@ import { decodeEnvelope } from "../../host/session/envelope.js";
 import { SessionTable } from "../../host/session/session-table.js";
 import { drawSwarm } from "../../sim/campaign/index.js";
 import { ExactlyOnce } from "../../sim/checkers/exactly-once.js";
-import { checkLinearizable } from "../../sim/checkers/linearizability.js";
+import { checkLinearizable } from "../../sim/checkers/linearizability/linearizability.js";
 import { type Fault, USUAL_FAULTS } from "../../sim/core-world/faults.js";
 import { runSimulation, type SimulationOptions } from "../../sim/core-world/run.js";
 import { openRun, settle } from "../../sim/core-world/settings.js";
+import { V8Core } from "../../sim/engines/v8-core.js";
 import { formatTrace, parseTrace, recordRun, replayTrace, shrinkTrace } from "../../sim/trace/index.js";
-import { V8Core } from "../../sim/v8-core.js";
 
 const RUN = { nodes: 3, steps: 6000, sessions: true, liveness: true } as const;
 /** Longest trace that a person reads with pleasure. */

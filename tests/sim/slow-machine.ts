@@ -1,6 +1,6 @@
 /** A machine on which some commands take several turns. */
 
-import type { KvResult } from "../../host/server/store/machine.js";
+import type { KvResult } from "../../host/kv/machine.js";
 import type { AppliesInSteps, EntryPosition } from "../../host/traits/machine.js";
 import type { HostMachine } from "../../sim/host-world/judged-machine.js";
 

@@ -2,8 +2,8 @@
 
 import { describe, expect, it } from "vitest";
 import { MessageKind } from "../../host/core/abi.js";
+import { V8Core } from "../../sim/engines/v8-core.js";
 import { drawTrace, findParting, recordRun, shrinkTrace } from "../../sim/trace/index.js";
-import { V8Core } from "../../sim/v8-core.js";
 import { FalsifiedCore, withoutBarrier } from "./falsified-core.js";
 
 describe("the step at which two runs part", () => {

@@ -3,9 +3,9 @@
 import { describe, expect, it } from "vitest";
 import { MessageKind } from "../../host/core/abi.js";
 import { runSimulation } from "../../sim/core-world/run.js";
+import { V8Core } from "../../sim/engines/v8-core.js";
 import { formatTrace, parseTrace, recordRun, replayTrace, shrinkTrace, TraceError } from "../../sim/trace/index.js";
 import { rerecord } from "../../sim/trace/record.js";
-import { V8Core } from "../../sim/v8-core.js";
 import { byExtent } from "../extent.js";
 import { FalsifiedCore, type Falsify, withoutBarrier } from "./falsified-core.js";
 

@@ -8,10 +8,10 @@ import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { canRun } from "../../host/tools/tlc/setup.mjs";
 import { checkTrace } from "../../host/tools/tlc/trace.mjs";
+import { V8Core } from "../../sim/engines/v8-core.js";
 import type { SimulationOptions } from "../../sim/index.js";
 import { formatSpecTrace, recordSpecTrace, type SpecLine, type SpecTrace } from "../../sim/spec/index.js";
 import { recordRun } from "../../sim/trace/index.js";
-import { V8Core } from "../../sim/v8-core.js";
 import { runCli, temporaryFolder } from "../integration/harness.js";
 
 /** For one run of TLC, in ms: a bound on hanging, not on speed. */

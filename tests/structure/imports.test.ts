@@ -22,12 +22,12 @@ describe("imports", () => {
 
   it("`metalraft --version` loads no command and no simulator", () => {
     expect([...loadedWith("host/cli/command.ts")].sort()).toEqual([
+      "host/base/fs-errors.ts",
       "host/cli/command.ts",
       "host/cli/commands.ts",
-      "host/cli/environment.ts",
-      "host/cli/output.ts",
+      "host/cli/process/environment.ts",
+      "host/cli/process/output.ts",
       "host/cli/program.ts",
-      "host/storage/file-problem.ts",
     ]);
   });
 
@@ -38,6 +38,6 @@ describe("imports", () => {
 
   it("the library loads neither the server's HTTP service nor the command line nor a simulator", () => {
     const loaded = [...loadedWith("host/index.ts")];
-    expect(loaded.filter((file) => /^(host\/(server\/http|cli|tools)|sim)\//.test(file))).toEqual([]);
+    expect(loaded.filter((file) => /^(host\/(server|cli|tools)|sim)\//.test(file))).toEqual([]);
   });
 });

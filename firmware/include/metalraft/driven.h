@@ -74,7 +74,7 @@ typedef struct metalraft_driven_stream {
 
 struct metalraft_driven;
 
-/* A running digest of 32-bit words, that of sim/digest.ts; bytes are gathered to words, little-endian. */
+/* A running digest of 32-bit words, that of sim/base/digest.ts; bytes are gathered to words, little-endian. */
 typedef struct metalraft_driven_digest {
   uint32_t a;
   uint32_t b;

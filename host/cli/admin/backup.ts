@@ -6,17 +6,17 @@ import type { IncomingMessage } from "node:http";
 import { dirname } from "node:path";
 import { Command } from "#included/commander";
 import * as v from "#included/valibot";
-import { refusalSchema } from "../../server/http/admin-body.js";
-import { BACKUP_PATH, INDEX_HEADER, TERM_HEADER } from "../../server/http/backup-routes.js";
+import { refusedWith, requestTo, whyUnanswered } from "../../client/admin-client.js";
+import { BACKUP_PATH, INDEX_HEADER, TERM_HEADER } from "../../server/api/v1/backup-routes.js";
+import { refusalSchema } from "../../server/cluster/admin-body.js";
 import type { SnapshotInfo } from "../../storage/snapshot/store.js";
 import { FileWriter } from "../../storage/snapshot/writer.js";
 import { CheckedFileSystem } from "../../storage/wal/checked-file-system.js";
 import { NodeFileSystem } from "../../storage/wal/node-file-system.js";
 import { StorageError } from "../../traits/storage.js";
 import { formatAddress, type SocketAddress } from "../../transport/address.js";
-import { say, sayJson, tell, UsageError } from "../output.js";
-import { removeAtEnd, removeTemporary } from "../temporary-folder.js";
-import { refusedWith, requestTo, whyUnanswered } from "./client.js";
+import { say, sayJson, tell, UsageError } from "../process/output.js";
+import { removeAtEnd, removeTemporary } from "../process/temporary-folder.js";
 import { type AdminFlags, addAdminFlags, nodesOf } from "./flags.js";
 
 const EXAMPLES = `

@@ -1,10 +1,10 @@
 /** The flags that all commands against a running cluster share. */
 
 import type { Command } from "#included/commander";
-import { httpAddress, type ServiceAddress, wholeNumber } from "../flags.js";
-import { addTlsFlags, clientCredentials, type TlsFlags } from "../tls-flags.js";
-import { addUserFlags, loginOf, type UserFlags } from "../user-flags.js";
-import { identifyAs, logInAs } from "./client.js";
+import { identifyAs, logInAs } from "../../client/admin-client.js";
+import { httpAddress, type ServiceAddress, wholeNumber } from "../flags/flags.js";
+import { addTlsFlags, clientCredentials, type TlsFlags } from "../flags/tls-flags.js";
+import { addUserFlags, loginOf, type UserFlags } from "../flags/user-flags.js";
 
 /** Where the first node of `metalraft cluster` serves HTTP. */
 const DEFAULT_NODE = "127.0.0.1:8101";

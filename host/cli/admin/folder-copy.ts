@@ -12,10 +12,10 @@ import {
   rmSync,
 } from "node:fs";
 import { dirname, join } from "node:path";
+import { reasonOf } from "../../base/fs-errors.js";
 import type { StoppedState } from "../../node/stopped-node.js";
-import { reasonOf } from "../../storage/file-problem.js";
 import { makeFolders } from "../../storage/wal/node-file-system.js";
-import { UsageError } from "../output.js";
+import { UsageError } from "../process/output.js";
 
 const LOCK_PREFIX = "lock.";
 

@@ -1,19 +1,19 @@
 /** `metalraft transfer` and `metalraft snapshot`: requests to a running cluster that do not change its members. */
 
 import { Command } from "#included/commander";
+import { AdminClient, askNode, failureOf, LEAST_WRITE_MS, parseBody } from "../../client/admin-client.js";
 import {
   SNAPSHOT_PATH,
   snapshotTakenSchema,
   TRANSFER_PATH,
   type TransferredBody,
   transferredSchema,
-} from "../../server/http/admin-body.js";
-import { nodeId } from "../flags.js";
-import { say, sayJson, tell, UsageError } from "../output.js";
-import { AdminClient, askNode, failureOf, LEAST_WRITE_MS, parseBody } from "./client.js";
+} from "../../server/cluster/admin-body.js";
+import { nodeId } from "../flags/flags.js";
+import { say, sayJson, tell, UsageError } from "../process/output.js";
+import { Attempts, obstacleOf, see } from "./desired-state.js";
+import { expectLeader } from "./desired-states.js";
 import { type AdminFlags, addAdminFlags, nodesOf } from "./flags.js";
-import { Attempts, obstacleOf, see } from "./goal.js";
-import { expectLeader } from "./goals.js";
 
 const TRANSFER_EXAMPLES = `
 Examples:

@@ -1,15 +1,15 @@
 /** `metalraft members`, `add`, `remove`, `replace` and `promote`: who belongs to the cluster. */
 
 import { Command } from "#included/commander";
-import type { MembersBody } from "../../server/http/admin-body.js";
-import { type MemberFlag, member, nodeId, priority } from "../flags.js";
-import { say, sayJson, tell, UsageError } from "../output.js";
-import { AdminClient } from "./client.js";
+import { AdminClient } from "../../client/admin-client.js";
+import type { MembersBody } from "../../server/cluster/admin-body.js";
+import { type MemberFlag, member, nodeId, priority } from "../flags/flags.js";
+import { say, sayJson, tell, UsageError } from "../process/output.js";
+import { type Goal, pursue, see } from "./desired-state.js";
+import { absent, expectMembers, present, promoted, replaced, type Wanted } from "./desired-states.js";
 import { type AdminFlags, addAdminFlags, nodesOf } from "./flags.js";
-import { type Goal, pursue, see } from "./goal.js";
-import { absent, expectMembers, present, promoted, replaced, type Wanted } from "./goals.js";
 import { membersTable } from "./member-text.js";
-import { expectNewcomers } from "./newcomers.js";
+import { expectNewcomers } from "./preflight.js";
 
 const MEMBER_ARGUMENT = "ID=host:port,http=host:port";
 

@@ -3,12 +3,12 @@
 import { Command } from "#included/commander";
 import { MemberRole } from "../../core/abi.js";
 import { StoppedNode, type StoppedState } from "../../node/stopped-node.js";
-import { formatMemberAddress } from "../../server/http/member-address.js";
-import { clusterId, folderPath, formatMember, type MemberFlag, memberList, nodeId } from "../flags.js";
-import { readIdentity, writeIdentity } from "../node-folder.js";
-import { say, sayJson, tell, UsageError } from "../output.js";
-import { memberInfo } from "../serve-plan.js";
-import { shellWord } from "../shell-word.js";
+import { formatMemberAddress } from "../../server/cluster/member-address.js";
+import { readIdentity, writeIdentity } from "../../server/lifecycle/data-dir.js";
+import { clusterId, folderPath, formatMember, type MemberFlag, memberList, nodeId } from "../flags/flags.js";
+import { say, sayJson, tell, UsageError } from "../process/output.js";
+import { shellWord } from "../process/shell-word.js";
+import { memberInfo } from "../serve/serve-plan.js";
 import { copyFolder } from "./folder-copy.js";
 
 const EXAMPLES = `

@@ -3,8 +3,9 @@
 import { readdirSync, rmSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { Command } from "#included/commander";
+import { withNewSecret } from "../../kv/new-secret.js";
 import { type FoundingState, foundFolder } from "../../node/founded-folder.js";
-import { withNewSecret } from "../../server/store/new-secret.js";
+import { markUnfinished, type NodeStart, writeIdentity } from "../../server/lifecycle/data-dir.js";
 import { SnapshotFile } from "../../storage/snapshot/file.js";
 import type { SnapshotInfo } from "../../storage/snapshot/store.js";
 import { CheckedFileSystem } from "../../storage/wal/checked-file-system.js";
@@ -13,12 +14,11 @@ import { StorageError } from "../../traits/storage.js";
 import { Credentials } from "../../transport/tls/credentials.js";
 import { expectOwnCertificate } from "../../transport/tls/own-certificate.js";
 import { holderOf } from "../certs/certs-folder.js";
-import { clusterId, folderPath, formatMember, type MemberFlag, memberList, nodeId } from "../flags.js";
-import { markUnfinished, type NodeStart, writeIdentity } from "../node-folder.js";
-import { say, sayJson, tell, UsageError } from "../output.js";
-import { memberInfo } from "../serve-plan.js";
-import { shellWord } from "../shell-word.js";
-import { addTlsFlags, credentialFiles, type TlsFlags } from "../tls-flags.js";
+import { clusterId, folderPath, formatMember, type MemberFlag, memberList, nodeId } from "../flags/flags.js";
+import { addTlsFlags, credentialFiles, type TlsFlags } from "../flags/tls-flags.js";
+import { say, sayJson, tell, UsageError } from "../process/output.js";
+import { shellWord } from "../process/shell-word.js";
+import { memberInfo } from "../serve/serve-plan.js";
 
 const EXAMPLES = `
 Example:

@@ -2,10 +2,10 @@
 
 import { Command } from "#included/commander";
 import * as v from "#included/valibot";
+import { AdminClient, type AdminReply, askNode, failureOf, parseBody } from "../../client/admin-client.js";
 import { TransportError } from "../../traits/transport.js";
 import { parseAddress, type SocketAddress } from "../../transport/address.js";
-import { say, sayJson } from "../output.js";
-import { AdminClient, type AdminReply, askNode, failureOf, parseBody } from "./client.js";
+import { say, sayJson } from "../process/output.js";
 import { type AdminFlags, addAdminFlags, nodesOf } from "./flags.js";
 import { columns } from "./member-text.js";
 

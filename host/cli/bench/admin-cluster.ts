@@ -1,11 +1,11 @@
 /** Four processes on loopback for the benchmark of administration: three members, and one that will be added. */
 
 import { Agent, request } from "node:http";
-import { LOOPBACK, logFile, storageFolder } from "../cluster-folder.js";
-import { ClusterNode } from "../cluster-node.js";
-import { UsageError } from "../output.js";
-import { findFreePorts } from "../ports.js";
-import { makeTemporaryFolder, removeTemporary } from "../temporary-folder.js";
+import { LOOPBACK, logFile, storageFolder } from "../cluster/cluster-folder.js";
+import { ClusterNode } from "../cluster/cluster-node.js";
+import { findFreePorts } from "../cluster/ports.js";
+import { UsageError } from "../process/output.js";
+import { makeTemporaryFolder, removeTemporary } from "../process/temporary-folder.js";
 
 export const MEMBERS = [1, 2, 3];
 /** The node that will be added. */

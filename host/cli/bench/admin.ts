@@ -6,7 +6,12 @@
  * leader.
  */
 
-import { MEMBERS_PATH, type MembersBody, TRANSFER_PATH, type TransferredBody } from "../../server/http/admin-body.js";
+import {
+  MEMBERS_PATH,
+  type MembersBody,
+  TRANSFER_PATH,
+  type TransferredBody,
+} from "../../server/cluster/admin-body.js";
 import { AdminCluster, MEMBERS, SPARE } from "./admin-cluster.js";
 import { type BenchResult, timed } from "./result.js";
 

@@ -4,9 +4,9 @@
  */
 
 import { Agent, request } from "node:http";
-import { LOOPBACK, settlePlan } from "../cluster-folder.js";
-import { ClusterRun } from "../cluster-run.js";
-import { makeTemporaryFolder, removeTemporary } from "../temporary-folder.js";
+import { LOOPBACK, settlePlan } from "../cluster/cluster-folder.js";
+import { ClusterRun } from "../cluster/cluster-run.js";
+import { makeTemporaryFolder, removeTemporary } from "../process/temporary-folder.js";
 import { type BenchResult, timed } from "./result.js";
 
 export interface DurableOptions {

@@ -5,8 +5,8 @@
 
 import { spawnSync } from "node:child_process";
 import { dirname, join } from "node:path";
-import { EngineError, type EngineName, engineCommand } from "../../../sim/engines.js";
-import { UsageError } from "../output.js";
+import { EngineError, type EngineName, engineCommand } from "../../../sim/engines/engines.js";
+import { UsageError } from "../process/output.js";
 import { InProcessCluster, runCommits } from "./in-process.js";
 import { type BenchResult, median, timed } from "./result.js";
 

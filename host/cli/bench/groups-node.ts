@@ -3,14 +3,14 @@
  * the process that started it, and ends when that closes.
  */
 
+import { reasonOf } from "../../base/fs-errors.js";
 import { GroupHost } from "../../groups/host.js";
 import { GroupWal } from "../../groups/wal/wal.js";
 import { RaftError } from "../../node/errors.js";
 import type { RaftNode } from "../../node/raft-node.js";
-import { reasonOf } from "../../storage/file-problem.js";
 import type { StateMachine } from "../../traits/machine.js";
 import { parseAddress } from "../../transport/address.js";
-import { TcpTransport } from "../../transport/tcp.js";
+import { TcpTransport } from "../../transport/tcp/tcp.js";
 import type { Answer, Ask, Load, Question, Reply, Status } from "./groups-protocol.js";
 
 /** Room in the queue to a peer, so that nothing is dropped when all groups send at once. */

@@ -7,10 +7,10 @@ import { type ChildProcess, fork } from "node:child_process";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { GROUP_CAPACITY } from "../../groups/capacity.js";
-import { LOOPBACK } from "../cluster-folder.js";
-import { tell, UsageError } from "../output.js";
-import { findFreePorts } from "../ports.js";
-import { makeTemporaryFolder, removeTemporary } from "../temporary-folder.js";
+import { LOOPBACK } from "../cluster/cluster-folder.js";
+import { findFreePorts } from "../cluster/ports.js";
+import { tell, UsageError } from "../process/output.js";
+import { makeTemporaryFolder, removeTemporary } from "../process/temporary-folder.js";
 import type { Answer, Ask, Load, Question, Reply, Status } from "./groups-protocol.js";
 import { type BenchResult, timed } from "./result.js";
 

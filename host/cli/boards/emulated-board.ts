@@ -9,9 +9,9 @@ import { delimiter, join } from "node:path";
 import { createInterface } from "node:readline";
 import type { Readable, Writable } from "node:stream";
 import * as v from "#included/valibot";
-import { firmwareImage, HOW_TO_BUILD } from "../../../sim/engines.js";
-import { LOOPBACK } from "../cluster-folder.js";
-import { UsageError } from "../output.js";
+import { firmwareImage, HOW_TO_BUILD } from "../../../sim/engines/engines.js";
+import { LOOPBACK } from "../cluster/cluster-folder.js";
+import { UsageError } from "../process/output.js";
 
 const EMULATOR = "qemu-system-riscv32";
 /** The port and the address that the firmware has in the emulator's network: firmware/ports/qemu-rv32/network.h. */

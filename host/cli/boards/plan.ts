@@ -10,13 +10,13 @@
 import { randomBytes } from "node:crypto";
 import { join, resolve } from "node:path";
 import * as v from "#included/valibot";
-import { reasonOf } from "../../storage/file-problem.js";
+import { reasonOf } from "../../base/fs-errors.js";
 import { replaceFile } from "../../storage/replace-file.js";
-import { KeyFile } from "../../transport/seal/keys.js";
-import { LOOPBACK } from "../cluster-folder.js";
-import { UsageError } from "../output.js";
-import { readPlanFile } from "../plan-file.js";
-import { findFreePorts, isFree, isUdpFree } from "../ports.js";
+import { KeyFile } from "../../transport/udp/seal/keys.js";
+import { LOOPBACK } from "../cluster/cluster-folder.js";
+import { readPlanFile } from "../cluster/plan-file.js";
+import { findFreePorts, isFree, isUdpFree } from "../cluster/ports.js";
+import { UsageError } from "../process/output.js";
 
 const BOARDS = 3;
 const FIRST_HTTP_PORT = 8101;

@@ -1,10 +1,10 @@
 /** The boards and the server of `metalraft boards` while they run, and what is typed for them. */
 
 import { join } from "node:path";
-import { LOOPBACK } from "../cluster-folder.js";
-import { ClusterNode } from "../cluster-node.js";
-import { clusterId } from "../flags.js";
-import { UsageError } from "../output.js";
+import { LOOPBACK } from "../cluster/cluster-folder.js";
+import { ClusterNode } from "../cluster/cluster-node.js";
+import { clusterId } from "../flags/flags.js";
+import { UsageError } from "../process/output.js";
 import { EmulatedBoard } from "./emulated-board.js";
 import { type BoardsPlan, firstMembers, flashFile, freeUdpPorts, savePlan } from "./plan.js";
 

@@ -11,15 +11,15 @@
 import { randomBytes, type X509Certificate } from "node:crypto";
 import { chmodSync, chownSync, existsSync, readdirSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { fileProblem } from "../../storage/file-problem.js";
-import { readTextFile } from "../../storage/text-file.js";
+import { fileProblem } from "../../base/fs-errors.js";
+import { readTextFile } from "../../base/text-file.js";
 import { makeFolders, SHARED_FOLDER } from "../../storage/wal/node-file-system.js";
 import type { NodeId } from "../../traits/transport.js";
 import type { CredentialFiles } from "../../transport/tls/credentials.js";
 import { nodeName } from "../../transport/tls/node-name.js";
 import { certificatesIn, keyIn } from "../../transport/tls/pem.js";
-import { UsageError } from "../output.js";
-import { shellWord } from "../shell-word.js";
+import { UsageError } from "../process/output.js";
+import { shellWord } from "../process/shell-word.js";
 import { type Issued, issue, makeAuthority } from "./certificate.js";
 
 export const CLIENT = "client";

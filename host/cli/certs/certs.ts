@@ -2,8 +2,8 @@
 
 import { isIP } from "node:net";
 import { Command, InvalidArgumentError } from "#included/commander";
-import { nodeId, wholeNumber } from "../flags.js";
-import { say, sayJson } from "../output.js";
+import { nodeId, wholeNumber } from "../flags/flags.js";
+import { say, sayJson } from "../process/output.js";
 import { type CertifiedNode, CLIENT, holdersIn, makeCertificates } from "./certs-folder.js";
 
 const DEFAULT_NODES = 3;

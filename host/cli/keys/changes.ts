@@ -5,10 +5,10 @@
 
 import type { IncomingMessage } from "node:http";
 import * as v from "#included/valibot";
-import { tell, UsageError } from "../output.js";
+import { eventsOf } from "../../client/event-stream.js";
+import type { KeyClient } from "../../client/key-client.js";
+import { tell, UsageError } from "../process/output.js";
 import { entrySchema } from "./entries.js";
-import { eventsOf } from "./event-stream.js";
-import type { KeyClient } from "./key-client.js";
 
 /** ms after which a silent connection counts as lost: a node gives a sign every 15 s. */
 const SILENCE_MS = 45_000;

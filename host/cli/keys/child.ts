@@ -2,8 +2,8 @@
 
 import { spawn } from "node:child_process";
 import { constants } from "node:os";
-import { codeOf } from "../../storage/file-problem.js";
-import { UsageError } from "../output.js";
+import { codeOf } from "../../base/fs-errors.js";
+import { UsageError } from "../process/output.js";
 
 /** Signals that are passed on. */
 const SIGNALS = ["SIGINT", "SIGQUIT", "SIGTERM", "SIGHUP", "SIGUSR1", "SIGUSR2"] as const;

@@ -2,11 +2,11 @@
 
 import { Command } from "#included/commander";
 import * as v from "#included/valibot";
-import { KEY_PREFIX } from "../../server/http/request-target.js";
-import { MAX_KEY_BYTES } from "../../server/store/bytes.js";
+import { KeyClient } from "../../client/key-client.js";
+import { MAX_KEY_BYTES } from "../../kv/bytes.js";
+import { KEY_PREFIX } from "../../server/net/http/request-target.js";
 import { type AdminFlags, addAdminFlags } from "../admin/flags.js";
-import { say, sayJson } from "../output.js";
-import { KeyClient } from "./key-client.js";
+import { say, sayJson } from "../process/output.js";
 import { transact } from "./txn-answer.js";
 
 const EXAMPLES = `

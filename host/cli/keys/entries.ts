@@ -1,7 +1,7 @@
 /** Keys and values: as the cluster lists them, and as they are shown. */
 
 import * as v from "#included/valibot";
-import type { EntryJson } from "../../server/http/entry-json.js";
+import type { EntryJson } from "../../server/api/v1/entry-json.js";
 
 const revision = v.pipe(v.number(), v.safeInteger());
 

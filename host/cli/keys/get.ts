@@ -1,12 +1,12 @@
 /** `metalraft get`: the value of one key, or the keys with a prefix. */
 
 import { Command } from "#included/commander";
-import { KEY_PREFIX } from "../../server/http/request-target.js";
+import { KeyClient } from "../../client/key-client.js";
+import { KEY_PREFIX } from "../../server/net/http/request-target.js";
 import { type AdminFlags, addAdminFlags } from "../admin/flags.js";
-import { choice, wholeNumber } from "../flags.js";
-import { sayJson, UsageError } from "../output.js";
+import { choice, wholeNumber } from "../flags/flags.js";
+import { sayJson, UsageError } from "../process/output.js";
 import { keyIn, type Listing, linesOf, listSchema, rangeQuery, valueIn, write } from "./entries.js";
-import { KeyClient } from "./key-client.js";
 
 const EXAMPLES = `
 Examples:

@@ -1,8 +1,8 @@
 /** A lease that is renewed while it is held, and whose holder learns when it may end. */
 
 import { setTimeout as sleep } from "node:timers/promises";
-import { reasonOf } from "../../storage/file-problem.js";
-import type { KeyClient } from "./key-client.js";
+import { reasonOf } from "../../base/fs-errors.js";
+import type { KeyClient } from "../../client/key-client.js";
 import { grantLease, renewLease, revokeLease } from "./leases.js";
 
 /** A lease is renewed after this part of its time. If that fails for as long again, it counts as lost. The rest of the

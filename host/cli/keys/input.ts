@@ -1,6 +1,6 @@
 /** What is typed or piped into a command. */
 
-import { tell } from "../output.js";
+import { tell } from "../process/output.js";
 
 /** All bytes of standard input. @param what names it in the request to type it */
 export async function standardInput(what: string): Promise<Buffer> {

@@ -2,11 +2,11 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { Command } from "#included/commander";
+import { KeyClient } from "../../client/key-client.js";
 import { type AdminFlags, addAdminFlags } from "../admin/flags.js";
-import { wholeNumber } from "../flags.js";
-import { say, sayJson } from "../output.js";
+import { wholeNumber } from "../flags/flags.js";
+import { say, sayJson } from "../process/output.js";
 import { write } from "./entries.js";
-import { KeyClient } from "./key-client.js";
 import { leaseId } from "./lease-id.js";
 import { grantLease, listLeases, renewLease, revokeLease, showLease } from "./leases.js";
 

@@ -1,7 +1,7 @@
 /** Requests about leases. */
 
 import * as v from "#included/valibot";
-import type { KeyClient, Patience } from "./key-client.js";
+import type { KeyClient, Patience } from "../../client/key-client.js";
 
 const PATH = "/v1/leases";
 

@@ -2,13 +2,13 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { Command } from "#included/commander";
-import { reasonOf } from "../../storage/file-problem.js";
+import { reasonOf } from "../../base/fs-errors.js";
+import { KeyClient } from "../../client/key-client.js";
 import { type AdminFlags, addAdminFlags } from "../admin/flags.js";
-import { wholeNumber } from "../flags.js";
-import { tell, UsageError } from "../output.js";
+import { wholeNumber } from "../flags/flags.js";
+import { tell, UsageError } from "../process/output.js";
 import { runProgram, statusOf } from "./child.js";
 import { HeldLease } from "./held-lease.js";
-import { KeyClient } from "./key-client.js";
 import { type Turn, waitForTurn } from "./turn.js";
 
 const EXAMPLES = `

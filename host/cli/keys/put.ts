@@ -2,13 +2,13 @@
 
 import { Command } from "#included/commander";
 import * as v from "#included/valibot";
-import { KEY_PREFIX, keyProblem } from "../../server/http/request-target.js";
-import { readFile } from "../../storage/text-file.js";
+import { readFile } from "../../base/text-file.js";
+import { KeyClient } from "../../client/key-client.js";
+import { KEY_PREFIX, keyProblem } from "../../server/net/http/request-target.js";
 import { type AdminFlags, addAdminFlags } from "../admin/flags.js";
-import { wholeNumber } from "../flags.js";
-import { say, sayJson, UsageError } from "../output.js";
+import { wholeNumber } from "../flags/flags.js";
+import { say, sayJson, UsageError } from "../process/output.js";
 import { standardInput } from "./input.js";
-import { KeyClient } from "./key-client.js";
 import { leaseId } from "./lease-id.js";
 import { EARLIER_RELEASE, type TxnAnswer, transact } from "./txn-answer.js";
 

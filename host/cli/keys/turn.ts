@@ -3,10 +3,10 @@
  * key holds the lock. Clients of etcd do the same, so they share locks with these commands.
  */
 
-import { UsageError } from "../output.js";
+import type { KeyClient } from "../../client/key-client.js";
+import { UsageError } from "../process/output.js";
 import { changesOf } from "./changes.js";
 import { listSchema } from "./entries.js";
-import type { KeyClient } from "./key-client.js";
 import { transact } from "./txn-answer.js";
 
 /** Most keys of one lock. */

@@ -1,9 +1,9 @@
 /** What `POST /v1/txn` answers to transactions that have an "else". */
 
 import * as v from "#included/valibot";
-import { UsageError } from "../output.js";
+import type { KeyClient } from "../../client/key-client.js";
+import { UsageError } from "../process/output.js";
 import { entrySchema } from "./entries.js";
-import type { KeyClient } from "./key-client.js";
 
 const resultSchema = v.union([
   v.object({ put: v.literal(true) }),

@@ -2,12 +2,12 @@
 
 import { Command } from "#included/commander";
 import * as v from "#included/valibot";
-import { decodeText } from "../../storage/text.js";
-import { readTextFile } from "../../storage/text-file.js";
+import { decodeText } from "../../base/text.js";
+import { readTextFile } from "../../base/text-file.js";
+import { KeyClient } from "../../client/key-client.js";
 import { type AdminFlags, addAdminFlags } from "../admin/flags.js";
-import { say, sayJson } from "../output.js";
+import { say, sayJson } from "../process/output.js";
 import { standardInput } from "./input.js";
-import { KeyClient } from "./key-client.js";
 
 const EXAMPLES = `
 Example:

@@ -1,12 +1,12 @@
 /** `metalraft watch`: tells of changes as they happen. */
 
 import { Command } from "#included/commander";
+import { KeyClient } from "../../client/key-client.js";
 import { type AdminFlags, addAdminFlags } from "../admin/flags.js";
-import { wholeNumber } from "../flags.js";
-import { UsageError } from "../output.js";
+import { wholeNumber } from "../flags/flags.js";
+import { UsageError } from "../process/output.js";
 import { type Change, changesOf } from "./changes.js";
 import { keyIn, linesOf, rangeQuery, valueIn, write } from "./entries.js";
-import { KeyClient } from "./key-client.js";
 
 const EXAMPLES = `
 Examples:

@@ -1,7 +1,7 @@
 /** Answers Kubernetes' probes until there is a node that does: this process lives, and is not ready. */
 
 import { createServer } from "node:http";
-import { listenError } from "../../server/listener.js";
+import { listenError } from "../../server/net/listener.js";
 import { formatAddress, type SocketAddress } from "../../transport/address.js";
 
 /** @param probed where the node will serve its health. @returns what ends it */

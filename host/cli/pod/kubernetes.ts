@@ -5,7 +5,7 @@ import { request as plainRequest } from "node:http";
 import { request as tlsRequest } from "node:https";
 import { join } from "node:path";
 import * as v from "#included/valibot";
-import { variable } from "../environment.js";
+import { variable } from "../process/environment.js";
 
 /** Where a pod finds its service account. */
 export const SERVICE_ACCOUNT = "/var/run/secrets/kubernetes.io/serviceaccount";

@@ -7,8 +7,8 @@ import { randomInt } from "node:crypto";
 import { readdirSync, statSync } from "node:fs";
 import { mkdir, rm } from "node:fs/promises";
 import { join } from "node:path";
+import { type NodeIdentity, readIdentity, UnfinishedFolderError } from "../../server/lifecycle/data-dir.js";
 import { parseAddress, type SocketAddress } from "../../transport/address.js";
-import { type NodeIdentity, readIdentity, UnfinishedFolderError } from "../node-folder.js";
 
 /** Ids above those that people give by hand. Drawn at random, none is ever used twice: so no record of them has to survive. */
 const FIRST_DRAWN_ID = 1_000_000;

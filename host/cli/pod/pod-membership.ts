@@ -5,15 +5,15 @@
  */
 
 import type { Logger } from "#included/pino";
+import { reasonOf } from "../../base/fs-errors.js";
+import { AdminClient } from "../../client/admin-client.js";
 import { SERVER_CAPACITY } from "../../core/plan.js";
-import type { MembersBody, NewMember } from "../../server/http/admin-body.js";
-import { reasonOf } from "../../storage/file-problem.js";
+import type { MembersBody, NewMember } from "../../server/cluster/admin-body.js";
+import type { ServingNode } from "../../server/server.js";
 import type { SocketAddress } from "../../transport/address.js";
-import { AdminClient } from "../admin/client.js";
-import { type Goal, pursue, type Step } from "../admin/goal.js";
-import { absent, present, replaced } from "../admin/goals.js";
-import type { Companion } from "../run-node.js";
-import type { ServingNode } from "../serving-node.js";
+import { type Goal, pursue, type Step } from "../admin/desired-state.js";
+import { absent, present, replaced } from "../admin/desired-states.js";
+import type { Companion } from "../serve/run-node.js";
 import type { StatefulSet } from "./stateful-set.js";
 
 /** ms between two looks. */

@@ -1,8 +1,8 @@
 /** The pods of a StatefulSet: what they are called, where they listen, and how many there are to be. */
 
-import { formatMemberAddress, MAX_ADDRESS_BYTES } from "../../server/http/member-address.js";
+import { formatMemberAddress, MAX_ADDRESS_BYTES } from "../../server/cluster/member-address.js";
 import { formatAddress, parseAddress, type SocketAddress } from "../../transport/address.js";
-import { UsageError } from "../output.js";
+import { UsageError } from "../process/output.js";
 
 const POD_NAME = /^(.+)-(\d{1,5})$/;
 /** Stands for the number of a pod in what names all of them. */

@@ -2,7 +2,7 @@
 
 import { Command } from "#included/commander";
 import { type AdminFlags, addAdminFlags } from "../admin/flags.js";
-import { say, sayJson } from "../output.js";
+import { say, sayJson } from "../process/output.js";
 
 /** The flags may stand before and after the name of the command below. */
 export function nestedCommand(name: string, examples: string, commands: readonly Command[]): Command {

@@ -2,11 +2,11 @@
 
 import { Command, InvalidArgumentError } from "#included/commander";
 import * as v from "#included/valibot";
-import { NO_END, prefixEnd } from "../../server/service/key-range.js";
+import { askAuth, changeAuth } from "../../client/auth-client.js";
+import { NO_END, prefixEnd } from "../../kv/key-range.js";
 import type { AdminFlags } from "../admin/flags.js";
 import { columns } from "../admin/member-text.js";
-import { say, sayJson, UsageError } from "../output.js";
-import { askAuth, changeAuth } from "./client.js";
+import { say, sayJson, UsageError } from "../process/output.js";
 import { nestedCommand, sayDone, withFlags } from "./nested.js";
 
 const EXAMPLES = `

@@ -2,11 +2,11 @@
 
 import { Command } from "#included/commander";
 import * as v from "#included/valibot";
+import { askAuth, changeAuth } from "../../client/auth-client.js";
 import type { AdminFlags } from "../admin/flags.js";
-import { askPassword } from "../ask-password.js";
-import { say, sayJson, UsageError } from "../output.js";
-import { firstLine } from "../user-flags.js";
-import { askAuth, changeAuth } from "./client.js";
+import { askPassword } from "../flags/ask-password.js";
+import { firstLine } from "../flags/user-flags.js";
+import { say, sayJson, UsageError } from "../process/output.js";
 import { nestedCommand, sayDone, withFlags } from "./nested.js";
 
 const EXAMPLES = `

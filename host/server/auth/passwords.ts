@@ -6,9 +6,9 @@
  */
 
 import { randomBytes, type ScryptOptions, scrypt, timingSafeEqual } from "node:crypto";
-import { StoreError } from "../service/errors.js";
-import type { Attempt } from "./attempts.js";
+import { StoreError } from "../../kv/errors.js";
 import { Digests } from "./digests.js";
+import type { Attempt } from "./login-throttle.js";
 
 interface Cost {
   /** The binary logarithm of N. */

@@ -8,10 +8,10 @@
 
 import { createHmac, timingSafeEqual } from "node:crypto";
 import * as v from "#included/valibot";
-import { StoreError } from "../service/errors.js";
-import type { Caller } from "./caller.js";
-import type { Identity } from "./decision.js";
-import type { Rules, User } from "./rules.js";
+import type { Rules, User } from "../../kv/auth/auth-store.js";
+import type { Identity } from "../../kv/auth/authorize.js";
+import { StoreError } from "../../kv/errors.js";
+import type { Caller } from "../net/caller.js";
 
 /** Seconds for which a token is valid. */
 export const TOKEN_SECONDS = 3600;

@@ -1,10 +1,10 @@
 /** Requests of this node's clients that wait for their entry of the log to be applied here. */
 
-import { RecentMap } from "../../node/recent-map.js";
-import type { StoreOutcome } from "../store/executor.js";
-import type { Asker } from "../store/request.js";
+import { RecentMap } from "../../base/id-map.js";
+import { StoreError } from "../../kv/errors.js";
+import type { StoreOutcome } from "../../kv/executor.js";
+import type { Asker } from "../../kv/request.js";
 import type { CallLimits } from "./backend.js";
-import { StoreError } from "./errors.js";
 
 export interface Answered {
   readonly outcome: Exclude<StoreOutcome, { readonly kind: "error" }>;

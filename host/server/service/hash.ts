@@ -1,9 +1,9 @@
 /** The hash of the keys and their history, for comparing members. */
 
 import { crc32c } from "@node-rs/crc32";
-import type { Turns } from "../../node/turns.js";
-import type { KeySpace } from "../store/key-space.js";
-import { keyPieces } from "../store/snapshot.js";
+import type { Turns } from "../../base/time-slicer.js";
+import type { KeySpace } from "../../kv/key-space.js";
+import { keyPieces } from "../../kv/snapshot.js";
 
 /** Of everything that can be read up to `revision`. */
 export async function hashOf(space: KeySpace, revision: number, turns: Turns): Promise<number> {

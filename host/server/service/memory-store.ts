@@ -1,9 +1,9 @@
 /** The store in memory, without a cluster: for tests, and for programs that need nothing else. */
 
-import { TURNS } from "../../node/turns.js";
+import { TURNS } from "../../base/time-slicer.js";
+import { KvMachine } from "../../kv/machine.js";
+import { encodeRequest, REQUEST_LEVEL } from "../../kv/request.js";
 import { encodeEnvelope } from "../../session/envelope.js";
-import { KvMachine } from "../store/machine.js";
-import { encodeRequest, REQUEST_LEVEL } from "../store/request.js";
 import { KeyService, type KeyServiceOptions } from "./store-service.js";
 
 const MEMBER = 1;

@@ -4,7 +4,7 @@
  */
 
 import { SERVER_CAPACITY } from "../../core/plan.js";
-import { LONG_LEVEL } from "../store/request.js";
+import { LONG_LEVEL } from "../../kv/request.js";
 
 /** What this program takes: room for the longest request of etcd, 1.5 MiB, with all that belongs to its command. */
 export const MAX_MESSAGE_BYTES = 2 << 20;

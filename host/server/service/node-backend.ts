@@ -3,20 +3,20 @@
  * requests.
  */
 
+import { StoreError, type StoreErrorName } from "../../kv/errors.js";
+import { guarded, unguarded } from "../../kv/guard.js";
+import type { KvMachine, KvResult } from "../../kv/machine.js";
 import type { RaftNode } from "../../node/raft-node.js";
 import { encodeEnvelope } from "../../session/envelope.js";
 import { LogClock } from "../../session/log-clock.js";
-import type { Caller } from "../auth/caller.js";
 import { nodeCaller } from "../auth/tokens.js";
-import { REQUESTS_PATH } from "../http/forwarded-paths.js";
-import type { ForwardedRequest } from "../http/forwarder.js";
-import type { Gateway, Origin, Outcome, Work } from "../http/gateway.js";
-import { Refusal, type RefusalName, WRITE_WAY_OUT } from "../http/refusal.js";
-import { isLearner, isWitness } from "../http/served-node.js";
-import { guarded, unguarded } from "../store/guard.js";
-import type { KvMachine, KvResult } from "../store/machine.js";
+import type { ForwardedRequest } from "../cluster/forwarder.js";
+import type { Gateway, Origin, Outcome, Work } from "../cluster/leader-router.js";
+import { isLearner, isWitness } from "../cluster/served-node.js";
+import type { Caller } from "../net/caller.js";
+import { REQUESTS_PATH } from "../net/http/forwarded-paths.js";
+import { Refusal, type RefusalName, WRITE_WAY_OUT } from "../net/http/http-error.js";
 import type { BackendProgress, CallLimits, StoreBackend } from "./backend.js";
-import { StoreError, type StoreErrorName } from "./errors.js";
 
 export type BackendNode = Pick<
   RaftNode<KvResult>,

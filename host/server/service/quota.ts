@@ -1,7 +1,7 @@
 /** How much memory the store may take. */
 
-import type { KeySpace } from "../store/key-space.js";
-import { StoreError } from "./errors.js";
+import { StoreError } from "../../kv/errors.js";
+import type { KeySpace } from "../../kv/key-space.js";
 
 /** Keys and history together may take so many times the quota, for the seconds until history is compacted. */
 const HISTORY_SHARE = 1.25;

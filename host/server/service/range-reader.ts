@@ -1,10 +1,10 @@
 /** Reads ranges of any length, in turns of the event loop if they are long. */
 
-import type { Turns } from "../../node/turns.js";
-import type { PendingTxn } from "../store/executor.js";
-import type { KeySpace } from "../store/key-space.js";
-import type { RangeRead } from "../store/range-read.js";
-import type { TxnOperationResult, TxnResult } from "./types.js";
+import type { Turns } from "../../base/time-slicer.js";
+import type { PendingTxn } from "../../kv/executor.js";
+import type { KeySpace } from "../../kv/key-space.js";
+import type { RangeRead } from "../../kv/range-read.js";
+import type { TxnOperationResult, TxnResult } from "../../kv/types.js";
 
 export class RangeReader {
   constructor(private readonly turns: Turns) {}

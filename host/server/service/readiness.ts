@@ -4,10 +4,10 @@
  */
 
 import { setTimeout as sleep } from "node:timers/promises";
+import { StoreError } from "../../kv/errors.js";
+import type { StoreService } from "../../kv/types.js";
 import type { StoreBackend } from "./backend.js";
-import { StoreError } from "./errors.js";
-import { Gate } from "./gate.js";
-import type { StoreService } from "./types.js";
+import { Gate } from "./readiness-barrier.js";
 
 /** ms that a request waits until this node has caught up after its start, and the members of a new cluster have agreed that all understand
  * it. */

@@ -1,15 +1,15 @@
 /** The way of a request through the log: it is allowed, proposed, and answered once this node has applied it. */
 
-import { guarded } from "../store/guard.js";
-import type { KvMachine } from "../store/machine.js";
-import { type Asker, encodeRequest, levelOf, type StoreRequest, StoreRequestError } from "../store/request.js";
-import type { Access } from "./access.js";
+import { StoreError } from "../../kv/errors.js";
+import { guarded } from "../../kv/guard.js";
+import type { KvMachine } from "../../kv/machine.js";
+import { type Asker, encodeRequest, levelOf, type StoreRequest, StoreRequestError } from "../../kv/request.js";
+import type { CallOptions, TxnRequest } from "../../kv/types.js";
+import type { Access } from "../auth/access.js";
+import { needsOf } from "../auth/required-permissions.js";
 import type { Answered, Answers } from "./answers.js";
 import type { CallLimits, StoreBackend } from "./backend.js";
-import { StoreError } from "./errors.js";
-import { needsOf } from "./needs.js";
 import type { Readiness } from "./readiness.js";
-import type { CallOptions, TxnRequest } from "./types.js";
 
 export interface RequestsOptions {
   readonly machine: Pick<KvMachine, "space">;

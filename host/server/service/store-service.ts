@@ -1,31 +1,14 @@
 /** The service over a key-value machine: see {@link StoreService}. */
 
-import { TURNS, type Turns } from "../../node/turns.js";
-import { THIS_NODE } from "../auth/caller.js";
-import type { Need } from "../auth/decision.js";
-import { Identities } from "../auth/identities.js";
-import { Passwords } from "../auth/passwords.js";
-import type { Rules } from "../auth/rules.js";
-import { checkRevision, type StoreOutcome } from "../store/executor.js";
-import type { KeySpace } from "../store/key-space.js";
-import type { KvMachine } from "../store/machine.js";
-import { RangeRead } from "../store/range-read.js";
-import type { StoreRequest } from "../store/request.js";
-import { Access } from "./access.js";
-import { type Answered, Answers } from "./answers.js";
-import type { CallLimits, StoreBackend } from "./backend.js";
-import { checkKey, checkPut, checkTxn, MAX_TTL } from "./checks.js";
-import { StoreError } from "./errors.js";
-import { hashOf } from "./hash.js";
-import { HistoryKeeper } from "./history-keeper.js";
-import { LEASE_TICK_MS, LeaseKeeper } from "./lease-keeper.js";
-import { DEFAULT_HISTORY_BYTES, DEFAULT_QUOTA_BYTES } from "./limits.js";
-import { LOGIN, needOfKeys, needsOf } from "./needs.js";
-import { spaceProblemOf } from "./quota.js";
-import { RangeReader } from "./range-reader.js";
-import { Readiness } from "./readiness.js";
-import { Renewals } from "./renewals.js";
-import { Requests } from "./requests.js";
+import { TURNS, type Turns } from "../../base/time-slicer.js";
+import type { Rules } from "../../kv/auth/auth-store.js";
+import type { Need } from "../../kv/auth/authorize.js";
+import { StoreError } from "../../kv/errors.js";
+import { checkRevision, type StoreOutcome } from "../../kv/executor.js";
+import type { KeySpace } from "../../kv/key-space.js";
+import type { KvMachine } from "../../kv/machine.js";
+import { RangeRead } from "../../kv/range-read.js";
+import type { StoreRequest } from "../../kv/request.js";
 import type {
   CallOptions,
   DeleteRangeRequest,
@@ -40,10 +23,27 @@ import type {
   TxnRequest,
   TxnResult,
   WatchStream,
-} from "./types.js";
-import type { UnknownRules } from "./unknown-rules.js";
-import { Users } from "./users.js";
-import { Watches } from "./watches.js";
+} from "../../kv/types.js";
+import { Access } from "../auth/access.js";
+import { Identities } from "../auth/authenticator.js";
+import { Passwords } from "../auth/passwords.js";
+import { LOGIN, needOfKeys, needsOf } from "../auth/required-permissions.js";
+import type { UnknownRules } from "../auth/unknown-rules.js";
+import { Users } from "../auth/users.js";
+import { THIS_NODE } from "../net/caller.js";
+import { type Answered, Answers } from "./answers.js";
+import type { CallLimits, StoreBackend } from "./backend.js";
+import { checkKey, checkPut, checkTxn, MAX_TTL } from "./checks.js";
+import { HistoryKeeper } from "./compactor.js";
+import { hashOf } from "./hash.js";
+import { LEASE_TICK_MS, LeaseKeeper } from "./lease/lessor.js";
+import { Renewals } from "./lease/renewals.js";
+import { DEFAULT_HISTORY_BYTES, DEFAULT_QUOTA_BYTES } from "./limits.js";
+import { spaceProblemOf } from "./quota.js";
+import { RangeReader } from "./range-reader.js";
+import { Readiness } from "./readiness.js";
+import { Requests } from "./requests.js";
+import { Watches } from "./watch/watches.js";
 
 /** The default time limit for a call, in ms. */
 const DEFAULT_TIMEOUT_MS = 5000;

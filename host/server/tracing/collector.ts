@@ -2,7 +2,7 @@
 
 import { Agent as HttpAgent, request as httpRequest, type IncomingMessage } from "node:http";
 import { Agent as HttpsAgent, request as httpsRequest } from "node:https";
-import { reasonOf } from "../../storage/file-problem.js";
+import { reasonOf } from "../../base/fs-errors.js";
 
 /** Where a collector takes traces, below the address that it is known by. */
 const TRACES_PATH = "/v1/traces";

@@ -3,10 +3,10 @@
  * queries, so neither appears.
  */
 
-import { JSON_PATHS } from "../etcd/json-paths.js";
-import { CLUSTER_PATH } from "../http/cluster-body.js";
-import { LEVEL_PATH, MEMBER_PATH, REQUESTS_PATH } from "../http/forwarded-paths.js";
-import { KEY_PREFIX } from "../http/request-target.js";
+import { JSON_PATHS } from "../api/etcd/json-paths.js";
+import { CLUSTER_PATH } from "../cluster/cluster-body.js";
+import { LEVEL_PATH, MEMBER_PATH, REQUESTS_PATH } from "../net/http/forwarded-paths.js";
+import { KEY_PREFIX } from "../net/http/request-target.js";
 
 /** Probes, scrapers and pages ask for these all the time. */
 const ABOUT_THE_NODE = [

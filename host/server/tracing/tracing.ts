@@ -1,7 +1,7 @@
 /** Traces of a node, sent to a collector of OpenTelemetry. `serve` loads this only if traces are wanted. */
 
+import type { KvResult } from "../../kv/machine.js";
 import type { RaftNode, RaftNodeOptions } from "../../node/raft-node.js";
-import type { KvResult } from "../store/machine.js";
 import type { Change, NodeTracing, RoundTrip, Tracer } from "../tracer.js";
 import { Collector } from "./collector.js";
 import { Exporter } from "./exporter.js";

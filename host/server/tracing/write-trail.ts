@@ -12,7 +12,7 @@
  * A follower may acknowledge a write long after it was committed. Its span ends then, or soon after the outcome.
  */
 
-import { reasonOf } from "../../storage/file-problem.js";
+import { reasonOf } from "../../base/fs-errors.js";
 import type { NodeId } from "../../traits/transport.js";
 import type { RoundTrip } from "../tracer.js";
 import type { Span } from "./span.js";

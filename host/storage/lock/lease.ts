@@ -11,8 +11,8 @@
  */
 
 import * as fs from "node:fs";
+import { reasonOf } from "../../base/fs-errors.js";
 import { StorageError } from "../../traits/storage.js";
-import { reasonOf } from "../file-problem.js";
 import { isLocal } from "../local-disk.js";
 import type { FolderLock } from "../wal/file-system.js";
 import { removeLock } from "./lock-file.js";

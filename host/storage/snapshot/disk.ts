@@ -4,7 +4,7 @@
  */
 
 import { resolve } from "node:path";
-import { expectObject, expectText } from "../../checks.js";
+import { expectObject, expectText } from "../../base/checks.js";
 import type { EntryPosition } from "../../traits/machine.js";
 import { StorageError } from "../../traits/storage.js";
 import { Prefetcher } from "../prefetcher.js";

@@ -3,7 +3,7 @@
  * files are not touched before that one step.
  */
 
-import { SPARE_BUFFERS } from "../../spare-buffers.js";
+import { SPARE_BUFFERS } from "../../base/buffer-pool.js";
 import type { EntryPosition } from "../../traits/machine.js";
 import type { FileSystem, WalFile } from "../wal/file-system.js";
 import {

@@ -1,7 +1,7 @@
 /** The errors of the write-ahead log. Each names the file and says what happened and what to do. */
 
+import { fileProblem } from "../../base/fs-errors.js";
 import { StorageError } from "../../traits/storage.js";
-import { fileProblem } from "../file-problem.js";
 
 /** What to do if the data on disk cannot be trusted. */
 export const DAMAGE_WAY_OUT =

@@ -3,7 +3,7 @@
  * a file of any size needs only as much memory as its largest record.
  */
 
-import { SPARE_BUFFERS } from "../../spare-buffers.js";
+import { SPARE_BUFFERS } from "../../base/buffer-pool.js";
 import type { WalFile } from "./file-system.js";
 
 /** Bytes read at a time. */

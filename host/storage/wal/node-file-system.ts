@@ -6,7 +6,7 @@
 
 import * as fs from "node:fs";
 import * as path from "node:path";
-import { codeOf } from "../file-problem.js";
+import { codeOf } from "../../base/fs-errors.js";
 import { isLocal } from "../local-disk.js";
 import { type LockWaiting, lockFolder, lockFolderWhenFree } from "../lock/folder-lock.js";
 import { prefetch } from "../prefetch.js";

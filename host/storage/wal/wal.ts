@@ -8,7 +8,7 @@
  */
 
 import { randomBytes } from "node:crypto";
-import { expectObject, expectText } from "../../checks.js";
+import { expectObject, expectText } from "../../base/checks.js";
 import type { HardState, OwnerNote, Recovered, Storage, StorageEvents } from "../../traits/storage.js";
 import { READ_COMPACTED, READ_FAILED, StorageError } from "../../traits/storage.js";
 import type { LockWaiting } from "../lock/folder-lock.js";

@@ -1,6 +1,6 @@
 /**
- * Writes what the server knows of etcd's messages: host/server/etcd/messages.ts, from the .proto files in
- * host/server/etcd/proto/.
+ * Writes what the server knows of etcd's messages: host/server/api/etcd/messages.ts, from the .proto files in
+ * host/server/api/etcd/proto/.
  */
 
 import { execFileSync } from "node:child_process";
@@ -9,8 +9,8 @@ import { join } from "node:path";
 import protobuf from "protobufjs";
 import { BIOME } from "../assembly-format.mjs";
 
-const MESSAGES = "host/server/etcd/messages.ts";
-const FOLDER = "host/server/etcd/proto";
+const MESSAGES = "host/server/api/etcd/messages.ts";
+const FOLDER = "host/server/api/etcd/proto";
 const NOTICE = `Generated from ${FOLDER}/ by \`npm run generate\`: change those.`;
 
 const HEADER = `/**

@@ -26,7 +26,7 @@ const RUN_PROPERTIES = [...PROPERTIES, "MemoryRises"];
 
 /** @param {string} file @returns {Promise<Verdict>} */
 export async function checkTraceFile(file) {
-  const reader = new URL("../../../dist/host/storage/text-file.js", import.meta.url);
+  const reader = new URL("../../../dist/host/base/text-file.js", import.meta.url);
   const { readTextFile } = await import(reader.href);
   return checkTrace(readTextFile(file), file);
 }

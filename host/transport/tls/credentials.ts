@@ -7,9 +7,9 @@
 import type { X509Certificate } from "node:crypto";
 import { statSync } from "node:fs";
 import { createSecureContext, type SecureContext, type SecureContextOptions } from "node:tls";
-import { codeOf, reasonOf } from "../../storage/file-problem.js";
-import { TextError } from "../../storage/text.js";
-import { readTextFile } from "../../storage/text-file.js";
+import { codeOf, reasonOf } from "../../base/fs-errors.js";
+import { TextError } from "../../base/text.js";
+import { readTextFile } from "../../base/text-file.js";
 import { TransportError } from "../../traits/transport.js";
 import { certificatesIn, keyIn } from "./pem.js";
 

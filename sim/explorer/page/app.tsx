@@ -1,7 +1,7 @@
 /** The page. */
 
 import { useCallback, useEffect, useState } from "preact/hooks";
-import { reasonOf } from "../../../host/storage/file-problem.js";
+import { reasonOf } from "../../../host/base/fs-errors.js";
 import type { Core } from "./client.js";
 import { Header } from "./header.js";
 import { Help } from "./help.js";

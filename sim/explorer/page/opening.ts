@@ -1,6 +1,6 @@
 /** What a page shows at first, and what is opened in it later: a new cluster, a trace, the run of a seed, a story of a link. */
 
-import { decodeText } from "../../../host/storage/text.js";
+import { decodeText } from "../../../host/base/text.js";
 import type { Remote } from "../rpc.js";
 import type { Seed } from "../seed.js";
 import type { Stage } from "../stage.js";

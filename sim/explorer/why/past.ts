@@ -1,7 +1,7 @@
 /** Looks back in a run: since when something is so, and which messages came in between. */
 
 import { MessageFlag, MessageKind } from "../../../host/core/abi.js";
-import { membersOf } from "../../messages.js";
+import { membersOf } from "../../base/messages.js";
 import { type History, MessageColumn, Moment, NodeColumn } from "../history.js";
 import type { Line } from "../line.js";
 

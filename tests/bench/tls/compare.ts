@@ -7,11 +7,11 @@ import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import * as v from "#included/valibot";
+import { reasonOf } from "../../../host/base/fs-errors.js";
 import { CLIENT, filesOf, makeCertificates } from "../../../host/cli/certs/certs-folder.js";
-import { LOOPBACK, settlePlan } from "../../../host/cli/cluster-folder.js";
-import { ClusterRun } from "../../../host/cli/cluster-run.js";
-import { makeTemporaryFolder, removeTemporary } from "../../../host/cli/temporary-folder.js";
-import { reasonOf } from "../../../host/storage/file-problem.js";
+import { LOOPBACK, settlePlan } from "../../../host/cli/cluster/cluster-folder.js";
+import { ClusterRun } from "../../../host/cli/cluster/cluster-run.js";
+import { makeTemporaryFolder, removeTemporary } from "../../../host/cli/process/temporary-folder.js";
 import { median } from "../../../sim/mutants/report.js";
 import { BenchError, BUILT, build, expectTools } from "../programs.js";
 

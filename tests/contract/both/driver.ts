@@ -8,7 +8,7 @@
 
 import { MemberRole } from "../../../host/core/abi.js";
 import type { MemberInfo } from "../../../host/core/configuration.js";
-import { withLearners } from "../../../host/node/change-plan.js";
+import { withLearners } from "../../../host/node/membership/change-plan.js";
 
 /** A node as a story sees it. If the node is down, only `id` and `isUp` have a meaning. */
 export interface NodeView {

@@ -6,13 +6,13 @@
 
 import { ReadKind as Kind, MemberRole, StatusCode, StatusCodeName, TimerKind } from "../../../host/core/abi.js";
 import { encodeConfiguration, type MemberInfo } from "../../../host/core/configuration.js";
-import { planChange } from "../../../host/node/change-plan.js";
-import type { CoreUnderTest } from "../../../sim/core-under-test.js";
+import { planChange } from "../../../host/node/membership/change-plan.js";
+import { membersOf as decodeMembers } from "../../../sim/base/messages.js";
+import { Random } from "../../../sim/base/random.js";
 import type { Link } from "../../../sim/core-world/network.js";
 import { type SimNode, UNARMED } from "../../../sim/core-world/sim-node.js";
 import { World } from "../../../sim/core-world/world.js";
-import { membersOf as decodeMembers } from "../../../sim/messages.js";
-import { Random } from "../../../sim/random.js";
+import type { CoreUnderTest } from "../../../sim/engines/core-under-test.js";
 import {
   Driver,
   downView,

@@ -1,11 +1,11 @@
 /** How the changes of keys end. */
 
 import { expect, onTestFinished, test, vi } from "vitest";
-import { logInAs } from "../../../host/cli/admin/client.js";
-import { httpAddress } from "../../../host/cli/flags.js";
+import { httpAddress } from "../../../host/cli/flags/flags.js";
 import { changesOf } from "../../../host/cli/keys/changes.js";
-import { KeyClient } from "../../../host/cli/keys/key-client.js";
-import { AuthService } from "../../../host/server/etcd/messages.js";
+import { logInAs } from "../../../host/client/admin-client.js";
+import { KeyClient } from "../../../host/client/key-client.js";
+import { AuthService } from "../../../host/server/api/etcd/messages.js";
 import { AS_ROOT, ServedUsers } from "../server/auth/served-users.js";
 
 test("whoever may no longer read the keys is told so", async () => {

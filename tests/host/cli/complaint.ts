@@ -1,8 +1,8 @@
 /** Runs commands from their sources, in the process of the test. */
 
 import { expect, vi } from "vitest";
-import { identifyAs, logInAs } from "../../../host/cli/admin/client.js";
 import { runCommand } from "../../../host/cli/program.js";
+import { identifyAs, logInAs } from "../../../host/client/admin-client.js";
 
 /** A port at which nobody answers, and no patience. */
 export const NOBODY = ["--node", "127.0.0.1:1", "--timeout", "1"];

@@ -4,12 +4,12 @@ import { X509Certificate } from "node:crypto";
 import { readdirSync, readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { pino } from "#included/pino";
-import { DiskSpaceWatch } from "../../../host/cli/events/disk-space.js";
-import { ExpiryWatch } from "../../../host/cli/events/expiry-watch.js";
-import { NodeEvents } from "../../../host/cli/events/node-events.js";
-import { PeerWatch } from "../../../host/cli/events/peer-watch.js";
-import { StoreSpaceWatch } from "../../../host/cli/events/store-space.js";
 import { NodeFailedError } from "../../../host/node/errors.js";
+import { ExpiryWatch } from "../../../host/server/observe/monitors/certificate-expiry.js";
+import { DiskSpaceWatch } from "../../../host/server/observe/monitors/disk-space.js";
+import { NodeEvents } from "../../../host/server/observe/monitors/node-events.js";
+import { PeerWatch } from "../../../host/server/observe/monitors/peers.js";
+import { StoreSpaceWatch } from "../../../host/server/observe/monitors/store-space.js";
 import { TestAuthority } from "../transport/certificates.js";
 
 function eventsOf(watchesPeers = true) {

@@ -3,7 +3,7 @@
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
-import { TIMEOUT_HEADER } from "../../../host/server/http/forwarder.js";
+import { TIMEOUT_HEADER } from "../../../host/server/cluster/forwarder.js";
 import { complaintOf } from "./complaint.js";
 
 test("a write is not tried again when there is no time for an answer", async () => {

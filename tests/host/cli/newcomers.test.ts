@@ -1,10 +1,10 @@
 /** What is found out about a node before it is added. */
 
 import { expect, test } from "vitest";
-import { AdminClient } from "../../../host/cli/admin/client.js";
-import { expectNewcomers } from "../../../host/cli/admin/newcomers.js";
-import type { NewMember } from "../../../host/server/http/admin-body.js";
-import { HOST, type Member, startService } from "../server/http/http-fixture.js";
+import { expectNewcomers } from "../../../host/cli/admin/preflight.js";
+import { AdminClient } from "../../../host/client/admin-client.js";
+import type { NewMember } from "../../../host/server/cluster/admin-body.js";
+import { HOST, type Member, startService } from "../server/api/v1/http-fixture.js";
 
 const CLUSTER = [1, 2].map((id) => ({ id, raft: `h${id}:1`, http: `h${id}:2` }));
 const SECONDS = 1;

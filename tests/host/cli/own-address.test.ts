@@ -1,9 +1,9 @@
 /** When a node says that the members look for it where it is not. */
 
 import { expect, test } from "vitest";
-import { type OwnAddressOptions, OwnAddressWatch } from "../../../host/cli/events/own-address.js";
-import { formatCluster } from "../../../host/transport/hello.js";
-import { HOST, startService } from "../server/http/http-fixture.js";
+import { type OwnAddressOptions, OwnAddressWatch } from "../../../host/server/observe/monitors/own-address.js";
+import { formatCluster } from "../../../host/transport/tcp/hello.js";
+import { HOST, startService } from "../server/api/v1/http-fixture.js";
 
 const at = (host: string, port: number) => ({ host, port });
 /** A port at which nobody answers. */

@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import { joined } from "../../../host/cli/pod/pod-membership.js";
 import { StatefulSet } from "../../../host/cli/pod/stateful-set.js";
-import type { MemberBody } from "../../../host/server/http/admin-body.js";
+import type { MemberBody } from "../../../host/server/cluster/admin-body.js";
 
 const PORTS = { raftPort: 8201, httpPort: 8101 };
 

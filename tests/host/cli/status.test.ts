@@ -3,7 +3,7 @@
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
-import { HOST, startService } from "../server/http/http-fixture.js";
+import { HOST, startService } from "../server/api/v1/http-fixture.js";
 import { answerOf, complaintOf } from "./complaint.js";
 
 test("a member that refuses is quoted, and not taken for one that knows no leader", async () => {

@@ -14,9 +14,9 @@ import {
 } from "../../../host/index.js";
 import type { NodeContext } from "../../../host/node/context.js";
 import { LostError } from "../../../host/node/errors.js";
-import { Incoming } from "../../../host/node/incoming.js";
 import { PendingProposals } from "../../../host/node/pending.js";
 import { Reads } from "../../../host/node/reads.js";
+import { Incoming } from "../../../host/node/snapshot/receiver.js";
 import { Recorder } from "../memory-cluster.js";
 
 /** Longer than the test takes, in ms. */

@@ -1,6 +1,7 @@
 /** A follower with a large state gives it up before it loads the leader's snapshot. */
 
 import { afterEach, expect, test } from "vitest";
+import { TURNS } from "../../../host/base/time-slicer.js";
 import {
   type EntryPosition,
   type MakesRoom,
@@ -11,7 +12,6 @@ import {
   StorageError,
 } from "../../../host/index.js";
 import { Applier } from "../../../host/node/applier.js";
-import { TURNS } from "../../../host/node/turns.js";
 import { WholeSnapshot } from "../../../host/session/snapshot-reader.js";
 import { collectGarbage } from "../../garbage.js";
 import { MemoryCluster, type Part, Recorder, SMALL, text, until } from "../memory-cluster.js";

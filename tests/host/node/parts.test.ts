@@ -1,6 +1,7 @@
 /** Parts of the running node by themselves. */
 
 import { describe, expect, it } from "vitest";
+import { TURNS } from "../../../host/base/time-slicer.js";
 import { ConfigurationFlag, MemberRole } from "../../../host/core/abi.js";
 import { decodeConfiguration, encodeConfiguration } from "../../../host/core/configuration.js";
 import type { Effects } from "../../../host/core/instance.js";
@@ -8,16 +9,15 @@ import { CoreInstance } from "../../../host/core/instance.js";
 import { shippedCore } from "../../../host/core/module.js";
 import { CoreNode } from "../../../host/core/node.js";
 import { SERVER_CAPACITY } from "../../../host/core/plan.js";
-import { planChange, withLearners } from "../../../host/node/change-plan.js";
-import { Changes } from "../../../host/node/changes.js";
-import { Dialing } from "../../../host/node/dialing.js";
 import { OutcomeUnknownError } from "../../../host/node/errors.js";
-import { CommittedLog } from "../../../host/node/fate.js";
-import { Incoming } from "../../../host/node/incoming.js";
+import { planChange, withLearners } from "../../../host/node/membership/change-plan.js";
+import { Changes } from "../../../host/node/membership/changes.js";
+import { Dialing } from "../../../host/node/membership/peer-sync.js";
 import { PendingProposals } from "../../../host/node/pending.js";
-import { StatePreparation } from "../../../host/node/prepared-state.js";
-import { PromiseWatch } from "../../../host/node/promise-watch.js";
-import { TURNS } from "../../../host/node/turns.js";
+import { PromiseWatch } from "../../../host/node/promise-monitor.js";
+import { CommittedLog } from "../../../host/node/proposal-outcome.js";
+import { StatePreparation } from "../../../host/node/snapshot/loader.js";
+import { Incoming } from "../../../host/node/snapshot/receiver.js";
 import { splitImage } from "../../../host/storage/snapshot/image.js";
 import { MemorySnapshotStore } from "../../../host/storage/snapshot/memory.js";
 

@@ -1,9 +1,9 @@
 /** Commands that take the state machine several turns: the node goes on, and nothing overtakes them. */
 
 import { afterEach, expect, it } from "vitest";
+import { Turns } from "../../../host/base/time-slicer.js";
 import { NodeFailedError, OutcomeUnknownError } from "../../../host/index.js";
 import { Applier } from "../../../host/node/applier.js";
-import { Turns } from "../../../host/node/turns.js";
 import { MemoryCluster, type Part, QUICK, text, until } from "../memory-cluster.js";
 
 const LEASES = { ...QUICK, electionTimeout: 500, electionJitter: 10, leaseDrift: 100 };

@@ -4,7 +4,7 @@ import { afterEach, beforeEach, expect, it } from "vitest";
 import { EventKind, Header, MessageFlag } from "../../../host/core/abi.js";
 import { ManualTimers, MemoryStorage, RaftNode, type Transport, type TransportEvents } from "../../../host/index.js";
 import type { EntryPosition } from "../../../host/traits/machine.js";
-import { encodeAppend, encodeVoteRequest } from "../../../sim/messages.js";
+import { encodeAppend, encodeVoteRequest } from "../../../sim/base/messages.js";
 import { Recorder } from "../memory-cluster.js";
 
 const CLUSTER = 7n;

@@ -2,7 +2,8 @@
 
 import { request } from "node:http";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
-import { TURNS } from "../../../host/node/turns.js";
+import { TURNS } from "../../../host/base/time-slicer.js";
+import { StoredKeyValue } from "../../../host/kv/mvcc/stored-key-value.js";
 import {
   CompareTarget,
   type KeyValue,
@@ -10,10 +11,9 @@ import {
   SortOrder,
   SortTarget,
   WatchService,
-} from "../../../host/server/etcd/messages.js";
-import { GrpcClient } from "../../../host/server/etcd/rpc/grpc-client.js";
+} from "../../../host/server/api/etcd/messages.js";
 import { startServer } from "../../../host/server/index.js";
-import { StoredKeyValue } from "../../../host/server/store/stored-key-value.js";
+import { GrpcClient } from "../../../host/server/net/grpc/grpc-client.js";
 
 const ALL = { key: Buffer.from("key/"), rangeEnd: Buffer.from("key0") };
 const ALL_IN_JSON = { key: ALL.key.toString("base64"), range_end: ALL.rangeEnd.toString("base64") };

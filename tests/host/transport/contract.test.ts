@@ -3,8 +3,8 @@
 import { describe, expect, it, test } from "vitest";
 import type { Transport } from "../../../host/traits/transport.js";
 import { MemoryNetwork, MemoryTransport } from "../../../host/transport/memory.js";
-import { TcpTransport } from "../../../host/transport/tcp.js";
-import { UdpTransport } from "../../../host/transport/udp.js";
+import { TcpTransport } from "../../../host/transport/tcp/tcp.js";
+import { UdpTransport } from "../../../host/transport/udp/udp.js";
 import { type TransportPlace, transportConformance } from "../../../sim/conformance/transport.js";
 
 const CLUSTER = 42n;

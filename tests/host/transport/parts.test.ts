@@ -6,11 +6,11 @@ import { describe, expect, it } from "vitest";
 import { PlanLimit } from "../../../host/core/abi.js";
 import { TransportError } from "../../../host/traits/transport.js";
 import { formatAddress, parseAddress } from "../../../host/transport/address.js";
-import { Backoff } from "../../../host/transport/backoff.js";
-import { FRAME_OVERHEAD_BYTES } from "../../../host/transport/frame.js";
-import { checkHello, encodeHello, type Hello, ITSELF } from "../../../host/transport/hello.js";
-import { resolveLimits } from "../../../host/transport/limits.js";
 import { type Notice, NoticeGate } from "../../../host/transport/notice.js";
+import { Backoff } from "../../../host/transport/tcp/backoff.js";
+import { FRAME_OVERHEAD_BYTES } from "../../../host/transport/tcp/frame.js";
+import { checkHello, encodeHello, type Hello, ITSELF } from "../../../host/transport/tcp/hello.js";
+import { resolveLimits } from "../../../host/transport/tcp/limits.js";
 
 describe("addresses", () => {
   it.each([

@@ -6,10 +6,10 @@
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
 import { vi } from "vitest";
 import type { NodeId, TransportEvents } from "../../../host/traits/transport.js";
-import { encodeFrame, FRAME_KIND, FrameDecoder } from "../../../host/transport/frame.js";
-import { encodeHello, type Hello, PROTOCOL_VERSION } from "../../../host/transport/hello.js";
 import type { Notice, NoticeKind } from "../../../host/transport/notice.js";
-import { TcpTransport, type TcpTransportOptions } from "../../../host/transport/tcp.js";
+import { encodeFrame, FRAME_KIND, FrameDecoder } from "../../../host/transport/tcp/frame.js";
+import { encodeHello, type Hello, PROTOCOL_VERSION } from "../../../host/transport/tcp/hello.js";
+import { TcpTransport, type TcpTransportOptions } from "../../../host/transport/tcp/tcp.js";
 
 export const CLUSTER = 42n;
 const HOST = "127.0.0.1";

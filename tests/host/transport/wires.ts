@@ -7,11 +7,11 @@ import type { Socket } from "node:net";
 import { Duplex } from "node:stream";
 import type { NodeId } from "../../../host/traits/transport.js";
 import type { SocketAddress } from "../../../host/transport/address.js";
-import { emptyStats, SocketSet, type TcpContext } from "../../../host/transport/context.js";
-import { PROTOCOL_VERSION } from "../../../host/transport/hello.js";
-import { resolveLimits } from "../../../host/transport/limits.js";
-import { Links } from "../../../host/transport/links.js";
 import { NoticeGate } from "../../../host/transport/notice.js";
+import { emptyStats, SocketSet, type TcpContext } from "../../../host/transport/tcp/context.js";
+import { PROTOCOL_VERSION } from "../../../host/transport/tcp/hello.js";
+import { resolveLimits } from "../../../host/transport/tcp/limits.js";
+import { Links } from "../../../host/transport/tcp/links.js";
 import { CLUSTER, Recorder, turn } from "./peers.js";
 
 /** Draws numbers in [0, 1) that are the same for the same seed. */

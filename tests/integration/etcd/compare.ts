@@ -1,8 +1,8 @@
 /** Sends the same requests to two servers, and tells where their answers differ. */
 
-import { KVService, WatchService } from "../../../host/server/etcd/messages.js";
-import type { GrpcClient } from "../../../host/server/etcd/rpc/grpc-client.js";
-import { RpcError } from "../../../host/server/etcd/rpc/status.js";
+import { KVService, WatchService } from "../../../host/server/api/etcd/messages.js";
+import type { GrpcClient } from "../../../host/server/net/grpc/grpc-client.js";
+import { RpcError } from "../../../host/server/net/grpc/status.js";
 import { RandomRequests } from "./random-requests.js";
 
 /** What two servers cannot have in common: who they are, and what their clocks say. */

@@ -9,9 +9,9 @@ import {
   type RangeRequest,
   type RequestOp,
   type TxnRequest,
-} from "../../../host/server/etcd/messages.js";
-import type { Draft } from "../../../host/server/etcd/protocol/schema.js";
-import type { GrpcClient } from "../../../host/server/etcd/rpc/grpc-client.js";
+} from "../../../host/server/api/etcd/messages.js";
+import type { GrpcClient } from "../../../host/server/net/grpc/grpc-client.js";
+import type { Draft } from "../../../host/server/net/protobuf/schema.js";
 
 const KEYS = ["a", "a/1", "a/2", "b", "c", "\0"];
 const MAX_DEPTH = 2;

@@ -1,6 +1,6 @@
 /** Who has led lately, as the node that serves the page noticed it. */
 
-import type { LeaderChange } from "../../../../host/server/http/cluster-body.js";
+import type { LeaderChange } from "../../../../host/server/cluster/cluster-body.js";
 
 const SHOWN = 8;
 

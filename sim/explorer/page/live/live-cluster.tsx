@@ -1,7 +1,7 @@
 /** The running cluster of the node that serves the page. */
 
 import { useState } from "preact/hooks";
-import type { ClusterBody } from "../../../../host/server/http/cluster-body.js";
+import type { ClusterBody } from "../../../../host/server/cluster/cluster-body.js";
 import { Cluster } from "../cluster/cluster.js";
 import { Header } from "../header.js";
 import { Places } from "../places.js";

@@ -1,8 +1,8 @@
 /** Asks the node that serves the page, as the user who has signed in here. */
 
 import * as v from "#included/valibot";
-import { reasonOf } from "../../../../host/storage/file-problem.js";
-import { toText } from "../../../bytes.js";
+import { reasonOf } from "../../../../host/base/fs-errors.js";
+import { toText } from "../../../base/bytes.js";
 
 /** ms after which an answer is no longer waited for. */
 const PATIENCE = 10_000;

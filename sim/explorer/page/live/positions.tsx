@@ -1,6 +1,6 @@
 /** How far each member's log is, and what the member does in a second. */
 
-import type { ClusterBody } from "../../../../host/server/http/cluster-body.js";
+import type { ClusterBody } from "../../../../host/server/cluster/cluster-body.js";
 import { rateOf } from "./rates.js";
 import type { Look } from "./watching.js";
 

@@ -1,6 +1,6 @@
 /** What a cluster does in a second, from two looks at it. */
 
-import type { ClusterBody, MemberStatus } from "../../../../host/server/http/cluster-body.js";
+import type { ClusterBody, MemberStatus } from "../../../../host/server/cluster/cluster-body.js";
 import type { Look } from "./watching.js";
 
 export function committed({ members }: ClusterBody): number {

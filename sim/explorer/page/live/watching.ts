@@ -2,7 +2,7 @@
 
 import { useEffect, useState } from "preact/hooks";
 import * as v from "#included/valibot";
-import { CLUSTER_PATH, type ClusterBody, clusterSchema } from "../../../../host/server/http/cluster-body.js";
+import { CLUSTER_PATH, type ClusterBody, clusterSchema } from "../../../../host/server/cluster/cluster-body.js";
 import { ask, problemOf, Refused } from "./node.js";
 
 const INTERVAL = 1000;

@@ -1,7 +1,7 @@
 /** Users in a cluster: every node knows them, whichever is asked, and also after a restart. */
 
 import { expect, test } from "vitest";
-import { StoreError } from "../../../../host/server/service/errors.js";
+import { StoreError } from "../../../../host/kv/errors.js";
 import { eventually } from "../../../integration/harness.js";
 import { Nodes, places } from "../service/nodes.js";
 import { AS_ROOT, basic, ROOT_PASSWORD } from "./served-users.js";

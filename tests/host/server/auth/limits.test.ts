@@ -1,16 +1,16 @@
 /** What keeps strangers from guessing passwords, and one client from taking everything. */
 
 import { expect, test, vi } from "vitest";
-import { Attempts } from "../../../../host/server/auth/attempts.js";
-import { Bearers } from "../../../../host/server/auth/bearers.js";
-import { Identities } from "../../../../host/server/auth/identities.js";
-import { neighbourhood } from "../../../../host/server/auth/neighbourhood.js";
+import { NO_RULES, type Rules, type User } from "../../../../host/kv/auth/auth-store.js";
+import { KVService } from "../../../../host/server/api/etcd/messages.js";
+import { Identities } from "../../../../host/server/auth/authenticator.js";
+import { Attempts } from "../../../../host/server/auth/login-throttle.js";
 import { Passwords } from "../../../../host/server/auth/passwords.js";
-import { NO_RULES, type Rules, type User } from "../../../../host/server/auth/rules.js";
+import { Bearers } from "../../../../host/server/auth/token-cache.js";
 import { bearerOf, tokenOf } from "../../../../host/server/auth/tokens.js";
-import { KVService } from "../../../../host/server/etcd/messages.js";
-import { RequestRates } from "../../../../host/server/request-rates.js";
-import { serveEtcd } from "../etcd/served.js";
+import { neighbourhood } from "../../../../host/server/net/client-subnet.js";
+import { RequestRates } from "../../../../host/server/net/rate-limiter.js";
+import { serveEtcd } from "../api/etcd/served.js";
 
 const CHEAP = { ln: 4, r: 1, p: 1 };
 

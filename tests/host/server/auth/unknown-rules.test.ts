@@ -3,11 +3,11 @@
 import { existsSync } from "node:fs";
 import { expect, test } from "vitest";
 import { MemberRole } from "../../../../host/core/abi.js";
+import { NO_RULES } from "../../../../host/kv/auth/auth-store.js";
+import { StoreError } from "../../../../host/kv/errors.js";
 import type { NodeStatus } from "../../../../host/node/raft-node.js";
-import { NO_RULES } from "../../../../host/server/auth/rules.js";
-import { formatMemberAddress } from "../../../../host/server/http/member-address.js";
-import { StoreError } from "../../../../host/server/service/errors.js";
-import { UnknownRules } from "../../../../host/server/service/unknown-rules.js";
+import { UnknownRules } from "../../../../host/server/auth/unknown-rules.js";
+import { formatMemberAddress } from "../../../../host/server/cluster/member-address.js";
 import { eventually } from "../../../integration/harness.js";
 import { Nodes, places } from "../service/nodes.js";
 import { AS_ROOT, basic, ROOT_PASSWORD } from "./served-users.js";

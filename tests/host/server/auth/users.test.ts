@@ -11,9 +11,9 @@ import {
   MaintenanceService,
   ServingStatus,
   WatchService,
-} from "../../../../host/server/etcd/messages.js";
-import { GrpcClient } from "../../../../host/server/etcd/rpc/grpc-client.js";
+} from "../../../../host/server/api/etcd/messages.js";
 import { startServer } from "../../../../host/server/index.js";
+import { GrpcClient } from "../../../../host/server/net/grpc/grpc-client.js";
 import { AS_ROOT, basic, bytes, ServedUsers } from "./served-users.js";
 
 test("where there are users, nobody else reads or writes, over any protocol", async () => {

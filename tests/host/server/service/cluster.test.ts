@@ -2,7 +2,7 @@
 
 import { createServer } from "node:http";
 import { describe, expect, onTestFinished, test } from "vitest";
-import { StoreError } from "../../../../host/server/service/errors.js";
+import { StoreError } from "../../../../host/kv/errors.js";
 import type { KeyService } from "../../../../host/server/service/store-service.js";
 import { eventually } from "../../../integration/harness.js";
 import { Nodes, places } from "./nodes.js";

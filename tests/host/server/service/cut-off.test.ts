@@ -1,11 +1,11 @@
 /** A node that no longer hears from the others, although its clients reach it. */
 
 import { expect, onTestFinished, test, vi } from "vitest";
-import { Context } from "../../../../host/server/etcd/api/context.js";
-import type { Call } from "../../../../host/server/etcd/rpc/call.js";
+import type { StoreService } from "../../../../host/kv/types.js";
+import { Context } from "../../../../host/server/api/etcd/services/context.js";
+import type { Call } from "../../../../host/server/net/grpc/call.js";
 import type { StoreBackend } from "../../../../host/server/service/backend.js";
 import { Readiness } from "../../../../host/server/service/readiness.js";
-import type { StoreService } from "../../../../host/server/service/types.js";
 import { eventually } from "../../../integration/harness.js";
 import { AN_HOUR, Nodes, places } from "./nodes.js";
 

@@ -1,8 +1,8 @@
 /** However large the store is, no request keeps the event loop for long: its work is divided by the clock. */
 
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { Turns } from "../../../../host/node/turns.js";
-import { prefixEnd } from "../../../../host/server/service/key-range.js";
+import { Turns } from "../../../../host/base/time-slicer.js";
+import { prefixEnd } from "../../../../host/kv/key-range.js";
 import { memoryStore } from "../../../../host/server/service/memory-store.js";
 import type { KeyService } from "../../../../host/server/service/store-service.js";
 

@@ -1,7 +1,7 @@
 /** Requests whose leader ends before it answers. */
 
 import { expect, test } from "vitest";
-import { StoreError } from "../../../../host/server/service/errors.js";
+import { StoreError } from "../../../../host/kv/errors.js";
 import { startingStore } from "./starting-store.js";
 
 async function startedStore() {

@@ -2,8 +2,8 @@
 
 import { onTestFinished } from "vitest";
 import { pino } from "#included/pino";
-import { identifyAs } from "../../../../host/cli/admin/client.js";
-import { ServingNode } from "../../../../host/cli/serving-node.js";
+import { identifyAs } from "../../../../host/client/admin-client.js";
+import { ServingNode } from "../../../../host/server/server.js";
 import { eventually, temporaryFolder } from "../../../integration/harness.js";
 import { freePort } from "../../../integration/ports.js";
 

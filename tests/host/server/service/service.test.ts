@@ -1,10 +1,8 @@
 /** The store as protocols see it, in memory: what each request means. */
 
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
-import type { StoreError } from "../../../../host/server/service/errors.js";
-import { NO_END, prefixEnd } from "../../../../host/server/service/key-range.js";
-import { memoryStore } from "../../../../host/server/service/memory-store.js";
-import type { KeyService } from "../../../../host/server/service/store-service.js";
+import type { StoreError } from "../../../../host/kv/errors.js";
+import { NO_END, prefixEnd } from "../../../../host/kv/key-range.js";
 import type {
   Compare,
   KeyValue,
@@ -12,7 +10,9 @@ import type {
   WatchMessage,
   WatchRequest,
   WatchStream,
-} from "../../../../host/server/service/types.js";
+} from "../../../../host/kv/types.js";
+import { memoryStore } from "../../../../host/server/service/memory-store.js";
+import type { KeyService } from "../../../../host/server/service/store-service.js";
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 const text = (bytes: Uint8Array) => new TextDecoder().decode(bytes);

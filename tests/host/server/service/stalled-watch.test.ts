@@ -1,7 +1,7 @@
 /** Clients that watch keys and are far behind. */
 
 import { expect, test } from "vitest";
-import { Turns } from "../../../../host/node/turns.js";
+import { Turns } from "../../../../host/base/time-slicer.js";
 import { memoryStore } from "../../../../host/server/service/memory-store.js";
 import { bufferBytes } from "../../../garbage.js";
 

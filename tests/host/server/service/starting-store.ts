@@ -1,10 +1,10 @@
 /** A store in memory whose node has just started: it knows no leader, and has not applied its log. */
 
 import { onTestFinished } from "vitest";
+import { KvMachine } from "../../../../host/kv/machine.js";
+import { encodeRequest, REQUEST_LEVEL } from "../../../../host/kv/request.js";
 import type { StoreBackend } from "../../../../host/server/service/backend.js";
 import { KeyService } from "../../../../host/server/service/store-service.js";
-import { KvMachine } from "../../../../host/server/store/machine.js";
-import { encodeRequest, REQUEST_LEVEL } from "../../../../host/server/store/request.js";
 import { encodeEnvelope } from "../../../../host/session/envelope.js";
 
 export function startingStore(options: Partial<StoreBackend> = {}) {

@@ -1,13 +1,13 @@
 /** A node whose store has given up its keys for a snapshot. Nothing may look as if these keys were deleted. */
 
 import { expect, onTestFinished, test } from "vitest";
+import { NO_END } from "../../../../host/kv/key-range.js";
+import { KvMachine, LARGE_BYTES } from "../../../../host/kv/machine.js";
+import type { Allocator } from "../../../../host/kv/mvcc/allocator.js";
+import { Slabs } from "../../../../host/kv/mvcc/slabs.js";
+import { encodeRequest, REQUEST_LEVEL, type StoreRequest } from "../../../../host/kv/request.js";
 import type { StoreBackend } from "../../../../host/server/service/backend.js";
-import { NO_END } from "../../../../host/server/service/key-range.js";
 import { KeyService } from "../../../../host/server/service/store-service.js";
-import type { Allocator } from "../../../../host/server/store/allocator.js";
-import { KvMachine, LARGE_BYTES } from "../../../../host/server/store/machine.js";
-import { encodeRequest, REQUEST_LEVEL, type StoreRequest } from "../../../../host/server/store/request.js";
-import { Slabs } from "../../../../host/server/store/slabs.js";
 import { encodeEnvelope } from "../../../../host/session/envelope.js";
 import { SESSION_LIMITS } from "../../../../host/session/limits.js";
 import { untilCollected } from "../../../garbage.js";

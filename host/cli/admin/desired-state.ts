@@ -1,0 +1,186 @@
+/**
+ * Brings a cluster to a state. A command says what the members should be in the end. This code checks what they are,
+ * requests the next change, and checks again, until nothing is missing. So a change of leader, a lost answer, or an
+ * interrupted command that is repeated does no harm.
+ */
+
+import { setTimeout as sleep } from "node:timers/promises";
+import {
+  type AdminClient,
+  type AdminReply,
+  type AdminRequest,
+  failureOf,
+  LEAST_WRITE_MS,
+} from "../../client/admin-client.js";
+import type { MembersBody } from "../../server/cluster/admin-body.js";
+import { TransportError } from "../../traits/transport.js";
+import { parseAddress, type SocketAddress } from "../../transport/address.js";
+import { sentence, tell, UsageError } from "../process/output.js";
+
+/** ms between two checks: doubles from the first to the second. */
+const PAUSE_MIN_MS = 10;
+const PAUSE_MAX_MS = 500;
+/** ms until a message of which only the numbers have changed is news. */
+const NEWS_MS = 10_000;
+
+/** Refusals that may not apply later, or after another check. */
+const PASSING = [
+  ...["change pending", "not ready", "transferring", "busy", "unknown node"],
+  ...["no leader", "not leader", "unreachable leader", "shutting down", "outcome unknown"],
+];
+
+export type Step =
+  | { readonly kind: "done" }
+  /** There is nothing to request at the moment. */
+  | { readonly kind: "wait"; readonly why: string }
+  | { readonly kind: "ask"; readonly what: string; readonly request: AdminRequest };
+
+/** What is missing, given the current members. @throws {UsageError} if it is impossible. */
+export type Goal = (members: MembersBody) => Step;
+
+export interface Pursued {
+  readonly members: MembersBody;
+  /** Changes that were requested and accepted. */
+  readonly changes: number;
+}
+
+/** The current members. @throws {UsageError} if no leader lists them within `timeout` seconds, or as long as the attempts last. */
+export async function see(
+  client: AdminClient,
+  timeout: number,
+  attempts = new Attempts(timeout),
+): Promise<MembersBody> {
+  for (;;) {
+    const found = await look(client, attempts.remaining());
+    if (typeof found !== "string") return found;
+    await attempts.failed(found);
+  }
+}
+
+/** @param report gets progress messages. @param signal ends the attempts. @throws {UsageError} if the goal cannot be
+ * reached, or was not within `timeout` seconds. */
+export async function pursue(
+  client: AdminClient,
+  timeout: number,
+  goal: Goal,
+  report = tell,
+  signal?: AbortSignal,
+): Promise<Pursued> {
+  const attempts = new Attempts(timeout, report, signal);
+  for (let changes = 0; ; ) {
+    const found = await look(client, attempts.remaining());
+    if (typeof found === "string") {
+      await attempts.failed(found);
+      continue;
+    }
+    const step = goal(found);
+    if (step.kind === "wait") await attempts.wait(step.why);
+    else if (step.kind === "ask") {
+      const left = attempts.remaining(LEAST_WRITE_MS);
+      attempts.begins(step.what);
+      const obstacle = await ask(client, step.request, left);
+      if (obstacle === undefined) changes += 1;
+      else await attempts.failed(obstacle);
+    } else if (found.committed && !found.joint) return { members: found, changes };
+    else await attempts.wait("waiting for a majority to accept the change");
+  }
+}
+
+/** Reports progress, waits between attempts, and ends them when their time is over. */
+export class Attempts {
+  readonly #deadline: number;
+  #obstacle = "no node was asked";
+  #begun = "";
+  /** What was told last, and when, by its kind. */
+  readonly #told = new Map<string, { readonly what: string; readonly at: number }>();
+  #pause = PAUSE_MIN_MS;
+
+  /** @param timeout in seconds. @param signal ends them earlier: then what goes on here rejects. */
+  constructor(
+    private readonly timeout: number,
+    private readonly report = tell,
+    private readonly signal?: AbortSignal,
+  ) {
+    this.#deadline = performance.now() + timeout * 1000;
+  }
+
+  /** ms that are left. @throws {UsageError} if there are no more than `least`. */
+  remaining(least = 0): number {
+    this.signal?.throwIfAborted();
+    const left = this.#deadline - performance.now();
+    if (left > least) return left;
+    const obstacle = `not done after ${this.timeout} s: ${this.#obstacle}`;
+    const next = "What was started may still happen: check `metalraft members`, and repeat the command to continue";
+    throw new UsageError(this.#begun === "" ? obstacle : `${sentence(obstacle)} ${next}`, "not done");
+  }
+
+  /** Something is being requested, perhaps not for the first time. */
+  begins(what: string): void {
+    if (what === this.#begun) return;
+    this.#begun = what;
+    this.#pause = PAUSE_MIN_MS;
+    this.#tell(what);
+  }
+
+  /** An attempt failed. Resolves when it is time for another. */
+  async failed(obstacle: string): Promise<void> {
+    await this.wait(obstacle, `${sentence(obstacle)} Trying again for up to ${this.timeout} s`);
+  }
+
+  /** There is nothing to attempt yet. Resolves when it is time to look again. */
+  async wait(obstacle: string, told = obstacle): Promise<void> {
+    this.#obstacle = obstacle;
+    this.#tell(told, told.replace(/\d+/g, "0"));
+    await sleep(this.#pause, undefined, this.signal && { signal: this.signal });
+    this.#pause = Math.min(2 * this.#pause, PAUSE_MAX_MS);
+  }
+
+  /** Reports the same thing only once, and another one of its kind only after a while. */
+  #tell(what: string, kind = what): void {
+    const now = performance.now();
+    const last = this.#told.get(kind);
+    if (last?.what === what || (last !== undefined && now - last.at < NEWS_MS)) return;
+    this.#told.set(kind, { what, at: now });
+    this.report(what);
+  }
+}
+
+/** The members, or why they are unknown at the moment. */
+async function look(client: AdminClient, patience: number): Promise<MembersBody | string> {
+  const found = await client.members(patience);
+  // A node that was removed or cut off knows no leader, but the members that it knows may.
+  const known = "kind" in found && found.kind === "refused" ? await client.members(patience, "local") : found;
+  if (!("kind" in known)) client.learn(known.members.flatMap(({ http }) => usable(http)));
+  if (!("kind" in found)) return found;
+  const isNew = !("kind" in known) && known.members.length === 0;
+  return isNew
+    ? "the node that was asked has not been added to a cluster yet: name a member with --node"
+    : obstacleOf(found);
+}
+
+/** Requests a change. @returns undefined once it is accepted, otherwise why it was not. */
+async function ask(client: AdminClient, request: AdminRequest, patience: number): Promise<string | undefined> {
+  const reply = await client.send(request, Math.max(1, patience));
+  return reply.kind === "done" ? undefined : obstacleOf(reply);
+}
+
+/** Why a request failed for now. @throws {UsageError} for a permanent refusal. */
+export function obstacleOf(reply: Exclude<AdminReply, { kind: "done" }>): string {
+  if (reply.kind === "silent") return reply.reason;
+  const { error, message } = reply.refusal;
+  // The node says what to do about it, and this command is doing that.
+  if (error === "not caught up") return "the new voter has not caught up yet";
+  if (PASSING.includes(error)) return message;
+  throw failureOf(reply);
+}
+
+/** An address from the log may be any text. */
+export function usable(http: string | null): SocketAddress[] {
+  if (http === null) return [];
+  try {
+    return [parseAddress(http)];
+  } catch (error) {
+    if (error instanceof TransportError) return [];
+    throw error;
+  }
+}

@@ -1,0 +1,104 @@
+/**
+ * Checks nodes before they are added as members. A node that does not run, or belongs to another cluster, would be a
+ * member that never catches up.
+ */
+
+import * as v from "#included/valibot";
+import { type AdminClient, askNode, failureOf, parseBody } from "../../client/admin-client.js";
+import { parseAddress } from "../../transport/address.js";
+import { tell, UsageError } from "../process/output.js";
+import { see } from "./desired-state.js";
+import type { Wanted } from "./desired-states.js";
+
+/** ms in which a node must start to answer: it may just have been started. */
+const START_MS = 10_000;
+const PAUSE_MS = 100;
+/** ms in which a node answers that runs already. */
+const LOOK_MS = 1500;
+const STATUS = { method: "GET", path: "/v1/status" } as const;
+
+const statusSchema = v.looseObject({
+  cluster: v.string(),
+  id: v.number(),
+  members: v.array(v.looseObject({ id: v.number(), raft: v.optional(v.string()) })),
+});
+type Status = v.InferOutput<typeof statusSchema>;
+
+/** @throws {UsageError} if one of these is not a member yet and cannot become one, or is to be where another node is; `timeout` is in
+ * seconds */
+export async function expectNewcomers(client: AdminClient, timeout: number, wanted: readonly Wanted[]) {
+  const { members } = await see(client, timeout);
+  const movers = wanted.filter(({ http, id }) => members.some((member) => member.id === id && member.http !== http));
+  await Promise.all(movers.map(expectPlace));
+  const newcomers = wanted.filter(({ id }) => members.every((member) => member.id !== id));
+  if (newcomers.every(({ http }) => http === undefined)) return;
+  const reply = await client.send(STATUS);
+  if (reply.kind !== "done") throw failureOf(reply);
+  const { cluster } = parseBody(statusSchema, reply.body);
+  await Promise.all(
+    newcomers.map((member) => expectNewcomer(member, { cluster, members }, Math.min(START_MS, timeout * 1000))),
+  );
+}
+
+/** Where a member will be, there may be nobody yet, but no other node. */
+async function expectPlace({ http, id }: Wanted): Promise<void> {
+  const reply = http === undefined ? undefined : await askNode(parseAddress(http), STATUS, LOOK_MS);
+  const status = reply?.kind === "done" ? v.safeParse(statusSchema, reply.body) : undefined;
+  if (status?.success === true && http !== undefined) expectId(status.output, id, http);
+}
+
+function expectId(status: Status, id: number, http: string): void {
+  if (status.id === id) return;
+  throw wrong(`node ${status.id} answers at ${http}, not node ${id}: correct the id or the address`);
+}
+
+function wrong(what: string): UsageError {
+  return new UsageError(`${what}. Nothing was changed`, "wrong node");
+}
+
+async function expectNewcomer(
+  { http, id }: Wanted,
+  { cluster, members }: Pick<Status, "cluster" | "members">,
+  patience: number,
+): Promise<void> {
+  // A board serves no HTTP: only the leader can tell.
+  if (http === undefined) return;
+  const status = await statusOf(http, id, patience);
+  if (status === undefined) return;
+  expectId(status, id, http);
+  if (status.cluster !== cluster) {
+    throw wrong(
+      `node ${id} at ${http} belongs to cluster ${status.cluster}, but this is ${cluster}: start it with the --cluster of ` +
+        "this one, on an empty folder",
+    );
+  }
+  // One that was a member before knows others of this cluster.
+  const isKnown = (one: Status["members"][number]) =>
+    members.some((member) => member.id === one.id && (one.raft === undefined || member.raft === one.raft));
+  if (status.members.some((one) => one.id === id) && !status.members.some(isKnown)) {
+    throw wrong(`node ${id} has started its own cluster: start it with --join, on an empty folder`);
+  }
+}
+
+/**
+ * A node's own status; undefined if it is unknown from here, though its leader may reach the node.
+ * @throws {UsageError} if it does not run
+ */
+async function statusOf(http: string, id: number, patience: number): Promise<Status | undefined> {
+  const deadline = performance.now() + patience;
+  for (let isTold = false; ; isTold = true) {
+    const reply = await askNode(parseAddress(http), STATUS, patience);
+    if (reply.kind === "done") return parseBody(statusSchema, reply.body);
+    const problem = reply.kind === "silent" ? reply.problems.join("; ") : `${http}: ${reply.refusal.message}`;
+    const silent = `node ${id} does not answer (${problem})`;
+    if (reply.kind !== "silent" || !reply.isNobodyThere) {
+      tell(`${silent}. It is added anyway, because others may reach it`);
+      return undefined;
+    }
+    if (performance.now() >= deadline) {
+      throw new UsageError(`${silent}: start it first, with metalraft serve --join. Nothing was changed`, "no answer");
+    }
+    if (!isTold) tell(`${silent}: waiting ${Math.round(patience / 1000)} s for it to start`);
+    await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
+  }
+}

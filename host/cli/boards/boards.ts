@@ -1,0 +1,103 @@
+/** `metalraft boards`: a cluster of emulated microcontrollers, and a server that shows it over HTTP. */
+
+import { resolve } from "node:path";
+import { createInterface } from "node:readline";
+import { Command } from "#included/commander";
+import { reasonOf } from "../../base/fs-errors.js";
+import { shippedCore } from "../../core/module.js";
+import { lockFolder } from "../../storage/lock/folder-lock.js";
+import { makeFolders } from "../../storage/wal/node-file-system.js";
+import { LOOPBACK } from "../cluster/cluster-folder.js";
+import { folderPath, port } from "../flags/flags.js";
+import { say, tell, UsageError } from "../process/output.js";
+import { onStopSignals } from "../process/stop-signals.js";
+import { whyNoBoards } from "./emulated-board.js";
+import { type BoardsPlan, settleBoards } from "./plan.js";
+import { BoardsRun, INPUT_HELP } from "./run.js";
+
+const HELP = `
+Examples:
+  metalraft boards                          three boards, data in .metalraft/boards/
+  metalraft boards --http-port 9001
+  curl -X PUT --data-binary hello http://127.0.0.1:8101/v1/kv/greeting
+
+While they run, type
+  ${INPUT_HELP.join("\n  ")}
+
+Each board runs the firmware on an emulated rv32imc, the instruction set of an ESP32-C3. Its flash is a file.
+Ctrl-C takes the power of all of them away. Started again, they go on from their flash.`;
+
+interface BoardsFlags {
+  readonly data: string;
+  readonly httpPort?: number;
+  readonly datagramKey?: string;
+}
+
+export function boardsCommand(): Command {
+  return new Command("boards")
+    .option(
+      "--data <folder>",
+      "where the boards' flash and the server's data are kept",
+      folderPath,
+      ".metalraft/boards",
+    )
+    .option("--http-port <port>", "where the server listens (default: as last time, or from 8101)", port)
+    .option("--datagram-key <file>", "encrypt datagrams with the key in this file (metalraft certs makes one)")
+    .addHelpText("after", HELP)
+    .action(runBoards);
+}
+
+async function runBoards({ data: folder, ...wishes }: BoardsFlags): Promise<void> {
+  const problem = whyNoBoards();
+  if (problem !== undefined) throw new UsageError(problem);
+  makeFolders(resolve(folder));
+  const lock = lockFolder(folder);
+  const stop = onStopSignals(() => process.exit(1));
+  try {
+    const plan = await settleBoards(folder, wishes);
+    const run = new BoardsRun({ folder, plan, onSay: (board, line) => tell(`board ${board}: ${line}`) });
+    try {
+      const signal = await Promise.race([run.start(), stop.requested]);
+      if (signal !== undefined) return;
+      for (const line of await describe(run, plan)) say(line);
+      const input = createInterface({ input: process.stdin });
+      input.on("line", (line) => void answer(run, line));
+      await stop.requested;
+      input.close();
+      process.stdin.destroy();
+    } finally {
+      await run.stop();
+    }
+  } finally {
+    stop.dispose();
+    lock.release();
+  }
+}
+
+async function answer(run: BoardsRun, line: string): Promise<void> {
+  if (line.trim() === "") return;
+  try {
+    say(await run.type(line));
+  } catch (error) {
+    tell(reasonOf(error));
+  }
+}
+
+async function describe(run: BoardsRun, { boards, datagramKey, server }: BoardsPlan): Promise<string[]> {
+  const leader = await run.leader();
+  const http = `http://${LOOPBACK}:${server.http}`;
+  return [
+    `${boards.length} emulated boards run core ${shippedCore().sha256.slice(0, 16)}`,
+    ...(datagramKey === undefined ? [] : [`  datagrams are encrypted with the key in ${datagramKey}`]),
+    ...boards.map(({ id, port: udp }) => {
+      const role = id === leader?.id ? `  leads (term ${leader.term})` : "";
+      return `  board ${id}   udp ${LOOPBACK}:${udp}${role}`;
+    }),
+    `  server ${server.id}  ${http}  shows what the boards hold`,
+    `try:  curl -X PUT --data-binary hello ${http}/v1/kv/greeting`,
+    `      curl ${http}/v1/boards/${leader?.id ?? boards[0]?.id}`,
+    "or type:",
+    ...INPUT_HELP.map((line) => `  ${line}`),
+    "Ctrl-C switches all off; their flash stays.",
+  ];
+}

@@ -1,0 +1,29 @@
+/** Reads the file that says which cluster a data folder is of. */
+
+import * as v from "#included/valibot";
+import { reasonOf } from "../../base/fs-errors.js";
+import { decodeText } from "../../base/text.js";
+import { readIfThere } from "../../base/text-file.js";
+import { UsageError } from "../process/output.js";
+
+/**
+ * @param worth what would be lost with the file, for the error
+ * @returns undefined if there is no such file
+ * @throws {UsageError} if it is damaged
+ */
+export function readPlanFile<Schema extends v.GenericSchema>(
+  file: string,
+  schema: Schema,
+  worth: string,
+): v.InferOutput<Schema> | undefined {
+  const bytes = readIfThere(file);
+  if (bytes === undefined) return undefined;
+  try {
+    return v.parse(schema, JSON.parse(decodeText(bytes, file)));
+  } catch (error) {
+    const reason = reasonOf(error);
+    throw new UsageError(
+      `${file} cannot be read (${reason}). Restore it: ${worth}. Or give another folder with --data`,
+    );
+  }
+}

@@ -1,0 +1,178 @@
+/**
+ * The values of flags. Each parser takes the text from the command line, and throws an error that says what to write.
+ */
+
+import { createHash } from "node:crypto";
+import { InvalidArgumentError } from "#included/commander";
+import * as v from "#included/valibot";
+import { formatMemberAddress, MAX_ADDRESS_BYTES } from "../../server/cluster/member-address.js";
+import { TransportError } from "../../traits/transport.js";
+import { parseAddress, type SocketAddress } from "../../transport/address.js";
+
+/** A member as written on the command line. */
+export interface MemberFlag {
+  readonly id: number;
+  /** Its address for the other nodes, host:port. */
+  readonly raft: string;
+  /** The address of its HTTP service, host:port; undefined for a board, which has none. */
+  readonly http: string | undefined;
+  /** Stores terms but no payloads, and never leads. */
+  readonly witness: boolean;
+  /** Members with a higher priority start elections sooner. */
+  readonly priority: number;
+}
+
+const MAX_ID = 0xffffffff;
+const MAX_PORT = 65535;
+/** Longest cluster name, because names are for people. */
+const MAX_NAME_LENGTH = 128;
+const HEX_CLUSTER = /^0x[0-9a-f]{1,16}$/i;
+const MEMBER = /^(\d+)=([^,]+)(?:,http=(?:http:\/\/)?([^,]+?)\/?|(,board))(,witness)?(?:,priority=([^,]*))?$/;
+const MAX_PRIORITY = 255;
+
+export const LOG_LEVELS = ["trace", "debug", "info", "warn", "error", "fatal", "silent"] as const;
+
+/** A parser of whole numbers from `least` to `most`. */
+export function wholeNumber(least: number, most: number): (text: string) => number {
+  const message = `Give a whole number from ${least} to ${most}.`;
+  const schema = v.pipe(
+    v.string(),
+    v.regex(/^\d{1,16}$/, message),
+    v.transform(Number),
+    v.minValue(least, message),
+    v.maxValue(most, message),
+  );
+  return (text) => parsed(schema, text);
+}
+
+/** A parser of numbers above 0 and up to `most`, which may be fractions. */
+export function positiveNumber(most: number): (text: string) => number {
+  const message = `Give a number above 0 and up to ${most}.`;
+  const schema = v.pipe(
+    v.string(),
+    v.regex(/^\d{1,16}(\.\d{1,16})?$/, message),
+    v.transform(Number),
+    v.gtValue(0, message),
+    v.maxValue(most, message),
+  );
+  return (text) => parsed(schema, text);
+}
+
+/** A part of a whole, from 0 to 1. */
+export function share(text: string): number {
+  const found = /^\d?(\.\d{1,16})?$/.test(text) && text !== "" ? Number(text) : Number.NaN;
+  if (found >= 0 && found <= 1) return found;
+  throw new InvalidArgumentError("Give a number from 0 to 1, such as 0.01 for one in a hundred.");
+}
+
+/** The address of a collector of traces. */
+export function collectorUrl(text: string): string {
+  const url = URL.canParse(text) ? new URL(text) : undefined;
+  if (url === undefined || !["http:", "https:"].includes(url.protocol)) {
+    throw new InvalidArgumentError("Write the URL of a collector for OTLP over HTTP, such as http://127.0.0.1:4318.");
+  }
+  if (url.username === "" && url.password === "") return text;
+  throw new InvalidArgumentError("Leave name and password out, and give them in OTEL_EXPORTER_OTLP_HEADERS.");
+}
+
+/** The path of a folder. An empty one, as of a variable that is not set, would mean the folder in which the command is given. */
+export function folderPath(text: string): string {
+  if (text !== "") return text;
+  throw new InvalidArgumentError("Give the path of a folder; . is the one you are in.");
+}
+
+/** A node's id. */
+export const nodeId = wholeNumber(1, MAX_ID);
+/** An election priority: nodes with a higher one start elections sooner. */
+export const priority = wholeNumber(0, MAX_PRIORITY);
+/** A port; 0 is not an address that others could use. */
+export const port = wholeNumber(1, MAX_PORT);
+
+/** "host:port". */
+export function address(text: string): SocketAddress {
+  try {
+    return parseAddress(text);
+  } catch (error) {
+    if (!(error instanceof TransportError)) throw error;
+    throw new InvalidArgumentError(`Write host:port, for example 127.0.0.1:8201, or [::1]:8201 for IPv6.`);
+  }
+}
+
+/** The address of an HTTP service. */
+export interface ServiceAddress extends SocketAddress {
+  /** It was written with https://, so nothing may go there without TLS. */
+  readonly isSecure?: true;
+}
+
+/** "host:port", or a URL as the commands print them. */
+export function httpAddress(text: string): ServiceAddress {
+  const found = address(text.replace(/^https?:\/\/([^/]*).*$/i, "$1"));
+  return /^https:/i.test(text) ? { ...found, isSecure: true } : found;
+}
+
+/** A cluster's id: a number after 0x is used as it is, any other name is hashed. */
+export function clusterId(text: string): bigint {
+  if (text.startsWith("0x")) {
+    const id = HEX_CLUSTER.test(text) ? BigInt(text) : 0n;
+    if (id === 0n) throw new InvalidArgumentError("After 0x, give 1 to 16 hexadecimal digits, not all of them 0.");
+    return id;
+  }
+  if (text === "" || text.length > MAX_NAME_LENGTH) {
+    throw new InvalidArgumentError(`Give a name of 1 to ${MAX_NAME_LENGTH} characters, the same on all nodes.`);
+  }
+  const id = createHash("sha256").update(text, "utf8").digest().readBigUInt64LE();
+  return id === 0n ? 1n : id;
+}
+
+/** "ID=host:port,http=host:port", or "ID=host:port,board" for one without HTTP, optionally followed by ",witness" and
+ * ",priority=N". Collects the members of repeated flags. */
+export function member(text: string, earlier: readonly MemberFlag[] = []): MemberFlag[] {
+  const [, id, raft, http, board, witness, priorityText] = MEMBER.exec(text) ?? [];
+  if (id === undefined || raft === undefined || (http === undefined && board === undefined)) {
+    throw new InvalidArgumentError(
+      "Write ID=host:port,http=host:port, e.g. 1=127.0.0.1:8201,http=127.0.0.1:8101, optionally followed by ,witness or " +
+        ",priority=N. For a board, write ID=host:port,board.",
+    );
+  }
+  const found = { id: nodeId(id), raft, http, witness: witness !== undefined, priority: priority(priorityText ?? "0") };
+  address(raft);
+  if (http !== undefined) address(http);
+  if (Buffer.byteLength(formatMemberAddress(found)) > MAX_ADDRESS_BYTES) {
+    throw new InvalidArgumentError(`The addresses of node ${found.id} are longer than ${MAX_ADDRESS_BYTES} bytes.`);
+  }
+  if (raft === http) throw new InvalidArgumentError(`Node ${found.id} needs a port for Raft and another for HTTP.`);
+  for (const other of earlier) {
+    if (other.id === found.id) throw new InvalidArgumentError(`Node ${found.id} is listed twice.`);
+    const taken = [other.raft, other.http];
+    if (taken.includes(raft) || (http !== undefined && taken.includes(http))) {
+      throw new InvalidArgumentError(`Node ${found.id} has the same address as node ${other.id}.`);
+    }
+  }
+  return [...earlier, found];
+}
+
+/** A member as {@link member} reads it. */
+export function formatMember({ http, id, priority: rank, raft, witness }: MemberFlag): string {
+  const service = http === undefined ? ",board" : `,http=${http}`;
+  return `${id}=${raft}${service}${witness ? ",witness" : ""}${rank === 0 ? "" : `,priority=${rank}`}`;
+}
+
+/** Members separated by commas. */
+export function memberList(text: string): MemberFlag[] {
+  return text.split(/,(?=\d+=)/).reduce<MemberFlag[]>((earlier, one) => member(one, earlier), []);
+}
+
+/** A parser of one of a few names. */
+export function choice<const Name extends string>(names: readonly Name[]): (text: string) => Name {
+  const schema = v.picklist(names, `Choose one of ${names.join(", ")}.`);
+  return (text) => parsed(schema, text);
+}
+
+/** How much to log. */
+export const logLevel = choice(LOG_LEVELS);
+
+function parsed<Output>(schema: v.GenericSchema<unknown, Output>, text: string): Output {
+  const result = v.safeParse(schema, text);
+  if (result.success) return result.output;
+  throw new InvalidArgumentError(result.issues[0].message);
+}

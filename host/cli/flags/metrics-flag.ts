@@ -1,0 +1,21 @@
+/** The flag for a port of its own for metrics and health. */
+
+import type { Command } from "#included/commander";
+import type { SocketAddress } from "../../transport/address.js";
+import { address } from "./flags.js";
+
+export interface MetricsFlags {
+  /** False: there is none, whatever the folder says. */
+  readonly metrics?: SocketAddress | false;
+}
+
+/** Adds the flags to a command. */
+export function addMetricsFlags(command: Command): Command {
+  return command
+    .option(
+      "--metrics <host:port>",
+      "serve /metrics, /healthz and /readyz here, too: over plain HTTP, to everyone who can reach this port",
+      address,
+    )
+    .option("--no-metrics", "do not do so any more");
+}

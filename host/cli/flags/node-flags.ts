@@ -1,0 +1,124 @@
+/** Flags for the behaviour of a node, which `serve` and `cluster` share. */
+
+import type { Command } from "#included/commander";
+import { PlanLimit } from "../../core/abi.js";
+import { SERVER_CAPACITY } from "../../core/plan.js";
+import { DEFAULT_SNAPSHOT_BYTES, DEFAULT_SNAPSHOT_ENTRIES } from "../../node/options.js";
+import { DEFAULT_CLIENT_RATE } from "../../server/net/rate-limiter.js";
+import { DEFAULT_HISTORY_BYTES, DEFAULT_QUOTA_BYTES } from "../../server/service/limits.js";
+import { UsageError } from "../process/output.js";
+import { LOG_LEVELS, logLevel, wholeNumber } from "./flags.js";
+import { addTracingFlags, type TracingFlags, tracingArguments } from "./tracing-flags.js";
+
+/** An hour: the longest time that the core accepts. */
+const MAX_TIME_MS = 3_600_000;
+/** The longest of the plan's whole numbers. */
+const MAX_NUMBER = 0xffffffff;
+
+export interface NodeFlags extends TracingFlags {
+  readonly electionTimeout: number;
+  readonly electionJitter: number;
+  readonly heartbeat: number;
+  readonly requestTimeout: number;
+  /** A snapshot is taken after this many entries, or this many bytes of them; 0 turns a limit off. */
+  readonly snapshotEntries: number;
+  readonly snapshotBytes: number;
+  /** Entries kept before a snapshot, for slow followers. */
+  readonly keepEntries: number;
+  /** Bytes of memory for old versions of keys. */
+  readonly historyBytes: number;
+  /** Bytes that the store may take before it refuses to grow. */
+  readonly quotaBytes: number;
+  /** Requests a second from one address; 0: no limit. */
+  readonly clientRate?: number;
+  /** Thousandths; 0: no leases. */
+  readonly leaseDrift: number;
+  /** Idle heartbeat rounds after which the cluster rests; 0: never. */
+  readonly quiesceRounds: number;
+  readonly logLevel: (typeof LOG_LEVELS)[number];
+  /** Whether the explorer's page is served at /. */
+  readonly explorer: boolean;
+}
+
+const DEFAULT_REQUEST_TIMEOUT_MS = 5000;
+
+/** Adds the flags to a command. */
+export function addNodeFlags(command: Command): Command {
+  const { electionTimeout, electionJitter, heartbeat, keepEntries, leaseDrift, quiesceRounds } = SERVER_CAPACITY;
+  const number = wholeNumber(0, MAX_NUMBER);
+  const time = wholeNumber(1, MAX_TIME_MS);
+  return addTracingFlags(command)
+    .option(
+      "--election-timeout <ms>",
+      "start an election after this time without a message from a leader",
+      time,
+      electionTimeout,
+    )
+    .option("--election-jitter <ms>", "add a random time up to this to each election timeout", time, electionJitter)
+    .option("--heartbeat <ms>", "time between two heartbeats of a leader", time, heartbeat)
+    .option("--request-timeout <ms>", "answer every request within this time", time, DEFAULT_REQUEST_TIMEOUT_MS)
+    .option(
+      "--snapshot-entries <n>",
+      "take a snapshot after this many entries; 0: never",
+      number,
+      DEFAULT_SNAPSHOT_ENTRIES,
+    )
+    .option("--snapshot-bytes <n>", "or after this many bytes of entries; 0: never", number, DEFAULT_SNAPSHOT_BYTES)
+    .option("--keep-entries <n>", "entries kept before a snapshot, for slow followers", number, keepEntries)
+    .option(
+      "--history-bytes <n>",
+      "memory for old revisions of keys, for watches and reads; older history is removed",
+      number,
+      DEFAULT_HISTORY_BYTES,
+    )
+    .option(
+      "--quota-bytes <n>",
+      "memory that the store may take: beyond it, nothing is added until keys are deleted",
+      wholeNumber(1, Number.MAX_SAFE_INTEGER),
+      DEFAULT_QUOTA_BYTES,
+    )
+    .option(
+      "--client-rate <n>",
+      "requests per second from one address, beyond which they are refused; this machine is not limited. 0: no limit",
+      number,
+      DEFAULT_CLIENT_RATE,
+    )
+    .option(
+      "--lease-drift <permille>",
+      "how far two clocks may drift apart, in thousandths, 1 to 500: the leader then answers reads by lease; 0: no leases",
+      wholeNumber(0, PlanLimit.DRIFT),
+      leaseDrift,
+    )
+    .option("--quiesce-rounds <n>", "rest after this many idle heartbeats; 0: never", number, quiesceRounds)
+    .option("--no-explorer", "do not serve the explorer, the page at / that shows the cluster and its keys")
+    .option("--log-level <level>", LOG_LEVELS.join(", "), logLevel, "info");
+}
+
+/** @throws {UsageError} if the flags contradict each other. */
+export function checkNodeFlags({ electionTimeout, heartbeat }: Pick<NodeFlags, "electionTimeout" | "heartbeat">): void {
+  if (heartbeat * 2 <= electionTimeout) return;
+  throw new UsageError(
+    `--heartbeat ${heartbeat} is too slow for --election-timeout ${electionTimeout}: give at most half of it`,
+  );
+}
+
+/** The flags as arguments for another command that has them. */
+export function nodeFlagArguments(flags: NodeFlags): string[] {
+  return [
+    ...["--election-timeout", String(flags.electionTimeout)],
+    ...["--election-jitter", String(flags.electionJitter)],
+    ...["--heartbeat", String(flags.heartbeat)],
+    ...["--request-timeout", String(flags.requestTimeout)],
+    ...["--snapshot-entries", String(flags.snapshotEntries)],
+    ...["--snapshot-bytes", String(flags.snapshotBytes)],
+    ...["--keep-entries", String(flags.keepEntries)],
+    ...["--history-bytes", String(flags.historyBytes)],
+    ...["--quota-bytes", String(flags.quotaBytes)],
+    ...["--client-rate", String(flags.clientRate ?? DEFAULT_CLIENT_RATE)],
+    ...["--lease-drift", String(flags.leaseDrift)],
+    ...["--quiesce-rounds", String(flags.quiesceRounds)],
+    ...["--log-level", flags.logLevel],
+    ...(flags.explorer ? [] : ["--no-explorer"]),
+    ...tracingArguments(flags),
+  ];
+}

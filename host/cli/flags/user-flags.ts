@@ -1,0 +1,91 @@
+/**
+ * As which user a command speaks to a cluster. Commands with `addAdminFlags` have these flags: `AdminClient` and `requestTo` send
+ * the user with every request, and `userHeaders()` of admin/client.ts is for a `GrpcClient`.
+ */
+
+import { type Command, Option } from "#included/commander";
+import { linesOf } from "../../base/text.js";
+import { readTextFile } from "../../base/text-file.js";
+import { UsageError } from "../process/output.js";
+import { askPassword } from "./ask-password.js";
+
+export interface UserFlags {
+  readonly user?: string;
+  readonly passwordFile?: string;
+}
+
+/** A user who can prove it. */
+export interface Login {
+  readonly name: string;
+  readonly password: string;
+}
+
+/** Adds the flags to a command. */
+export function addUserFlags(command: Command): Command {
+  return command
+    .addOption(
+      new Option(
+        "--user <name[:password]>",
+        "log in, where the cluster has users; without the password, it is asked for",
+      ).env("METALRAFT_USER"),
+    )
+    .option(
+      "--password-file <file>",
+      "read the password from the first line of this file (env: METALRAFT_PASSWORD_FILE, for METALRAFT_USER)",
+    );
+}
+
+/** The user that the flags name; undefined if they name none. @throws {UsageError} when there is no password */
+export async function loginOf({ passwordFile, user }: UserFlags): Promise<Login | undefined> {
+  // A password file alone may be there for other commands.
+  if (user === undefined) return undefined;
+  return await readLogin(user, passwordFile ?? usualPasswordFile(nameOf(user)), {
+    user: "--user",
+    passwordFile: "--password-file",
+  });
+}
+
+/** A user, whose password is asked for if it stands neither after the name nor in a file. @param flags that say so @throws {UsageError}
+ * when there is no password */
+export async function readLogin(
+  user: string,
+  passwordFile: string | undefined,
+  flags: Readonly<Record<keyof UserFlags, string>>,
+): Promise<Login> {
+  const colon = user.indexOf(":");
+  const name = nameOf(user);
+  if (name === "") throw new UsageError(`${flags.user} lacks the name: write NAME, or NAME:PASSWORD`);
+  if (colon >= 0) {
+    hideArguments();
+    return { name, password: user.slice(colon + 1) };
+  }
+  if (passwordFile !== undefined) return { name, password: firstLine(passwordFile) };
+  return { name, password: await askPassword(`Password of ${name}: `, `give ${flags.passwordFile}`) };
+}
+
+function nameOf(user: string): string {
+  return user.split(":", 1)[0] ?? "";
+}
+
+/** The password file that the environment names. It is that of the user whom the environment names, if it does. */
+function usualPasswordFile(name: string): string | undefined {
+  const { METALRAFT_PASSWORD_FILE: file, METALRAFT_USER: user } = process.env;
+  return user === undefined || nameOf(user) === name ? file : undefined;
+}
+
+/** The first line of a file, which is a password. @throws {UsageError} when it has none */
+export function firstLine(file: string): string {
+  const [line] = linesOf(readTextFile(file));
+  if (line === undefined) throw new UsageError(`${file} is empty: write the password into its first line`);
+  return line.text;
+}
+
+/** The header "authorization" of a user's requests, over HTTP and gRPC alike (RFC 7617). */
+export function authorization({ name, password }: Login): string {
+  return `Basic ${Buffer.from(`${name}:${password}`).toString("base64")}`;
+}
+
+/** From then on, whoever lists the processes of this machine no longer sees the password. */
+function hideArguments(): void {
+  process.title = "metalraft";
+}

@@ -1,0 +1,142 @@
+/** `metalraft import`: the keys and leases of a running etcd. */
+
+import { Command } from "#included/commander";
+import { readTextFile } from "../../base/text-file.js";
+import { userHeaders } from "../../client/admin-client.js";
+import { NO_END, prefixEnd } from "../../kv/key-range.js";
+import { copyKeys, countKeys } from "../../server/api/etcd/copy.js";
+import { GrpcClient } from "../../server/net/grpc/grpc-client.js";
+import { RpcError } from "../../server/net/grpc/status.js";
+import { formatAddress } from "../../transport/address.js";
+import type { CredentialSource } from "../../transport/tls/credentials.js";
+import { checkNodeIdentity } from "../../transport/tls/node-name.js";
+import { type AdminFlags, addAdminFlags, nodesOf } from "../admin/flags.js";
+import { clientCredentials } from "../flags/tls-flags.js";
+import { readLogin } from "../flags/user-flags.js";
+import { say, sayJson, sentence, tell, UsageError } from "../process/output.js";
+import { ask, type ImportServer, problemOf } from "./import-servers.js";
+
+const EXAMPLES = `
+Examples:
+  metalraft import http://10.0.0.1:2379
+  metalraft import https://10.0.0.1:2379 --from-ca ca.pem --from-cert client.pem --from-key client.key --prefix /registry/
+
+All keys are as they were at one moment, with their values and leases. Revisions begin anew. What is written to etcd later is
+not copied: stop its clients first.`;
+
+/** ms between two words about progress. */
+const PROGRESS_MS = 2000;
+
+interface ImportFlags extends AdminFlags {
+  readonly prefix: string;
+  readonly overwrite?: boolean;
+  readonly fromCa?: string;
+  readonly fromCert?: string;
+  readonly fromKey?: string;
+  readonly fromUser?: string;
+  readonly fromPasswordFile?: string;
+}
+
+export function importCommand(): Command {
+  const command = new Command("import")
+    .argument("<url>", "a member of the etcd cluster: http://host:port, or https://host:port")
+    .option("--prefix <text>", "only keys that begin with this", "")
+    .option("--overwrite", "also if the cluster has keys there already")
+    .option("--from-ca <file>", "certificate of the authority that etcd's certificate is from")
+    .option("--from-cert <file>", "certificate to show to etcd")
+    .option("--from-key <file>", "and its key")
+    .option("--from-user <name[:password]>", "log in at etcd; without the password, it is asked for")
+    .option("--from-password-file <file>", "read that password from the first line of this file");
+  return addAdminFlags(command).addHelpText("after", EXAMPLES).action(runImport);
+}
+
+async function runImport(url: string, flags: ImportFlags): Promise<void> {
+  const [node, ...others] = nodesOf(flags);
+  if (node === undefined || others.length > 0) throw new UsageError("keys are sent to one node: give --node once");
+  const sourceUrl = urlOf(url);
+  const tls = sourceTls(url, flags);
+  const login = await sourceLogin(flags);
+  const credentials = clientCredentials(flags, flags.node);
+  const target = `${credentials === undefined ? "http" : "https"}://${formatAddress(node.host, node.port)}`;
+  const from = new GrpcClient(sourceUrl, tls);
+  const to = new GrpcClient(target, credentials === undefined ? {} : asClient(credentials), userHeaders());
+  for (const client of [from, to]) client.endIfSilent(flags.timeout * 1000);
+  const prefix = Buffer.from(flags.prefix);
+  const range = prefix.length === 0 ? { key: NO_END, rangeEnd: NO_END } : { key: prefix, rangeEnd: prefixEnd(prefix) };
+  const keys = prefix.length === 0 ? "all keys" : `all keys that begin with ${JSON.stringify(flags.prefix)}`;
+  const source: ImportServer = {
+    ...{ url, client: from, ca: "--from-ca", cert: "--from-cert and --from-key", user: "--from-user" },
+    needed: `its user has to be allowed to read ${keys}`,
+  };
+  const own: ImportServer = {
+    ...{ url: target, client: to, ca: "--certs or --ca", cert: "--certs, or --cert and --key", user: "--user" },
+    needed: `your user has to be allowed to read and write ${keys}`,
+  };
+  try {
+    const there = await ask(own, () => countKeys(to, range.key, range.rangeEnd));
+    if (there > 0 && flags.overwrite !== true) {
+      throw new UsageError(
+        `the cluster has ${there} keys there already: give --overwrite to replace those of the same name`,
+      );
+    }
+    await ask(source, async () => {
+      await from.logIn(login);
+      await countKeys(from, range.key, range.rangeEnd);
+    });
+    let told = performance.now();
+    let done = 0;
+    const onProgress = (keys: number) => {
+      done = keys;
+      if (performance.now() - told < PROGRESS_MS) return;
+      told = performance.now();
+      tell(`${keys} keys so far`);
+    };
+    const copied = await copyKeys({ from, to, ...range, onProgress }).catch((error: unknown) => {
+      if (!(error instanceof RpcError)) throw error;
+      const left =
+        done === 0 ? "No key was copied" : `${done} keys were copied before that: give --overwrite to begin again`;
+      const lost = [source, own].find(({ client }) => client.isLost);
+      const problem = lost === undefined ? problemOf(own, error) : `${lost.url}: ${problemOf(lost, error)}`;
+      throw new UsageError(`${sentence(problem)} ${left}`);
+    });
+    if (flags.json === true) sayJson(copied);
+    else say(`${copied.keys} keys and ${copied.leases} leases, as of revision ${copied.revision} of ${url}`);
+  } finally {
+    from.close();
+    to.close();
+  }
+}
+
+function urlOf(text: string): string {
+  if (/^https?:\/\/[^/]+\/?$/.test(text) && URL.canParse(text)) return text;
+  throw new UsageError(`${JSON.stringify(text)} is not the address of an etcd server: write http://host:port`);
+}
+
+/** @throws {UsageError} if the flags contradict the address, or each other */
+function sourceTls(url: string, { fromCa, fromCert, fromKey }: ImportFlags) {
+  const files = { "--from-ca": fromCa, "--from-cert": fromCert, "--from-key": fromKey };
+  const [given] = Object.entries(files).find(([, file]) => file !== undefined) ?? [];
+  if (given !== undefined && url.startsWith("http:")) {
+    throw new UsageError(`${given} is for TLS, which ${url} does not mean: write https://, or leave it out`);
+  }
+  if ((fromCert === undefined) !== (fromKey === undefined)) {
+    throw new UsageError("--from-cert and --from-key belong together: give both");
+  }
+  return { ...fileAs("ca", fromCa), ...fileAs("cert", fromCert), ...fileAs("key", fromKey) };
+}
+
+/** "name:password" */
+async function sourceLogin({ fromPasswordFile, fromUser }: ImportFlags): Promise<string | undefined> {
+  if (fromUser === undefined) return undefined;
+  const flags = { user: "--from-user", passwordFile: "--from-password-file" };
+  const { name, password } = await readLogin(fromUser, fromPasswordFile, flags);
+  return `${name}:${password}`;
+}
+
+function fileAs(name: "ca" | "cert" | "key", path: string | undefined) {
+  return path === undefined ? {} : { [name]: readTextFile(path) };
+}
+
+function asClient({ current }: CredentialSource) {
+  return { secureContext: current.context, checkServerIdentity: checkNodeIdentity };
+}

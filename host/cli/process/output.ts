@@ -1,0 +1,69 @@
+/** A command's output: results on standard output, progress and errors on standard error. */
+
+import { readFileSync } from "node:fs";
+import { codeOf, reasonOf, uncaughtFileProblem } from "../../base/fs-errors.js";
+
+/** An error that the user can correct: its message is shown, its stack is not. */
+export class UsageError extends Error {
+  override readonly name = "UsageError";
+
+  /** @param kind a name for programs: the cluster's name for this refusal. */
+  constructor(
+    message: string,
+    readonly kind = "failed",
+  ) {
+    super(message);
+  }
+}
+
+/** A message that another one follows. */
+export function sentence(message: string): string {
+  return /[.?!]$/.test(message) ? message : `${message}.`;
+}
+
+/** Writes a line of results. */
+export function say(line: string): void {
+  process.stdout.write(`${line}\n`);
+}
+
+/** Writes a line of progress. */
+export function tell(line: string): void {
+  process.stderr.write(`metalraft: ${line}\n`);
+}
+
+/** Writes the one JSON object that ends the standard output of a command with --json. */
+export function sayJson(value: unknown): void {
+  say(JSON.stringify(value));
+}
+
+/** Says why a command failed: to people on standard error and, with --json, as the object that ends standard output. */
+export function sayFailure(error: unknown, asJson: boolean): void {
+  const kind = error instanceof UsageError ? error.kind : "failed";
+  const message = uncaughtFileProblem(error, "try again") ?? reasonOf(error);
+  tell(message);
+  if (asJson) sayJson({ error: kind, message });
+}
+
+/** The reader may stop before the end, as `head` does; the command is carried out anyway. */
+export function survivePipes(): void {
+  for (const stream of [process.stdout, process.stderr]) {
+    stream.on("error", (error) => {
+      if (codeOf(error) !== "EPIPE") throw error;
+    });
+  }
+}
+
+/** package.json, relative to host/cli/ of the sources and to dist/host/cli/ of the package. */
+const MANIFESTS = ["../../../package.json", "../../../../package.json"];
+
+/** The version of this package. */
+export function packageVersion(): string {
+  for (const place of MANIFESTS) {
+    try {
+      return JSON.parse(readFileSync(new URL(place, import.meta.url), "utf8")).version;
+    } catch (error) {
+      if (codeOf(error) !== "ENOENT") throw error;
+    }
+  }
+  throw new Error("package.json of metalraft is missing: install the package again");
+}

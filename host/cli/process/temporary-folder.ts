@@ -1,0 +1,46 @@
+/** Files and folders that a command needs only while it runs. They are removed with it, also when a signal ends it. */
+
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { statusOf } from "../keys/child.js";
+
+const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
+/** Processes that still end may write into a folder while it is removed. */
+const RETRIES = 5;
+
+const places = new Set<string>();
+
+/** Makes a folder. Only for commands that return to the event loop: others would not notice signals any more.
+ * @param name what it is for */
+export function makeTemporaryFolder(name: string): string {
+  const folder = mkdtempSync(join(tmpdir(), `metalraft-${name}-`));
+  removeAtEnd(folder);
+  return folder;
+}
+
+/** Has a file or folder removed when the command ends, unless {@link removeTemporary} does it before. */
+export function removeAtEnd(place: string): void {
+  if (places.size === 0) {
+    process.on("exit", removeAll);
+    for (const signal of SIGNALS) process.on(signal, leave);
+  }
+  places.add(place);
+}
+
+/** Removes a file, or a folder with its contents, if it is still there. */
+export function removeTemporary(place: string): void {
+  rmSync(place, { recursive: true, force: true, maxRetries: RETRIES });
+  places.delete(place);
+  if (places.size > 0) return;
+  process.off("exit", removeAll);
+  for (const signal of SIGNALS) process.off(signal, leave);
+}
+
+function removeAll(): void {
+  for (const place of places) removeTemporary(place);
+}
+
+function leave(signal: NodeJS.Signals): void {
+  process.exit(statusOf(signal));
+}

@@ -1,0 +1,131 @@
+/** A node that has run before is started again by its folder alone: node.json says who it is and how it was started. */
+
+import { hasLog, type NodeIdentity, type NodeStart } from "../../server/lifecycle/data-dir.js";
+import { parseAddress } from "../../transport/address.js";
+import { type MemberFlag, member } from "../flags/flags.js";
+import type { MetricsFlags } from "../flags/metrics-flag.js";
+import type { TlsFlags } from "../flags/tls-flags.js";
+import type { TracingFlags } from "../flags/tracing-flags.js";
+import { UsageError } from "../process/output.js";
+import type { TransportFlags } from "./serve-boards.js";
+import { planServe, type ServeAddressFlags, type ServePlan } from "./serve-plan.js";
+
+/** What may be left out where the folder says it. */
+export interface IdentityFlags extends Partial<TransportFlags>, TlsFlags, TracingFlags, MetricsFlags {
+  readonly data: string;
+  readonly id?: number;
+  readonly cluster?: bigint;
+  readonly anonymousClients?: boolean;
+}
+
+/** Who the node is, by its flags and else by its folder. @throws {UsageError} when neither says it */
+export function identify(flags: IdentityFlags, said?: NodeIdentity) {
+  const { cluster, data, id, datagramKey, maxDatagram, metrics, otlp, otlpRatio, storeBytes, transport } = flags;
+  const missing = [...(id === undefined ? ["--id"] : []), ...(cluster === undefined ? ["--cluster"] : [])];
+  if (said === undefined && missing.length > 0) {
+    const why = hasLog(data)
+      ? `${data} holds a node's log, but node.json, which names the node, is missing or empty. Restore it, or repeat all flags of the first start`
+      : `no node has run in ${data} that they could be taken from`;
+    throw new UsageError(`${missing.join(" and ")} must be given: ${why}`);
+  }
+  // What was said of one transport means nothing to another.
+  const before = transport === undefined || transport === said?.transport ? said?.start : undefined;
+  const datagram = maxDatagram ?? before?.maxDatagram;
+  const sealedWith = datagramKey ?? before?.datagramKey;
+  const store = storeBytes ?? before?.storeBytes;
+  const probes = metrics === undefined ? said?.start?.metrics : undefined;
+  const traces = otlp === undefined ? said?.start?.otlp : undefined;
+  return {
+    id: id ?? said?.id ?? 0,
+    cluster: cluster ?? BigInt(said?.cluster ?? 0),
+    transport: transport ?? said?.transport ?? "tcp",
+    ...tlsAgain(flags, said?.start?.tls),
+    ...(datagram === undefined ? {} : { maxDatagram: datagram }),
+    ...(store === undefined ? {} : { storeBytes: store }),
+    ...(sealedWith === undefined ? {} : { datagramKey: sealedWith }),
+    ...(probes === undefined ? {} : { metrics: parseAddress(probes) }),
+    ...(traces === undefined ? {} : { otlp: traces.url, ...ratioOf(otlpRatio ?? traces.ratio) }),
+  };
+}
+
+/** A node that spoke TLS never speaks without because a flag was forgotten. With --certs or --ca, all of it is said anew: whoever
+ * leaves --anonymous-clients out then wants none. */
+function tlsAgain({ anonymousClients, ca, cert, certs, key }: IdentityFlags, before: NodeStart["tls"]) {
+  if (certs !== undefined || ca !== undefined || before === undefined) return {};
+  return {
+    ca: before.ca,
+    cert: cert ?? before.cert,
+    key: key ?? before.key,
+    anonymousClients: anonymousClients ?? before.anonymousClients,
+  };
+}
+
+function ratioOf(otlpRatio: number | undefined): Pick<TracingFlags, "otlpRatio"> {
+  return otlpRatio === undefined ? {} : { otlpRatio };
+}
+
+export interface StartPlan extends ServePlan {
+  /** Where the members are now, if they have all moved. */
+  readonly moved: readonly MemberFlag[];
+  /** The flags name other members than the first start did, which changes nothing. */
+  readonly isOverruled: boolean;
+}
+
+/** How to start a node, new or not, by its flags and its folder. @throws {UsageError} if they do not say it, or contradict each
+ * other */
+export function planStart(
+  flags: ServeAddressFlags & { readonly moved?: boolean },
+  folder: string,
+  said?: NodeIdentity,
+): StartPlan {
+  const again = planAgain(flags, folder, said);
+  const plan = again ?? planServe(flags);
+  const moved = flags.moved === true ? (flags.member ?? plan.members) : [];
+  if (flags.moved === true && moved.length < 2) {
+    throw new UsageError("--moved needs the new addresses of all members: give --member for each of them");
+  }
+  if (again === undefined && said?.origin === "joined" && moved.length > 0) {
+    const others = moved.flatMap(({ http, id }) => (http === undefined || id === flags.id ? [] : [parseAddress(http)]));
+    return { ...plan, origin: "joined", members: [], join: others, moved, isOverruled: false };
+  }
+  const isFounder = again === undefined && said?.origin === "first" && plan.origin === "first";
+  const founders = isFounder ? foundersIn(said.start?.members ?? []) : [];
+  if (founders.length === 0) return { ...plan, moved, isOverruled: false };
+  return { ...plan, ...goOnWith(founders, plan.members), moved };
+}
+
+/** Until the first change, nothing but the folder says who the members are: a node that took others for them could lead without a
+ * majority. Where they are, and their priorities, may be new. */
+function goOnWith(founders: readonly MemberFlag[], given: readonly MemberFlag[]) {
+  const now = new Map(given.map((one) => [one.id, one]));
+  const isSame = founders.length === now.size && founders.every(({ id, witness }) => now.get(id)?.witness === witness);
+  const members = founders.map((one) => ({ ...one, ...now.get(one.id), witness: one.witness }));
+  return { members, isOverruled: !isSame };
+}
+
+/** They may have the addresses of others by now, that have left. */
+function foundersIn(members: readonly string[]): MemberFlag[] {
+  return members.flatMap((text) => member(text));
+}
+
+/** How it was started the last time, at other addresses if flags say so; undefined when the flags say all of it anew.
+ * @throws {UsageError} when the folder lacks it */
+function planAgain(flags: ServeAddressFlags, folder: string, said?: NodeIdentity): ServePlan | undefined {
+  const { bootstrap, http, join, listen, member: members } = flags;
+  if (said === undefined || bootstrap === true || join !== undefined || members !== undefined) return undefined;
+  const { origin, start } = said;
+  if (start === undefined) {
+    const way = origin === "joined" ? "--join, --listen and --http" : "--member or --bootstrap";
+    throw new UsageError(
+      `${folder} does not say where its node listens, as an earlier version wrote it: give ${way} as the first time. ` +
+        "From then on --data is enough",
+    );
+  }
+  return {
+    origin,
+    members: foundersIn(start.members),
+    join: start.join.map(parseAddress),
+    listen: listen ?? parseAddress(start.listen),
+    http: http ?? parseAddress(start.http),
+  };
+}

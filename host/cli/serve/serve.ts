@@ -1,0 +1,155 @@
+/** `metalraft serve`: one node of a cluster as a process. */
+
+import { Command } from "#included/commander";
+import { logInAs } from "../../client/admin-client.js";
+import { readIdentity } from "../../server/lifecycle/data-dir.js";
+import { formatCluster } from "../../transport/tcp/hello.js";
+import { checkPorts } from "../cluster/ports.js";
+import {
+  address,
+  clusterId,
+  folderPath,
+  httpAddress,
+  member,
+  nodeId,
+  priority,
+  type ServiceAddress,
+} from "../flags/flags.js";
+import { addMetricsFlags, type MetricsFlags } from "../flags/metrics-flag.js";
+import { addNodeFlags, checkNodeFlags, type NodeFlags } from "../flags/node-flags.js";
+import { addTlsFlags, expectNoTls, type TlsFlags } from "../flags/tls-flags.js";
+import { checkTracingFlags } from "../flags/tracing-flags.js";
+import { addUserFlags, loginOf, type UserFlags } from "../flags/user-flags.js";
+import { sayJson, UsageError } from "../process/output.js";
+import { identify, planStart } from "./restart.js";
+import { addTransportFlags, planBoards, type TransportFlags } from "./serve-boards.js";
+import type { ServeAddressFlags } from "./serve-plan.js";
+
+const EXAMPLES = `
+Example, a cluster that grows from one node; run each line in a terminal of its own:
+  metalraft serve --id 1 --cluster demo --data data/1 --listen 127.0.0.1:8201 --http 127.0.0.1:8101 --bootstrap
+  metalraft serve --id 2 --cluster demo --data data/2 --listen 127.0.0.1:8202 --http 127.0.0.1:8102 --join 127.0.0.1:8101
+  metalraft add 2=127.0.0.1:8202,http=127.0.0.1:8102 --node 127.0.0.1:8101
+
+Example, three nodes from the start:
+  M="--member 1=127.0.0.1:8201,http=127.0.0.1:8101 --member 2=127.0.0.1:8202,http=127.0.0.1:8102 \\
+     --member 3=127.0.0.1:8203,http=127.0.0.1:8103"
+  metalraft serve --id 1 --cluster demo --data data/1 $M
+  metalraft serve --id 2 --cluster demo --data data/2 $M
+  metalraft serve --id 3 --cluster demo --data data/3 $M
+
+The members given here are those of the first start, the same on all nodes; ",witness" and ",priority=N" may follow each.
+To change the members later, use metalraft add, remove and replace. --listen and --http are needed with --member only if
+the node cannot listen on the addresses that the others use for it, e.g. --listen 0.0.0.0:8201. Without certificates,
+neither port authenticates its callers (metalraft help certs).
+
+To start a node again, its folder is enough. Repeat only the flags about its behaviour (--election-timeout and so on):
+  metalraft serve --data data/1
+
+Example, a cluster with boards (docs/firmware.md), this node and two of them:
+  metalraft serve --id 1 --cluster 0x1 --data data/1 --transport udp --member 1=10.0.0.1:7400,http=10.0.0.1:8080 \\
+    --member 2=10.0.0.21:7400,board --member 3=10.0.0.22:7400,board
+and a node that a running cluster of boards adds later (\`learner 4 10.0.0.4:7400,http=10.0.0.4:8080\` at the leader):
+  metalraft serve --id 4 --cluster 0x1 --data data/4 --transport udp --listen 10.0.0.4:7400 --http 10.0.0.4:8080 --join
+
+The log goes to standard error, one JSON object per line. SIGTERM and Ctrl-C stop the node cleanly: a leader
+transfers leadership first.`;
+
+interface ServeFlags
+  extends NodeFlags,
+    TlsFlags,
+    UserFlags,
+    MetricsFlags,
+    Omit<ServeAddressFlags, "id" | "join">,
+    TransportFlags {
+  /** True: given without an address. */
+  readonly join?: readonly ServiceAddress[] | true;
+  readonly id?: number;
+  readonly cluster?: bigint;
+  readonly data: string;
+  readonly moved?: boolean;
+  readonly anonymousClients?: boolean;
+  readonly json?: boolean;
+}
+
+export function serveCommand(): Command {
+  const command = new Command("serve")
+    .requiredOption(
+      "--data <folder>",
+      "this node's data folder; created if it does not exist. Enough to start the node again",
+      folderPath,
+    )
+    .option("--id <n>", "this node's id, never used again once the node has lost its disk", nodeId)
+    .option("--cluster <name>", "the cluster: a name, or its id as 0x and hexadecimal digits", clusterId)
+    .option(
+      "--member <id=host:port,http=host:port>",
+      "one of the first members; once for each, this node too. A board: id=host:port,board",
+      member,
+    )
+    .option(
+      "--moved",
+      "all members have moved: they are where --member says now, and the first leader writes that into the log",
+    )
+    .option("--bootstrap", "this node is the first and only member; others are added later")
+    .option(
+      "--join [host:port]",
+      "this node is added later; HTTP address of a member, several in case one is down, none with udp",
+      joining,
+    )
+    .option("--listen <host:port>", "listen for Raft here (default: as in --member)", address)
+    .option("--http <host:port>", "listen for HTTP here (default: as in --member)", httpAddress)
+    .option(
+      "--advertise <host:port,http=host:port>",
+      "with --bootstrap: its address for the others (default: that of --listen)",
+    )
+    .option(
+      "--priority <n>",
+      "with --bootstrap: its election priority; nodes with a higher one start elections sooner",
+      priority,
+    );
+  return addNodeFlags(addMetricsFlags(addUserFlags(addTlsFlags(addTransportFlags(command)))))
+    .option("--anonymous-clients", "with TLS: also serve clients without a certificate")
+    .option("--no-anonymous-clients", "do not do so any more")
+    .option("--json", "end with one JSON object, the last status, on standard output")
+    .addHelpText("after", EXAMPLES)
+    .action(runServe);
+}
+
+function joining(text: string, earlier: readonly ServiceAddress[] = []): readonly ServiceAddress[] {
+  return [...earlier, httpAddress(text)];
+}
+
+async function runServe({ join: joins, transport, ...given }: ServeFlags, command: Command): Promise<void> {
+  checkNodeFlags(given);
+  const join = joins === true ? [] : joins;
+  const said = readIdentity(given.data);
+  const isDefault = command.getOptionValueSource("transport") === "default";
+  const flags = { ...given, ...identify({ ...given, ...(isDefault ? {} : { transport }) }, said) };
+  checkTracingFlags(flags);
+  const addresses = { ...flags, ...(join === undefined ? {} : { join }) };
+  const { isOverruled, ...plan } = planStart(addresses, flags.data, said);
+  if (join?.length === 0 && flags.transport !== "udp") {
+    throw new UsageError("--join needs the HTTP address of a member: only over UDP is a node found without one");
+  }
+  const boards = planBoards(flags, plan.members);
+  // UDP has ports of its own.
+  const listen = boards === undefined && plan.listen;
+  checkPorts({ "--listen": listen, "--http": plan.http, "--metrics": flags.metrics });
+  // The members tell a node that is added later who they are; with certificates they know it for a node.
+  const isCertified = flags.certs !== undefined || flags.ca !== undefined;
+  if (!isCertified) expectNoTls({ "--http": [plan.http], "--join": plan.join });
+  const login = plan.join.length > 0 && !isCertified ? await loginOf(given) : undefined;
+  if (login !== undefined) logInAs(login);
+  // Loaded last, so that help and errors in the flags come at once.
+  const { liveAsProcess, serveUntilStopped } = await import("./run-node.js");
+  await liveAsProcess(flags.logLevel, { node: flags.id, cluster: formatCluster(flags.cluster) }, async (life) => {
+    if (isOverruled && plan.moved.length === 0) {
+      life.log.warn(
+        "the flags name other first members than the first start did, and that changes nothing: use metalraft add and remove, or, " +
+          "if this cluster never had a leader, start all nodes with empty folders",
+      );
+    }
+    const node = await serveUntilStopped(life, { ...flags, ...plan, boards });
+    if (flags.json === true && node !== undefined) sayJson(node.status);
+  });
+}

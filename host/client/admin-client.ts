@@ -1,0 +1,255 @@
+/**
+ * Sends requests to a running cluster over HTTP. Any node takes any request, so the given nodes are tried one after the
+ * other until one answers.
+ */
+
+import { type ClientRequest, request as httpRequest, type IncomingMessage, type OutgoingHttpHeaders } from "node:http";
+import * as v from "#included/valibot";
+import { codeOf, reasonOf } from "../base/fs-errors.js";
+import { authorization, type Login } from "../cli/flags/user-flags.js";
+import { UsageError } from "../cli/process/output.js";
+import {
+  MEMBERS_PATH,
+  type MembersBody,
+  membersSchema,
+  type RefusalBody,
+  refusalSchema,
+} from "../server/cluster/admin-body.js";
+import { TIMEOUT_HEADER } from "../server/cluster/forwarder.js";
+import { formatAddress, type SocketAddress } from "../transport/address.js";
+import { Dialer } from "../transport/dialer.js";
+import type { CredentialSource } from "../transport/tls/credentials.js";
+
+/** Longest answer that is read, in bytes: a configuration has at most 64 members of a few hundred bytes. */
+const MAX_ANSWER_BYTES = 1 << 20;
+/** ms that a node may take to answer: longer than its default limit for a request. */
+const ANSWER_TIMEOUT_MS = 10_000;
+/** ms that a node may take to list the members. Without a leader it would wait for one, and another node may know
+ * one. */
+const LOOK_TIMEOUT_MS = 1500;
+/** ms for one more attempt at a write. With less, a refusal would come too late, and the write might have taken effect. */
+export const LEAST_WRITE_MS = 250;
+/** The part of the time limit in which the node is told to answer. */
+const ANSWER_SHARE = 0.9;
+/** Codes of certificates that no trusted authority has signed. */
+const STRANGE_AUTHORITY = /^(UNABLE_TO_(GET_ISSUER|VERIFY_LEAF)|(DEPTH_ZERO_)?SELF_SIGNED|CERT_SIGNATURE_FAILURE)/;
+/** HTTP statuses after which a request may be tried again. */
+const UNAVAILABLE = 503;
+
+export interface AdminRequest {
+  readonly method: "GET" | "POST" | "PUT" | "PATCH" | "DELETE";
+  readonly path: string;
+  readonly body?: unknown;
+}
+
+export type AdminReply =
+  | { readonly kind: "done"; readonly body: unknown }
+  | { readonly kind: "refused"; readonly status: number; readonly refusal: RefusalBody }
+  /** No node gave an answer, but one of them may have carried out the request. */
+  | {
+      readonly kind: "silent";
+      readonly reason: string;
+      /** Each node's address, and the result of asking it. */
+      readonly problems: readonly string[];
+      /** Nothing listens at any of the addresses. */
+      readonly isNobodyThere: boolean;
+      /** A request that may change something has arrived. */
+      readonly mayBeDone: boolean;
+    };
+
+/** What a node says to those who do not log in. */
+const NOBODY = "this cluster has users: say who you are";
+
+/** As whom this process speaks to nodes; undefined: without TLS. */
+let identity: CredentialSource | undefined;
+
+/** Has all requests of this process go over TLS; with undefined, without. */
+export function identifyAs(credentials: CredentialSource | undefined): void {
+  identity = credentials;
+}
+
+/** The user that requests are from; undefined: they name none. */
+let user: Login | undefined;
+
+/** Has all requests of this process be those of a user; with undefined, of none. */
+export function logInAs(login: Login | undefined): void {
+  user = login;
+}
+
+/** The headers that say so, over HTTP and gRPC alike. */
+export function userHeaders(): Readonly<Record<string, string>> {
+  return user === undefined ? {} : { authorization: authorization(user) };
+}
+
+/** What the paths of etcd's API answer when they refuse something. */
+const etcdErrorSchema = v.pipe(
+  v.object({ code: v.number(), message: v.string(), reason: v.optional(v.string()) }),
+  v.transform(({ message, reason }): RefusalBody => {
+    return { error: "refused", message: reason ?? message.replace(/^etcdserver: /, ""), definite: false };
+  }),
+);
+
+/** One exchange with one node. */
+interface Answer {
+  readonly status: number;
+  readonly text: string;
+}
+
+export class AdminClient {
+  /** @param nodes HTTP addresses, at least one; the first that answers is asked first from then on. */
+  constructor(private readonly nodes: SocketAddress[]) {}
+
+  /** Tries one node after the other until one answers or refuses for good. Never rejects. `patience` is in ms, for each
+   * node. */
+  async send(asked: AdminRequest, patience = ANSWER_TIMEOUT_MS): Promise<AdminReply> {
+    const problems: string[] = [];
+    let isNobodyThere = true;
+    let mayBeDone = false;
+    let refused: AdminReply | undefined;
+    for (const node of [...this.nodes]) {
+      try {
+        const answer = await exchange(node, asked, Math.max(1, Math.min(patience, ANSWER_TIMEOUT_MS)));
+        const reply = readAnswer(answer);
+        // A node that was removed or cut off knows no leader, but another one may.
+        if (reply.kind === "refused" && reply.status === UNAVAILABLE && reply.refusal.definite) refused = reply;
+        else {
+          this.#prefer(node);
+          return reply;
+        }
+      } catch (error) {
+        const { host, port } = node;
+        problems.push(`${formatAddress(host, port)}: ${whyUnanswered(error)}`);
+        isNobodyThere &&= error instanceof UnsentError && codeOf(error.cause) === "ECONNREFUSED";
+        // The request may have been carried out, so another node is tried only if repeating it has no effect.
+        mayBeDone = !(error instanceof UnsentError) && asked.method !== "GET";
+        if (mayBeDone) break;
+      }
+    }
+    if (refused !== undefined) return refused;
+    const reason = `no node answers (${problems.join("; ")}): name one that runs with --node`;
+    return { kind: "silent", reason, problems, isNobodyThere, mayBeDone };
+  }
+
+  /** The members as the leader lists them, or as the node that answers has them. */
+  async members(
+    patience: number,
+    consistency: "leader" | "local" = "leader",
+  ): Promise<MembersBody | Exclude<AdminReply, { kind: "done" }>> {
+    const path = consistency === "leader" ? MEMBERS_PATH : `${MEMBERS_PATH}?consistency=${consistency}`;
+    const reply = await this.send({ method: "GET", path }, Math.min(patience, LOOK_TIMEOUT_MS));
+    return reply.kind === "done" ? parseBody(membersSchema, reply.body) : reply;
+  }
+
+  /** Further nodes that may be tried. */
+  learn(nodes: readonly SocketAddress[]): void {
+    for (const node of nodes) {
+      const known = this.nodes.some(({ host, port }) => host === node.host && port === node.port);
+      if (!known) this.nodes.push(node);
+    }
+  }
+
+  #prefer(node: SocketAddress): void {
+    this.nodes.splice(this.nodes.indexOf(node), 1);
+    this.nodes.unshift(node);
+  }
+}
+
+/** Why a node gave no answer. What OpenSSL says of TLS is not for people. */
+export function whyUnanswered(error: unknown): string {
+  const code = codeOf(error instanceof UnsentError ? error.cause : error) ?? "";
+  if (code === "EPROTO")
+    return "it refuses TLS, as nodes without certificates do: leave out https://, --certs and --ca";
+  if (STRANGE_AUTHORITY.test(code)) return "its certificate is of an authority that --certs or --ca does not name";
+  return reasonOf(error);
+}
+
+/** Nothing of the request was sent. */
+class UnsentError extends Error {
+  override readonly name = "UnsentError";
+}
+
+/** Sends a request to one node. Rejects if it gives no answer. `patience` is in ms. */
+export function askNode(node: SocketAddress, asked: AdminRequest, patience = ANSWER_TIMEOUT_MS): Promise<AdminReply> {
+  return new AdminClient([node]).send(asked, patience);
+}
+
+/** The error that ends a command without a usable answer. */
+export function failureOf(reply: Exclude<AdminReply, { kind: "done" }>): UsageError {
+  if (reply.kind === "silent") return new UsageError(reply.reason, "no answer");
+  return refusedWith(reply.refusal);
+}
+
+/** A refusal of a node, with what helps on the command line. */
+export function refusedWith({ error, message }: Pick<RefusalBody, "error" | "message">): UsageError {
+  return new UsageError(message === NOBODY ? `${message} with --user NAME` : message, error);
+}
+
+/** Parses the body of an answer. @throws {UsageError} if it has another format, because another program answers
+ * there. */
+export function parseBody<Output>(schema: v.GenericSchema<unknown, Output>, body: unknown): Output {
+  const result = v.safeParse(schema, body);
+  if (result.success) return result.output;
+  throw new UsageError(
+    `the answer is not that of a metalraft node (${result.issues[0].message}): is it another program?`,
+  );
+}
+
+/** A request to one node, over a connection of its own, that has not been ended yet. `opened` resolves when that stands. */
+export function requestTo(
+  node: SocketAddress,
+  { method, path }: Pick<AdminRequest, "method" | "path">,
+  headers: OutgoingHttpHeaders,
+  onResponse: (response: IncomingMessage) => void,
+): { readonly asked: ClientRequest; readonly opened: Promise<void> } {
+  const dialer = new Dialer(identity);
+  const to = { host: node.host, port: node.port, createConnection: () => dialer.connect(node) };
+  const asked = httpRequest({ ...to, method, path, headers: { ...userHeaders(), ...headers } }, onResponse);
+  asked.once("close", () => dialer.close());
+  const opened = new Promise<void>((resolve) => {
+    asked.once("socket", (socket) => dialer.whenOpen(socket, resolve));
+  });
+  return { asked, opened };
+}
+
+function exchange(node: SocketAddress, { body, method, path }: AdminRequest, patience: number): Promise<Answer> {
+  return new Promise((resolve, reject) => {
+    const bytes = body === undefined ? "" : JSON.stringify(body);
+    const headers = {
+      "content-length": Buffer.byteLength(bytes),
+      // The node's answer arrives before this side gives up.
+      [TIMEOUT_HEADER]: Math.max(1, Math.floor(patience * ANSWER_SHARE)),
+      ...(body === undefined ? {} : { "content-type": "application/json" }),
+    };
+    let sent = false;
+    const { asked, opened } = requestTo(node, { method, path }, headers, (response) => {
+      let text = "";
+      response.setEncoding("utf8");
+      response.on("data", (part: string) => {
+        text += part;
+        if (text.length > MAX_ANSWER_BYTES) asked.destroy(new Error("the answer is much too long"));
+      });
+      response.once("error", reject);
+      response.once("end", () => resolve({ status: response.statusCode ?? 0, text }));
+    });
+    const timer = setTimeout(() => asked.destroy(new Error(`no answer within ${Math.ceil(patience)} ms`)), patience);
+    asked.once("close", () => clearTimeout(timer));
+    void opened.then(() => (sent = true));
+    asked.once("error", (error) => reject(sent ? error : new UnsentError(error.message, { cause: error })));
+    asked.end(bytes);
+  });
+}
+
+function readAnswer({ status, text }: Answer): AdminReply {
+  let body: unknown;
+  try {
+    body = JSON.parse(text);
+  } catch {
+    body = undefined;
+  }
+  if (status >= 200 && status < 300) return { kind: "done", body };
+  const refusal = v.safeParse(refusalSchema, body);
+  if (refusal.success) return { kind: "refused", status, refusal: refusal.output };
+  const etcdError = v.safeParse(etcdErrorSchema, body);
+  if (etcdError.success) return { kind: "refused", status, refusal: etcdError.output };
+  throw new Error(`HTTP status ${status}, and not from a metalraft node`);
+}

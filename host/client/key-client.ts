@@ -1,0 +1,262 @@
+/**
+ * Sends requests for keys to a running cluster. Any node accepts any request. If one does not answer, or has no leader
+ * or no data, the next one is asked, until the time limit. A write that may have taken effect is not sent again, unless
+ * repeating it does no harm.
+ */
+
+import type { IncomingMessage, OutgoingHttpHeaders } from "node:http";
+import * as v from "#included/valibot";
+import { usable } from "../cli/admin/desired-state.js";
+import { type AdminFlags, nodesOf } from "../cli/admin/flags.js";
+import { sentence, tell, UsageError } from "../cli/process/output.js";
+import { MEMBERS_PATH, membersSchema, refusalSchema } from "../server/cluster/admin-body.js";
+import { TIMEOUT_HEADER } from "../server/cluster/forwarder.js";
+import { formatAddress, type SocketAddress } from "../transport/address.js";
+import { LEAST_WRITE_MS, parseBody, refusedWith, requestTo, whyUnanswered } from "./admin-client.js";
+
+/** Longest silence of a node, in ms: longer than its default limit for a request. */
+const ANSWER_TIMEOUT_MS = 10_000;
+/** Longest wait for the list of members, in ms: each node answers from what it has. */
+const LOOK_TIMEOUT_MS = 1500;
+/** The part of the time limit in which the node is told to answer, and the ms that the answer needs for its way. */
+const ANSWER_SHARE = 0.9;
+const ANSWER_MARGIN_MS = 100;
+/** ms between two rounds of all nodes: doubles up to the second. */
+const PAUSE_MIN_MS = 20;
+const PAUSE_MAX_MS = 500;
+/** Longest refusal that is read, in bytes. */
+const MAX_REFUSAL_BYTES = 1 << 16;
+
+const OK = 200;
+const NOT_IMPLEMENTED = 501;
+const UNAVAILABLE = 503;
+const OUTCOME_UNKNOWN = 504;
+
+export interface KeyRequest {
+  readonly method: "GET" | "POST" | "PUT" | "DELETE";
+  readonly path: string;
+  readonly headers?: OutgoingHttpHeaders;
+  readonly body?: Uint8Array | string;
+  /** Repeating it does no harm, as with every GET. */
+  readonly isRepeatable?: boolean;
+}
+
+export interface Patience {
+  /** Time limit in ms; that of `--timeout` by default. */
+  readonly within?: number;
+  /** Also tries again if no node listens: the cluster was there before, and may come back. */
+  readonly isStubborn?: boolean;
+  /** Asks only the nodes that are known, and says nothing if it has to try again. */
+  readonly isQuiet?: boolean;
+  /** Once it is aborted, nothing is tried again. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** The result of a request to one node. */
+type Attempt<T> =
+  | { readonly kind: "done"; readonly answer: T }
+  /** `next`: who can be asked instead: nobody, another node, or any node a little later. */
+  | { readonly kind: "failed"; readonly error: UsageError; readonly next: "nobody" | "another" | "later" };
+
+export class KeyClient {
+  readonly #nodes: SocketAddress[];
+  readonly #timeout: number;
+  #hasAskedAround = false;
+
+  /** @param nodes HTTP addresses, at least one. @param timeout in seconds */
+  constructor(nodes: readonly SocketAddress[], timeout: number) {
+    this.#nodes = [...nodes];
+    this.#timeout = timeout * 1000;
+  }
+
+  /** For the nodes that the flags name. */
+  static of(flags: AdminFlags): KeyClient {
+    return new KeyClient(nodesOf(flags), flags.timeout);
+  }
+
+  /** The body of the answer. @throws {UsageError} if the request is refused, or nobody answers in time */
+  bytes(asked: KeyRequest, patience?: Patience): Promise<Buffer> {
+    return this.#ask(asked, wholeBody, patience);
+  }
+
+  /** The JSON of the answer. */
+  async json<Output>(
+    schema: v.GenericSchema<unknown, Output>,
+    asked: KeyRequest,
+    patience?: Patience,
+  ): Promise<Output> {
+    return parseBody(schema, jsonIn(await this.bytes(asked, patience)));
+  }
+
+  /** An answer without an end. The connection is closed if it is silent for `silence` ms. */
+  stream(asked: KeyRequest, silence: number, patience?: Patience): Promise<IncomingMessage> {
+    const begin = async (response: IncomingMessage) => {
+      response.socket.setTimeout(silence);
+      return response;
+    };
+    return this.#ask(asked, begin, patience);
+  }
+
+  /** Adds the members to the nodes that can be asked, if this user may list them. */
+  async learn(): Promise<void> {
+    const path = `${MEMBERS_PATH}?consistency=local`;
+    const asked = { method: "GET", path } as const;
+    const found = await this.json(membersSchema, asked, { within: LOOK_TIMEOUT_MS, isQuiet: true }).catch(
+      () => undefined,
+    );
+    for (const node of found?.members.flatMap(({ http }) => usable(http)) ?? []) {
+      const isKnown = this.#nodes.some(({ host, port }) => host === node.host && port === node.port);
+      if (!isKnown) this.#nodes.push(node);
+    }
+  }
+
+  /** The node that answered last is asked last from now on. */
+  turnAway(): void {
+    const [first] = this.#nodes.splice(0, 1);
+    if (first !== undefined) this.#nodes.push(first);
+  }
+
+  async #ask<T>(
+    asked: KeyRequest,
+    read: (response: IncomingMessage) => Promise<T>,
+    { isQuiet = false, isStubborn = false, signal, within = this.#timeout }: Patience = {},
+  ): Promise<T> {
+    const deadline = performance.now() + within;
+    const enough = isHarmless(asked) ? 0 : LEAST_WRITE_MS;
+    let error: UsageError | undefined;
+    for (let pause = PAUSE_MIN_MS; ; pause = Math.min(2 * pause, PAUSE_MAX_MS)) {
+      const failures: Extract<Attempt<T>, { kind: "failed" }>[] = [];
+      for (const node of [...this.#nodes]) {
+        const left = deadline - performance.now();
+        if (left <= 0 || (left < enough && (error !== undefined || failures.length > 0))) break;
+        // A node that hangs leaves time for another one.
+        const patience = Math.min(ANSWER_TIMEOUT_MS, Math.max(left / 2, Math.min(left, enough)));
+        const tried = await attempt(node, asked, patience, read);
+        if (tried.kind === "done") {
+          this.#prefer(node);
+          return tried.answer;
+        }
+        if (tried.next === "nobody") throw tried.error;
+        failures.push(tried);
+      }
+      const isHopeless = !isStubborn && failures.every(({ next }) => next === "another");
+      // There may have been no time for another round.
+      if (error === undefined || failures.length > 0) error = errorOf(failures.map((failure) => failure.error));
+      if (isHopeless || signal?.aborted === true || performance.now() + pause + enough >= deadline) throw error;
+      if (!isQuiet && (await this.#askAround(error))) continue;
+      await new Promise((resolve) => setTimeout(resolve, pause));
+    }
+  }
+
+  /** A node that knows no leader may have been removed or cut off: from now on, the other members are asked, too. @returns
+   * whether there are others */
+  async #askAround(obstacle: UsageError): Promise<boolean> {
+    if (this.#hasAskedAround) return false;
+    this.#hasAskedAround = true;
+    tell(`${sentence(obstacle.message)} Trying again for up to ${this.#timeout / 1000} s`);
+    const known = this.#nodes.length;
+    await this.learn();
+    if (this.#nodes.length === known) return false;
+    this.#nodes.push(...this.#nodes.splice(0, known));
+    return true;
+  }
+
+  #prefer(node: SocketAddress): void {
+    this.#nodes.splice(this.#nodes.indexOf(node), 1);
+    this.#nodes.unshift(node);
+  }
+}
+
+/** A refusal by one node is more important than the silence of others. */
+function errorOf(errors: readonly UsageError[]): UsageError {
+  const refusal = errors.find(({ kind }) => kind !== "no answer");
+  if (refusal !== undefined) return refusal;
+  const problems = errors.length === 0 ? "no time was left" : errors.map(({ message }) => message).join("; ");
+  return new UsageError(`no node answers (${problems}): name one that runs with --node`, "no answer");
+}
+
+/** Whether it may be sent again although it may have taken effect. */
+function isHarmless({ isRepeatable, method }: KeyRequest): boolean {
+  return isRepeatable ?? method === "GET";
+}
+
+/** ms in which the node is to answer, so that this side hears it. */
+function answerTimeout(patience: number): number {
+  return Math.floor(Math.min(patience * ANSWER_SHARE, Math.max(patience / 2, patience - ANSWER_MARGIN_MS)));
+}
+
+/** Asks one node. `patience` is how many ms it may be silent. */
+async function attempt<T>(
+  node: SocketAddress,
+  asked: KeyRequest,
+  patience: number,
+  read: (response: IncomingMessage) => Promise<T>,
+): Promise<Attempt<T>> {
+  const { body = "", headers } = asked;
+  const isRepeatable = isHarmless(asked);
+  const name = formatAddress(node.host, node.port);
+  let isSent = false;
+  try {
+    const response = await new Promise<IncomingMessage>((resolve, reject) => {
+      const own = {
+        "content-length": Buffer.byteLength(body),
+        // The node's answer arrives before this side gives up.
+        [TIMEOUT_HEADER]: Math.max(1, answerTimeout(patience)),
+      };
+      const { asked: request, opened } = requestTo(node, asked, { ...own, ...headers }, resolve);
+      const silent = () => request.destroy(new Error(`it said nothing for ${Math.ceil(patience)} ms`));
+      // From now on, also while it connects: the timeout of a request begins later.
+      request.once("socket", (socket) => socket.setTimeout(Math.max(1, Math.ceil(patience)), silent));
+      void opened.then(() => {
+        isSent = true;
+      });
+      request.once("error", reject);
+      request.end(body);
+    });
+    if (response.statusCode !== undefined && response.statusCode >= OK && response.statusCode < 300) {
+      return { kind: "done", answer: await read(response) };
+    }
+    return { kind: "failed", ...(await refusalIn(response, name, isRepeatable)) };
+  } catch (error) {
+    if (error instanceof UsageError) throw error;
+    const reason = `${name}: ${whyUnanswered(error)}`;
+    if (!isSent) return { kind: "failed", error: new UsageError(reason, "no answer"), next: "another" };
+    if (isRepeatable) return { kind: "failed", error: new UsageError(reason, "no answer"), next: "later" };
+    const message = `${reason}. It may or may not have taken effect: read the key before trying again`;
+    return { kind: "failed", error: new UsageError(message, "outcome unknown"), next: "nobody" };
+  }
+}
+
+async function refusalIn(response: IncomingMessage, name: string, isRepeatable: boolean) {
+  const { statusCode = 0 } = response;
+  const refusal = v.safeParse(refusalSchema, jsonIn(await wholeBody(response, MAX_REFUSAL_BYTES)));
+  if (!refusal.success) {
+    const message = `${name}: HTTP status ${statusCode}, and not from a metalraft node`;
+    return { error: new UsageError(message, "no answer"), next: "another" } as const;
+  }
+  const { definite, error: kind, message } = refusal.output;
+  const error = refusedWith({ error: kind, message });
+  if (statusCode === NOT_IMPLEMENTED) return { error, next: "another" } as const;
+  const mayPass = statusCode === UNAVAILABLE || statusCode === OUTCOME_UNKNOWN;
+  return { error, next: mayPass && (definite || isRepeatable) ? "later" : "nobody" } as const;
+}
+
+async function wholeBody(response: IncomingMessage, most = Number.POSITIVE_INFINITY): Promise<Buffer> {
+  const pieces: Buffer[] = [];
+  let length = 0;
+  for await (const piece of response as AsyncIterable<Buffer>) {
+    length += piece.length;
+    if (length > most) break;
+    pieces.push(piece);
+  }
+  return Buffer.concat(pieces);
+}
+
+/** Undefined where it is none. */
+function jsonIn(body: Buffer): unknown {
+  try {
+    return JSON.parse(body.toString());
+  } catch {
+    return undefined;
+  }
+}

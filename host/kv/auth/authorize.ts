@@ -1,0 +1,173 @@
+/**
+ * Decides who may do what. Every protocol's requests come to {@link problemOf}, by way of the service; nothing else grants or
+ * refuses anything.
+ */
+
+import { StoreError } from "../errors.js";
+import { endOf, type KeyRange } from "../key-range.js";
+import { compareBytes } from "../mvcc/key-order.js";
+import { ROOT, type Rules } from "./auth-store.js";
+
+/** Who asks, as was found out. */
+export type Identity =
+  /** A node of the cluster, or this program itself. */
+  | { readonly kind: "node" }
+  | {
+      readonly kind: "user";
+      readonly name: string;
+      /** The rules' revision that brought the password which was shown; undefined for a certificate, which needs none. */
+      readonly since: number | undefined;
+    }
+  /** Nobody who is known, and why. */
+  | { readonly kind: "stranger"; readonly problem: StoreError };
+
+/** What somebody needs to be allowed. */
+export type Need =
+  /** All keys of a range. */
+  | (KeyRange & { readonly kind: "read" | "write" })
+  /** Some keys, which may be many: `from` finds the first of them that is not below a key. */
+  | {
+      readonly kind: "each";
+      readonly access: "read" | "write";
+      readonly from: (key: Uint8Array) => Uint8Array | undefined;
+    }
+  /** To be some user. */
+  | { readonly kind: "login" }
+  /** Administration: to have the role root. */
+  | { readonly kind: "root" }
+  /** To see a user, or a role: who has it may. */
+  | { readonly kind: "user" | "role"; readonly name: string };
+
+/** Keys from `from` up to, but not with, `to`; without an end if that is undefined. */
+interface Span {
+  readonly from: Uint8Array;
+  readonly to: Uint8Array | undefined;
+}
+
+/** What all roles of a user allow together: spans in their order that do not touch. */
+interface Grants {
+  readonly read: readonly Span[];
+  readonly write: readonly Span[];
+}
+
+const NO_KEY = new Uint8Array(0);
+
+/** Made when they are first asked for; rules never change. */
+const grantsOfRules = new WeakMap<Rules, Map<string, Grants>>();
+
+/** Why somebody may not do all of this; undefined if they may. */
+export function problemOf(rules: Rules, identity: Identity, needs: readonly Need[]): StoreError | undefined {
+  if (!rules.isEnabled || identity.kind === "node") return undefined;
+  if (identity.kind === "stranger") return identity.problem;
+  const { name, since } = identity;
+  const user = rules.users.get(name);
+  if (since !== undefined && user?.since !== since) {
+    return new StoreError("ErrInvalidAuthToken", "the user or the password has changed since: log in again");
+  }
+  if (user === undefined) {
+    const certified = `there is no user ${JSON.stringify(name)}, whom the certificate names`;
+    return denied(`${certified}: log in with a password (--user NAME), or have root add this user`);
+  }
+  if (user.roles.includes(ROOT)) return undefined;
+  for (const need of needs) {
+    const missing = missingOf(need);
+    if (missing !== undefined) return denied(`${JSON.stringify(name)} may not ${describe(missing)}`);
+  }
+  return undefined;
+
+  /** What of it the user does not have. */
+  function missingOf(need: Need): Need | undefined {
+    switch (need.kind) {
+      case "login":
+        return undefined;
+      case "root":
+        return need;
+      case "user":
+        return need.name === name ? undefined : need;
+      case "role":
+        return user?.roles.includes(need.name) === true ? undefined : need;
+      case "each": {
+        const key = firstOutside(grantsOf(rules, name)[need.access], need.from);
+        return key === undefined ? undefined : { kind: need.access, key };
+      }
+      default:
+        return covers(grantsOf(rules, name)[need.kind], need) ? undefined : need;
+    }
+  }
+}
+
+function denied(message: string): StoreError {
+  return new StoreError("ErrPermissionDenied", message);
+}
+
+function describe(need: Need): string {
+  switch (need.kind) {
+    case "read":
+    case "write": {
+      if (need.key.length === 1 && need.key[0] === 0 && endOf(need) === undefined) return `${need.kind} all keys`;
+      const key = JSON.stringify(Buffer.from(need.key).toString());
+      return need.end === undefined ? `${need.kind} the key ${key}` : `${need.kind} all keys of the range from ${key}`;
+    }
+    case "user":
+    case "role":
+      return `see the ${need.kind} ${JSON.stringify(need.name)}`;
+    default:
+      return "administer the cluster: that takes the role root";
+  }
+}
+
+function covers(spans: readonly Span[], range: KeyRange): boolean {
+  const to = endOf(range);
+  return spans.some(
+    (span) =>
+      compareBytes(span.from, range.key) <= 0 &&
+      (span.to === undefined || (to !== undefined && compareBytes(to, span.to) <= 0)),
+  );
+}
+
+/** The first of some keys that none of the spans has. It looks at a key for each span, and not at all of them. */
+function firstOutside(
+  spans: readonly Span[],
+  from: (key: Uint8Array) => Uint8Array | undefined,
+): Uint8Array | undefined {
+  let key = from(NO_KEY);
+  for (const span of spans) {
+    if (key === undefined || compareBytes(key, span.from) < 0) return key;
+    if (span.to === undefined) return undefined;
+    if (compareBytes(key, span.to) < 0) key = from(span.to);
+  }
+  return key;
+}
+
+function grantsOf(rules: Rules, name: string): Grants {
+  let known = grantsOfRules.get(rules);
+  if (known === undefined) {
+    known = new Map();
+    grantsOfRules.set(rules, known);
+  }
+  let grants = known.get(name);
+  if (grants === undefined) {
+    const permissions = (rules.users.get(name)?.roles ?? []).flatMap((role) => rules.roles.get(role) ?? []);
+    grants = {
+      read: joined(permissions.filter(({ kind }) => kind !== "write")),
+      write: joined(permissions.filter(({ kind }) => kind !== "read")),
+    };
+    known.set(name, grants);
+  }
+  return grants;
+}
+
+/** Ranges that overlap or touch count as one: a request may need more than one permission gives. */
+function joined(ranges: readonly KeyRange[]): readonly Span[] {
+  const spans: Span[] = [];
+  for (const range of [...ranges].sort((one, other) => compareBytes(one.key, other.key))) {
+    const last = spans.at(-1);
+    const to = endOf(range);
+    if (last === undefined || (last.to !== undefined && compareBytes(last.to, range.key) < 0)) {
+      spans.push({ from: range.key, to });
+    } else if (last.to !== undefined && (to === undefined || compareBytes(last.to, to) < 0)) {
+      spans[spans.length - 1] = { from: last.from, to };
+    }
+  }
+  return spans;
+}

@@ -1,0 +1,40 @@
+/**
+ * An entry of the log that was allowed by certain rules: the byte 4, the u64 revision of the rules, and the entry. By the time it is
+ * applied, other rules may apply. All members then pass over it alike, and whoever proposed it decides anew.
+ */
+
+import { FieldReader, FieldWriter } from "../base/bytes.js";
+import type { Rules } from "./auth/auth-store.js";
+
+const MARK = 4;
+/** Bytes that a guard adds. */
+export const GUARD_BYTES = 9;
+
+/** @param revision of the rules; 0 where there are no users: the entry stays as it is */
+export function guarded(entry: Uint8Array, revision: number): Uint8Array {
+  if (revision === 0) return entry;
+  const writer = new FieldWriter();
+  writer.u8(MARK);
+  writer.u64(revision);
+  writer.bytes(entry);
+  return writer.finish();
+}
+
+/** The entry without its guard, and the revision of the rules, 0 if it has none. */
+export function unguarded(bytes: Uint8Array): { readonly entry: Uint8Array; readonly revision: number } {
+  if (bytes[0] !== MARK) return { entry: bytes, revision: 0 };
+  const reader = new FieldReader(bytes);
+  reader.u8();
+  const revision = reader.u64();
+  return { entry: reader.view(reader.left), revision };
+}
+
+/** What a node's own entries say. */
+export function guardOf({ isEnabled, revision }: Rules): number {
+  return isEnabled ? revision : 0;
+}
+
+/** Whether an entry may take effect that was allowed by rules of this revision. */
+export function isCurrent({ isEnabled, revision: present }: Rules, revision: number): boolean {
+  return !isEnabled || revision === present;
+}

@@ -1,0 +1,123 @@
+/**
+ * The keys as clients see them, with revisions counted like etcd's. An empty store has revision 1, and every write
+ * that changes something makes the next one.
+ *
+ * A cluster that was founded without revisions begins to count at a fixed log entry (revisions.ts). Earlier writes have revision 1
+ * on every member, whichever of them the member has seen.
+ */
+
+import { NO_RULES } from "./auth/auth-store.js";
+import { StoreError } from "./errors.js";
+import { Leases } from "./leases.js";
+import type { Allocator } from "./mvcc/allocator.js";
+import { type Change, KeyHistory, type PutChange } from "./mvcc/key-history.js";
+import { type Address, offsetOf } from "./mvcc/record-log.js";
+import { FIRST_REVISION, shownRevision } from "./mvcc/revisions.js";
+import { StoredKey, StoredKeyValue } from "./mvcc/stored-key-value.js";
+
+export class KeySpace {
+  readonly history: KeyHistory;
+  readonly leases: Leases;
+  /** The lowest revision that can be read; 0 before the first compaction. */
+  compacted = 0;
+  /** Who may do what. */
+  rules = NO_RULES;
+  #level = 0;
+
+  /** @param isVacant whether it only stands in for one that was given up, see {@link vacated} */
+  constructor(
+    allocator?: Allocator,
+    readonly isVacant = false,
+  ) {
+    this.history = new KeyHistory(allocator);
+    this.leases = new Leases(allocator);
+    this.history.origin = Number.POSITIVE_INFINITY;
+  }
+
+  /** What stands in for this one while a snapshot is loaded. It has the same level, rules and revision, but no keys and leases. */
+  vacated(): KeySpace {
+    const vacant = new KeySpace(this.history.log.allocator, true);
+    vacant.history.origin = this.history.origin;
+    vacant.history.reach(this.history.revision);
+    vacant.compacted = this.compacted;
+    vacant.rules = this.rules;
+    vacant.#level = this.#level;
+    return vacant;
+  }
+
+  /** For whoever needs keys or leases. @throws {StoreError} if it is vacant */
+  whole(): KeySpace {
+    if (!this.isVacant) return this;
+    throw new StoreError("ErrUnhealthy", "this node is loading a snapshot from the leader: ask another");
+  }
+
+  /** The requests that all members understand, as the log says (request.ts). */
+  get level(): number {
+    return this.#level;
+  }
+
+  /** Whether revisions are counted. */
+  get counts(): boolean {
+    return this.#level > 0;
+  }
+
+  /** The revision of the latest write. */
+  get revision(): number {
+    return this.counts ? this.shown(this.history.revision) : FIRST_REVISION;
+  }
+
+  /** All members understand requests of this level. With the first level, revisions begin: the present keys get the first. */
+  raise(level: number): void {
+    if (!this.counts) this.history.origin = this.history.revision;
+    this.#level = Math.max(this.#level, level);
+  }
+
+  /** The revision of a change. */
+  shown(change: number): number {
+    return shownRevision(change, this.history.origin);
+  }
+
+  /** The last change of a revision. */
+  change(revision: number): number {
+    return revision - FIRST_REVISION + this.history.origin;
+  }
+
+  put(change: PutChange): void {
+    const { history, leases } = this;
+    const { key, lease } = change;
+    const before = history.put(change);
+    const oldLease = before === 0 ? 0n : history.log.lease(before);
+    if (lease === oldLease) return;
+    leases.detach(oldLease, key);
+    leases.attach(lease, key);
+  }
+
+  /** @returns whether the key existed */
+  delete(change: Change): boolean {
+    const { history, leases } = this;
+    const before = history.delete(change);
+    if (before === 0) return false;
+    leases.detach(history.log.lease(before), change.key);
+    return true;
+  }
+
+  /** Deletes the first keys of a lease. @returns how many */
+  deleteKeysOf(lease: bigint, most: number, { index, revision }: Omit<Change, "key">): number {
+    const keys = this.leases.takeKeys(lease, most);
+    for (const key of keys) this.history.delete({ key, index, revision });
+    return keys.length;
+  }
+
+  /** Compacts everything older than `revision`. */
+  compact(revision: number): void {
+    this.compacted = revision;
+    this.history.release(this.change(revision - 1));
+  }
+
+  /** The content of a record. The address of a deletion gives the key and its revision. */
+  keyValue(address: Address, keyOnly = false): StoredKeyValue {
+    const { log, origin } = this.history;
+    const Kind = keyOnly ? StoredKey : StoredKeyValue;
+    return new Kind(log.segmentOf(address).block, offsetOf(address), origin);
+  }
+}

@@ -1,0 +1,162 @@
+/**
+ * Leases: each has a deadline in log time, and keys that are deleted when it ends. Whether the deadline has passed is
+ * not decided here, but by a log entry (see the service's lease-keeper).
+ */
+
+import { arrayOf, mapped } from "../base/lazy-array.js";
+import type { Allocator } from "./mvcc/allocator.js";
+import { FoundList, FoundRecords } from "./mvcc/found-keys.js";
+import type { Hold } from "./mvcc/key-history.js";
+import { bigintIn, FIELD_BYTES, numberIn, packed } from "./mvcc/packed.js";
+import { copyOf } from "./mvcc/pooled-bytes.js";
+import type { Span } from "./mvcc/scan-step.js";
+import { EVERYTHING, Table } from "./mvcc/table.js";
+
+export interface LeaseRecord {
+  readonly id: bigint;
+  /** In seconds. */
+  readonly ttl: number;
+  /** Log time in ms; {@link ENDED} once the lease has ended and only its keys must still be deleted. */
+  readonly deadline: number;
+}
+
+export const ENDED = 0;
+const NOTHING: readonly bigint[] = [];
+
+export class Leases {
+  /** Leases are numbered as they are granted: that is their order in a snapshot. By id, the number of each. */
+  readonly #numbers: Table;
+  /** By number, the id, the time to live and the deadline. */
+  readonly #records: Table;
+  /** For each key that has a lease, the id and the key, without a value. */
+  readonly #keys: Table;
+  readonly #changed = new Set<bigint>();
+  #granted = 0;
+
+  constructor(allocator?: Allocator) {
+    this.#numbers = new Table(allocator);
+    this.#records = new Table(allocator);
+    this.#keys = new Table(allocator);
+  }
+
+  get size(): number {
+    return this.#records.size;
+  }
+
+  /** The lease, even if it has ended and still has keys. */
+  get(id: bigint): LeaseRecord | undefined {
+    const number = this.#numbers.peek(packed([id]));
+    const record = number === undefined ? undefined : this.#records.peek(number);
+    return record === undefined ? undefined : leaseIn(record);
+  }
+
+  /** The lease, unless it has ended. */
+  living(id: bigint): LeaseRecord | undefined {
+    const lease = this.get(id);
+    return lease?.deadline === ENDED ? undefined : lease;
+  }
+
+  /** Keeps the present leases for {@link steps}. */
+  hold(): Hold {
+    return this.#records.hold();
+  }
+
+  /** All leases, some at a time. Without a hold, each is as it is at the time of its step. */
+  *steps(hold?: Hold): Generator<readonly LeaseRecord[], void> {
+    const { log } = this.#records.history;
+    for (const found of this.#records.steps(EVERYTHING, hold)) {
+      yield found.map((address) => leaseIn(log.peekValue(address)));
+    }
+  }
+
+  /** Lists the ids of the leases that live at its first step. It pauses in between. */
+  *livingIds(): Generator<undefined, readonly bigint[]> {
+    const ids = new BigInt64Array(this.size);
+    const hold = this.hold();
+    let count = 0;
+    for (const some of this.steps(hold)) {
+      for (const { deadline, id } of some) if (deadline !== ENDED) ids[count++] = id;
+      yield;
+    }
+    hold.end();
+    return arrayOf(count, (at) => ids[at] ?? 0n);
+  }
+
+  /** The ids of the leases that were granted, renewed or ended since the last call. */
+  takeChanged(): readonly bigint[] {
+    if (this.#changed.size === 0) return NOTHING;
+    const changed = [...this.#changed];
+    this.#changed.clear();
+    return changed;
+  }
+
+  /** Adds a lease of a snapshot. */
+  restore({ deadline, id, ttl }: LeaseRecord): void {
+    const key = packed([id]);
+    let number = this.#numbers.peek(key);
+    if (number === undefined) {
+      number = packed([this.#granted++]);
+      this.#numbers.set(key, number);
+    }
+    this.#records.set(number, packed([id, ttl, deadline]));
+  }
+
+  set(lease: LeaseRecord): void {
+    this.#changed.add(lease.id);
+    this.restore(lease);
+  }
+
+  /** Removes a lease that has no keys. */
+  remove(id: bigint): void {
+    this.#changed.add(id);
+    const key = packed([id]);
+    const number = this.#numbers.peek(key);
+    if (number === undefined) return;
+    this.#records.delete(number);
+    this.#numbers.delete(key);
+  }
+
+  attach(id: bigint, key: Uint8Array): void {
+    if (id !== 0n) this.#keys.set(packed([id], key));
+  }
+
+  detach(id: bigint, key: Uint8Array): void {
+    if (id !== 0n) this.#keys.delete(packed([id], key));
+  }
+
+  countKeys(id: bigint): number {
+    return this.#keys.count(keysOf(id));
+  }
+
+  /** The first key of a lease that is not below another key. */
+  keyFrom(id: bigint, key: Uint8Array): Uint8Array | undefined {
+    const [found] = this.#keys.peekKeys(keysOf(id, key), 1);
+    return found === undefined ? undefined : copyOf(found.subarray(FIELD_BYTES));
+  }
+
+  /** Lists the keys of a lease in the order of their bytes. It pauses in between, and they may change meanwhile. */
+  *keys(id: bigint): Generator<undefined, readonly Uint8Array[]> {
+    const [records, list] = [new FoundRecords(), new FoundList()];
+    for (const found of this.#keys.steps(keysOf(id))) {
+      for (const address of found) list.push(records.note(this.#keys.history, address));
+      yield;
+    }
+    return mapped(records.listed(list), ({ key }) => key.subarray(FIELD_BYTES));
+  }
+
+  /** Takes its first keys from a lease. @returns them without a copy, only for this turn of the event loop */
+  takeKeys(id: bigint, most: number): Uint8Array[] {
+    const entries = this.#keys.peekKeys(keysOf(id), most);
+    this.#keys.deleteAll(entries);
+    return entries.map((entry) => entry.subarray(FIELD_BYTES));
+  }
+}
+
+function leaseIn(record: Uint8Array): LeaseRecord {
+  return { id: bigintIn(record, 0), ttl: numberIn(record, 1), deadline: numberIn(record, 2) };
+}
+
+/** The entries for the keys of a lease, from a key on. The id -1 comes last in byte order. */
+function keysOf(id: bigint, from?: Uint8Array): Span {
+  return { from: packed([id], from), end: id === -1n ? undefined : packed([id + 1n]) };
+}

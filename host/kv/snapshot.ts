@@ -1,0 +1,197 @@
+/**
+ * Snapshots of the store. Numbers, keys and values are as in a command; the same content always has the same snapshot.
+ *
+ * Format 1, without revisions: a version byte, a u32 number of keys, and then each key, its value and its u64 modIndex, in the
+ * order of the keys' bytes.
+ *
+ * Format 3: a version byte, the revision and the lowest one that can be read, both u64; the leases, as a u32 number and of each
+ * the id, the time to live and the deadline, 8 bytes each; and then records, of which each begins with a byte:
+ *
+ *   1   a key as it was before the first revision that can be read: key, value, lease, index, revision, create revision and
+ *       version; in the order of the keys
+ *   2   a key was set: key, value, lease, index, revision
+ *   3   a key was deleted: key, index, revision; both in the order in which they happened
+ *   0   the end
+ *
+ * Here keys have a length of 32 bits, and numbers have 8 bytes.
+ *
+ * Format 4, once all members understand it: as format 3, with two more fields before the leases, the u32 level of requests that all
+ * members understand, and the rules (auth/format.ts).
+ */
+
+import { FieldWriter } from "../base/bytes.js";
+import { encodeRules } from "./auth/format.js";
+import type { KeySpace } from "./key-space.js";
+import type { Hold, Position } from "./mvcc/key-history.js";
+import type { Address } from "./mvcc/record-log.js";
+import { FIRST_REVISION } from "./mvcc/revisions.js";
+
+export const PLAIN_FORMAT = 1;
+export const REVISION_FORMAT = 3;
+export const RULES_FORMAT = 4;
+/** Bytes for each key in format 1 besides the key and the value: two lengths and the modIndex. */
+export const RECORD_BYTES = 14;
+
+export const Tag = { END: 0, KEPT: 1, PUT: 2, DELETE: 3 } as const;
+
+/** A piece has at least this many bytes, unless this many keys or changes were read for it: a fraction of a millisecond. */
+const PIECE_BYTES = 64 << 10;
+const PIECE_RECORDS = 128;
+/** Bytes by which a piece may be longer than the one before it without taking memory again. */
+const SPARE_BYTES = 4 << 10;
+
+/** An abandoned snapshot must not keep history forever. */
+const unread = new FinalizationRegistry<Hold>((hold) => hold.end());
+
+/** The present state, in pieces that may be read later. */
+export function snapshotPieces(space: KeySpace): Iterable<Uint8Array> {
+  const { history } = space;
+  const since = space.counts ? space.change(oldest(space)) : history.revision;
+  const hold = history.hold(since);
+  const leases = space.counts ? space.leases.hold() : undefined;
+  const rest = leases === undefined ? plain(space, hold) : withRevisions(space, hold, leases);
+  // The head is made at once: it says how much follows, and what will not be there any more.
+  const pieces = after(rest.next(), rest);
+  unread.register(pieces, hold);
+  if (leases !== undefined) unread.register(pieces, leases);
+  return pieces;
+}
+
+function* after(first: IteratorResult<Uint8Array, void>, rest: Iterable<Uint8Array>): Generator<Uint8Array> {
+  if (first.done !== true) yield first.value;
+  yield* rest;
+}
+
+/** From this revision on, every change is stored; what a key was before is one record. */
+export function oldest({ compacted }: Pick<KeySpace, "compacted">): number {
+  return Math.max(FIRST_REVISION, compacted - 1);
+}
+
+function* plain(space: KeySpace, hold: Hold): Generator<Uint8Array> {
+  const { log, size } = space.history;
+  const head = new FieldWriter();
+  head.u8(PLAIN_FORMAT);
+  head.u32(size);
+  yield head.finish();
+  yield* keysAsOf(space, hold.revision, (writer, address) => {
+    const key = log.peekKey(address);
+    writer.u16(key.length);
+    writer.bytes(key);
+    writer.value(log.peekValue(address));
+    writer.u64(log.index(address));
+  });
+  hold.end();
+}
+
+function* withRevisions(space: KeySpace, hold: Hold, leasesHold: Hold): Generator<Uint8Array> {
+  const { compacted, history, leases, level, revision, rules } = space;
+  const latest = history.revision;
+  const position = history.position(hold.revision + 1);
+  const head = new FieldWriter();
+  head.u8(level > 1 ? RULES_FORMAT : REVISION_FORMAT);
+  head.u64(revision);
+  head.u64(compacted);
+  if (level > 1) {
+    head.u32(level);
+    head.bytes(encodeRules(rules));
+  }
+  head.u32(leases.size);
+  yield head.finish();
+  for (const some of leases.steps(leasesHold)) {
+    const writer = new FieldWriter();
+    for (const { deadline, id, ttl } of some) {
+      writer.i64(id);
+      writer.u64(ttl);
+      writer.u64(deadline);
+    }
+    yield writer.finish();
+  }
+  leasesHold.end();
+  yield* records(space, hold.revision, position, latest);
+  yield Uint8Array.of(Tag.END);
+  hold.end();
+}
+
+/** Only the records up to a revision, without the header and the end, in pieces; they must be read to the end. */
+export function* keyPieces(space: KeySpace, revision: number): Generator<Uint8Array> {
+  const { history } = space;
+  const hold = history.hold(space.change(Math.min(revision, oldest(space))));
+  yield* records(space, hold.revision, history.position(hold.revision + 1), space.change(revision));
+  hold.end();
+}
+
+/** The keys at `since`, and the changes from `position` up to `latest`. */
+function* records(
+  space: KeySpace,
+  since: number,
+  position: Position | undefined,
+  latest: number,
+): Generator<Uint8Array> {
+  const { history } = space;
+  yield* keysAsOf(space, since, (writer, address) => {
+    writer.u8(Tag.KEPT);
+    writeChange(writer, space, address);
+    writer.u64(space.shown(history.log.created(address)));
+    writer.u64(history.version(address));
+  });
+  if (position !== undefined) yield* changes(space, position, latest);
+}
+
+/** The keys at a change, in their order. Later changes may be written meanwhile. */
+function* keysAsOf(
+  { history }: KeySpace,
+  change: number,
+  write: (writer: FieldWriter, address: Address) => void,
+): Generator<Uint8Array> {
+  let from: Uint8Array | undefined = new Uint8Array(0);
+  let capacity: number | undefined;
+  while (from !== undefined) {
+    const writer = new FieldWriter(capacity);
+    let records = 0;
+    let next: Uint8Array | undefined;
+    history.scan(from, change, (address, newest) => {
+      if (records++ === PIECE_RECORDS || writer.length >= PIECE_BYTES) {
+        next = history.log.key(newest);
+        return false;
+      }
+      if (address !== 0) write(writer, address);
+      return true;
+    });
+    from = next;
+    capacity = writer.length + SPARE_BYTES;
+    yield writer.take();
+  }
+}
+
+function* changes(space: KeySpace, from: Position, latest: number): Generator<Uint8Array> {
+  const { log } = space.history;
+  let position = from;
+  let more = true;
+  let capacity: number | undefined;
+  while (more) {
+    const writer = new FieldWriter(capacity);
+    let records = 0;
+    more = false;
+    position = space.history.follow(position, (address) => {
+      if (log.revision(address) > latest) return false;
+      more = records++ === PIECE_RECORDS || writer.length >= PIECE_BYTES;
+      if (more) return false;
+      writer.u8(log.version(address) === 0 ? Tag.DELETE : Tag.PUT);
+      writeChange(writer, space, address);
+      return true;
+    });
+    capacity = writer.length + SPARE_BYTES;
+    yield writer.take();
+  }
+}
+
+function writeChange(writer: FieldWriter, space: KeySpace, address: Address): void {
+  const { log } = space.history;
+  writer.value(log.peekKey(address));
+  if (log.version(address) > 0) {
+    writer.value(log.peekValue(address));
+    writer.i64(log.lease(address));
+  }
+  writer.u64(log.index(address));
+  writer.u64(space.shown(log.revision(address)));
+}

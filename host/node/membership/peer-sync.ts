@@ -1,0 +1,83 @@
+/**
+ * Keeps the transport's peers in step with the configuration in effect. The transport knows a new member before the
+ * first message to it is sent. It forgets a removed one only once that change is committed, because until then it may
+ * be rolled back.
+ */
+
+import { type ConfigurationInfo, decodeConfiguration, type MemberInfo } from "../../core/configuration.js";
+import type { CoreNode } from "../../core/node.js";
+import type { NodeId, Transport } from "../../traits/transport.js";
+
+export class Dialing {
+  readonly #core: CoreNode;
+  readonly #transport: Transport;
+  readonly #onConfiguration: ((configuration: ConfigurationInfo) => void) | undefined;
+  /** The address used for each peer. */
+  readonly #dialed = new Map<NodeId, string>();
+  /** Addresses for members that have none in the configuration. */
+  readonly #given = new Map<NodeId, string>();
+  /** Index of the configuration that was checked last. */
+  #index = -1;
+  #changed = false;
+  /** Whether peers that are missing from that configuration still wait for its commit. */
+  #dropsWait = false;
+
+  constructor(
+    core: CoreNode,
+    transport: Transport,
+    given: readonly MemberInfo[],
+    onConfiguration: ((configuration: ConfigurationInfo) => void) | undefined,
+  ) {
+    this.#core = core;
+    this.#transport = transport;
+    this.#onConfiguration = onConfiguration;
+    for (const { address, id } of given) if (address !== undefined) this.#given.set(id, address);
+  }
+
+  /** Adds the peers to reach before any configuration is known. */
+  begin(): void {
+    if (this.#core.members === 0) for (const [id, address] of this.#given) this.#dial(id, address);
+    this.refresh();
+  }
+
+  /** The core reported another configuration. It may have the same index as the previous one, which it replaced. */
+  configurationChanged(): void {
+    this.#changed = true;
+  }
+
+  /** Checks whether another configuration is in effect. Called around each flush. */
+  refresh(): void {
+    const { configurationIndex } = this.#core;
+    if (configurationIndex !== this.#index || this.#changed) this.#adopt(configurationIndex);
+    if (this.#dropsWait && this.#core.commit >= this.#index) this.#drop();
+  }
+
+  #adopt(index: number): void {
+    this.#index = index;
+    this.#changed = false;
+    // The first configuration of a joining node may be removed again; after that, nothing would say which peers to
+    // forget.
+    this.#dropsWait = this.#core.members > 0;
+    if (!this.#dropsWait) return;
+    const configuration = decodeConfiguration(this.#core.configuration);
+    // Some transports need no address. One that does reports a member without.
+    for (const { address, id } of configuration.members) this.#dial(id, address || (this.#given.get(id) ?? ""));
+    queueMicrotask(() => this.#onConfiguration?.(configuration));
+  }
+
+  #dial(id: NodeId, address: string): void {
+    if (id === this.#core.plan.id || this.#dialed.get(id) === address) return;
+    this.#dialed.set(id, address);
+    this.#transport.addPeer(id, address);
+  }
+
+  #drop(): void {
+    this.#dropsWait = false;
+    const members = new Set(decodeConfiguration(this.#core.configuration).members.map(({ id }) => id));
+    for (const id of [...this.#dialed.keys()]) {
+      if (members.has(id)) continue;
+      this.#dialed.delete(id);
+      this.#transport.removePeer(id);
+    }
+  }
+}

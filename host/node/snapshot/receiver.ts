@@ -1,0 +1,126 @@
+/**
+ * Receives a snapshot from a leader. Its chunks are written to the store as they arrive. When the snapshot is complete,
+ * it is made durable, read back and handed over. Until it is durable, the node's own state does not change.
+ */
+
+import { reasonOf } from "../../base/fs-errors.js";
+import { StatusCode } from "../../core/abi.js";
+import type { SnapshotInfo, SnapshotStore, SnapshotWriter } from "../../storage/snapshot/store.js";
+import type { NodeContext } from "../context.js";
+import type { PreparedSnapshot } from "./loader.js";
+
+/** Bytes that may wait to be written. A chunk beyond that is refused, and arrives again after a heartbeat interval. */
+const MOST_WAITING = 16 << 20;
+const TAKEN = 0;
+const REFUSED = 1;
+
+/** Receives the finished snapshot. */
+export interface SnapshotKeeper {
+  /** Reads back the durable snapshot. */
+  prepare(info: SnapshotInfo): Promise<PreparedSnapshot>;
+  /** The snapshot is durable: installs it as an input of the core, and returns the core's status. */
+  install(snapshot: PreparedSnapshot): number;
+  /** The snapshot could not be kept, but may have got its name before it was durable. Never rejects. */
+  discard(index: number): Promise<void>;
+}
+
+interface Transfer {
+  readonly index: number;
+  readonly term: number;
+  readonly writer: SnapshotWriter;
+  /** Bytes taken so far. */
+  offset: number;
+  isWhole: boolean;
+}
+
+export class Incoming {
+  readonly #context: NodeContext;
+  readonly #store: SnapshotStore;
+  readonly #keeper: SnapshotKeeper;
+  #transfer: Transfer | undefined;
+  /** The core expects chunks that this side cannot accept; it is told after the flush. */
+  #isLost = false;
+  /** Settles when the latest durable snapshot has been handed over, or has failed. */
+  #handing: Promise<unknown> | undefined;
+
+  constructor(context: NodeContext, store: SnapshotStore, keeper: SnapshotKeeper) {
+    this.#context = context;
+    this.#store = store;
+    this.#keeper = keeper;
+  }
+
+  /** Effect: a chunk. */
+  write(index: number, term: number, offset: number, bytes: Uint8Array, last: boolean): number {
+    if (offset === 0) this.#begin(index, term);
+    const transfer = this.#transfer;
+    if (transfer === undefined || transfer.index !== index || transfer.offset !== offset || transfer.isWhole) {
+      this.#isLost = true;
+      return REFUSED;
+    }
+    if (transfer.writer.waiting > MOST_WAITING) return REFUSED;
+    transfer.offset += bytes.length;
+    transfer.isWhole = last;
+    const written = transfer.writer.write(bytes);
+    const done = last ? written.then(() => this.#finish(transfer)) : written;
+    done.catch((error: unknown) => this.#failed(transfer, error));
+    return TAKEN;
+  }
+
+  /** After a flush. */
+  settle(): void {
+    if (!this.#isLost) return;
+    this.#isLost = false;
+    this.#giveUp();
+    this.#context.input(() => this.#context.core.snapshotFailed());
+  }
+
+  /** Abandons the transfer in progress. */
+  async abort(): Promise<void> {
+    const transfer = this.#transfer;
+    this.#transfer = undefined;
+    await transfer?.writer.abort();
+  }
+
+  #begin(index: number, term: number): void {
+    this.#giveUp();
+    this.#transfer = { index, term, writer: this.#store.begin({ index, term }), offset: 0, isWhole: false };
+  }
+
+  #giveUp(): void {
+    const transfer = this.#transfer;
+    this.#transfer = undefined;
+    // A complete one is on its way to disk, and is useful if it gets there.
+    if (transfer !== undefined && !transfer.isWhole) void transfer.writer.abort();
+  }
+
+  async #finish(transfer: Transfer): Promise<void> {
+    const { bytes } = await transfer.writer.commit();
+    // One after the other: a state machine may have room for only one of them.
+    const handOver = () => this.#handOver(transfer, bytes);
+    const handing = this.#handing?.then(handOver, handOver) ?? handOver();
+    this.#handing = handing;
+    await handing;
+  }
+
+  async #handOver(transfer: Transfer, bytes: number): Promise<void> {
+    const { index, term } = transfer;
+    const prepared = await this.#keeper.prepare({ index, term, bytes });
+    if (this.#transfer === transfer) this.#transfer = undefined;
+    const status = this.#context.input(() => this.#keeper.install(prepared));
+    if (status !== undefined && status < 0 && status !== StatusCode.STOPPED) {
+      throw new Error(`the core refused it with status ${status}`);
+    }
+  }
+
+  #failed(transfer: Transfer, error: unknown): void {
+    if (!this.#context.running) return;
+    const what = `the leader's snapshot of index ${transfer.index} could not be kept, and is requested again`;
+    const message = `${what}: ${reasonOf(error)}`;
+    this.#context.notice({ kind: "snapshot-failed", message });
+    void transfer.writer.abort().then(() => this.#keeper.discard(transfer.index));
+    if (this.#transfer === transfer || this.#transfer === undefined) {
+      this.#transfer = undefined;
+      this.#context.input(() => this.#context.core.snapshotFailed());
+    }
+  }
+}

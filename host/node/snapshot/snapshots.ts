@@ -1,0 +1,418 @@
+/**
+ * This node's snapshots: when to take one, which to keep, how followers and the leader exchange them, and how far the
+ * log may be compacted. The newest two are kept, and the log back to the older one. If the newest turns out to be
+ * damaged, the older one and its log contain the same data.
+ */
+
+import { expectBytes, isBytes, kindOf } from "../../base/checks.js";
+import { reasonOf } from "../../base/fs-errors.js";
+import type { Turns } from "../../base/time-slicer.js";
+import { MemberRole, SnapshotAnswer, StatusCode } from "../../core/abi.js";
+import { statusName } from "../../core/node.js";
+import type { KeptSnapshot } from "../../storage/snapshot/image.js";
+import type { SnapshotInfo, SnapshotStore } from "../../storage/snapshot/store.js";
+import type { EntryPosition, StateMachine } from "../../traits/machine.js";
+import { StorageError } from "../../traits/storage.js";
+import type { Applier } from "../applier.js";
+import type { NodeContext } from "../context.js";
+import { type RaftError, SnapshotError } from "../errors.js";
+import type { SnapshotThresholds } from "../options.js";
+import type { PromiseWatch } from "../promise-monitor.js";
+import { isRestorable, needsRoom, type PreparedSnapshot, StatePreparation } from "./loader.js";
+import { SnapshotSchedule } from "./policy.js";
+import { Incoming } from "./receiver.js";
+
+/** Bytes of a snapshot that are written at a time. */
+const PIECE_BYTES = 1 << 20;
+
+/** The answer to a chunk that is not accepted. */
+const CHUNK_REFUSED = 1;
+/** What to do if the newest snapshot turns out to be damaged while it is sent to a follower. */
+const DAMAGED_WAY_OUT =
+  "Start the node again: it will use the previous snapshot and the log after that one. If that is impossible, it says what to do";
+
+export interface SnapshotsOptions {
+  readonly store: SnapshotStore | undefined;
+  readonly machine: StateMachine<unknown>;
+  readonly thresholds: SnapshotThresholds;
+  /** Term of the entry at an index of the log, undefined if it is not known now. */
+  readonly termAt: (index: number) => number | undefined;
+  readonly applier: Pick<Applier<unknown>, "isAt" | "replaced" | "resume" | "suspend">;
+  /** A snapshot took the place of the commands up to this entry: they are not applied here. */
+  readonly onCovered: (last: EntryPosition) => void;
+  readonly promises: PromiseWatch;
+  /** For reading and writing them. */
+  readonly turns: Turns;
+}
+
+interface Demand {
+  readonly resolve: (info: SnapshotInfo) => void;
+  readonly reject: (error: RaftError) => void;
+}
+
+export class Snapshots {
+  readonly #context: NodeContext;
+  readonly #options: SnapshotsOptions;
+  readonly #incoming: Incoming | undefined;
+  readonly #schedule: SnapshotSchedule;
+  /** The snapshot that the core knows. */
+  #newest: KeptSnapshot | undefined;
+  /** A later one. The core is told of it when no follower is catching up any more. */
+  #untold: KeptSnapshot | undefined;
+  /** Index of the previous one, 0 if there is none: the log is kept back to here. */
+  #older = 0;
+  /** Index of a snapshot that replaced the log, until storage has been told. */
+  #installed = 0;
+  /** Where the log ended at the start. Until all of it is applied, no snapshot is taken by itself: that would delay the start. */
+  #found = 0;
+  /** Indexes of all snapshots in the store. */
+  #stored = new Set<number>();
+  #demands: Demand[] = [];
+  /** Resolves when the snapshot that is being taken is done with. */
+  #taking: Promise<void> | undefined;
+  #isClosed = false;
+  #toldOfNoPlace = false;
+  /** Nobody has been told yet that the machine takes no snapshots. */
+  #lacksMethod: boolean;
+
+  constructor(context: NodeContext, options: SnapshotsOptions) {
+    this.#context = context;
+    this.#options = options;
+    this.#schedule = new SnapshotSchedule(options.thresholds);
+    const { machine, store } = options;
+    this.#lacksMethod = store !== undefined && machine.snapshot === undefined;
+    if (store === undefined) return;
+    this.#incoming = new Incoming(context, store, {
+      prepare: (info) => this.#prepareReceived(store, info),
+      install: (image) => this.#install(store, image),
+      discard: (index) => this.#removeUnneeded(store, index),
+    });
+  }
+
+  /** Reads a stored snapshot back, so that the state machine can load it. */
+  prepare(index: number): Promise<PreparedSnapshot> {
+    const { store } = this.#options;
+    if (store === undefined) return Promise.reject(new SnapshotError("the node has no snapshot store"));
+    return this.#preparation(store).prepare(index);
+  }
+
+  /** Records what recovery found; `grown` bytes of entries follow it. */
+  recovered(newest: KeptSnapshot | undefined, stored: readonly number[], grown: number): void {
+    if (newest !== undefined) this.#adopt(newest, newest.index);
+    this.#found = this.#context.core.last;
+    // A damaged snapshot, or one that its log does not reach, cannot serve as a fallback.
+    this.#stored = new Set(stored);
+    this.#schedule.starts(this.#older, grown, this.#context.now());
+  }
+
+  /** This many bytes of entries were appended. */
+  appended(bytes: number): void {
+    this.#schedule.appended(bytes, this.#context.now());
+  }
+
+  /** How far storage may compact the log when the core allows `index`. */
+  compaction(index: number): number {
+    if (index === this.#installed) {
+      this.#installed = 0;
+      return index;
+    }
+    return Math.min(index, this.#older);
+  }
+
+  /** Takes a snapshot of the current state. One in progress serves everybody who asked before it began. */
+  demand(): Promise<SnapshotInfo> {
+    const objection = this.#objection();
+    if (objection !== undefined) return Promise.reject(new SnapshotError(`no snapshot can be taken: ${objection}`));
+    return new Promise((resolve, reject) => {
+      this.#demands.push({ resolve, reject });
+      this.#context.input(() => StatusCode.OK);
+    });
+  }
+
+  /** After a flush: starts a snapshot if one is due. */
+  settle(): void {
+    this.#incoming?.settle();
+    if (this.#lacksMethod) this.#tellOfMissingMethod();
+    if (this.#untold !== undefined && !this.#isHeldBack(this.#untold)) {
+      this.#context.input(() => this.#tell());
+      if (this.#options.store !== undefined) void this.#removeOthers(this.#options.store);
+    }
+    if (this.#taking !== undefined || (this.#demands.length === 0 && !this.#isDue())) return;
+    const { core } = this.#context;
+    if (!this.#options.applier.isAt(core.applied)) return;
+    // A snapshot begins with the configuration as of its index, and the current one has not been applied yet.
+    if (core.configurationIndex > core.applied) return;
+    const demands = this.#demands;
+    if (core.applied === (this.#untold?.index ?? core.snapshotIndex)) {
+      this.#demands = [];
+      for (const demand of demands) this.#answerPresent(demand);
+      return;
+    }
+    const term = this.#options.termAt(core.applied);
+    const { store } = this.#options;
+    if (term === undefined || store === undefined) return;
+    this.#demands = [];
+    this.#schedule.begins(core.applied);
+    this.#taking = this.#take(store, core.applied, term)
+      .then(
+        (info) => {
+          for (const { resolve } of demands) resolve(info);
+        },
+        (error: unknown) => {
+          const reason = `a snapshot could not be taken: ${reasonOf(error)}`;
+          for (const { reject } of demands) reject(new SnapshotError(reason, { cause: error }));
+          if (this.#context.running) this.#notice(reason);
+        },
+      )
+      .finally(() => {
+        this.#taking = undefined;
+        // Others may have asked for one meanwhile.
+        this.#context.input(() => StatusCode.OK);
+      });
+  }
+
+  /** See {@link SnapshotStore.prefetch}. */
+  prefetch(index: number, offset: number, length: number): Promise<void> | undefined {
+    return this.#options.store?.prefetch?.(index, offset, length);
+  }
+
+  /** Effect: a piece of the newest snapshot, for a follower. */
+  readChunk(index: number, offset: number, into: Uint8Array, witness: boolean): number {
+    const { store } = this.#options;
+    const newest = this.#newest;
+    if (newest === undefined || store === undefined || newest.index !== index) return SnapshotAnswer.FAILED;
+    if (!witness) return readFrom(store, index, offset, into);
+    const piece = newest.configuration.subarray(offset, offset + into.length);
+    into.set(piece);
+    return piece.length;
+  }
+
+  /** Effect: a chunk from the leader. Returns 0 if it was accepted. */
+  writeChunk(index: number, term: number, offset: number, bytes: Uint8Array, last: boolean): number {
+    const takes = isRestorable(this.#options.machine) || this.#isWitness();
+    if (this.#incoming !== undefined && takes) return this.#incoming.write(index, term, offset, bytes, last);
+    if (!this.#toldOfNoPlace) {
+      const lacks = takes ? "the node has no snapshot store" : "the state machine cannot be restored from one";
+      this.#notice(`this node needs the leader's snapshot of index ${index} but cannot accept it: ${lacks}`);
+    }
+    this.#toldOfNoPlace = true;
+    return CHUNK_REFUSED;
+  }
+
+  /** The node stops. */
+  async close(error: RaftError): Promise<void> {
+    this.#isClosed = true;
+    for (const { reject } of this.#demands.splice(0)) reject(error);
+    await this.#incoming?.abort();
+    await this.#options.store?.close();
+  }
+
+  #objection(): string | undefined {
+    if (this.#options.store === undefined) return "the node has no snapshot store";
+    if (this.#options.machine.snapshot === undefined && !this.#isWitness())
+      return "the state machine does not support it";
+    if (!this.#context.running) return "the node is not running";
+    // A snapshot begins with the configuration; without one it could never be read.
+    if (this.#context.core.members === 0) return "the node does not know any members yet";
+    return undefined;
+  }
+
+  #isDue(): boolean {
+    if (this.#untold !== undefined || this.#objection() !== undefined) return false;
+    const { applied } = this.#context.core;
+    return applied >= this.#found && this.#schedule.isDue(applied, this.#newest?.bytes ?? 0, this.#context.now());
+  }
+
+  #answerPresent({ reject, resolve }: Demand): void {
+    const present = this.#untold ?? this.#newest;
+    if (present === undefined) reject(new SnapshotError("no snapshot can be taken: nothing has been applied yet"));
+    else resolve({ index: present.index, term: present.term, bytes: present.bytes });
+  }
+
+  #isHeldBack({ index }: KeptSnapshot): boolean {
+    return this.#schedule.isHeldBack(this.#context.core, index, this.#newest?.bytes ?? 0, this.#context.now());
+  }
+
+  /** Tells the core of the snapshot that it does not know yet, unless that is held back. Called as an input. */
+  #tell(): number {
+    const untold = this.#untold;
+    if (untold === undefined || this.#isHeldBack(untold)) return StatusCode.OK;
+    this.#untold = undefined;
+    const { core } = this.#context;
+    core.keepEntries(this.#schedule.entriesToKeep(core, this.#newest?.bytes ?? 0));
+    const status = core.snapshot(untold.index, untold.term, untold.configuration);
+    if (status !== StatusCode.OK) return status;
+    this.#adopt(untold, this.#newest?.index ?? 0);
+    this.#schedule.told();
+    return status;
+  }
+
+  /** Takes one. It contains the state as of `index`, although the node continues while it is written. */
+  async #take(store: SnapshotStore, index: number, term: number): Promise<SnapshotInfo> {
+    const { core } = this.#context;
+    const { configuration } = core;
+    const { machine, turns } = this.#options;
+    const state = this.#isWitness() ? [] : piecesOf(machine.snapshot?.());
+    const writer = store.begin({ index, term });
+    let info: SnapshotInfo;
+    try {
+      await writer.write(configuration);
+      for (const piece of state) {
+        expectBytes("a piece of the state machine's snapshot", piece);
+        // The log would be removed, and nothing could take its place.
+        if (piece.length > 0 && !isRestorable(machine)) {
+          throw new TypeError("the state machine has no method restore() to load it again");
+        }
+        // A piece without bytes took time, too.
+        for (let at = 0; at === 0 || at < piece.length; at += PIECE_BYTES) {
+          await writer.write(piece.subarray(at, at + PIECE_BYTES));
+          if (!turns.hasTime()) await turns.next();
+          if (!this.#context.running) throw new Error("the node was stopped");
+        }
+      }
+      info = await writer.commit();
+    } catch (error) {
+      await writer.abort();
+      // The snapshot may have got its name before it was durable.
+      await this.#removeUnneeded(store, index);
+      throw error;
+    }
+    this.#stored.add(index);
+    this.#untold = { ...info, configuration };
+    const status = this.#context.input(() => this.#tell());
+    // A newer one may have come from the leader meanwhile; then this one is useless.
+    if (status !== undefined && status < 0) throw new Error(`the core refused it: ${statusName(status)}`);
+    if (status !== undefined) await this.#removeOthers(store);
+    return info;
+  }
+
+  #preparation(store: SnapshotStore): StatePreparation {
+    const { machine, promises, turns } = this.#options;
+    return new StatePreparation(store, machine, turns, this.#context.id, promises, () => !this.#isClosed);
+  }
+
+  /**
+   * Reads a snapshot from the leader back. Usually the old state stays until the core has taken the snapshot. A large one is replaced
+   * before that, so that memory holds only one of them. That is right whatever the core does, because a snapshot has only committed entries.
+   */
+  async #prepareReceived(store: SnapshotStore, info: SnapshotInfo): Promise<PreparedSnapshot> {
+    const { applier, machine, onCovered } = this.#options;
+    const preparation = this.#preparation(store);
+    if (!needsRoom(machine)) return preparation.prepare(info.index, info);
+    // Without the old state, the node could not go on if it were damaged.
+    const checked = { ...(await preparation.check(info)), adopt: () => undefined };
+    // This node's own snapshot holds on to the old state.
+    while (this.#taking !== undefined) await this.#taking;
+    const { core, running } = this.#context;
+    if (!running || info.index <= core.applied) return checked;
+    applier.suspend(info.index, core.applied);
+    onCovered(info);
+    try {
+      machine.vacate();
+      (await preparation.prepare(info.index, info)).adopt();
+    } catch (error) {
+      this.#cannotRestore(info.index, error);
+      throw error;
+    }
+    applier.resume();
+    return checked;
+  }
+
+  #cannotRestore(index: number, error: unknown): void {
+    this.#context.fail(`the state machine cannot be restored from the leader's snapshot of index ${index}`, error);
+  }
+
+  /** A snapshot from the leader is durable. It replaces the state, unless the log has caught up on its own. Called as
+   * an input. */
+  #install(store: SnapshotStore, snapshot: PreparedSnapshot): number {
+    const { index, term, configuration } = snapshot;
+    const { core } = this.#context;
+    const { applier, onCovered } = this.#options;
+    this.#stored.add(index);
+    // The log may have caught up while it was written; then it counts like a snapshot of this node's own.
+    const isAhead = index > core.applied;
+    const status = core.snapshot(index, term, configuration);
+    if (status === StatusCode.OK && !isAhead) this.#adopt(snapshot, this.#newest?.index ?? 0);
+    else if (status === StatusCode.OK) {
+      this.#adopt(snapshot, index);
+      this.#installed = index;
+      this.#schedule.starts(index, 0, this.#context.now());
+      applier.replaced();
+      onCovered({ index, term });
+      try {
+        if (!this.#isWitness()) snapshot.adopt();
+      } catch (error) {
+        this.#cannotRestore(index, error);
+        return StatusCode.STOPPED;
+      }
+    }
+    void this.#removeOthers(store);
+    return status;
+  }
+
+  /** Keeps only these fields: a prepared snapshot would keep its state in memory. */
+  #adopt({ bytes, configuration, index, term }: KeptSnapshot, older: number): void {
+    this.#older = older;
+    this.#newest = { index, term, bytes, configuration };
+  }
+
+  /** Removes all but the newest two. */
+  async #removeOthers(store: SnapshotStore): Promise<void> {
+    for (const index of [...this.#stored]) await this.#removeUnneeded(store, index);
+  }
+
+  /** Removes what the store has under this index, complete or not, unless the log relies on it: a valid one may have
+   * arrived in another way. If something cannot be removed, it is tried again with the others. Never rejects. */
+  async #removeUnneeded(store: SnapshotStore, index: number): Promise<void> {
+    if (index === this.#newest?.index || index === this.#older || index === this.#untold?.index) return;
+    this.#stored.delete(index);
+    try {
+      await store.remove(index);
+    } catch (error) {
+      this.#stored.add(index);
+      if (this.#context.running) this.#notice(`a snapshot could not be removed: ${reasonOf(error)}`);
+    }
+  }
+
+  /** A witness needs no such method, and a node that joins does not know yet whether it is one. */
+  #tellOfMissingMethod(): void {
+    const { core, id } = this.#context;
+    if (core.rolesOf(id) === 0) return;
+    this.#lacksMethod = false;
+    if (this.#isWitness()) return;
+    const message =
+      "the state machine has no method snapshot(), so no snapshots are taken, and the log grows forever: give it snapshot() and " +
+      "restore()";
+    this.#context.notice({ kind: "machine-without-snapshot", message });
+  }
+
+  #isWitness(): boolean {
+    const { core, id } = this.#context;
+    return (core.rolesOf(id) & MemberRole.WITNESS) !== 0;
+  }
+
+  #notice(message: string): void {
+    this.#context.notice({ kind: "snapshot-failed", message });
+  }
+}
+
+/** Reads a piece of a snapshot. @throws {StorageError} that says what to do if it is damaged */
+function readFrom(store: SnapshotStore, index: number, offset: number, into: Uint8Array): number {
+  try {
+    return store.read(index, offset, into);
+  } catch (error) {
+    // If the system failed to read it, the error already says what to do.
+    if (!(error instanceof StorageError) || error.cause !== undefined) throw error;
+    throw new StorageError(`${error.message}. ${DAMAGED_WAY_OUT}.`, error.file, error.offset);
+  }
+}
+
+/** What `snapshot()` of a state machine returned, as pieces. An empty state is one of no bytes, never nothing. @throws
+ * {TypeError} if it is something else */
+function piecesOf(state: unknown): Iterable<Uint8Array> {
+  if (isBytes(state)) return [state];
+  if (typeof state === "object" && state !== null && Symbol.iterator in state) return state as Iterable<Uint8Array>;
+  throw new TypeError(
+    `the state machine's snapshot() returned ${kindOf(state)}: return a Uint8Array, or an iterable of several`,
+  );
+}

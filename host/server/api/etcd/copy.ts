@@ -1,0 +1,146 @@
+/** Copies keys and leases from one server that speaks etcd's API to another. */
+
+import type { GrpcClient } from "../../net/grpc/grpc-client.js";
+import { RpcError } from "../../net/grpc/status.js";
+import { type KeyValue, KVService, LeaseService } from "./messages.js";
+
+/** Bytes that a page of keys is meant to have, and the keys of the first one. */
+const PAGE_BYTES = 4 << 20;
+const FIRST_PAGE = 100;
+const MAX_PAGE = 10_000;
+/** Most keys, and bytes, that are written at a time. */
+const BATCH_KEYS = 128;
+const BATCH_BYTES = 256 << 10;
+const NO_LEASE = 0n;
+const MS_PER_SECOND = 1000;
+
+export interface CopyOptions {
+  readonly from: GrpcClient;
+  readonly to: GrpcClient;
+  readonly key: Uint8Array;
+  readonly rangeEnd: Uint8Array;
+  /** Keys that were written so far. */
+  readonly onProgress: (keys: number) => void;
+}
+
+export interface Copied {
+  readonly keys: number;
+  readonly leases: number;
+  /** Of the source: all keys are as they were then. */
+  readonly revision: number;
+}
+
+/** @throws {RpcError} of whichever server refuses something */
+export async function copyKeys({ from, key, onProgress, rangeEnd, to }: CopyOptions): Promise<Copied> {
+  const { header } = await from.call(KVService, "Range", { key, rangeEnd, countOnly: true });
+  const revision = header?.revision ?? 0;
+  const leases = new LeaseCopier(from, to);
+  // Their owners renew them, whether they have keys or not.
+  if (key.length === 1 && key[0] === 0) await leases.copyAll();
+  let start = key;
+  let limit = FIRST_PAGE;
+  let keys = 0;
+  for (;;) {
+    const page = await from.call(KVService, "Range", { key: start, rangeEnd, revision, limit });
+    for (const batch of batches(page.kvs)) {
+      const success = [];
+      for (const { key, lease, value } of batch) {
+        success.push({ requestPut: { key, value, lease: await leases.copy(lease) } });
+      }
+      await leases.renew();
+      await to.call(KVService, "Txn", { success }).catch((error: unknown) => {
+        throw error instanceof RpcError ? new RpcError(error.code, `${error.message} (${nameOf(batch)})`) : error;
+      });
+      keys += batch.length;
+      onProgress(keys);
+    }
+    const last = page.kvs.at(-1);
+    if (!page.more || last === undefined) return { keys, leases: leases.count, revision };
+    start = Buffer.concat([last.key, Buffer.of(0)]);
+    const bytes = page.kvs.reduce((sum, kv) => sum + kv.key.length + kv.value.length, 1);
+    limit = Math.min(MAX_PAGE, Math.max(1, Math.floor((page.kvs.length * PAGE_BYTES) / bytes)));
+  }
+}
+
+function nameOf(batch: readonly KeyValue[]): string {
+  const [first] = batch;
+  const more = batch.length === 1 ? `, ${first?.value.length} bytes` : ` and ${batch.length - 1} more`;
+  return `key ${JSON.stringify(Buffer.from(first?.key ?? []).toString())}${more}`;
+}
+
+/** How many keys a range has. */
+export async function countKeys(client: GrpcClient, key: Uint8Array, rangeEnd: Uint8Array): Promise<number> {
+  return (await client.call(KVService, "Range", { key, rangeEnd, countOnly: true })).count;
+}
+
+/** The keys in groups that fit a transaction; a long value is alone. */
+function* batches(kvs: readonly KeyValue[]): Generator<readonly KeyValue[]> {
+  let batch: KeyValue[] = [];
+  let bytes = 0;
+  for (const kv of kvs) {
+    const size = kv.key.length + kv.value.length;
+    if (batch.length === BATCH_KEYS || (batch.length > 0 && bytes + size > BATCH_BYTES)) {
+      yield batch;
+      batch = [];
+      bytes = 0;
+    }
+    batch.push(kv);
+    bytes += size;
+  }
+  if (batch.length > 0) yield batch;
+}
+
+/** Leases keep their ids, by which their owners go on renewing them, and get their whole time anew. */
+class LeaseCopier {
+  readonly #from: GrpcClient;
+  readonly #to: GrpcClient;
+  readonly #copied = new Set<bigint>();
+  #shortest = Number.POSITIVE_INFINITY;
+  #renewed = performance.now();
+
+  constructor(from: GrpcClient, to: GrpcClient) {
+    this.#from = from;
+    this.#to = to;
+  }
+
+  get count(): number {
+    return this.#copied.size;
+  }
+
+  async copyAll(): Promise<void> {
+    const { leases } = await this.#from.call(LeaseService, "LeaseLeases", {});
+    for (const { ID } of leases) await this.copy(ID);
+  }
+
+  async copy(id: bigint): Promise<bigint> {
+    if (id === NO_LEASE || this.#copied.has(id)) return id;
+    const { grantedTTL, TTL } = await this.#from.call(LeaseService, "LeaseTimeToLive", { ID: id });
+    // A key whose lease is ending lives as long as the shortest lease does.
+    const ttl = TTL > 0 ? grantedTTL : 1;
+    const granted = await this.#grant(id, ttl);
+    this.#copied.add(id);
+    this.#shortest = Math.min(this.#shortest, granted);
+    return id;
+  }
+
+  /** None may end before all keys are there. */
+  async renew(): Promise<void> {
+    const age = (performance.now() - this.#renewed) / MS_PER_SECOND;
+    if (age < this.#shortest / 3) return;
+    this.#renewed = performance.now();
+    const exchange = this.#to.open(LeaseService, "LeaseKeepAlive");
+    for (const ID of this.#copied) exchange.send({ ID });
+    exchange.end();
+    for await (const _ of exchange);
+  }
+
+  async #grant(ID: bigint, TTL: number): Promise<number> {
+    try {
+      return (await this.#to.call(LeaseService, "LeaseGrant", { ID, TTL })).TTL;
+    } catch (error) {
+      // It was copied before.
+      if (error instanceof RpcError && error.message.endsWith("lease already exists")) return TTL;
+      throw error;
+    }
+  }
+}

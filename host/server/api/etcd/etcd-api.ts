@@ -1,0 +1,94 @@
+/** etcd's v3 API on the store: its services over gRPC, as JSON, and what else clients ask of a member. */
+
+import type { Socket } from "node:net";
+import { StoreError } from "../../../kv/errors.js";
+import { GrpcServer } from "../../net/grpc/grpc-server.js";
+import { HTTP_STATUS } from "../../net/grpc/status.js";
+import type { RefusalName } from "../../net/http/http-error.js";
+import type { Route } from "../../net/http/route.js";
+import type { CallHandler } from "../../net/http2/server.js";
+import type { RequestRates } from "../../net/rate-limiter.js";
+import type { Tracer } from "../../tracer.js";
+import { toRefusal } from "../v1/store-refusal.js";
+import { STOPPED, toRpcError } from "./errors.js";
+import { JsonGateway } from "./json-gateway.js";
+import { guardAccess } from "./services/access-guard.js";
+import { authMethods } from "./services/auth.js";
+import { clusterMethods } from "./services/cluster.js";
+import { Context, type ContextOptions } from "./services/context.js";
+import { electionMethods } from "./services/election.js";
+import { guardStart } from "./services/gate-guard.js";
+import { healthMethods } from "./services/health.js";
+import { kvMethods } from "./services/kv.js";
+import { LeaderGuard } from "./services/leader-guard.js";
+import { leaseMethods } from "./services/lease.js";
+import { lockMethods } from "./services/lock.js";
+import { type MaintenanceOptions, maintenanceMethods } from "./services/maintenance.js";
+import { watchMethods } from "./services/watch.js";
+import { systemRoutes } from "./system-routes.js";
+
+/** Bytes that a request may have beyond the longest command. */
+const OVERHEAD_BYTES = 512 << 10;
+/** Bytes of JSON for each byte of a request: base64 takes four for three, and names take more. */
+const JSON_BYTES_A_BYTE = 2;
+
+export interface EtcdApiOptions extends ContextOptions, MaintenanceOptions {
+  readonly maxCommandBytes: number;
+  /** Follows calls. */
+  readonly tracer?: Tracer | undefined;
+  /** Limits the calls that one address may make over gRPC. */
+  readonly rates?: RequestRates | undefined;
+  /** A call over gRPC with one answer has ended; `status` is what it would be over HTTP. */
+  readonly onCall?: ((path: string, status: number, seconds: number) => void) | undefined;
+  /** The store, or the limit on calls, refused a request. */
+  readonly onRefused?: ((reason: RefusalName) => void) | undefined;
+  /** A call failed through a fault of this program. */
+  readonly onError: (error: unknown) => void;
+}
+
+export class EtcdApi {
+  /** For the service that takes requests over HTTP. */
+  readonly routes: readonly Route[];
+  readonly #grpc: GrpcServer;
+  readonly #json: JsonGateway;
+
+  constructor(options: EtcdApiOptions) {
+    const { administration, onCall, onError, onRefused, rates, store, tracer } = options;
+    const context = new Context(options);
+    const guard = new LeaderGuard(store);
+    const methods = [
+      ...kvMethods(context),
+      ...watchMethods(context),
+      ...leaseMethods(context),
+      ...maintenanceMethods(context, options),
+      ...(administration === undefined ? [] : clusterMethods(context, administration)),
+      ...lockMethods(context),
+      ...electionMethods(context),
+      ...authMethods(context),
+    ].map((method) => guardStart(guard.guard(guardAccess(method, context)), context));
+    const errorOf = (error: unknown) => {
+      if (error instanceof StoreError && error.code !== "ErrInternal") onRefused?.(toRefusal(error).error);
+      return toRpcError(context.reasonOf(error), onError);
+    };
+    const maxMessageBytes = options.maxCommandBytes + OVERHEAD_BYTES;
+    this.#grpc = new GrpcServer({
+      ...{ methods: [...methods, ...healthMethods(store)], maxMessageBytes, errorOf, rates, tracer },
+      onTooMany: () => onRefused?.("busy"),
+      onAnswered: (path, code, seconds) => onCall?.(path, HTTP_STATUS[code], seconds),
+    });
+    this.#json = new JsonGateway({ methods, maxBytes: maxMessageBytes * JSON_BYTES_A_BYTE, errorOf });
+    store.whenRemoved(() => this.close());
+    this.routes = [this.#json.route, ...systemRoutes(store)];
+  }
+
+  /** What takes the calls of gRPC that come over a connection. */
+  callsOf(socket: Socket): CallHandler {
+    return this.#grpc.callsOf(socket);
+  }
+
+  /** Ends all watches. Other calls under way end by themselves. */
+  close(): void {
+    this.#json.close(STOPPED);
+    this.#grpc.close(STOPPED);
+  }
+}

@@ -1,0 +1,142 @@
+/**
+ * The same methods as JSON over HTTP, as etcd's gateway has them: the request is the body, and the answer, or each of
+ * them in an object of its own, is what comes back.
+ */
+
+import { reasonOf } from "../../../base/fs-errors.js";
+import { drained, writePieces } from "../../net/backpressure.js";
+import { Call } from "../../net/grpc/call.js";
+import type { Method } from "../../net/grpc/method.js";
+import { Code, HTTP_STATUS, RpcError } from "../../net/grpc/status.js";
+import { Refusal } from "../../net/http/http-error.js";
+import { longJsonAnswer } from "../../net/http/long-answer.js";
+import { type HttpResponse, isSentWhole } from "../../net/http/message.js";
+import { type Answer, jsonAnswer } from "../../net/http/response.js";
+import type { Exchange, Route } from "../../net/http/route.js";
+import { fromJson, parseJson, toJson } from "../../net/protobuf/json.js";
+import { longJson } from "../../net/protobuf/long-json.js";
+import { isLong } from "../../net/protobuf/parts.js";
+import type { Draft, MessageType } from "../../net/protobuf/schema.js";
+import { JSON_PATHS } from "./json-paths.js";
+
+const PREFIX = "/v3/";
+/** A streamed message up to this length is sent as one HTTP chunk: some clients take each chunk for a whole message. */
+const CHUNK_BYTES = 2 << 20;
+
+export interface JsonGatewayOptions {
+  readonly methods: readonly Method[];
+  /** The longest request, in bytes of JSON. */
+  readonly maxBytes: number;
+  readonly errorOf: (error: unknown) => RpcError;
+}
+
+export class JsonGateway {
+  readonly route: Route;
+  readonly #options: JsonGatewayOptions;
+  readonly #methods: ReadonlyMap<string, Method>;
+  /** Calls that may last. */
+  readonly #streaming = new Set<Call>();
+
+  constructor(options: JsonGatewayOptions) {
+    this.#options = options;
+    const named = new Map(options.methods.map((method) => [method.path, method]));
+    const found = Object.entries(JSON_PATHS).flatMap(([path, name]) => {
+      const method = named.get(name);
+      return method === undefined ? [] : [[path, method] as const];
+    });
+    this.#methods = new Map(found);
+    this.route = { name: "v3", path: PREFIX, access: "store", methods: { POST: (exchange) => this.#serve(exchange) } };
+  }
+
+  /** Ends the calls that last. */
+  close(reason: RpcError): void {
+    for (const call of this.#streaming) call.end(reason);
+  }
+
+  async #serve(exchange: Exchange): Promise<Answer> {
+    const { caller, deadline, recipient, target } = exchange;
+    const method = this.#methods.get(target.path.slice(PREFIX.length));
+    if (method === undefined) return errorAnswer(new RpcError(Code.NOT_FOUND, "Not Found"));
+    const patience = method.kind === "unary" ? deadline : undefined;
+    const call = new Call({ caller, deadline: patience, requiresLeader: false, answerTo: recipient });
+    try {
+      const body = await exchange.readBody({ what: "the JSON", maxBytes: this.#options.maxBytes });
+      const request = requestOf(method, body.toString("utf8"));
+      if (method.kind === "unary") {
+        const result = await method.run(request, call);
+        if (isLong(method.response, result) && !isSentWhole(recipient)) {
+          return await longJsonAnswer(longJson(method.response, result), recipient);
+        }
+        return jsonAnswer(200, toJson(method.response, result));
+      }
+      this.#streaming.add(call);
+      return await this.#stream(method, request, call, exchange.response);
+    } catch (error) {
+      // The body could not be read: that is answered as on all paths.
+      if (error instanceof Refusal) throw error;
+      return errorAnswer(this.#options.errorOf(error));
+    } finally {
+      this.#streaming.delete(call);
+    }
+  }
+
+  async #stream(
+    method: Method & { kind: "streaming" },
+    request: unknown,
+    call: Call,
+    response: HttpResponse,
+  ): Promise<Answer> {
+    const write = (value: unknown) => response.write(`${JSON.stringify(value)}\n`);
+    let failure: RpcError | undefined;
+    try {
+      for await (const one of method.run(only(request), call)) {
+        if (response.closed) break;
+        if (!response.headersSent) response.writeHead(200, { "content-type": "application/json" });
+        if (isLong(method.response, one)) await writePieces(response, longLine(method.response, one));
+        else if (!write({ result: toJson(method.response, one) })) await drained(response);
+      }
+    } catch (error) {
+      failure = this.#options.errorOf(error);
+    }
+    failure = call.reason ?? failure;
+    if (failure !== undefined && !response.headersSent) throw failure;
+    if (failure !== undefined) write({ error: errorJson(failure) });
+    response.end();
+    return { status: 200, headers: {}, body: "" };
+  }
+}
+
+/** The JSON line of a long streamed message, in chunks. */
+function* longLine(type: MessageType<unknown>, message: Draft<unknown>): Generator<Uint8Array | string> {
+  const chunk = [Buffer.from('{"result":')];
+  let length = 0;
+  for (const text of longJson(type, message)) {
+    if (length > CHUNK_BYTES) yield Buffer.concat(chunk.splice(0));
+    else yield "";
+    chunk.push(Buffer.from(text));
+    length += text.length;
+  }
+  yield Buffer.concat([...chunk, Buffer.from("}\n")]);
+}
+
+/** @throws {RpcError} as etcd's gateway says it of what is no such request */
+function requestOf({ request }: Method, text: string): unknown {
+  try {
+    return fromJson(request, parseJson(text));
+  } catch (error) {
+    throw new RpcError(Code.INVALID_ARGUMENT, reasonOf(error));
+  }
+}
+
+async function* only<T>(item: T): AsyncGenerator<T> {
+  yield item;
+}
+
+function errorAnswer(error: RpcError): Answer {
+  return jsonAnswer(HTTP_STATUS[error.code], errorJson(error));
+}
+
+/** Older releases of etcd call the message "error", and clients read either. Only ours know `reason`. */
+function errorJson({ code, message, reason }: RpcError) {
+  return { error: message, code, message, details: [], reason };
+}

@@ -1,0 +1,38 @@
+/** Who may call which method where the cluster has users. Those that name keys or users are decided by the service, one by one. */
+
+import { LOGIN, ROOT_ROLE } from "../../../auth/required-permissions.js";
+import type { Call } from "../../../net/grpc/call.js";
+import type { Method, Streaming, Unary } from "../../../net/grpc/method.js";
+import type { Context } from "./context.js";
+
+const DECIDED_BY_SERVICE = /^\/(etcdserverpb\.(KV|Watch|Lease|Auth)|v3lockpb\.Lock|v3electionpb\.Election)\//;
+/** Clients ask these of a cluster before anything else; all others are administration. */
+const FOR_ALL_USERS = [
+  "/etcdserverpb.Cluster/MemberList",
+  "/etcdserverpb.Maintenance/Status",
+  "/etcdserverpb.Maintenance/Alarm",
+];
+
+export function guardAccess(method: Method, context: Context): Method {
+  if (DECIDED_BY_SERVICE.test(method.path)) return method;
+  const { access } = context.store;
+  const need = FOR_ALL_USERS.includes(method.path) ? LOGIN : ROOT_ROLE;
+  const admit = async (call: Call) => access.allow(() => [need], context.limits(call));
+  return method.kind === "unary"
+    ? { ...method, run: unary(method.run, admit) }
+    : { ...method, run: streaming(method.run, admit) };
+}
+
+function unary(run: Unary, admit: (call: Call) => Promise<unknown>): Unary {
+  return async (request, call) => {
+    await admit(call);
+    return run(request, call);
+  };
+}
+
+function streaming(run: Streaming, admit: (call: Call) => Promise<unknown>): Streaming {
+  return async function* (requests, call) {
+    await admit(call);
+    yield* run(requests, call);
+  };
+}

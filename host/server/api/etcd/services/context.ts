@@ -1,0 +1,78 @@
+/** What every translator needs. */
+
+import { StoreError } from "../../../../kv/errors.js";
+import type { Header, CallOptions as ServiceOptions, StoreService } from "../../../../kv/types.js";
+import type { Asked } from "../../../cluster/administration.js";
+import type { Call } from "../../../net/grpc/call.js";
+import type { ResponseHeader } from "../messages.js";
+
+/**
+ * ms after which a node that is cut off answers. Clients then ask another one; without a pause they would ask all in a loop when there is no
+ * leader anywhere.
+ */
+const CUT_OFF_PAUSE_MS = 300;
+
+export interface ContextOptions {
+  readonly store: StoreService;
+  readonly cluster: bigint;
+  /** ms in which a request is answered, however long its client would wait. */
+  readonly requestTimeout: number;
+  /** Whether members speak TLS with their clients and each other; not unless stated. */
+  readonly isSecure?: boolean;
+}
+
+interface Limits extends ServiceOptions {
+  readonly deadline: number;
+  readonly givesUp: () => boolean;
+}
+
+export class Context {
+  readonly store: StoreService;
+  readonly isSecure: boolean;
+  /** What the URLs of members begin with. */
+  readonly scheme: "http" | "https";
+  readonly #cluster: bigint;
+  readonly #requestTimeout: number;
+
+  constructor({ cluster, isSecure = false, requestTimeout, store }: ContextOptions) {
+    this.store = store;
+    this.isSecure = isSecure;
+    this.scheme = isSecure ? "https" : "http";
+    this.#cluster = cluster;
+    this.#requestTimeout = requestTimeout;
+  }
+
+  header({ member, revision, term }: Header): ResponseHeader {
+    return { clusterId: this.#cluster, memberId: BigInt(member), revision, raftTerm: term };
+  }
+
+  /** Who asks, and until when. The node may be cut off at any time while a call waits. */
+  limits({ caller, deadline = Number.POSITIVE_INFINITY }: Call): Limits {
+    const begun = performance.now();
+    const givesUp = () => this.store.isCutOff && performance.now() - begun >= CUT_OFF_PAUSE_MS;
+    return { caller, deadline: Math.min(deadline, begun + this.#requestTimeout), givesUp };
+  }
+
+  /** What a call ends with. If this node found no leader for it, and nothing happened, another one may. */
+  reasonOf(error: unknown): unknown {
+    const isWithoutLeader = error instanceof StoreError && error.code === "ErrNoLeader" && error.definite;
+    return isWithoutLeader && this.store.isCutOff ? new StoreError("ErrUnhealthy", error.message) : error;
+  }
+
+  /** A request to the administration, in the form in which another node understands it. */
+  asked(call: Call, method: string, target: string, body?: unknown): Asked {
+    const bytes = Buffer.from(body === undefined ? "" : JSON.stringify(body));
+    const { caller, deadline, givesUp } = this.limits(call);
+    return {
+      request: { method, target, body: bytes, idempotencyKey: undefined },
+      origin: {
+        forwardedBy: undefined,
+        deadline,
+        caller,
+        get isGone() {
+          return givesUp();
+        },
+      },
+    };
+  }
+}

@@ -1,0 +1,89 @@
+/** etcd's service "Election": one among many clients is elected, and says a value that all can see. */
+
+import type { Header, KeyValue } from "../../../../kv/types.js";
+import type { Call } from "../../../net/grpc/call.js";
+import { implement, type Method } from "../../../net/grpc/method.js";
+import { Code, RpcError } from "../../../net/grpc/status.js";
+import { ElectionService, type LeaderKey } from "../messages.js";
+import type { Context } from "./context.js";
+import { Line } from "./wait-queue.js";
+
+export function electionMethods(context: Context): Method[] {
+  return implement(ElectionService, {
+    Campaign: async ({ lease, name, value }, call) => {
+      const line = new Line(context, name);
+      const place = await line.join(lease, value, call);
+      const { before, key, revision } = place;
+      const leader = { name, key, rev: revision, lease: place.lease };
+      if (before !== undefined && Buffer.compare(before.value, value) !== 0)
+        await proclaim(context, leader, value, call);
+      return { header: context.header(await line.wait(place, call)), leader };
+    },
+    Proclaim: async ({ leader, value }, call) => {
+      return { header: context.header(await proclaim(context, expectLeader(leader), value, call)) };
+    },
+    Leader: async ({ name }, call) => {
+      const { header, kv } = await leaderOf(context, name, call);
+      if (kv === undefined) throw new RpcError(Code.UNKNOWN, "election: no leader");
+      return { header: context.header(header), kv };
+    },
+    Observe: async function* ({ name }, call) {
+      for await (const { header, kv } of observe(context, name, call)) yield { header: context.header(header), kv };
+    },
+    Resign: async ({ leader }, call) => {
+      const { key, name, rev } = expectLeader(leader);
+      return { header: context.header(await new Line(context, name).leave(key, rev, call)) };
+    },
+  });
+}
+
+async function proclaim(context: Context, leader: LeaderKey, value: Uint8Array, call: Call): Promise<Header> {
+  const { key, lease, rev } = leader;
+  const done = await context.store.txn(
+    {
+      compare: [{ key, target: "create", result: "equal", operand: rev }],
+      success: [{ kind: "put", request: { key, value, lease } }],
+      failure: [],
+    },
+    context.limits(call),
+  );
+  if (!done.succeeded) throw new RpcError(Code.UNKNOWN, "election: not leader");
+  return done.header;
+}
+
+/** Who is elected, as of a revision if one is named. */
+async function leaderOf(context: Context, name: Uint8Array, call: Call, revision = 0) {
+  const { range } = new Line(context, name);
+  const sort = { target: "create", descending: false } as const;
+  const { header, kvs } = await context.store.range({ ...range, sort, limit: 1, revision }, context.limits(call));
+  return { header, kv: kvs[0] };
+}
+
+/** Each value of each leader from now on, and the present one first. */
+async function* observe(context: Context, name: Uint8Array, call: Call) {
+  const stream = context.store.watch(call);
+  call.signal.addEventListener("abort", () => stream.close(), { once: true });
+  try {
+    let last: KeyValue | undefined;
+    const first = await leaderOf(context, name, call);
+    if (first.kv !== undefined) yield { header: first.header, kv: first.kv };
+    last = first.kv;
+    stream.create({ ...new Line(context, name).range, startRevision: first.header.revision + 1 });
+    for (let message = await stream.next(); message !== undefined; message = await stream.next()) {
+      if (message.kind === "canceled") throw new RpcError(Code.UNAVAILABLE, "etcdserver: watch canceled");
+      if (message.kind !== "events") continue;
+      for (const revision of new Set(message.events.map(({ kv }) => kv.modRevision))) {
+        const { header, kv } = await leaderOf(context, name, call, revision);
+        if (kv !== undefined && kv.modRevision !== last?.modRevision) yield { header, kv };
+        last = kv;
+      }
+    }
+  } finally {
+    stream.close();
+  }
+}
+
+function expectLeader(leader: LeaderKey | undefined): LeaderKey {
+  if (leader === undefined) throw new RpcError(Code.UNKNOWN, '"leader" field must be provided');
+  return leader;
+}

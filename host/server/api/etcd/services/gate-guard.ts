@@ -1,0 +1,45 @@
+/**
+ * Calls begin once this node can serve them: see service/gate.ts. Those that it never can send clients to
+ * another node.
+ */
+
+import { StoreError } from "../../../../kv/errors.js";
+import type { Call } from "../../../net/grpc/call.js";
+import type { Method, Streaming, Unary } from "../../../net/grpc/method.js";
+import { NOT_SUPPORTED } from "../errors.js";
+import type { Context } from "./context.js";
+
+/** How this node is, it can always say. */
+const ALWAYS = "/etcdserverpb.Maintenance/Status";
+/** These are about one node. Others cannot answer in its place. */
+const ABOUT_ONE_NODE = "/etcdserverpb.Maintenance/";
+/** The leader does these, whichever node is asked, or there is nothing to do. */
+const WITHOUT_STATE = /^\/etcdserverpb\.(Cluster\/|Maintenance\/(Alarm|Defragment|Downgrade|MoveLeader)$)/;
+
+export function guardStart(method: Method, context: Context): Method {
+  const { path } = method;
+  if (path === ALWAYS) return method;
+  const { store } = context;
+  const needsState = !WITHOUT_STATE.test(path);
+  const ready = async (call: Call) => {
+    try {
+      await store.ready(needsState, context.limits(call));
+    } catch (error) {
+      const isFinal = error instanceof StoreError && error.code === "ErrNotSupportedForLearner";
+      throw isFinal && path.startsWith(ABOUT_ONE_NODE) ? NOT_SUPPORTED : error;
+    }
+  };
+  if (method.kind === "streaming") return { ...method, run: streaming(method.run, ready) };
+  const { run } = method;
+  const begin: Unary = (request, call) => {
+    return store.isReady ? run(request, call) : ready(call).then(() => run(request, call));
+  };
+  return { ...method, run: begin };
+}
+
+function streaming(run: Streaming, ready: (call: Call) => Promise<void>): Streaming {
+  return async function* (requests, call) {
+    await ready(call);
+    yield* run(requests, call);
+  };
+}

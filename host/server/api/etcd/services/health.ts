@@ -1,0 +1,31 @@
+/** gRPC's health check. Load balancers and probes do not log in, and want an answer at once: nothing guards it. */
+
+import { setTimeout as sleep } from "node:timers/promises";
+import type { StoreService } from "../../../../kv/types.js";
+import { implement, type Method } from "../../../net/grpc/method.js";
+import { Code, RpcError } from "../../../net/grpc/status.js";
+import { HealthService, ServingStatus } from "../messages.js";
+
+/** ms between two looks whether the status has changed. */
+const LOOK_MS = 1000;
+
+export function healthMethods(store: StoreService): Method[] {
+  // Clients are served from when this node has caught up until it is removed, also while there is no leader: a probe must not end
+  // the nodes that are about to elect one.
+  const status = () => (store.isReady ? ServingStatus.SERVING : ServingStatus.NOT_SERVING);
+  return implement(HealthService, {
+    Check: async ({ service }) => {
+      if (service !== "") throw new RpcError(Code.NOT_FOUND, "unknown service");
+      return { status: status() };
+    },
+    Watch: async function* ({ service }, { signal }) {
+      let told: number | undefined;
+      while (!signal.aborted) {
+        const present = service === "" ? status() : ServingStatus.SERVICE_UNKNOWN;
+        if (present !== told) yield { status: present };
+        told = present;
+        await sleep(LOOK_MS, undefined, { ref: false, signal }).catch(() => undefined);
+      }
+    },
+  });
+}

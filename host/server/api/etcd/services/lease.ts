@@ -1,0 +1,38 @@
+/** etcd's service "Lease": keys that go when nobody keeps them alive. */
+
+import { mapped } from "../../../../base/lazy-array.js";
+import { implement, type Method } from "../../../net/grpc/method.js";
+import { LeaseService } from "../messages.js";
+import type { Context } from "./context.js";
+import { inOrder } from "./in-order.js";
+
+/** Renewals of one client that are under way at a time: those that come together share an entry of the log. */
+const RENEWALS = 1000;
+
+export function leaseMethods(context: Context): Method[] {
+  const { store } = context;
+  return implement(LeaseService, {
+    LeaseGrant: async ({ ID, TTL }, call) => {
+      const { header, id, ttl } = await store.leaseGrant({ id: ID, ttl: TTL }, context.limits(call));
+      return { header: context.header(header), ID: id, TTL: ttl };
+    },
+    LeaseRevoke: async ({ ID }, call) => {
+      const { header } = await store.leaseRevoke(ID, context.limits(call));
+      return { header: context.header(header) };
+    },
+    LeaseKeepAlive: (requests, call) =>
+      inOrder(requests, RENEWALS, async ({ ID }) => {
+        const { header, ttl } = await store.leaseKeepAlive(ID, context.limits(call));
+        return { header: context.header(header), ID, TTL: ttl };
+      }),
+    LeaseTimeToLive: async ({ ID, keys: wantsKeys }, call) => {
+      const lease = await store.leaseTimeToLive(ID, { ...context.limits(call), keys: wantsKeys });
+      const { grantedTtl, header, keys, ttl } = lease;
+      return { header: context.header(header), ID, TTL: Math.floor(ttl), grantedTTL: grantedTtl, keys };
+    },
+    LeaseLeases: async (_, call) => {
+      const { header, leases } = await store.leases(context.limits(call));
+      return { header: context.header(header), leases: mapped(leases, (ID) => ({ ID })) };
+    },
+  });
+}

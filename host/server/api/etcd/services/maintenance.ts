@@ -1,0 +1,97 @@
+/** etcd's service "Maintenance": how a member is, and what looks after it. */
+
+import { TRANSFER_PATH } from "../../../cluster/admin-body.js";
+import type { Administration } from "../../../cluster/administration.js";
+import type { BackupSource } from "../../../cluster/backup-source.js";
+import { implement, type Method } from "../../../net/grpc/method.js";
+import { Code, RpcError } from "../../../net/grpc/status.js";
+import { etcdError } from "../errors.js";
+import { AlarmType, DowngradeAction, MaintenanceService } from "../messages.js";
+import { ETCD_CLUSTER_VERSION, ETCD_VERSION } from "../version.js";
+import type { Context } from "./context.js";
+import { resultOf } from "./outcome.js";
+import { snapshot } from "./snapshot.js";
+
+const MINOR_RELEASE = ETCD_CLUSTER_VERSION.replace(/\.\d+$/, "");
+/** The minor release to which a cluster is to be downgraded. */
+const RELEASE = /^\d+\.\d+(\.\d+)?$/;
+
+export interface MaintenanceOptions {
+  /** Undefined for a store without members. */
+  readonly administration?: Administration | undefined;
+  /** Undefined for a store that has no backups. */
+  readonly backups?: BackupSource | undefined;
+}
+
+export function maintenanceMethods(context: Context, { administration, backups }: MaintenanceOptions): Method[] {
+  const { store } = context;
+  const header = () => context.header(store.status().header);
+  return implement(MaintenanceService, {
+    /** An alarm ends when its reason does: nobody has to disarm it. */
+    Alarm: async () => {
+      const { member } = store.status().header;
+      const isFull = store.spaceProblem() !== undefined;
+      return { header: header(), alarms: isFull ? [{ memberID: BigInt(member), alarm: AlarmType.NOSPACE }] : [] };
+    },
+    Status: async () => {
+      const { appliedIndex, committedIndex, isLearner, leader, quotaBytes, sizeBytes, sizeInUseBytes } = store.status();
+      const answer = header();
+      return {
+        header: answer,
+        version: ETCD_VERSION,
+        storageVersion: ETCD_CLUSTER_VERSION,
+        // Clients divide by it.
+        dbSize: Math.max(1, sizeBytes),
+        dbSizeInUse: sizeInUseBytes,
+        dbSizeQuota: quotaBytes,
+        leader: BigInt(leader),
+        raftIndex: committedIndex,
+        raftAppliedIndex: appliedIndex,
+        raftTerm: answer.raftTerm,
+        isLearner,
+        errors: [
+          ...(leader === 0 ? ["etcdserver: no leader"] : []),
+          ...(store.spaceProblem() === undefined ? [] : [`memberID:${answer.memberId} alarm:NOSPACE `]),
+        ],
+        downgradeInfo: {},
+      };
+    },
+    /** Memory is given back as it becomes free. */
+    Defragment: async () => ({ header: header() }),
+    Hash: async () => {
+      const { hash, header: at } = await store.hash();
+      return { header: context.header(at), hash };
+    },
+    HashKV: async ({ revision }) => {
+      const { compactRevision, hash, hashRevision, header: at } = await store.hash(Math.max(0, revision));
+      return { header: context.header(at), hash, compactRevision, hashRevision };
+    },
+    Snapshot: (_, call) => {
+      if (backups === undefined) throw new RpcError(Code.UNIMPLEMENTED, "this store has no backups");
+      return snapshot(context, backups, call);
+    },
+    /** There is no earlier release of etcd's API here to go back to. */
+    Downgrade: async ({ action, version }) => {
+      // etcd says the same if there is nothing to cancel.
+      if (action === DowngradeAction.CANCEL) return { header: header(), version: MINOR_RELEASE };
+      const problem = RELEASE.test(version)
+        ? "invalid downgrade target version"
+        : "wrong downgrade target version format";
+      throw etcdError(Code.INVALID_ARGUMENT, problem);
+    },
+    MoveLeader: async ({ targetID }, call) => {
+      if (administration === undefined) throw new RpcError(Code.UNIMPLEMENTED, "this store has no members");
+      if (targetID === 0n || targetID >= 2 ** 32) throw badTransferee();
+      const to = Number(targetID);
+      const asked = context.asked(call, "POST", TRANSFER_PATH, { to });
+      await resultOf(administration.transfer(asked, to)).catch((error: unknown) => {
+        throw error instanceof RpcError && error.code === Code.NOT_FOUND ? badTransferee() : error;
+      });
+      return { header: header() };
+    },
+  });
+}
+
+function badTransferee(): RpcError {
+  return etcdError(Code.FAILED_PRECONDITION, "bad leader transferee");
+}

@@ -1,0 +1,50 @@
+/** What the administration came to, and its refusals as etcd's errors. */
+
+import * as v from "#included/valibot";
+import { refusalSchema } from "../../../cluster/admin-body.js";
+import type { Outcome } from "../../../cluster/leader-router.js";
+import { Code, type RpcError } from "../../../net/grpc/status.js";
+import { Refusal } from "../../../net/http/http-error.js";
+import { etcdError, NO_LEADER } from "../errors.js";
+
+/** @throws {RpcError} */
+export async function resultOf<Result>(outcome: Promise<Outcome<Result>>): Promise<Result> {
+  const done = await refusedAs(outcome);
+  if (done.kind === "applied") return done.result;
+  const { body, status } = done.response;
+  const answer: unknown = JSON.parse(body.toString());
+  // The leader's answer is what it would have returned here.
+  if (status === 200) return answer as Result;
+  const { error, message } = v.parse(refusalSchema, answer);
+  throw errorOf(error, message);
+}
+
+/** @throws {RpcError} in place of a Refusal */
+export async function refusedAs<Result>(done: Promise<Result>): Promise<Result> {
+  try {
+    return await done;
+  } catch (error) {
+    throw error instanceof Refusal ? errorOf(error.error, error.message) : error;
+  }
+}
+
+function errorOf(name: string, message: string): RpcError {
+  switch (name) {
+    case "unknown node":
+      return etcdError(Code.NOT_FOUND, "member not found");
+    case "not caught up":
+      return etcdError(Code.FAILED_PRECONDITION, "can only promote a learner member which is in sync with leader");
+    case "no quorum":
+      return etcdError(Code.FAILED_PRECONDITION, "re-configuration failed due to not enough started members");
+    case "transfer failed":
+      return etcdError(Code.UNAVAILABLE, "request timed out");
+    case "outcome unknown":
+      return etcdError(Code.UNAVAILABLE, "request timed out");
+    case "no leader":
+    case "not leader":
+    case "unreachable leader":
+      return NO_LEADER;
+    default:
+      return etcdError(Code.FAILED_PRECONDITION, message);
+  }
+}

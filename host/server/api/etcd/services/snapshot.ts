@@ -1,0 +1,43 @@
+/** etcd's `Snapshot`: a backup in the format of `metalraft backup`, which `metalraft restore` reads. */
+
+import { TURNS } from "../../../../base/time-slicer.js";
+import { sealedBytes } from "../../../../storage/snapshot/format.js";
+import { sealedFile } from "../../../../storage/snapshot/stream.js";
+import type { BackupSource } from "../../../cluster/backup-source.js";
+import type { Call } from "../../../net/grpc/call.js";
+import type { Draft } from "../../../net/protobuf/schema.js";
+import type { SnapshotResponse } from "../messages.js";
+import { ETCD_CLUSTER_VERSION } from "../version.js";
+import type { Context } from "./context.js";
+import { refusedAs } from "./outcome.js";
+
+export async function* snapshot(
+  context: Context,
+  source: BackupSource,
+  call: Call,
+): AsyncGenerator<Draft<SnapshotResponse>> {
+  await refusedAs(source.ready(context.limits(call).deadline));
+  const { signal } = call;
+  // The length comes first in the file, so the image is read twice. Both are of this moment.
+  const { image: counted } = source.take();
+  const { image, index, term } = source.take();
+  let bytes = 0;
+  for (const piece of counted) {
+    bytes += piece.length;
+    if (!TURNS.hasTime()) await TURNS.next();
+    if (signal.aborted) return;
+  }
+  let remainingBytes = sealedBytes(bytes);
+  const header = context.header(context.store.status().header);
+  try {
+    for (const blob of sealedFile({ index, term, bytes }, image)) {
+      remainingBytes -= blob.length;
+      yield { header, remainingBytes, blob, version: ETCD_CLUSTER_VERSION };
+      if (!TURNS.hasTime()) await TURNS.next();
+      if (signal.aborted) return;
+    }
+  } catch (error) {
+    // The client has read on too late.
+    await refusedAs(Promise.reject(error));
+  }
+}

@@ -1,0 +1,35 @@
+/** What etcd's clients and probes ask of a member over HTTP, beside the API: its version, and whether it is well. */
+
+import { reasonOf } from "../../../base/fs-errors.js";
+import type { StoreService } from "../../../kv/types.js";
+import { THIS_NODE } from "../../net/caller.js";
+import { jsonAnswer } from "../../net/http/response.js";
+import type { Exchange, Route } from "../../net/http/route.js";
+import { ETCD_CLUSTER_VERSION, ETCD_VERSION } from "./version.js";
+
+export function systemRoutes(store: StoreService): Route[] {
+  const version = { etcdserver: ETCD_VERSION, etcdcluster: ETCD_CLUSTER_VERSION, storage: ETCD_CLUSTER_VERSION };
+  const health = async ({ deadline, target: { query } }: Exchange) => {
+    const reason = await problemOf(store, query, deadline);
+    return jsonAnswer(reason === "" ? 200 : 503, { health: String(reason === ""), reason });
+  };
+  return [
+    { name: "version", path: "/version", access: "everybody", methods: { GET: () => jsonAnswer(200, version) } },
+    { name: "health", path: "/health", access: "everybody", methods: { GET: health } },
+  ];
+}
+
+/** @returns "" if there is none. "serializable" asks for this node alone, "exclude" passes over an alarm. */
+async function problemOf(store: StoreService, query: URLSearchParams, deadline: number): Promise<string> {
+  const isFull = store.spaceProblem() !== undefined;
+  if (isFull && !query.getAll("exclude").includes("NOSPACE")) return "ALARM NOSPACE";
+  const isLocal = query.get("serializable") === "true";
+  if (!isLocal && store.status().leader === 0) return "RAFT NO LEADER";
+  const freshness = isLocal ? "serializable" : "linearizable";
+  try {
+    await store.range({ key: Buffer.from("health"), countOnly: true }, { caller: THIS_NODE, deadline, freshness });
+    return "";
+  } catch (error) {
+    return `RANGE ERROR:${reasonOf(error)}`;
+  }
+}

@@ -1,0 +1,95 @@
+/** Requests between the nodes of a cluster for the store (see service/node-backend.ts). */
+
+import { unguarded } from "../../../kv/guard.js";
+import { decodeRequest, REQUEST_LEVEL, StoreRequestError } from "../../../kv/request.js";
+import type { AccessControl } from "../../../kv/types.js";
+import { LOGIN, ROOT_ROLE } from "../../auth/required-permissions.js";
+import type { UnknownRules } from "../../auth/unknown-rules.js";
+import type { Gateway } from "../../cluster/leader-router.js";
+import type { AdministeredNode } from "../../cluster/served-node.js";
+import { ACCESS_PATH, LEVEL_PATH, MEMBER_PATH, REQUESTS_PATH } from "../../net/http/forwarded-paths.js";
+import { badRequest, unavailable, WRITE_WAY_OUT } from "../../net/http/http-error.js";
+import { expectParameters, memberId } from "../../net/http/request-target.js";
+import { type Answer, jsonAnswer } from "../../net/http/response.js";
+import type { Exchange, Route } from "../../net/http/route.js";
+import type { NodeBackend } from "../../service/node-backend.js";
+import { permit } from "../v1/store-refusal.js";
+
+interface StoreRoutesOptions {
+  readonly node: Pick<AdministeredNode, "configuration" | "status">;
+  readonly backend: NodeBackend;
+  readonly gateway: Gateway;
+  readonly maxCommandBytes: number;
+  readonly access: AccessControl;
+  readonly unknownRules?: Pick<UnknownRules, "isDoubtful"> | undefined;
+}
+
+export function storeRoutes(options: StoreRoutesOptions): Route[] {
+  return [
+    {
+      name: "level",
+      path: LEVEL_PATH,
+      access: "everybody",
+      methods: { GET: () => jsonAnswer(200, { level: REQUEST_LEVEL }) },
+    },
+    {
+      name: "access",
+      path: ACCESS_PATH,
+      access: "everybody",
+      methods: { GET: (exchange) => decide(options, exchange) },
+    },
+    {
+      name: "membership",
+      path: MEMBER_PATH,
+      access: "everybody",
+      methods: { GET: (exchange) => membership(options, exchange) },
+    },
+    { name: "requests", path: REQUESTS_PATH, methods: { POST: (exchange) => take(options, exchange) } },
+  ];
+}
+
+/** Whether whoever asks another node may do that. */
+async function decide({ access, unknownRules }: StoreRoutesOptions, exchange: Exchange): Promise<Answer> {
+  const { caller, deadline, target } = exchange;
+  expectParameters(target.query, ["role"]);
+  if (unknownRules?.isDoubtful === true) throw unavailable("not ready", "this node does not know the users, either");
+  const need = target.query.get("role") === "root" ? ROOT_ROLE : LOGIN;
+  await permit(access, () => [need], { caller, deadline });
+  return jsonAnswer(200, {});
+}
+
+/** Whether a node belongs to the latest configuration that is known here to be committed. */
+function membership({ node }: StoreRoutesOptions, { target }: Exchange): Answer {
+  expectParameters(target.query, ["id"]);
+  const id = memberId(target.query.get("id") ?? "");
+  const { index, members, pending } = node.configuration();
+  if (node.status.leader === 0) throw unavailable("no leader", "this node hears from nobody, either");
+  if (pending) throw unavailable("change pending", "the members are changing");
+  return jsonAnswer(200, { member: members.some((member) => member.id === id), index });
+}
+
+/** Puts a request into the log, if this node leads. */
+async function take({ backend, gateway, maxCommandBytes }: StoreRoutesOptions, exchange: Exchange): Promise<Answer> {
+  const body = await exchange.readBody({ what: "the request", maxBytes: maxCommandBytes });
+  checkRequest(body);
+  const { method, url } = exchange;
+  const outcome = await gateway.run({
+    act: () => backend.take(body),
+    effect: "again",
+    isDoneHere: () => false,
+    wayOut: WRITE_WAY_OUT,
+    request: { method, target: url, body, idempotencyKey: undefined },
+    origin: exchange,
+  });
+  return outcome.kind === "forwarded" ? outcome.response : jsonAnswer(200, { index: outcome.result.index });
+}
+
+function checkRequest(body: Uint8Array): void {
+  try {
+    decodeRequest(unguarded(body).entry);
+  } catch (error) {
+    if (error instanceof StoreRequestError)
+      throw badRequest(`the body is not a request to the store: ${error.message}`);
+    throw error;
+  }
+}

@@ -1,0 +1,32 @@
+/**
+ * `GET /v1/backup`: the whole state in the form of a snapshot, sent while the node continues to work. `metalraft
+ * backup` writes it to a file.
+ */
+
+import type { BackupSource } from "../../cluster/backup-source.js";
+import { sendPieces } from "../../net/backpressure.js";
+import { expectParameters } from "../../net/http/request-target.js";
+import type { Answer } from "../../net/http/response.js";
+import type { Exchange, Route } from "../../net/http/route.js";
+
+export const BACKUP_PATH = "/v1/backup";
+/** The index of the state in the log. */
+export const INDEX_HEADER = "metalraft-index";
+export const TERM_HEADER = "metalraft-term";
+
+export function backupRoute(source: BackupSource): Route {
+  return { name: "backup", path: BACKUP_PATH, methods: { GET: (exchange) => backup(exchange, source) } };
+}
+
+async function backup(exchange: Exchange, source: BackupSource): Promise<Answer> {
+  expectParameters(exchange.target.query, []);
+  await source.ready(exchange.deadline);
+  const { image, index, term } = source.take();
+  const headers = {
+    "content-type": "application/octet-stream",
+    ...{ [INDEX_HEADER]: String(index), [TERM_HEADER]: String(term) },
+  };
+  const isWanted = exchange.begin({ ...headers, "cache-control": "no-store" });
+  if (isWanted) await sendPieces(exchange.response, image);
+  return { status: 200, headers, body: "" };
+}

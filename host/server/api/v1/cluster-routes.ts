@@ -1,0 +1,87 @@
+/**
+ * The whole cluster, as one node sees it. It asks every member for its status, so that a user needs to reach only one
+ * node.
+ */
+
+import type { Boards } from "../../cluster/boards.js";
+import { CLUSTER_PATH, type ClusterBody } from "../../cluster/cluster-body.js";
+import { type Forwarder, question } from "../../cluster/forwarder.js";
+import type { LeaderHistory } from "../../cluster/leader-history.js";
+import { type AdministeredNode, httpAddressOf } from "../../cluster/served-node.js";
+import type { Caller } from "../../net/caller.js";
+import { expectParameters } from "../../net/http/request-target.js";
+import { jsonAnswer } from "../../net/http/response.js";
+import type { Exchange, Route } from "../../net/http/route.js";
+import type { StatusBody } from "./node-routes.js";
+
+/** How long a member may take for its status, in ms: a user wants to see soon that it does not answer. */
+const PATIENCE_MS = 1000;
+
+interface ClusterRouteOptions {
+  readonly node: AdministeredNode;
+  readonly forwarder: Forwarder;
+  readonly boards: Boards | undefined;
+  readonly leaders: LeaderHistory;
+  /** The status of this node. */
+  readonly status: () => StatusBody;
+}
+
+/** A member's status as received; its reader validates it. */
+type Told = { readonly status: unknown; readonly problem: null } | { readonly status: null; readonly problem: string };
+
+type Body = Omit<ClusterBody, "members"> & {
+  readonly members: readonly (Omit<ClusterBody["members"][number], "status" | "problem"> & Told)[];
+};
+
+export function clusterRoute(options: ClusterRouteOptions): Route {
+  const look = async ({ caller, deadline, target }: Exchange) => {
+    expectParameters(target.query, []);
+    const own = options.status();
+    const patience = Math.min(PATIENCE_MS, deadline - performance.now());
+    const members = await Promise.all(
+      own.members.map(async ({ http, id, role, witness }) => {
+        const told = id === own.id ? { status: own, problem: null } : await ask(options, id, patience, caller);
+        return { id, role, witness, http, ...told };
+      }),
+    );
+    const { cluster, id: node, joint } = own;
+    return jsonAnswer(200, { cluster, node, joint, members, leaders: options.leaders.changes } satisfies Body);
+  };
+  return { name: "cluster", path: CLUSTER_PATH, access: "users", methods: { GET: look } };
+}
+
+async function ask(
+  { boards, forwarder, node }: ClusterRouteOptions,
+  id: number,
+  patience: number,
+  caller: Caller,
+): Promise<Told> {
+  const address = httpAddressOf(node, id);
+  if (address === undefined) return askBoard(boards, id, patience);
+  const request = question("/v1/status");
+  const outcome = await forwarder.send(address, request, patience, caller);
+  if (outcome.kind !== "answer") return { status: null, problem: "it does not answer" };
+  const { body, status: code } = outcome.response;
+  if (code !== 200) return { status: null, problem: `it answers ${code}` };
+  const status = parse(body.toString("utf8"));
+  if (status?.id === id) return { status, problem: null };
+  return { status: null, problem: status === null ? "it answers something else" : `node ${status.id} answers there` };
+}
+
+async function askBoard(boards: Boards | undefined, id: number, patience: number): Promise<Told> {
+  if (boards === undefined) return { status: null, problem: "its HTTP address is not known" };
+  try {
+    return { status: await boards.status(id, patience), problem: null };
+  } catch {
+    return { status: null, problem: "it does not answer" };
+  }
+}
+
+function parse(text: string): { readonly id?: unknown } | null {
+  try {
+    const value: unknown = JSON.parse(text);
+    return typeof value === "object" ? value : null;
+  } catch {
+    return null;
+  }
+}

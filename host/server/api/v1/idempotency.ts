@@ -1,0 +1,68 @@
+/**
+ * `Idempotency-Key`: a write that is sent again with the same key, to any node and under any leader, is applied once,
+ * and gets the first answer again. docs/adr/R20-client-request-semantics.md says what keys promise.
+ */
+
+import type { KvResult } from "../../../kv/machine.js";
+import type { KvStoreResult } from "../../../kv/store.js";
+import { encodeEnvelope, idempotencyKeyProblem } from "../../../session/envelope.js";
+import { IDEMPOTENCY_HEADER } from "../../cluster/forwarder.js";
+import { badRequest, KEYED_WAY_OUT, outcomeUnknown, Refusal } from "../../net/http/http-error.js";
+import type { Answer } from "../../net/http/response.js";
+import type { Exchange } from "../../net/http/route.js";
+
+/** "true" on an answer that was given before. */
+const REPLAYED_HEADER = "metalraft-replayed";
+/** Seconds after which there may be room for a new key again. */
+const RETRY_AFTER_SECONDS = 5;
+
+/** The idempotency key of a request; undefined if it has none. @throws {Refusal} if it is not a valid key */
+export function idempotencyKeyOf({ request }: Pick<Exchange, "request">): string | undefined {
+  const given = request.headers[IDEMPOTENCY_HEADER];
+  if (given === undefined) return undefined;
+  const key = Array.isArray(given) ? given.join(", ") : given;
+  const problem = idempotencyKeyProblem(key);
+  if (problem !== undefined) throw badRequest(`the header Idempotency-Key: ${problem}`);
+  return key;
+}
+
+/** Refuses a key where it would be ignored. */
+export function refuseIdempotencyKey(exchange: Pick<Exchange, "request">): void {
+  if (idempotencyKeyOf(exchange) === undefined) return;
+  throw badRequest(
+    "Idempotency-Key is for single keys without a lease, and for transactions of puts and deletes only: in a transaction, compare " +
+      "what must not be done twice",
+  );
+}
+
+/** A command in an envelope that has it applied once; `time` is log time in ms. */
+export function wrapOnce(command: Uint8Array, key: string, time: number): Uint8Array {
+  return encodeEnvelope({ kind: "keyed", time, key, command });
+}
+
+/**
+ * The answer to a command with a key.
+ * @param uncertain whether an earlier attempt may still apply it
+ * @param toAnswer makes the answer from the result
+ */
+export function onceAnswer(
+  { answer }: KvResult & { readonly kind: "session" },
+  uncertain: boolean,
+  toAnswer: (result: KvStoreResult) => Answer,
+): Answer {
+  if (answer.kind === "applied") {
+    const first = toAnswer(answer.result);
+    return answer.replayed ? { ...first, headers: { ...first.headers, [REPLAYED_HEADER]: "true" } } : first;
+  }
+  if (answer.kind !== "refused") throw new TypeError(`a command under a key came to "${answer.kind}"`);
+  switch (answer.refusal) {
+    case "key reused":
+      throw new Refusal(422, "key reused", answer.reason, true);
+    case "too many keys":
+      if (uncertain) throw outcomeUnknown(answer.reason, KEYED_WAY_OUT);
+      throw new Refusal(429, "busy", answer.reason, true, { "retry-after": String(RETRY_AFTER_SECONDS) });
+    default:
+      // This program encoded and applied it, so only a bug leads here.
+      throw new Refusal(500, "internal error", `${answer.refusal}: ${answer.reason}`, false);
+  }
+}

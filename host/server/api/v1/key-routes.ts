@@ -1,0 +1,135 @@
+/** The resources of the store: single keys, and transactions over several. Writes are in key-writes.ts. */
+
+import type { KvEntry, KvMachine } from "../../../kv/machine.js";
+import type { Permit } from "../../../kv/types.js";
+import { isWitness, keepsState } from "../../cluster/served-node.js";
+import { Refusal } from "../../net/http/http-error.js";
+import type { Exchange } from "../../net/http/request-context.js";
+import { ANY_LENGTH, type Consistency, consistencyOf, KEY_PREFIX, keyOf } from "../../net/http/request-target.js";
+import type { Answer } from "../../net/http/response.js";
+import type { Route } from "../../net/http/route.js";
+import { KeyWrites, type KeyWritesOptions, TRANSACTION_PATH } from "./key-writes.js";
+import type { LocalState } from "./local-state.js";
+import { conditionalRead, entityTag, MOD_INDEX_HEADER } from "./preconditions.js";
+import { permit, refuse } from "./store-refusal.js";
+
+/** The methods of the state machine that the routes call directly. */
+export type ReadableMachine = Pick<KvMachine, "get" | "size" | "logTime" | "space">;
+
+const NO_BYTES = new Uint8Array(0);
+
+interface KeyRoutesOptions extends KeyWritesOptions {
+  readonly local: LocalState;
+  readonly machine: ReadableMachine;
+}
+
+/** The routes of the store. */
+export function keyRoutes(options: KeyRoutesOptions): Route[] {
+  const reads = new KeyReads(options);
+  const writes = new KeyWrites(options);
+  return [
+    {
+      name: "kv",
+      access: "store",
+      path: KEY_PREFIX,
+      methods: {
+        GET: async (exchange) => conditionalRead(exchange, await reads.get(exchange)),
+        PUT: (exchange) => writes.put(exchange),
+        DELETE: (exchange) => writes.delete(exchange),
+      },
+      isConditional: true,
+    },
+    {
+      name: "txn",
+      path: TRANSACTION_PATH,
+      access: "store",
+      methods: { POST: (exchange) => writes.transact(exchange) },
+    },
+  ];
+}
+
+class KeyReads {
+  constructor(private readonly options: KeyRoutesOptions) {}
+
+  async get(exchange: Exchange): Promise<Answer> {
+    const key = keyOf(exchange.target.path, ANY_LENGTH);
+    const consistency = consistencyOf(exchange.target.query);
+    if (consistency === "local") {
+      await this.#admitReader(exchange, key);
+      return this.#local(key);
+    }
+    if (exchange.hasUnreadBody) await exchange.readBody({ what: "the body of a read", maxBytes: 0 });
+    return this.#read(exchange, key, consistency);
+  }
+
+  /**
+   * From this node's state machine as it is. The headers say how far it has applied, and how long ago the node heard
+   * from a leader.
+   */
+  #local(key: string): Answer {
+    if (isWitness(this.options.node)) {
+      const message = "this node is a witness, which has no state: ask another, or without consistency=local";
+      throw new Refusal(409, "no state", message, true);
+    }
+    const { local } = this.options;
+    const headers = local.headers();
+    const entry = this.#entry(key);
+    if (entry === undefined && local.isPartial) {
+      const message = "this node has not caught up with a leader since its start, and may lack the key: ask another";
+      throw new Refusal(503, "not ready", message, true, headers);
+    }
+    return valueAnswer(key, entry, headers);
+  }
+
+  /** From any node that has the state, once the leader has said how far it must have applied. */
+  async #read(exchange: Exchange, key: string, consistency: Exclude<Consistency, "local">): Promise<Answer> {
+    const { gateway, node } = this.options;
+    const kind = consistency === "lease" ? "lease" : "index";
+    const outcome = await gateway.run({
+      act: async () => {
+        if (!node.tryRead(kind)) await node.read(kind);
+        const permitted = this.#admitReader(exchange, key);
+        if (permitted instanceof Promise) await permitted;
+        return valueAnswer(key, this.#entry(key), this.#applied());
+      },
+      isDoneHere: () => keepsState(node),
+      effect: "none",
+      wayOut: "",
+      request: { method: exchange.method, target: exchange.url, body: NO_BYTES, idempotencyKey: undefined },
+      origin: exchange,
+    });
+    return outcome.kind === "forwarded" ? outcome.response : outcome.result;
+  }
+
+  /** @throws {Refusal} while the node loads a snapshot */
+  #entry(key: string): KvEntry | undefined {
+    try {
+      return this.options.machine.get(key);
+    } catch (error) {
+      return refuse(error);
+    }
+  }
+
+  /** At once, if possible. @throws {Refusal} when the client may not read the key */
+  #admitReader({ caller, deadline }: Exchange, key: string): Permit | Promise<Permit> | undefined {
+    const { store } = this.options;
+    if (store === undefined) return undefined;
+    return permit(store.access, () => [{ kind: "read", key: Buffer.from(key) }], { caller, deadline });
+  }
+
+  #applied(): Record<string, string> {
+    return { "metalraft-applied": String(this.options.node.status.applied) };
+  }
+}
+
+function valueAnswer(key: string, entry: KvEntry | undefined, headers: Readonly<Record<string, string>>): Answer {
+  if (entry === undefined) throw new Refusal(404, "not found", `there is no key ${JSON.stringify(key)}`, true, headers);
+  const index = String(entry.modIndex);
+  const own = {
+    "content-type": "application/octet-stream",
+    etag: entityTag(index),
+    [MOD_INDEX_HEADER]: index,
+    ...headers,
+  };
+  return { status: 200, headers: own, body: entry.value };
+}

@@ -1,0 +1,264 @@
+/**
+ * Writes of single keys, and transactions of puts and deletes. All take the same way (#run): the request becomes a
+ * command (put, delete, transact), the leader proposes it, and its result becomes the answer.
+ */
+
+import type { Need } from "../../../kv/auth/authorize.js";
+import {
+  encodeCommand,
+  encodeLimited,
+  isLater,
+  type KvCommand,
+  KvCommandError,
+  type KvCompare,
+  type KvOperation,
+} from "../../../kv/command.js";
+import { guarded } from "../../../kv/guard.js";
+import type { KvMachine, KvResult } from "../../../kv/machine.js";
+import type { KvStoreResult } from "../../../kv/store.js";
+import type { StoreService, TxnRequest } from "../../../kv/types.js";
+import { LogClock } from "../../../session/log-clock.js";
+import type { Boards } from "../../cluster/boards.js";
+import type { ForwardedRequest } from "../../cluster/forwarder.js";
+import type { Gateway } from "../../cluster/leader-router.js";
+import { keepsState, type ServedNode } from "../../cluster/served-node.js";
+import { badRequest, KEYED_WAY_OUT, Refusal, storeFull, tooLarge, WRITE_WAY_OUT } from "../../net/http/http-error.js";
+import { longJsonAnswer } from "../../net/http/long-answer.js";
+import type { Exchange } from "../../net/http/request-context.js";
+import { expectParameters, keyOf } from "../../net/http/request-target.js";
+import { type Answer, jsonAnswer, refusalAnswer } from "../../net/http/response.js";
+import { idempotencyKeyOf, onceAnswer, refuseIdempotencyKey, wrapOnce } from "./idempotency.js";
+import { comparisonsOf, entityTag, preconditionFailed } from "./preconditions.js";
+import { requestIn, resultJson, richTransaction } from "./rich-transaction.js";
+import { permit, toRefusal, withStore } from "./store-refusal.js";
+import { formatTransaction, hasLongKey, parseTransaction } from "./txn-json.js";
+
+export const TRANSACTION_PATH = "/v1/txn";
+/**
+ * Bytes of JSON that a transaction may have for each byte of its command: base64 takes four for three, and escapes
+ * and names take more. The limit of the command itself is exact.
+ */
+const JSON_BYTES_A_COMMAND_BYTE = 2;
+const NO_BYTES = new Uint8Array(0);
+
+export interface KeyWritesOptions {
+  readonly node: ServedNode<KvResult>;
+  readonly machine: Pick<KvMachine, "logTime" | "space">;
+  readonly gateway: Gateway;
+  /** Boards among the members. */
+  readonly boards: Boards | undefined;
+  /** For transactions that do more than put and delete; undefined if only those are possible. */
+  readonly store: StoreService | undefined;
+  /** The maximum size of the store in bytes: what the smallest member can hold. Undefined for no limit. */
+  readonly storeBytes: number | undefined;
+}
+
+export class KeyWrites {
+  readonly #clock: LogClock;
+
+  constructor(private readonly options: KeyWritesOptions) {
+    this.#clock = new LogClock(
+      () => options.machine.logTime,
+      () => performance.now(),
+    );
+  }
+
+  async put(exchange: Exchange): Promise<Answer> {
+    const key = keyOf(exchange.target.path);
+    expectParameters(exchange.target.query, []);
+    const compare = comparisonsOf(exchange, key);
+    const value = await exchange.readBody({ what: "the value", maxBytes: this.#maxValueBytes(exchange, key, compare) });
+    // Without `await`, passing the promise on takes three microtasks instead of one.
+    return await this.#write(exchange, { kind: "put", key, value }, compare, value);
+  }
+
+  async delete(exchange: Exchange): Promise<Answer> {
+    const key = keyOf(exchange.target.path);
+    expectParameters(exchange.target.query, []);
+    const body = await exchange.readBody({ what: "the body of a deletion", maxBytes: 0 });
+    return this.#write(exchange, { kind: "delete", key }, comparisonsOf(exchange, key), body);
+  }
+
+  async transact(exchange: Exchange): Promise<Answer> {
+    expectParameters(exchange.target.query, []);
+    const maxBytes = this.options.node.maxCommandBytes * JSON_BYTES_A_COMMAND_BYTE;
+    const body = await exchange.readBody({ what: "the transaction's JSON", maxBytes });
+    const { boards, store } = this.options;
+    const rich = store === undefined ? undefined : richTransaction(body);
+    if (store !== undefined && rich !== undefined) return transactRichly(store, rich, exchange);
+    const asked = parseTransaction(body);
+    if (store !== undefined && boards === undefined && hasLongKey(asked)) {
+      return transactRichly(store, requestIn(JSON.parse(body.toString())), exchange);
+    }
+    return this.#run(exchange, { kind: "txn", ...asked }, requestOf(exchange, body));
+  }
+
+  /** Writes a key; if there are preconditions, by a transaction that compares. */
+  #write(exchange: Exchange, operation: KvOperation, compare: readonly KvCompare[], body: Uint8Array): Promise<Answer> {
+    if (compare.length > 0) return this.#writeIf(exchange, operation, compare);
+    return this.#run(exchange, operation, requestOf(exchange, body));
+  }
+
+  async #writeIf(exchange: Exchange, operation: KvOperation, compare: readonly KvCompare[]): Promise<Answer> {
+    const asked = conditional(operation, compare);
+    const done = await this.#run(exchange, asked, {
+      // It is forwarded as a transaction, too: an older release would ignore the preconditions.
+      method: "POST",
+      target: TRANSACTION_PATH,
+      get body() {
+        return Buffer.from(formatTransaction(asked));
+      },
+      idempotencyKey: idempotencyKeyOf(exchange),
+    });
+    return done.status === 200 ? conditionalAnswer(operation, compare, done) : done;
+  }
+
+  /** Lets the leader propose the command, on whichever node that is, and answers with the result. */
+  async #run(exchange: Exchange, asked: KvCommand, request: ForwardedRequest): Promise<Answer> {
+    const { boards, gateway, node, storeBytes } = this.options;
+    const { idempotencyKey } = request;
+    this.#checkUnderstood(asked);
+    const problem = adds(asked) ? this.options.store?.spaceProblem() : undefined;
+    if (problem !== undefined) throw toRefusal(problem);
+    const command = this.#encode(asked, idempotencyKey);
+    const { maxCommandBytes } = node;
+    if (command.length > maxCommandBytes) throw tooLarge(`the command, of ${command.length} bytes,`, maxCommandBytes);
+    const isKeyed = idempotencyKey !== undefined;
+    const outcome = await gateway.run<KvResult>({
+      act: () => this.#propose(exchange, asked, command),
+      ask: boards === undefined ? undefined : (remaining) => boards.propose(command, asked, remaining),
+      isDoneHere: () => false,
+      effect: isKeyed ? "once" : "again",
+      wayOut: isKeyed ? KEYED_WAY_OUT : WRITE_WAY_OUT,
+      request,
+      origin: exchange,
+    });
+    if (outcome.kind === "forwarded") return outcome.response;
+    const { result, uncertain } = outcome;
+    if (result.kind !== "session") return resultAnswer(result, storeBytes);
+    return onceAnswer(result, uncertain, (first) => resultAnswer(first, storeBytes));
+  }
+
+  /** Puts a command into the log, on the leader, if the client may ask for it. */
+  async #propose({ caller, deadline }: Exchange, asked: KvCommand, command: Uint8Array): Promise<KvResult> {
+    const { node, store } = this.options;
+    if (store === undefined) return node.propose(command);
+    for (;;) {
+      const permitted = permit(store.access, () => needsOfCommand(asked), { caller, deadline });
+      const { revision } = permitted instanceof Promise ? await permitted : permitted;
+      const result = await node.propose(guarded(command, revision));
+      // Other rules apply by now: it is decided anew.
+      if (result.kind !== "outdated") return result;
+    }
+  }
+
+  /** The maximum length of a value, given the rest of its command. */
+  #maxValueBytes(exchange: Exchange, key: string, compare: readonly KvCompare[]): number {
+    const { maxCommandBytes } = this.options.node;
+    const sure = maxCommandBytes / 2;
+    // The exact limit matters only for a long one.
+    if (Number(exchange.header("content-length") ?? Number.NaN) <= sure) return sure;
+    const empty = { kind: "put", key, value: NO_BYTES } as const;
+    const asked = compare.length === 0 ? empty : conditional(empty, compare);
+    return maxCommandBytes - this.#encode(asked, idempotencyKeyOf(exchange)).length;
+  }
+
+  /**
+   * The command to propose. @throws {Refusal} if it breaks a limit of its own, such as that of a transaction's
+   * operations
+   */
+  #encode(asked: KvCommand, idempotencyKey: string | undefined): Uint8Array {
+    const { boards, storeBytes } = this.options;
+    if (boards !== undefined && idempotencyKey !== undefined) throw unkept();
+    try {
+      const command = storeBytes === undefined ? encodeCommand(asked) : encodeLimited(asked, storeBytes);
+      return idempotencyKey === undefined ? command : wrapOnce(command, idempotencyKey, this.#clock.now());
+    } catch (error) {
+      throw error instanceof KvCommandError ? badRequest(error.message) : error;
+    }
+  }
+
+  /** Members of the first release, and boards, would reject it. */
+  #checkUnderstood(asked: KvCommand): void {
+    if (!isLater(asked)) return;
+    const { boards, machine, node } = this.options;
+    const wayOut = "name one entity tag, or If-None-Match: *";
+    if (boards !== undefined) throw notUnderstood(`the boards of this cluster do not know this condition: ${wayOut}`);
+    if (keepsState(node) && !machine.space.counts) {
+      throw notUnderstood(`not all members understand this condition yet: upgrade those that lag, or ${wayOut}`);
+    }
+  }
+}
+
+async function transactRichly(store: StoreService, request: TxnRequest, exchange: Exchange): Promise<Answer> {
+  refuseIdempotencyKey(exchange);
+  const { caller, deadline, signal } = exchange;
+  const done = await withStore(() => store.txn(request, { caller, deadline, signal }));
+  return longJsonAnswer(resultJson(done, request, done.header.revision), exchange.response);
+}
+
+/** The original request, to be forwarded to another node. */
+function requestOf(exchange: Exchange, body: Uint8Array): ForwardedRequest {
+  return { method: exchange.method, target: exchange.url, body, idempotencyKey: idempotencyKeyOf(exchange) };
+}
+
+function conditional(operation: KvOperation, compare: readonly KvCompare[]) {
+  return { kind: "txn", compare, then: [operation] } as const;
+}
+
+function needsOfCommand(asked: KvCommand): Need[] {
+  if (asked.kind !== "txn") return [{ kind: asked.kind === "get" ? "read" : "write", key: Buffer.from(asked.key) }];
+  return [
+    ...asked.compare.map(({ key }): Need => ({ kind: "read", key: Buffer.from(key) })),
+    ...asked.then.flatMap(needsOfCommand),
+  ];
+}
+
+function adds(asked: KvCommand): boolean {
+  return asked.kind === "put" || (asked.kind === "txn" && asked.then.some(({ kind }) => kind === "put"));
+}
+
+/** Boards would have to store the answers, and have no room for them. */
+function unkept(): Refusal {
+  return notUnderstood("the boards of this cluster keep no idempotency keys: send the write without Idempotency-Key");
+}
+
+function notUnderstood(message: string): Refusal {
+  return new Refusal(501, "not implemented", message, true);
+}
+
+/** The answer to a command that was applied. */
+function resultAnswer(result: KvStoreResult, storeBytes = 0): Answer {
+  const { index } = result;
+  const headers = { "metalraft-index": String(index) };
+  switch (result.kind) {
+    case "put":
+      return jsonAnswer(200, { index }, { etag: entityTag(index), ...headers });
+    case "delete":
+      return jsonAnswer(200, { index, existed: result.existed }, headers);
+    case "txn":
+      return jsonAnswer(200, { index, succeeded: result.succeeded }, headers);
+    case "full":
+      throw storeFull(storeBytes);
+    case "rejected":
+      // This program encoded and applied it, so only a bug leads here; nothing changed.
+      throw new Refusal(500, "internal error", result.reason, true, headers);
+    default:
+      throw new TypeError(`a write came to "${result.kind}"`);
+  }
+}
+
+/** The answer to a write with preconditions, made from that to its transaction. */
+function conditionalAnswer(operation: KvOperation, compare: readonly KvCompare[], { body, headers }: Answer): Answer {
+  const { index, succeeded } = JSON.parse(Buffer.from(body).toString()) as { index: number; succeeded: boolean };
+  if (!succeeded) return refusalAnswer(preconditionFailed(headers));
+  if (operation.kind === "put") return jsonAnswer(200, { index }, { ...headers, etag: entityTag(index) });
+  return jsonAnswer(200, { index, ...existedBefore(compare) }, headers);
+}
+
+/** Whether the key existed, if a successful comparison shows that. */
+function existedBefore(compare: readonly KvCompare[]): { readonly existed?: boolean } {
+  if (compare.some(({ kind }) => kind === "absent")) return { existed: false };
+  const isThere = compare.some((one) => one.kind !== "modIndexNotIn" || one.modIndexes.includes(0));
+  return isThere ? { existed: true } : {};
+}

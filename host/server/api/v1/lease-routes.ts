@@ -1,0 +1,143 @@
+/**
+ * Keys that expire. `POST /v1/leases` with {"ttl": seconds} grants a lease. `PUT /v1/leases/<id>/<key>` sets a key
+ * that is deleted when the lease ends. `POST /v1/leases/<id>` renews the lease, `GET` shows it with its keys, and
+ * `DELETE` ends it.
+ */
+
+import * as v from "#included/valibot";
+import { reasonOf } from "../../../base/fs-errors.js";
+import { mapped } from "../../../base/lazy-array.js";
+import type { StoreService } from "../../../kv/types.js";
+import { badRequest, Refusal } from "../../net/http/http-error.js";
+import { problemIn } from "../../net/http/json-problem.js";
+import { longJsonAnswer } from "../../net/http/long-answer.js";
+import { expectParameters, KEY_PREFIX, keyOf } from "../../net/http/request-target.js";
+import { type Answer, jsonAnswer } from "../../net/http/response.js";
+import type { Exchange, Route } from "../../net/http/route.js";
+import { refuseIdempotencyKey } from "./idempotency.js";
+import { withStore } from "./store-refusal.js";
+
+const PREFIX = "/v1/leases/";
+/** The longest JSON of a request for a lease, in bytes. */
+const MAX_GRANT_BYTES = 1024;
+const grantSchema = v.strictObject({ ttl: v.pipe(v.number(), v.minValue(1, "a lease has at least 2 seconds")) });
+
+interface LeaseRoutesOptions {
+  readonly store: StoreService;
+  readonly maxCommandBytes: number;
+}
+
+export function leaseRoutes(options: LeaseRoutesOptions): Route[] {
+  return [
+    {
+      name: "leases",
+      access: "store",
+      path: "/v1/leases",
+      methods: { GET: (exchange) => list(options, exchange), POST: (exchange) => grant(options, exchange) },
+    },
+    {
+      name: "lease",
+      access: "store",
+      path: PREFIX,
+      methods: {
+        GET: (exchange) => show(options, exchange),
+        POST: (exchange) => keepAlive(options, exchange),
+        PUT: (exchange) => put(options, exchange),
+        DELETE: (exchange) => revoke(options, exchange),
+      },
+    },
+  ];
+}
+
+async function list({ store }: LeaseRoutesOptions, exchange: Exchange): Promise<Answer> {
+  const { caller, deadline, signal, target } = exchange;
+  expectParameters(target.query, []);
+  const { leases } = await withStore(() => store.leases({ caller, deadline, signal }));
+  return jsonWithList({}, "leases", mapped(leases, String), exchange);
+}
+
+async function grant({ store }: LeaseRoutesOptions, exchange: Exchange): Promise<Answer> {
+  expectParameters(exchange.target.query, []);
+  refuseIdempotencyKey(exchange);
+  const wanted = parseGrant(await exchange.readBody({ what: "the lease's JSON", maxBytes: MAX_GRANT_BYTES }));
+  const { caller, deadline, signal } = exchange;
+  const { id, ttl } = await withStore(() => store.leaseGrant(wanted, { caller, deadline, signal }));
+  return jsonAnswer(201, { id: String(id), ttl });
+}
+
+function parseGrant(body: Uint8Array): v.InferOutput<typeof grantSchema> {
+  let reason: string;
+  try {
+    const result = v.safeParse(grantSchema, JSON.parse(new TextDecoder().decode(body)));
+    if (result.success) return result.output;
+    reason = problemIn(result.issues[0]);
+  } catch (error) {
+    reason = reasonOf(error);
+  }
+  throw badRequest(`the body is not {"ttl": seconds}: ${reason}`);
+}
+
+async function show({ store }: LeaseRoutesOptions, exchange: Exchange): Promise<Answer> {
+  const { caller, deadline, signal, target } = exchange;
+  expectParameters(target.query, []);
+  const id = leaseOf(target.path);
+  const lease = await withStore(() => store.leaseTimeToLive(id, { caller, deadline, signal, keys: true }));
+  if (lease.ttl < 0) throw noLease(id);
+  const keys = mapped(lease.keys, (key) => Buffer.from(key).toString());
+  return jsonWithList({ id: String(id), ttl: Math.ceil(lease.ttl), granted: lease.grantedTtl }, "keys", keys, exchange);
+}
+
+/** An answer with some fields, and a list of any length after them. */
+function jsonWithList(fields: object, name: string, list: readonly string[], { response }: Exchange): Promise<Answer> {
+  function* texts(): Generator<string> {
+    yield JSON.stringify({ ...fields, [name]: [] }).slice(0, -"]}".length);
+    let before = "";
+    for (const item of list) {
+      yield before + JSON.stringify(item);
+      before = ",";
+    }
+    yield "]}";
+  }
+  return longJsonAnswer(texts(), response);
+}
+
+async function keepAlive(
+  { store }: LeaseRoutesOptions,
+  { caller, deadline, signal, target }: Exchange,
+): Promise<Answer> {
+  expectParameters(target.query, []);
+  const id = leaseOf(target.path);
+  const { ttl } = await withStore(() => store.leaseKeepAlive(id, { caller, deadline, signal }));
+  if (ttl === 0) throw noLease(id);
+  return jsonAnswer(200, { id: String(id), ttl });
+}
+
+async function revoke({ store }: LeaseRoutesOptions, { caller, deadline, signal, target }: Exchange): Promise<Answer> {
+  expectParameters(target.query, []);
+  const id = leaseOf(target.path);
+  const { header } = await withStore(() => store.leaseRevoke(id, { caller, deadline, signal }));
+  return jsonAnswer(200, { revision: header.revision });
+}
+
+async function put({ maxCommandBytes, store }: LeaseRoutesOptions, exchange: Exchange): Promise<Answer> {
+  const { caller, deadline, signal, target } = exchange;
+  expectParameters(target.query, []);
+  refuseIdempotencyKey(exchange);
+  const slash = target.path.indexOf("/", PREFIX.length);
+  if (slash < 0) throw badRequest(`a key is missing: PUT ${PREFIX}<id>/<key>`);
+  const lease = leaseOf(target.path.slice(0, slash));
+  const key = Buffer.from(keyOf(KEY_PREFIX + target.path.slice(slash + 1)));
+  const value = await exchange.readBody({ what: "the value", maxBytes: maxCommandBytes });
+  const { header } = await withStore(() => store.put({ key, value, lease }, { caller, deadline, signal }));
+  return jsonAnswer(200, { revision: header.revision });
+}
+
+function leaseOf(path: string): bigint {
+  const digits = path.slice(PREFIX.length);
+  if (/^-?\d{1,19}$/.test(digits)) return BigInt.asIntN(64, BigInt(digits));
+  throw badRequest(`${JSON.stringify(digits)} is not the id of a lease: POST /v1/leases gives one`);
+}
+
+function noLease(id: bigint): Refusal {
+  return new Refusal(404, "not found", `there is no lease ${id}, or no more`, true);
+}

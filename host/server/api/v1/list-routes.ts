@@ -1,0 +1,247 @@
+/**
+ * More than single keys: `GET /v1/keys` lists the keys with a prefix, `GET /v1/watch` reports their changes as they
+ * happen.
+ */
+
+import { NO_END, prefixEnd } from "../../../kv/key-range.js";
+import type { KeyRange, RangeResult, StoreService, WatchEvent, WatchMessage, WatchStream } from "../../../kv/types.js";
+import { joined, writePieces } from "../../net/backpressure.js";
+import { badRequest, Refusal, unavailable } from "../../net/http/http-error.js";
+import { longJsonAnswer } from "../../net/http/long-answer.js";
+import type { HttpResponse } from "../../net/http/message.js";
+import { ANY_LENGTH, CONSISTENCIES, expectParameters, keyProblem } from "../../net/http/request-target.js";
+import type { Answer } from "../../net/http/response.js";
+import type { Exchange, Route } from "../../net/http/route.js";
+import { entryTexts } from "./entry-json.js";
+import type { LocalState } from "./local-state.js";
+import { toRefusal, withStore } from "./store-refusal.js";
+
+const DEFAULT_LIMIT = 1000;
+const MAX_LIMIT = 10_000;
+/** Bytes of keys and values after which a page ends. */
+const PAGE_BYTES = 1 << 20;
+/** ms between two checks of a stream. */
+const CHECK_MS = 5000;
+/** After this many checks a stream sends its revision: proxies close silent connections. */
+const CHECKS_PER_SIGN = 3;
+/** After this many checks in a row without a leader, a stream ends, so that the client asks another node. */
+const CHECKS_WITHOUT_LEADER = 2;
+const STREAM_HEADERS = { "content-type": "text/event-stream; charset=utf-8", "cache-control": "no-store" };
+/** The parameters that select keys. */
+const RANGE = ["key", "prefix"];
+const FRESHNESS = { linearizable: "linearizable", lease: "lease", local: "serializable" } as const;
+
+export function listRoutes(store: StoreService, local: LocalState): Route[] {
+  return [
+    { name: "keys", path: "/v1/keys", access: "store", methods: { GET: (exchange) => list(store, local, exchange) } },
+    { name: "watch", path: "/v1/watch", access: "store", methods: { GET: (exchange) => watch(store, exchange) } },
+  ];
+}
+
+/** In the order of the keys' bytes; `after` is the last key of the previous page, `revision` that of the first page. */
+async function list(store: StoreService, local: LocalState, exchange: Exchange): Promise<Answer> {
+  const { caller, deadline, signal, target } = exchange;
+  const { query } = target;
+  expectParameters(query, [...RANGE, "after", "afterBase64", "limit", "revision", "consistency", "values"]);
+  const range = rangeOf(query);
+  const after = lastKeyOf(query);
+  if (after !== undefined && range.end === undefined)
+    throw badRequest("with key there is one key at most: leave out after");
+  const from = after === undefined ? range : { key: Buffer.concat([after, Buffer.of(0)]), end: range.end };
+  const consistency = choiceOf(query, "consistency", CONSISTENCIES, "linearizable");
+  const withValues = choiceOf(query, "values", ["true", "false"], "true") === "true";
+  const limit = numberOf(query, "limit", DEFAULT_LIMIT, MAX_LIMIT);
+  const request = { ...from, limit, revision: numberOf(query, "revision", 0), keysOnly: !withValues };
+  const options = { caller, deadline, signal, freshness: FRESHNESS[consistency] };
+  const isLocal = consistency === "local";
+  if (isLocal && local.isPartial) await withStore(() => store.ready(true, options));
+  const headers = isLocal ? local.headers() : {};
+  const { header, kvs, more } = await withStore(() => store.range(request, options));
+  const revision = request.revision === 0 ? header.revision : request.revision;
+  return longJsonAnswer(pageTexts(revision, { kvs, more }, withValues), exchange.response, headers);
+}
+
+/** The JSON of the keys that fit into one answer: at least one. */
+function* pageTexts(
+  revision: number,
+  { kvs, more }: Pick<RangeResult, "kvs" | "more">,
+  withValues: boolean,
+): Generator<string> {
+  let [count, bytes] = [0, 0];
+  yield `{"revision":${revision},"keys":[`;
+  for (const kv of kvs) {
+    bytes += kv.dataBytes;
+    if (count > 0 && bytes > PAGE_BYTES) break;
+    if (count++ > 0) yield ",";
+    yield* entryTexts(kv, withValues);
+  }
+  yield `],"more":${more || count < kvs.length}}`;
+}
+
+function lastKeyOf(query: URLSearchParams): Buffer | undefined {
+  const text = query.get("after");
+  const base64 = query.get("afterBase64");
+  if (text !== null && base64 !== null) throw badRequest("after and afterBase64 both name a key: give one of them");
+  if (text !== null) return Buffer.from(text);
+  return base64 === null ? undefined : bytesIn(base64);
+}
+
+/** In a query, a plus sign that is not percent-encoded stands for a space. @throws {Refusal} for what is no base64, of which Node would
+ * read a part */
+function bytesIn(base64: string): Buffer {
+  const bytes = Buffer.from(base64.replaceAll(" ", "+"), "base64");
+  if (bytes.toString("base64url") === base64.replace(/[ +]/g, "-").replaceAll("/", "_").replace(/=+$/, ""))
+    return bytes;
+  throw badRequest(`afterBase64=${JSON.stringify(base64)} is not base64: give the "keyBase64" of the last key`);
+}
+
+async function watch(store: StoreService, exchange: Exchange): Promise<Answer> {
+  const { query } = exchange.target;
+  expectParameters(query, [...RANGE, "since"]);
+  const since = sinceOf(exchange);
+  const range = rangeOf(query);
+  if (exchange.isHead) exchange.begin(STREAM_HEADERS);
+  else await follow(store, range, since, exchange);
+  return { status: 200, headers: {}, body: "" };
+}
+
+/**
+ * Sends server-sent events. Each "put" and "delete" contains the key as it is then, and has the revision as its id. A
+ * browser that reconnects sends the id of its last event, and misses nothing; "compacted" says that the events in
+ * between are gone. The stream starts with an id alone, and repeats that while there are no events, so that a client
+ * always knows where to continue.
+ */
+async function follow(store: StoreService, range: KeyRange, since: number, exchange: Exchange): Promise<void> {
+  const { caller, response, signal } = exchange;
+  await withStore(() => store.ready(true, exchange));
+  const stream = store.watch({ caller });
+  signal.addEventListener("abort", () => stream.close(), { once: true });
+  stream.create({ ...range, startRevision: since === 0 ? 0 : since + 1 });
+  const first = await stream.next();
+  if (first?.kind !== "created") {
+    stream.close();
+    throw unwatched(first);
+  }
+  const { revision } = first.header;
+  exchange.begin(STREAM_HEADERS);
+  response.write(`: from revision ${revision}\nid: ${since === 0 ? revision : since}\n\n`);
+  const latest = since <= revision ? since : await latestRevision(store, range, exchange);
+  if (latest !== undefined && since <= latest) {
+    await tellAll(stream, response, () => store.status().leader !== 0);
+  } else {
+    stream.close();
+    response.end(latest === undefined ? "" : compacted(latest));
+  }
+}
+
+/** The revision after which a watch begins; 0 for now. */
+function sinceOf(exchange: Exchange): number {
+  const last = exchange.header("last-event-id") ?? "";
+  if (last === "") return numberOf(exchange.target.query, "since", 0);
+  if (/^\d{1,15}$/.test(last)) return Number(last);
+  throw badRequest(`Last-Event-ID: ${last} is not the id of an event, which is a revision`);
+}
+
+/**
+ * That of the whole cluster, if this node learns it in time. Another node may be ahead of this one. But if nobody has the revision that
+ * a client has seen, the cluster was restored from a backup, and the client would wait for changes that have other numbers now.
+ */
+async function latestRevision(store: StoreService, { key }: KeyRange, exchange: Exchange): Promise<number | undefined> {
+  const { caller, deadline, signal } = exchange;
+  const read = store.range({ key, countOnly: true }, { caller, deadline, signal });
+  return read.then(
+    ({ header }) => header.revision,
+    () => undefined,
+  );
+}
+
+/** The refusal if a watch cannot start. */
+function unwatched(message: WatchMessage | undefined): Refusal {
+  if (message?.kind !== "canceled") return unavailable("shutting down", "this node is stopping: ask another one");
+  if (message.error !== undefined) return toRefusal(message.error);
+  const reason = message.reason ?? "nothing can be watched here";
+  return message.problem === "not capable" ? new Refusal(501, "not implemented", reason, true) : badRequest(reason);
+}
+
+async function tellAll(stream: WatchStream, response: HttpResponse, hasLeader: () => boolean): Promise<void> {
+  let checks = 0;
+  let missed = 0;
+  const timer = setInterval(() => {
+    missed = hasLeader() ? 0 : missed + 1;
+    if (missed === CHECKS_WITHOUT_LEADER) stream.close();
+    else if (++checks % CHECKS_PER_SIGN === 0) stream.requestProgress();
+  }, CHECK_MS);
+  try {
+    for (let message = await stream.next(); message !== undefined; message = await stream.next()) {
+      // For a slow reader, the store keeps the events until a compaction.
+      await writePieces(response, joined(textsOf(message)));
+      if (message.kind === "canceled") break;
+    }
+  } finally {
+    clearInterval(timer);
+    stream.close();
+    response.end();
+  }
+}
+
+function* textsOf(message: WatchMessage): Generator<string> {
+  if (message.kind === "events") yield* eventTexts(message.events);
+  else if (message.kind !== "canceled") yield `id: ${message.header.revision}\n\n`;
+  else if (message.error === undefined) yield compacted(message.compactRevision ?? 0);
+  else yield `event: forbidden\ndata: ${JSON.stringify({ message: message.error.message })}\n\n`;
+}
+
+/** Only the last event of a revision has an id: a client that reconnects after a part of it gets all of it again. */
+function* eventTexts(events: readonly WatchEvent[]): Generator<string> {
+  let last: WatchEvent | undefined;
+  for (const event of events) {
+    if (last !== undefined) yield* eventText(last, last.kv.modRevision !== event.kv.modRevision);
+    last = event;
+  }
+  if (last !== undefined) yield* eventText(last, true);
+}
+
+function* eventText({ kind, kv }: WatchEvent, hasId: boolean): Generator<string> {
+  const id = hasId ? `id: ${kv.modRevision}\n` : "";
+  yield `${id}event: ${kind}\ndata: `;
+  yield* entryTexts(kv, kind === "put");
+  yield "\n\n";
+}
+
+/** The client has to list the keys again. */
+function compacted(revision: number): string {
+  return `event: compacted\ndata: ${JSON.stringify({ revision })}\n\n`;
+}
+
+/** The selected keys: one, those with a prefix, or all. */
+function rangeOf(query: URLSearchParams): KeyRange {
+  const key = query.get("key");
+  if (key !== null) {
+    if (query.has("prefix")) throw badRequest("key and prefix are both given: give one of them");
+    const problem = keyProblem(key, ANY_LENGTH);
+    if (problem !== undefined) throw badRequest(problem);
+    return { key: Buffer.from(key) };
+  }
+  const prefix = Buffer.from(query.get("prefix") ?? "");
+  return prefix.length === 0 ? { key: NO_END, end: NO_END } : { key: prefix, end: prefixEnd(prefix) };
+}
+
+function numberOf(query: URLSearchParams, name: string, usual: number, most = Number.MAX_SAFE_INTEGER): number {
+  const text = query.get(name);
+  if (text === null) return usual;
+  const number = /^\d{1,15}$/.test(text) ? Number(text) : -1;
+  if (number >= 1 && number <= most) return number;
+  throw badRequest(`${name}=${JSON.stringify(text)} is not a whole number from 1 to ${most}`);
+}
+
+function choiceOf<Choice extends string>(
+  query: URLSearchParams,
+  name: string,
+  known: readonly Choice[],
+  usual: Choice,
+): Choice {
+  const asked = query.get(name) ?? usual;
+  const found = known.find((one) => one === asked);
+  if (found !== undefined) return found;
+  throw badRequest(`${name}=${JSON.stringify(asked)} is not known: use ${known.join(", ")}`);
+}

@@ -1,0 +1,37 @@
+/** The state of this node, for reads that ask no other one (`consistency=local`). */
+
+import type { KvResult } from "../../../kv/machine.js";
+import type { StoreService } from "../../../kv/types.js";
+import type { Boards } from "../../cluster/boards.js";
+import type { ServedNode } from "../../cluster/served-node.js";
+
+interface LocalStateOptions {
+  readonly node: Pick<ServedNode<KvResult>, "staleness" | "status">;
+  readonly boards: Boards | undefined;
+  readonly store: StoreService | undefined;
+}
+
+export class LocalState {
+  constructor(private readonly options: LocalStateOptions) {}
+
+  /** Whether keys may be missing that were there before: since its start, the node has not caught up with a leader. */
+  get isPartial(): boolean {
+    const { boards, store } = this.options;
+    return boards === undefined && store?.isReady === false;
+  }
+
+  /** How far the node has applied, and how long ago it heard from a leader. Ask before you read. */
+  headers(): Record<string, string> {
+    const { node } = this.options;
+    const { applied, commit, leader, role, term } = node.status;
+    const staleness = node.staleness();
+    return {
+      "metalraft-applied": String(applied),
+      "metalraft-commit": String(commit),
+      "metalraft-staleness": Number.isFinite(staleness) ? String(Math.ceil(staleness)) : "unknown",
+      "metalraft-term": String(term),
+      "metalraft-role": role,
+      "metalraft-leader": String(leader),
+    };
+  }
+}

@@ -1,0 +1,148 @@
+/**
+ * What a node reports about itself: its status, its metrics, whether it is alive and whether it is ready. These
+ * requests are never forwarded.
+ */
+
+import { MemberRole } from "../../../core/abi.js";
+import { RaftError } from "../../../node/errors.js";
+import type { NodeStatus } from "../../../node/raft-node.js";
+import type { WalStats } from "../../../storage/wal/wal.js";
+import type { TransportStats } from "../../../transport/stats.js";
+import { formatCluster } from "../../../transport/tcp/hello.js";
+import type { MemberBody } from "../../cluster/admin-body.js";
+import { membersBody } from "../../cluster/admin-members.js";
+import { type Boards, SilentBoardError } from "../../cluster/boards.js";
+import { type AdministeredNode, isWitness } from "../../cluster/served-node.js";
+import { Refusal } from "../../net/http/http-error.js";
+import { expectParameters, memberId } from "../../net/http/request-target.js";
+import { type Answer, jsonAnswer, textAnswer } from "../../net/http/response.js";
+import type { Exchange, Handler, Route } from "../../net/http/route.js";
+import type { Metrics } from "../../observe/metrics.js";
+import type { LocalState } from "./local-state.js";
+
+/** How many committed entries a ready node may still have to apply: this takes it a moment. */
+const MAX_READY_LAG = 1024;
+
+/** The sources of the numbers. */
+export interface NodeSources {
+  status(): NodeStatus;
+  transport(): TransportStats;
+  storage(): WalStats;
+}
+
+interface NodeRoutesOptions extends NodeSources {
+  /** Number of keys in the state machine. */
+  readonly keys: () => number;
+  readonly node: AdministeredNode;
+  readonly cluster: bigint;
+  readonly metrics: Metrics;
+  /** Boards among the members. */
+  readonly boards: Boards | undefined;
+  readonly local: Pick<LocalState, "isPartial">;
+}
+
+const BOARD_PREFIX = "/v1/boards/";
+/** What probes made for etcd may ask for: the checks one by one, and to leave some out. Here is only one. */
+const PROBE_PARAMETERS = ["verbose", "exclude"];
+
+/** The answer to `GET /v1/status`. */
+export interface StatusBody extends NodeStatus {
+  /** 16 hexadecimal digits after 0x. */
+  readonly cluster: string;
+  /** The members known to this node. */
+  readonly members: readonly MemberBody[];
+  /** Number of keys in this node's state machine. */
+  readonly keys: number;
+  readonly transport: TransportStats;
+  readonly storage: WalStats;
+}
+
+export function nodeRoutes(options: NodeRoutesOptions): Route[] {
+  const { boards, metrics } = options;
+  return [
+    ...(boards === undefined ? [] : [boardRoute(boards)]),
+    {
+      name: "status",
+      path: "/v1/status",
+      access: "users",
+      methods: { GET: plain(() => jsonAnswer(200, statusBody(options))) },
+    },
+    {
+      name: "metrics",
+      path: "/metrics",
+      access: "users",
+      methods: { GET: plain(async () => textAnswer(200, await metrics.text(), metrics.contentType)) },
+    },
+    { name: "healthz", path: "/healthz", access: "everybody", methods: { GET: plain(() => textAnswer(200, "ok\n")) } },
+    {
+      name: "readyz",
+      path: "/readyz",
+      access: "everybody",
+      methods: { GET: probe((isVerbose) => readiness(options, isVerbose)) },
+    },
+    {
+      name: "livez",
+      path: "/livez",
+      access: "everybody",
+      methods: { GET: probe((isVerbose) => textAnswer(200, isVerbose ? "[+]process ok\nok\n" : "ok\n")) },
+    },
+  ];
+}
+
+/** The status of a board, which has no HTTP service itself. */
+function boardRoute(boards: Boards): Route {
+  const ask = async ({ deadline, target }: Exchange): Promise<Answer> => {
+    expectParameters(target.query, []);
+    const id = memberId(target.path.slice(BOARD_PREFIX.length));
+    try {
+      return jsonAnswer(200, await boards.status(id, deadline - performance.now()));
+    } catch (error) {
+      if (!(error instanceof RaftError)) throw error;
+      const message = error instanceof SilentBoardError ? `node ${id} answers no request over UDP` : error.message;
+      throw new Refusal(504, "unreachable board", message, true);
+    }
+  };
+  return { name: "board", path: BOARD_PREFIX, access: "users", methods: { GET: ask } };
+}
+
+/** A handler of a resource without parameters. */
+function plain(answer: () => Promise<Answer> | Answer): Handler {
+  return ({ target }) => {
+    expectParameters(target.query, []);
+    return answer();
+  };
+}
+
+function probe(answer: (isVerbose: boolean) => Answer): Handler {
+  return ({ target: { query } }) => {
+    expectParameters(query, PROBE_PARAMETERS);
+    return answer(query.has("verbose"));
+  };
+}
+
+export function statusBody({ cluster, keys, node, status, storage, transport }: NodeRoutesOptions): StatusBody {
+  return {
+    ...status(),
+    cluster: formatCluster(cluster),
+    members: membersBody(node).members,
+    keys: keys(),
+    transport: transport(),
+    storage: storage(),
+  };
+}
+
+/**
+ * Ready: the disk accepts writes, and the node knows a leader, has caught up with it since its start, and has applied nearly everything
+ * that it knows to be committed. A future voter is one by then: whoever replaces nodes one after the other waits until each is ready, and
+ * the cluster has to bear the loss of the next.
+ */
+function readiness({ local, node, status }: NodeRoutesOptions, isVerbose: boolean): Answer {
+  const { applied, commit, diskHangs, leader } = status();
+  if (diskHangs) return textAnswer(503, "the disk hangs: nothing that is written becomes durable\n");
+  if (leader === 0) return textAnswer(503, "no leader is known\n");
+  if (local.isPartial && !isWitness(node)) return textAnswer(503, "this node is still catching up with the leader\n");
+  if ((node.roles() & MemberRole.PROMOTE) !== 0) return textAnswer(503, "this node is no voter yet\n");
+  const lag = commit - applied;
+  if (lag > MAX_READY_LAG) return textAnswer(503, `${lag} committed entries are still to be applied\n`);
+  return textAnswer(200, isVerbose ? "[+]ready ok\nok\n" : "ready\n");
+}

@@ -1,0 +1,86 @@
+/**
+ * The explorer's page: a few files, kept in memory from the first request on, so that a page and the files that it
+ * loads are always from the same build.
+ */
+
+import { readdirSync, readFileSync } from "node:fs";
+import { extname } from "node:path";
+import { fileURLToPath } from "node:url";
+
+/** Seen from host/server/api/v1/ of the sources, and from dist/host/server/api/v1/ of the package. */
+const PLACES = ["../../../../build/explorer/", "../../../../../build/explorer/"];
+const INDEX = "index.html";
+
+const TYPES: Readonly<Record<string, string>> = {
+  ".html": "text/html; charset=utf-8",
+  ".js": "text/javascript; charset=utf-8",
+  ".css": "text/css; charset=utf-8",
+  ".wasm": "application/wasm",
+  ".svg": "image/svg+xml",
+};
+
+/**
+ * What the page may do, whatever the keys or traces that it shows contain: run its own code, and connect to its own
+ * server.
+ */
+const POLICY = [
+  "default-src 'none'",
+  "script-src 'self' 'wasm-unsafe-eval'",
+  "worker-src 'self'",
+  "style-src 'self'",
+  "img-src 'self' data:",
+  "connect-src 'self'",
+  "base-uri 'none'",
+  "form-action 'none'",
+  "frame-ancestors 'none'",
+].join("; ");
+
+export interface PageFile {
+  readonly headers: Readonly<Record<string, string>>;
+  readonly body: Uint8Array;
+}
+
+export class PageFiles {
+  readonly #files = new Map<string, PageFile>();
+
+  /** @param folders where the page may be; the first one that has files counts */
+  constructor(private readonly folders: readonly URL[] = PLACES.map((place) => new URL(place, import.meta.url))) {}
+
+  /** A file by its path, "/" for the page itself; undefined if there is none. */
+  get(path: string): PageFile | undefined {
+    if (this.#files.size === 0) this.#read();
+    return this.#files.get(path === "/" ? `/${INDEX}` : path);
+  }
+
+  /** Whether the page was built. */
+  get isBuilt(): boolean {
+    return this.get("/") !== undefined;
+  }
+
+  #read(): void {
+    for (const folder of this.folders) {
+      for (const name of filesOf(folder)) {
+        const path = name.replaceAll("\\", "/");
+        const type = TYPES[extname(path)];
+        if (type === undefined) continue;
+        // Only the page itself has the same name in every build.
+        const caching = path === INDEX ? "no-cache" : "public, max-age=31536000, immutable";
+        const headers = { "content-type": type, "cache-control": caching, "x-content-type-options": "nosniff" };
+        this.#files.set(`/${path}`, {
+          headers: path === INDEX ? { ...headers, "content-security-policy": POLICY } : headers,
+          body: readFileSync(new URL(path, folder)),
+        });
+      }
+      if (this.#files.size > 0) return;
+    }
+  }
+}
+
+function filesOf(folder: URL): string[] {
+  try {
+    return readdirSync(fileURLToPath(folder), { recursive: true, encoding: "utf8" });
+  } catch (error) {
+    if (error instanceof Error && "code" in error && error.code === "ENOENT") return [];
+    throw error;
+  }
+}

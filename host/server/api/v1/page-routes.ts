@@ -1,0 +1,33 @@
+/** The explorer's page, at `/`. */
+
+import { Refusal } from "../../net/http/http-error.js";
+import { type Answer, textAnswer } from "../../net/http/response.js";
+import type { Exchange, Route } from "../../net/http/route.js";
+import { PageFiles } from "./page-files.js";
+
+const NOT_BUILT = `The explorer is not built. In a clone of the project:
+
+  npm run explorer
+
+and load this page again. Everything else here works without it.
+`;
+/** Tells the page that a node serves it, so there is a running cluster to show. */
+const MARK = '<meta name="metalraft-node" content="yes" />';
+
+export function pageRoutes(files = new PageFiles()): Route[] {
+  const page = (): Answer => {
+    const file = files.get("/");
+    if (file === undefined) return textAnswer(404, NOT_BUILT);
+    const text = Buffer.from(file.body).toString("utf8");
+    return { status: 200, headers: file.headers, body: text.replace("</head>", `${MARK}</head>`) };
+  };
+  const part = ({ target }: Exchange): Answer => {
+    const file = files.get(target.path);
+    if (file === undefined) throw new Refusal(404, "not found", "the page has no such file: load it again", true);
+    return { status: 200, ...file };
+  };
+  return [
+    { name: "page", path: "/", access: "everybody", methods: { GET: page } },
+    { name: "page", path: "/assets/", access: "everybody", methods: { GET: part } },
+  ];
+}

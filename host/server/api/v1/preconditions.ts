@@ -1,0 +1,84 @@
+/**
+ * `If-Match` and `If-None-Match` (RFC 9110, 13.1). A key's entity tag is the index of the log entry that last set it,
+ * in quotes.
+ *
+ * For a write they become comparisons in its command. So the replicated store decides, and nothing can change between
+ * the comparison and the write.
+ */
+
+import type { KvCompare } from "../../../kv/command.js";
+import { badRequest, Refusal } from "../../net/http/http-error.js";
+import type { Exchange } from "../../net/http/request-context.js";
+import { type Answer, refusalAnswer } from "../../net/http/response.js";
+
+/** The index in an answer that identifies the value. */
+export const MOD_INDEX_HEADER = "metalraft-mod-index";
+const LIST = /^(?:[ \t]*(?:W\/)?"[\x21\x23-\x7e\x80-\xff]*"[ \t]*(?:,|$))+$/;
+const TAGS = /(W\/)?"([^"]*)"/g;
+
+export function entityTag(modIndex: number | string): string {
+  return `"${modIndex}"`;
+}
+
+/** The values that a header names: any, or those that these entries set. */
+type Tags = "any" | readonly number[];
+
+/** Ignores tags that no key can have, and weak ones where only strong ones count. */
+function tagsOf(exchange: Pick<Exchange, "header">, name: string, counts: "strong" | "weak"): Tags | undefined {
+  const text = exchange.header(name)?.trim();
+  if (text === undefined) return undefined;
+  if (text === "*") return "any";
+  if (!LIST.test(text))
+    throw badRequest(`${name} is ${text}: give *, or entity tags in double quotes, as ETag has them`);
+  return [...text.matchAll(TAGS)]
+    .filter(([, weak, tag = ""]) => /^[1-9]\d{0,15}$/.test(tag) && (counts === "weak" || weak === undefined))
+    .map(([, , tag]) => Number(tag))
+    .filter((index) => Number.isSafeInteger(index));
+}
+
+/** What a write requires of its key. @throws {Refusal} if no key could meet it, or the header is malformed */
+export function comparisonsOf(exchange: Pick<Exchange, "header">, key: string): KvCompare[] {
+  const match = tagsOf(exchange, "if-match", "strong");
+  const noneMatch = tagsOf(exchange, "if-none-match", "weak");
+  if (match?.length === 0) throw preconditionFailed();
+  const compare: KvCompare[] = [];
+  if (match === "any") compare.push({ kind: "modIndexNotIn", key, modIndexes: [0] });
+  else if (match !== undefined) compare.push(isOneOf(key, match));
+  if (noneMatch === "any") compare.push({ kind: "absent", key });
+  else if (noneMatch !== undefined && noneMatch.length > 0) {
+    compare.push({ kind: "modIndexNotIn", key, modIndexes: noneMatch });
+  }
+  return compare;
+}
+
+/** Every release and every board can compare with one tag. */
+function isOneOf(key: string, modIndexes: readonly number[]): KvCompare {
+  const [modIndex = 0] = modIndexes;
+  return modIndexes.length === 1 ? { kind: "modIndex", key, modIndex } : { kind: "modIndexIn", key, modIndexes };
+}
+
+/** The answer to a read, given its preconditions. */
+export function conditionalRead(exchange: Exchange, answer: Answer): Answer {
+  const modIndex = answer.headers[MOD_INDEX_HEADER];
+  if (answer.status !== 200 || modIndex === undefined) return answer;
+  const names = (tags: Tags) => tags === "any" || tags.includes(Number(modIndex));
+  const match = tagsOf(exchange, "if-match", "strong");
+  if (match !== undefined && !names(match)) return refusalAnswer(preconditionFailed());
+  const noneMatch = tagsOf(exchange, "if-none-match", "weak");
+  if (noneMatch === undefined || !names(noneMatch)) return answer;
+  const { "content-type": type, ...headers } = answer.headers;
+  return { status: 304, headers, body: "" };
+}
+
+/** 412: nothing changed. */
+export function preconditionFailed(headers: Readonly<Record<string, string>> = {}): Refusal {
+  const message = "the key is not as If-Match or If-None-Match asks: read it again, and decide anew";
+  return new Refusal(412, "precondition failed", message, true, headers);
+}
+
+/** Refuses a write whose preconditions would be ignored. */
+export function refusePreconditions(exchange: Exchange): void {
+  const name = ["if-match", "if-none-match"].find((one) => exchange.header(one) !== undefined);
+  if (name === undefined) return;
+  throw badRequest(`${name} applies to /v1/kv/<key> only: compare in a transaction (POST /v1/txn) in place of it`);
+}

@@ -1,0 +1,72 @@
+/**
+ * Lets requests pass, or refuses them, by the rules that this node has (auth/decision.ts). Another node may have newer ones: before
+ * anybody is refused, this node learns of all that was answered so far. Somebody who was just granted something is never turned away.
+ */
+
+import type { Rules } from "../../kv/auth/auth-store.js";
+import { type Need, problemOf } from "../../kv/auth/authorize.js";
+import { StoreError } from "../../kv/errors.js";
+import type { AccessControl, CallOptions, Permit } from "../../kv/types.js";
+import type { Identities } from "./authenticator.js";
+import type { UnknownRules } from "./unknown-rules.js";
+
+export interface AccessOptions {
+  /** The rules that this node has. */
+  readonly rules: () => Rules;
+  /** Resolves when they are as new as any that somebody was told of before. */
+  readonly refresh: (options: CallOptions) => Promise<unknown>;
+  readonly identities: Identities;
+  /** Decides while this node may not know the rules. */
+  readonly unknownRules?: Pick<UnknownRules, "allow" | "isDoubtful"> | undefined;
+}
+
+/** Where there are no users: what lasts ends when there are some, and clients then log in. */
+const LOG_IN = new StoreError("ErrInvalidAuthToken", "this cluster has users by now: log in");
+const OPEN: Permit = { revision: 0, identity: { kind: "stranger", problem: LOG_IN } };
+
+export class Access implements AccessControl {
+  constructor(private readonly options: AccessOptions) {}
+
+  allow(needs: () => readonly Need[], options: CallOptions): Permit | Promise<Permit> {
+    const rules = this.options.rules();
+    if (!rules.isEnabled) return this.#allowWithoutUsers(needs, options);
+    const identity = this.options.identities.identify(options.caller ?? {}, rules);
+    const isKnown = !(identity instanceof Promise);
+    if (isKnown && problemOf(rules, identity, needs()) === undefined) return { revision: rules.revision, identity };
+    return this.#allowLater(needs, options);
+  }
+
+  #allowWithoutUsers(needs: () => readonly Need[], options: CallOptions): Permit | Promise<Permit> {
+    const { rules, unknownRules } = this.options;
+    const isOwn = options.caller?.certified?.kind === "node";
+    if (isOwn || unknownRules?.isDoubtful !== true) return openTo(options);
+    // By then this node may have learned of users.
+    const decided = unknownRules.allow(needs(), options);
+    return decided.then(() => (rules().isEnabled ? this.allow(needs, options) : openTo(options)));
+  }
+
+  /** Why somebody who was allowed something may no longer do it; undefined if they may. */
+  objection({ identity }: Permit, need: Need): StoreError | undefined {
+    return problemOf(this.options.rules(), identity, [need]);
+  }
+
+  async #allowLater(needs: () => readonly Need[], options: CallOptions): Promise<Permit> {
+    const { identities, refresh, rules } = this.options;
+    for (let isFresh = false; ; isFresh = true) {
+      const before = rules();
+      const identity = await identities.identify(options.caller ?? {}, before);
+      const present = rules();
+      const problem = problemOf(present, identity, needs());
+      if (problem === undefined) return present.isEnabled ? { revision: present.revision, identity } : openTo(options);
+      if (isFresh) throw problem;
+      await refresh(options);
+      if (rules() === before) throw problem;
+    }
+  }
+}
+
+/** A certificate is as good when there are users. */
+function openTo({ caller }: CallOptions): Permit {
+  const certified = caller?.certified;
+  return certified === undefined ? OPEN : { revision: 0, identity: certified };
+}

@@ -1,0 +1,88 @@
+/** Users and roles: see {@link UserService}. */
+
+import { randomBytes } from "node:crypto";
+import { type Rules, type RulesChange, userOf } from "../../kv/auth/auth-store.js";
+import { StoreError } from "../../kv/errors.js";
+import type { StoreRequest } from "../../kv/request.js";
+import type { AccessControl, CallOptions, Header, UserOrder, UserService } from "../../kv/types.js";
+import type { Passwords } from "../auth/passwords.js";
+import { tokenOf } from "../auth/tokens.js";
+import type { Identities } from "./authenticator.js";
+import { ROOT_ROLE } from "./required-permissions.js";
+
+const SECRET_BYTES = 32;
+/** Longest name of a user or a role, and longest password, in characters. */
+const MAX_NAME_LENGTH = 256;
+const MAX_PASSWORD_LENGTH = 1024;
+
+export interface UsersOptions {
+  readonly access: AccessControl;
+  readonly identities: Identities;
+  readonly passwords: Passwords;
+  readonly present: () => Rules;
+  /** Resolves when the rules here are as new as any that somebody was told of before. */
+  readonly refresh: (options: CallOptions) => Promise<unknown>;
+  /** Has a request applied. */
+  readonly submit: (request: StoreRequest, options: CallOptions) => Promise<unknown>;
+  readonly header: () => Header;
+}
+
+export class Users implements UserService {
+  constructor(private readonly options: UsersOptions) {}
+
+  async change(order: UserOrder, options: CallOptions = {}): Promise<{ readonly header: Header }> {
+    const { access, header, submit } = this.options;
+    checkOrder(order);
+    // Nobody else has this node do the work of hashing a password.
+    await access.allow(() => [ROOT_ROLE], options);
+    const change = await this.#settled(order);
+    // A password may take long on a busy machine. The time for the change itself begins after that.
+    await submit({ kind: "rules", change }, { ...options, deadline: undefined });
+    return { header: header() };
+  }
+
+  async rules(
+    need: Parameters<UserService["rules"]>[0],
+    options: CallOptions = {},
+  ): Promise<{ readonly header: Header; readonly rules: Rules }> {
+    const { access, header, present, refresh } = this.options;
+    await refresh(options);
+    await access.allow(() => [need], options);
+    return { header: header(), rules: present() };
+  }
+
+  async logIn(
+    name: string,
+    password: string,
+    options: CallOptions = {},
+  ): Promise<{ readonly header: Header; readonly token: string }> {
+    const { header, identities, present, refresh } = this.options;
+    await refresh(options);
+    const rules = present();
+    if (!rules.isEnabled) throw new StoreError("ErrAuthNotEnabled", "nobody has to log in: this cluster has no users");
+    const identity = await identities.logIn({ name, password }, options.caller?.address, rules);
+    if (identity.kind === "stranger") throw identity.problem;
+    return { header: header(), token: tokenOf(rules, userOf(rules, name)) };
+  }
+
+  /** The change with all that is random or costs time: members only copy it. */
+  async #settled(order: UserOrder): Promise<RulesChange> {
+    if (order.kind === "enable") return { kind: "enable", secret: randomBytes(SECRET_BYTES) };
+    if (!("password" in order)) return order;
+    const { kind, password, user } = order;
+    return { kind, user, password: password === undefined ? "" : await this.options.passwords.hash(password) };
+  }
+}
+
+/** @throws {StoreError} for what would be stored and never work */
+function checkOrder(order: UserOrder): void {
+  const names = ["user" in order ? order.user : "", "role" in order ? order.role : ""];
+  if (names.some((name) => name.length > MAX_NAME_LENGTH)) {
+    throw new StoreError("ErrInvalidAuthMgmt", `a name has more than ${MAX_NAME_LENGTH} characters`);
+  }
+  const password = "password" in order ? order.password : undefined;
+  if (password === "") throw new StoreError("ErrInvalidAuthMgmt", "the password is empty: anyone would guess it");
+  if (password !== undefined && password.length > MAX_PASSWORD_LENGTH) {
+    throw new StoreError("ErrInvalidAuthMgmt", `the password has more than ${MAX_PASSWORD_LENGTH} characters`);
+  }
+}

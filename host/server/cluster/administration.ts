@@ -1,0 +1,139 @@
+/**
+ * Changes of members and transfers of leadership, for every protocol. The leader carries them out, whichever node
+ * gets the request.
+ */
+
+import {
+  BadChangeError,
+  BadConfigurationError,
+  ChangePendingError,
+  NoQuorumError,
+  NotCaughtUpError,
+  NoVoterError,
+  type RaftError,
+  SnapshotError,
+  TransferFailedError,
+  UnknownNodeError,
+} from "../../node/errors.js";
+import { planChange } from "../../node/membership/change-plan.js";
+import { Refusal, type RefusalName } from "../net/http/http-error.js";
+import { type ChangedBody, MEMBERS_PATH, type MembersBody, type TransferredBody } from "./admin-body.js";
+import { type Edited, membersBody } from "./admin-members.js";
+import type { Boards } from "./boards.js";
+import type { ForwardedRequest } from "./forwarder.js";
+import type { Gateway, Origin, Outcome } from "./leader-router.js";
+import type { AdministeredNode } from "./served-node.js";
+
+const WAY_OUT = `GET ${MEMBERS_PATH} tells`;
+
+export interface AdministrationOptions {
+  readonly node: AdministeredNode;
+  readonly gateway: Gateway;
+  /** Boards among the members. */
+  readonly boards: Boards | undefined;
+  /** Rejects with a {@link Refusal} if one of these nodes does not understand what the log has already. */
+  readonly expectCapable?: ((newcomers: Rows) => Promise<void>) | undefined;
+}
+
+type Rows = ReturnType<AdministeredNode["configuration"]>["members"];
+
+/** The request in the form in which it is forwarded to another node, and its sender. */
+export interface Asked {
+  readonly request: ForwardedRequest;
+  readonly origin: Origin;
+}
+
+/** The members after the change. */
+export type Edit = (members: Rows) => Edited;
+
+/** Each method throws a {@link Refusal} if the change was not made, or its outcome is unknown. */
+export class Administration {
+  constructor(private readonly options: AdministrationOptions) {}
+
+  /** The members according to the leader. */
+  members(asked: Asked): Promise<Outcome<MembersBody>> {
+    const { node } = this.options;
+    const act = async () => membersBody(node);
+    return this.#lead(asked, "none", act, async () => {
+      await node.read("index");
+      return act();
+    });
+  }
+
+  /** It can be repeated: if the members are already as requested, nothing changes. */
+  change(asked: Asked, edit: Edit, force = false): Promise<Outcome<ChangedBody>> {
+    const { expectCapable, node } = this.options;
+    const change = (submit: (target: NonNullable<Edited>) => Promise<void>) => async (): Promise<ChangedBody> => {
+      const { joint, members, pending } = node.configuration();
+      // An uncommitted change may still be undone. So nothing can be said of it, and no other change may follow it.
+      if (joint || pending) throw new ChangePendingError();
+      const edited = edit(members);
+      if (edited !== undefined) {
+        await expectCapable?.(edited.filter(({ id }) => members.every((member) => member.id !== id)));
+        await submit(edited);
+      }
+      return { index: node.configuration().index };
+    };
+    const act = (timeout: number) => refusing(change((target) => node.reconfigure(target, { timeout, force })));
+    return this.#lead(asked, "once", act, async (timeout, boards) => {
+      const deadline = performance.now() + timeout;
+      // From then on, this node's configuration is as new as the leader's committed one.
+      await node.read("index");
+      return refusing(change((target) => this.#askChange(target, boards, deadline - performance.now())));
+    });
+  }
+
+  /** Transfers the leadership to a node; to the best one if none is named. */
+  transfer(asked: Asked, to: number | undefined): Promise<Outcome<TransferredBody>> {
+    const { node } = this.options;
+    const act = async () => {
+      const leader = to === node.status.id ? to : await refusing(() => node.transfer(to));
+      return { leader, term: node.status.term };
+    };
+    return this.#lead(asked, "again", act, (remaining, boards) => refusing(() => boards.transfer(to ?? 0, remaining)));
+  }
+
+  #askChange(target: NonNullable<Edited>, boards: Boards, timeout: number): Promise<void> {
+    const { index, ...present } = this.options.node.configuration();
+    return boards.reconfigure(planChange(present, target, "auto"), index, timeout);
+  }
+
+  #lead<Result>(
+    asked: Asked,
+    effect: "none" | "once" | "again",
+    act: (remaining: number) => Promise<Result>,
+    ask: (remaining: number, boards: Boards) => Promise<Result>,
+  ): Promise<Outcome<Result>> {
+    const { boards, gateway } = this.options;
+    return gateway.run({
+      act,
+      ask: boards === undefined ? undefined : (remaining) => ask(remaining, boards),
+      ...{ isDoneHere: () => false, effect, wayOut: WAY_OUT, ...asked },
+    });
+  }
+}
+
+/** How each refusal of the node is answered. If one is missing here, the gateway tries again; see gateway.ts. */
+const REFUSALS: readonly (readonly [new (...args: never[]) => RaftError, number, RefusalName])[] = [
+  [ChangePendingError, 409, "change pending"],
+  [NotCaughtUpError, 409, "not caught up"],
+  [TransferFailedError, 409, "transfer failed"],
+  [UnknownNodeError, 404, "unknown node"],
+  [NoQuorumError, 409, "no quorum"],
+  [NoVoterError, 422, "no voter"],
+  [BadChangeError, 422, "bad change"],
+  [BadConfigurationError, 422, "bad change"],
+  [SnapshotError, 409, "snapshot failed"],
+];
+
+/** Turns a permanent refusal of the node into a refusal of the request. */
+export async function refusing<T>(act: () => Promise<T>): Promise<T> {
+  try {
+    return await act();
+  } catch (error) {
+    for (const [kind, status, name] of REFUSALS) {
+      if (error instanceof kind) throw new Refusal(status, name, error.message, error.definite);
+    }
+    throw error;
+  }
+}

@@ -1,0 +1,65 @@
+/** The whole state of a node at one moment, for backups in every protocol. */
+
+import { reasonOf } from "../../base/fs-errors.js";
+import { encodeConfiguration } from "../../core/configuration.js";
+import type { KvMachine } from "../../kv/machine.js";
+import type { EntryPosition } from "../../traits/machine.js";
+import { Refusal } from "../net/http/http-error.js";
+import { ReadOn } from "../net/http/read-on.js";
+import { type AdministeredNode, isWitness } from "./served-node.js";
+
+export interface BackupSourceOptions {
+  readonly node: Pick<AdministeredNode, "configuration" | "read" | "roles" | "status">;
+  readonly machine: Pick<KvMachine, "snapshot">;
+}
+
+/** The image of a snapshot. Its pieces may be read later, while the node continues to work, but not much later. */
+export interface Backup extends EntryPosition {
+  readonly image: Iterable<Uint8Array>;
+}
+
+export class BackupSource {
+  constructor(private readonly options: BackupSourceOptions) {}
+
+  /**
+   * Waits until the node has applied everything that was acknowledged before the request.
+   * @param deadline by `performance.now()`
+   * @throws {Refusal} if there is no leader, or the node has no state
+   */
+  async ready(deadline: number): Promise<void> {
+    const { node } = this.options;
+    if (isWitness(node))
+      throw new Refusal(503, "no state", "this node is a witness, which has no state: ask another", true);
+    let timer: NodeJS.Timeout | undefined;
+    const late = new Promise<never>((_, reject) => {
+      const reason = "no leader says what is committed: try again, or ask another node";
+      timer = setTimeout(reject, Math.max(0, deadline - performance.now()), noLeader(reason));
+    });
+    try {
+      await Promise.race([node.read("index"), late]);
+    } catch (error) {
+      if (error instanceof Refusal) throw error;
+      const reason = reasonOf(error);
+      throw noLeader(`${reason}: try again, or ask another node`);
+    } finally {
+      clearTimeout(timer);
+    }
+  }
+
+  /** The current state. Two backups that are taken in the same turn have the same bytes. */
+  take(): Backup {
+    const { machine, node } = this.options;
+    const { applied, term } = node.status;
+    const head = encodeConfiguration(node.configuration().members);
+    return { index: applied, term, image: new ReadOn(following(head, machine.snapshot())) };
+  }
+}
+
+function* following(head: Uint8Array, pieces: Iterable<Uint8Array>): Generator<Uint8Array> {
+  yield head;
+  yield* pieces;
+}
+
+function noLeader(message: string): Refusal {
+  return new Refusal(503, "no leader", message, true);
+}

@@ -1,0 +1,266 @@
+/**
+ * Carries out a request before a deadline: at the leader, on whichever node that is, or here if any node can do it.
+ * It tries again only when it is certain that the request had no effect. Reads can always be repeated, because they
+ * have no effect. So can requests that take effect once however often they are sent.
+ */
+
+import { TimeLimits } from "../../node/deadline-queue.js";
+import {
+  BusyError,
+  NotLeaderError,
+  NotReadyError,
+  OutcomeUnknownError,
+  RaftError,
+  StoppedError,
+  TooLargeError,
+  TransferringError,
+} from "../../node/errors.js";
+import { EVENT_LOOP, type RaftNode } from "../../node/raft-node.js";
+import type { SocketAddress } from "../../transport/address.js";
+import type { Caller } from "../net/caller.js";
+import { outcomeUnknown, Refusal, type RefusalName, tooLarge, unavailable } from "../net/http/http-error.js";
+import { SilentBoardError } from "./boards.js";
+import { DEFINITE_HEADER, type ForwardedRequest, type ForwardedResponse, type Forwarder } from "./forwarder.js";
+import type { LeaderSignal } from "./leader-signal.js";
+
+/** The question to a node that shows which node must carry out the request. */
+export type LedNode = Pick<RaftNode<unknown>, "status" | "isLeader">;
+
+/** ms to wait before the next attempt: doubles from the first to the second value. */
+const BACKOFF_MIN_MS = 5;
+const BACKOFF_MAX_MS = 100;
+/**
+ * An attempt needs at least this many ms. One that begins too late ends with an unknown outcome, and it is better to
+ * answer that nothing happened.
+ */
+const MIN_ATTEMPT_MS = 200;
+/**
+ * ms that a leader has to answer once another one leads. It usually says at once how its requests ended. If its line was cut, nothing
+ * comes, and nothing says so.
+ */
+const LAST_WORD_MS = 1000;
+
+/** The status of what cannot be done at present. */
+const CONFLICT = 409;
+/** The status if the idempotency key belongs to another write. */
+const KEY_REUSED = 422;
+
+/** The origin of a request, and its deadline. */
+export interface Origin {
+  /** Id of the node that forwarded it; undefined if it came from a client. */
+  readonly forwardedBy: string | undefined;
+  /** The deadline for the answer, by `performance.now()`. */
+  readonly deadline: number;
+  /** Whether no further attempt is wanted: the client has disconnected, or had better ask another node. */
+  readonly isGone: boolean;
+  /** Who asks: a node that does it instead decides whether they may. */
+  readonly caller?: Caller | undefined;
+}
+
+export interface Work<Result> {
+  /** Carries it out on this node, within `remaining` ms. An error that is not a RaftError is the request's refusal. */
+  act(remaining: number): Promise<Result>;
+  /** Lets a leader without HTTP carry it out, within `remaining` ms; omitted if there cannot be one. */
+  readonly ask?: ((remaining: number) => Promise<Result>) | undefined;
+  /**
+   * Whether this node can do it without being leader. Checked before each attempt, because a node that joins learns
+   * this later.
+   */
+  isDoneHere(): boolean;
+  /** The effect of carrying it out twice: none, the same as once, or the same again. */
+  readonly effect: "none" | "once" | "again";
+  /** What to do if the outcome is unknown. */
+  readonly wayOut: string;
+  /** The original request, to be forwarded. */
+  readonly request: ForwardedRequest;
+  readonly origin: Origin;
+}
+
+export type Outcome<Result> =
+  | {
+      readonly kind: "applied";
+      readonly result: Result;
+      /** Whether an earlier attempt may still take effect. */
+      readonly uncertain: boolean;
+    }
+  | { readonly kind: "forwarded"; readonly response: ForwardedResponse };
+
+/** Why an attempt had no known outcome. */
+interface Retry {
+  readonly kind: "retry";
+  readonly error: RefusalName;
+  readonly reason: string;
+  /** Whether it may have taken effect, or still may. */
+  readonly uncertain: boolean;
+}
+
+export interface GatewayOptions {
+  readonly node: LedNode;
+  readonly forwarder: Forwarder;
+  readonly leaders: LeaderSignal;
+  /** The HTTP address of a node; undefined if none is known. */
+  readonly addressOf: (id: number) => SocketAddress | undefined;
+  /** Whether this node was removed from the cluster: then it waits in vain for a leader. */
+  readonly isRemoved?: (() => boolean) | undefined;
+  /** Draws the jitter of the backoff, from [0, 1). */
+  readonly random: () => number;
+}
+
+export class Gateway {
+  readonly #options: GatewayOptions;
+  readonly #limits = new TimeLimits(EVENT_LOOP, () => performance.now());
+
+  constructor(options: GatewayOptions) {
+    this.#options = options;
+  }
+
+  /** @throws {Refusal} if it was not done, or the outcome is unknown */
+  async run<Result>(work: Work<Result>): Promise<Outcome<Result>> {
+    const { isRemoved, leaders, random } = this.#options;
+    const { origin } = work;
+    let uncertain = false;
+    // Every round waits, and the deadline ends the last one.
+    for (let backoff = BACKOFF_MIN_MS; ; backoff = Math.min(2 * backoff, BACKOFF_MAX_MS)) {
+      const attempt = this.#attempt(work, origin.deadline - performance.now());
+      const outcome: Outcome<Result> | Retry = await (uncertain ? afterUncertain(work, attempt) : attempt);
+      if (outcome.kind === "forwarded") return outcome;
+      uncertain ||= outcome.uncertain;
+      if (outcome.kind === "applied") return { ...outcome, uncertain };
+      const { error, reason } = outcome;
+      const refusal = () => (uncertain ? outcomeUnknown(reason, work.wayOut) : unavailable(error, reason));
+      if (uncertain && work.effect === "again") throw refusal();
+      if (error === "shutting down" || (origin.forwardedBy !== undefined && error !== "busy")) throw refusal();
+      await leaders.wait(backoff * (0.5 + random() / 2));
+      if (origin.isGone || isRemoved?.() === true || origin.deadline - performance.now() < MIN_ATTEMPT_MS)
+        throw refusal();
+    }
+  }
+
+  #attempt<Result>(work: Work<Result>, remaining: number): Promise<Outcome<Result> | Retry> {
+    const isHere = this.#options.node.isLeader || work.isDoneHere();
+    return isHere ? this.#act(work.act, work.effect, remaining) : this.#forward(work, remaining);
+  }
+
+  /** The outcome, if it is known in time. A proposal cannot be withdrawn. */
+  #act<Result>(
+    act: Work<Result>["act"],
+    effect: Work<Result>["effect"],
+    remaining: number,
+  ): Promise<Outcome<Result> | Retry> {
+    return new Promise((resolve, reject) => {
+      const fail = (error: unknown) => {
+        const again = retryAfter(error, effect);
+        if (again !== undefined) resolve(again);
+        else reject(error instanceof TooLargeError ? tooLarge("the command", error.limit) : error);
+      };
+      const outcome = act(remaining);
+      const limit = this.#limits.begin(remaining, () => {
+        fail(new OutcomeUnknownError(`no outcome within ${Math.ceil(remaining)} ms`));
+      });
+      outcome.then(
+        (result) => {
+          this.#limits.end(limit);
+          resolve({ kind: "applied", result, uncertain: false });
+        },
+        (error: unknown) => {
+          this.#limits.end(limit);
+          fail(error);
+        },
+      );
+    });
+  }
+
+  async #forward<Result>(work: Work<Result>, remaining: number): Promise<Outcome<Result> | Retry> {
+    const { addressOf, forwarder, node } = this.#options;
+    const { leader } = node.status;
+    const { forwardedBy } = work.origin;
+    if (forwardedBy !== undefined) {
+      const reason = `node ${forwardedBy} passed this request on to node ${node.status.id}, which is not the leader`;
+      return retry("not leader", reason);
+    }
+    if (leader === 0) return retry("no leader", "no leader is known: is a quorum up?");
+    const address = addressOf(leader);
+    if (address === undefined && work.ask !== undefined) return this.#act(work.ask, work.effect, remaining);
+    if (address === undefined) {
+      const reason = `the HTTP address of node ${leader}, the leader, is not known here: has it one in the configuration?`;
+      return retry("unreachable leader", reason);
+    }
+    const outcome = await forwarder.send(address, work.request, remaining, work.origin.caller, (giveUp) =>
+      this.#whenSucceeded(leader, () => giveUp(new Error("another node leads now"))),
+    );
+    if (outcome.kind === "answer") return this.#answered(work, outcome.response);
+    const reason = `node ${leader}, the leader, gave no answer: ${outcome.reason}`;
+    return retry("unreachable leader", reason, outcome.kind === "unknown" && work.effect !== "none");
+  }
+
+  /** Calls back when another node has led for a moment, unless the function that it returns is called before. */
+  #whenSucceeded(leader: number, callback: () => void): () => void {
+    const { leaders, node } = this.#options;
+    let timer: NodeJS.Timeout | undefined;
+    const stop = leaders.follow(() => {
+      clearTimeout(timer);
+      const { leader: next } = node.status;
+      if (next !== 0 && next !== leader) timer = setTimeout(callback, LAST_WORD_MS);
+    });
+    return () => {
+      clearTimeout(timer);
+      stop();
+    };
+  }
+
+  #answered<Result>({ effect }: Work<Result>, response: ForwardedResponse): Outcome<Result> | Retry {
+    const { headers, status } = response;
+    const definite = headers[DEFINITE_HEADER] === "true";
+    const mayRetry = status === 503 ? definite || effect !== "again" : status === 504 && effect === "once";
+    if (!mayRetry) return { kind: "forwarded", response };
+    return retry("not leader", "the leader has changed or is stopping", !definite && effect !== "none");
+  }
+}
+
+/**
+ * Judges the answer to an attempt if an earlier one may have taken effect. The earlier one may be the reason for a
+ * refusal now, so the refusal does not say that nothing happened. A conflict may be temporary, and then shows the
+ * outcome of the first attempt.
+ */
+async function afterUncertain<Result>(
+  { request, wayOut }: Work<Result>,
+  attempt: Promise<Outcome<Result> | Retry>,
+): Promise<Outcome<Result> | Retry> {
+  let refused: { readonly status: number; readonly reason: string };
+  try {
+    const outcome = await attempt;
+    if (outcome.kind !== "forwarded" || outcome.response.status < 400) return outcome;
+    const { status } = outcome.response;
+    // The key belongs to another write, so the first attempt was refused as well.
+    if (status === KEY_REUSED && request.idempotencyKey !== undefined) return outcome;
+    refused = { status, reason: `the leader answers ${status} to another attempt` };
+  } catch (error) {
+    if (!(error instanceof Refusal)) throw error;
+    refused = { status: error.status, reason: error.message };
+  }
+  if (refused.status === CONFLICT) return retry("change pending", refused.reason);
+  throw outcomeUnknown(`an earlier attempt was not answered, and now ${refused.reason}`, wayOut);
+}
+
+function retry(error: RefusalName, reason: string, uncertain = false): Retry {
+  return { kind: "retry", error, reason, uncertain };
+}
+
+/** What an error of the node means for the request; undefined if it is the request's refusal. */
+function retryAfter(error: unknown, effect: Work<unknown>["effect"]): Retry | undefined {
+  if (!(error instanceof RaftError) || error instanceof TooLargeError) return undefined;
+  if (error instanceof StoppedError) {
+    return retry("shutting down", "this node is not running: ask another", !error.definite && effect !== "none");
+  }
+  if (error.definite) return retry(refusalName(error), error.message);
+  if (effect === "none") return retry("no leader", "the leader could not reach a quorum in time");
+  return retry("no leader", error.message, true);
+}
+
+function refusalName(error: RaftError): RefusalName {
+  if (error instanceof BusyError) return "busy";
+  if (error instanceof SilentBoardError) return "unreachable leader";
+  if (error instanceof NotReadyError) return "not ready";
+  if (error instanceof TransferringError) return "transferring";
+  return error instanceof NotLeaderError ? "not leader" : "no leader";
+}

@@ -1,0 +1,73 @@
+/**
+ * The address of a member in the configuration. To the core it is an opaque text: "host:port" of the member's
+ * transport and, after a comma, "http=host:port" of its HTTP service, so that every node knows where to forward a
+ * request. A member without HTTP has only the first part.
+ */
+
+import { PlanLimit } from "../../core/abi.js";
+import type { NodeId } from "../../traits/transport.js";
+import { TcpTransport, type TcpTransportOptions } from "../../transport/tcp/tcp.js";
+import { UdpTransport, type UdpTransportOptions } from "../../transport/udp/udp.js";
+
+/** The longest address in bytes, both parts together: the most that a configuration has room for. */
+export const MAX_ADDRESS_BYTES = PlanLimit.ADDRESS;
+const SEPARATOR = ",http=";
+
+/** Both addresses of a member, each host:port. */
+export interface MemberAddress {
+  /** The address of its transport. */
+  readonly raft: string;
+  /** The address of its HTTP service; undefined if it has none, or none is known. */
+  readonly http: string | undefined;
+}
+
+export function formatMemberAddress({ http, raft }: MemberAddress): string {
+  return http === undefined ? raft : `${raft}${SEPARATOR}${http}`;
+}
+
+/**
+ * Accepts any text. If it does not have this form, it is the address of a transport, which may not be able to use it.
+ */
+export function parseMemberAddress(text: string): MemberAddress {
+  const at = text.indexOf(SEPARATOR);
+  if (at < 0) return { raft: text, http: undefined };
+  return { raft: text.slice(0, at), http: text.slice(at + SEPARATOR.length) };
+}
+
+/** The address of a member that has `address` in the configuration. */
+export type PlaceOf = (id: NodeId, address: string) => string;
+const AS_CONFIGURED: PlaceOf = (_, address) => address;
+
+/** The TCP transport of a node whose members have such addresses. */
+export class MemberTransport extends TcpTransport {
+  /** @param longest the longest message that all members take at present */
+  constructor(
+    options: TcpTransportOptions,
+    private readonly placeOf = AS_CONFIGURED,
+    private readonly longest = () => Number.POSITIVE_INFINITY,
+  ) {
+    super(options);
+  }
+
+  override get maxMessageBytes(): number {
+    return Math.min(super.maxMessageBytes, this.longest());
+  }
+
+  override addPeer(peer: NodeId, address: string): void {
+    super.addPeer(peer, parseMemberAddress(this.placeOf(peer, address)).raft);
+  }
+}
+
+/** The UDP transport of a node in a cluster with boards. */
+export class MemberUdpTransport extends UdpTransport {
+  constructor(
+    options: UdpTransportOptions,
+    private readonly placeOf = AS_CONFIGURED,
+  ) {
+    super(options);
+  }
+
+  override addPeer(peer: NodeId, address: string): void {
+    super.addPeer(peer, parseMemberAddress(this.placeOf(peer, address)).raft);
+  }
+}

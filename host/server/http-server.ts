@@ -1,0 +1,266 @@
+/**
+ * The HTTP service of a node: it accepts requests, finds their handlers, answers each in time, and stops in order.
+ * With credentials it uses TLS. Without them nothing is encrypted and no client is authenticated, which suits only
+ * trusted networks.
+ */
+
+import type { KvResult } from "../kv/machine.js";
+import type { StoreService } from "../kv/types.js";
+import type { SocketAddress } from "../transport/address.js";
+import type { SeenAt } from "../transport/names.js";
+import { adminRoutes } from "./api/v1/admin-routes.js";
+import { clusterRoute } from "./api/v1/cluster-routes.js";
+import { keyRoutes, type ReadableMachine } from "./api/v1/key-routes.js";
+import { leaseRoutes } from "./api/v1/lease-routes.js";
+import { listRoutes } from "./api/v1/list-routes.js";
+import { LocalState } from "./api/v1/local-state.js";
+import { type NodeSources, nodeRoutes, statusBody } from "./api/v1/node-routes.js";
+import { refusePreconditions } from "./api/v1/preconditions.js";
+import { permit } from "./api/v1/store-refusal.js";
+import { LOGIN, ROOT_ROLE } from "./auth/required-permissions.js";
+import type { Administration } from "./cluster/administration.js";
+import type { Boards } from "./cluster/boards.js";
+import { Forwarder } from "./cluster/forwarder.js";
+import { LeaderHistory } from "./cluster/leader-history.js";
+import { Gateway } from "./cluster/leader-router.js";
+import { LeaderSignal } from "./cluster/leader-signal.js";
+import { type AdministeredNode, httpAddressOf, type ServedNode } from "./cluster/served-node.js";
+import { Places } from "./net/connection-limiter.js";
+import { refuseForeignPage, withoutDialog } from "./net/http/browsers.js";
+import { Refusal, type RefusalName } from "./net/http/http-error.js";
+import type { AnyRequest, AnyResponse } from "./net/http/message.js";
+import { BodyBudget } from "./net/http/request-body.js";
+import { Exchange } from "./net/http/request-context.js";
+import { type Answer, jsonAnswer, refusalAnswer, sendAnswer } from "./net/http/response.js";
+import { findHandler, findRoute, type Route, type RouteAccess } from "./net/http/route.js";
+import { ClientListener, type ClientListenerOptions } from "./net/listener.js";
+import type { RequestRates } from "./net/rate-limiter.js";
+import type { ClientSecurity } from "./net/security.js";
+import { Metrics, type StoreStats } from "./observe/metrics.js";
+import type { Tracer } from "./tracer.js";
+
+/** How many ms longer than the request timeout closing waits for a pending request. */
+const CLOSE_GRACE_MS = 1000;
+/** How many bytes longer than a value another node's answer may be. */
+const ANSWER_OVERHEAD_BYTES = 64 << 10;
+
+export interface KvServiceOptions extends Omit<NodeSources, "status"> {
+  /** Its configuration contains the HTTP addresses of the members; see member-address.ts. */
+  readonly node: ServedNode<KvResult> & AdministeredNode;
+  readonly machine: ReadableMachine;
+  readonly cluster: bigint;
+  /** Members without HTTP, which are reached over UDP. */
+  readonly boards?: Boards;
+  /** That of other protocols, in a cluster without boards. */
+  readonly administration?: Administration;
+  /**
+   * The maximum size of the store in bytes, as {@link KvStore} counts them: what the smallest member can hold. By
+   * default, no limit.
+   */
+  readonly storeBytes?: number;
+  /** The store's features beyond single keys; without it, their routes do not exist. */
+  readonly store?: StoreService | undefined;
+  /** Further routes. */
+  readonly routes?: readonly Route[];
+  /** The time limit for answering a request, in ms; 5,000 by default. */
+  readonly requestTimeout?: number;
+  /** Omit it if neither this port nor those of the other nodes use TLS. */
+  readonly security?: ClientSecurity | undefined;
+  /** Who takes the calls of gRPC that come over a connection. */
+  readonly callsOf?: ClientListenerOptions["callsOf"];
+  readonly admits?: ClientListenerOptions["admits"];
+  /** Called when a request failed because of a bug in this program. */
+  readonly onError?: (error: unknown) => void;
+  /** The data folder, whose disk the metrics describe. */
+  readonly folder?: string;
+  /** Limits the requests that one address may make, without calls of gRPC. */
+  readonly rates?: RequestRates | undefined;
+  /** Follows requests. */
+  readonly tracer?: Tracer | undefined;
+  /** Where else to look for the host of a node. */
+  readonly seenAt?: SeenAt | undefined;
+  /** For the metrics. */
+  readonly storeStats?: () => StoreStats;
+}
+
+export const DEFAULT_REQUEST_TIMEOUT_MS = 5000;
+
+/** The routes of the port for metrics and health, by name, and how many may be connected to it. */
+const PROBED = ["metrics", "healthz", "livez", "readyz"];
+const PROBE_PLACES = 64;
+
+export class KvService {
+  readonly #leaders = new LeaderSignal();
+  readonly #history = new LeaderHistory();
+  readonly #node: ServedNode<KvResult>;
+  readonly #metrics: Metrics;
+  readonly #boards: Boards | undefined;
+  readonly #store: StoreService | undefined;
+  readonly #forwarder: Forwarder;
+  readonly #budget = new BodyBudget();
+  readonly #routes: readonly Route[];
+  readonly #listener: ClientListener;
+  /** For metrics and health alone. */
+  readonly #probes: ClientListener;
+  readonly #requestTimeout: number;
+  readonly #tracer: Tracer | undefined;
+  readonly #onError: (error: unknown) => void;
+  #closing = false;
+
+  constructor(options: KvServiceOptions) {
+    const { administration, boards, cluster, machine, node, storage, store, storeBytes, tracer, transport } = options;
+    const { maxCommandBytes } = node;
+    this.#boards = boards;
+    this.#store = store;
+    this.#node = node;
+    this.#tracer = tracer;
+    this.#requestTimeout = options.requestTimeout ?? DEFAULT_REQUEST_TIMEOUT_MS;
+    this.#onError = options.onError ?? (() => undefined);
+    const sources: NodeSources = { status: () => node.status, storage, transport };
+    const { folder, storeStats = () => ({ keys: machine.size, bytes: 0, revision: 0, watchers: 0 }) } = options;
+    const traces = tracer === undefined ? undefined : () => tracer.stats;
+    this.#metrics = new Metrics({ ...sources, folder, report: () => node.report(), store: storeStats, traces });
+    const { seenAt, security } = options;
+    const { credentials } = security ?? {};
+    const longest = node.maxCommandBytes + ANSWER_OVERHEAD_BYTES;
+    this.#forwarder = new Forwarder(node.status.id, longest, { credentials, seenAt, tracer });
+    const gateway = new Gateway({
+      node,
+      forwarder: this.#forwarder,
+      leaders: this.#leaders,
+      addressOf: (id) => httpAddressOf(node, id),
+      isRemoved: () => store?.isRemoved === true,
+      random: Math.random,
+    });
+    const local = new LocalState({ node, boards, store });
+    const told = { ...sources, node, cluster, boards, local, keys: () => machine.size, metrics: this.#metrics };
+    this.#routes = [
+      ...keyRoutes({ node, machine, gateway, boards, local, storeBytes, store }),
+      ...(store === undefined ? [] : [...listRoutes(store, local), ...leaseRoutes({ store, maxCommandBytes })]),
+      ...adminRoutes({ node, gateway, boards, administration: boards === undefined ? administration : undefined }),
+      ...(options.routes ?? []),
+      ...nodeRoutes(told),
+      clusterRoute({
+        ...{ node, boards, forwarder: this.#forwarder, leaders: this.#history },
+        status: () => statusBody(told),
+      }),
+    ];
+    const probed = nodeRoutes(told).filter(({ name }) => PROBED.includes(name));
+    const probeRoutes = probed.map((route): Route => ({ ...route, access: "everybody" }));
+    this.#probes = new ClientListener({
+      onRequest: (request, response) => {
+        this.#serve(request, response, probeRoutes).catch(this.#onError);
+      },
+      places: new Places(PROBE_PLACES),
+      onError: this.#onError,
+    });
+    const serve = (request: AnyRequest, response: AnyResponse) => {
+      this.#serve(request, response, this.#routes).catch(this.#onError);
+    };
+    this.#listener = new ClientListener({
+      onRequest: serve,
+      onWholeRequest: serve,
+      rates: options.rates,
+      onRefused: (reason) => this.refused(reason),
+      callsOf: options.callsOf,
+      admits: options.admits,
+      security: options.security,
+      onError: this.#onError,
+    });
+  }
+
+  /**
+   * Begins to listen.
+   * @param probes also serves metrics and health here, without TLS and users
+   * @throws {ServiceError} that says what to do when a port is taken
+   */
+  async listen(address: SocketAddress, probes?: SocketAddress): Promise<void> {
+    await this.#listener.listen(address);
+    if (probes === undefined) return;
+    try {
+      await this.#probes.listen(probes);
+    } catch (error) {
+      await this.#listener.close(0);
+      throw error;
+    }
+  }
+
+  /** The port listened on. */
+  get port(): number {
+    return this.#listener.port;
+  }
+
+  /** Call this when the node follows another leader: requests that wait for one continue. */
+  leaderChanged(): void {
+    const { leader, term } = this.#node.status;
+    this.#metrics.leaderChanged(leader, term);
+    this.#leaders.changed();
+    this.#history.note(this.#node.status);
+    this.#boards?.leaderChanged();
+  }
+
+  /** The log was synced in this many ms. */
+  observeSync(duration: number): void {
+    this.#metrics.observeSync(duration);
+  }
+
+  /** A request was answered that did not come by the routes of this service. */
+  observeRequest(method: string, route: string, status: number, seconds: number): void {
+    this.#metrics.observeRequest(method, route, status, seconds);
+  }
+
+  refused(reason: RefusalName): void {
+    this.#metrics.refused(reason);
+  }
+
+  /** Finishes the pending requests, accepts no others, and closes all connections. */
+  async close(): Promise<void> {
+    this.#closing = true;
+    const patience = this.#requestTimeout + CLOSE_GRACE_MS;
+    await Promise.all([this.#listener.close(patience), this.#probes.close(patience)]);
+    this.#forwarder.close();
+    this.#boards?.close();
+  }
+
+  async #serve(request: AnyRequest, response: AnyResponse, routes: readonly Route[]): Promise<void> {
+    const exchange = new Exchange(request, response, { budget: this.#budget, timeout: this.#requestTimeout });
+    const route = findRoute(routes, exchange.target.path);
+    const span = route === undefined ? undefined : this.#tracer?.http(request, route.path);
+    const answering = () => this.#answer(exchange, route, routes);
+    const answer = await (span?.run(answering) ?? answering());
+    exchange.end();
+    await sendAnswer(request, response, answer, this.#closing, exchange.hasUnreadBody);
+    span?.end(answer.status);
+    const { method = "" } = request;
+    const known = route !== undefined && Object.hasOwn(route.methods, exchange.method) ? method : "other";
+    const seconds = (performance.now() - exchange.started) / 1000;
+    // The node that sent it has counted it under its own name.
+    const name = exchange.forwardedBy === undefined ? (route?.name ?? "other") : "forwarded";
+    this.#metrics.observeRequest(known, name, answer.status, seconds);
+  }
+
+  /** @throws {Refusal} when the cluster has users, and this one may not use the resource */
+  async #admit({ caller, deadline, method }: Exchange, access: RouteAccess | undefined): Promise<void> {
+    if (this.#store === undefined || access === "everybody") return;
+    const need = access === "users" && method === "GET" ? LOGIN : ROOT_ROLE;
+    await permit(this.#store.access, () => [need], { caller, deadline });
+  }
+
+  async #answer(exchange: Exchange, route: Route | undefined, routes: readonly Route[]): Promise<Answer> {
+    try {
+      const handle = findHandler(routes, route, exchange.method);
+      if (exchange.method !== "GET") refuseForeignPage(exchange.request);
+      if (route?.access !== "store") await this.#admit(exchange, route?.access);
+      if (route?.isConditional !== true && exchange.method !== "GET") refusePreconditions(exchange);
+      return await handle(exchange);
+    } catch (error) {
+      if (error instanceof Refusal) {
+        this.refused(error.error);
+        return withoutDialog(refusalAnswer(error), exchange.request);
+      }
+      this.#onError(error);
+      // The error may have come after the command was proposed.
+      return jsonAnswer(500, { error: "internal error", message: "see the log of this node", definite: false });
+    }
+  }
+}

@@ -1,0 +1,150 @@
+/**
+ * node.json in a node's data folder says which node the data belongs to. A node must never start with another node's
+ * log, as a node of another cluster, or by creating a second cluster when it is a member of the first.
+ */
+
+import { readdirSync, statSync } from "node:fs";
+import { join } from "node:path";
+import * as v from "#included/valibot";
+import { reasonOf } from "../../base/fs-errors.js";
+import { decodeText } from "../../base/text.js";
+import { readIfThere } from "../../base/text-file.js";
+import { UsageError } from "../../cli/process/output.js";
+import { replaceFile } from "../../storage/replace-file.js";
+import { DAMAGE_WAY_OUT } from "../../storage/wal/errors.js";
+
+const FILE = "node.json";
+const LOG = /^wal-\d+\.log$/;
+const MAX_ID = 0xffffffff;
+
+/** How the node was started the last time, as flags have it: enough to start it again. Earlier versions did not write it, and
+ * pass over it. */
+const startSchema = v.object({
+  listen: v.string(),
+  http: v.string(),
+  /** The first members; none for a node that joined. */
+  members: v.array(v.string()),
+  /** HTTP addresses of members, for one that may not have been added yet. */
+  join: v.array(v.string()),
+  /** Left out without TLS. */
+  tls: v.optional(v.object({ ca: v.string(), cert: v.string(), key: v.string(), anonymousClients: v.boolean() })),
+  /** The port for metrics and health alone; left out if there is none. */
+  metrics: v.optional(v.string()),
+  /** Where traces go; left out if none are sent. */
+  otlp: v.optional(v.object({ url: v.string(), ratio: v.optional(v.number()) })),
+  /** Among boards. */
+  maxDatagram: v.optional(v.number()),
+  storeBytes: v.optional(v.number()),
+  datagramKey: v.optional(v.string()),
+});
+export type NodeStart = v.InferOutput<typeof startSchema>;
+
+const identitySchema = v.object({
+  /** 0x and hexadecimal digits. */
+  cluster: v.pipe(v.string(), v.regex(/^0x[0-9a-f]{1,16}$/)),
+  id: v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(MAX_ID)),
+  /** How it was started the first time: as one of the first members, or to be added later. */
+  origin: v.picklist(["first", "joined"]),
+  /** The transport of its cluster. Boards can follow a log over UDP, but may be unable to follow another one. */
+  transport: v.optional(v.picklist(["tcp", "udp"]), "tcp"),
+  start: v.optional(startSchema),
+});
+
+/** What stands there while a command fills the folder. */
+const unfinishedSchema = v.object({ unfinished: v.string() });
+
+/** Whose folder it is. */
+export type NodeIdentity = v.InferOutput<typeof identitySchema>;
+
+/** The contents of a file that existed when power failed but was not on disk yet. Earlier versions could leave
+ * node.json like that. It counts as missing. */
+const isEmptied = (bytes: Uint8Array) => bytes.every((byte) => byte === 0);
+
+/** Undefined if the folder does not exist or does not say. @throws {UsageError} if the file cannot be read. */
+export function readIdentity(folder: string): NodeIdentity | undefined {
+  const file = join(folder, FILE);
+  const bytes = readIfThere(file);
+  if (bytes === undefined || isEmptied(bytes)) return undefined;
+  try {
+    const found: unknown = JSON.parse(decodeText(bytes, file));
+    const unfinished = v.safeParse(unfinishedSchema, found);
+    if (unfinished.success) return refuseUnfinished(folder, unfinished.output.unfinished);
+    return v.parse(identitySchema, found);
+  } catch (error) {
+    if (error instanceof UsageError) throw error;
+    const reason = reasonOf(error);
+    throw new UsageError(
+      `${file} cannot be read (${reason}). It holds {"cluster": "0x...", "id": ..., "origin": "first" or "joined"}: ` +
+        "restore it, or write it again",
+    );
+  }
+}
+
+/** A command was interrupted while it filled the folder. */
+export class UnfinishedFolderError extends UsageError {}
+
+function refuseUnfinished(folder: string, command: string): never {
+  throw new UnfinishedFolderError(
+    `${folder} is what an interrupted ${command} left: empty the folder, and give that command again`,
+  );
+}
+
+/** Has every start refuse the folder until it has an identity. */
+export async function markUnfinished(folder: string, command: string): Promise<void> {
+  await replaceFile(join(folder, FILE), `${JSON.stringify({ unfinished: command })}\n`);
+}
+
+/** Whether a power failure took what node.json said. */
+export function isIdentityLost(folder: string): boolean {
+  const bytes = readIfThere(join(folder, FILE));
+  return bytes !== undefined && isEmptied(bytes);
+}
+
+/** Durable when it resolves. If the file already has these contents, nothing is written, so a full disk does not
+ * matter. */
+export async function writeIdentity(folder: string, identity: NodeIdentity): Promise<void> {
+  const file = join(folder, FILE);
+  const text = `${JSON.stringify(identity, undefined, 2)}\n`;
+  const found = readIfThere(file);
+  if (found === undefined || new TextDecoder().decode(found) !== text) await replaceFile(file, text);
+}
+
+/** Whether a node has run in this folder, which may lack its node.json. */
+export function hasLog(folder: string): boolean {
+  const isFolder = statSync(folder, { throwIfNoEntry: false })?.isDirectory() === true;
+  return isFolder && readdirSync(folder).some((name) => LOG.test(name));
+}
+
+/** A node has had a log since before its folder says who it is. Started without, it would have forgotten what it acknowledged and
+ * whom it voted for. @throws {UsageError} if the log is missing */
+export function expectLog(folder: string): void {
+  const found = readIdentity(folder);
+  if (found === undefined || hasLog(folder)) return;
+  throw new UsageError(`${folder} holds node ${found.id}, but its log (wal-*.log) is missing. ${DAMAGE_WAY_OUT}`);
+}
+
+/** @throws {UsageError} if the folder belongs to another node. */
+export function checkFolder(folder: string, own: NodeIdentity): void {
+  const found = readIdentity(folder);
+  if (found === undefined) return;
+  if (found.id !== own.id) {
+    throw new UsageError(`${folder} holds the data of node ${found.id}: leave --id out, or give another --data`);
+  }
+  if (BigInt(found.cluster) !== BigInt(own.cluster)) {
+    throw new UsageError(
+      `${folder} contains a node of cluster ${found.cluster}, but this is cluster ${own.cluster}: leave --cluster out, or give ` +
+        "another --data",
+    );
+  }
+  if (found.transport !== own.transport) {
+    throw new UsageError(
+      `node ${own.id} in ${folder} belongs to a cluster that uses ${found.transport.toUpperCase()}: start it with --transport ${found.transport}`,
+    );
+  }
+  if (found.origin === own.origin) return;
+  throw new UsageError(
+    found.origin === "joined"
+      ? `node ${own.id} in ${folder} was started with --join: start it with --join again, or with --data alone. Otherwise it would start a second cluster`
+      : `node ${own.id} in ${folder} is one of the first members of its cluster: start it with the same flags as the first time, without --join, or with --data alone`,
+  );
+}

@@ -1,0 +1,27 @@
+/**
+ * Who leads next when a leader stops. The core counts on a member until it has been silent for an election timeout. A lost
+ * connection shows earlier that one is gone, as when all nodes are restarted in a row.
+ */
+
+import { MemberRole } from "../../core/abi.js";
+import type { NodeReport } from "../../node/raft-node.js";
+
+/** @param connected the members with a connection. @returns 0 if the core may choose from all of them */
+export function successor({ commit, id: own, members }: NodeReport, connected: readonly number[]): number {
+  const others = members.filter(({ id, roles }) => {
+    return id !== own && (roles & MemberRole.VOTER) !== 0 && (roles & MemberRole.WITNESS) === 0;
+  });
+  const there = others.filter(({ id }) => connected.includes(id));
+  if (there.length === others.length) return 0;
+  const rank = ({ priority, progress }: (typeof there)[number]) => {
+    const match = progress?.match ?? 0;
+    return [Number(match >= commit), priority, match];
+  };
+  const [best] = there.sort((one, other) => compare(rank(other), rank(one)));
+  return best?.id ?? 0;
+}
+
+function compare(one: readonly number[], other: readonly number[]): number {
+  const at = one.findIndex((value, i) => value !== other[i]);
+  return at < 0 ? 0 : (one[at] ?? 0) - (other[at] ?? 0);
+}

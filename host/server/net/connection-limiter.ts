@@ -1,0 +1,154 @@
+/**
+ * The maximum number of clients' connections. A process may open only so many descriptors, and Raft, the disk and
+ * forwarded requests need some. Clients get the rest. When all places are taken, the connection that has been idle
+ * for the longest time is closed. So clients with unused connections lock out no others.
+ */
+
+import { readFileSync } from "node:fs";
+import type { Socket } from "node:net";
+import { isLoopback, neighbourhood } from "./client-subnet.js";
+import type { AnyResponse } from "./http/message.js";
+import type { Http2Connection } from "./http2/connection.js";
+
+/** The maximum number of places, whatever the process may open: a connection costs memory, too. */
+const MOST_PLACES = 8192;
+/** Reserved for files, for the peers of Raft and for requests forwarded to a leader (forwarder.ts). */
+const RESERVED_DESCRIPTORS = 400;
+/** The assumed limit of a process, if the system does not say it. */
+const USUAL_DESCRIPTORS = 1024;
+
+/** The share of the places for clients of gRPC: these keep their connections, whether they use them or not. */
+const GRPC_SHARE = 0.75;
+
+/** Places for clients in a process that may open this many descriptors. */
+export function placesFor(descriptors: number): number {
+  const left = Math.max(descriptors - RESERVED_DESCRIPTORS, Math.floor(descriptors / 2));
+  return Math.min(MOST_PLACES, left);
+}
+
+/** How many descriptors this process may have open. */
+export function descriptorLimit(): number {
+  try {
+    const [, limit] = /^Max open files\s+(\d+)/m.exec(readFileSync("/proc/self/limits", "utf8")) ?? [];
+    return limit === undefined ? USUAL_DESCRIPTORS : Number(limit);
+  } catch {
+    return USUAL_DESCRIPTORS;
+  }
+}
+
+/** What a connection is used for: its latest request over HTTP/1.1, or all those over HTTP/2. */
+type Use = Pick<AnyResponse, "closed"> | Pick<Http2Connection, "isIdle">;
+
+/** A connection that has a place. */
+interface Place {
+  /** The address that it came from: a closed connection no longer tells it. */
+  readonly address: string;
+  /** Undefined until something is received. */
+  use: Use | undefined;
+  hasGrpc: boolean;
+  /** When it was last used, as a number that rises with every use of any connection. */
+  used: number;
+}
+
+/** The part of the places that one address may take, so that it cannot lock out all others. This machine may take all. */
+const ADDRESS_SHARE = 0.5;
+
+export class Places {
+  /** Changes only when connections come and go. A map that changes with every request would keep finished requests in
+   * memory for a long time. */
+  readonly #places = new Map<Socket, Place>();
+  /** The number of connections from each address. */
+  readonly #taken = new Map<string, number>();
+  #used = 0;
+  #grpc = 0;
+
+  constructor(private readonly most = placesFor(descriptorLimit())) {}
+
+  /** Adds a connection. @returns false if all places are in use */
+  take(socket: Socket): boolean {
+    const address = neighbourhood(socket.remoteAddress);
+    const share = isLoopback(socket.remoteAddress) ? this.most : this.most * ADDRESS_SHARE;
+    if ((this.#taken.get(address) ?? 0) >= share && !this.#makeRoom(address)) return false;
+    if (this.#places.size >= this.most && !this.#makeRoom()) return false;
+    this.#enter(socket, address);
+    return true;
+  }
+
+  /** A request came over it. */
+  asks(socket: Socket, response: AnyResponse): void {
+    const place = this.#places.get(socket);
+    if (place === undefined) return;
+    if (place.use === undefined || !("isIdle" in place.use)) place.use = response;
+    place.used = ++this.#used;
+  }
+
+  /** It continues as another socket, which will close it. */
+  goesOnAs(socket: Socket, other: Socket): void {
+    const place = this.#places.get(socket);
+    if (place === undefined) return;
+    this.#leave(socket);
+    this.#enter(other, place.address);
+  }
+
+  /** It uses HTTP/2. */
+  speaksHttp2(socket: Socket, connection: Pick<Http2Connection, "isIdle">): void {
+    const place = this.#places.get(socket);
+    if (place !== undefined) place.use = connection;
+  }
+
+  /** It uses gRPC. @returns false if too many do */
+  speaksGrpc(socket: Socket): boolean {
+    if (this.#grpc >= this.most * GRPC_SHARE) return false;
+    const place = this.#places.get(socket);
+    if (place === undefined) return false;
+    place.hasGrpc = true;
+    this.#grpc += 1;
+    return true;
+  }
+
+  /** Closes all connections. */
+  clear(): void {
+    for (const socket of this.#places.keys()) socket.destroy();
+  }
+
+  #enter(socket: Socket, address: string): void {
+    this.#places.set(socket, { address, use: undefined, hasGrpc: false, used: ++this.#used });
+    this.#taken.set(address, (this.#taken.get(address) ?? 0) + 1);
+    socket.once("close", () => this.#leave(socket));
+  }
+
+  /**
+   * Closes the connection that has been idle for the longest time.
+   * @param address only a connection from there
+   * @returns false if none is idle
+   */
+  #makeRoom(address?: string): boolean {
+    let idle: Socket | undefined;
+    let since = Number.POSITIVE_INFINITY;
+    for (const [socket, { address: from, hasGrpc, use, used }] of this.#places) {
+      if (used >= since || hasGrpc || isBusy(use)) continue;
+      if (address !== undefined && from !== address) continue;
+      idle = socket;
+      since = used;
+    }
+    if (idle === undefined) return false;
+    this.#leave(idle);
+    idle.destroy();
+    return true;
+  }
+
+  #leave(socket: Socket): void {
+    const place = this.#places.get(socket);
+    if (place === undefined) return;
+    this.#places.delete(socket);
+    if (place.hasGrpc) this.#grpc -= 1;
+    const left = (this.#taken.get(place.address) ?? 0) - 1;
+    if (left > 0) this.#taken.set(place.address, left);
+    else this.#taken.delete(place.address);
+  }
+}
+
+function isBusy(use: Use | undefined): boolean {
+  if (use === undefined) return false;
+  return "isIdle" in use ? !use.isIdle : !use.closed;
+}

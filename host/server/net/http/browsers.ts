@@ -1,0 +1,38 @@
+/** What browsers do by themselves, and what keeps that from harming anyone. */
+
+import { Refusal } from "./http-error.js";
+import type { AnyRequest } from "./message.js";
+import type { Answer } from "./response.js";
+
+type Asked = Pick<AnyRequest, "headers">;
+
+/** "none": a person typed the address. */
+const OWN_SITES = ["same-origin", "none"];
+const CHALLENGE = "www-authenticate";
+
+/**
+ * A browser adds the user's password or certificate to each request, also to those that a page of another site makes. Such a page
+ * cannot read the answers, but it could change something.
+ * @throws {Refusal} if it tries
+ */
+export function refuseForeignPage({ headers }: Asked): void {
+  const { host, origin } = headers;
+  const site = headers["sec-fetch-site"];
+  // A proxy may have replaced the host.
+  const hosts = [host, headers["x-forwarded-host"]];
+  // Browsers omit the site if the page came over plain HTTP from another machine.
+  const isOwn =
+    site === undefined ? origin === undefined || hosts.includes(hostOf(origin)) : OWN_SITES.includes(String(site));
+  if (isOwn) return;
+  throw new Refusal(403, "no permission", "a page of another site may change nothing here", true);
+}
+
+/** A browser answers a challenge for a password with a dialog of its own. The explorer's page has a better one. */
+export function withoutDialog(answer: Answer, { headers }: Asked): Answer {
+  if (answer.headers[CHALLENGE] === undefined || headers["sec-fetch-dest"] !== "empty") return answer;
+  return { ...answer, headers: { ...answer.headers, [CHALLENGE]: 'Bearer realm="metalraft"' } };
+}
+
+function hostOf(origin: string): string {
+  return URL.canParse(origin) ? new URL(origin).host : origin;
+}

@@ -1,0 +1,109 @@
+/** A request until it is answered: its target, its time limit, its client, and the memory for its body. */
+
+import { FORWARDED_HEADER, TIMEOUT_HEADER } from "../../cluster/forwarder.js";
+import { type Caller, callerOf } from "../caller.js";
+import { type AnyRequest, type AnyResponse, type HttpResponse, isSentWhole } from "./message.js";
+import { type BodyBudget, type BodyLimits, RequestBody } from "./request-body.js";
+import { splitTarget, type Target } from "./request-target.js";
+
+export interface ExchangeOptions {
+  readonly budget: BodyBudget;
+  /** The time limit, in ms. */
+  readonly timeout: number;
+}
+
+export class Exchange {
+  readonly started = performance.now();
+  /** The request's method, but GET for HEAD, which gets the same answer without the body. */
+  readonly method: string;
+  /** Path and query as received. */
+  readonly url: string;
+  readonly target: Target;
+  /** Id of the node that forwarded it; undefined if it came from a client. */
+  readonly forwardedBy: string | undefined;
+  /** The deadline for the answer, by `performance.now()`. */
+  readonly deadline: number;
+  /** What the client says of who it is. */
+  readonly caller: Caller;
+  readonly #body: RequestBody;
+  #gone: AbortController | undefined;
+
+  constructor(
+    readonly request: AnyRequest,
+    /** Closed when the client disconnects. */
+    readonly recipient: AnyResponse,
+    { budget, timeout }: ExchangeOptions,
+  ) {
+    const { method = "", url = "" } = request;
+    this.method = method === "HEAD" ? "GET" : method;
+    this.url = url;
+    this.target = splitTarget(url);
+    this.forwardedBy = this.header(FORWARDED_HEADER);
+    this.deadline = this.started + Math.min(timeout, statedTimeout(this.header(TIMEOUT_HEADER)));
+    this.caller = callerOf(request.socket, request.headers);
+    this.#body = new RequestBody(request, recipient, budget);
+  }
+
+  /** For an answer that is written bit by bit. */
+  get response(): HttpResponse {
+    const { recipient } = this;
+    if (isSentWhole(recipient)) throw new TypeError(`the answer to ${this.target.path} is sent at once`);
+    return recipient;
+  }
+
+  /** Begins an answer whose length is not known. @returns whether its body may follow: HEAD wants none */
+  begin(headers: Readonly<Record<string, string>>): boolean {
+    const { response } = this;
+    response.writeHead(200, headers);
+    if (this.isHead) response.end();
+    return !this.isHead;
+  }
+
+  /** Whether there is a body that has not been read, or not to its end. */
+  get hasUnreadBody(): boolean {
+    return this.#body.isUnread;
+  }
+
+  get isHead(): boolean {
+    return this.request.method === "HEAD";
+  }
+
+  /** Whether the client has disconnected, so that the answer is no longer needed. */
+  get isGone(): boolean {
+    return this.recipient.closed;
+  }
+
+  /** Aborted when the client disconnects. Costs more than {@link isGone}. */
+  get signal(): AbortSignal {
+    if (this.#gone === undefined) {
+      const gone = new AbortController();
+      if (this.isGone) gone.abort();
+      else this.recipient.once("close", () => gone.abort());
+      this.#gone = gone;
+    }
+    return this.#gone.signal;
+  }
+
+  header(name: string): string | undefined {
+    const value = this.request.headers[name];
+    return typeof value === "string" ? value : undefined;
+  }
+
+  /**
+   * Reads the whole body. Its memory is accounted for until the request is answered.
+   * @throws {Refusal} if it is longer than allowed, cut short, or there is no room for it now
+   */
+  readBody(limits: BodyLimits): Promise<Buffer> {
+    return this.#body.read(limits);
+  }
+
+  /** The request has been answered. */
+  end(): void {
+    this.#body.release();
+  }
+}
+
+/** A node that forwards a request waits no longer than it says. */
+function statedTimeout(stated: string | undefined): number {
+  return stated !== undefined && /^\d{1,9}$/.test(stated) ? Number(stated) : Number.POSITIVE_INFINITY;
+}

@@ -1,0 +1,81 @@
+/** Reads the target of a request. `URL` is not used, because it would resolve "..", which is a valid key. */
+
+import { MAX_KEY_BYTES } from "../../../kv/command.js";
+import { badRequest } from "./http-error.js";
+
+export const KEY_PREFIX = "/v1/kv/";
+
+export const CONSISTENCIES = ["linearizable", "lease", "local"] as const;
+/** How fresh a read must be. */
+export type Consistency = (typeof CONSISTENCIES)[number];
+
+export interface Target {
+  /** Still percent-encoded. */
+  readonly path: string;
+  readonly query: URLSearchParams;
+}
+
+/** Shared by all requests without one: nobody changes it. */
+const NO_QUERY = new URLSearchParams();
+
+export function splitTarget(url: string): Target {
+  const mark = url.indexOf("?");
+  if (mark < 0) return { path: url, query: NO_QUERY };
+  return { path: url.slice(0, mark), query: new URLSearchParams(url.slice(mark + 1)) };
+}
+
+/** The key in the path of a request for one key. @param most its longest form, in bytes @throws {Refusal} if it is not a valid key */
+export function keyOf(path: string, most = MAX_KEY_BYTES): string {
+  let key: string;
+  try {
+    key = decodeURIComponent(path.slice(KEY_PREFIX.length));
+  } catch {
+    throw badRequest("the key in the path is not percent-encoded UTF-8: write % as %25");
+  }
+  const problem = keyProblem(key, most);
+  if (problem !== undefined) throw badRequest(problem);
+  return key;
+}
+
+/** For keys that are read: clients of etcd may have written longer ones than can be written here. */
+export const ANY_LENGTH = Number.POSITIVE_INFINITY;
+
+/** What is wrong with a key, or undefined. @param most its longest form, in bytes */
+export function keyProblem(key: string, most = MAX_KEY_BYTES): string | undefined {
+  // Half a surrogate pair has no UTF-8 form, so it would be stored as a different key.
+  if (/\p{Surrogate}/u.test(key)) return "the key is not well-formed Unicode";
+  const bytes = Buffer.byteLength(key);
+  if (bytes >= 1 && bytes <= most) return undefined;
+  return `the key has ${bytes} bytes: a key has 1 to ${MAX_KEY_BYTES} bytes of UTF-8`;
+}
+
+/** The member's id in the rest of a path. @throws {Refusal} if it is not a valid id */
+export function memberId(digits: string): number {
+  const id = /^\d{1,10}$/.test(digits) ? Number(digits) : 0;
+  if (id >= 1 && id === id >>> 0) return id;
+  throw badRequest(`${JSON.stringify(digits)} is no id of a node: give a whole number from 1 to 4294967295`);
+}
+
+/** The requested freshness of a read. @throws {Refusal} for any other parameter or value */
+export function consistencyOf(query: URLSearchParams): Consistency {
+  expectParameters(query, ["consistency"]);
+  const asked = query.get("consistency") ?? "linearizable";
+  const known = CONSISTENCIES.find((name) => name === asked);
+  if (known === undefined) {
+    throw badRequest(`consistency=${JSON.stringify(asked)} is not known: use ${CONSISTENCIES.join(", ")}`);
+  }
+  return known;
+}
+
+/** Refuses parameters other than these: a mistyped one must not count as missing, nor a second one as the first. */
+export function expectParameters(query: URLSearchParams, known: readonly string[]): void {
+  if (query === NO_QUERY) return;
+  for (const name of query.keys()) {
+    if (query.getAll(name).length > 1) {
+      throw badRequest(`the parameter ${JSON.stringify(name)} is there more than once: give it once`);
+    }
+    if (known.includes(name)) continue;
+    const takes = known.length === 0 ? "this resource takes none" : `there is ${known.join(", ")}`;
+    throw badRequest(`the parameter ${JSON.stringify(name)} is not known: ${takes}`);
+  }
+}

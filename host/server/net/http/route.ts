@@ -1,0 +1,58 @@
+/** Routes: which path and method lead to which handler. */
+
+import { methodNotAllowed, Refusal } from "./http-error.js";
+import type { Exchange } from "./request-context.js";
+import type { Answer } from "./response.js";
+
+export type { Exchange } from "./request-context.js";
+
+export type Handler = (exchange: Exchange) => Promise<Answer> | Answer;
+
+/** Who may use a resource where the cluster has users. */
+export type RouteAccess =
+  /** Also those who do not log in. */
+  | "everybody"
+  /** All users may look; what changes something takes the role root. */
+  | "users"
+  /** The store decides, by the keys that a request is about. */
+  | "store";
+
+export interface Route {
+  /** The name in metrics: one of a few, which never contains anything chosen by a client. */
+  readonly name: string;
+  /** A path, or the common beginning of all its paths if it ends in a slash; "/" is only itself. */
+  readonly path: string;
+  /** A handler of GET also answers HEAD. */
+  readonly methods: Readonly<Partial<Record<string, Handler>>>;
+  /** Left out: only those with the role root. */
+  readonly access?: RouteAccess;
+  /**
+   * Whether writes here support If-Match and If-None-Match; elsewhere these are refused, because they would be
+   * ignored.
+   */
+  readonly isConditional?: boolean;
+}
+
+/** The route of a path; undefined if there is none. */
+export function findRoute(routes: readonly Route[], path: string): Route | undefined {
+  return routes.find((route) => (isFolder(route) ? path.startsWith(route.path) : path === route.path));
+}
+
+function isFolder({ path }: Route): boolean {
+  return path.length > 1 && path.endsWith("/");
+}
+
+/** The handler for a method. @throws {Refusal} when there is none. */
+export function findHandler(routes: readonly Route[], route: Route | undefined, method: string): Handler {
+  if (route === undefined) {
+    const known = routes.map((one) => (isFolder(one) ? `${one.path}<key>` : one.path)).join(", ");
+    throw new Refusal(404, "not found", `there is no such resource: there is ${known}`, true);
+  }
+  const handler = Object.hasOwn(route.methods, method) ? route.methods[method] : undefined;
+  if (handler === undefined) throw methodNotAllowed(method, allowedMethods(route));
+  return handler;
+}
+
+function allowedMethods({ methods }: Route): string[] {
+  return Object.keys(methods).flatMap((method) => (method === "GET" ? ["GET", "HEAD"] : [method]));
+}

@@ -1,0 +1,78 @@
+/** The binary form of a long message, piece by piece. Its length goes first, and so does that of each message inside. */
+
+import type { Turns } from "../../../base/time-slicer.js";
+import { partsOf } from "./parts.js";
+import type { Draft, Field, MessageType } from "./schema.js";
+import { encode, Writer } from "./writer.js";
+
+/** A longer message is encoded twice, for its length and while it is sent, so that it takes no memory. */
+export const KEPT_BYTES = 32 << 20;
+
+export interface LongBinary {
+  readonly length: number;
+  /** Each piece takes a fraction of a millisecond to make. Every call starts again from the first one. */
+  pieces(): Iterable<Uint8Array>;
+}
+
+/** The tag and length before a nested message. The length is known after the last piece of that message. */
+interface Head {
+  readonly field: Field;
+  length: number;
+}
+
+type Piece = Uint8Array | Head;
+
+export async function longBinary<Message>(
+  type: MessageType<Message>,
+  message: Draft<Message>,
+  turns: Turns,
+): Promise<LongBinary> {
+  const heads: Head[] = [];
+  let kept: Piece[] | undefined = [];
+  let bytes = 0;
+  const all = piecesOf(type, message);
+  let next = all.next();
+  for (; next.done !== true; next = all.next()) {
+    if (next.value instanceof Uint8Array) bytes += next.value.length;
+    else heads.push(next.value);
+    if (bytes > KEPT_BYTES) kept = undefined;
+    kept?.push(next.value);
+    if (!turns.hasTime()) await turns.next();
+  }
+  return { length: next.value, pieces: () => withHeads(kept ?? piecesOf(type, message), heads) };
+}
+
+/** @returns the total length */
+function* piecesOf<Message>(type: MessageType<Message>, message: Draft<Message>): Generator<Piece, number> {
+  let length = 0;
+  for (const part of partsOf(type, message)) {
+    if (part.kind === "inner") {
+      const head = { field: part.field, length: 0 };
+      yield head;
+      head.length = yield* piecesOf(part.type, part.message as Draft<unknown>);
+      length += bytesOf(head).length + head.length;
+      continue;
+    }
+    const pieces =
+      part.kind === "bytes"
+        ? [bytesOf({ field: part.field, length: part.bytes.length }), part.bytes]
+        : [encode(type, part.fields as Draft<Message>)];
+    for (const piece of pieces) {
+      length += piece.length;
+      if (piece.length > 0) yield piece;
+    }
+  }
+  return length;
+}
+
+/** @param heads the heads from the first pass, which know their lengths */
+function* withHeads(pieces: Iterable<Piece>, heads: readonly Head[]): Generator<Uint8Array> {
+  let next = 0;
+  for (const piece of pieces) yield piece instanceof Uint8Array ? piece : bytesOf(heads[next++] as Head);
+}
+
+function bytesOf({ field, length }: Head): Uint8Array {
+  const writer = new Writer();
+  writer.head(field, length);
+  return writer.finish();
+}

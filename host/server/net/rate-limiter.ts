@@ -1,0 +1,49 @@
+/**
+ * Limits how many requests one address may make, over all its connections, so that one client leaves the others their share. This
+ * machine is not limited, nor are the other nodes, which pass on requests of many clients.
+ */
+
+import type { IncomingHttpHeaders } from "node:http";
+import type { Socket } from "node:net";
+import { isFromNode } from "./caller.js";
+import { isLoopback, neighbourhood } from "./client-subnet.js";
+import { RecentAddresses } from "./recent-addresses.js";
+
+/** Requests a second from one address. A client needs several connections to get there. */
+export const DEFAULT_CLIENT_RATE = 10_000;
+/** An address may make the requests of this many seconds at once. */
+const BURST_S = 2;
+
+/** What an address may still ask at once. */
+interface Allowance {
+  readonly requests: number;
+  /** In ms. */
+  readonly at: number;
+}
+
+export class RequestRates {
+  readonly #allowances = new RecentAddresses<Allowance>();
+
+  /** @param rate requests a second; 0: no limit. @param now ms of a clock that never goes back */
+  constructor(
+    readonly rate: number,
+    private readonly now = () => performance.now(),
+  ) {}
+
+  /** Whether a request is served. */
+  admits(socket: Socket | undefined, headers: IncomingHttpHeaders): boolean {
+    const address = socket?.remoteAddress;
+    return this.rate === 0 || isLoopback(address) || isFromNode(socket, headers) || this.take(address);
+  }
+
+  /** Counts a request. @returns false if it is one too many */
+  take(address: string | undefined): boolean {
+    const name = neighbourhood(address);
+    const at = this.now();
+    const most = this.rate * BURST_S;
+    const before = this.#allowances.get(name) ?? { requests: most, at };
+    const requests = Math.min(most, before.requests + ((at - before.at) / 1000) * this.rate);
+    this.#allowances.set(name, { requests: requests < 1 ? requests : requests - 1, at });
+    return requests >= 1;
+  }
+}

@@ -1,0 +1,55 @@
+/** Which clients may use the port, by certificate. */
+
+import type { Socket } from "node:net";
+import type { TLSSocket } from "node:tls";
+import type { CredentialSource } from "../../transport/tls/credentials.js";
+import { distrustOf, isTrustedPeer } from "../../transport/tls/trust.js";
+import { Refusal } from "./http/http-error.js";
+import type { AnyRequest } from "./http/message.js";
+
+export interface ClientSecurity {
+  readonly credentials: CredentialSource;
+  /** Whether clients without a certificate signed by the CA are served, too. */
+  readonly anonymous: boolean;
+}
+
+/** Open to all clients: health checks have no certificate. */
+const OPEN_PATHS = ["/healthz", "/livez", "/readyz"];
+/** A fatal alert: no handshake is possible here (RFC 8446, 6). */
+const NO_TLS_HERE = Buffer.of(21, 3, 3, 0, 2, 2, 40);
+const TLS_ONLY = `${JSON.stringify({
+  error: "bad request",
+  message: "this port speaks TLS only: use https, and with metalraft --certs or --ca",
+  definite: true,
+})}\n`;
+
+export function isHealthCheck({ url = "" }: AnyRequest): boolean {
+  return OPEN_PATHS.includes(url.split("?", 1)[0] ?? "");
+}
+
+/** Whether the client may do more than a health check. */
+export function isTrusted(security: ClientSecurity | undefined, socket: Socket): boolean {
+  return security === undefined || security.anonymous || isTrustedPeer(socket as TLSSocket);
+}
+
+/** Why a request is refused; undefined if it is not. */
+export function refusalOf(security: ClientSecurity | undefined, request: AnyRequest): Refusal | undefined {
+  const { socket } = request;
+  if (isTrusted(security, socket) || isHealthCheck(request)) return undefined;
+  const reason = distrustOf(socket as TLSSocket);
+  const message = `this port serves clients with a certificate that its authority has signed (${reason}): see metalraft certs`;
+  return new Refusal(401, "no certificate", message, true);
+}
+
+/** Tells an HTTP client that this port uses TLS. */
+export function refusePlain(socket: Socket): void {
+  const head = ["HTTP/1.1 400 Bad Request", "content-type: application/json; charset=utf-8", "connection: close"];
+  socket.resume().end(`${[...head, `content-length: ${TLS_ONLY.length}`].join("\r\n")}\r\n\r\n${TLS_ONLY}`);
+  socket.destroySoon();
+}
+
+/** Tells a TLS client that this port does not use it. */
+export function refuseTls(socket: Socket): void {
+  socket.resume().end(NO_TLS_HERE);
+  socket.destroySoon();
+}

@@ -1,0 +1,56 @@
+/** Notices when the disk of a folder is nearly full. */
+
+import { statfs } from "node:fs/promises";
+import { RegularWatch } from "./periodic-monitor.js";
+
+const LOOK_MS = 60_000;
+/** The part of the disk that has to be free. */
+const LEAST_FREE = 0.1;
+/** And what has to be free before it is mentioned again. */
+const ENOUGH_FREE = 0.15;
+
+/** In bytes. */
+export interface DiskSpace {
+  readonly free: number;
+  readonly size: number;
+}
+
+export interface DiskSpaceWatchOptions {
+  readonly onNearlyFull: (space: DiskSpace) => void;
+  readonly measure: () => Promise<DiskSpace>;
+}
+
+export class DiskSpaceWatch extends RegularWatch {
+  readonly #options: DiskSpaceWatchOptions;
+  #isTold = false;
+
+  constructor(options: DiskSpaceWatchOptions) {
+    super(LOOK_MS);
+    this.#options = options;
+  }
+
+  override start(): void {
+    void this.look();
+    super.start();
+  }
+
+  /** Never rejects. */
+  async look(): Promise<void> {
+    // Some file systems do not tell.
+    const space = await this.#options.measure().catch(() => undefined);
+    if (space === undefined || space.size === 0) return;
+    const free = space.free / space.size;
+    if (free < LEAST_FREE && !this.#isTold) {
+      this.#isTold = true;
+      this.#options.onNearlyFull(space);
+    } else if (free > ENOUGH_FREE) {
+      this.#isTold = false;
+    }
+  }
+}
+
+/** The disk that a folder is on. */
+export async function diskSpaceOf(folder: string): Promise<DiskSpace> {
+  const { bavail, blocks, bsize } = await statfs(folder);
+  return { free: bavail * bsize, size: blocks * bsize };
+}

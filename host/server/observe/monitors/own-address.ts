@@ -1,0 +1,87 @@
+/**
+ * Notices that the members look for this node where it is not: it was started at a new address, and nobody told them. They still hear
+ * from it, because it connects to them. But once it leads, they forward every write to the old address.
+ */
+
+import { isIP } from "node:net";
+import * as v from "#included/valibot";
+import { usable } from "../../../cli/admin/desired-state.js";
+import { askNode } from "../../../client/admin-client.js";
+import { formatAddress, type SocketAddress } from "../../../transport/address.js";
+import { parseMemberAddress } from "../../cluster/member-address.js";
+import { RegularWatch } from "./periodic-monitor.js";
+
+const LOOK_MS = 2000;
+const PATIENCE_MS = 2000;
+const ALL_INTERFACES = ["::", "0.0.0.0"];
+
+const statusSchema = v.object({ id: v.number(), cluster: v.string() });
+
+export interface OwnAddressOptions {
+  readonly id: number;
+  /** As nodes report it. */
+  readonly cluster: string;
+  readonly listen: SocketAddress;
+  readonly http: SocketAddress;
+  /** This node's address in the configuration; undefined while that may be outdated, or lacks this node. */
+  readonly configured: () => string | undefined;
+  /** @param command what corrects the address */
+  readonly onWrong: (configured: string, command: string) => void;
+}
+
+export class OwnAddressWatch extends RegularWatch {
+  readonly #options: OwnAddressOptions;
+  /** The address at the last look. A change may be on its way, so one look proves nothing. */
+  #seen: string | undefined;
+  #judged: string | undefined;
+
+  constructor(options: OwnAddressOptions) {
+    super(LOOK_MS);
+    this.#options = options;
+  }
+
+  async look(): Promise<void> {
+    const configured = this.#options.configured();
+    const isLasting = configured === this.#seen;
+    this.#seen = configured;
+    if (configured === undefined || !isLasting || configured === this.#judged) return;
+    this.#judged = configured;
+    if (!(await this.#isRight(configured))) this.#options.onWrong(configured, this.#command(configured));
+  }
+
+  async #isRight(configured: string): Promise<boolean> {
+    const { http, raft } = parseMemberAddress(configured);
+    const isServedThere = isAt(this.#options.http, http);
+    if (isServedThere) return isAt(this.#options.listen, raft);
+    // Between two networks, addresses are translated. Then it counts who answers.
+    const [address] = usable(http ?? null);
+    return address !== undefined && (await this.#answersAt(address));
+  }
+
+  async #answersAt(address: SocketAddress): Promise<boolean> {
+    const { cluster, id } = this.#options;
+    const reply = await askNode(address, { method: "GET", path: "/v1/status" }, PATIENCE_MS);
+    // A node that wants to know who asks does not say which one it is.
+    if (reply.kind !== "done") return reply.kind === "refused";
+    const status = v.safeParse(statusSchema, reply.body);
+    return status.success && status.output.id === id && status.output.cluster === cluster;
+  }
+
+  #command(configured: string): string {
+    const { http, id, listen } = this.#options;
+    const known = [listen, http, ...usable(parseMemberAddress(configured).raft)].map(({ host }) => host);
+    const host = known.find((one) => !ALL_INTERFACES.includes(one)) ?? "HOST";
+    const place = (own: SocketAddress) => formatAddress(ALL_INTERFACES.includes(own.host) ? host : own.host, own.port);
+    // The others could not forward the request if this node leads.
+    return `metalraft add ${id}=${place(listen)},http=${place(http)} --node ${place(http)}`;
+  }
+}
+
+/** Whether this can be the address of who listens there. What a name stands for is not looked up. */
+function isAt(listening: SocketAddress, text: string | undefined): boolean {
+  const [address] = usable(text ?? null);
+  if (address === undefined || address.port !== listening.port) return false;
+  const isKnown =
+    [address, listening].every(({ host }) => isIP(host) !== 0) && !ALL_INTERFACES.includes(listening.host);
+  return !isKnown || address.host === listening.host;
+}

@@ -1,0 +1,32 @@
+/** Snapshots on disk, with a word about each that is complete. */
+
+import { DiskSnapshotStore } from "../../../storage/snapshot/disk.js";
+import type { SnapshotInfo, SnapshotWriter } from "../../../storage/snapshot/store.js";
+import type { EntryPosition } from "../../../traits/machine.js";
+
+export class ReportedSnapshots extends DiskSnapshotStore {
+  readonly #onBegin: (position: EntryPosition) => (info: SnapshotInfo) => void;
+
+  /** @param onBegin is told that a snapshot is begun, and returns what to do once it is complete */
+  constructor(folder: string, onBegin: (position: EntryPosition) => (info: SnapshotInfo) => void) {
+    super({ folder });
+    this.#onBegin = onBegin;
+  }
+
+  override begin(position: EntryPosition): SnapshotWriter {
+    const writer = super.begin(position);
+    const done = this.#onBegin(position);
+    return {
+      get waiting() {
+        return writer.waiting;
+      },
+      write: (bytes) => writer.write(bytes),
+      commit: async () => {
+        const info = await writer.commit();
+        done(info);
+        return info;
+      },
+      abort: () => writer.abort(),
+    };
+  }
+}

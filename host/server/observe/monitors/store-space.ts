@@ -1,0 +1,42 @@
+/** Notices when the store is full, and when it has room again. */
+
+import { RegularWatch } from "./periodic-monitor.js";
+
+const LOOK_MS = 5000;
+/** Looks in a row with room after which it is mentioned: at the limit, keys may come and go. */
+const PATIENCE = 12;
+
+export interface StoreSpaceWatchOptions {
+  /** Why nothing can be added; undefined if there is room. */
+  readonly problem: () => string | undefined;
+  readonly onFull: (problem: string) => void;
+  readonly onRoom: () => void;
+}
+
+export class StoreSpaceWatch extends RegularWatch {
+  readonly #options: StoreSpaceWatchOptions;
+  /** Looks in a row with room. */
+  #roomy = PATIENCE;
+
+  constructor(options: StoreSpaceWatchOptions) {
+    super(LOOK_MS);
+    this.#options = options;
+  }
+
+  override start(): void {
+    this.look();
+    super.start();
+  }
+
+  look(): void {
+    const { onFull, onRoom, problem } = this.#options;
+    const reason = problem();
+    if (reason !== undefined) {
+      if (this.#roomy === PATIENCE) onFull(reason);
+      this.#roomy = 0;
+    } else if (this.#roomy < PATIENCE) {
+      this.#roomy += 1;
+      if (this.#roomy === PATIENCE) onRoom();
+    }
+  }
+}

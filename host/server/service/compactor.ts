@@ -1,0 +1,58 @@
+/**
+ * Limits the memory for history if no client compacts it. When history takes more than its limit, and more than the
+ * keys themselves, the leader compacts the older half. Clients that compact by themselves never notice this. In a store
+ * that is full, history makes room: otherwise deleting keys would free nothing.
+ */
+
+import type { KeySpace } from "../../kv/key-space.js";
+import type { StoreRequest } from "../../kv/request.js";
+
+export interface HistoryKeeperOptions {
+  readonly space: () => KeySpace;
+  /** How many bytes of memory history may take in any case. */
+  readonly bytes: number;
+  /** Keys and history take all that they may. */
+  readonly isFull: () => boolean;
+  readonly leads: () => boolean;
+  readonly propose: (request: StoreRequest) => Promise<unknown>;
+}
+
+/** In a full store, history goes after so many ticks: until then, lists that come in pages can be read to their end. */
+const TICKS_WHEN_FULL = 5;
+
+export class HistoryKeeper {
+  readonly #options: HistoryKeeperOptions;
+  /** The store's revision at the latest ticks. */
+  readonly #revisions: number[] = [];
+  #isProposing = false;
+
+  constructor(options: HistoryKeeperOptions) {
+    this.#options = options;
+  }
+
+  /** Call this from time to time. */
+  async tick(): Promise<void> {
+    const { isFull, leads, propose } = this.#options;
+    const space = this.#options.space();
+    this.#revisions.push(space.revision);
+    const earlier = this.#revisions.length > TICKS_WHEN_FULL ? this.#revisions.shift() : undefined;
+    if (this.#isProposing || !leads()) return;
+    const revision = isFull() ? (earlier ?? 0) : this.#surplusOf(space);
+    if (revision <= space.compacted) return;
+    this.#isProposing = true;
+    try {
+      await propose({ kind: "compact", revision });
+    } catch {
+      // The next tick tries again.
+    } finally {
+      this.#isProposing = false;
+    }
+  }
+
+  /** The revision up to which there is more history than there may be; 0 if there is not. */
+  #surplusOf(space: KeySpace): number {
+    const { history } = space;
+    const most = Math.max(this.#options.bytes, history.newestBytes);
+    return history.olderBytes <= most ? 0 : space.shown(history.changeAfter(history.olderBytes - most / 2));
+  }
+}

@@ -1,0 +1,72 @@
+/**
+ * When each lease expires, by this node's clock. Its timer rings then or earlier: a renewal leaves the timer as it is, and the keeper
+ * postpones the timer when it rings.
+ */
+
+import { keyAfter } from "../../../kv/key-range.js";
+import type { Allocator } from "../../../kv/mvcc/allocator.js";
+import { bigintIn, numberIn, packed } from "../../../kv/mvcc/packed.js";
+import { EVERYTHING, Table } from "../../../kv/mvcc/table.js";
+
+/** The id that comes last in byte order. */
+const LAST_ID = -1n;
+
+export class LeaseTimers {
+  /** By id, when the lease expires and when its timer rings. */
+  readonly #times: Table;
+  /** When each timer rings and its id, without a value. */
+  readonly #order: Table;
+
+  constructor(allocator?: Allocator) {
+    this.#times = new Table(allocator);
+    this.#order = new Table(allocator);
+  }
+
+  dueOf(id: bigint): number | undefined {
+    return this.#timer(id)?.due;
+  }
+
+  set(id: bigint, due: number): void {
+    const before = this.#timer(id)?.rings;
+    this.#put(id, due, Math.min(due, before ?? due), before);
+  }
+
+  /** Makes the timer ring later, without changing when the lease expires. */
+  postpone(id: bigint, rings: number): void {
+    const timer = this.#timer(id);
+    if (timer !== undefined) this.#put(id, timer.due, rings, timer.rings);
+  }
+
+  delete(id: bigint): void {
+    const timer = this.#timer(id);
+    if (timer === undefined) return;
+    this.#order.delete(orderKey(timer.rings, id));
+    this.#times.delete(packed([id]));
+  }
+
+  /** The ids of the timers that ring by a time, the earliest first, some at a time. */
+  *ringing(now: number): Generator<readonly bigint[], void> {
+    const { log } = this.#order.history;
+    const end = keyAfter(orderKey(now, LAST_ID));
+    for (const found of this.#order.steps({ ...EVERYTHING, end })) {
+      yield found.map((address) => bigintIn(log.peekKey(address), 1));
+    }
+  }
+
+  #timer(id: bigint): { readonly due: number; readonly rings: number } | undefined {
+    const times = this.#times.peek(packed([id]));
+    return times === undefined ? undefined : { due: numberIn(times, 0), rings: numberIn(times, 1) };
+  }
+
+  /** @param before the time for which the timer was set until now */
+  #put(id: bigint, due: number, rings: number, before: number | undefined): void {
+    this.#times.set(packed([id]), packed([due, rings]));
+    if (rings === before) return;
+    if (before !== undefined) this.#order.delete(orderKey(before, id));
+    this.#order.set(orderKey(rings, id));
+  }
+}
+
+function orderKey(time: number, id: bigint): Uint8Array {
+  return packed([Math.max(0, time), id]);
+}

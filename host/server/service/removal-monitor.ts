@@ -1,0 +1,91 @@
+/**
+ * Finds out that this node was removed from the cluster. The others no longer speak to it then, which could also mean that they are down. So
+ * a node without a leader asks the members that it knows: one that has a leader says whether this node still belongs to them.
+ */
+
+import * as v from "#included/valibot";
+import type { RaftNode } from "../../node/raft-node.js";
+import { type Forwarder, question } from "../cluster/forwarder.js";
+import { httpAddressOf } from "../cluster/served-node.js";
+import { MEMBER_PATH } from "../net/http/forwarded-paths.js";
+
+/** ms between two looks. */
+const LOOK_MS = 500;
+/** The time limit for a member's answer, in ms. */
+const ANSWER_MS = 900;
+
+/** What a member answers that has a leader: whether this node belongs to the configuration with that index. */
+const answerSchema = v.object({ member: v.boolean(), index: v.number() });
+type Answer = v.InferOutput<typeof answerSchema>;
+
+export interface RemovalWatchOptions {
+  readonly node: Pick<RaftNode<unknown>, "configuration" | "roles" | "status">;
+  readonly forwarder: Pick<Forwarder, "send">;
+  readonly onRemoved: () => void;
+}
+
+export class RemovalWatch {
+  readonly #options: RemovalWatchOptions;
+  readonly #timer = setInterval(() => this.look(), LOOK_MS).unref();
+  /** It has followed a leader, or led, as a member. */
+  #wasMember = false;
+  #isRemoved = false;
+  #isAsking = false;
+
+  constructor(options: RemovalWatchOptions) {
+    this.#options = options;
+  }
+
+  get isRemoved(): boolean {
+    return this.#isRemoved;
+  }
+
+  stop(): void {
+    clearInterval(this.#timer);
+  }
+
+  /** Also call this when the node follows another leader, or none. */
+  look(): void {
+    const { node } = this.#options;
+    const { id, leader } = node.status;
+    const isMember = node.roles() !== 0;
+    if (isMember && leader !== 0) {
+      this.#wasMember = true;
+      this.#isRemoved = false;
+    } else if (!this.#isRemoved && leader !== id) {
+      // A leader that was removed knows of it. A node that joins is no member yet, either.
+      if (!isMember && this.#wasMember && !node.configuration().pending) this.#found();
+      else if (leader === 0 && !this.#isAsking) void this.#ask();
+    }
+  }
+
+  #found(): void {
+    this.#isRemoved = true;
+    this.#options.onRemoved();
+  }
+
+  async #ask(): Promise<void> {
+    const { node } = this.#options;
+    this.#isAsking = true;
+    const { id } = node.status;
+    const others = node.configuration().members.filter((member) => member.id !== id);
+    const answers = await Promise.all(others.map((other) => this.#askMember(other.id).catch(() => [])));
+    this.#isAsking = false;
+    // The latest configuration counts, unless this node has a later one.
+    const [latest] = answers.flat().sort((one, other) => other.index - one.index);
+    if (latest === undefined || latest.member || latest.index < node.configuration().index) return;
+    if (node.status.leader === 0 && !this.#isRemoved) this.#found();
+  }
+
+  /** @returns nothing if the member does not answer, or cannot tell, like those of older releases */
+  async #askMember(id: number): Promise<readonly Answer[]> {
+    const { forwarder, node } = this.#options;
+    const address = httpAddressOf(node, id);
+    if (address === undefined) return [];
+    const target = `${MEMBER_PATH}?id=${node.status.id}`;
+    const outcome = await forwarder.send(address, question(target), ANSWER_MS);
+    if (outcome.kind !== "answer" || outcome.response.status !== 200) return [];
+    const answer = v.safeParse(answerSchema, JSON.parse(outcome.response.body.toString()));
+    return answer.success ? [answer.output] : [];
+  }
+}

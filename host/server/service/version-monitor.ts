@@ -1,0 +1,145 @@
+/**
+ * Makes sure that requests are only carried out once all members understand them. Otherwise, a member that does not
+ * understand them would get another state. The leader asks each member which level of requests it understands
+ * (store/request.ts), and a log entry records the highest level that all of them do. From that entry on, these requests
+ * are possible.
+ */
+
+import type { MemberInfo } from "../../core/configuration.js";
+import { encodeRequest, REQUEST_LEVEL } from "../../kv/request.js";
+import type { SocketAddress } from "../../transport/address.js";
+import { type Forwarder, question } from "../cluster/forwarder.js";
+import { httpAddressIn, httpAddressOf } from "../cluster/served-node.js";
+import { LEVEL_PATH } from "../net/http/forwarded-paths.js";
+import { Refusal } from "../net/http/http-error.js";
+import type { BackendNode } from "./node-backend.js";
+
+/** ms between two rounds of questions, until all members understand requests. */
+const ROUND_MS = 1000;
+/** The time limit for a member's answer, in ms. */
+const ANSWER_MS = 900;
+
+const UNASKED = "the members have not agreed yet that all of them understand this request: try again in a moment";
+
+export interface LevelKeeperOptions {
+  readonly node: BackendNode;
+  readonly forwarder: Forwarder;
+  /** The level that the log records; 0 for none. */
+  readonly level: () => number;
+  /** Called when it has risen. */
+  readonly onRaised: () => void;
+  /** Puts a request into the log. */
+  readonly take: (request: Uint8Array) => Promise<unknown>;
+}
+
+export class LevelKeeper {
+  readonly #options: LevelKeeperOptions;
+  #reason = UNASKED;
+  #timer: NodeJS.Timeout | undefined;
+  #isAsking = false;
+  /** Whether the entry was still missing when the node began to lead or follow. */
+  #hasAsked = false;
+  /** The level after the last round. */
+  #known = 0;
+
+  constructor(options: LevelKeeperOptions) {
+    this.#options = options;
+  }
+
+  /** Why requests of a level are not carried out yet; undefined if they are. */
+  objection(level: number): string | undefined {
+    return this.#options.level() >= level ? undefined : this.#reason;
+  }
+
+  /** Whether they may be in a moment, as far as is known. */
+  isOpen(level: number): boolean {
+    return this.#options.level() < level && this.#reason === UNASKED;
+  }
+
+  /** An older release would pass over requests that the log has already, and its state would lack them. One that does not answer may not
+   * have started yet. @throws {Refusal} if one of these nodes is of an older release */
+  async expectCapable(newcomers: readonly Pick<MemberInfo, "id" | "address">[]): Promise<void> {
+    const needed = this.#options.level();
+    if (needed === 0) return;
+    await Promise.all(
+      newcomers.map(async ({ address, id }) => {
+        const http = httpAddressIn(address);
+        const level = http === undefined ? undefined : await this.#ask(http);
+        if (level === undefined || level >= needed) return;
+        const problem = `node ${id} runs an older release, which does not understand all that this cluster has stored`;
+        throw new Refusal(422, "bad change", `${problem}: start it with the release of the other members`, true);
+      }),
+    );
+  }
+
+  #isSettled(): boolean {
+    return this.#options.level() >= REQUEST_LEVEL;
+  }
+
+  /** Call this when the node follows another leader, or leads: it asks until all members understand requests. */
+  run(): void {
+    if (this.#isAsking || (this.#isSettled() && !this.#hasAsked)) return;
+    clearTimeout(this.#timer);
+    this.#isAsking = true;
+    this.#hasAsked = true;
+    const before = this.#known;
+    this.#round()
+      .catch(() => undefined)
+      .finally(() => {
+        this.#isAsking = false;
+        this.#known = this.#options.level();
+        if (this.#known > before) this.#options.onRaised();
+        if (this.#isSettled()) this.#hasAsked = false;
+        else this.#timer = setTimeout(() => this.run(), ROUND_MS).unref();
+      });
+  }
+
+  stop(): void {
+    clearTimeout(this.#timer);
+    this.#isAsking = true;
+  }
+
+  async #round(): Promise<void> {
+    const { level, node, take } = this.#options;
+    if (this.#isSettled()) return;
+    const { members } = node.configuration();
+    if (members.length === 0 || node.status.leader === 0) return;
+    const answers = await Promise.all(members.map(({ id }) => this.#levelOf(id)));
+    const lowest = answers.reduce((one, other) => (other.level < one.level ? other : one));
+    if (lowest.problem !== undefined) this.#reason = lowest.problem;
+    if (lowest.level <= level() || !node.isLeader) return;
+    await take(encodeRequest({ kind: "level", level: lowest.level }, { node: 0, number: 0 }));
+  }
+
+  /** What a member understands, and why that is not all. */
+  async #levelOf(id: number): Promise<{ readonly level: number; readonly problem?: string }> {
+    const { node } = this.#options;
+    if (id === node.status.id) return { level: REQUEST_LEVEL };
+    const address = httpAddressOf(node, id);
+    if (address === undefined) {
+      const problem = `node ${id} serves no HTTP, so nobody knows whether it understands this request: give it an address for that`;
+      return { level: 0, problem };
+    }
+    const level = await this.#ask(address);
+    if (level === undefined) {
+      return {
+        level: 0,
+        problem: `node ${id} does not say which requests it understands: this one waits until it is up`,
+      };
+    }
+    if (level >= REQUEST_LEVEL) return { level: REQUEST_LEVEL };
+    return { level, problem: `node ${id} runs an older release, which does not understand this request: upgrade it` };
+  }
+
+  /** @returns undefined without an answer, 0 for the answer of an older release */
+  async #ask(address: SocketAddress): Promise<number | undefined> {
+    const request = question(LEVEL_PATH);
+    const outcome = await this.#options.forwarder.send(address, request, ANSWER_MS);
+    if (outcome.kind !== "answer") return undefined;
+    const { body, status } = outcome.response;
+    if (status !== 200) return 0;
+    const answer: unknown = JSON.parse(body.toString());
+    const isLevel = typeof answer === "object" && answer !== null && "level" in answer;
+    return isLevel && typeof answer.level === "number" ? answer.level : 0;
+  }
+}

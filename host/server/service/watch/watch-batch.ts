@@ -1,0 +1,139 @@
+/** The events of one message to a watch. Watches of one range that continue at the same place share them. */
+
+import type { KeySpace } from "../../../kv/key-space.js";
+import type { Position } from "../../../kv/mvcc/key-history.js";
+import type { Address } from "../../../kv/mvcc/record-log.js";
+import type { Header, WatchEvent } from "../../../kv/types.js";
+import { goTo, type Watch } from "./watch.js";
+import { FoundEvents } from "./watch-events.js";
+
+/** With this many events, or bytes of them, a message ends at the end of the revision; a fragment ends at once. */
+const MESSAGE_EVENTS = 1000;
+const MESSAGE_BYTES = 1 << 20;
+/** How many changes are read in one step. */
+const CHANGES_A_STEP = 250;
+
+/** What the hub does for those who read. */
+export interface EventSource {
+  /** The event for a record. @param previous the record before it; 0 if there is none, or if it is not wanted */
+  event(space: KeySpace, address: Address, previous: Address): WatchEvent;
+  /** The watch has read all changes: from now on, it is told when there is something to read. */
+  rest(watch: Watch): void;
+}
+
+export class Batch {
+  /** Empty until the message is complete. */
+  events: readonly WatchEvent[] = [];
+  /** Whether more events of the last revision follow. */
+  isFragment = false;
+  /** The store's revision up to which it has read. */
+  revision = 0;
+  /** Made by the first watch that sends the events. */
+  header: Header | undefined;
+  /** Where the watch was, and where it is now. */
+  readonly #begin: Pick<Watch, "from" | "taken">;
+  #next: Pick<Watch, "from" | "taken" | "position">;
+  /** The first events are objects. The further events of a long revision are kept as numbers. */
+  readonly #first: WatchEvent[] = [];
+  #rest: FoundEvents | undefined;
+  #space: KeySpace | undefined;
+  #bytes = 0;
+  #last = 0;
+
+  constructor(
+    readonly watch: Watch,
+    private readonly source: EventSource,
+  ) {
+    const { from, position, taken } = watch;
+    this.#begin = { from, taken };
+    this.#next = { from, taken, position };
+  }
+
+  /** Reads for a short time. @returns whether the message is complete */
+  read(space: KeySpace): boolean {
+    const { watch } = this;
+    const { history } = space;
+    const { log } = history;
+    this.revision = space.revision;
+    const position = watch.position ?? positionOf(watch, space);
+    let isComplete = true;
+    let left = CHANGES_A_STEP;
+    let isAtEnd = true;
+    if (position !== undefined) {
+      watch.position = history.follow(position, (address) => {
+        const revision = space.shown(log.revision(address));
+        isAtEnd = false;
+        isComplete = this.#isFull(revision);
+        if (isComplete || left-- === 0) return false;
+        isAtEnd = true;
+        if (revision > watch.from) goTo(watch, revision);
+        watch.taken++;
+        this.#take(space, address, revision);
+        return true;
+      });
+    }
+    const end = watch.position;
+    if (isAtEnd) {
+      goTo(watch, Math.max(watch.from, space.revision + 1));
+      this.source.rest(watch);
+    }
+    this.#space = space;
+    this.#next = { from: watch.from, taken: watch.taken, position: end };
+    if (!isAtEnd && !isComplete) return false;
+    this.events = this.#rest?.after(this.#first) ?? this.#first;
+    return true;
+  }
+
+  /** Whether a watch would read the same. */
+  suits({ from, group, taken, wishes }: Watch, space: KeySpace): boolean {
+    const isThere = from === this.#begin.from && taken === this.#begin.taken && space === this.#space;
+    return isThere && group === this.watch.group && wishes === this.watch.wishes;
+  }
+
+  /** The watch continues after these events, as if it had read them itself. */
+  pass(watch: Watch, { revision }: KeySpace): void {
+    const { from, position, taken } = this.#next;
+    goTo(watch, from);
+    watch.taken = taken;
+    if (from > revision) this.source.rest(watch);
+    else watch.position = position;
+  }
+
+  /** Whether the message ends before a change of this revision. */
+  #isFull(revision: number): boolean {
+    if (this.#first.length < MESSAGE_EVENTS && this.#bytes < MESSAGE_BYTES) return false;
+    this.isFragment = revision === this.#last;
+    if (this.isFragment && this.watch.request.fragment !== true) {
+      this.isFragment = false;
+      return false;
+    }
+    this.revision = this.#last;
+    return true;
+  }
+
+  #take(space: KeySpace, address: Address, revision: number): void {
+    const { end, request } = this.watch;
+    const { log } = space.history;
+    if (log.compareKey(request.key, address) > 0) return;
+    if (end !== undefined && log.compareKey(end, address) <= 0) return;
+    const isDeletion = log.version(address) === 0;
+    if (isDeletion ? request.noDelete : request.noPut) return;
+    const previous = request.prevKv === true ? space.history.before(address) : 0;
+    if (this.#first.length < MESSAGE_EVENTS) this.#first.push(this.source.event(space, address, previous));
+    else {
+      this.#rest ??= new FoundEvents();
+      this.#rest.add(space, address, previous);
+    }
+    this.#bytes += log.dataBytes(address) + (previous === 0 ? 0 : log.dataBytes(previous));
+    this.#last = revision;
+  }
+}
+
+/** The position at which a watch continues; undefined if nothing was ever written. */
+function positionOf({ from, taken }: Watch, space: KeySpace): Position | undefined {
+  const { history } = space;
+  const first = history.position(space.change(from));
+  if (first === undefined || taken === 0) return first;
+  let left = taken;
+  return history.follow(first, () => left-- > 0);
+}

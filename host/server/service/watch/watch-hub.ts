@@ -1,0 +1,324 @@
+/**
+ * Finds the watches that a change concerns. A watch without new events costs nothing. When there is one, the watch
+ * learns from where in the history it must continue to read. Events are not queued. If many watches are concerned, they
+ * are told some at a time.
+ */
+
+import type { KeySpace } from "../../../kv/key-space.js";
+import type { Position } from "../../../kv/mvcc/key-history.js";
+import type { Address } from "../../../kv/mvcc/record-log.js";
+import type { WatchEvent } from "../../../kv/types.js";
+import { type Group, goTo, type Watch } from "./watch.js";
+import type { Batch, EventSource } from "./watch-batch.js";
+import { eventOf } from "./watch-events.js";
+import { Queue } from "./watch-queue.js";
+
+/** How many times a change is compared with a range in one step. */
+const CHECKS_A_STEP = 2000;
+/** How many watches are told of events in one step: each will send a message before the next one. */
+const WATCHES_A_STEP = 256;
+/** How many events the watches share, and how many batches of them, so that each is made only once. */
+const SHARED_EVENTS = 1024;
+const SHARED_BATCHES = 16;
+
+export interface WatchHubOptions {
+  /** The keys; replaced when a snapshot is restored. */
+  readonly space: () => KeySpace;
+  /** Calls a function in a later turn. */
+  readonly later: (action: () => void) => void;
+  /** Calls the next step when the watches that were told have sent their messages. */
+  readonly next: (action: () => void) => void;
+}
+
+export class WatchHub implements EventSource {
+  readonly #options: WatchHubOptions;
+  /** Watches of single keys, and of ranges, by what they watch. */
+  readonly #single = new Map<string, Group>();
+  readonly #ranges = new Map<string, Group>();
+  readonly #events = new Map<string, WatchEvent>();
+  /** The last ones that were read. */
+  readonly #batches: Batch[] = [];
+  #size = 0;
+  /** All changes up to this revision have been checked. */
+  #seen = 0;
+  #position: Position | undefined;
+  /** The change that was checked last, and where its revision begins. */
+  #change = 0;
+  #revisionAt: Position | undefined;
+  #hold: ReturnType<KeySpace["history"]["hold"]> | undefined;
+  /** The compaction for which watches were last checked, or are being checked, and those that are left. */
+  #compacted = 0;
+  #unchecked: Iterator<Watch, undefined> | undefined;
+  #isDue = false;
+  /** Watches that have to learn that a snapshot replaced the keys. */
+  #unaware: Watch[] = [];
+
+  constructor(options: WatchHubOptions) {
+    this.#options = options;
+  }
+
+  /** Number of watches. */
+  get size(): number {
+    return this.#size;
+  }
+
+  add(watch: Watch): void {
+    if (this.#size === 0) this.#begin();
+    this.#size++;
+    const groups = this.#groupsOf(watch);
+    const name = nameOf(watch);
+    const group = groups.get(name) ?? newGroup(watch);
+    group.watches.add(watch);
+    groups.set(name, group);
+    watch.join(group);
+  }
+
+  remove(watch: Watch): void {
+    const { group } = watch;
+    if (group === undefined) return;
+    group.watches.delete(watch);
+    watch.group = undefined;
+    watch.isBehind = true;
+    watch.inGroup.leave();
+    if (group.watches.size === 0) this.#groupsOf(watch).delete(nameOf(watch));
+    this.#size--;
+    if (this.#size === 0) this.#rest();
+  }
+
+  rest(watch: Watch): void {
+    const { group } = watch;
+    if (group === undefined) return;
+    if (watch.isBehind) keepSynced(group, watch);
+    watch.isBehind = false;
+  }
+
+  /** The events that come next for a watch, if another one has read them a moment ago. */
+  shared(watch: Watch): Batch | undefined {
+    const space = this.#options.space();
+    return this.#batches.find((batch) => batch.suits(watch, space));
+  }
+
+  /** Other watches may need the events of a complete batch. */
+  share(batch: Batch): void {
+    if (batch.watch.group?.watches.size === 1) return;
+    if (this.#batches.length === SHARED_BATCHES) this.#batches.pop();
+    this.#batches.unshift(batch);
+  }
+
+  /** There may be changes. */
+  changed(): void {
+    this.#lookBy(this.#options.later);
+  }
+
+  #lookBy(call: WatchHubOptions["later"]): void {
+    if (this.#size === 0 || this.#isDue) return;
+    this.#isDue = true;
+    call(() => {
+      this.#isDue = false;
+      this.#look();
+    });
+  }
+
+  /** A snapshot replaced the keys: every watch continues at its revision, if that still exists. */
+  restored(): void {
+    if (this.#size === 0) return;
+    const seen = this.#seen;
+    this.#rest();
+    this.#begin();
+    for (const group of [...this.#single.values(), ...this.#ranges.values()]) {
+      for (const watch of group.watches) {
+        watch.inGroup.leave();
+        watch.position = undefined;
+        if (!watch.isBehind) goTo(watch, Math.max(watch.from, seen + 1));
+        watch.isBehind = true;
+        this.#unaware.push(watch);
+      }
+    }
+    this.changed();
+  }
+
+  event(space: KeySpace, address: Address, previous: Address): WatchEvent {
+    const { log } = space.history;
+    // Another record, of a later revision, may get the same address.
+    const name = `${previous === 0 ? "-" : "+"}${address} ${log.revision(address)}`;
+    const known = this.#events.get(name);
+    if (known !== undefined) return known;
+    const event = eventOf(space.keyValue(address), previous === 0 ? undefined : space.keyValue(previous));
+    if (this.#events.size >= SHARED_EVENTS) this.#events.clear();
+    this.#events.set(name, event);
+    return event;
+  }
+
+  /** The first watch was added; it reads earlier changes itself. */
+  #begin(): void {
+    const space = this.#options.space();
+    const { history } = space;
+    this.#seen = space.revision;
+    this.#compacted = space.compacted;
+    this.#position = history.position(history.revision + 1);
+    this.#hold = history.hold(history.revision);
+  }
+
+  #rest(): void {
+    this.#hold?.end();
+    this.#hold = undefined;
+    this.#position = undefined;
+    this.#revisionAt = undefined;
+    this.#change = 0;
+    this.#unaware = [];
+    this.#unchecked = undefined;
+    this.#forget();
+  }
+
+  /** They would keep memory that the store has freed. */
+  #forget(): void {
+    this.#events.clear();
+    this.#batches.length = 0;
+  }
+
+  /**
+   * Checks new changes, for a short time. @returns whether it has checked all: then every watch that does not lag has
+   * received all events
+   */
+  catchUp(): boolean {
+    if (this.#size === 0) return true;
+    this.#look();
+    return this.#seen >= this.#options.space().revision && this.#unaware.length === 0;
+  }
+
+  #look(): void {
+    if (this.#size === 0) return;
+    const space = this.#options.space();
+    const { history } = space;
+    let watches = this.#tellOfSnapshot(WATCHES_A_STEP);
+    this.#forget();
+    this.#checkOvertaken(space);
+    this.#position ??= history.position(space.change(this.#seen) + 1);
+    if (this.#position === undefined) return;
+    let checks = CHECKS_A_STEP;
+    let seen = history.revision;
+    this.#position = history.follow(this.#position, (address, position) => {
+      const change = history.log.revision(address);
+      if (change !== this.#change) this.#revisionAt = position;
+      this.#change = change;
+      if (checks > 0) watches = this.#tell(space, address, this.#revisionAt ?? position, watches);
+      if (checks > 0 && watches > 0) {
+        checks -= 1 + this.#ranges.size;
+        return true;
+      }
+      // The next step begins with this change again.
+      seen = change - 1;
+      return false;
+    });
+    this.#seen = space.shown(seen);
+    if (this.#hold !== undefined) this.#hold.revision = seen;
+    if (seen < history.revision) this.#lookBy(this.#options.next);
+  }
+
+  /** A watch that history was compacted beyond ends when its client reads. The client may never do that, and the watch's position would
+   * keep all later changes in memory. */
+  #checkOvertaken({ compacted }: KeySpace): void {
+    if (this.#unchecked === undefined) {
+      if (compacted <= this.#compacted) return;
+      this.#compacted = compacted;
+      this.#unchecked = this.#watches();
+    }
+    for (let left = CHECKS_A_STEP; left > 0; left--) {
+      const watch = this.#unchecked.next().value;
+      if (watch === undefined) {
+        this.#unchecked = undefined;
+        break;
+      }
+      if (watch.from < compacted) watch.position = undefined;
+    }
+    if (this.#unchecked !== undefined || compacted > this.#compacted) this.#lookBy(this.#options.next);
+  }
+
+  *#watches(): Generator<Watch, undefined> {
+    for (const groups of [this.#single, this.#ranges]) {
+      for (const { watches } of groups.values()) yield* watches;
+    }
+    return undefined;
+  }
+
+  /** Tells up to `most` watches that a snapshot replaced the keys. @returns how many more could be told */
+  #tellOfSnapshot(most: number): number {
+    let left = most;
+    for (; left > 0 && this.#unaware.length > 0; left--) {
+      const watch = this.#unaware.pop() as Watch;
+      if (watch.group !== undefined) watch.wake(watch);
+    }
+    if (this.#unaware.length > 0) this.#lookBy(this.#options.next);
+    return left;
+  }
+
+  /** Tells up to `most` watches of a change, whose revision begins at a position. @returns how many more could be told */
+  #tell(space: KeySpace, address: Address, begin: Position, most: number): number {
+    const { log } = space.history;
+    const revision = space.shown(log.revision(address));
+    let left = most;
+    if (this.#single.size > 0) {
+      const group = this.#single.get(Buffer.from(log.peekKey(address)).toString("latin1"));
+      if (group !== undefined) left = wake(group, begin, revision, left);
+    }
+    for (const group of this.#ranges.values()) {
+      if (!hasWatchFor(group, revision) || log.compareKey(group.key, address) > 0) continue;
+      if (group.end === undefined || log.compareKey(group.end, address) > 0) left = wake(group, begin, revision, left);
+    }
+    return left;
+  }
+
+  #groupsOf({ request }: Watch): Map<string, Group> {
+    return request.end === undefined ? this.#single : this.#ranges;
+  }
+}
+
+function newGroup({ end, request }: Watch): Group {
+  return {
+    range: request,
+    key: request.key,
+    end,
+    watches: new Set(),
+    synced: new Queue(),
+    due: new Queue(),
+    from: Number.POSITIVE_INFINITY,
+  };
+}
+
+/** Whether there may be a watch in the group that has to be told of a change of this revision. */
+function hasWatchFor({ due, from }: Group, revision: number): boolean {
+  return due.first !== undefined || from <= revision;
+}
+
+/** Tells up to `most` watches that there is something to read. @returns how many more could be told */
+function wake(group: Group, begin: Position, revision: number, most: number): number {
+  let left = most;
+  while (left > 0 && hasWatchFor(group, revision)) {
+    const watch = group.due.first;
+    watch?.inGroup.leave();
+    if (watch === undefined) {
+      [group.due, group.synced] = [group.synced, group.due];
+      group.from = Number.POSITIVE_INFINITY;
+    } else if (revision < watch.from) {
+      keepSynced(group, watch);
+    } else {
+      left--;
+      watch.isBehind = true;
+      goTo(watch, revision);
+      watch.position = begin;
+      watch.wake(watch);
+    }
+  }
+  return left;
+}
+
+function keepSynced(group: Group, watch: Watch): void {
+  group.synced.add(watch.inGroup);
+  group.from = Math.min(group.from, watch.from);
+}
+
+function nameOf({ end, request }: Watch): string {
+  const key = Buffer.from(request.key).toString("latin1");
+  if (request.end === undefined) return key;
+  return `${request.key.length} ${key}${end === undefined ? "" : Buffer.from(end).toString("latin1")}`;
+}

@@ -1,0 +1,310 @@
+/** The watches of one client: see {@link WatchStream}. */
+
+import type { Turns } from "../../../base/time-slicer.js";
+import type { StoreError } from "../../../kv/errors.js";
+import type { KeySpace } from "../../../kv/key-space.js";
+import type {
+  Header,
+  KeyRange,
+  Permit,
+  WatchMessage,
+  WatchProblem,
+  WatchRequest,
+  WatchStream,
+} from "../../../kv/types.js";
+import { isEmptyRange, Watch } from "./watch.js";
+import { Batch } from "./watch-batch.js";
+import type { WatchHub } from "./watch-hub.js";
+import { Queue } from "./watch-queue.js";
+
+/** It takes long to write a message with so many events. */
+const MANY_EVENTS = 100;
+/** How many watches learn of their progress, or end with their stream, before the time is checked. */
+const WATCHES_A_STEP = 50;
+/** How many messages with the same events are taken at once. */
+const MOST_ALIKE = 256;
+/** The id in a message for all watches. */
+const ALL = -1;
+
+export interface WatchStreamOptions {
+  readonly hub: WatchHub;
+  readonly turns: Turns;
+  readonly space: () => KeySpace;
+  readonly header: (revision: number) => Header;
+  /** Why nothing can be watched; undefined if it can. */
+  readonly objection: () => string | undefined;
+  /** Whether this client may watch a range. Rejects with a {@link StoreError} if not. */
+  readonly allow: (range: KeyRange) => Permit | Promise<Permit>;
+  /** Why the client may no longer do so; undefined if it may. */
+  readonly forbids: (permit: Permit, range: KeyRange) => StoreError | undefined;
+  readonly onClose: (stream: KeyWatchStream) => void;
+}
+
+export class KeyWatchStream implements WatchStream {
+  readonly #options: WatchStreamOptions;
+  readonly #watches = new Map<number, Watch>();
+  /** Watches that wait for permission. */
+  readonly #asking = new Set<number>();
+  /** Messages that are ready without reading the history. */
+  readonly #ready: WatchMessage[] = [];
+  /** Watches that may have events, in the order of their turns. */
+  readonly #behind = new Queue<Watch>();
+  /** What the first of them has read so far, if it needs several turns. */
+  #batch: Batch | undefined;
+  /** Whether the last message had many events: a client that catches up gets one after the other. */
+  #wasLong = false;
+  #nextId = 0;
+  #wantsProgress = false;
+  #isClosed = false;
+  /** Ends the wait of `next`. */
+  #resume: (() => void) | undefined;
+
+  constructor(options: WatchStreamOptions) {
+    this.#options = options;
+  }
+
+  create(request: WatchRequest): void {
+    if (this.#isClosed) return;
+    const id = request.id ?? this.#freeId();
+    const problem = this.#problem(id, request);
+    if (problem !== undefined) {
+      this.#say({ kind: "canceled", id, ...problem, header: this.#header() });
+      return;
+    }
+    const own = copyOf(request);
+    const allowed = this.#options.allow(own);
+    if (!(allowed instanceof Promise)) {
+      this.#begin(id, own, allowed);
+      return;
+    }
+    this.#asking.add(id);
+    allowed.then(
+      (permit) => {
+        if (this.#asking.delete(id) && !this.#isClosed) this.#begin(id, own, permit);
+      },
+      (error: StoreError) => {
+        if (this.#asking.delete(id)) this.#refuse(id, error);
+      },
+    );
+  }
+
+  cancel(id: number): void {
+    const watch = this.#watches.get(id);
+    if (watch !== undefined) this.#drop(watch);
+    else if (!this.#asking.delete(id)) return;
+    this.#say({ kind: "canceled", id, header: this.#header() });
+  }
+
+  /** Ends the watches that other rules no longer allow. */
+  endForbidden(): void {
+    for (const watch of [...this.#watches.values()]) {
+      const { permit, request } = watch;
+      const error = permit === undefined ? undefined : this.#options.forbids(permit, request);
+      if (error === undefined) continue;
+      this.#drop(watch);
+      this.#say({ kind: "canceled", id: watch.id, error, header: this.#header() });
+    }
+  }
+
+  requestProgress(): void {
+    this.#wantsProgress = true;
+    this.#wake();
+  }
+
+  /** Reports the progress of all watches that request it and have nothing to read. */
+  async notifyProgress(): Promise<void> {
+    const { header, hub, space, turns } = this.#options;
+    if (!hub.catchUp()) return;
+    let count = 0;
+    for (const watch of this.#watches.values()) {
+      if (++count % WATCHES_A_STEP === 0 && !turns.hasTime()) {
+        await turns.next();
+        if (!hub.catchUp()) return;
+      }
+      const { revision } = space();
+      const isSynced = !watch.isBehind && watch.from <= revision + 1;
+      if (watch.request.progressNotify === true && isSynced) {
+        this.#say({ kind: "progress", id: watch.id, header: header(revision) });
+      }
+    }
+  }
+
+  async next(): Promise<WatchMessage | undefined> {
+    while (!this.#isClosed) {
+      if (this.#wasLong) {
+        this.#wasLong = false;
+        if (!this.#options.turns.hasTime()) {
+          await this.#options.turns.next();
+          continue;
+        }
+      }
+      // Without keys, a watch would find no events, and pass over them. It is woken when they are back.
+      const waits = this.#behind.first !== undefined && this.#options.space().isVacant;
+      const message = this.#ready.shift() ?? (waits ? undefined : this.#read());
+      if (message !== undefined) return message;
+      if (waits) {
+        await this.#woken();
+      } else if (this.#batch !== undefined) {
+        if (!this.#options.turns.hasTime()) await this.#options.turns.next();
+      } else if (this.#wantsProgress) {
+        const progress = await this.#progress();
+        if (progress !== undefined) return progress;
+      } else {
+        await this.#woken();
+      }
+    }
+    return undefined;
+  }
+
+  alike(message: WatchMessage): number[] {
+    const ids = [message.id];
+    // A watch must not get events before the message that it was created.
+    if (message.kind !== "events" || this.#ready.length > 0 || this.#isClosed) return ids;
+    const space = this.#options.space();
+    for (let watch = this.#behind.first; watch !== undefined && ids.length < MOST_ALIKE; watch = this.#behind.first) {
+      const batch = this.#options.hub.shared(watch);
+      if (batch?.events !== message.events) break;
+      batch.pass(watch, space);
+      this.#endTurn(watch);
+      ids.push(watch.id);
+    }
+    return ids;
+  }
+
+  close(): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    void this.#endWatches();
+    this.#options.onClose(this);
+    this.#wake();
+  }
+
+  /** A stream may have thousands, and many streams may end together. */
+  async #endWatches(): Promise<void> {
+    const { turns } = this.#options;
+    let count = 0;
+    for (const watch of this.#watches.values()) {
+      if (count++ % WATCHES_A_STEP === 0 && !turns.hasTime()) await turns.next();
+      this.#drop(watch);
+    }
+  }
+
+  #header(): Header {
+    return this.#options.header(this.#options.space().revision);
+  }
+
+  #begin(id: number, request: WatchRequest, permit: Permit): void {
+    const { hub, space } = this.#options;
+    const { startRevision = 0 } = request;
+    const from = startRevision > 0 ? startRevision : space().revision + 1;
+    const watch = new Watch(id, request, from, this.#isBehind);
+    this.#watches.set(id, watch);
+    watch.permit = permit;
+    hub.add(watch);
+    this.#say({ kind: "created", id, header: this.#header() });
+    this.#isBehind(watch);
+  }
+
+  #refuse(id: number, error: StoreError): void {
+    this.#say({ kind: "canceled", id, problem: "not allowed", reason: error.message, error, header: this.#header() });
+  }
+
+  #problem(id: number, request: WatchRequest): { problem: WatchProblem; reason: string } | undefined {
+    if (this.#watches.has(id) || this.#asking.has(id)) {
+      return { problem: "duplicate id", reason: `there is a watch ${id} on this stream already` };
+    }
+    if (isEmptyRange(request)) return { problem: "empty range", reason: "the range ends before it begins" };
+    const objection = this.#options.objection();
+    return objection === undefined ? undefined : { problem: "not capable", reason: objection };
+  }
+
+  #freeId(): number {
+    while (this.#watches.has(this.#nextId) || this.#asking.has(this.#nextId)) this.#nextId++;
+    return this.#nextId++;
+  }
+
+  #woken(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#resume = resolve;
+    });
+  }
+
+  /** Each further call of a promise's `resolve` would be reported to Node, which takes longer than a message does. */
+  #wake(): void {
+    this.#resume?.();
+    this.#resume = undefined;
+  }
+
+  #say(message: WatchMessage): void {
+    this.#ready.push(message);
+    this.#wake();
+  }
+
+  readonly #isBehind = (watch: Watch): void => {
+    this.#behind.add(watch.inStream);
+    this.#wake();
+  };
+
+  #drop(watch: Watch): void {
+    this.#watches.delete(watch.id);
+    watch.inStream.leave();
+    if (this.#batch?.watch === watch) this.#batch = undefined;
+    this.#options.hub.remove(watch);
+  }
+
+  async #progress(): Promise<WatchMessage | undefined> {
+    while (!this.#options.hub.catchUp()) await this.#options.turns.next();
+    if (this.#behind.first !== undefined) return undefined;
+    this.#wantsProgress = false;
+    return { kind: "progress", id: ALL, header: this.#options.header(this.#options.space().revision) };
+  }
+
+  /** Reads for the watches that lag, until there is a message. If a batch remains, it continues in another turn. */
+  #read(): WatchMessage | undefined {
+    for (let watch = this.#behind.first; watch !== undefined; watch = this.#behind.first) {
+      const message = this.#readFor(watch);
+      if (this.#batch !== undefined) return undefined;
+      this.#endTurn(watch);
+      if (message !== undefined) return message;
+    }
+    return undefined;
+  }
+
+  /** A watch with much to read lets the others go first next time. */
+  #endTurn(watch: Watch): void {
+    watch.inStream.leave();
+    if (watch.isBehind && this.#watches.get(watch.id) === watch) this.#behind.add(watch.inStream);
+  }
+
+  #readFor(watch: Watch): WatchMessage | undefined {
+    const { header, hub } = this.#options;
+    const space = this.#options.space();
+    const { compacted, revision } = space;
+    if (watch.from < compacted) {
+      // What was read before the compaction is dropped, too: clients take the header's revision, or that of the last event, as
+      // the end of what they have seen.
+      this.#drop(watch);
+      return { kind: "canceled", id: watch.id, compactRevision: compacted, header: header(revision) };
+    }
+    const shared = this.#batch === undefined ? hub.shared(watch) : undefined;
+    const batch = shared ?? this.#batch ?? new Batch(watch, hub);
+    if (shared !== undefined) {
+      shared.pass(watch, space);
+    } else {
+      // Other work gets its turn; a compaction may happen meanwhile.
+      this.#batch = batch.read(space) ? undefined : batch;
+      if (this.#batch !== undefined) return undefined;
+      hub.share(batch);
+    }
+    const { events, isFragment } = batch;
+    if (events.length === 0) return undefined;
+    this.#wasLong = events.length >= MANY_EVENTS;
+    batch.header ??= header(batch.revision);
+    return { kind: "events", id: watch.id, events, fragment: isFragment, header: batch.header };
+  }
+}
+
+function copyOf(request: WatchRequest): WatchRequest {
+  const { end, key } = request;
+  return { ...request, key: new Uint8Array(key), end: end === undefined ? undefined : new Uint8Array(end) };
+}

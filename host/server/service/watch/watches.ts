@@ -1,0 +1,71 @@
+/** The watches of this node's clients. */
+
+import type { Turns } from "../../../base/time-slicer.js";
+import type { KeySpace } from "../../../kv/key-space.js";
+import type { CallOptions, Header, WatchStream } from "../../../kv/types.js";
+import type { Access } from "../../auth/access.js";
+import { WatchHub } from "./watch-hub.js";
+import { KeyWatchStream } from "./watch-stream.js";
+import { withinTurns } from "./within-turns.js";
+
+/** For how many ms watches are told of events in one turn: they need not wait for long work to end. Their sockets take about as long again. */
+const TELLING_MS = 1;
+
+export interface WatchesOptions {
+  readonly space: () => KeySpace;
+  readonly turns: Turns;
+  readonly access: Access;
+  readonly header: (revision: number) => Header;
+  /** Why this node cannot serve a watch; undefined if it can. */
+  readonly objection: () => string | undefined;
+}
+
+export class Watches {
+  readonly #options: WatchesOptions;
+  readonly #hub: WatchHub;
+  readonly #streams = new Set<KeyWatchStream>();
+
+  constructor(options: WatchesOptions) {
+    this.#options = options;
+    this.#hub = new WatchHub({ space: options.space, later: setImmediate, next: withinTurns(TELLING_MS) });
+  }
+
+  get size(): number {
+    return this.#hub.size;
+  }
+
+  open(caller: CallOptions["caller"]): WatchStream {
+    const { access, header, objection, space, turns } = this.#options;
+    const stream = new KeyWatchStream({
+      ...{ hub: this.#hub, turns, space, header, objection },
+      allow: ({ end, key }) => access.allow(() => [{ kind: "read", key, end }], { caller }),
+      forbids: (permit, { end, key }) => access.objection(permit, { kind: "read", key, end }),
+      onClose: (closed) => this.#streams.delete(closed),
+    });
+    this.#streams.add(stream);
+    return stream;
+  }
+
+  /** Keys may have changed. */
+  changed(): void {
+    this.#hub.changed();
+  }
+
+  /** A snapshot has replaced the keys. */
+  restored(): void {
+    this.#hub.restored();
+  }
+
+  /** Ends those that the rules no longer allow. */
+  endForbidden(): void {
+    for (const stream of this.#streams) stream.endForbidden();
+  }
+
+  async notifyProgress(): Promise<void> {
+    for (const stream of this.#streams) await stream.notifyProgress();
+  }
+
+  close(): void {
+    for (const stream of this.#streams) stream.close();
+  }
+}

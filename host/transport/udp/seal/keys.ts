@@ -1,0 +1,84 @@
+/**
+ * The keys with which a cluster seals its datagrams: a file with one key a line, 64 hexadecimal digits each. The first is used to
+ * begin; all are accepted, so that a new one can be handed out before the old one is given up. The file is read again when it
+ * has changed.
+ */
+
+import { createHash } from "node:crypto";
+import { statSync } from "node:fs";
+import { TextError } from "../../../base/text.js";
+import { readTextFile } from "../../../base/text-file.js";
+import { TransportError } from "../../../traits/transport.js";
+
+export interface ClusterKey {
+  /** By which others know which key is meant: it says nothing about it. */
+  readonly id: number;
+  readonly bytes: Uint8Array;
+}
+
+/** Where the keys come from: {@link KeyFile}, or another place. */
+export interface KeySource {
+  /** At least one. The same array for as long as nothing changes. */
+  readonly current: readonly ClusterKey[];
+}
+
+const KEY = /^[0-9a-f]{64}$/i;
+/** The old one and the new one. */
+const MOST_KEYS = 2;
+const LOOK_INTERVAL_MS = 1000;
+
+export function clusterKey(bytes: Uint8Array): ClusterKey {
+  return { bytes, id: createHash("sha256").update("metalraft key").update(bytes).digest().readUInt32LE() };
+}
+
+export class KeyFile implements KeySource {
+  readonly #file: string;
+  readonly #onNotice: (message: string, isRefused: boolean) => void;
+  #keys: readonly ClusterKey[];
+  #changed: number | undefined;
+  #lookFrom = performance.now() + LOOK_INTERVAL_MS;
+
+  /** @throws {TransportError} that says what the file lacks */
+  constructor(file: string, onNotice: (message: string, isRefused: boolean) => void = () => undefined) {
+    this.#file = file;
+    this.#onNotice = onNotice;
+    this.#changed = lastChange(file);
+    this.#keys = readKeys(file);
+  }
+
+  get current(): readonly ClusterKey[] {
+    const now = performance.now();
+    if (now < this.#lookFrom) return this.#keys;
+    this.#lookFrom = now + LOOK_INTERVAL_MS;
+    const changed = lastChange(this.#file);
+    if (changed === this.#changed) return this.#keys;
+    this.#changed = changed;
+    try {
+      this.#keys = readKeys(this.#file);
+      this.#onNotice(`took the keys that are in ${this.#file} now`, false);
+    } catch (error) {
+      if (!(error instanceof TransportError)) throw error;
+      this.#onNotice(`${error.message}; the keys of before stay in use`, true);
+    }
+    return this.#keys;
+  }
+}
+
+function lastChange(file: string): number | undefined {
+  return statSync(file, { throwIfNoEntry: false })?.mtimeMs;
+}
+
+function readKeys(file: string): ClusterKey[] {
+  let text: string;
+  try {
+    text = readTextFile(file);
+  } catch (error) {
+    if (!(error instanceof TextError)) throw error;
+    throw new TransportError(error.message, { cause: error });
+  }
+  const lines = text.split(/\s+/).filter((line) => line !== "");
+  if (lines.length < 1 || lines.length > MOST_KEYS || !lines.every((line) => KEY.test(line))) {
+    throw new TransportError(`${file} holds no keys: write one of 64 hexadecimal digits, or two in lines of their own`);
+  }
+  return lines.map((line) => clusterKey(Buffer.from(line, "hex")));
+}

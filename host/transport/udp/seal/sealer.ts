@@ -1,0 +1,243 @@
+/**
+ * Seals the datagrams of a node and opens those of others (format.ts). Whoever has something to send and no session asks for one;
+ * the newest message waits for that, earlier ones are lost, as datagrams may be. Of a session that others agreed to, nothing is
+ * believed before a message has come over it: only then is it certain that the other side is there now.
+ */
+
+import { randomBytes } from "node:crypto";
+import type { NodeId } from "../../../traits/transport.js";
+import {
+  decodeHandshake,
+  encodeHandshake,
+  type Handshake,
+  KIND,
+  messageHead,
+  openMessage,
+  RANDOM_BYTES,
+  sealedKind,
+  sealMessage,
+  sessionKeys,
+} from "./format.js";
+import type { ClusterKey, KeySource } from "./keys.js";
+import { ReplayWindow } from "./replay-window.js";
+
+export interface SealerOptions {
+  readonly id: NodeId;
+  readonly cluster: bigint;
+  readonly keys: KeySource;
+  /** A monotonic clock in ms. */
+  readonly now: () => number;
+  readonly random?: (length: number) => Uint8Array;
+}
+
+/** What a datagram came to. */
+export type Opened =
+  | {
+      readonly kind: "message";
+      readonly from: NodeId;
+      readonly message: Uint8Array;
+      readonly reply: Uint8Array | undefined;
+    }
+  /** To be sent back the way it came, if there is one. */
+  | { readonly kind: "handshake"; readonly reply: Uint8Array | undefined }
+  /** Of a session that this node has forgotten, or never had: whoever is there may be asked for another. */
+  | { readonly kind: "unknown" }
+  | { readonly kind: "refused"; readonly reason: string };
+
+interface Session {
+  readonly id: number;
+  readonly peer: NodeId;
+  /** The key it was agreed under. */
+  readonly under: ClusterKey;
+  readonly sendsWith: Uint8Array;
+  readonly receivesWith: Uint8Array;
+  readonly received: ReplayWindow;
+  sent: number;
+  /** A message has come over it, or the other side agreed to it: it is there now. */
+  proven: boolean;
+}
+
+interface Peer {
+  /** Newest last. */
+  readonly sessions: Session[];
+  /** The one over which messages leave. */
+  current: Session | undefined;
+  /** What this node asks, for how long, and when it did last. */
+  asked: { readonly random: Uint8Array; readonly key: ClusterKey; readonly since: number; at: number } | undefined;
+  /** How often it asked since there was an answer: keys take turns. */
+  attempts: number;
+  /** What this node agreed to last: asked again, it says the same again. */
+  agreed: { readonly asked: Uint8Array; readonly reply: Uint8Array } | undefined;
+  waiting: Uint8Array | undefined;
+}
+
+/** ms from one question for a session to the next. */
+const ASK_INTERVAL_MS = 100;
+/** ms for which the question stays the same, so that a slow answer still fits it; then another key has its turn. */
+const ASK_MS = 1000;
+/** One in use, one that takes its place, and one that both sides began at once. */
+const MOST_SESSIONS = 3;
+const NOTHING = new Uint8Array(0);
+
+export class Sealer {
+  readonly #options: SealerOptions;
+  readonly #random: (length: number) => Uint8Array;
+  readonly #peers = new Map<NodeId, Peer>();
+  readonly #sessions = new Map<number, Session>();
+  #keys: readonly ClusterKey[];
+
+  constructor(options: SealerOptions) {
+    this.#options = options;
+    this.#random = options.random ?? randomBytes;
+    this.#keys = options.keys.current;
+  }
+
+  /** The datagram to send to a peer: the message, or a question for a session. Undefined while that is open. */
+  seal(to: NodeId, message: Uint8Array): Uint8Array | undefined {
+    this.#lookForKeys();
+    const peer = this.#peerOf(to);
+    if (peer.current !== undefined) return seal(peer.current, message);
+    peer.waiting = message.slice();
+    return this.ask(to);
+  }
+
+  /** Whether messages to a peer leave sealed at once. */
+  hasSession(peer: NodeId): boolean {
+    return this.#peers.get(peer)?.current !== undefined;
+  }
+
+  /** A question for a session; undefined if there was one just now. */
+  ask(to: NodeId): Uint8Array | undefined {
+    const { cluster, id, now } = this.#options;
+    const peer = this.#peerOf(to);
+    const at = now();
+    if (peer.asked !== undefined && at - peer.asked.at < ASK_INTERVAL_MS) return undefined;
+    if (peer.asked === undefined || at - peer.asked.since >= ASK_MS) {
+      const key = this.#keys[peer.attempts % this.#keys.length];
+      if (key === undefined) throw new Error("a cluster that seals has a key");
+      peer.attempts += 1;
+      peer.asked = { random: this.#random(RANDOM_BYTES), key, since: at, at };
+    }
+    peer.asked.at = at;
+    const { key, random: asked } = peer.asked;
+    const agreed = new Uint8Array(RANDOM_BYTES);
+    return encodeHandshake(cluster, { kind: KIND.ask, key, sender: id, receiver: to, asked, agreed });
+  }
+
+  open(datagram: Uint8Array): Opened {
+    this.#lookForKeys();
+    const kind = sealedKind(datagram);
+    if (kind === KIND.message) return this.#openMessage(datagram);
+    if (kind !== KIND.ask && kind !== KIND.agree) return refused("it is of no known kind");
+    const { cluster, id } = this.#options;
+    const handshake = decodeHandshake(cluster, this.#keys, datagram);
+    if (typeof handshake === "string") return refused(handshake);
+    const { receiver, sender } = handshake;
+    if (receiver !== id || sender === id)
+      return refused(`it is from node ${sender} to node ${receiver}, this is node ${id}`);
+    return kind === KIND.ask ? this.#agree(handshake) : this.#agreed(handshake);
+  }
+
+  #openMessage(datagram: Uint8Array): Opened {
+    const { number, session: id } = messageHead(datagram);
+    const session = this.#sessions.get(id);
+    if (session === undefined) return { kind: "unknown" };
+    if (!session.received.mayBeNew(number)) return refused("it has come before");
+    const message = openMessage(session.receivesWith, datagram);
+    if (message === undefined) return refused("it is forged, or damaged");
+    session.received.note(number);
+    const peer = this.#peerOf(session.peer);
+    let reply: Uint8Array | undefined;
+    // The first one proves that the other side is there now: what was recorded earlier fits no session.
+    if (!session.proven) reply = this.#begin(peer, session);
+    return message.length === 0
+      ? { kind: "handshake", reply }
+      : { kind: "message", from: session.peer, message, reply };
+  }
+
+  /** Somebody asks for a session. */
+  #agree({ asked, key, sender }: Handshake): Opened {
+    const { cluster, id } = this.#options;
+    const peer = this.#peerOf(sender);
+    if (peer.agreed !== undefined && Buffer.compare(peer.agreed.asked, asked) === 0) {
+      return { kind: "handshake", reply: peer.agreed.reply };
+    }
+    const answer = { key, sender: id, receiver: sender, asked, agreed: this.#random(RANDOM_BYTES) };
+    const { asker, id: session, other } = sessionKeys(cluster, answer);
+    // One that is not proven gives way to the next: questions that were recorded drive out no session in use.
+    const unproven = peer.sessions.find(({ proven }) => !proven);
+    if (unproven !== undefined) this.#drop(peer, unproven);
+    this.#add(peer, { id: session, peer: sender, under: key, sendsWith: other, receivesWith: asker });
+    const reply = encodeHandshake(cluster, { ...answer, kind: KIND.agree });
+    peer.agreed = { asked, reply };
+    return { kind: "handshake", reply };
+  }
+
+  /** Somebody agrees to what this node asked. */
+  #agreed(handshake: Handshake): Opened {
+    const { asked, key, sender } = handshake;
+    const peer = this.#peerOf(sender);
+    if (peer.asked === undefined || Buffer.compare(peer.asked.random, asked) !== 0) {
+      return refused("it agrees to what was not asked, or no longer is");
+    }
+    const { asker, id, other } = sessionKeys(this.#options.cluster, handshake);
+    const session = this.#add(peer, { id, peer: sender, under: key, sendsWith: asker, receivesWith: other });
+    peer.asked = undefined;
+    peer.attempts = 0;
+    return { kind: "handshake", reply: this.#begin(peer, session) ?? seal(session, NOTHING) };
+  }
+
+  /** Messages leave over this session from now on. @returns the one that waited, sealed */
+  #begin(peer: Peer, session: Session): Uint8Array | undefined {
+    session.proven = true;
+    peer.current = session;
+    const { waiting } = peer;
+    peer.waiting = undefined;
+    return waiting === undefined ? undefined : seal(session, waiting);
+  }
+
+  #add(peer: Peer, keys: Omit<Session, "received" | "sent" | "proven">): Session {
+    const oldest = peer.sessions.find((other) => other !== peer.current);
+    if (oldest !== undefined && peer.sessions.length >= MOST_SESSIONS) this.#drop(peer, oldest);
+    const session = { ...keys, received: new ReplayWindow(), sent: 0, proven: false };
+    peer.sessions.push(session);
+    this.#sessions.set(session.id, session);
+    return session;
+  }
+
+  #drop(peer: Peer, session: Session): void {
+    peer.sessions.splice(peer.sessions.indexOf(session), 1);
+    this.#sessions.delete(session.id);
+    if (peer.current === session) peer.current = undefined;
+  }
+
+  /** What was agreed under a key that is given up ends with it. */
+  #lookForKeys(): void {
+    const { current } = this.#options.keys;
+    if (current === this.#keys) return;
+    this.#keys = current;
+    for (const session of [...this.#sessions.values()]) {
+      if (!current.some(({ id }) => id === session.under.id)) this.#drop(this.#peerOf(session.peer), session);
+    }
+  }
+
+  #peerOf(id: NodeId): Peer {
+    const known = this.#peers.get(id);
+    if (known !== undefined) return known;
+    const peer: Peer = {
+      ...{ sessions: [], current: undefined, asked: undefined },
+      ...{ attempts: 0, agreed: undefined, waiting: undefined },
+    };
+    this.#peers.set(id, peer);
+    return peer;
+  }
+}
+
+function seal(session: Session, message: Uint8Array): Uint8Array {
+  session.sent += 1;
+  return sealMessage(session.id, session.sendsWith, session.sent, message);
+}
+
+function refused(reason: string): Opened {
+  return { kind: "refused", reason };
+}

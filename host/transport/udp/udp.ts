@@ -1,0 +1,348 @@
+/**
+ * Transport over UDP, for clusters with microcontrollers in them: one message a datagram, in the frames of the firmware
+ * (udp-frame.ts). With keys they are encrypted and authenticated (seal/); without, nothing is.
+ *
+ * Boards also answer requests from servers (udp-ask.ts), in the same frames.
+ *
+ * There are no connections and no acknowledgements: what is lost is lost, and the core sends again. A message must fit
+ * a datagram, and should fit what the network carries without fragmentation (about 1,400 bytes): set the plan's
+ * maxMessage accordingly. Datagrams that are foreign, damaged, too long or meant for another node are dropped, counted,
+ * and reported now and then. They are never answered, so that a flood is not doubled. Addresses are "host:port". Names
+ * are looked up again now and then, because nothing else shows that a peer has moved.
+ */
+
+import { createSocket, type RemoteInfo, type Socket } from "node:dgram";
+import type { LookupAddress } from "node:dns";
+import { isIP, isIPv6 } from "node:net";
+import { Header } from "../../core/abi.js";
+import { type NodeId, type Transport, TransportError, type TransportEvents } from "../../traits/transport.js";
+import { formatAddress, parseAddress, type SocketAddress } from "../address.js";
+import { Names } from "../names.js";
+import { NoticeGate } from "../notice.js";
+import { otherCluster } from "../tcp/hello.js";
+import { sealedKind } from "./seal/format.js";
+import { Sealer } from "./seal/sealer.js";
+import { isAsk } from "./udp-ask.js";
+import { decodeDatagram, encodeDatagram } from "./udp-frame.js";
+import {
+  emptyUdpStats,
+  resolveUdpOptions,
+  type UdpLimits,
+  type UdpStats,
+  type UdpTransportOptions,
+} from "./udp-options.js";
+
+export type { UdpStats, UdpTransportOptions } from "./udp-options.js";
+
+interface Endpoint {
+  readonly ip: string;
+  readonly port: number;
+}
+
+interface Peer {
+  readonly text: string;
+  readonly address: SocketAddress;
+  /** The IP address, as the socket takes it; undefined until the name has been found. */
+  ip: string | undefined;
+  /** When the name may be looked up again, on the monotonic clock; infinite during a look-up. */
+  lookupFrom: number;
+}
+
+/** ms after which a name that was found is looked up again. */
+const REFRESH_MS = 30_000;
+/** Only a few nodes send to one that is being added; more are strays. */
+const MOST_STRANGERS = 16;
+/** The system's default holds about 200 datagrams of 1 KiB. This has room for a burst of the whole cluster while this
+ * process is busy. */
+const RECEIVE_BUFFER_BYTES = 1 << 20;
+
+export class UdpTransport implements Transport {
+  readonly #options: UdpLimits;
+  readonly #gate: NoticeGate;
+  readonly #sealer: Sealer | undefined;
+  readonly #unsealedToo: boolean;
+  readonly #names = new Names();
+  readonly #socket: Socket;
+  readonly #peers = new Map<NodeId, Peer>();
+  /** The addresses of senders that were never added as peers, newest last. */
+  readonly #strangers = new Map<NodeId, Endpoint>();
+  readonly #stats: UdpStats = emptyUdpStats();
+  #events: TransportEvents | undefined;
+  #heard: ((bytes: Uint8Array) => void) | undefined;
+  #started = false;
+  #stopped: Promise<void> | undefined;
+  #boundPort: number | undefined;
+
+  /** @throws TransportError that names an option out of its range. */
+  constructor(options: UdpTransportOptions) {
+    this.#options = resolveUdpOptions(options);
+    this.#gate = new NoticeGate(options.onNotice, this.#options.noticeIntervalMs, () => performance.now());
+    const { cluster, id, keys, unsealedToo = false } = options;
+    this.#sealer = keys === undefined ? undefined : new Sealer({ id, cluster, keys, now: () => performance.now() });
+    this.#unsealedToo = unsealedToo;
+    this.#socket = createSocket({ type: isIPv6(this.#options.host) ? "udp6" : "udp4" });
+    this.#socket.on("message", (datagram, from) => this.#received(datagram, from));
+  }
+
+  get id(): NodeId {
+    return this.#options.id;
+  }
+
+  get cluster(): bigint {
+    return this.#options.cluster;
+  }
+
+  get maxMessageBytes(): number {
+    return this.#options.maxMessageBytes;
+  }
+
+  /**
+   * Where this node listens, in the form that `addPeer` takes. If port 0 was requested, this has the one that the
+   * system chose.
+   * @throws Error before `start` has resolved.
+   */
+  get address(): string {
+    if (this.#boundPort === undefined) throw new Error("the address is known once start() has resolved");
+    return formatAddress(this.#options.host, this.#boundPort);
+  }
+
+  /** Sets the function that receives boards' answers to requests (udp-ask.ts). `bytes` is valid only during the
+   * call. */
+  onAsk(heard: (bytes: Uint8Array) => void): void {
+    this.#heard = heard;
+  }
+
+  /** A copy of the counters as they are now. */
+  get stats(): Readonly<UdpStats> {
+    return { ...this.#stats };
+  }
+
+  /** Starts listening. A transport can start only once; after `stop`, create a new one. */
+  async start(events: TransportEvents): Promise<void> {
+    if (this.#started || this.#stopped !== undefined) throw new Error("a transport can start only once");
+    this.#started = true;
+    this.#events = events;
+    const { host, port } = this.#options;
+    await new Promise<void>((resolve, reject) => {
+      const failed = (error: NodeJS.ErrnoException): void => {
+        const text = `cannot listen on ${formatAddress(host, port)}: ${wayOut(error, port)}`;
+        reject(new TransportError(text, { cause: error }));
+      };
+      this.#socket.once("error", failed);
+      this.#socket.bind({ address: host, port, exclusive: true }, () => {
+        this.#socket.off("error", failed);
+        this.#socket.on("error", (error) => this.#gate.tell("listen-failed", `the socket: ${error.message}`));
+        resolve();
+      });
+    });
+    this.#socket.setRecvBufferSize(RECEIVE_BUFFER_BYTES);
+    this.#boundPort = this.#socket.address().port;
+  }
+
+  /** An address that cannot be parsed is not an error here, because it may come from the replicated log. A notice
+   * reports it, and the peer stays out of reach until it has another. This node's own id is ignored. */
+  addPeer(peer: NodeId, address: string): void {
+    if (peer === this.#options.id || this.#stopped !== undefined || this.#peers.get(peer)?.text === address) return;
+    this.removePeer(peer);
+    try {
+      const parsed = parseAddress(address);
+      const entry = { text: address, address: parsed, ip: undefined, lookupFrom: 0 };
+      this.#peers.set(peer, entry);
+      this.#find(peer, entry);
+    } catch (error) {
+      if (!(error instanceof TransportError)) throw error;
+      this.#gate.tell("bad-address", `node ${peer}: ${error.message}`, peer);
+    }
+  }
+
+  removePeer(peer: NodeId): void {
+    this.#peers.delete(peer);
+    this.#strangers.delete(peer);
+  }
+
+  send(to: NodeId, bytes: Uint8Array): void {
+    if (this.#boundPort === undefined || this.#stopped !== undefined) return;
+    const peer = this.#peers.get(to);
+    const stranger = this.#strangers.get(to);
+    if (peer === undefined && stranger === undefined) return;
+    const { maxMessageBytes, maxQueueBytes } = this.#options;
+    const waiting = this.#socket.getSendQueueSize();
+    if (bytes.length > maxMessageBytes) {
+      const text = `a message of ${bytes.length} bytes was not sent: the limit is ${maxMessageBytes}`;
+      this.#drop(to, `${text}; set the plan's maxMessage to that`, "oversized");
+    } else if (waiting > maxQueueBytes) {
+      this.#drop(to, `${waiting} bytes wait for the network`, "queue-full");
+    } else if (peer !== undefined && peer.ip === undefined) {
+      this.#stats.dropped += 1;
+      this.#find(to, peer);
+    } else {
+      if (peer !== undefined) this.#find(to, peer);
+      const endpoint = peer?.ip === undefined ? stranger : { ip: peer.ip, port: peer.address.port };
+      if (endpoint !== undefined) this.#hand(to, endpoint, bytes);
+    }
+  }
+
+  /** Closes the socket without waiting for messages to be sent. May be called again, and at any time. */
+  stop(): Promise<void> {
+    this.#events = undefined;
+    this.#heard = undefined;
+    this.#peers.clear();
+    this.#strangers.clear();
+    this.#names.close();
+    this.#stopped ??= new Promise((resolve) => {
+      this.#socket.close(() => resolve());
+    });
+    return this.#stopped;
+  }
+
+  #hand(to: NodeId, endpoint: Endpoint, bytes: Uint8Array): void {
+    this.#stats.messagesOut += 1;
+    const hasSession = this.#sealer?.hasSession(to) === true;
+    this.#transmit(to, endpoint, this.#sealer?.seal(to, bytes));
+    if (this.#sealer === undefined || (this.#unsealedToo && !hasSession)) {
+      this.#transmit(to, endpoint, encodeDatagram(bytes));
+    }
+  }
+
+  #transmit(to: NodeId, { ip, port }: Endpoint, datagram: Uint8Array | undefined): void {
+    if (datagram === undefined || this.#stopped !== undefined) return;
+    this.#stats.bytesOut += datagram.length;
+    this.#socket.send(datagram, port, ip, (error) => {
+      if (error !== null)
+        this.#drop(to, `sending to ${formatAddress(ip, port)} failed: ${error.message}`, "connect-failed");
+    });
+  }
+
+  #received(datagram: Buffer, from: RemoteInfo): void {
+    this.#stats.bytesIn += datagram.length;
+    const message = this.#unwrap(datagram, from);
+    if (message === undefined) return;
+    if (typeof message === "string") {
+      this.#stats.badFrames += 1;
+      this.#gate.tell("bad-frame", `datagram from ${formatAddress(from.address, from.port)} dropped: ${message}`);
+      return;
+    }
+    const problem = this.#foreign(message);
+    if (problem !== undefined) {
+      this.#stats.refused += 1;
+      this.#gate.tell("refused", `message from ${formatAddress(from.address, from.port)} dropped: ${problem}`);
+      return;
+    }
+    this.#stats.messagesIn += 1;
+    const view = viewOf(message);
+    this.#remember(view.getUint32(Header.from, true), from);
+    if (isAsk(view)) this.#heard?.(message);
+    else this.#events?.message(message);
+  }
+
+  /** The message in a datagram, or what is wrong with it; undefined if it was not meant to carry one. */
+  #unwrap(datagram: Buffer, from: RemoteInfo): Uint8Array | string | undefined {
+    const isSealed = sealedKind(datagram) !== undefined;
+    if (this.#sealer === undefined) {
+      if (isSealed) return "it is encrypted, and this node has no key: give all members the same";
+      return decodeDatagram(datagram, this.#options.maxMessageBytes);
+    }
+    if (!isSealed && this.#unsealedToo) return decodeDatagram(datagram, this.#options.maxMessageBytes);
+    if (!isSealed) return "it is not encrypted with the key of this cluster";
+    const opened = this.#sealer.open(datagram);
+    const endpoint = { ip: from.address, port: from.port };
+    if (opened.kind === "refused") return opened.reason;
+    if (opened.kind === "unknown") {
+      const peer = this.#peerAt(endpoint);
+      if (peer !== undefined) this.#transmit(peer, endpoint, this.#sealer.ask(peer));
+      return undefined;
+    }
+    this.#transmit(0, endpoint, opened.reply);
+    if (opened.kind === "handshake") return undefined;
+    const { from: sender, message } = opened;
+    if (message.length > this.#options.maxMessageBytes) return `its message has ${message.length} bytes: too many`;
+    const isOwn = message.length < Header.size || viewOf(message).getUint32(Header.from, true) === sender;
+    return isOwn ? message : `node ${sender} speaks for another`;
+  }
+
+  #peerAt({ ip, port }: Endpoint): NodeId | undefined {
+    for (const [id, peer] of this.#peers) if (peer.ip === ip && peer.address.port === port) return id;
+    return undefined;
+  }
+
+  /** Why a message cannot be for this node. What is wrong beyond that, the core will say. */
+  #foreign(message: Uint8Array): string | undefined {
+    if (message.length < Header.size) return `${message.length} bytes are not a message`;
+    const view = viewOf(message);
+    const cluster = view.getBigUint64(Header.cluster, true);
+    if (cluster !== this.#options.cluster) {
+      return `it ${otherCluster(cluster, this.#options.cluster)}`;
+    }
+    const to = view.getUint32(Header.to, true);
+    if (to !== this.#options.id) return `it is for node ${to}, this is node ${this.#options.id}: check its addresses`;
+    return undefined;
+  }
+
+  /** A sender that was never added gets its answers at the address it sent from: a node that is being added knows
+   * nobody yet. */
+  #remember(sender: NodeId, { address, port }: RemoteInfo): void {
+    if (this.#peers.has(sender)) return;
+    this.#strangers.delete(sender);
+    this.#strangers.set(sender, { ip: address, port });
+    if (this.#strangers.size <= MOST_STRANGERS) return;
+    for (const oldest of this.#strangers.keys()) {
+      this.#strangers.delete(oldest);
+      return;
+    }
+  }
+
+  /** Looks up a peer's name, unless a look-up is in progress or was done recently. */
+  #find(id: NodeId, peer: Peer): void {
+    if (performance.now() < peer.lookupFrom) return;
+    peer.lookupFrom = Number.POSITIVE_INFINITY;
+    const { host } = peer.address;
+    const family = isIP(host);
+    if (family !== 0) {
+      peer.ip = this.#reachable([{ address: host, family }]) ?? host;
+      return;
+    }
+    const found = async () => {
+      const ip = this.#reachable(await this.#names.find(host));
+      if (ip === undefined) throw new Error("it has no IPv4 address, and this node listens on one");
+      peer.ip = ip;
+      peer.lookupFrom = performance.now() + REFRESH_MS;
+    };
+    found().catch((error: Error) => {
+      peer.lookupFrom = performance.now() + this.#options.lookupIntervalMs;
+      const reason = `node ${id} at ${peer.text}: its name was not found: ${error.message}`;
+      this.#gate.tell("connect-failed", reason, id);
+      this.#events?.unreachable(id, reason);
+    });
+  }
+
+  /** The address to which this socket can send, in the form that it takes: one for IPv6 reaches IPv4 through mapped addresses. */
+  #reachable(found: readonly LookupAddress[]): string | undefined {
+    const v4 = found.find(({ family }) => family === 4)?.address;
+    if (!isIPv6(this.#options.host)) return v4;
+    return found.find(({ family }) => family === 6)?.address ?? (v4 === undefined ? undefined : `::ffff:${v4}`);
+  }
+
+  /** A message was not sent. The operator is told now, but the core only when the turn ends, because it is the core
+   * that calls `send`. */
+  #drop(peer: NodeId, reason: string, kind: "oversized" | "queue-full" | "connect-failed"): void {
+    this.#stats.dropped += 1;
+    this.#gate.tell(kind, `node ${peer}: ${reason}`, peer);
+    setImmediate(() => this.#events?.unreachable(peer, reason));
+  }
+}
+
+function viewOf(bytes: Uint8Array): DataView {
+  return new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+}
+
+/** What went wrong on listening, and what to do about it. */
+function wayOut(error: NodeJS.ErrnoException, port: number): string {
+  switch (error.code) {
+    case "EADDRINUSE":
+      return `UDP port ${port} is taken: stop the process that uses it, or choose another port`;
+    case "EACCES":
+      return `not permitted to use UDP port ${port}: choose one above 1023`;
+    default:
+      return `${error.message}: choose another host or port`;
+  }
+}

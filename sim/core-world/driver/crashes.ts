@@ -1,0 +1,60 @@
+/** How random nodes stop and return: crashes between two inputs, deaths between two effects, restarts. */
+
+import { Role } from "../../../host/core/abi.js";
+import type { Random } from "../../base/random.js";
+import type { JudgedActions } from "../judged-actions.js";
+import type { World } from "../world.js";
+import type { RandomNodes } from "./nodes.js";
+
+/** How many effects a node may emit before it dies between two of them, exclusive: flushes have few. */
+const MOST_EFFECTS = 12;
+/** How many writes under way survive such a death if not all do, exclusive. */
+const MOST_KEPT = 4;
+/** Stands for all writes under way. */
+const KEEP_ALL = 1 << 16;
+/** How many entries of an append may survive a crash. */
+const MOST_TORN = 4;
+
+export class RandomCrashes {
+  constructor(
+    readonly world: World,
+    readonly random: Random,
+    readonly actions: JudgedActions,
+    readonly nodes: RandomNodes,
+  ) {}
+
+  crash(): boolean {
+    const { nodes, random } = this;
+    // Usually the leader, because most can go wrong there.
+    const leader = this.world.nodes.find((one) => one.isUp && one.core.state.role === Role.LEADER);
+    const node = leader !== undefined && random.oneIn(2) ? leader : nodes.any();
+    if (!node.isUp) return false;
+    const keep = random.below(node.disk.pending.length + 1);
+    nodes.stop(node, keep, random.below(MOST_TORN + 1));
+    return true;
+  }
+
+  /** Lets a node die between two effects; usually one that leads, or that has much to emit. */
+  dieAtBoundary(): boolean {
+    const { nodes, random, world } = this;
+    const leader = world.nodes.find((one) => one.leads);
+    const node = leader !== undefined && random.oneIn(3) ? leader : nodes.any();
+    if (!node.isUp || node.core.state.failure !== 0) return false;
+    const keep = random.oneIn(2) ? random.below(MOST_KEPT) : KEEP_ALL;
+    world.dieAfter(node, random.below(MOST_EFFECTS), keep, random.below(MOST_TORN + 1));
+    return true;
+  }
+
+  /** Restarts a node that is down, or that stopped because an effect failed. */
+  restart(): boolean {
+    const node = this.nodes.any();
+    if (node.isLost) return false;
+    if (node.isUp) {
+      if (node.core.state.failure === 0) return false;
+      this.actions.judgeFailure(node);
+      this.nodes.stop(node, node.disk.pending.length, 0);
+    }
+    this.world.restart(node);
+    return true;
+  }
+}

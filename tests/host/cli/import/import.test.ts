@@ -1,0 +1,71 @@
+/** What `metalraft import` says when one of the two servers refuses. */
+
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import type { AddressInfo } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { createServer } from "node:tls";
+import { expect, onTestFinished, test } from "vitest";
+import { problemOf } from "../../../../host/cli/import/import-servers.js";
+import { startServer } from "../../../../host/server/memory-server.js";
+import { Code, RpcError } from "../../../../host/server/net/grpc/status.js";
+import { ServedUsers } from "../../server/auth/served-users.js";
+import { TestAuthority } from "../../transport/certificates.js";
+import { complaintOf } from "../complaint.js";
+
+test("names the permission that a user lacks, and the flag for whoever did not log in", async () => {
+  const served = await ServedUsers.start();
+  await served.add("ann", ["READ", "a", "b"]);
+  await served.ask("PUT", "/v1/kv/a", { authorization: `Basic ${btoa("root:toor")}` }, "1");
+  const importing = (...args: string[]) => {
+    return complaintOf(["import", served.url, "--overwrite", "--node", served.url, "--user", "ann:ann", ...args]);
+  };
+  expect(await importing()).toContain("permission denied: your user has to be allowed to read and write all keys");
+  expect(await importing("--prefix", "a")).toContain("this cluster has users: say who you are with --from-user NAME");
+  const folder = mkdtempSync(join(tmpdir(), "import-"));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const password = join(folder, "ann.txt");
+  writeFileSync(password, "ann\n");
+  expect(await importing("--prefix", "a", "--from-user", "ann", "--from-password-file", password)).toMatch(
+    /permission denied \(key "a".*\): your user has to be allowed to read and write all keys that begin with "a"/,
+  );
+  expect(await importing("--prefix", "a", "--from-user", "ann")).toContain("give --from-password-file");
+});
+
+test("names the flags that TLS lacks", async () => {
+  const [own, other] = [new TestAuthority(), new TestAuthority()];
+  const options = { ...own.credentials(1).current.options, requestCert: true, ALPNProtocols: ["h2"] };
+  const etcd = createServer(options, (socket) => void socket.on("error", () => undefined).end());
+  await new Promise<void>((resolve) => etcd.listen(0, "127.0.0.1", resolve));
+  onTestFinished(() => void etcd.close());
+  const server = await startServer();
+  onTestFinished(() => server.stop());
+  const { port } = etcd.address() as AddressInfo;
+  const importing = (scheme: string, ...args: string[]) => {
+    return complaintOf(["import", `${scheme}://127.0.0.1:${port}`, "--node", server.url, ...args]);
+  };
+  expect(await importing("https")).toContain("an authority that is not trusted: name that with --from-ca");
+  expect(await importing("https", "--from-ca", other.files(1).ca)).toContain("name that with --from-ca");
+  expect(await importing("https", "--from-cert", own.files(1).cert)).toContain("belong together");
+  expect(await importing("http", "--from-ca", own.files(1).ca)).toContain("--from-ca is for TLS");
+  expect(await importing("http")).toContain("If it speaks TLS, write https://");
+});
+
+test.each([
+  [
+    "ssl3_read_bytes:tlsv13 alert certificate required",
+    "it serves only clients with a certificate that it trusts: give --from-cert",
+  ],
+  [
+    "ssl3_read_bytes:sslv3 alert bad certificate",
+    "it serves only clients with a certificate that it trusts: give --from-cert",
+  ],
+  ["ssl3_get_record:wrong version number", "it speaks no TLS: write http://"],
+  ["ssl3_read_bytes:sslv3 alert handshake failure", "write http:// if it speaks none, or else give --from-cert"],
+  ["connect ECONNREFUSED 127.0.0.1:1", "connect ECONNREFUSED 127.0.0.1:1"],
+])("%s is told as %s", (said, told) => {
+  const server = { url: "https://a:1", ca: "", cert: "--from-cert", user: "", needed: "" };
+  const openSsl = `803CC875F17F0000:error:0A00045C:SSL routines:${said}:../openssl/record.c:1601:SSL alert number 116\n`;
+  const error = new RpcError(Code.UNAVAILABLE, said.startsWith("ssl3") ? openSsl : said);
+  expect(problemOf(server, error)).toContain(told);
+});

@@ -1,0 +1,247 @@
+/** The rules of a cluster: how they change, what they allow, and that every member keeps the same. */
+
+import { describe, expect, test } from "vitest";
+import { encodeConfiguration } from "../../../../host/core/configuration.js";
+import { changedRules, NO_RULES, type Rules, type RulesChange } from "../../../../host/kv/auth/auth-store.js";
+import { type Identity, type Need, problemOf } from "../../../../host/kv/auth/authorize.js";
+import { encodeCommand } from "../../../../host/kv/command.js";
+import { StoreError } from "../../../../host/kv/errors.js";
+import { guarded } from "../../../../host/kv/guard.js";
+import { NO_END, prefixEnd } from "../../../../host/kv/key-range.js";
+import { KvMachine } from "../../../../host/kv/machine.js";
+import { withNewSecret } from "../../../../host/kv/new-secret.js";
+import { encodeRequest, type StoreRequest } from "../../../../host/kv/request.js";
+import { encodeEnvelope } from "../../../../host/session/envelope.js";
+import { bytes } from "../../server/auth/served-users.js";
+import { snapshotOf } from "../../session/session-tape.js";
+
+const SECRET = bytes("secret");
+const prefix = (text: string) => ({ key: bytes(text), end: prefixEnd(bytes(text)) });
+
+const rulesAfter = (...changes: RulesChange[]): Rules => changes.reduce(changedRules, NO_RULES);
+
+const ROOT: RulesChange[] = [
+  { kind: "addUser", user: "root", password: "hash" },
+  { kind: "grantRole", user: "root", role: "root" },
+];
+const ENABLE: RulesChange = { kind: "enable", secret: SECRET };
+const ANN: RulesChange[] = [
+  { kind: "addUser", user: "ann", password: "hash" },
+  { kind: "addRole", role: "app" },
+  { kind: "grantRole", user: "ann", role: "app" },
+];
+
+function refusalOf(rules: Rules, change: RulesChange): string {
+  try {
+    changedRules(rules, change);
+    return "none";
+  } catch (error) {
+    if (error instanceof StoreError) return error.code;
+    throw error;
+  }
+}
+
+describe("a change", () => {
+  const rules = rulesAfter(...ROOT, ...ANN, ENABLE);
+
+  test.each([
+    ["ErrUserAlreadyExist", { kind: "addUser", user: "ann", password: "" }],
+    ["ErrUserEmpty", { kind: "addUser", user: "", password: "" }],
+    ["ErrUserNotFound", { kind: "deleteUser", user: "bob" }],
+    ["ErrUserNotFound", { kind: "changePassword", user: "bob", password: "" }],
+    ["ErrRoleNotFound", { kind: "grantRole", user: "ann", role: "none" }],
+    ["ErrRoleNotGranted", { kind: "revokeRole", user: "root", role: "app" }],
+    ["ErrRoleAlreadyExist", { kind: "addRole", role: "app" }],
+    ["ErrRoleEmpty", { kind: "addRole", role: "" }],
+    ["ErrPermissionNotGranted", { kind: "revokePermission", role: "app", range: { key: bytes("a") } }],
+    ["ErrInvalidAuthMgmt", { kind: "deleteUser", user: "root" }],
+    ["ErrInvalidAuthMgmt", { kind: "revokeRole", user: "root", role: "root" }],
+    [
+      "ErrInvalidAuthMgmt",
+      { kind: "grantPermission", role: "app", permission: { kind: "read", key: bytes("b"), end: bytes("a") } },
+    ],
+  ] as const)("is refused with %s when it is %o", (code, change) => {
+    expect(refusalOf(rules, change)).toBe(code);
+  });
+
+  test("users cannot be made to log in while nobody could let them out again", () => {
+    expect(refusalOf(NO_RULES, ENABLE)).toBe("ErrRootUserNotExist");
+    expect(refusalOf(rulesAfter(...ROOT.slice(0, 1)), ENABLE)).toBe("ErrRootRoleNotExist");
+  });
+
+  test("a role that is deleted is taken from its users", () => {
+    expect(changedRules(rules, { kind: "deleteRole", role: "app" }).users.get("ann")?.roles).toEqual([]);
+  });
+
+  test("what is so already makes no new revision", () => {
+    expect(changedRules(rules, { kind: "grantRole", user: "ann", role: "app" })).toBe(rules);
+  });
+});
+
+describe("a user", () => {
+  const permissions = [
+    { kind: "read", ...prefix("r/") },
+    { kind: "write", ...prefix("w/") },
+    { kind: "readwrite", key: bytes("k") },
+    { kind: "readwrite", key: bytes("m"), end: bytes("n") },
+    { kind: "readwrite", key: bytes("n"), end: bytes("o") },
+  ] as const;
+  const grants = permissions.map((permission): RulesChange => ({ kind: "grantPermission", role: "app", permission }));
+  const rules = rulesAfter(...ROOT, ...ANN, ...grants, ENABLE);
+  const ann: Identity = { kind: "user", name: "ann", since: rules.users.get("ann")?.since };
+  const may = (need: Need, identity: Identity = ann) => problemOf(rules, identity, [need])?.code ?? "yes";
+
+  test.each([
+    ["yes", { kind: "read", key: bytes("r/1") }],
+    ["yes", { kind: "read", ...prefix("r/") }],
+    ["yes", { kind: "read", ...prefix("r/1") }],
+    ["ErrPermissionDenied", { kind: "write", key: bytes("r/1") }],
+    ["ErrPermissionDenied", { kind: "read", ...prefix("r") }],
+    ["ErrPermissionDenied", { kind: "read", key: bytes("r/"), end: NO_END }],
+    ["ErrPermissionDenied", { kind: "read", key: bytes("r") }],
+    ["yes", { kind: "write", key: bytes("w/1") }],
+    ["ErrPermissionDenied", { kind: "read", key: bytes("w/1") }],
+    ["yes", { kind: "write", key: bytes("k") }],
+    ["ErrPermissionDenied", { kind: "write", key: bytes("k\0") }],
+    // Two permissions that touch are as good as one.
+    ["yes", { kind: "read", key: bytes("m"), end: bytes("o") }],
+    ["ErrPermissionDenied", { kind: "read", key: bytes("m"), end: bytes("o\0") }],
+    ["yes", { kind: "login" }],
+    ["ErrPermissionDenied", { kind: "root" }],
+    ["yes", { kind: "user", name: "ann" }],
+    ["ErrPermissionDenied", { kind: "user", name: "root" }],
+    ["yes", { kind: "role", name: "app" }],
+    ["ErrPermissionDenied", { kind: "role", name: "root" }],
+  ] as const)("%s: %o", (answer, need) => {
+    expect(may(need)).toBe(answer);
+  });
+
+  test("may write many keys if each of them is allowed, which takes a look at few", () => {
+    const some = Array.from({ length: 1000 }, (_, i) => `w/${String(i).padStart(4, "0")}`);
+    const writing = (...keys: string[]) => {
+      let looks = 0;
+      const sorted = keys.sort();
+      const from = (key: Uint8Array) => {
+        looks++;
+        const found = sorted.find((one) => one >= Buffer.from(key).toString());
+        return found === undefined ? undefined : bytes(found);
+      };
+      const problem = problemOf(rules, ann, [{ kind: "each", access: "write", from }])?.message ?? "yes";
+      expect(looks).toBeLessThan(6);
+      return problem;
+    };
+    expect(writing()).toBe("yes");
+    expect(writing("k", "m", "n1", ...some)).toBe("yes");
+    expect(writing("a", ...some)).toContain('"a"');
+    expect(writing("k", "l", ...some)).toContain('"l"');
+    expect(writing("r/1", ...some)).toContain('"r/1"');
+    expect(writing(...some, "x")).toContain('"x"');
+  });
+
+  test("with the role root may do everything, and so may a node", () => {
+    const root = { kind: "user", name: "root", since: rules.users.get("root")?.since } as const;
+    for (const identity of [root, { kind: "node" } as const]) {
+      expect(may({ kind: "root" }, identity)).toBe("yes");
+      expect(may({ kind: "write", key: NO_END, end: NO_END }, identity)).toBe("yes");
+    }
+  });
+
+  test("is nobody any more after a new password, except by certificate", () => {
+    const changed = changedRules(rules, { kind: "changePassword", user: "ann", password: "new" });
+    const read: Need[] = [{ kind: "read", key: bytes("k") }];
+    expect(problemOf(changed, ann, read)?.code).toBe("ErrInvalidAuthToken");
+    expect(problemOf(changed, { kind: "user", name: "ann", since: undefined }, read)).toBeUndefined();
+    expect(problemOf(changed, { kind: "user", name: "bob", since: undefined }, read)).toMatchObject({
+      code: "ErrPermissionDenied",
+      message: expect.stringContaining("log in with a password (--user NAME), or have root add this user"),
+    });
+  });
+});
+
+test("tokens end when users are turned off and on again", () => {
+  const rules = rulesAfter(...ROOT, ENABLE);
+  const again = changedRules(changedRules(rules, { kind: "disable" }), { kind: "enable", secret: bytes("other") });
+  expect(again.secret).toEqual(new Uint8Array(bytes("other")));
+});
+
+describe("members", () => {
+  const asker = { node: 1, number: 1 };
+
+  function machineWith(...requests: StoreRequest[]) {
+    const machine = new KvMachine();
+    let index = 0;
+    const apply = (entry: Uint8Array) => machine.apply(entry, { index: ++index, term: 1 });
+    apply(encodeRequest({ kind: "level", level: 2 }, asker));
+    for (const request of requests) {
+      const { isEnabled, revision } = machine.space.rules;
+      apply(guarded(encodeRequest(request, asker), isEnabled ? revision : 0));
+    }
+    return { machine, apply };
+  }
+
+  const all = [...ROOT, ...ANN, ENABLE].map((change): StoreRequest => ({ kind: "rules", change }));
+
+  test("have the same rules from a snapshot as from the log", () => {
+    const { machine } = machineWith(...all);
+    const restored = KvMachine.restore(snapshotOf(machine));
+    expect(restored.space.rules).toEqual(machine.space.rules);
+    expect(restored.space.level).toBe(2);
+    expect(restored.digest()).toBe(machine.digest());
+  });
+
+  test("take no token of the cluster whose backup they began with, wherever the pieces of it end", () => {
+    const { apply, machine } = machineWith(...all);
+    const put = encodeCommand({ kind: "put", key: "a", value: bytes("1") });
+    apply(guarded(encodeEnvelope({ kind: "keyed", time: 1, key: "once", command: put }), machine.space.rules.revision));
+    const { secret, ...others } = machine.space.rules;
+    const configuration = encodeConfiguration([{ id: 1 }]);
+    const image = Buffer.concat([configuration, snapshotOf(machine)]);
+    for (const size of [1, 100, image.length]) {
+      const parts = Array.from({ length: Math.ceil(image.length / size) }, (_, i) => {
+        return Uint8Array.from(image.subarray(i * size, (i + 1) * size));
+      });
+      const { hasUsers, pieces } = withNewSecret(parts);
+      expect(hasUsers).toBe(true);
+      const renewed = Buffer.concat([...pieces]);
+      expect(renewed).toHaveLength(image.length);
+      const restored = KvMachine.restore(renewed.subarray(configuration.length));
+      expect(restored.space.rules).toMatchObject(others);
+      expect(restored.space.rules.secret).toHaveLength(secret.length);
+      expect(restored.space.rules.secret).not.toEqual(secret);
+      expect(restored.get("a")).toEqual(machine.get("a"));
+    }
+  });
+
+  test("keep a backup without users as it is", () => {
+    for (const machine of [new KvMachine(), machineWith().machine, machineWith(...all.slice(0, 1)).machine]) {
+      const image = Buffer.concat([encodeConfiguration([{ id: 1 }]), snapshotOf(machine)]);
+      const { hasUsers, pieces } = withNewSecret([image]);
+      expect(hasUsers).toBe(false);
+      expect(Buffer.concat([...pieces])).toEqual(image);
+    }
+  });
+
+  test("pass over what was allowed by other rules than those that apply, and take it when it is allowed anew", () => {
+    const { apply, machine } = machineWith(...all);
+    const put = encodeCommand({ kind: "put", key: "a", value: bytes("1") });
+    const keyed = encodeEnvelope({ kind: "keyed", time: 1, key: "once", command: put });
+    const { revision } = machine.space.rules;
+    for (const entry of [put, keyed]) {
+      expect(apply(entry)).toMatchObject({ kind: "outdated" });
+      expect(apply(guarded(entry, revision - 1))).toMatchObject({ kind: "outdated" });
+    }
+    expect(machine.get("a")).toBeUndefined();
+    expect(apply(guarded(keyed, revision))).toMatchObject({ kind: "session", answer: { replayed: false } });
+    expect(machine.get("a")?.value).toEqual(new Uint8Array(bytes("1")));
+  });
+
+  test("that do not know users yet are not asked to keep any", () => {
+    const machine = new KvMachine();
+    machine.apply(encodeRequest({ kind: "level", level: 1 }, asker), { index: 1, term: 1 });
+    const [first] = all;
+    if (first !== undefined) machine.apply(encodeRequest(first, asker), { index: 2, term: 1 });
+    expect(machine.space.rules).toBe(NO_RULES);
+    // The format that they read.
+    expect(Buffer.from(snapshotOf(machine)).includes(Buffer.of(3, 1, 0, 0, 0, 0, 0, 0, 0))).toBe(true);
+  });
+});

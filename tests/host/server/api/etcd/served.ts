@@ -1,0 +1,40 @@
+/** etcd's API on a store in memory, with a client of it. */
+
+import { onTestFinished } from "vitest";
+import { EtcdApi, type EtcdApiOptions } from "../../../../../host/server/api/etcd/etcd-api.js";
+import { GrpcClient } from "../../../../../host/server/net/grpc/grpc-client.js";
+import { ClientListener } from "../../../../../host/server/net/listener.js";
+import { memoryStore } from "../../../../../host/server/service/memory-store.js";
+
+export const CLUSTER = 0xc1054e2n;
+
+export async function serveEtcd(options: Partial<EtcdApiOptions> = {}) {
+  const store = memoryStore();
+  const errors: unknown[] = [];
+  const api = new EtcdApi({
+    store,
+    cluster: CLUSTER,
+    requestTimeout: 5000,
+    maxCommandBytes: 1 << 20,
+    onError: (error) => errors.push(error),
+    ...options,
+  });
+  const listener = new ClientListener({
+    onRequest: (request, response) => response.end(`${request.method} ${request.url}`),
+    callsOf: (socket) => api.callsOf(socket),
+    onError: (error) => errors.push(error),
+  });
+  await listener.listen({ host: "127.0.0.1", port: 0 });
+  const { port } = listener;
+  const client = new GrpcClient(`http://127.0.0.1:${port}`);
+  onTestFinished(async () => {
+    client.close();
+    store.close();
+    api.close();
+    await listener.close(5000);
+  });
+  return { api, client, errors, port, store };
+}
+
+export const bytes = (text: string): Uint8Array => Buffer.from(text);
+export const text = (value: Uint8Array | undefined): string => Buffer.from(value ?? []).toString();

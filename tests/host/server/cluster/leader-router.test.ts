@@ -1,0 +1,84 @@
+/** Who does what a client asks for: this node, or the leader. */
+
+import { createServer, type RequestListener } from "node:http";
+import { expect, onTestFinished, test } from "vitest";
+import { Forwarder } from "../../../../host/server/cluster/forwarder.js";
+import { Gateway, type GatewayOptions } from "../../../../host/server/cluster/leader-router.js";
+import { LeaderSignal } from "../../../../host/server/cluster/leader-signal.js";
+
+const request = { method: "GET", target: "/", body: new Uint8Array(0), idempotencyKey: undefined };
+
+function gatewayOf(leader: number, options: Partial<GatewayOptions> = {}): Gateway {
+  return new Gateway({
+    node: { status: { id: 4, leader }, isLeader: false } as GatewayOptions["node"],
+    forwarder: {} as GatewayOptions["forwarder"],
+    leaders: { wait: () => Promise.resolve() } as unknown as GatewayOptions["leaders"],
+    addressOf: () => undefined,
+    random: () => 0,
+    ...options,
+  });
+}
+
+test("a node that learns only now that it is a member reads by itself, and needs no address of the leader", async () => {
+  let looks = 0;
+  const outcome = await gatewayOf(2).run({
+    act: () => Promise.resolve("read"),
+    isDoneHere: () => ++looks > 2,
+    ...{ effect: "none", wayOut: "", request },
+    origin: { forwardedBy: undefined, deadline: performance.now() + 60_000, isGone: false },
+  });
+  expect(outcome).toMatchObject({ kind: "applied", result: "read" });
+  expect(looks).toBe(3);
+});
+
+test("a node that was removed does not wait for a leader", async () => {
+  let looks = 0;
+  const done = gatewayOf(0, { isRemoved: () => true }).run({
+    act: () => Promise.resolve("read"),
+    // Whoever looks again has waited.
+    isDoneHere: () => ++looks > 1,
+    ...{ effect: "none", wayOut: "", request },
+    origin: { forwardedBy: undefined, deadline: performance.now() + 60_000, isGone: false },
+  });
+  await expect(done).rejects.toMatchObject({ status: 503, error: "no leader" });
+});
+
+/** The port of a node that answers, or does not. */
+async function nodeThat(onRequest: RequestListener): Promise<number> {
+  const server = createServer(onRequest);
+  await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
+  onTestFinished(() => {
+    server.closeAllConnections();
+    server.close();
+  });
+  const address = server.address();
+  return typeof address === "object" && address !== null ? address.port : 0;
+}
+
+test.each([
+  { effect: "none", end: { kind: "forwarded" } },
+  { effect: "once", end: { kind: "forwarded" } },
+  { effect: "again", end: { status: 504 } },
+] as const)(
+  "a request with the effect $effect does not wait for a leader that fell silent",
+  async ({ effect, end }) => {
+    const status = { id: 4, leader: 2 };
+    const leaders = new LeaderSignal();
+    const silent = await nodeThat(() => {
+      status.leader = 3;
+      leaders.changed();
+    });
+    const next = await nodeThat((_, response) => response.end("done"));
+    const forwarder = new Forwarder(4, 1000);
+    onTestFinished(() => forwarder.close());
+    const addressOf = (id: number) => ({ host: "127.0.0.1", port: id === 2 ? silent : next });
+    const node = { status, isLeader: false } as GatewayOptions["node"];
+    const done = gatewayOf(2, { node, leaders, forwarder, addressOf }).run({
+      act: () => Promise.reject(new Error("only a leader can do it")),
+      isDoneHere: () => false,
+      ...{ effect, wayOut: "", request },
+      origin: { forwardedBy: undefined, deadline: performance.now() + 60_000, isGone: false },
+    });
+    expect(await done.catch((error: unknown) => error)).toMatchObject(end);
+  },
+);

@@ -1,0 +1,62 @@
+/** Backups for clients that stop reading. */
+
+import { PassThrough } from "node:stream";
+import { afterEach, expect, test, vi } from "vitest";
+import { sendPieces } from "../../../../../host/server/net/backpressure.js";
+import { ReadOn } from "../../../../../host/server/net/http/read-on.js";
+import { collectGarbage } from "../../../../garbage.js";
+
+const MINUTE = 60_000;
+
+function pieces() {
+  const state = { ended: false };
+  function* read() {
+    try {
+      for (let i = 0; i < 5; i++) yield Uint8Array.of(i);
+    } finally {
+      state.ended = true;
+    }
+  }
+  const source = read();
+  return { state, source: new WeakRef(source), image: new ReadOn(source) };
+}
+
+afterEach(() => void vi.useRealTimers());
+
+test("a slow client gets all pieces, and one that stops for five minutes no more", async () => {
+  vi.useFakeTimers();
+  const slow = pieces();
+  const got: number[] = [];
+  for (const [byte] of slow.image) {
+    got.push(byte ?? -1);
+    vi.advanceTimersByTime(4 * MINUTE);
+  }
+  expect(got).toEqual([0, 1, 2, 3, 4]);
+  expect(vi.getTimerCount()).toBe(0);
+
+  const { image, source } = pieces();
+  image.next();
+  vi.advanceTimersByTime(6 * MINUTE);
+  vi.useRealTimers();
+  await new Promise(setImmediate);
+  collectGarbage();
+  // The store keeps its history for as long as anybody has this.
+  expect(source.deref()).toBeUndefined();
+  expect(() => image.next()).toThrow("nothing was read for 5 minutes: begin again");
+});
+
+test("a client that leaves ends the reading", () => {
+  const { image, state } = pieces();
+  for (const _ of image) break;
+  expect(state.ended).toBe(true);
+});
+
+test("a client whose answer cannot go on is disconnected", async () => {
+  function* broken() {
+    yield "begin";
+    throw new Error("lost");
+  }
+  const response = new PassThrough();
+  await expect(sendPieces(response, broken())).rejects.toThrow("lost");
+  expect(response.destroyed).toBe(true);
+});

@@ -1,0 +1,75 @@
+/** Requests that cannot be read are answered like all others that are refused: with a reason, and a promise. */
+
+import { once } from "node:events";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { expect, onTestFinished, test } from "vitest";
+import type { Refusal } from "../../../../../host/server/net/http/http-error.js";
+import { BodyBudget } from "../../../../../host/server/net/http/request-body.js";
+import { Exchange } from "../../../../../host/server/net/http/request-context.js";
+import { refusalAnswer, sendAnswer } from "../../../../../host/server/net/http/response.js";
+import { BrokenRequests } from "../../../../../host/server/net/http1/broken-requests.js";
+import { HOST, raw, startService } from "../../api/v1/http-fixture.js";
+import { Client, startListener } from "./connections.js";
+
+const PUT = "PUT /v1/kv/a HTTP/1.1\r\nhost: x\r\n";
+
+/** Status and body of an answer. */
+function read(answer: string) {
+  const [head = "", body = ""] = answer.split("\r\n\r\n");
+  expect(head).toMatch(/\r\ncontent-type: application\/json; charset=utf-8\r\nmetalraft-definite: true\r\n/);
+  expect(head).toMatch(/\r\nconnection: close\r\n/);
+  return { status: Number(head.split(" ")[1]), ...JSON.parse(body) };
+}
+
+test.each([
+  ["an unknown method", "FOO / HTTP/1.1\r\nhost: x\r\n\r\n", 400, "Invalid method"],
+  ["a path that is not percent-encoded", "GET /v1/kv/\xfc HTTP/1.1\r\nhost: x\r\n\r\n", 400, "url"],
+  ["no Host", "GET /healthz HTTP/1.1\r\n\r\n", 400, "Host"],
+  ["a bad chunk", `${PUT}transfer-encoding: chunked\r\n\r\nzz\r\n`, 400, "chunk size"],
+  ["an expectation that nobody meets", `${PUT}expect: foo\r\ncontent-length: 1\r\n\r\n`, 417, "Expect: foo"],
+  ["a long query", `GET /v1/keys?prefix=${"a".repeat(20_000)} HTTP/1.1\r\nhost: x\r\n\r\n`, 431, "16384 bytes"],
+])("%s", async (_, request, status, reason) => {
+  const { node, port } = await startService();
+  const error = status === 431 ? "too large" : "bad request";
+  const message = expect.stringContaining(reason);
+  expect(read(await raw(port, request))).toEqual({ status, error, message, definite: true });
+  expect(node.proposed).toBe(0);
+});
+
+test("a request before a broken one gets its own answer", async () => {
+  let answer: () => void = () => undefined;
+  const answering = new Promise<void>((resolve) => {
+    answer = resolve;
+  });
+  const { port } = await startListener(false, () => answering);
+  const client = new Client(port);
+  await client.says(`${PUT}content-length: 1\r\n\r\n1`);
+  await client.says("what?\r\n\r\n");
+  await client.says("what?\r\n\r\n");
+  expect(client.heard).toBe("");
+  answer();
+  expect(await client.answer()).toMatch(/^HTTP\/1\.1 200/);
+  expect(read(await client.answer())).toMatchObject({ status: 400 });
+  await client.closed;
+  expect(client.heard).toBe("");
+});
+
+test("a body that does not come is given up on", async () => {
+  const server = createServer({ requestTimeout: 50, headersTimeout: 50, connectionsCheckingInterval: 10 });
+  const fail = (error: unknown) => {
+    throw error;
+  };
+  new BrokenRequests({ onRefused: fail, onError: fail }).watch(server);
+  server.on("request", (request, response) => {
+    const exchange = new Exchange(request, response, { budget: new BodyBudget(), timeout: 20_000 });
+    exchange.readBody({ what: "the body", maxBytes: 10 }).catch((refusal: Refusal) => {
+      void sendAnswer(request, response, refusalAnswer(refusal), false, exchange.hasUnreadBody);
+    });
+  });
+  server.listen(0, HOST);
+  await once(server, "listening");
+  onTestFinished(() => void server.close());
+  const { port } = server.address() as AddressInfo;
+  expect(read(await raw(port, `${PUT}content-length: 2\r\n\r\n1`))).toMatchObject({ status: 408, error: "too slow" });
+});

@@ -1,0 +1,250 @@
+/** The port for clients with TLS: who is served, and what the others are told. */
+
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import { request } from "node:http";
+import { connect as connectHttp2 } from "node:http2";
+import { type AddressInfo, connect as connectPlainly, createServer } from "node:net";
+import { type ConnectionOptions, connect } from "node:tls";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { makeCertificates } from "../../../../host/cli/certs/certs-folder.js";
+import { MANY_ANSWERS, MAX_LONG_BYTES, outgrowsRecords } from "../../../../host/server/net/http/record-size.js";
+import { sendAnswer, textAnswer } from "../../../../host/server/net/http/response.js";
+import { encodeFields } from "../../../../host/server/net/http2/hpack/encoder.js";
+import { ClientListener, type ClientListenerOptions } from "../../../../host/server/net/listener.js";
+import { TestAuthority } from "../../transport/certificates.js";
+import { HOST, raw } from "../api/v1/http-fixture.js";
+
+const authority = () => new TestAuthority();
+
+async function startSecure(own: TestAuthority, options: Partial<ClientListenerOptions> = {}): Promise<number> {
+  const listener = new ClientListener({
+    onRequest: (_, response) => void response.end("served"),
+    onError: (error) => {
+      throw error;
+    },
+    security: { credentials: own.credentials(1), anonymous: false },
+    ...options,
+  });
+  await listener.listen({ host: HOST, port: 0 });
+  onTestFinished(() => listener.close(0));
+  return listener.port;
+}
+
+/** What a client is answered that trusts the authority and may show a certificate. */
+function ask(port: number, own: TestAuthority, holder?: string, path = "/v1/kv/a"): Promise<string> {
+  const { ca, cert, key } = own.files(holder ?? "client");
+  const shown = holder === undefined ? {} : { cert: readFileSync(cert), key: readFileSync(key) };
+  const createConnection = () => connect({ host: HOST, port, ca: readFileSync(ca), ...shown });
+  return new Promise((resolve, reject) => {
+    const asked = request({ host: HOST, port, path, createConnection }, async (response) => {
+      let text = `${response.statusCode} `;
+      for await (const part of response.setEncoding("utf8")) text += part;
+      resolve(text);
+    });
+    asked.on("error", reject).end();
+  });
+}
+
+test("serves clients with a certificate of the authority", async () => {
+  const own = authority();
+  expect(await ask(await startSecure(own), own, "client")).toBe("200 served");
+});
+
+test("tells a client without a certificate what is missing, and lets it look whether the node lives", async () => {
+  const own = authority();
+  const port = await startSecure(own);
+  expect(await ask(port, own)).toMatch(/^401 .*"no certificate".*see metalraft certs/);
+  expect(await ask(port, own, undefined, "/healthz")).toBe("200 served");
+  expect(await ask(port, own, undefined, "/healthz/../v1/kv/a")).toMatch(/^401/);
+});
+
+/** Connects and asks several times, each time resuming the session of the time before. @returns the answers, as they begin */
+async function askAgain(options: ConnectionOptions, times: readonly (() => void)[]): Promise<string[]> {
+  let session: Buffer | undefined;
+  const answers: string[] = [];
+  for (const prepare of times) {
+    prepare();
+    const socket = connect({ host: HOST, ...options, ...(session === undefined ? {} : { session }) });
+    socket.on("session", (given: Buffer) => {
+      session = given;
+    });
+    let text = "";
+    socket.once("secureConnect", () => (text += socket.isSessionReused() ? "resumed: " : "first: "));
+    socket.setEncoding("utf8").on("data", (part: string) => (text += part));
+    socket.write("GET /v1/kv/a HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n");
+    await new Promise((resolve, reject) => socket.on("close", resolve).on("error", reject));
+    answers.push(text.split(" ", 3).join(" "));
+  }
+  return answers;
+}
+
+test.each(["TLSv1.3", "TLSv1.2"] as const)("a session that is resumed proves nothing new: %s", async (maxVersion) => {
+  const own = authority();
+  const port = await startSecure(own);
+  const { ca, cert, key } = own.files("client");
+  const stranger = { port, maxVersion, ca: readFileSync(ca) };
+  const asBefore = () => undefined;
+  expect(await askAgain(stranger, [asBefore, asBefore])).toEqual(["first: HTTP/1.1 401", "resumed: HTTP/1.1 401"]);
+
+  onTestFinished(() => void vi.restoreAllMocks());
+  const nextWeek = Date.now() + 7 * 86_400_000;
+  const afterItsEnd = () => void vi.spyOn(Date, "now").mockReturnValue(nextWeek);
+  const client = { ...stranger, cert: readFileSync(cert), key: readFileSync(key) };
+  expect(await askAgain(client, [asBefore, asBefore, afterItsEnd])).toEqual([
+    ...["first: HTTP/1.1 200", "resumed: HTTP/1.1 200", "resumed: HTTP/1.1 401"],
+  ]);
+});
+
+test("refuses a certificate that another authority has signed", async () => {
+  const own = authority();
+  const port = await startSecure(own);
+  const other = authority();
+  const mixed = { files: () => ({ ...other.files("client"), ca: own.files(1).ca }) } as unknown as TestAuthority;
+  expect(await ask(port, mixed, "client")).toMatch(/^401/);
+});
+
+test("refuses a certificate that has expired", async () => {
+  const own = authority();
+  makeCertificates(own.folder, { nodes: [], clients: ["late"], days: -1 });
+  expect(await ask(await startSecure(own), own, "late")).toMatch(/^401 .*CERT_HAS_EXPIRED/);
+});
+
+test("serves everybody if told so", async () => {
+  const own = authority();
+  const port = await startSecure(own, { security: { credentials: own.credentials(1), anonymous: true } });
+  expect(await ask(port, own)).toBe("200 served");
+});
+
+test("tells those that speak no TLS, and is told where nobody speaks it", async () => {
+  const own = authority();
+  const port = await startSecure(own);
+  expect(await raw(port, "GET / HTTP/1.1\r\nhost: x\r\n\r\n")).toMatch(
+    /^HTTP\/1.1 400[\s\S]*this port speaks TLS only/,
+  );
+  const plain = await startSecure(own, { security: undefined });
+  await expect(ask(plain, own, "client")).rejects.toThrow(/handshake failure/i);
+});
+
+test("over HTTP/2, too, clients without a certificate may look whether the node lives, and no more", async () => {
+  const own = authority();
+  const port = await startSecure(own, { callsOf: () => (stream) => stream.end(encodeFields({ ":status": "299" })) });
+  const { ca, cert, key } = own.files("client");
+  const trusted = { ca: readFileSync(ca), cert: readFileSync(cert), key: readFileSync(key) };
+  const statuses = [];
+  for (const options of [trusted, { ca: trusted.ca }]) {
+    const client = connectHttp2(`https://${HOST}:${port}`, options);
+    onTestFinished(() => void client.destroy());
+    const call = { ":method": "POST", "content-type": "application/grpc" };
+    // Strangers are refused before their requests have come.
+    const held = options === trusted ? { ":path": "/" } : { ":method": "PUT", ":path": "/" };
+    for (const fields of [{ ":path": "/healthz" }, { ":path": "/v1/kv/a" }, call, held]) {
+      const stream = client.request(fields);
+      statuses.push((await once(stream, "response"))[0][":status"]);
+      stream.close();
+    }
+  }
+  expect(statuses).toEqual([200, 200, 299, 200, 200, 401, 401, 401]);
+});
+
+test("too many unfinished handshakes cost the oldest its place", async () => {
+  const own = authority();
+  const port = await startSecure(own, { maxHandshakes: 2 });
+  const begun = Array.from({ length: 3 }, () => {
+    const socket = connectPlainly(port, HOST).on("error", () => undefined);
+    onTestFinished(() => void socket.destroy());
+    return socket;
+  });
+  const [oldest] = begun;
+  const closed = new Promise((resolve) => oldest?.once("close", resolve));
+  for (const socket of begun) {
+    // The beginning of a handshake, and no more of it.
+    await new Promise((resolve) => socket.write(Buffer.of(22, 3, 1), resolve));
+  }
+  await closed;
+  expect(await ask(port, own, "client")).toBe("200 served");
+});
+
+test("speaks HTTP/2 with clients that offer it, and HTTP/1.1 with all others", async () => {
+  const own = authority();
+  const port = await startSecure(own);
+  const { ca, cert, key } = own.files("client");
+  const files = { ca: readFileSync(ca), cert: readFileSync(cert), key: readFileSync(key) };
+  const chosen = (ALPNProtocols: string[]) =>
+    new Promise((resolve, reject) => {
+      const socket = connect({ host: HOST, port, ALPNProtocols, ...files }, () => {
+        resolve(socket.alpnProtocol);
+        socket.destroy();
+      });
+      socket.on("error", reject);
+    });
+  const offers = [["http/1.1", "h2"], ["h2"], ["http/1.1"]];
+  expect(await Promise.all(offers.map(chosen))).toEqual(["h2", "h2", "http/1.1"]);
+});
+
+/** A way to a port on which the records can be counted that come back. */
+async function startTap(port: number): Promise<{ port: number; records: () => number[] }> {
+  let received = Buffer.alloc(0);
+  const tap = createServer((client) => {
+    const server = connectPlainly(port, HOST).on("error", () => undefined);
+    server.on("data", (part) => {
+      received = Buffer.concat([received, part]);
+    });
+    client.on("error", () => undefined).pipe(server);
+    server.pipe(client);
+  });
+  await new Promise<void>((resolve) => tap.listen(0, HOST, resolve));
+  onTestFinished(() => void tap.close());
+  const records = () => {
+    const lengths: number[] = [];
+    for (let at = 0; at < received.length; at += 5 + (lengths.at(-1) ?? 0)) lengths.push(received.readUInt16BE(at + 3));
+    return lengths;
+  };
+  return { port: (tap.address() as AddressInfo).port, records };
+}
+
+test("a connection with short answers gets short records, and ends when it sends much in them", async () => {
+  const own = authority();
+  const long = "l".repeat(MAX_LONG_BYTES / 4);
+  const port = await startSecure(own, {
+    onRequest: (request, response) => {
+      const body = request.url === "/long" ? long : "short";
+      sendAnswer(request, response, textAnswer(200, `${body}$`), false).catch(() => undefined);
+    },
+  });
+  const tap = await startTap(port);
+  const { ca, cert, key } = own.files("client");
+  const files = { ca: readFileSync(ca), cert: readFileSync(cert), key: readFileSync(key) };
+  const socket = connect({ host: HOST, port: tap.port, ...files }).setEncoding("latin1");
+  onTestFinished(() => void socket.destroy());
+  /** The longest record of an answer, and what the answer says of the connection. */
+  const answerTo = async (path: string) => {
+    const before = tap.records().length;
+    socket.write(`GET ${path} HTTP/1.1\r\nhost: x\r\n\r\n`);
+    let text = "";
+    while (!text.endsWith("$")) text += await new Promise<string>((resolve) => socket.once("data", resolve));
+    return { longest: Math.max(...tap.records().slice(before)), connection: /^connection: (.*)\r$/im.exec(text)?.[1] };
+  };
+  for (let i = 1; i < MANY_ANSWERS; i++) await answerTo("/short");
+  expect((await answerTo("/long")).longest).toBeGreaterThan(16_384);
+  for (let i = 0; i < MANY_ANSWERS; i++) await answerTo("/short");
+  const answers = [];
+  for (let i = 0; i < 4; i++) answers.push(await answerTo("/long"));
+  for (const { longest } of answers) expect(longest).toBeLessThan(1032);
+  expect(answers.map(({ connection }) => connection)).toEqual(["keep-alive", "keep-alive", "keep-alive", "close"]);
+});
+
+test("an answer to a client that has just gone does no harm", async () => {
+  const own = authority();
+  let sent: Promise<void> | undefined;
+  const port = await startSecure(own, {
+    onRequest: (request, response) => {
+      // The last of these answers shortens the records, of which a closed connection has none.
+      for (let i = 1; i < MANY_ANSWERS; i++) outgrowsRecords(request.socket, 0);
+      request.socket.destroy();
+      sent = sendAnswer(request, response, textAnswer(200, "too late"), false);
+    },
+  });
+  await expect(ask(port, own, "client")).rejects.toThrow();
+  await expect(sent).resolves.toBeUndefined();
+});

@@ -1,0 +1,265 @@
+/** One port for all protocols, and how many clients may be connected to it. */
+
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import { connect as connectHttp2 } from "node:http2";
+import { connect, Socket } from "node:net";
+import { createSecureContext } from "node:tls";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { Places, placesFor } from "../../../../host/server/net/connection-limiter.js";
+import type { HttpResponse } from "../../../../host/server/net/http/message.js";
+import { ClientListener, type ClientListenerOptions } from "../../../../host/server/net/listener.js";
+import { RequestRates } from "../../../../host/server/net/rate-limiter.js";
+import { protocolOf } from "../../../../host/server/net/sniff.js";
+import { HOST, raw } from "../api/v1/http-fixture.js";
+
+const GET = "GET / HTTP/1.1\r\nhost: x\r\n\r\n";
+
+async function startListener(options: Partial<ClientListenerOptions> = {}): Promise<ClientListener> {
+  const listener = new ClientListener({
+    onRequest: (request, response) => void response.end(`${request.method} for ${request.headers.host}`),
+    onError: (error) => {
+      throw error;
+    },
+    ...options,
+  });
+  await listener.listen({ host: HOST, port: 0 });
+  onTestFinished(() => listener.close(0));
+  return listener;
+}
+
+/** A connection that records what comes, and is closed when the test ends. */
+class Client {
+  heard = "";
+  readonly closed: Promise<void>;
+  readonly #socket: Socket;
+  #wake: () => void = () => undefined;
+
+  constructor(port: number) {
+    this.#socket = connect(port, HOST).on("error", () => undefined);
+    this.closed = new Promise((resolve) => this.#socket.once("close", () => resolve()));
+    this.#socket.setEncoding("latin1").on("data", (text: string) => {
+      this.heard += text;
+      this.#wake();
+    });
+    onTestFinished(() => void this.#socket.destroy());
+  }
+
+  async asks(text: string): Promise<void> {
+    await new Promise((resolve) => this.#socket.write(text, resolve));
+  }
+
+  async hears(text: string): Promise<void> {
+    while (!this.heard.includes(text)) await new Promise<void>((resolve) => (this.#wake = resolve));
+  }
+}
+
+test.skipIf(process.platform !== "linux")("a client whose machine has vanished is noticed", async () => {
+  const { port } = await startListener();
+  const client = new Client(port);
+  await client.asks(GET);
+  await client.hears("GET for x");
+  const local = `:${port.toString(16).toUpperCase().padStart(4, "0")}`;
+  const connections = readFileSync("/proc/net/tcp", "utf8")
+    .split("\n")
+    .map((line) => line.trim().split(/\s+/));
+  const accepted = connections.find(([, own = "", , state]) => own.endsWith(local) && state === "01");
+  // The timer that runs is the one that asks whether the other side is there.
+  expect(accepted?.[5]).toMatch(/^02:/);
+});
+
+test("the first bytes tell the protocol, however few there are", () => {
+  const spoken = ["GET / HTTP/1.1", "P", "PR", "PRI", "PRI * HTTP/2.0", "PUT", "PROPFIND", "\x16\x03\x01"];
+  expect(spoken.map((text) => protocolOf(Buffer.from(text, "latin1")))).toEqual([
+    ...["http/1.1", undefined, undefined, undefined],
+    ...["http/2", "http/1.1", "http/1.1", "tls"],
+  ]);
+});
+
+test("HTTP/1.1 and HTTP/2 are served on one port", async () => {
+  const { port } = await startListener();
+  expect(await raw(port, "GET / HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n")).toContain("GET for x");
+
+  const client = connectHttp2(`http://${HOST}:${port}`);
+  onTestFinished(() => void client.destroy());
+  const stream = client.request({ ":path": "/", ":authority": "y" }).setEncoding("utf8");
+  let text = "";
+  for await (const part of stream) text += part;
+  expect(text).toBe("GET for y");
+  client.close();
+});
+
+test("in Bun, whose server reads its connections itself, nobody else reads them", async () => {
+  Object.defineProperty(process.versions, "bun", { value: "1.0.0", configurable: true });
+  onTestFinished(() => void Reflect.deleteProperty(process.versions, "bun"));
+  const others: string[] = [];
+  const { port } = await startListener({ onWholeRequest: ({ url }) => void others.push(`${url}`) });
+  const client = new Client(port);
+  await client.asks("GET /v1/kv/key HTTP/1.1\r\nhost: x\r\n\r\n");
+  await client.hears("GET for x");
+  expect(others).toEqual([]);
+  const credentials = { current: { options: {}, context: createSecureContext() } };
+  await expect(startListener({ security: { credentials, anonymous: true } })).rejects.toThrow("needs Node.js");
+});
+
+test("a request that comes letter by letter is served", async () => {
+  const { port } = await startListener();
+  const client = new Client(port);
+  for (const letter of GET.replace("GET", "PUT")) await client.asks(letter);
+  await client.hears("PUT for x");
+});
+
+test("a header that does not come to its end is given up on", async () => {
+  const { port } = await startListener({ headersTimeout: 100 });
+  expect(await raw(port, "GET / HTTP/1.1\r\nhost:")).toMatch(/^HTTP\/1\.1 408 .*"error":"too slow"/s);
+});
+
+test("a header that is too long is refused", async () => {
+  const { port } = await startListener();
+  const header = `x: ${"1".repeat(17 << 10)}`;
+  expect(await raw(port, `GET / HTTP/1.1\r\nhost: x\r\n${header}\r\n\r\n`)).toMatch(/^HTTP\/1.1 431/);
+});
+
+test("a client that keeps its connection idle makes room for another, and one that waits for an answer does not", async () => {
+  const places = new Places(2);
+  const { port } = await startListener({
+    places,
+    onRequest: (request, response) => {
+      if (request.url === "/") response.end("done");
+    },
+  });
+  const waits = new Client(port);
+  await waits.asks(GET.replace("/", "/slow"));
+  const idle = new Client(port);
+  await idle.asks(GET);
+  await idle.hears("done");
+
+  const next = new Client(port);
+  await idle.closed;
+  await next.asks(GET.replace("/", "/slow"));
+  const silent = new Client(port);
+  await silent.closed;
+  expect(waits.heard + next.heard).toBe("");
+});
+
+test("so does an idle connection of HTTP/2, but not while anything is under way", async () => {
+  const { port } = await startListener({
+    places: new Places(2),
+    onRequest: (request, response) => {
+      if (request.url === "/") response.end("done");
+      else response.writeHead(200);
+    },
+  });
+  const http2 = () => {
+    const client = connectHttp2(`http://${HOST}:${port}`).on("error", () => undefined);
+    onTestFinished(() => void client.destroy());
+    return client;
+  };
+  const [waits, idle] = [http2(), http2()];
+  await once(waits.request({ ":path": "/slow" }), "response");
+  // The latest request is over, but an earlier one is not.
+  for (const client of [waits, idle]) await once(client.request({ ":path": "/" }).resume(), "end");
+  const closed = once(idle, "close");
+  const next = new Client(port);
+  await closed;
+  await next.asks(GET.replace("/", "/slow"));
+  await new Client(port).closed;
+  expect(waits.destroyed).toBe(false);
+});
+
+test("closing finishes what is under way over HTTP/2, and begins nothing", async () => {
+  const answers: HttpResponse[] = [];
+  let asked: () => void = () => undefined;
+  const begun = new Promise<void>((resolve) => (asked = resolve));
+  const listener = await startListener({
+    onRequest: (_, response) => {
+      answers.push(response);
+      asked();
+    },
+  });
+  const client = connectHttp2(`http://${HOST}:${listener.port}`);
+  const stream = client.request({ ":path": "/" }).setEncoding("utf8");
+  await begun;
+  const goodbye = once(client, "goaway");
+  const closing = listener.close(600_000);
+  expect((await goodbye)[0]).toBe(0);
+  answers[0]?.end("late");
+  let text = "";
+  for await (const part of stream) text += part;
+  expect([text, answers.length]).toEqual(["late", 1]);
+  await closing;
+});
+
+test("closing does not wait for clients that say nothing", async () => {
+  const listener = await startListener();
+  const client = new Client(listener.port);
+  await client.asks("P");
+  await listener.close(60_000);
+  await client.closed;
+});
+
+test("clients leave descriptors for Raft and the disk", () => {
+  expect([64, 256, 1024, 1_048_576].map(placesFor)).toEqual([32, 128, 624, 8192]);
+});
+
+/** A connection that seems to come from this address. */
+function socketFrom(address: string): Socket {
+  return Object.defineProperty(new Socket(), "remoteAddress", { value: address });
+}
+
+test("one address cannot take all places, except on this machine", () => {
+  const places = new Places(8);
+  const busy = (remoteAddress: string) => {
+    const taken = socketFrom(remoteAddress);
+    const isIn = places.take(taken);
+    if (isIn) places.speaksGrpc(taken);
+    return isIn;
+  };
+  expect([1, 2, 3, 4, 5].map(() => busy("10.0.0.1"))).toEqual([true, true, true, true, false]);
+  expect(busy("10.0.0.2")).toBe(true);
+  const local = new Places(8);
+  expect(Array.from({ length: 8 }, () => local.take(socketFrom("127.0.0.1"))).every(Boolean)).toBe(true);
+});
+
+test("more requests from one address than the limit are refused, except on this machine", async () => {
+  const rates = new RequestRates(1);
+  const { port } = await startListener({ rates });
+  const asked = await Promise.all(
+    Array.from({ length: 5 }, () => raw(port, GET.replace("x", "x\r\nconnection: close"))),
+  );
+  expect(asked.every((answer) => answer.includes("200 OK"))).toBe(true);
+  const far = socketFrom("10.0.0.1");
+  expect([1, 2, 3].map(() => rates.admits(far, {}))).toEqual([true, true, false]);
+  // Another node passes on what many clients ask.
+  expect(rates.admits(far, { "metalraft-forwarded": "2" })).toBe(true);
+});
+
+test("who asks too much is refused and counted, but told whether the node lives", async () => {
+  class Full extends RequestRates {
+    override admits = () => false;
+  }
+  const refused: string[] = [];
+  const { port } = await startListener({ rates: new Full(1), onRefused: (reason) => refused.push(reason) });
+  const ask = (path: string) => raw(port, `GET ${path} HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n`);
+  expect(await ask("/")).toContain("429 Too Many Requests");
+  for (const path of ["/healthz", "/readyz"]) expect(await ask(path)).toContain("200 OK");
+  expect(refused).toEqual(["busy"]);
+});
+
+test("a client of gRPC is let in once that is decided, or finds the connection closed; others do not wait", async () => {
+  const asked: ((isAdmitted: boolean) => void)[] = [];
+  const { port } = await startListener({ admits: () => new Promise((resolve) => asked.push(resolve)) });
+  const turnedAway = connectHttp2(`http://${HOST}:${port}`).on("error", () => undefined);
+  const closed = once(turnedAway, "close");
+  await vi.waitFor(() => expect(asked).toHaveLength(1));
+  expect(await (await fetch(`http://${HOST}:${port}`)).text()).toContain("GET for");
+  asked[0]?.(false);
+  await closed;
+
+  const letIn = connectHttp2(`http://${HOST}:${port}`);
+  onTestFinished(() => letIn.close());
+  const answer = once(letIn.request({ ":path": "/" }).end(), "response");
+  await vi.waitFor(() => expect(asked).toHaveLength(2));
+  asked[1]?.(true);
+  expect((await answer)[0]).toMatchObject({ ":status": 200 });
+});
