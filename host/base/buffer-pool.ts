@@ -8,7 +8,7 @@ const SHORT_BYTES = 64 << 10;
 /** Spare buffers are released when none has been given back for so many ms. */
 export const IDLE_MS = 5000;
 
-export class SpareBuffers {
+export class BufferPool {
   /** By their length, which is a power of two. There are never more than were in use at the same time. */
   readonly #spare = new Map<number, ArrayBuffer[]>();
   #idle: NodeJS.Timeout | undefined;
@@ -33,4 +33,4 @@ export class SpareBuffers {
 }
 
 /** For all in this process. */
-export const SPARE_BUFFERS = new SpareBuffers();
+export const BUFFER_POOL = new BufferPool();

@@ -4,8 +4,8 @@
  */
 
 /** setTimeout accepts no more: a longer time would end at once. */
-const MOST_MS = 0x7fffffff;
-const MOST_ID = 0xffffffff;
+const MAX_MS = 0x7fffffff;
+const MAX_ID = 0xffffffff;
 
 export function isBytes(value: unknown): value is Uint8Array {
   // The second check is for values from another realm, such as a vm or a test runner.
@@ -14,8 +14,8 @@ export function isBytes(value: unknown): value is Uint8Array {
 
 /** What is wrong with a value that is not a Uint8Array. */
 export function bytesProblem(what: string, value: unknown): TypeError {
-  const wayOut = typeof value === "string" ? "encode it with new TextEncoder().encode(...)" : "give its bytes";
-  return new TypeError(`${what} must be a Uint8Array and is ${kindOf(value)}: ${wayOut}`);
+  const hint = typeof value === "string" ? "encode it with new TextEncoder().encode(...)" : "give its bytes";
+  return new TypeError(`${what} must be a Uint8Array and is ${kindOf(value)}: ${hint}`);
 }
 
 /** @throws {TypeError} */
@@ -44,7 +44,7 @@ export function expectNumber(what: string, value: unknown): void {
 
 /** @throws {RangeError} */
 export function expectNodeId(what: string, value: unknown, least = 1): void {
-  expectWhole(what, value, least, MOST_ID);
+  expectWhole(what, value, least, MAX_ID);
 }
 
 /** @throws {RangeError} */
@@ -55,8 +55,8 @@ export function expectWhole(what: string, value: unknown, least: number, most: n
 
 /** An optional time in ms. @throws {RangeError} */
 export function expectTime(what: string, value: unknown): void {
-  if (value === undefined || (typeof value === "number" && value >= 0 && value <= MOST_MS)) return;
-  throw new RangeError(`${what} is ${kindOf(value)}: give ms, from 0 to ${MOST_MS}`);
+  if (value === undefined || (typeof value === "number" && value >= 0 && value <= MAX_MS)) return;
+  throw new RangeError(`${what} is ${kindOf(value)}: give ms, from 0 to ${MAX_MS}`);
 }
 
 /** @throws {TypeError} unless it is a function or undefined */

@@ -35,8 +35,8 @@ export function fileProblem(action: string, file: string, cause: unknown, next =
   const message = reasonOf(cause);
   const meaning = SYSTEM_MESSAGE.exec(message)?.[1] ?? message;
   const detail = code === undefined ? meaning : `${meaning} (${code})`;
-  const wayOut = WAYS_OUT[code ?? ""] ?? DEFAULT_WAY_OUT;
-  return `cannot ${action} ${file}: ${detail}. ${wayOut.endsWith("then") ? `${wayOut} ${next}` : wayOut}.`;
+  const hint = WAYS_OUT[code ?? ""] ?? DEFAULT_WAY_OUT;
+  return `cannot ${action} ${file}: ${detail}. ${hint.endsWith("then") ? `${hint} ${next}` : hint}.`;
 }
 
 /** The same for an error from an unknown operation; undefined if it is not about a file. */

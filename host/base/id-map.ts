@@ -7,12 +7,12 @@
  */
 
 /** A power of two. */
-const LEAST_PLACES = 64;
+const MIN_PLACES = 64;
 /** So many are given back once nothing is left in them. */
 const MANY_PLACES = 4096;
 const NOBODY = -1;
 
-export class RecentMap<Value> {
+export class IdMap<Value> {
   #size = 0;
   /** The key at each place, which is its remainder. */
   #keys: number[] = [];
@@ -31,7 +31,7 @@ export class RecentMap<Value> {
   set(key: number, value: Value): void {
     let place = key % this.#keys.length;
     while (this.#keys[place] !== NOBODY && this.#keys[place] !== key) {
-      this.#resize(Math.max(LEAST_PLACES, 2 * this.#keys.length));
+      this.#resize(Math.max(MIN_PLACES, 2 * this.#keys.length));
       place = key % this.#keys.length;
     }
     if (this.#keys[place] === NOBODY) this.#size += 1;
@@ -46,7 +46,7 @@ export class RecentMap<Value> {
     this.#keys[place] = NOBODY;
     this.#values[place] = undefined;
     this.#size -= 1;
-    if (this.#size === 0 && this.#keys.length >= MANY_PLACES) this.#resize(LEAST_PLACES);
+    if (this.#size === 0 && this.#keys.length >= MANY_PLACES) this.#resize(MIN_PLACES);
     return true;
   }
 

@@ -7,7 +7,7 @@
 /** ms that a turn has for long work. */
 export const LONG_WORK_MS = 1;
 
-export class Turns {
+export class TimeSlicer {
   readonly #later: (action: () => void) => void;
   readonly #now: (() => number) | undefined;
   readonly #waiting: (() => void)[] = [];
@@ -75,4 +75,4 @@ export class Turns {
 }
 
 /** For all long work in this process's event loop. */
-export const TURNS = new Turns(setImmediate, () => performance.now());
+export const TIME_SLICER = new TimeSlicer(setImmediate, () => performance.now());

@@ -9,10 +9,10 @@ import { codeOf, reasonOf } from "../base/fs-errors.js";
 import { authorization, type Login } from "../cli/flags/user-flags.js";
 import { UsageError } from "../cli/process/output.js";
 import {
+  type ErrorBody,
   MEMBERS_PATH,
   type MembersBody,
   membersSchema,
-  type RefusalBody,
   refusalSchema,
 } from "../server/cluster/admin-body.js";
 import { TIMEOUT_HEADER } from "../server/cluster/forwarder.js";
@@ -28,7 +28,7 @@ const ANSWER_TIMEOUT_MS = 10_000;
  * one. */
 const LOOK_TIMEOUT_MS = 1500;
 /** ms for one more attempt at a write. With less, a refusal would come too late, and the write might have taken effect. */
-export const LEAST_WRITE_MS = 250;
+export const MIN_WRITE_MS = 250;
 /** The part of the time limit in which the node is told to answer. */
 const ANSWER_SHARE = 0.9;
 /** Codes of certificates that no trusted authority has signed. */
@@ -44,7 +44,7 @@ export interface AdminRequest {
 
 export type AdminReply =
   | { readonly kind: "done"; readonly body: unknown }
-  | { readonly kind: "refused"; readonly status: number; readonly refusal: RefusalBody }
+  | { readonly kind: "refused"; readonly status: number; readonly refusal: ErrorBody }
   /** No node gave an answer, but one of them may have carried out the request. */
   | {
       readonly kind: "silent";
@@ -84,7 +84,7 @@ export function userHeaders(): Readonly<Record<string, string>> {
 /** What the paths of etcd's API answer when they refuse something. */
 const etcdErrorSchema = v.pipe(
   v.object({ code: v.number(), message: v.string(), reason: v.optional(v.string()) }),
-  v.transform(({ message, reason }): RefusalBody => {
+  v.transform(({ message, reason }): ErrorBody => {
     return { error: "refused", message: reason ?? message.replace(/^etcdserver: /, ""), definite: false };
   }),
 );
@@ -180,7 +180,7 @@ export function failureOf(reply: Exclude<AdminReply, { kind: "done" }>): UsageEr
 }
 
 /** A refusal of a node, with what helps on the command line. */
-export function refusedWith({ error, message }: Pick<RefusalBody, "error" | "message">): UsageError {
+export function refusedWith({ error, message }: Pick<ErrorBody, "error" | "message">): UsageError {
   return new UsageError(message === NOBODY ? `${message} with --user NAME` : message, error);
 }
 

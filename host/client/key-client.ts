@@ -12,7 +12,7 @@ import { sentence, tell, UsageError } from "../cli/process/output.js";
 import { MEMBERS_PATH, membersSchema, refusalSchema } from "../server/cluster/admin-body.js";
 import { TIMEOUT_HEADER } from "../server/cluster/forwarder.js";
 import { formatAddress, type SocketAddress } from "../transport/address.js";
-import { LEAST_WRITE_MS, parseBody, refusedWith, requestTo, whyUnanswered } from "./admin-client.js";
+import { MIN_WRITE_MS, parseBody, refusedWith, requestTo, whyUnanswered } from "./admin-client.js";
 
 /** Longest silence of a node, in ms: longer than its default limit for a request. */
 const ANSWER_TIMEOUT_MS = 10_000;
@@ -122,7 +122,7 @@ export class KeyClient {
     { isQuiet = false, isStubborn = false, signal, within = this.#timeout }: Patience = {},
   ): Promise<T> {
     const deadline = performance.now() + within;
-    const enough = isHarmless(asked) ? 0 : LEAST_WRITE_MS;
+    const enough = isHarmless(asked) ? 0 : MIN_WRITE_MS;
     let error: UsageError | undefined;
     for (let pause = PAUSE_MIN_MS; ; pause = Math.min(2 * pause, PAUSE_MAX_MS)) {
       const failures: Extract<Attempt<T>, { kind: "failed" }>[] = [];

@@ -25,7 +25,7 @@ export interface ConfigurationInfo {
 }
 
 /** Roles are bits of one byte. */
-const MOST_ROLES = 255;
+const MAX_ROLES = 255;
 /** Highest priority of a member: it is one byte. */
 export const MAX_PRIORITY = 255;
 
@@ -119,7 +119,7 @@ function checkFields(member: MemberInfo): void {
   if (address !== undefined && typeof address !== "string") {
     throw new TypeError(`the address of member ${id} is ${kindOf(address)}: give a string, in the transport's format`);
   }
-  if (roles !== undefined) expectWhole(`roles of member ${id}`, roles, 0, MOST_ROLES);
+  if (roles !== undefined) expectWhole(`roles of member ${id}`, roles, 0, MAX_ROLES);
 }
 
 function checkMember(id: number, addressBytes: number, priority: number): void {

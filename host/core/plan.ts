@@ -75,7 +75,7 @@ export const MICRO_CAPACITY: Capacity = {
 };
 
 /** The largest number at which tickets of reads may begin: it leaves as much room above it. */
-const MOST_INCARNATION = 2 ** 52;
+const MAX_INCARNATION = 2 ** 52;
 
 /**
  * Draws a number for a node's next run, so that a late answer to a read from an earlier run matches no ticket of this
@@ -83,7 +83,7 @@ const MOST_INCARNATION = 2 ** 52;
  * @param random draws a number from [0, 1)
  */
 export function drawIncarnation(random: () => number = Math.random): number {
-  return Math.floor(random() * MOST_INCARNATION);
+  return Math.floor(random() * MAX_INCARNATION);
 }
 
 /** The plan's fields that are plain u32. */
@@ -117,7 +117,7 @@ export function planFits(plan: Plan): boolean {
 }
 
 function incarnationFits({ incarnation = 0 }: Plan): boolean {
-  return Number.isInteger(incarnation) && incarnation >= 0 && incarnation <= MOST_INCARNATION;
+  return Number.isInteger(incarnation) && incarnation >= 0 && incarnation <= MAX_INCARNATION;
 }
 
 /** Writes the Plan struct at `address`. */
@@ -160,7 +160,7 @@ export function describePlanProblem(plan: Plan): string {
     }
   }
   if (!incarnationFits(plan)) {
-    return `incarnation is ${plan.incarnation}, and must be a whole number from 0 to ${MOST_INCARNATION}`;
+    return `incarnation is ${plan.incarnation}, and must be a whole number from 0 to ${MAX_INCARNATION}`;
   }
   if ((plan.windowEntries & (plan.windowEntries - 1)) !== 0) {
     return `windowEntries is ${plan.windowEntries}, and must be a power of two`;

@@ -61,7 +61,7 @@ interface Placed<Result> {
 }
 
 /** The header of a message has 32 bits for it. */
-const MOST_GROUP = 0xffffffff;
+const MAX_GROUP = 0xffffffff;
 
 export class GroupHost<Result> {
   readonly #options: GroupHostOptions;
@@ -123,7 +123,7 @@ export class GroupHost<Result> {
    * Rejects like RaftNode.start. */
   async add(group: number, options: GroupOptions<Result>): Promise<RaftNode<Result>> {
     if (this.#stage !== "running") throw new StoppedError("the host is not running");
-    expectWhole("the group", group, 0, MOST_GROUP);
+    expectWhole("the group", group, 0, MAX_GROUP);
     expectObject("the options object of a group", options);
     if (this.#groups.has(group)) throw new RangeError(`group ${group} already has a node on this host`);
     const node = this.#make(group, options);

@@ -6,7 +6,7 @@
 import type { NodeId } from "../traits/transport.js";
 
 /** Most bytes to collect, as many as a few writes to a socket take; further ones do not wait. */
-const MOST_BYTES = 256 * 1024;
+const MAX_BYTES = 256 * 1024;
 
 interface Letter {
   readonly to: NodeId;
@@ -18,7 +18,7 @@ interface Letter {
 export class Outbox {
   readonly #send: (to: NodeId, bytes: Uint8Array) => void;
   readonly #schedule: (task: () => void) => void;
-  readonly #bytes = new Uint8Array(MOST_BYTES);
+  readonly #bytes = new Uint8Array(MAX_BYTES);
   readonly #letters: Letter[] = [];
   #end = 0;
   #scheduled = false;
@@ -31,8 +31,8 @@ export class Outbox {
 
   /** Copies a message, and sends it when the turn is over. */
   add(to: NodeId, bytes: Uint8Array): void {
-    if (this.#end + bytes.length > MOST_BYTES) this.flush();
-    if (bytes.length > MOST_BYTES) {
+    if (this.#end + bytes.length > MAX_BYTES) this.flush();
+    if (bytes.length > MAX_BYTES) {
       this.#send(to, bytes);
       return;
     }

@@ -27,12 +27,12 @@ import type {
 } from "./types.js";
 
 /** How many keys the end of a lease deletes at once; further entries delete the rest. */
-export const KEYS_AN_EXPIRY = 1000;
+export const KEYS_PER_EXPIRY = 1000;
 /** How many comparisons and operations of a transaction are one step. */
-export const PARTS_A_STEP = 200;
+export const PARTS_PER_STEP = 200;
 /** How many leases end in one step, and how many of their keys are deleted in one. */
-const LEASES_A_STEP = 16;
-const LEASED_KEYS_A_STEP = 100;
+const LEASES_PER_STEP = 16;
+const LEASED_KEYS_PER_STEP = 100;
 const MS_PER_SECOND = 1000;
 
 /** A range in a transaction: complete, or as far as it could be read at once. */
@@ -125,7 +125,7 @@ export class Executor {
           return { kind: "revoke" };
         case "expire":
           for (const [at, { deadline, id }] of asked.leases.entries()) {
-            if (at > 0 && at % LEASES_A_STEP === 0) yield;
+            if (at > 0 && at % LEASES_PER_STEP === 0) yield;
             if (this.#leases.get(id)?.deadline === deadline) yield* this.#end(id, moment);
           }
           return { kind: "expire" };
@@ -212,7 +212,7 @@ export class Executor {
   }
 
   #endsStep(): boolean {
-    return ++this.#parts % PARTS_A_STEP === 0;
+    return ++this.#parts % PARTS_PER_STEP === 0;
   }
 
   /** If one operation of a transaction is impossible, none is carried out. */
@@ -297,14 +297,14 @@ export class Executor {
 
   /** A lease ends, and its keys are deleted; if there are many, the rest are deleted later. */
   *#end(id: bigint, moment: Moment): Steps<void> {
-    for (let left = KEYS_AN_EXPIRY; left > 0; left -= LEASED_KEYS_A_STEP) {
-      const deleted = this.#space.deleteKeysOf(id, Math.min(left, LEASED_KEYS_A_STEP), moment);
+    for (let left = KEYS_PER_EXPIRY; left > 0; left -= LEASED_KEYS_PER_STEP) {
+      const deleted = this.#space.deleteKeysOf(id, Math.min(left, LEASED_KEYS_PER_STEP), moment);
       this.#parts += deleted;
-      if (this.#parts >= LEASED_KEYS_A_STEP) {
+      if (this.#parts >= LEASED_KEYS_PER_STEP) {
         this.#parts = 0;
         yield;
       }
-      if (deleted < LEASED_KEYS_A_STEP) break;
+      if (deleted < LEASED_KEYS_PER_STEP) break;
     }
     const lease = this.#leases.get(id);
     if (lease !== undefined && this.#leases.countKeys(id) > 0) this.#leases.set({ ...lease, deadline: ENDED });
@@ -321,7 +321,7 @@ export function isLongRequest(asked: StoreRequest): asked is LongRequest {
 /** Whether a request may need its bytes after a pause. */
 export function mayPause(asked: StoreRequest): boolean {
   if (asked.kind === "deleteRange") return asked.request.end !== undefined;
-  return asked.kind === "txn" && (hasRange(asked.request) || partsOf(asked.request) >= PARTS_A_STEP);
+  return asked.kind === "txn" && (hasRange(asked.request) || partsOf(asked.request) >= PARTS_PER_STEP);
 }
 
 /** How many comparisons and operations a transaction has, including those of nested transactions. */

@@ -7,7 +7,7 @@ import { endOf } from "./range-read.js";
 import type { KeyRange } from "./types.js";
 
 /** How many keys to visit at a time: a fraction of a millisecond. */
-const KEYS_A_STEP = 200;
+const KEYS_PER_STEP = 200;
 
 /**
  * Shows the existing keys of a range, as the author of the latest change sees them, some at a time, until `use` returns false. It pauses in between.
@@ -27,7 +27,7 @@ export function* eachExisting(
   const end = endOf(range);
   let from: Uint8Array | undefined = range.key;
   while (from !== undefined) {
-    const { found, next }: ScanStep = scanStep(history, { from, end }, history.latest, KEYS_A_STEP);
+    const { found, next }: ScanStep = scanStep(history, { from, end }, history.latest, KEYS_PER_STEP);
     if (!use(found)) return;
     from = next;
     if (from !== undefined) yield;

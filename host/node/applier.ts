@@ -3,7 +3,7 @@
  * reads that must see them. The core counts those commands as applied. They also wait while the machine has no state, because it loads a snapshot.
  */
 
-import type { Turns } from "../base/time-slicer.js";
+import type { TimeSlicer } from "../base/time-slicer.js";
 import type { AppliesInSteps, EntryPosition, StateMachine } from "../traits/machine.js";
 
 /** More bytes of commands do not wait: then the machine has no time for other work until it has caught up. */
@@ -11,7 +11,7 @@ const MAX_WAITING_BYTES = 64 << 20;
 
 export interface ApplierOptions<Result> {
   readonly machine: StateMachine<Result> & Partial<AppliesInSteps<Result>>;
-  readonly turns: Turns;
+  readonly turns: TimeSlicer;
   /** Whether the node runs. */
   readonly running: () => boolean;
   readonly onApplied: (position: EntryPosition, result: Result) => void;

@@ -7,7 +7,7 @@ import type { NodeId } from "../traits/transport.js";
 
 /** Messages that may wait for one sync. They are replies to other nodes, so any number could pile up while a disk
  * stalls. The oldest are dropped, which Raft tolerates. */
-const MOST_HELD = 4096;
+const MAX_HELD = 4096;
 
 interface Held {
   readonly sequence: number;
@@ -27,7 +27,7 @@ export class Barrier {
 
   /** Holds a message until the write with this sequence number is durable. Copies the bytes. */
   hold(sequence: number, to: NodeId, bytes: Uint8Array): void {
-    if (this.#held.length === MOST_HELD) this.#held.shift();
+    if (this.#held.length === MAX_HELD) this.#held.shift();
     this.#held.push({ sequence, to, bytes: bytes.slice() });
   }
 

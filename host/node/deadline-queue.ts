@@ -5,7 +5,7 @@
 
 import type { Runtime } from "./runtime.js";
 
-export interface TimeLimit {
+export interface Deadline {
   /** By the clock. */
   readonly at: number;
   readonly reached: () => void;
@@ -13,11 +13,11 @@ export interface TimeLimit {
   place: number;
 }
 
-export class TimeLimits {
+export class DeadlineQueue {
   readonly #runtime: Pick<Runtime, "after">;
   readonly #now: () => number;
   /** In no order: the last one takes the place of one that ends. A Set would keep all of them in memory for long (recent-map.ts). */
-  readonly #open: TimeLimit[] = [];
+  readonly #open: Deadline[] = [];
   /** When the alarm goes off, by the clock: never after the next limit. */
   #alarmAt = Number.POSITIVE_INFINITY;
   #cancel: () => void = () => undefined;
@@ -29,20 +29,20 @@ export class TimeLimits {
   }
 
   /** Calls `reached` in `ms` ms, unless the limit is ended before. */
-  begin(ms: number, reached: () => void): TimeLimit {
+  begin(ms: number, reached: () => void): Deadline {
     const limit = { at: this.#now() + ms, reached, place: this.#open.length };
     this.#open.push(limit);
     if (limit.at < this.#alarmAt) this.#setAlarm(limit.at, ms);
     return limit;
   }
 
-  end(limit: TimeLimit): void {
+  end(limit: Deadline): void {
     this.#remove(limit);
     if (this.#open.length === 0) this.#stop();
   }
 
   /** @returns whether it had not ended yet */
-  #remove(limit: TimeLimit): boolean {
+  #remove(limit: Deadline): boolean {
     const { place } = limit;
     if (place < 0) return false;
     const last = this.#open.pop();
@@ -68,7 +68,7 @@ export class TimeLimits {
   #look(): void {
     this.#alarmAt = Number.POSITIVE_INFINITY;
     const now = this.#now();
-    const reached: TimeLimit[] = [];
+    const reached: Deadline[] = [];
     let next = Number.POSITIVE_INFINITY;
     for (const limit of this.#open) {
       if (limit.at <= now) reached.push(limit);

@@ -11,7 +11,7 @@ import type { Storage } from "../traits/storage.js";
 /** Election timeouts without progress after which a disk counts as hanging. */
 const PATIENCE = 3;
 
-export class DiskWatch {
+export class DiskMonitor {
   readonly #storage: Storage;
   readonly #now: () => number;
   /** In ms. */

@@ -9,7 +9,7 @@ import type { Timers } from "../traits/timer.js";
 import type { NodeId, Transport } from "../traits/transport.js";
 import type { Applier } from "./applier.js";
 import type { Barrier } from "./barrier.js";
-import type { DiskWatch } from "./disk-monitor.js";
+import type { DiskMonitor } from "./disk-monitor.js";
 import { FollowerReads, type NodeTurns } from "./follower-reads.js";
 import { ReadAhead } from "./read-ahead.js";
 import type { Reads } from "./reads.js";
@@ -22,7 +22,7 @@ export interface EffectTargets<Result> extends NodeTurns {
   readonly timers: Timers;
   readonly observer: Observer | undefined;
   readonly barrier: Barrier;
-  readonly disk: Pick<DiskWatch, "isSilent">;
+  readonly disk: Pick<DiskMonitor, "isSilent">;
   readonly applier: Applier<Result>;
   readonly reads: () => Reads;
   readonly snapshots: () => Snapshots;

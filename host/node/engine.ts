@@ -5,7 +5,7 @@
 
 import { bytesProblem, isBytes } from "../base/checks.js";
 import { reasonOf } from "../base/fs-errors.js";
-import { Turns } from "../base/time-slicer.js";
+import { TimeSlicer } from "../base/time-slicer.js";
 import { EventKind, Header, MessageKind, StatusCode, TimerKind } from "../core/abi.js";
 import { encodeConfiguration } from "../core/configuration.js";
 import { CoreInstance } from "../core/instance.js";
@@ -19,11 +19,11 @@ import { Applier } from "./applier.js";
 import { Barrier } from "./barrier.js";
 import { checkOptions } from "./check-options.js";
 import type { NodeContext } from "./context.js";
-import { DiskWatch } from "./disk-monitor.js";
+import { DiskMonitor } from "./disk-monitor.js";
 import { makeEffects } from "./effects.js";
 import { NodeFailedError, OutcomeUnknownError, StoppedError, TooLargeError } from "./errors.js";
 import { Changes } from "./membership/changes.js";
-import { Dialing } from "./membership/peer-sync.js";
+import { PeerSync } from "./membership/peer-sync.js";
 import { Transfers } from "./membership/transfers.js";
 import {
   DEFAULT_PROPOSAL_TIMEOUT,
@@ -33,8 +33,8 @@ import {
 } from "./options.js";
 import { expectFirst, isFromAnotherCluster, settleOwner } from "./owner.js";
 import { PendingProposals } from "./pending.js";
-import { PromiseWatch } from "./promise-monitor.js";
-import { Gathering } from "./proposal-batching.js";
+import { PromiseMonitor } from "./promise-monitor.js";
+import { ProposalBatching } from "./proposal-batching.js";
 import { CommittedLog } from "./proposal-outcome.js";
 import { Reads } from "./reads.js";
 import { findSnapshot, restoreCore } from "./recovery.js";
@@ -44,7 +44,7 @@ import { Snapshots } from "./snapshot/snapshots.js";
 import { TermReader } from "./term-reader.js";
 
 /** Flushes in one turn before the event loop continues: a long backlog of applies must not starve the sockets. */
-const FLUSHES_A_TURN = 16;
+const FLUSHES_PER_TURN = 16;
 /** In a turn that has taken this many ms, no further flush begins, and the present one applies no more entries. */
 const TURN_MS = 2;
 /** Events that the engine needs itself, whatever the observer wants. */
@@ -65,7 +65,7 @@ export class Engine<Result> implements NodeContext {
   readonly transfers: Transfers;
   readonly snapshots: Snapshots;
   readonly runtime: Runtime;
-  readonly disk: DiskWatch;
+  readonly disk: DiskMonitor;
   /** Resolves when the node has stopped, for whatever reason. */
   readonly stopped: Promise<void>;
   /** Whether the node has ever heard of a leader. */
@@ -75,8 +75,8 @@ export class Engine<Result> implements NodeContext {
   readonly #barrier = new Barrier();
   readonly #log: CommittedLog;
   readonly #pending: PendingProposals<Result>;
-  readonly #dialing: Dialing;
-  readonly #gathering: Gathering;
+  readonly #dialing: PeerSync;
+  readonly #gathering: ProposalBatching;
   #resolveStopped: () => void = () => undefined;
   #stage: Stage = "new";
   /** Why the start in progress must not be completed. */
@@ -99,8 +99,8 @@ export class Engine<Result> implements NodeContext {
     const { runtime = EVENT_LOOP } = options;
     this.runtime = runtime;
     this.#pending = new PendingProposals(runtime, () => this.now());
-    const turns = runtime.turns ?? new Turns((task) => runtime.nextTurn(task));
-    const promises = new PromiseWatch((notice) => this.notice(notice));
+    const turns = runtime.turns ?? new TimeSlicer((task) => runtime.nextTurn(task));
+    const promises = new PromiseMonitor((notice) => this.notice(notice));
     this.#applier = new Applier({
       machine: options.machine,
       turns,
@@ -117,10 +117,10 @@ export class Engine<Result> implements NodeContext {
     // Drawn again at each start: a late answer to a read from before the restart must not match a ticket of this run.
     const incarnation = drawIncarnation(() => runtime.random());
     const plan = { ...SERVER_CAPACITY, ...options.capacity, cluster, group, id, incarnation };
-    this.disk = new DiskWatch(storage, plan.electionTimeout, () => this.now());
+    this.disk = new DiskMonitor(storage, plan.electionTimeout, () => this.now());
     this.core = new CoreNode(instance, plan, this.#effects(instance));
     const terms = new TermReader(storage, plan.maxMessage);
-    this.#gathering = new Gathering(this.core, runtime, () => this.#scheduleTurn());
+    this.#gathering = new ProposalBatching(this.core, runtime, () => this.#scheduleTurn());
     this.#log = new CommittedLog(this.core, (index) => terms.termAt(index));
     this.reads = new Reads(this);
     this.changes = new Changes(this, this.#log, runtime);
@@ -135,7 +135,7 @@ export class Engine<Result> implements NodeContext {
       promises,
       turns,
     });
-    this.#dialing = new Dialing(this.core, transport, members, onConfiguration);
+    this.#dialing = new PeerSync(this.core, transport, members, onConfiguration);
     this.stopped = new Promise((resolve) => {
       this.#resolveStopped = resolve;
     });
@@ -449,7 +449,7 @@ export class Engine<Result> implements NodeContext {
       const begun = timers.now();
       this.#turnBegan = begun;
       this.#turns++;
-      for (let now = begun, i = 0; i < FLUSHES_A_TURN && status === StatusCode.MORE; i++, now = timers.now()) {
+      for (let now = begun, i = 0; i < FLUSHES_PER_TURN && status === StatusCode.MORE; i++, now = timers.now()) {
         if (now - begun >= TURN_MS) break;
         status = core.flush(now);
       }

@@ -45,11 +45,11 @@ export class TooLargeError extends RaftError {
     /** Whose limit that is. */
     from: "plan" | "transport" = "plan",
   ) {
-    const wayOut =
+    const hint =
       from === "plan"
         ? `the capacity plan allows ${limit}: raise maxMessage on all nodes`
         : `the transport carries ${limit}: split it, or raise the transport's maxMessageBytes on all nodes`;
-    super(`the command has ${length} bytes, and ${wayOut}`);
+    super(`the command has ${length} bytes, and ${hint}`);
   }
 }
 

@@ -4,9 +4,9 @@
  * good. Nothing less proves that (see fate.ts).
  */
 
-import { RecentMap } from "../base/id-map.js";
+import { IdMap } from "../base/id-map.js";
 import type { EntryPosition } from "../traits/machine.js";
-import { type TimeLimit, TimeLimits } from "./deadline-queue.js";
+import { type Deadline, DeadlineQueue } from "./deadline-queue.js";
 import { LostError, OutcomeUnknownError, type RaftError } from "./errors.js";
 import { excludes } from "./proposal-outcome.js";
 import { EVENT_LOOP, type Runtime } from "./runtime.js";
@@ -14,14 +14,14 @@ import { EVENT_LOOP, type Runtime } from "./runtime.js";
 interface Pending<Result> {
   readonly resolve: (result: Result) => void;
   readonly reject: (error: RaftError) => void;
-  readonly limit: TimeLimit;
+  readonly limit: Deadline;
 }
 
 /** The proposals of one term, by index. */
-type Leadership<Result> = RecentMap<Pending<Result>>;
+type Leadership<Result> = IdMap<Pending<Result>>;
 
 export class PendingProposals<Result> {
-  readonly #limits: TimeLimits;
+  readonly #limits: DeadlineQueue;
   /** By term, in rising order. Two proposals may wait at the same index: the entry of the earlier one was truncated
    * here, but another member may still commit it. */
   readonly #byTerm = new Map<number, Leadership<Result>>();
@@ -30,7 +30,7 @@ export class PendingProposals<Result> {
 
   /** @param now ms on a clock that never goes back */
   constructor(runtime: Runtime = EVENT_LOOP, now = () => performance.now()) {
-    this.#limits = new TimeLimits(runtime, now);
+    this.#limits = new DeadlineQueue(runtime, now);
   }
 
   get size(): number {
@@ -113,7 +113,7 @@ export class PendingProposals<Result> {
   #leadership(term: number): Leadership<Result> {
     const known = this.#byTerm.get(term);
     if (known !== undefined) return known;
-    const leadership: Leadership<Result> = new RecentMap();
+    const leadership: Leadership<Result> = new IdMap();
     this.#byTerm.set(term, leadership);
     this.#findOldest();
     return leadership;

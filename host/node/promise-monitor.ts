@@ -3,7 +3,7 @@
 
 import type { NodeNotice } from "./options.js";
 
-export class PromiseWatch {
+export class PromiseMonitor {
   readonly #notice: (notice: NodeNotice) => void;
   readonly #told = new Set<string>();
 

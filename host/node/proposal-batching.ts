@@ -12,7 +12,7 @@ import type { Runtime } from "./runtime.js";
 /** A few times as long as a sync takes on a good disk. */
 export const GATHER_MS = 2;
 
-export class Gathering {
+export class ProposalBatching {
   readonly #core: Pick<CoreNode, "role" | "commit" | "durable" | "applied" | "last">;
   readonly #runtime: Pick<Runtime, "after">;
   readonly #scheduleTurn: () => void;

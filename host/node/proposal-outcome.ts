@@ -25,7 +25,7 @@ export function includes(committed: EntryPosition, entry: EntryPosition): boolea
   return committed.index >= entry.index && committed.term === entry.term;
 }
 
-export type Fate =
+export type ProposalOutcome =
   | "committed"
   /** It never will be committed. */
   | "lost"
@@ -54,7 +54,7 @@ export class CommittedLog {
     return index === snapshotIndex ? snapshotTerm : this.#read(index);
   }
 
-  fateOf(entry: EntryPosition): Fate {
+  fateOf(entry: EntryPosition): ProposalOutcome {
     const { commit, snapshotIndex } = this.#core;
     // Nobody else leads in that term, so nothing of it has been overwritten here.
     if (this.#core.term === entry.term) return commit >= entry.index ? "committed" : "open";

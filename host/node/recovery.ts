@@ -10,14 +10,14 @@ import type { CoreNode } from "../core/node.js";
 import type { KeptSnapshot } from "../storage/snapshot/image.js";
 import { splitImage } from "../storage/snapshot/image.js";
 import type { SnapshotStore } from "../storage/snapshot/store.js";
-import { DAMAGE_WAY_OUT } from "../storage/wal/errors.js";
+import { DAMAGE_HINT } from "../storage/wal/errors.js";
 import { type EntryRun, type Recovered, type Storage, StorageError } from "../traits/storage.js";
 import type { NodeNotice } from "./options.js";
 
 /** Bytes of a snapshot that are read at a time: more than a configuration has. */
 const PIECE_BYTES = 1 << 20;
 /** Bytes of the log that are restored before other work continues. */
-const BYTES_A_TURN = 64 << 10;
+const BYTES_PER_TURN = 64 << 10;
 /** The same at first, while the code is not compiled yet. */
 const FIRST_BYTES = 8 << 10;
 
@@ -37,12 +37,12 @@ export async function findSnapshot<Loaded>(
   load: (index: number) => Promise<Loaded>,
 ): Promise<FoundSnapshot<Loaded>> {
   const stored = (await store?.open()) ?? [];
-  return { newest: await chooseSnapshot(store, stored, recovered, notice, DAMAGE_WAY_OUT, load), stored };
+  return { newest: await chooseSnapshot(store, stored, recovered, notice, DAMAGE_HINT, load), stored };
 }
 
 /**
  * The newest valid one of these snapshots, newest first; undefined if the log begins at index 1.
- * @param wayOut what to do if there is none and the log begins later
+ * @param hint what to do if there is none and the log begins later
  * @throws {StorageError} if there is none and the log begins later
  */
 export async function chooseSnapshot<Loaded>(
@@ -50,7 +50,7 @@ export async function chooseSnapshot<Loaded>(
   stored: readonly number[],
   recovered: Recovered,
   notice: (notice: NodeNotice) => void,
-  wayOut: string,
+  hint: string,
   load: (index: number) => Promise<Loaded>,
 ): Promise<Loaded | undefined> {
   const damages: string[] = [];
@@ -79,7 +79,7 @@ export async function chooseSnapshot<Loaded>(
     const found = damages.length > 0 ? damages.join("; ") : "there is none";
     const where = store === undefined ? "" : ` in ${store.place}`;
     const wanted = `${behind}, and no snapshot${where} reaches that far: ${found}`;
-    throw new StorageError(`${wanted}. ${wayOut}.`);
+    throw new StorageError(`${wanted}. ${hint}.`);
   }
   tell(damages, "the log reaches back to the beginning and is used instead", notice);
   return undefined;
@@ -182,7 +182,7 @@ async function restoreEntries(
     if (bytes - turn >= most) {
       await pause();
       turn = bytes;
-      most = Math.min(2 * most, BYTES_A_TURN);
+      most = Math.min(2 * most, BYTES_PER_TURN);
     }
     const view = viewOf(run);
     let end = 0;

@@ -3,7 +3,7 @@
  * provides its own, and then nothing that a node does depends on the machine.
  */
 
-import { TURNS, type Turns } from "../base/time-slicer.js";
+import { TIME_SLICER, type TimeSlicer } from "../base/time-slicer.js";
 
 export interface Runtime {
   /** Runs a task in a later turn, never at once. Tasks run in the order in which they were given. */
@@ -13,7 +13,7 @@ export interface Runtime {
   /** Draws a number from [0, 1). */
   random(): number;
   /** For work that takes several turns. Without it, each turn does one piece of it. */
-  readonly turns?: Turns;
+  readonly turns?: TimeSlicer;
 }
 
 /** The event loop of this process. */
@@ -24,5 +24,5 @@ export const EVENT_LOOP: Runtime = {
     return () => clearTimeout(timer);
   },
   random: Math.random,
-  turns: TURNS,
+  turns: TIME_SLICER,
 };

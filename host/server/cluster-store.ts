@@ -11,14 +11,14 @@ import type { Passwords } from "./auth/passwords.js";
 import { UnknownRules, type UsersMemory } from "./auth/unknown-rules.js";
 import { Administration, type AdministrationOptions } from "./cluster/administration.js";
 import { Forwarder } from "./cluster/forwarder.js";
-import { Gateway } from "./cluster/leader-router.js";
+import { LeaderRouter } from "./cluster/leader-router.js";
 import { LeaderSignal } from "./cluster/leader-signal.js";
 import { type AdministeredNode, httpAddressOf } from "./cluster/served-node.js";
 import type { Route } from "./net/http/route.js";
 import { type BackendNode, NodeBackend } from "./service/node-backend.js";
-import { RemovalWatch } from "./service/removal-monitor.js";
+import { RemovalMonitor } from "./service/removal-monitor.js";
 import { KeyService, type KeyServiceOptions } from "./service/store-service.js";
-import { LevelKeeper } from "./service/version-monitor.js";
+import { VersionMonitor } from "./service/version-monitor.js";
 import type { Tracer } from "./tracer.js";
 
 export interface ClusterStoreOptions {
@@ -59,16 +59,16 @@ export class ClusterStore {
   readonly routes: readonly Route[];
   readonly #leaders = new LeaderSignal();
   readonly #forwarder: Forwarder;
-  readonly #levels: LevelKeeper | undefined;
+  readonly #levels: VersionMonitor | undefined;
   readonly #unknownRules: UnknownRules | undefined;
-  readonly #removal: RemovalWatch | undefined;
+  readonly #removal: RemovalMonitor | undefined;
 
   constructor(options: ClusterStoreOptions) {
     const { credentials, hasBoards, machine, node, onRemoved, seenAt, timeout, tracer, usersMemory, ...limits } =
       options;
     this.#forwarder = new Forwarder(node.status.id, MAX_ANSWER_BYTES, { credentials, seenAt, tracer });
     const isRemoved = () => this.#removal?.isRemoved === true;
-    const gateway = new Gateway({
+    const gateway = new LeaderRouter({
       node,
       isRemoved,
       forwarder: this.#forwarder,
@@ -87,7 +87,7 @@ export class ClusterStore {
       const take = (request: Uint8Array) => backend.take(guarded(request, guardOf(machine.space.rules)));
       // If an older program is started on this folder, it stops at the snapshot, and does not skip the requests.
       const onRaised = () => void node.snapshot().catch(() => undefined);
-      this.#levels = new LevelKeeper({ node, forwarder: this.#forwarder, level, onRaised, take });
+      this.#levels = new VersionMonitor({ node, forwarder: this.#forwarder, level, onRaised, take });
     }
     if (!hasBoards && usersMemory !== undefined) {
       this.#unknownRules = new UnknownRules({
@@ -104,7 +104,7 @@ export class ClusterStore {
         onRemoved?.();
         this.service.removed();
       };
-      this.#removal = new RemovalWatch({ node, forwarder: this.#forwarder, onRemoved: removed });
+      this.#removal = new RemovalMonitor({ node, forwarder: this.#forwarder, onRemoved: removed });
     }
     const { maxCommandBytes } = node;
     this.routes = hasBoards

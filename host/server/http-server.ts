@@ -22,19 +22,19 @@ import type { Administration } from "./cluster/administration.js";
 import type { Boards } from "./cluster/boards.js";
 import { Forwarder } from "./cluster/forwarder.js";
 import { LeaderHistory } from "./cluster/leader-history.js";
-import { Gateway } from "./cluster/leader-router.js";
+import { LeaderRouter } from "./cluster/leader-router.js";
 import { LeaderSignal } from "./cluster/leader-signal.js";
 import { type AdministeredNode, httpAddressOf, type ServedNode } from "./cluster/served-node.js";
-import { Places } from "./net/connection-limiter.js";
+import { ConnectionLimiter } from "./net/connection-limiter.js";
 import { refuseForeignPage, withoutDialog } from "./net/http/browsers.js";
-import { Refusal, type RefusalName } from "./net/http/http-error.js";
+import { HttpError, type HttpErrorName } from "./net/http/http-error.js";
 import type { AnyRequest, AnyResponse } from "./net/http/message.js";
 import { BodyBudget } from "./net/http/request-body.js";
-import { Exchange } from "./net/http/request-context.js";
+import { RequestContext } from "./net/http/request-context.js";
 import { type Answer, jsonAnswer, refusalAnswer, sendAnswer } from "./net/http/response.js";
 import { findHandler, findRoute, type Route, type RouteAccess } from "./net/http/route.js";
 import { ClientListener, type ClientListenerOptions } from "./net/listener.js";
-import type { RequestRates } from "./net/rate-limiter.js";
+import type { RateLimiter } from "./net/rate-limiter.js";
 import type { ClientSecurity } from "./net/security.js";
 import { Metrics, type StoreStats } from "./observe/metrics.js";
 import type { Tracer } from "./tracer.js";
@@ -74,7 +74,7 @@ export interface KvServiceOptions extends Omit<NodeSources, "status"> {
   /** The data folder, whose disk the metrics describe. */
   readonly folder?: string;
   /** Limits the requests that one address may make, without calls of gRPC. */
-  readonly rates?: RequestRates | undefined;
+  readonly rates?: RateLimiter | undefined;
   /** Follows requests. */
   readonly tracer?: Tracer | undefined;
   /** Where else to look for the host of a node. */
@@ -124,7 +124,7 @@ export class KvService {
     const { credentials } = security ?? {};
     const longest = node.maxCommandBytes + ANSWER_OVERHEAD_BYTES;
     this.#forwarder = new Forwarder(node.status.id, longest, { credentials, seenAt, tracer });
-    const gateway = new Gateway({
+    const gateway = new LeaderRouter({
       node,
       forwarder: this.#forwarder,
       leaders: this.#leaders,
@@ -151,7 +151,7 @@ export class KvService {
       onRequest: (request, response) => {
         this.#serve(request, response, probeRoutes).catch(this.#onError);
       },
-      places: new Places(PROBE_PLACES),
+      places: new ConnectionLimiter(PROBE_PLACES),
       onError: this.#onError,
     });
     const serve = (request: AnyRequest, response: AnyResponse) => {
@@ -209,7 +209,7 @@ export class KvService {
     this.#metrics.observeRequest(method, route, status, seconds);
   }
 
-  refused(reason: RefusalName): void {
+  refused(reason: HttpErrorName): void {
     this.#metrics.refused(reason);
   }
 
@@ -223,7 +223,7 @@ export class KvService {
   }
 
   async #serve(request: AnyRequest, response: AnyResponse, routes: readonly Route[]): Promise<void> {
-    const exchange = new Exchange(request, response, { budget: this.#budget, timeout: this.#requestTimeout });
+    const exchange = new RequestContext(request, response, { budget: this.#budget, timeout: this.#requestTimeout });
     const route = findRoute(routes, exchange.target.path);
     const span = route === undefined ? undefined : this.#tracer?.http(request, route.path);
     const answering = () => this.#answer(exchange, route, routes);
@@ -239,14 +239,14 @@ export class KvService {
     this.#metrics.observeRequest(known, name, answer.status, seconds);
   }
 
-  /** @throws {Refusal} when the cluster has users, and this one may not use the resource */
-  async #admit({ caller, deadline, method }: Exchange, access: RouteAccess | undefined): Promise<void> {
+  /** @throws {HttpError} when the cluster has users, and this one may not use the resource */
+  async #admit({ caller, deadline, method }: RequestContext, access: RouteAccess | undefined): Promise<void> {
     if (this.#store === undefined || access === "everybody") return;
     const need = access === "users" && method === "GET" ? LOGIN : ROOT_ROLE;
     await permit(this.#store.access, () => [need], { caller, deadline });
   }
 
-  async #answer(exchange: Exchange, route: Route | undefined, routes: readonly Route[]): Promise<Answer> {
+  async #answer(exchange: RequestContext, route: Route | undefined, routes: readonly Route[]): Promise<Answer> {
     try {
       const handle = findHandler(routes, route, exchange.method);
       if (exchange.method !== "GET") refuseForeignPage(exchange.request);
@@ -254,7 +254,7 @@ export class KvService {
       if (route?.isConditional !== true && exchange.method !== "GET") refusePreconditions(exchange);
       return await handle(exchange);
     } catch (error) {
-      if (error instanceof Refusal) {
+      if (error instanceof HttpError) {
         this.refused(error.error);
         return withoutDialog(refusalAnswer(error), exchange.request);
       }

@@ -4,7 +4,7 @@
 import { resolve } from "node:path";
 import type { Logger } from "#included/pino";
 import { reasonOf } from "../base/fs-errors.js";
-import { TURNS } from "../base/time-slicer.js";
+import { TIME_SLICER } from "../base/time-slicer.js";
 import { holderOf } from "../cli/certs/certs-folder.js";
 import { formatMember, type MemberFlag } from "../cli/flags/flags.js";
 import type { MetricsFlags } from "../cli/flags/metrics-flag.js";
@@ -51,15 +51,15 @@ import { successor } from "./lifecycle/successor.js";
 import { makeTransport } from "./lifecycle/transport.js";
 import { UsersFile } from "./lifecycle/users-file.js";
 import { warmUp } from "./lifecycle/warm-up.js";
-import { DEFAULT_CLIENT_RATE, RequestRates } from "./net/rate-limiter.js";
+import { DEFAULT_CLIENT_RATE, RateLimiter } from "./net/rate-limiter.js";
 import type { ClientSecurity } from "./net/security.js";
-import { ExpiryWatch } from "./observe/monitors/certificate-expiry.js";
-import { DiskSpaceWatch, diskSpaceOf } from "./observe/monitors/disk-space.js";
+import { CertificateExpiryMonitor } from "./observe/monitors/certificate-expiry.js";
+import { DiskSpaceMonitor, diskSpaceOf } from "./observe/monitors/disk-space.js";
 import { NodeEvents } from "./observe/monitors/node-events.js";
-import { OwnAddressWatch } from "./observe/monitors/own-address.js";
-import { PeerWatch } from "./observe/monitors/peers.js";
+import { OwnAddressMonitor } from "./observe/monitors/own-address.js";
+import { PeerMonitor } from "./observe/monitors/peers.js";
 import { ReportedSnapshots } from "./observe/monitors/reported-snapshots.js";
-import { StoreSpaceWatch } from "./observe/monitors/store-space.js";
+import { StoreSpaceMonitor } from "./observe/monitors/store-space.js";
 
 export interface ServingNodeOptions extends Omit<NodeFlags, "explorer" | "logLevel">, TlsFlags, MetricsFlags {
   /** Serves the explorer's page at /; not unless stated. */
@@ -170,7 +170,7 @@ export class ServingNode {
     const onError = (error: unknown) => log.error({ event: "request-failed", err: error }, "a request failed");
     const { administration, service: store } = this.#store;
     const { maxCommandBytes } = this.#node;
-    const rates = new RequestRates(options.clientRate ?? DEFAULT_CLIENT_RATE);
+    const rates = new RateLimiter(options.clientRate ?? DEFAULT_CLIENT_RATE);
     const backups = new BackupSource({ node: this.#node, machine });
     this.#etcd = new EtcdApi({
       ...{ store, administration, backups, cluster, requestTimeout, maxCommandBytes, onError, rates, tracer },
@@ -231,15 +231,15 @@ export class ServingNode {
     }
     warnOfStrangers(this.#options, this.#credentials !== undefined);
     // The parts of a start run code that is not compiled yet. Each has a turn of its own.
-    await TURNS.next();
+    await TIME_SLICER.next();
     // HTTP comes first, so that the process shows that it lives while a long log is recovered.
     await this.#service.listen(http, metrics === false ? undefined : metrics);
     try {
-      await TURNS.next();
+      await TIME_SLICER.next();
       await Promise.all([this.#node.start(), warmUp()]);
       // The node has the next turn: it may already lead, and that is news to many parts.
-      await TURNS.next();
-      await TURNS.next();
+      await TIME_SLICER.next();
+      await TIME_SLICER.next();
       await this.#writeIdentity({ ...identity, start: this.#startOf() });
     } catch (error) {
       await this.#service.close();
@@ -338,11 +338,11 @@ export class ServingNode {
 
   #makeWatches(events: NodeEvents, connected: (() => readonly number[]) | undefined) {
     return [
-      new DiskSpaceWatch({
+      new DiskSpaceMonitor({
         measure: () => diskSpaceOf(this.#options.data),
         onNearlyFull: (space) => events.nearlyFull(space),
       }),
-      new StoreSpaceWatch({
+      new StoreSpaceMonitor({
         problem: () => this.#store.service.spaceProblem()?.message,
         onFull: (problem) => events.storeFull(problem),
         onRoom: () => events.storeHasRoom(),
@@ -353,9 +353,9 @@ export class ServingNode {
     ];
   }
 
-  #watchAddress(events: NodeEvents): OwnAddressWatch {
+  #watchAddress(events: NodeEvents): OwnAddressMonitor {
     const { cluster, http, id, listen } = this.#options;
-    return new OwnAddressWatch({
+    return new OwnAddressMonitor({
       ...{ id, cluster: formatCluster(cluster), listen, http },
       configured: () => {
         // Without a leader, there may be a newer configuration.
@@ -366,11 +366,11 @@ export class ServingNode {
     });
   }
 
-  #watchPeers(connected: () => readonly number[]): PeerWatch {
+  #watchPeers(connected: () => readonly number[]): PeerMonitor {
     const { id } = this.#options;
     const members = () => this.#node.members().flatMap((member) => (member.id === id ? [] : [member.id]));
     const events = this.#events;
-    return new PeerWatch({
+    return new PeerMonitor({
       ...{ members, connected },
       onConnected: (peer) => events.peerConnected(peer),
       onLost: (peer) => events.peerLost(peer),
@@ -409,8 +409,8 @@ function loadCredentials(options: ServingNodeOptions, events: NodeEvents): Crede
   return credentials;
 }
 
-function watchExpiry(credentials: Credentials, events: NodeEvents): ExpiryWatch {
-  return new ExpiryWatch({
+function watchExpiry(credentials: Credentials, events: NodeEvents): CertificateExpiryMonitor {
+  return new CertificateExpiryMonitor({
     current: () => credentials.current.options,
     onEndingSoon: (end, days) => events.certificatesEnd(end, days),
   });

@@ -18,7 +18,7 @@ export const EXTENT_VARIABLE = "METALRAFT_TESTS";
 /** Folders of files with real processes. */
 const REAL_TIME = ["tests/integration/", "tests/firmware/", "tests/explorer/browser/"];
 /** If more files fail than this, the machine is not the reason. */
-const MOST_REPEATED = 3;
+const MAX_REPEATED = 3;
 
 /**
  * Reads vitest's JSON report. A file that cannot be loaded fails without a failing test, and so does an error outside
@@ -66,9 +66,7 @@ export function filesToRepeat(report) {
   const failed = failedFiles(report);
   const names = failed.map(({ name }) => relative(ROOT, name).split(sep).join("/"));
   const isRealTime = (/** @type {string} */ name) => REAL_TIME.some((folder) => name.startsWith(folder));
-  return failed.every(({ tests }) => tests > 0) && names.length <= MOST_REPEATED && names.every(isRealTime)
-    ? names
-    : [];
+  return failed.every(({ tests }) => tests > 0) && names.length <= MAX_REPEATED && names.every(isRealTime) ? names : [];
 }
 
 /**

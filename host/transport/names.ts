@@ -28,7 +28,7 @@ const LIFETIME_MS = 1000;
 /** ms to wait for the addresses of the other family once those of one have arrived (RFC 8305, 3). */
 const OTHER_FAMILY_MS = 50;
 /** Names that are remembered: more than a cluster has members. */
-const MOST_NAMES = 256;
+const MAX_NAMES = 256;
 
 /** The address from which a host is connected at the moment; undefined if none is known. */
 export type SeenAt = (host: string) => string | undefined;
@@ -119,7 +119,7 @@ export class Names {
     this.#known.delete(host);
     this.#known.set(host, known);
     const [oldest = host] = this.#known.keys();
-    if (this.#known.size > MOST_NAMES) this.#known.delete(oldest);
+    if (this.#known.size > MAX_NAMES) this.#known.delete(oldest);
     return known;
   }
 

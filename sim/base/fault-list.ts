@@ -5,7 +5,7 @@
  */
 
 /** Largest factor: with more of one fault, hardly anything else would happen. */
-export const MOST_FACTOR = 1000;
+export const MAX_FACTOR = 1000;
 
 /** The faults of a run, each with the factor by which it differs from its usual frequency. */
 export type FaultMix<Fault extends string> = ReadonlyMap<Fault, number>;
@@ -52,8 +52,8 @@ function parseItem<Fault extends string>(item: string, words: FaultWords<Fault>)
   if (colon < 0) return [fault, 1];
   const text = item.slice(colon + 1).trim();
   const factor = Number(text);
-  if (text === "" || !(factor > 0 && factor <= MOST_FACTOR)) {
-    throw new FaultListError(`"${item}": a factor must be a number above 0 and up to ${MOST_FACTOR}`);
+  if (text === "" || !(factor > 0 && factor <= MAX_FACTOR)) {
+    throw new FaultListError(`"${item}": a factor must be a number above 0 and up to ${MAX_FACTOR}`);
   }
   if (factor !== 1 && rateless.includes(fault)) {
     throw new FaultListError(`"${item}": ${fault} takes no factor`);

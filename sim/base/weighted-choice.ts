@@ -25,7 +25,7 @@ export interface LotOptions {
   readonly sessions: boolean;
 }
 
-export class Lots {
+export class WeightedChoice {
   /** All kinds, including those that this run does not have. */
   readonly all: Readonly<Record<Draw, Lot>>;
   readonly #lots: readonly Lot[];

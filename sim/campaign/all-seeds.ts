@@ -4,10 +4,10 @@ import { inspect } from "node:util";
 import { brokenSimulator, type Failure } from "./failure.js";
 import { runWorkers } from "./pool.js";
 import { type Report, runSeeds } from "./runner.js";
-import { areSeedsLeft, countFailure, MOST_FAILURES, type SeedsTask, sharedWords, takeUnfinished } from "./seeds.js";
+import { areSeedsLeft, countFailure, MAX_FAILURES, type SeedsTask, sharedWords, takeUnfinished } from "./seeds.js";
 import type { Simulator, Sums } from "./simulator.js";
 
-const MS_A_MINUTE = 60_000;
+const MS_PER_MINUTE = 60_000;
 
 export interface SeedsOptions {
   /** The first seed; the next ones follow. */
@@ -49,7 +49,7 @@ export async function runAllSeeds<Tally extends Sums, Trace>(
   onProgress: OnProgress<Tally>,
 ): Promise<AllSeeds<Tally>> {
   const start = performance.now();
-  const deadline = Date.now() + minutes * MS_A_MINUTE;
+  const deadline = Date.now() + minutes * MS_PER_MINUTE;
   const shared = sharedWords(jobs);
   const taskOf = (worker: number): SeedsTask => ({ seed, runs, deadline, shared, worker });
   const tally = simulator.emptyTally();
@@ -81,6 +81,6 @@ export async function runAllSeeds<Tally extends Sums, Trace>(
     failures: failures.sort((a, b) => a.seed - b.seed),
     wallMs: Math.max(1, Math.round(performance.now() - start)),
     troubles,
-    endedEarly: failures.length >= MOST_FAILURES || (troubles.length > 0 && areSeedsLeft(taskOf(0))),
+    endedEarly: failures.length >= MAX_FAILURES || (troubles.length > 0 && areSeedsLeft(taskOf(0))),
   };
 }

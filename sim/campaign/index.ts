@@ -4,7 +4,7 @@ export { type CampaignOptions, type CampaignResult, runCampaign } from "./campai
 export { type Failure, SIMULATOR_ERROR } from "./failure.js";
 export { type HuntingRun, huntingRuns } from "./hunting.js";
 export { drawMix, MIX_NAMES, type MixName } from "./mixes.js";
-export { MOST_JOBS } from "./pool.js";
+export { MAX_JOBS } from "./pool.js";
 export { REQUIRED_PROBES } from "./probes.js";
 export { drawSwarm, mixOf } from "./swarm.js";
 export type { Tally } from "./tally.js";

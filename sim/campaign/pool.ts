@@ -3,7 +3,7 @@
 import { Worker } from "node:worker_threads";
 
 /** Most workers. */
-export const MOST_JOBS = 64;
+export const MAX_JOBS = 64;
 
 export interface Pool<Report> {
   /** The script of a worker; it posts reports. */

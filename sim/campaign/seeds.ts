@@ -8,7 +8,7 @@
 export const Shared = { NEXT: 0, FAILURES: 1, AT_WORK: 2 } as const;
 
 /** Failures after which a campaign ends. */
-export const MOST_FAILURES = 8;
+export const MAX_FAILURES = 8;
 
 export interface SeedsTask {
   /** The first seed. */
@@ -29,7 +29,7 @@ export function sharedWords(workers: number): SharedArrayBuffer {
 /** Seeds that no other worker takes. */
 export function* takeSeeds({ deadline, runs, seed, shared, worker }: SeedsTask): Generator<number> {
   const words = new Int32Array(shared);
-  while (Date.now() < deadline && Atomics.load(words, Shared.FAILURES) < MOST_FAILURES) {
+  while (Date.now() < deadline && Atomics.load(words, Shared.FAILURES) < MAX_FAILURES) {
     const nth = Atomics.add(words, Shared.NEXT, 1);
     if (nth >= runs) return;
     Atomics.store(words, Shared.AT_WORK + worker, 1 + nth);

@@ -15,10 +15,10 @@ const NODES = [1, 2, 2, 3, 3, 3, 3, 4, 4, 5, 5, 5, 5, 5, 6, 7, 7];
 const STEPS = { least: 500, most: 20_000 } as const;
 /** Usual kinds of faults stay with a chance of 1 to CHANCES out of CHANCES. */
 const CHANCES = 4;
-/** Every second run has none of the rarer faults; in the others, each one has a chance of 1 to MOST_RARER out of
+/** Every second run has none of the rarer faults; in the others, each one has a chance of 1 to MAX_RARER out of
  * these. */
 const RARER_CHANCES = 10;
-const MOST_RARER = 4;
+const MAX_RARER = 4;
 /** One run in this many has clients with sessions. */
 const SESSIONS = 3;
 /** What weights are multiplied by. */
@@ -92,7 +92,7 @@ function drawAnything(seed: number, own: Random): SettingsOptions {
 
 function drawRarer(random: Random): Fault[] {
   if (random.oneIn(2)) return [];
-  const chance = 1 + random.below(MOST_RARER);
+  const chance = 1 + random.below(MAX_RARER);
   return RARER_FAULTS.filter(() => random.below(RARER_CHANCES) < chance);
 }
 

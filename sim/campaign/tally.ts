@@ -5,7 +5,7 @@ import { nameOfMix } from "./probes.js";
 import { mixOf } from "./swarm.js";
 
 /** With fewer entries than this, a run counts as inert. */
-const LEAST_COMMITS = 5;
+const MIN_COMMITS = 5;
 
 /** Sums over runs. */
 export interface Tally {
@@ -42,7 +42,7 @@ export function addRun(tally: Tally, result: SimulationResult): void {
   const { answered, commits, elections, events, nodes, probes, recovery, steps: actions } = result;
   const reached = { ...probes, ...probesOfRun(result), [`nodes ${nodes}`]: 1, [result.membership]: 1 };
   const slowestRecovery = recovery?.timeouts ?? 0;
-  const isInert = result.commitsUnderFaults < LEAST_COMMITS;
+  const isInert = result.commitsUnderFaults < MIN_COMMITS;
   const inert = { inertRuns: isInert ? 1 : 0, inertActions: isInert ? actions : 0 };
   const sums = { runs: 1, actions, ...inert, events, elections, commits, answered };
   addTally(tally, { ...sums, faults, probes: reached, allowed: {}, slowestRecovery });

@@ -2,15 +2,15 @@
 
 import type { Command } from "#included/commander";
 import { positiveNumber, wholeNumber } from "../../host/cli/flags/flags.js";
-import { type CampaignResult, MOST_JOBS, runCampaign } from "../campaign/index.js";
+import { type CampaignResult, MAX_JOBS, runCampaign } from "../campaign/index.js";
 import { CampaignReport } from "./campaign-report.js";
 import { moduleOf } from "./core.js";
 import type { SimFlags } from "./sim-flags.js";
 
-const MOST_MINUTES = 60 * 24 * 30;
-const MOST_SHARES = 100_000;
+const MAX_MINUTES = 60 * 24 * 30;
+const MAX_SHARES = 100_000;
 /** More than a machine runs in a year. */
-const SEEDS_OF_A_SHARE = 10_000_000_000;
+const SEEDS_PER_SHARE = 10_000_000_000;
 const DEFAULT_MINUTES = 1;
 const DEFAULT_FOLDER = "sim-failures";
 
@@ -18,8 +18,8 @@ const DEFAULT_FOLDER = "sim-failures";
 export function campaignOptions(command: Command): Command {
   return command
     .option("--campaign", "run many seeds, from --seed on, each with its own mix of faults and settings", false)
-    .option("--minutes <n>", "duration of a campaign", positiveNumber(MOST_MINUTES), DEFAULT_MINUTES)
-    .option("--jobs <n>", "workers of a campaign", wholeNumber(1, MOST_JOBS), 1)
+    .option("--minutes <n>", "duration of a campaign", positiveNumber(MAX_MINUTES), DEFAULT_MINUTES)
+    .option("--jobs <n>", "workers of a campaign", wholeNumber(1, MAX_JOBS), 1)
     .option(
       "--runs <n>",
       "most seeds to run in a campaign",
@@ -41,11 +41,11 @@ export function campaignOptions(command: Command): Command {
     );
 }
 
-const share = wholeNumber(0, MOST_SHARES - 1);
+const share = wholeNumber(0, MAX_SHARES - 1);
 
 /** Where a share of the seeds begins. */
 export function firstSeed({ runs, seed, share }: Pick<SimFlags, "runs" | "seed" | "share">): number {
-  return seed + share * Math.min(runs, SEEDS_OF_A_SHARE);
+  return seed + share * Math.min(runs, SEEDS_PER_SHARE);
 }
 
 function rules(list: string): string[] {

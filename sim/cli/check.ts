@@ -9,13 +9,13 @@ import {
   type CheckResult,
   check,
   DEFAULT_OPTIONS,
-  MOST_COMMAND,
-  MOST_FAULTS,
-  MOST_JOBS,
-  MOST_LOG,
+  MAX_COMMAND,
+  MAX_FAULTS,
+  MAX_JOBS,
+  MAX_LOG,
+  MAX_TERM,
+  MAX_UNDER_WAY,
   MOST_NODES,
-  MOST_TERM,
-  MOST_UNDER_WAY,
   type Trace,
 } from "../model-check/index.js";
 import { sumChecks, WORLDS } from "./worlds.js";
@@ -33,12 +33,12 @@ Messages get lost, overtake each other and, with --duplicates any, arrive any nu
 when one is lost can also happen when it is late forever.
 Exit status 1: a rule was broken, or the search ended before everything was found.`;
 
-const COMMAND_HELP = `length of a command; one of ${MOST_COMMAND} bytes is alone in its message`;
+const COMMAND_HELP = `length of a command; one of ${MAX_COMMAND} bytes is alone in its message`;
 /** Least memory for a search, in MiB. */
-const LEAST_MEMORY = 1;
+const MIN_MEMORY = 1;
 /** Most memory, in MiB: the longest of the tables is then about as long as an array can be. */
-const MOST_MEMORY = 32_768;
-const MOST_MINUTES = 60 * 24 * 30;
+const MAX_MEMORY = 32_768;
+const MAX_MINUTES = 60 * 24 * 30;
 
 interface CheckFlags extends CheckOptions {
   readonly json?: boolean;
@@ -65,15 +65,15 @@ export function checkCommand(): Command {
   const voterCount = wholeNumber(1, MOST_NODES);
   return new Command("check")
     .option("--nodes <n>", "how many nodes", wholeNumber(1, MOST_NODES), nodes)
-    .option("--max-term <n>", "highest term that anybody campaigns for", wholeNumber(1, MOST_TERM), maxTerm)
+    .option("--max-term <n>", "highest term that anybody campaigns for", wholeNumber(1, MAX_TERM), maxTerm)
     .option("--campaigns <ids>", "the one node that campaigns for each term, with commas between (default: any)", ids)
-    .option("--max-log <n>", "longest log", wholeNumber(1, MOST_LOG), maxLog)
-    .option("--command-bytes <n>", COMMAND_HELP, wholeNumber(1, MOST_COMMAND), commandBytes)
-    .option("--crashes <n>", "crashes with a restart, of each node", wholeNumber(0, MOST_FAULTS), crashes)
+    .option("--max-log <n>", "longest log", wholeNumber(1, MAX_LOG), maxLog)
+    .option("--command-bytes <n>", COMMAND_HELP, wholeNumber(1, MAX_COMMAND), commandBytes)
+    .option("--crashes <n>", "crashes with a restart, of each node", wholeNumber(0, MAX_FAULTS), crashes)
     .option(
       "--duplicates <n>",
       "messages that arrive again, in a whole run: a number, or any",
-      countOrAny(MOST_FAULTS),
+      countOrAny(MAX_FAULTS),
       duplicates,
     )
     .addOption(
@@ -84,7 +84,7 @@ export function checkCommand(): Command {
     .option(
       "--under-way <n>",
       "with async: most flushes of a node whose writes are under way, or any",
-      countOrAny(MOST_UNDER_WAY, 1),
+      countOrAny(MAX_UNDER_WAY, 1),
       underWay,
     )
     .addOption(
@@ -92,15 +92,15 @@ export function checkCommand(): Command {
         .choices(["none", "single", "joint"])
         .default(membership),
     )
-    .option("--changes <n>", "most changes of members in a log", wholeNumber(0, MOST_LOG), changes)
+    .option("--changes <n>", "most changes of members in a log", wholeNumber(0, MAX_LOG), changes)
     .option("--voters <n>", "how many of the nodes vote at the start, the others learn (default: all)", voterCount)
     .option("--unreachable", "hosts report members as unreachable", false)
     .option("--no-symmetry", "tell apart what differs only in the names of the nodes")
     .option("--no-reductions", "take every step by itself, and drop no message that is spent")
     .option("--no-self-check", "do not test what the search rests on")
-    .option("--jobs <n>", "workers", wholeNumber(1, MOST_JOBS), jobs)
-    .option("--memory <MiB>", "most memory", wholeNumber(LEAST_MEMORY, MOST_MEMORY), memory)
-    .option("--minutes <n>", "most time", wholeNumber(1, MOST_MINUTES), minutes)
+    .option("--jobs <n>", "workers", wholeNumber(1, MAX_JOBS), jobs)
+    .option("--memory <MiB>", "most memory", wholeNumber(MIN_MEMORY, MAX_MEMORY), memory)
+    .option("--minutes <n>", "most time", wholeNumber(1, MAX_MINUTES), minutes)
     .option("--json", "end with one JSON object on standard output")
     .option("--world <n>", "a world of docs/model-checking.md, instead of bounds", wholeNumber(0, WORLDS.length - 1))
     .option("--sum <file>", "make one report of what --json wrote on several machines (-: standard input)")

@@ -6,7 +6,7 @@ import {
   FaultListError,
   formatHostFaults,
   type HostSettings,
-  MOST_HOSTS,
+  MAX_HOSTS,
   parseHostFaults,
   recordHostRun,
   runHostWorld,
@@ -47,7 +47,7 @@ async function runOnce(flags: HostFlags): Promise<void> {
 }
 
 function settingsOf({ faults, nodes, seed, steps }: HostFlags): Partial<HostSettings> {
-  if (nodes > MOST_HOSTS) throw new UsageError(`--host takes up to ${MOST_HOSTS} nodes`);
+  if (nodes > MAX_HOSTS) throw new UsageError(`--host takes up to ${MAX_HOSTS} nodes`);
   try {
     return { seed, nodes, steps, faults: parseHostFaults(faults) };
   } catch (error) {

@@ -29,12 +29,12 @@ import type { World } from "./world.js";
 /** How often each action is drawn by default: so that much happens in few steps. */
 export const DENSE_WEIGHTS: Weights = { ...WEIGHTS, snapshot: 40, time: 90, membership: 8, transfer: 6 };
 /** Number of failures after which the search ends, by default. */
-const MOST_FAILURES = 8;
+const MAX_FAILURES = 8;
 /** If a kind of effect occurs in at most this many flushes, none of them is left out. */
 const FEW = 8;
 /** How many of the writes under way a disk keeps if it keeps some, exclusive, and how many entries of the next one. */
-const MOST_KEPT = 4;
-const MOST_TORN = 4;
+const MAX_KEPT = 4;
+const MAX_TORN = 4;
 /** Stands for all writes under way. */
 const ALL = 1 << 16;
 
@@ -87,7 +87,7 @@ export interface BoundaryReport {
 /** Tries all boundaries of a run.
  * @throws {SimulationError} when an option is out of range */
 export function tryBoundaries(options: BoundaryOptions): BoundaryReport {
-  const { core = new V8Core(), every = 1, mostFailures = MOST_FAILURES, onProgress, ...run } = options;
+  const { core = new V8Core(), every = 1, mostFailures = MAX_FAILURES, onProgress, ...run } = options;
   const { result, trace } = recordRun({ weights: DENSE_WEIGHTS, ...run, core, liveness: true });
   const report: BoundaryReport = {
     ...{ seed: result.seed, core: core.sha256, steps: trace.steps.length },
@@ -187,9 +187,9 @@ class Search {
 
   #drawKept(): { readonly keep: number; readonly torn: number } {
     const random = this.#random;
-    const torn = random.below(MOST_TORN + 1);
+    const torn = random.below(MAX_TORN + 1);
     if (random.oneIn(2)) return { keep: 0, torn: 0 };
-    return { keep: random.oneIn(2) ? ALL : random.below(MOST_KEPT), torn };
+    return { keep: random.oneIn(2) ? ALL : random.below(MAX_KEPT), torn };
   }
 
   #stepAt(i: number): TraceStep {

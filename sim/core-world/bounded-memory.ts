@@ -14,13 +14,13 @@ import type { SimNode } from "./sim-node.js";
 /** Messages to a peer beyond those of its in-flight window: one of each kind. */
 const KINDS = Object.keys(MessageKind).length;
 /** Reads that wait on a node: several times the number of clients in a run, each of which waits for one answer. */
-const MOST_READS = 256;
+const MAX_READS = 256;
 const RULE = "bounded memory";
 
 export function judgeMemory(node: SimNode): void {
   judgeMessages(node);
   const { around, core, id, pendingReads, plan } = node;
-  if (pendingReads.count > MOST_READS) around.report(RULE, `${pendingReads.count} reads wait on node ${id}`);
+  if (pendingReads.count > MAX_READS) around.report(RULE, `${pendingReads.count} reads wait on node ${id}`);
   const { commit, last } = core.state;
   // Commands fill the window. A change of members, of which only one can be pending, makes room for itself there. It
   // pushes out as many of the shortest entries as fit into its place.

@@ -25,9 +25,9 @@ import { type SimNode, TIMER_KINDS, UNARMED } from "./sim-node.js";
  * Number of election timeouts, each with its longest jitter, within which a cluster must recover. Split votes,
  * members that wait because of their priority, and joint changes under way each need some.
  */
-const MOST_TIMEOUTS = 40;
+const MAX_TIMEOUTS = 40;
 /** If so many actions happen while no time passes, messages cause more and more messages. */
-const MOST_AT_ONCE = 200_000;
+const MAX_AT_ONCE = 200_000;
 /** Messages on a link beyond those with entries: votes, heartbeats, and answers to both. */
 const BESIDE_WINDOW = 16;
 /**
@@ -112,7 +112,7 @@ class Recovering {
     for (;;) {
       this.#exhaust();
       if (isReached()) return;
-      if (this.#elapsed > MOST_TIMEOUTS * this.#timeout || !this.#time()) this.#report();
+      if (this.#elapsed > MAX_TIMEOUTS * this.#timeout || !this.#time()) this.#report();
     }
   }
 
@@ -127,8 +127,8 @@ class Recovering {
       if (network.count > most) {
         this.open.world.report("bounded memory", `${network.count} messages are under way, where ${most} may be`);
       }
-      if (this.open.world.steps - steps > MOST_AT_ONCE) {
-        this.open.world.report(RULE, `messages go on although no time passes: ${MOST_AT_ONCE} actions`);
+      if (this.open.world.steps - steps > MAX_AT_ONCE) {
+        this.open.world.report(RULE, `messages go on although no time passes: ${MAX_AT_ONCE} actions`);
       }
     }
   }

@@ -21,9 +21,9 @@ import type { Step } from "./step.js";
 /** Number of clients in a run: more than the maximum number of sessions. */
 const CLIENTS = 8;
 /** The maximum number of unanswered commands per client. */
-const MOST_OPEN = 3;
+const MAX_OPEN = 3;
 /** How many envelopes of a client may reach a node again, like late copies of a request. */
-const MOST_RECENT = 4;
+const MAX_RECENT = 4;
 
 /** What a client does, and on which node. */
 export type SessionStep = Extract<Step, { do: "REGISTER" | "BEGIN" | "RETRY" | "KEEP_ALIVE" | "CLOSE" | "ECHO" }>;
@@ -85,11 +85,11 @@ export class SessionClients {
     if (session === null) return { do: "REGISTER", node, client };
     const asked = random.below(open.size + 1);
     const sequence = [...open.keys()][asked];
-    if (sequence !== undefined && (open.size === MOST_OPEN || random.oneIn(2))) {
+    if (sequence !== undefined && (open.size === MAX_OPEN || random.oneIn(2))) {
       return { do: "RETRY", node, client, sequence };
     }
     if (random.oneIn(16)) return { do: open.size === 0 && random.oneIn(2) ? "CLOSE" : "KEEP_ALIVE", node, client };
-    if (open.size === MOST_OPEN) return { do: "KEEP_ALIVE", node, client };
+    if (open.size === MAX_OPEN) return { do: "KEEP_ALIVE", node, client };
     return { do: "BEGIN", node, client, key: random.below(KEYS), write: !random.oneIn(3) };
   }
 
@@ -114,7 +114,7 @@ export class SessionClients {
     }
     const asked = this.#ask(client, step, this.#attempts.now(node));
     if (asked !== null) client.recent.unshift(asked);
-    client.recent.splice(MOST_RECENT);
+    client.recent.splice(MAX_RECENT);
     return asked;
   }
 
@@ -128,7 +128,7 @@ export class SessionClients {
     if (session === null) return null;
     switch (step.do) {
       case "BEGIN":
-        return open.size < MOST_OPEN ? this.#again(this.#begin(known, session, step), session, time) : null;
+        return open.size < MAX_OPEN ? this.#again(this.#begin(known, session, step), session, time) : null;
       case "RETRY": {
         const command = open.get(step.sequence);
         return command === undefined ? null : this.#again(command, session, time);

@@ -6,7 +6,7 @@ import type { LogTree } from "../base/log-tree.js";
 import { COMMAND_BYTES, KEYS, WRITE } from "../core-world/register-command.js";
 
 /** Requests are numbered from 1 on; a text of four letters is a larger number than any of them. */
-const MOST_REQUESTS = 1 << 24;
+const MAX_REQUESTS = 1 << 24;
 /** Longest text of a free command that is shown: that of the longest that the page lets write. */
 const LONGEST = 200;
 const FIRST_KEY = "a".charCodeAt(0);
@@ -24,7 +24,7 @@ export function clientCommand(payload: Uint8Array): { key: string; value: number
   const view = new DataView(payload.buffer, payload.byteOffset, payload.length);
   const id = view.getUint32(0, true);
   const what = view.getUint32(4, true);
-  if (id === 0 || id >= MOST_REQUESTS || what >= 2 * WRITE) return null;
+  if (id === 0 || id >= MAX_REQUESTS || what >= 2 * WRITE) return null;
   return { key: keyName(what & (KEYS - 1)), value: (what & WRITE) === 0 ? null : id };
 }
 

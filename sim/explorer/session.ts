@@ -17,9 +17,9 @@ import { type Stage, settingsOf } from "./stage.js";
 import type { Deed, Story } from "./story.js";
 
 /** Steps that one look may let happen: a long pause of the page must not end in a long wait. */
-const MOST_STEPS_A_LOOK = 2000;
+const MAX_STEPS_PER_LOOK = 2000;
 /** Most steps of one run: some hundred bytes of memory each. */
-export const MOST_STEPS = 1_000_000;
+export const MAX_STEPS = 1_000_000;
 
 /** Ms of the world within which somebody is elected, or never is. */
 const LONGEST_ELECTION = 120_000;
@@ -85,7 +85,7 @@ export class Session {
         director.goTo(after);
         this.#do(branch, at, action);
       }
-      director.goTo(Math.min(length, MOST_STEPS));
+      director.goTo(Math.min(length, MAX_STEPS));
     });
     this.#enter(branch, stage);
   }
@@ -109,9 +109,9 @@ export class Session {
     const { line } = this.branch(id);
     const { history } = line;
     line.steer();
-    if (history.length >= MOST_STEPS) return;
+    if (history.length >= MAX_STEPS) return;
     const lag = history.moment(history.length, Moment.TICK) - history.moment(history.length, Moment.ELAPSED);
-    new Director(line).run(tick - lag, MOST_STEPS_A_LOOK);
+    new Director(line).run(tick - lag, MAX_STEPS_PER_LOOK);
   }
 
   /** Lets the first branch go on until somebody leads, and all know of it. */
@@ -222,8 +222,8 @@ function filled(line: Line, fill: (line: Line) => void): Line {
 }
 
 function expectLength(steps: number): void {
-  if (steps <= MOST_STEPS) return;
-  const [has, most] = [steps, MOST_STEPS].map((count) => count.toLocaleString("en"));
+  if (steps <= MAX_STEPS) return;
+  const [has, most] = [steps, MAX_STEPS].map((count) => count.toLocaleString("en"));
   throw new Error(`the run has ${has} steps, and this page shows up to ${most}`);
 }
 

@@ -6,9 +6,9 @@ import { entryText } from "./entry-text.js";
 import type { Line } from "./line.js";
 
 /** Entries that are looked at, the newest first. */
-const MOST_ENTRIES = 400;
+const MAX_ENTRIES = 400;
 /** Keys that are shown. */
-const MOST_KEYS = 16;
+const MAX_KEYS = 16;
 
 /** The newest values of keys: of the log that ends in an entry, as far as it is applied. */
 export function stateOf(
@@ -19,7 +19,7 @@ export function stateOf(
   const values = new Map<string, string>();
   let entry = tip;
   while (entry !== EMPTY_LOG && tree.index(entry) > applied) entry = tree.parent(entry);
-  for (let looked = 0; entry !== EMPTY_LOG && looked < MOST_ENTRIES && values.size < MOST_KEYS; looked++) {
+  for (let looked = 0; entry !== EMPTY_LOG && looked < MAX_ENTRIES && values.size < MAX_KEYS; looked++) {
     if (tree.kind(entry) === EntryKind.NORMAL) {
       const text = entryText(tree, entry, settings.sessions);
       const [key, ...value] = text.split("=");

@@ -5,7 +5,7 @@
 
 import * as v from "#included/valibot";
 import type { Action } from "./actions.js";
-import { MOST_ON_STAGE, type Stage } from "./stage.js";
+import { MAX_ON_STAGE, type Stage } from "./stage.js";
 
 const whole = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 const node = v.pipe(whole, v.minValue(1));
@@ -36,7 +36,7 @@ export interface Deed {
 const storySchema = v.object({
   /** What the core's sha256 begins with. */
   core: v.string(),
-  stage: v.object({ nodes: v.pipe(node, v.maxValue(MOST_ON_STAGE)), seed: whole }),
+  stage: v.object({ nodes: v.pipe(node, v.maxValue(MAX_ON_STAGE)), seed: whole }),
   deeds: v.pipe(v.array(v.object({ after: whole, upTo: whole, at: whole, action: actionSchema })), v.maxLength(10_000)),
   /** Steps that it has in all, and the digest that is known to come of them. */
   length: whole,

@@ -9,18 +9,18 @@ import { Stream } from "./stream.js";
 
 const MICROSECONDS = 1000;
 /** Longest pause of a process, partition and shortage of disk space, in microseconds. */
-const MOST_PAUSE = 1_500_000;
-const MOST_PARTITION = 3_000_000;
-const MOST_SHORTAGE = 3_000_000;
+const MAX_PAUSE = 1_500_000;
+const MAX_PARTITION = 3_000_000;
+const MAX_SHORTAGE = 3_000_000;
 /** How long new leaders are hardly heard, in microseconds: long enough for several elections. */
-const LEAST_UNHEARD = 500_000;
-const MOST_UNHEARD = 4_000_000;
+const MIN_UNHEARD = 500_000;
+const MAX_UNHEARD = 4_000_000;
 /** Bytes that still fit on a full disk, at most. */
 const LAST_ROOM = 600;
 /** A process that should end between two disk calls ends after this many at most; and the same limit for calls made
  * while a long write is unsynced. */
-const MOST_CALLS = 40;
-const MOST_TEARABLE_CALLS = 3;
+const MAX_CALLS = 40;
+const MAX_TEARABLE_CALLS = 3;
 
 /** What can happen to one node. */
 const OF_A_NODE: readonly ChaosFault[] = ["power", "kill", "pause", "bit-rot", "enospc", "snapshot"];
@@ -94,7 +94,7 @@ export class Chaos {
         this.#end(host, fault, nth);
         return;
       case "pause": {
-        const pause = random.below(MOST_PAUSE);
+        const pause = random.below(MAX_PAUSE);
         faults.count(fault, () => `stands still for ${Math.round(pause / MICROSECONDS)} ms`);
         host.pause(queue.now + pause);
         return;
@@ -144,7 +144,7 @@ export class Chaos {
     }
     // Most writes are within a sector, and cannot be torn.
     const isTearing = fault === "power" && host.up !== undefined && random.oneIn(2);
-    const most = isTearing ? MOST_TEARABLE_CALLS : MOST_CALLS;
+    const most = isTearing ? MAX_TEARABLE_CALLS : MAX_CALLS;
     const count = !isTearing && random.oneIn(3) ? 0 : 1 + random.below(most);
     const calls = isTearing ? -count : count;
     const when = count === 0 ? "" : ` after ${count} calls of the disk${isTearing ? " over a long write" : ""}`;
@@ -163,7 +163,7 @@ export class Chaos {
         if (!isOneWay && side.get(from) === false && side.get(to) === true) network.cut(from, to);
       }
     }
-    const pause = random.below(MOST_PARTITION);
+    const pause = random.below(MAX_PARTITION);
     faults.count("partition", () => describeSides(side, isOneWay, pause));
     queue.at(queue.now + pause, EventLabel.CHAOS, 0, () => network.heal());
   }
@@ -171,7 +171,7 @@ export class Chaos {
   #muteLeaders(): void {
     const { faults, network, queue, random } = this.world;
     if (!network.isWhole) return;
-    const pause = LEAST_UNHEARD + random.below(MOST_UNHEARD - LEAST_UNHEARD);
+    const pause = MIN_UNHEARD + random.below(MAX_UNHEARD - MIN_UNHEARD);
     this.#hearing = new Stream(random.next());
     faults.count("unheard", () => `hardly any member hears a new leader for ${Math.round(pause / MICROSECONDS)} ms`);
     const leader = this.world.leader();
@@ -185,7 +185,7 @@ export class Chaos {
   #fill({ id, volume }: SimulatedHost): void {
     const { faults, queue, random } = this.world;
     volume.room = random.below(LAST_ROOM);
-    const pause = random.below(MOST_SHORTAGE);
+    const pause = random.below(MAX_SHORTAGE);
     const what = `${volume.room} bytes are left on the disk for ${Math.round(pause / MICROSECONDS)} ms`;
     faults.script?.tell("enospc", what);
     queue.at(queue.now + pause, EventLabel.CHAOS, id, () => {

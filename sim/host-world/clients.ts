@@ -25,12 +25,12 @@ const PATIENCE = 2500;
 const BACKOFF = 120;
 /** One attempt in this many is abandoned soon: what it asked for may still happen. */
 const HASTE = 5;
-const MOST_HASTE = 50;
+const MAX_HASTE = 50;
 /** Attempts before a client loses patience. */
 const ATTEMPTS = 12;
 /** One request in this many repeats one of the newest answered commands in the client's session. */
 const REPEATS = 12;
-const MOST_REPEATABLE = 4;
+const MAX_REPEATABLE = 4;
 /** Allowed answers to a repeated command: the client has acknowledged it, or its session is gone. */
 const REPEAT_REFUSALS: readonly SessionRefusal[] = ["already acknowledged", "unknown session"];
 
@@ -179,7 +179,7 @@ export class Client {
     session.end(sequence);
     const answer = this.#answer(outcome, envelope);
     if (answer.kind === "ok") this.#answered.push({ envelope, result: answer.value });
-    if (this.#answered.length > MOST_REPEATABLE) this.#answered.shift();
+    if (this.#answered.length > MAX_REPEATABLE) this.#answered.shift();
     return answer;
   }
 
@@ -292,7 +292,7 @@ export class Client {
       const host = this.#target();
       if (host !== undefined) {
         const isHasty = !this.world.isPatient && this.#random.oneIn(HASTE);
-        const patience = isHasty ? 1 + this.#random.below(MOST_HASTE) : PATIENCE;
+        const patience = isHasty ? 1 + this.#random.below(MAX_HASTE) : PATIENCE;
         const outcome = await this.world.within(patience, () => ask(host));
         if (outcome.kind === "ok") return { ...outcome, uncertain };
         if (this.world.era !== era) return { kind: "unknown" };

@@ -1,9 +1,9 @@
 /** The bytes of a file, in a buffer that grows. */
 
-const LEAST_ROOM = 512;
+const MIN_ROOM = 512;
 
 export class Content {
-  #bytes = new Uint8Array(LEAST_ROOM);
+  #bytes = new Uint8Array(MIN_ROOM);
   #length = 0;
 
   get length(): number {

@@ -24,7 +24,7 @@ const LANES = { FOLLOWER: "|", PRE_CANDIDATE: ":", CANDIDATE: ":", LEADER: "#" }
 const DOWN = " ";
 const GONE = { role: undefined, term: 0, commit: 0 };
 /** Most lines; the diagram says if later ones were left out. */
-const MOST_LINES = 20_000;
+const MAX_LINES = 20_000;
 
 /** What the diagram shows of a node. */
 interface Seen {
@@ -60,7 +60,7 @@ class Drawing {
 
   lines(): string[] {
     const ids = this.#seen.map((_, i) => `${i + 1}`.padEnd(COLUMN)).join("");
-    const cut = this.#lines.length === MOST_LINES ? [`... only the first ${MOST_LINES} lines are drawn`] : [];
+    const cut = this.#lines.length === MAX_LINES ? [`... only the first ${MAX_LINES} lines are drawn`] : [];
     return [`${"ms".padEnd(TIME)}${ids}`.trimEnd(), ...this.#lines, ...cut];
   }
 
@@ -95,7 +95,7 @@ class Drawing {
   }
 
   #line(lanes: readonly string[], text: string): void {
-    if (this.#lines.length >= MOST_LINES) return;
+    if (this.#lines.length >= MAX_LINES) return;
     const time = (this.#time / MICROSECONDS).toFixed(1);
     this.#lines.push(`${time.padEnd(TIME)}${lanes.map((lane) => lane.padEnd(COLUMN)).join("")}${text}`.trimEnd());
   }

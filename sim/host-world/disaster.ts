@@ -25,10 +25,10 @@ import type { Stream } from "./stream.js";
 /** ms between two attempts of the operator. */
 const PAUSE = 200;
 /** Power fails under the tool after at most this many disk calls. */
-const MOST_CALLS = 60;
+const MAX_CALLS = 60;
 /** When lost nodes return, and for how long, in microseconds, at most. */
-const MOST_ABSENCE = 3_000_000;
-const MOST_PRESENCE = 6_000_000;
+const MAX_ABSENCE = 3_000_000;
+const MAX_PRESENCE = 6_000_000;
 
 /** Power failed under the tool. */
 class Interrupted extends Error {}
@@ -167,8 +167,8 @@ export class Disaster {
   /** Nodes that should not run any more are started anyway, for a while. */
   #comeBack(hosts: readonly SimulatedHost[]): void {
     const { queue } = this.world;
-    const from = queue.now + this.#random.below(MOST_ABSENCE);
-    const to = from + this.#random.below(MOST_PRESENCE);
+    const from = queue.now + this.#random.below(MAX_ABSENCE);
+    const to = from + this.#random.below(MAX_PRESENCE);
     for (const host of hosts) {
       const { era } = host;
       queue.at(from, EventLabel.OPERATOR, host.id, () => host.release(era));
@@ -229,7 +229,7 @@ export class Disaster {
     const random = this.world.fork();
     const isTearable = () => volume.isTearable;
     const life = new Life({ id, queue, random, rate, isTearable, onEvent: () => undefined, onEnd });
-    if (faults.on && this.#random.oneIn(2)) life.endAfter(1 + this.#random.below(MOST_CALLS));
+    if (faults.on && this.#random.oneIn(2)) life.endAfter(1 + this.#random.below(MAX_CALLS));
     return life;
   }
 

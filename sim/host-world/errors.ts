@@ -4,11 +4,11 @@ import { StorageError } from "../../host/traits/storage.js";
 import { DiskError } from "./mount.js";
 
 /** Most nested causes to examine. */
-const MOST_CAUSES = 8;
+const MAX_CAUSES = 8;
 
 /** Whether an injected disk error caused this one. */
 export function isSimulated(error: unknown): boolean {
-  for (let cause = error, depth = 0; cause instanceof Error && depth < MOST_CAUSES; cause = cause.cause, depth++) {
+  for (let cause = error, depth = 0; cause instanceof Error && depth < MAX_CAUSES; cause = cause.cause, depth++) {
     if (cause instanceof DiskError) return true;
   }
   return false;

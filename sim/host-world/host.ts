@@ -24,7 +24,7 @@ import { Votes } from "./votes.js";
 const RESTART_TIME = 1_500_000;
 /** Open files of one node: the segment being written, those being read, a snapshot being read, and two being
  * written. */
-const MOST_OPEN_FILES = 8;
+const MAX_OPEN_FILES = 8;
 
 /** The disk lost durable data without a trace: only the simulation knows. */
 class SilentLoss extends Error {}
@@ -165,7 +165,7 @@ export class Host implements SimulatedHost {
       const configuration = running.instance.u64(handle + NodeLayout.configurationIndex);
       running.contacts.leads(term, configuration, this.world.queue.now);
     }
-    if (this.volume.openFiles > MOST_OPEN_FILES) {
+    if (this.volume.openFiles > MAX_OPEN_FILES) {
       this.world.judge("leaks", `node ${this.id} has ${this.volume.openFiles} open files`);
     }
   }

@@ -6,7 +6,7 @@ export { drawHostTrace } from "./diagram.js";
 export { formatHostFaults, HOST_FAULTS, parseHostFaults } from "./faults.js";
 export { recordHostRun, replayHostTrace } from "./replay.js";
 export { type HostRunResult, runHostWorld } from "./run.js";
-export { type HostSettings, MOST_HOSTS } from "./settings.js";
+export { type HostSettings, MAX_HOSTS } from "./settings.js";
 export { shrinkHostTrace } from "./shrink.js";
 export { drawHostSwarm } from "./swarm.js";
 export { formatHostTrace, type HostTrace, parseHostTrace, readHostTrace, writeHostTrace } from "./trace.js";

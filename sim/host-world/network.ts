@@ -10,9 +10,9 @@ import type { Place } from "./script.js";
 import type { Stream } from "./stream.js";
 
 /** Duration of a message, in microseconds: at least, usually at most, and at most if it is delayed. */
-const LEAST_TIME = 50;
+const MIN_TIME = 50;
 const USUAL_TIME = 800;
-const MOST_DELAY = 3_000_000;
+const MAX_DELAY = 3_000_000;
 /** The sender learns of one undeliverable message in this many. */
 const HINTS = 3;
 const MICROSECONDS = 1000;
@@ -79,7 +79,7 @@ export class Network {
     const copy = bytes.slice();
     this.#post(from, place, copy);
     if (!faults.draws("duplicate", random, place)) return;
-    const more = random.below(MOST_DELAY);
+    const more = random.below(MAX_DELAY);
     faults.count("duplicate", () => `${describeMessage(bytes)}, again ${Math.round(more / MICROSECONDS)} ms later`);
     this.#post(from, place, copy, more);
   }
@@ -87,9 +87,9 @@ export class Network {
   #post(from: Life, place: Place & { readonly to: NodeId }, bytes: Uint8Array, more = 0): void {
     const { faults, queue, random } = this;
     const { to } = place;
-    let time = LEAST_TIME + random.below(USUAL_TIME) + more;
+    let time = MIN_TIME + random.below(USUAL_TIME) + more;
     if (faults.draws("delay", random, place)) {
-      const delay = random.below(MOST_DELAY);
+      const delay = random.below(MAX_DELAY);
       faults.count("delay", () => `${describeMessage(bytes)}, by ${Math.round(delay / MICROSECONDS)} ms`);
       time += delay;
     }
@@ -109,7 +109,7 @@ export class Network {
   #hint(from: Life, to: NodeId): void {
     const station = this.#stations.get(from.id);
     if (!from.alive || station === undefined || !this.random.oneIn(HINTS)) return;
-    from.at(this.queue.now + LEAST_TIME, EventLabel.HINT, () => {
+    from.at(this.queue.now + MIN_TIME, EventLabel.HINT, () => {
       if (this.#stations.get(from.id) === station) station.events.unreachable(to, "simulated");
     });
   }

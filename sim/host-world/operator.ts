@@ -14,7 +14,7 @@ import { addressOf } from "./network.js";
 /** ms between two checks of a change in progress. */
 const PAUSE = 150;
 /** Number of checks whether a disaster may happen, before the operator gives up. */
-const MOST_LOOKS = 20;
+const MAX_LOOKS = 20;
 /** ms that a change may take before it is checked again. */
 const PATIENCE = 4000;
 /** How long a removed member keeps running, in microseconds, at most. */
@@ -54,7 +54,7 @@ export class Operator {
   async meetDisaster(outage: number): Promise<void> {
     if (this.#awaitsDisaster) return;
     this.#awaitsDisaster = true;
-    for (let looks = 0; looks < MOST_LOOKS && !this.#mayLoseAll; looks++) await this.world.sleep(PAUSE);
+    for (let looks = 0; looks < MAX_LOOKS && !this.#mayLoseAll; looks++) await this.world.sleep(PAUSE);
     this.#awaitsDisaster = false;
     if (!this.#mayLoseAll) return;
     this.#busy = true;

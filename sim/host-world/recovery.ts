@@ -11,16 +11,16 @@ import type { Host } from "./host.js";
 import type { HostWorld } from "./world.js";
 
 /** Election timeouts within which a cluster must recover; replacing several nodes takes most of them. */
-const MOST_TIMEOUTS = 150;
+const MAX_TIMEOUTS = 150;
 const MICROSECONDS = 1000;
 /** Snapshots that a node keeps, once it has taken enough. */
-const MOST_SNAPSHOTS = 2;
+const MAX_SNAPSHOTS = 2;
 /** Segments that a log may have in addition to the space for its entries: the one being written, and one shared with
  * others. */
-const MOST_SEGMENTS = 3;
+const MAX_SEGMENTS = 3;
 /** Entries beyond those that are kept, and their bytes including records; some are longer, most shorter. */
 const SLACK_ENTRIES = 30;
-const MOST_ENTRY = 1024;
+const MAX_ENTRY = 1024;
 /** ms in which a write reaches every node, and unnecessary data is removed. */
 const SETTLING = 1000;
 /** ms in which a snapshot is taken. */
@@ -40,11 +40,11 @@ export async function recover(world: HostWorld): Promise<number | undefined> {
 
 /** Lets events happen until everything is well. False if a rule was broken first; taking too long breaks one. */
 async function settles(world: HostWorld): Promise<boolean> {
-  const end = world.queue.now + MOST_TIMEOUTS * timeoutOf(world);
+  const end = world.queue.now + MAX_TIMEOUTS * timeoutOf(world);
   let objection = objectionTo(world);
   while (objection !== undefined) {
     if (world.queue.now > end) {
-      world.judge("liveness", `${MOST_TIMEOUTS} election timeouts after faults stopped, ${objection}`);
+      world.judge("liveness", `${MAX_TIMEOUTS} election timeouts after faults stopped, ${objection}`);
     }
     if (!(await world.step())) return false;
     objection = objectionTo(world);
@@ -58,7 +58,7 @@ async function settles(world: HostWorld): Promise<boolean> {
  */
 export async function judgeRoom(world: HostWorld): Promise<void> {
   const { capacity, segmentBytes } = world.settings;
-  const most = MOST_SEGMENTS * segmentBytes + (capacity.keepEntries + SLACK_ENTRIES) * MOST_ENTRY;
+  const most = MAX_SEGMENTS * segmentBytes + (capacity.keepEntries + SLACK_ENTRIES) * MAX_ENTRY;
   const lives = new Map(membersOf(world).map((host) => [host, host.up?.life]));
   for (let round = 0; round < 2; round++) {
     const wrote = world.clients[0]?.touch() ?? Promise.resolve();
@@ -74,7 +74,7 @@ export async function judgeRoom(world: HostWorld): Promise<void> {
     if (host.up === undefined || host.up.life !== lives.get(host)) continue;
     const bytes = volume.bytesOf(/wal-\d+\.log$/);
     const snapshots = volume.count(/snapshot-\d+\.snap$/);
-    if (snapshots > MOST_SNAPSHOTS) world.judge("room", `node ${id} keeps ${snapshots} snapshots`);
+    if (snapshots > MAX_SNAPSHOTS) world.judge("room", `node ${id} keeps ${snapshots} snapshots`);
     if (bytes > most) world.judge("room", `node ${id} has a log of ${bytes} bytes, and ${most} would do`);
   }
 }
@@ -92,13 +92,13 @@ async function takesSnapshot(world: HostWorld, host: Host): Promise<boolean> {
 
 /** Lets events happen until something is done. False if a rule was broken first; taking too long breaks one. */
 async function finish(world: HostWorld, what: string, work: Promise<unknown>): Promise<boolean> {
-  const end = world.queue.now + MOST_TIMEOUTS * timeoutOf(world);
+  const end = world.queue.now + MAX_TIMEOUTS * timeoutOf(world);
   let isDone = false;
   void work.then(() => {
     isDone = true;
   });
   while (!isDone) {
-    if (world.queue.now > end) world.judge("liveness", `after ${MOST_TIMEOUTS} election timeouts, ${what} is not done`);
+    if (world.queue.now > end) world.judge("liveness", `after ${MAX_TIMEOUTS} election timeouts, ${what} is not done`);
     if (!(await world.step())) return false;
   }
   return true;

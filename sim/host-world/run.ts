@@ -39,8 +39,8 @@ export interface HostRunResult {
 
 /** In a planned run, faults stop after this many events even if time is left: a multiple of the number in its
  * settings. */
-const MOST_GROWTH = 4;
-const MOST_GROWN = 40_000;
+const MAX_GROWTH = 4;
+const MAX_GROWN = 40_000;
 
 /** Runs a world to its end. @returns how long it took to recover, like `recover` */
 async function live(world: HostWorld, script: Script | undefined): Promise<number | undefined> {
@@ -61,7 +61,7 @@ async function live(world: HostWorld, script: Script | undefined): Promise<numbe
 function isOver({ queue, settings, steps }: HostWorld, script: Script | undefined): boolean {
   const end = script?.plan?.end;
   if (end === undefined) return steps >= settings.steps;
-  return (steps >= end.steps && queue.now >= end.at) || steps >= Math.max(MOST_GROWN, MOST_GROWTH * settings.steps);
+  return (steps >= end.steps && queue.now >= end.at) || steps >= Math.max(MAX_GROWN, MAX_GROWTH * settings.steps);
 }
 
 /** Does something, and checks that no promise was rejected meanwhile without a handler, because that would end a

@@ -20,7 +20,7 @@ export interface Sabotage {
 
 export interface HostSettings {
   readonly seed: number;
-  /** Voters at the beginning, 1 to MOST_HOSTS. */
+  /** Voters at the beginning, 1 to MAX_HOSTS. */
   readonly nodes: number;
   /** Events until faults stop. */
   readonly steps: number;
@@ -41,15 +41,15 @@ export interface HostSettings {
   readonly sabotage: Sabotage;
 }
 
-export const MOST_HOSTS = 7;
+export const MAX_HOSTS = 7;
 
 const PERMILLE = 1000;
 
 /** Most members, including those that replace others. */
-const MOST_MEMBERS = 16;
+const MAX_MEMBERS = 16;
 
 export const HOST_CAPACITY: Capacity = {
-  nodes: MOST_MEMBERS,
+  nodes: MAX_MEMBERS,
   windowEntries: 128,
   windowBytes: 32768,
   maxMessage: 4096,

@@ -13,7 +13,7 @@ import type { Sabotage } from "./settings.js";
 import type { HostTrace } from "./trace.js";
 
 /** Events of all replays together, unless the caller says otherwise: some minutes. */
-const MOST_EVENTS = 5_000_000;
+const MAX_EVENTS = 5_000_000;
 /** The cost of a replay in addition to its events, in events. */
 const REPLAY_COST = 200;
 /** Number of parts of the time to try if a rule is broken only after faults have stopped. */
@@ -21,9 +21,9 @@ const PARTS = [0, 1 / 16, 1 / 8, 1 / 4, 1 / 2, 3 / 4];
 /** Number of parts of the time into which everything is compressed, and the shortest time that is worth it, in
  * microseconds. */
 const HASTES = [1 / 8, 1 / 2];
-const LEAST_TIME = 100_000;
+const MIN_TIME = 100_000;
 /** Longest trace of which all pairs of faults are tried. */
-const MOST_PAIRED = 24;
+const MAX_PAIRED = 24;
 
 export interface HostShrinkOptions {
   /** Replacements for parts of the hosts. */
@@ -41,13 +41,13 @@ export interface HostShrinkOptions {
 export async function shrinkHostTrace(
   trace: HostTrace,
   core: CoreModule = shippedCore(),
-  { mostEvents = MOST_EVENTS, onProgress, sabotage = {} }: HostShrinkOptions = {},
+  { mostEvents = MAX_EVENTS, onProgress, sabotage = {} }: HostShrinkOptions = {},
 ): Promise<Shrunk<HostTrace>> {
   const replay = (candidate: HostTrace) => replayHostTrace(candidate, core, { sabotage });
   // From now on, a run ends with the violation.
   const { trace: start } = await replay(trace);
   if (start.rule === null) throw new TraceError("the trace breaks no rule with this core: there is nothing to shrink");
-  const shrinker = new Shrinker(start, { mostCost: mostEvents, mostPaired: MOST_PAIRED, onProgress });
+  const shrinker = new Shrinker(start, { mostCost: mostEvents, mostPaired: MAX_PAIRED, onProgress });
   await answerLater(shrinker.search(), async (candidate) => {
     const { result, trace: taken } = await replay(candidate);
     return { trace: taken, cost: result.steps + REPLAY_COST };
@@ -92,7 +92,7 @@ class Shrinker extends DeltaDebugging<HostTrace, Injection> {
    * did. */
   *#hasten(): Search<HostTrace, boolean> {
     const { end, injections } = this.trace;
-    if (end.at < LEAST_TIME) return false;
+    if (end.at < MIN_TIME) return false;
     for (const part of HASTES) {
       const sooner = (at: number) => Math.floor(at * part);
       const hastened = this.withParts(injections.map((one) => ({ ...one, at: sooner(one.at) })));

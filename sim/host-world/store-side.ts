@@ -3,10 +3,10 @@
  * together with its usual state machine.
  */
 
-import { Turns } from "../../host/base/time-slicer.js";
+import { TimeSlicer } from "../../host/base/time-slicer.js";
 import type { KvMachine, KvResult } from "../../host/kv/machine.js";
 import { encodeRequest, type StoreRequest } from "../../host/kv/request.js";
-import { LEASE_TICK_MS, LeaseKeeper } from "../../host/server/service/lease/lessor.js";
+import { LEASE_TICK_MS, Lessor } from "../../host/server/service/lease/lessor.js";
 import { WatchHub } from "../../host/server/service/watch/watch-hub.js";
 import { KeyWatchStream } from "../../host/server/service/watch/watch-stream.js";
 import { encodeEnvelope } from "../../host/session/envelope.js";
@@ -26,8 +26,8 @@ export interface StoreSideOptions {
 export class StoreSide {
   readonly #options: StoreSideOptions;
   readonly #hub: WatchHub;
-  readonly #turns: Turns;
-  readonly #leases: LeaseKeeper;
+  readonly #turns: TimeSlicer;
+  readonly #leases: Lessor;
 
   constructor(options: StoreSideOptions) {
     const { kv, leads, life, record } = options;
@@ -35,9 +35,9 @@ export class StoreSide {
     const space = () => kv.space;
     const later = (action: () => void) => life.nextTurn(action);
     const now = () => life.timers.now();
-    this.#turns = new Turns(later);
+    this.#turns = new TimeSlicer(later);
     this.#hub = new WatchHub({ space, later, next: later });
-    this.#leases = new LeaseKeeper({
+    this.#leases = new Lessor({
       ...{ space, now, leads, logTime: () => kv.logTime, turns: this.#turns },
       propose: (request) => this.propose(request),
     });

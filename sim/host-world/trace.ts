@@ -21,16 +21,16 @@ import {
 import { readTraceFile } from "../trace/text-file.js";
 import { formatHostFaults, HOST_FAULTS, parseHostFaults } from "./faults.js";
 import type { Plan } from "./script.js";
-import { type HostSettings, MOST_HOSTS } from "./settings.js";
+import { type HostSettings, MAX_HOSTS } from "./settings.js";
 
 /** The version of the format that this code writes and reads. */
 const FORMAT = 1;
 /** Most faults of a file. */
-const MOST_INJECTIONS = 1_000_000;
+const MAX_INJECTIONS = 1_000_000;
 /** Limits for the settings in a file from elsewhere: far beyond real runs, but quick to handle. */
-const MOST_CLIENTS = 1000;
-const MOST_KEYS = 1000;
-const MOST_DRAWN = 1_000_000_000;
+const MAX_CLIENTS = 1000;
+const MAX_KEYS = 1000;
+const MAX_DRAWN = 1_000_000_000;
 
 export interface HostTrace extends Plan {
   /** Replacements for parts of the hosts are code, and not in any file. */
@@ -60,11 +60,11 @@ const mix = v.pipe(
 
 const settingsSchema = v.object({
   seed: whole,
-  nodes: v.pipe(positive, v.maxValue(MOST_HOSTS)),
+  nodes: v.pipe(positive, v.maxValue(MAX_HOSTS)),
   steps: positive,
   faults: mix,
-  clients: v.pipe(positive, v.maxValue(MOST_CLIENTS)),
-  keys: v.pipe(positive, v.maxValue(MOST_KEYS)),
+  clients: v.pipe(positive, v.maxValue(MAX_CLIENTS)),
+  keys: v.pipe(positive, v.maxValue(MAX_KEYS)),
   // Older files do not have this.
   watches: v.optional(v.boolean(), false),
   thinking: positive,
@@ -101,7 +101,7 @@ const injectionSchema = v.object({
   to: v.exactOptional(whole),
   outage: v.exactOptional(whole),
   nth: whole,
-  draw: v.pipe(whole, v.maxValue(MOST_DRAWN)),
+  draw: v.pipe(whole, v.maxValue(MAX_DRAWN)),
   what: v.exactOptional(v.string()),
 });
 
@@ -116,8 +116,8 @@ export function formatHostTrace({ core, digest, end, exact, injections, rule, se
  * @throws {TraceError} that names the line */
 export function parseHostTrace(text: string, name: string): HostTrace {
   const [first, ...lines] = linesOf(text);
-  if (lines.length > MOST_INJECTIONS) {
-    throw new TraceError(`${name} has ${lines.length} lines, but the limit is ${MOST_INJECTIONS}`);
+  if (lines.length > MAX_INJECTIONS) {
+    throw new TraceError(`${name} has ${lines.length} lines, but the limit is ${MAX_INJECTIONS}`);
   }
   const { metalraftHostTrace: _, ...header } = parseHeader(headerSchema, first, name, "metalraftHostTrace");
   const injections = lines.map((line) => parseLine(injectionSchema, line.text, `${name}, line ${line.number}`));

@@ -6,11 +6,11 @@ import type { Stream } from "./stream.js";
 /** One value in this many is long, so that log writes span several sectors and pages of a disk. */
 const LONG = 8;
 /** Most characters of a long value: two of them fit into a command that compares. */
-const MOST_LENGTH = 1700;
+const MAX_LENGTH = 1700;
 
 /** @param name unique to this value */
 export function drawValue(name: string, random: Stream): string {
-  return random.oneIn(LONG) ? name.padEnd(1 + random.below(MOST_LENGTH), "-") : name;
+  return random.oneIn(LONG) ? name.padEnd(1 + random.below(MAX_LENGTH), "-") : name;
 }
 
 export function bytesOf(value: string): Uint8Array {

@@ -14,10 +14,10 @@ import type { Place } from "./script.js";
 import type { Stream } from "./stream.js";
 
 /** How long a drive that lied may keep unwritten data in its cache, in microseconds. */
-const MOST_OWED = 3_000_000;
+const MAX_OWED = 3_000_000;
 /** With fewer bytes than this on a disk, or in a file, nothing rots, because the damage would show little. */
-const LEAST_ROT = 2048;
-const LEAST_FILE = 128;
+const MIN_ROT = 2048;
+const MIN_FILE = 128;
 
 /** One that is not durable yet. */
 type PendingName = NameChange<Inode> & {
@@ -135,7 +135,7 @@ export class Volume {
   owe(settle: () => void): void {
     const { queue, random, node } = this.options;
     const epoch = this.#epoch;
-    queue.at(queue.now + random.below(MOST_OWED), EventLabel.FLUSH, node, () => {
+    queue.at(queue.now + random.below(MAX_OWED), EventLabel.FLUSH, node, () => {
       if (epoch === this.#epoch) settle();
     });
   }
@@ -177,8 +177,8 @@ export class Volume {
   rot(): boolean {
     const { random } = this.options;
     const files = [...this.#durableNames.values()];
-    const large = files.filter(({ durable }) => durable.length >= LEAST_FILE);
-    if (files.reduce((sum, { durable }) => sum + durable.length, 0) < LEAST_ROT) return false;
+    const large = files.filter(({ durable }) => durable.length >= MIN_FILE);
+    if (files.reduce((sum, { durable }) => sum + durable.length, 0) < MIN_ROT) return false;
     return large[random.below(Math.max(1, large.length))]?.rot(random) ?? false;
   }
 

@@ -7,7 +7,7 @@ import { Header, MessageFlag, MessageKind } from "../../host/core/abi.js";
 import type { HardState } from "../../host/traits/storage.js";
 
 /** Number of terms for which vote requests are remembered; no message is delayed for longer than a few terms. */
-const MOST_TERMS = 256;
+const MAX_TERMS = 256;
 
 export class Votes {
   /** Who asked for a vote, by term. */
@@ -28,7 +28,7 @@ export class Votes {
     const term = Number(view.getBigUint64(Header.term, true));
     const known = this.#asked.get(term) ?? new Set();
     this.#asked.set(term, known.add(view.getUint32(Header.from, true)));
-    if (this.#asked.size > MOST_TERMS) this.#asked.delete(Math.min(...this.#asked.keys()));
+    if (this.#asked.size > MAX_TERMS) this.#asked.delete(Math.min(...this.#asked.keys()));
   }
 
   /** A process starts with this vote. @returns what is wrong with it */

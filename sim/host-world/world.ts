@@ -33,7 +33,7 @@ const MICROSECONDS = 1000;
 /** Number of events in a report. */
 const TOLD = 30;
 /** Disk calls within one event that indicate an endless loop. */
-const MOST_CALLS = 200_000;
+const MAX_CALLS = 200_000;
 
 /** A rule was broken. */
 export interface HostViolation {
@@ -136,7 +136,7 @@ export class HostWorld implements Surroundings {
     const calls = this.#calls();
     event.task();
     await settled();
-    if (this.#calls() - calls > MOST_CALLS) this.judge("progress", `more than ${MOST_CALLS} calls of the disk at once`);
+    if (this.#calls() - calls > MAX_CALLS) this.judge("progress", `more than ${MAX_CALLS} calls of the disk at once`);
     for (const host of this.#touched) host.look();
     this.#touched.clear();
     this.onStep(this);

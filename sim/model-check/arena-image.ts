@@ -15,7 +15,7 @@ import { AssumptionBroken } from "./violation.js";
 
 /** What dead words are filled with. As a vote it is one that was granted, which would do the most harm. */
 const JUNK = 1;
-const MOST_ENTRIES = 32;
+const MAX_ENTRIES = 32;
 /** A vote that was denied counts as one that is open: who is not told of the denial can do as much. */
 const VOTE = PEER_WORDS.position("vote");
 const DENIED = 2;
@@ -48,7 +48,7 @@ export class ArenaImage {
   readonly #initialized: Int32Array;
   /** The arena of a node that runs and has not done anything. */
   readonly #running: Int32Array;
-  readonly #tips = new Int32Array(MOST_ENTRIES);
+  readonly #tips = new Int32Array(MAX_ENTRIES);
 
   constructor(
     instance: CoreInstance,
@@ -213,7 +213,7 @@ export class ArenaImage {
     let tip = EMPTY;
     let at = this.#bytes;
     const last = this.node.last;
-    if (last > MOST_ENTRIES) throw new AssumptionBroken(`node ${this.plan.id} has a log of ${last} entries`);
+    if (last > MAX_ENTRIES) throw new AssumptionBroken(`node ${this.plan.id} has a log of ${last} entries`);
     for (let index = 1; index <= last; index++) {
       const slot = memory[this.#slots + (index & (this.plan.windowEntries - 1))];
       if (slot !== (at - this.#bytes) << 2) throw new AssumptionBroken("the log does not lie in the window in order");

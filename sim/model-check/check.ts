@@ -78,7 +78,7 @@ const ENDINGS: Readonly<Record<number, Ending>> = {
   [Stop.MEMORY]: "memory",
   [Stop.TIME]: "time",
 };
-const MS_A_MINUTE = 60_000;
+const MS_PER_MINUTE = 60_000;
 /** Time between two reports of progress of workers, in ms. */
 const PROGRESS_INTERVAL = 2000;
 
@@ -110,7 +110,7 @@ async function search(
   const tables = reserveTables(options);
   const start = performance.now();
   const cpu = process.cpuUsage();
-  const deadline = Date.now() + options.minutes * MS_A_MINUTE;
+  const deadline = Date.now() + options.minutes * MS_PER_MINUTE;
   const first = new SearchWorker(core, options, tables, deadline, shortest, onProgress);
   first.begin();
   const task = { core, options, tables, deadline };

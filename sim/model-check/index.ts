@@ -4,13 +4,13 @@ export { type CheckResult, check, type Ending, type OnProgress } from "./check.j
 export {
   type CheckOptions,
   DEFAULT_OPTIONS,
-  MOST_COMMAND,
-  MOST_FAULTS,
-  MOST_JOBS,
-  MOST_LOG,
+  MAX_COMMAND,
+  MAX_FAULTS,
+  MAX_JOBS,
+  MAX_LOG,
+  MAX_TERM,
+  MAX_UNDER_WAY,
   MOST_NODES,
-  MOST_TERM,
-  MOST_UNDER_WAY,
 } from "./options.js";
 export type { Trace } from "./trace.js";
 export { AssumptionBroken } from "./violation.js";

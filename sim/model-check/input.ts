@@ -32,7 +32,7 @@ export type InputKind = (typeof InputKind)[keyof typeof InputKind];
 
 const KINDS = 16;
 /** Above the most writes of one flush: a hard state, a truncation and an entry each up to the bound on logs. */
-const MOST_WRITES = 16;
+const MAX_WRITES = 16;
 
 export function makeInput(kind: InputKind, argument = 0): number {
   return argument * KINDS + kind;
@@ -51,15 +51,15 @@ export function isDelivery(input: number): boolean {
 
 /** An input with a crash after `kept` of the writes that follow it. */
 export function interrupted(input: number, kept: number): number {
-  return makeInput(InputKind.INTERRUPTED, input * MOST_WRITES + kept);
+  return makeInput(InputKind.INTERRUPTED, input * MAX_WRITES + kept);
 }
 /** The input that is interrupted, or the input itself. */
 export function interruptedInput(input: number): number {
-  return kindOf(input) === InputKind.INTERRUPTED ? Math.floor(argumentOf(input) / MOST_WRITES) : input;
+  return kindOf(input) === InputKind.INTERRUPTED ? Math.floor(argumentOf(input) / MAX_WRITES) : input;
 }
 /** How many writes an interrupted input keeps. */
 export function keptOf(input: number): number {
-  return argumentOf(input) % MOST_WRITES;
+  return argumentOf(input) % MAX_WRITES;
 }
 /** Whether an input ends with a crash and restart. */
 export function isCrash(input: number): boolean {

@@ -7,7 +7,7 @@ import { PairMap } from "./pair-map.js";
 import type { Move, Steps } from "./steps.js";
 
 /** Most lists of moves that a worker remembers. */
-const MOST_LISTS = 1 << 20;
+const MAX_LISTS = 1 << 20;
 
 /** One change of a world. */
 export interface Change {
@@ -49,7 +49,7 @@ export class MoveLists {
   of(position: number, local: number, set: number): MoveList {
     const known = this.#numbers.get(local, set);
     if (known >= 0) return this.#lists[known] as MoveList;
-    if (this.#lists.length === MOST_LISTS) {
+    if (this.#lists.length === MAX_LISTS) {
       this.#lists.length = 0;
       this.#numbers = new PairMap();
     }

@@ -3,16 +3,16 @@
 /** Most nodes of a world: there are nodes! ways to name them. */
 export const MOST_NODES = 5;
 /** Highest bound on terms and on the log: far beyond what can be searched. */
-export const MOST_TERM = 15;
-export const MOST_LOG = 12;
+export const MAX_TERM = 15;
+export const MAX_LOG = 12;
 /** Most crashes of a node, and most duplicates: each has a field of a few bits in a world. */
-export const MOST_FAULTS = 15;
+export const MAX_FAULTS = 15;
 /** Highest bound on flushes under way: with more, no search comes to an end. */
-export const MOST_UNDER_WAY = 15;
+export const MAX_UNDER_WAY = 15;
 /** Longest command, in bytes: an entry of it, with its header of 16, is all that fits into a message. */
-export const MOST_COMMAND = 152;
+export const MAX_COMMAND = 152;
 /** Most workers. */
-export const MOST_JOBS = 64;
+export const MAX_JOBS = 64;
 
 /** How writes become durable. */
 export type StorageMode =
@@ -37,7 +37,7 @@ export interface CheckOptions {
   readonly campaigns: readonly number[] | null;
   /** No log grows longer than this. */
   readonly maxLog: number;
-  /** Length of a command: short ones share a message with other entries, one of MOST_COMMAND is alone in it. */
+  /** Length of a command: short ones share a message with other entries, one of MAX_COMMAND is alone in it. */
   readonly commandBytes: number;
   /** Crashes with a restart, of each node. */
   readonly crashes: number;

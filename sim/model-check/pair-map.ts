@@ -4,7 +4,7 @@ import { mix } from "./shared-table.js";
 
 const FIRST_CAPACITY = 1 << 12;
 /** Filled slots in a hundred at which the map grows. */
-const MOST_FILLED = 60;
+const MAX_FILLED = 60;
 
 export class PairMap {
   #capacity = FIRST_CAPACITY;
@@ -19,7 +19,7 @@ export class PairMap {
   }
 
   set(first: number, second: number, value: number): void {
-    if (this.#count * 100 >= this.#capacity * MOST_FILLED) this.#grow();
+    if (this.#count * 100 >= this.#capacity * MAX_FILLED) this.#grow();
     const row = this.#find(first, second);
     if (this.#rows[row] === 0) this.#count++;
     this.#rows[row] = first;

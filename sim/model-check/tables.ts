@@ -27,8 +27,8 @@ const SETS_SHARE = 0.15;
 const LOCAL_WORDS = 100;
 const SET_WORDS = 40;
 /** Distinct messages and entries: few, as terms and logs are bounded. */
-const MOST_MESSAGES = 1 << 18;
-const MOST_ENTRIES = 1 << 16;
+const MAX_MESSAGES = 1 << 18;
+const MAX_ENTRIES = 1 << 16;
 
 /** Reserves memory; it is touched only as it is used. */
 export function reserveTables({ memory, nodes }: CheckOptions): SharedTables {
@@ -39,8 +39,8 @@ export function reserveTables({ memory, nodes }: CheckOptions): SharedTables {
   const worlds = Math.floor((bytes * (1 - LOCALS_SHARE - SETS_SHARE)) / (bytesOfWorld(width) + AGENDA_BYTES));
   return {
     locals: reserveTable(locals, locals * LOCAL_WORDS),
-    messages: reserveTable(MOST_MESSAGES, MOST_MESSAGES * 32),
-    entries: reserveTable(MOST_ENTRIES, MOST_ENTRIES * 16),
+    messages: reserveTable(MAX_MESSAGES, MAX_MESSAGES * 32),
+    entries: reserveTable(MAX_ENTRIES, MAX_ENTRIES * 16),
     sets: reserveTable(sets, sets * SET_WORDS),
     worlds: reserveWorlds(worlds, width),
     agenda: reserveAgenda(worlds),

@@ -33,7 +33,7 @@ const COVERED = 1;
 /** Another world covers this one, but is reached in more steps. */
 const OVERTAKEN = 2;
 /** Depths are told up to here. */
-const MOST_DEPTH = 0xffff;
+const MAX_DEPTH = 0xffff;
 /** A power of two. */
 const LOCKS = 1024;
 /** How long to sleep for a lock before looking again, in ms. */
@@ -169,7 +169,7 @@ export class WorldTable {
     const start = place * this.width;
     for (let i = 0; i < this.width; i++) this.words[start + i] = world[i] as number;
     this.#parents[place] = parent;
-    this.#depths[place] = parent === NO_PARENT ? 0 : Math.min(this.depth(parent) + 1, MOST_DEPTH);
+    this.#depths[place] = parent === NO_PARENT ? 0 : Math.min(this.depth(parent) + 1, MAX_DEPTH);
     return place;
   }
 

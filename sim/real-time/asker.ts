@@ -14,7 +14,7 @@ export type KvCluster = RealTimeCluster<KvResult, JudgedMachine>;
 export type KvLife = Life<KvResult, JudgedMachine>;
 
 /** How long a client keeps proposing the same command, in ms: through an election or two. */
-export const MOST_INSISTENCE = 4000;
+export const MAX_INSISTENCE = 4000;
 /** How long it waits for each answer, in ms: two of the longest election timeouts. */
 const PATIENCE = 250;
 /** One attempt in this many is abandoned at once. */
@@ -64,7 +64,7 @@ export class Asker {
   /** Proposes a command that may be in the log twice, on one node after the other, until it is answered or the time is
    * over. */
   async insist(command: Uint8Array): Promise<Insisted<KvResult>> {
-    const end = performance.now() + MOST_INSISTENCE;
+    const end = performance.now() + MAX_INSISTENCE;
     const isPatient = () => performance.now() < end && !this.#cluster.isBroken;
     let isUncertain = false;
     for (let last = 0; isPatient(); await pause(this.#random.below(LONGEST_BACKOFF))) {

@@ -7,7 +7,7 @@ import { SESSION_LIMITS, type SessionLimits } from "../../host/session/limits.js
 import type { Random } from "../base/random.js";
 import { History } from "../checkers/history.js";
 import type { Applications, Judge } from "../host-world/judged-machine.js";
-import { type KvCluster, MOST_INSISTENCE } from "./asker.js";
+import { type KvCluster, MAX_INSISTENCE } from "./asker.js";
 import { KvClient } from "./client.js";
 import { PatienceError } from "./cluster.js";
 import { type ClientCounts, noSessionCounts, type SessionCounts } from "./counts.js";
@@ -16,11 +16,11 @@ import { pause } from "./waiting.js";
 /** Number of keys in use at a time. */
 const KEYS = 8;
 /** Operations after which new keys replace the old ones, so that the checker has little to search for each key. */
-const OPERATIONS_OF_A_GENERATION = 4000;
+const OPERATIONS_PER_GENERATION = 4000;
 /** Longest pause of a client between two requests, in ms. */
 const LONGEST_PAUSE = 6;
 /** How often a key is read at the end until somebody answers, and ms between two attempts. */
-const MOST_LOOKS = 500;
+const MAX_LOOKS = 500;
 const LOOK_INTERVAL = 10;
 
 /** Sessions are so short that some end while there is no leader, and there are so few idempotency keys that old ones
@@ -30,7 +30,7 @@ export const REAL_TIME_SESSIONS: SessionLimits = {
   ...SESSION_LIMITS,
   sessionLifetime: 1000,
   maxKeys: 2048,
-  keyPromise: 2 * MOST_INSISTENCE,
+  keyPromise: 2 * MAX_INSISTENCE,
 };
 
 export interface KvClientsOptions {
@@ -79,7 +79,7 @@ export class KvClients {
   async look(): Promise<void> {
     for (const key of this.#options.keys) {
       for (let looks = 0; !(await this.#clients[0]?.look(key)); looks++) {
-        if (looks === MOST_LOOKS) throw new PatienceError(`nobody reads ${key}\n${this.#options.cluster.describe()}`);
+        if (looks === MAX_LOOKS) throw new PatienceError(`nobody reads ${key}\n${this.#options.cluster.describe()}`);
         await pause(LOOK_INTERVAL);
       }
     }
@@ -93,7 +93,7 @@ export class KvClients {
   }
 
   #key(): string {
-    if (this.#begun % OPERATIONS_OF_A_GENERATION === 0) this.#renew();
+    if (this.#begun % OPERATIONS_PER_GENERATION === 0) this.#renew();
     this.#begun++;
     return this.#generation[this.#options.random.below(KEYS)] ?? "";
   }
@@ -101,7 +101,7 @@ export class KvClients {
   /** New keys replace those in use. */
   #renew(): void {
     const { keys } = this.#options;
-    const number = this.#begun / OPERATIONS_OF_A_GENERATION;
+    const number = this.#begun / OPERATIONS_PER_GENERATION;
     const next = Array.from({ length: KEYS }, (_, key) => `${number}.${key}`);
     keys.splice(0, keys.length, ...this.#generation, ...next);
     this.#generation = next;

@@ -27,12 +27,12 @@ export type RealTimeFault = (typeof REAL_TIME_FAULTS)[number];
 const LONGEST_QUIET = 900;
 const LONGEST_FAULT = 500;
 /** The largest share of messages that are lost. */
-const MOST_LOST = 40;
+const MAX_LOST = 40;
 /** ms between two checks of a membership change, and ms that a new member may take to catch up. */
 const LOOK = 20;
 const CATCH_UP = 500;
 /** How long a change may take once the other faults are over, in ms, so that it cannot hang. */
-const MOST_AFTER = 20_000;
+const MAX_AFTER = 20_000;
 
 /** Injects faults until told to stop. */
 export class Operator {
@@ -93,7 +93,7 @@ export class Operator {
         return true;
       }
       case "drop":
-        cluster.links.loss = this.#random.below(MOST_LOST) / 100;
+        cluster.links.loss = this.#random.below(MAX_LOST) / 100;
         await this.#pause(LONGEST_FAULT);
         cluster.links.loss = 0;
         return true;
@@ -119,8 +119,8 @@ export class Operator {
     const by = await cluster.add();
     while (!(await this.#isReplaced(old, by))) {
       if (cluster.isBroken) return false;
-      if (performance.now() - this.#end > MOST_AFTER) {
-        throw new PatienceError(`node ${old} is not replaced by ${by} within ${MOST_AFTER} ms\n${cluster.describe()}`);
+      if (performance.now() - this.#end > MAX_AFTER) {
+        throw new PatienceError(`node ${old} is not replaced by ${by} within ${MAX_AFTER} ms\n${cluster.describe()}`);
       }
       await pause(LOOK);
     }

@@ -37,7 +37,7 @@ const NEWCOMERS = 1;
 const DEFAULT_CLIENTS = 8;
 /** ms between two checks whether the run is over. */
 const LOOK_INTERVAL = 20;
-const MS_OF_A_SECOND = 1000;
+const MS_PER_SECOND = 1000;
 /** Longest run, in seconds: its records must fit the memory that a process has by default, 2 GB. */
 export const MOST_REAL_TIME_SECONDS = 900;
 /** Most nodes of a run, which is what the cluster's capacity allows for a configuration. */
@@ -246,7 +246,7 @@ function judge(clients: KvClients): { readonly linearizable: boolean; readonly e
 async function passed(seconds: number, isOver: () => boolean, tell: () => void): Promise<void> {
   const start = performance.now();
   for (let told = 0; told < seconds && !isOver(); await pause(LOOK_INTERVAL)) {
-    if (performance.now() - start < (told + 1) * MS_OF_A_SECOND) continue;
+    if (performance.now() - start < (told + 1) * MS_PER_SECOND) continue;
     told++;
     tell();
   }

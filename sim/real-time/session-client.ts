@@ -13,7 +13,7 @@ import type { Asker, Insisted, Outcome } from "./asker.js";
 import type { SessionCounts } from "./counts.js";
 
 /** How many of the newest commands in its session a client can repeat. */
-const MOST_REPEATABLE = 4;
+const MAX_REPEATABLE = 4;
 
 export interface SessionClientOptions {
   /** The client's name for reports. */
@@ -88,7 +88,7 @@ export class SessionClient {
     const outcome = this.#resultOf(await this.#insist(envelope));
     session.end(sequence);
     if (outcome.kind === "ok") this.#answered.push({ envelope, result: outcome.value });
-    if (this.#answered.length > MOST_REPEATABLE) this.#answered.shift();
+    if (this.#answered.length > MAX_REPEATABLE) this.#answered.shift();
     return { ...outcome, envelope };
   }
 

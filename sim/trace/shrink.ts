@@ -20,20 +20,20 @@ import { rerecord } from "./record.js";
 import type { Trace } from "./trace.js";
 
 /** Actions of all replays together, unless the caller says otherwise: about a minute. */
-const MOST_ACTIONS = 6_000_000;
+const MAX_ACTIONS = 6_000_000;
 
 /** The cost of a replay in addition to its actions, in actions. */
 const REPLAY_COST = 200;
 /** Shortest jitter of a plan, in ms. */
-const LEAST_JITTER = 1;
+const MIN_JITTER = 1;
 /** The rule that an endless flush breaks, and what such a flush costs. */
 const ENDLESS = "termination";
 const ENDLESS_COST = 100_000;
 /** How often a few random steps are removed, and how many at most. */
 const TRIES = 600;
-const MOST_AT_RANDOM = 8;
+const MAX_AT_RANDOM = 8;
 /** Longest trace of which all pairs of steps are tried. */
-const MOST_PAIRED = 120;
+const MAX_PAIRED = 120;
 
 export type Shrunk = ShrunkTrace<Trace>;
 
@@ -64,8 +64,8 @@ function replay(candidate: Trace, core: CoreUnderTest): Outcome<Trace> {
 class Shrinker extends DeltaDebugging<Trace, TraceStep> {
   readonly #random = new Random(0);
 
-  constructor(start: Trace, { mostActions: mostCost = MOST_ACTIONS, onProgress }: ShrinkOptions) {
-    super(start, { mostCost, mostPaired: MOST_PAIRED, onProgress });
+  constructor(start: Trace, { mostActions: mostCost = MAX_ACTIONS, onProgress }: ShrinkOptions) {
+    super(start, { mostCost, mostPaired: MAX_PAIRED, onProgress });
   }
 
   *search(): Search<Trace> {
@@ -93,7 +93,7 @@ class Shrinker extends DeltaDebugging<Trace, TraceStep> {
   /** Removes chance from timers, so that removing steps does not change when the remaining timers fire. */
   *#straighten(): Search<Trace> {
     const { settings } = this.trace;
-    const capacity = { ...settings.capacity, electionJitter: LEAST_JITTER };
+    const capacity = { ...settings.capacity, electionJitter: MIN_JITTER };
     yield* this.accepts({ ...this.trace, settings: { ...settings, capacity } });
   }
 
@@ -110,7 +110,7 @@ class Shrinker extends DeltaDebugging<Trace, TraceStep> {
     const { length } = this;
     for (let i = 0; i < TRIES && !this.isSpent; i++) {
       const drawn = new Set<number>();
-      const count = 2 + this.#random.below(MOST_AT_RANDOM - 1);
+      const count = 2 + this.#random.below(MAX_AT_RANDOM - 1);
       while (drawn.size < Math.min(count, length)) drawn.add(this.#random.below(length));
       if (yield* this.leaveOut((_, at) => !drawn.has(at))) return true;
     }

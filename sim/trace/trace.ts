@@ -22,7 +22,7 @@ import {
 /** The version of the format that this code writes and reads. */
 const FORMAT = 1;
 /** Most steps in a file; a run of millions of actions is repeated by its seed instead. */
-const MOST_STEPS = 20_000_000;
+const MAX_STEPS = 20_000_000;
 
 export interface Trace {
   readonly settings: Settings;
@@ -81,8 +81,8 @@ export function formatTrace({ steps, core, digest, exact, rule, settings }: Trac
  * @throws {TraceError} that names the line */
 export function parseTrace(text: string, name: string): Trace {
   const [first, ...lines] = linesOf(text);
-  if (lines.length > MOST_STEPS)
-    throw new TraceError(`${name} has ${lines.length} lines, but the limit is ${MOST_STEPS}`);
+  if (lines.length > MAX_STEPS)
+    throw new TraceError(`${name} has ${lines.length} lines, but the limit is ${MAX_STEPS}`);
   const { metalraftTrace: _, ...header } = parseHeader(headerSchema, first, name, "metalraftTrace");
   const steps = lines.map((line) => {
     const { hold = false, ...step } = parseLine(lineSchema, line.text, `${name}, line ${line.number}`);

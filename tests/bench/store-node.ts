@@ -2,7 +2,7 @@
 
 import { join } from "node:path";
 import { pino } from "#included/pino";
-import { Turns } from "../../host/base/time-slicer.js";
+import { TimeSlicer } from "../../host/base/time-slicer.js";
 import { findFreePorts } from "../../host/cli/cluster/ports.js";
 import type { PutRequest, TxnOperation } from "../../host/kv/types.js";
 import { DEFAULT_SNAPSHOT_BYTES, DEFAULT_SNAPSHOT_ENTRIES } from "../../host/node/options.js";
@@ -25,7 +25,7 @@ const CHANGES = 100;
 const CLIENTS = 4;
 
 /** Clients far away would not all come in the same turn. */
-const clients = new Turns();
+const clients = new TimeSlicer();
 
 export interface Place {
   readonly id: number;

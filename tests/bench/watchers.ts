@@ -15,7 +15,7 @@ import { GrpcClient } from "../../host/server/net/grpc/grpc-client.js";
 /** Some of them meet a write that takes the disk long. */
 const EVENTS = 500;
 /** Clients of etcd put all watches of a program on one stream. Each stream has its own connection. */
-const WATCHES_A_STREAM = 100;
+const WATCHES_PER_STREAM = 100;
 const HEAD_BYTES = 5;
 const VALUE = new Uint8Array(100);
 
@@ -75,8 +75,8 @@ process.send?.("ready");
 await once(process, "message");
 // Clients come and go one after the other.
 const clients: (() => void)[] = [];
-for (let left = watchers; left > 0; left -= WATCHES_A_STREAM)
-  clients.push(await watch(Math.min(left, WATCHES_A_STREAM)));
+for (let left = watchers; left > 0; left -= WATCHES_PER_STREAM)
+  clients.push(await watch(Math.min(left, WATCHES_PER_STREAM)));
 const writer = new GrpcClient(url);
 const delays = new Float64Array(EVENTS * watchers);
 for (let at = 0; at < delays.length; at += watchers) {

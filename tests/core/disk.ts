@@ -40,7 +40,7 @@ export function configurationOf(image: Uint8Array): Uint8Array {
 }
 
 /** An image that is being received; complete once its last chunk came. */
-interface Incoming {
+interface IncomingSnapshot {
   readonly index: number;
   readonly term: number;
   readonly image: Uint8Array;
@@ -52,7 +52,7 @@ export class Disk {
   /** The newest snapshot, if there is one. */
   snapshot: Snapshot | undefined;
   /** Not durable before it is complete: a restart forgets it. */
-  incoming: Incoming | undefined;
+  incoming: IncomingSnapshot | undefined;
   /** Entries up to here are gone. */
   compacted = 0;
 

@@ -17,10 +17,10 @@ const NODES = 4;
 const CLUSTER = 0x4d52n;
 const ALL_EVENTS = 2 ** EventKind.COUNT - 1;
 /** Messages remembered for delivery. */
-const MOST_MESSAGES = 64;
+const MAX_MESSAGES = 64;
 const TIMERS = 2;
 /** Ids that changes and transfers may name. */
-const MOST_ID = NODES + 2;
+const MAX_ID = NODES + 2;
 
 interface Message {
   readonly to: number;
@@ -155,7 +155,7 @@ export class Chaos {
   }
 
   post(message: Message): void {
-    if (this.#messages.length >= MOST_MESSAGES) this.#messages.splice(this.random.below(MOST_MESSAGES), 1);
+    if (this.#messages.length >= MAX_MESSAGES) this.#messages.splice(this.random.below(MAX_MESSAGES), 1);
     this.#messages.push(message);
   }
 
@@ -174,10 +174,10 @@ export class Chaos {
     else if (draw < 66) node.timer(clock, random.below(TIMERS + (random.oneIn(20) ? 1 : 0)));
     else if (draw < 80) node.propose(this.#someBytes(random.below(node.maxPayload + 2)));
     else if (draw < 86) node.durableUpTo(disk.last, disk.lastTerm);
-    else if (draw < 88) node.unreachable(random.below(MOST_ID));
+    else if (draw < 88) node.unreachable(random.below(MAX_ID));
     else if (draw < 91) node.read(clock, random.below(3));
     else if (draw < 93) node.reconfigure(this.#someConfiguration(false));
-    else if (draw < 94) node.transfer(clock, random.below(MOST_ID));
+    else if (draw < 94) node.transfer(clock, random.below(MAX_ID));
     else if (draw < 96) this.#takeSnapshot(chaosNode, applied);
     else if (draw < 97) node.snapshotFailed();
     else if (draw < 98) node.snapshot(random.below(200), random.below(20), this.#someBytes(random.below(64)));

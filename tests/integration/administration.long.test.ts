@@ -7,9 +7,9 @@ import { readAll, Workload } from "./workload.js";
 
 const CLIENTS = 8;
 /** More than there is time for: the load ends when the last change is done. */
-const KEYS_A_CLIENT = 100_000;
+const KEYS_PER_CLIENT = 100_000;
 /** Keys that are written between two changes. */
-const KEYS_A_STEP = 150;
+const KEYS_PER_STEP = 150;
 /** A bound on hanging, in ms. */
 const TIMEOUT_MS = 240_000;
 /** So that new nodes are brought up by a snapshot and the log after it. */
@@ -26,9 +26,9 @@ async function administer(cluster: GrowingCluster, workload: Workload): Promise<
   const story: Change[] = [];
   const note = async (what: string) => {
     story.push({ what, voters: await cluster.voters() });
-    await workload.reached(workload.acknowledged.size + KEYS_A_STEP);
+    await workload.reached(workload.acknowledged.size + KEYS_PER_STEP);
   };
-  await workload.reached(KEYS_A_STEP);
+  await workload.reached(KEYS_PER_STEP);
   await Promise.all([2, 3].map((id) => cluster.start(id)));
   await cluster.done("add", cluster.member(2));
   await cluster.done("add", cluster.member(3));
@@ -64,7 +64,7 @@ test("grows from one node to five, replaces a dead one, loses its leader and shr
   const cluster = new GrowingCluster(SNAPSHOTS);
   await cluster.start(1);
   expect(await cluster.voters()).toEqual([1]);
-  const workload = new Workload(cluster, CLIENTS, KEYS_A_CLIENT);
+  const workload = new Workload(cluster, CLIENTS, KEYS_PER_CLIENT);
   const [story] = await Promise.all([administer(cluster, workload), workload.run()]);
 
   expect(story.map(({ voters }) => voters.length)).toEqual([3, 5, 5, 4, 3]);

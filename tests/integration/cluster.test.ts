@@ -7,8 +7,8 @@ import { eventually, ServeCluster } from "./harness.js";
 import { readAll, Workload } from "./workload.js";
 
 const CLIENTS = 16;
-const KEYS_A_CLIENT = byExtent({ quick: 125, all: 625 });
-const KEYS = CLIENTS * KEYS_A_CLIENT;
+const KEYS_PER_CLIENT = byExtent({ quick: 125, all: 625 });
+const KEYS = CLIENTS * KEYS_PER_CLIENT;
 const KILLS = 3;
 /** A bound on hanging, in ms. */
 const TIMEOUT_MS = 240_000;
@@ -35,7 +35,7 @@ test("no acknowledged write is lost, none is made up, and the answers are linear
   timeout: TIMEOUT_MS,
 }, async () => {
   const cluster = await ServeCluster.start(3);
-  const workload = new Workload(cluster, CLIENTS, KEYS_A_CLIENT);
+  const workload = new Workload(cluster, CLIENTS, KEYS_PER_CLIENT);
   const [killed] = await Promise.all([killLeaders(cluster, workload), workload.run()]);
 
   expect(killed).toHaveLength(KILLS);

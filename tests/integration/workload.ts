@@ -9,7 +9,7 @@ import type { HttpClient, Reply } from "./http-client.js";
 /** Keys that all clients fight for. */
 const HOT_KEYS = ["hot/0", "hot/1", "hot/2", "hot/3"];
 /** After this many writes a client does something else. */
-const WRITES_A_ROUND = 8;
+const WRITES_PER_ROUND = 8;
 /** Attempts at one write. Each ends within the server's request timeout, so this is minutes: more than the test has. */
 const MAX_ATTEMPTS = 1000;
 /** ms before the next attempt: the node may be down. */
@@ -65,11 +65,11 @@ export class Workload {
   async #client(client: number): Promise<void> {
     for (let n = 0; n < this.keysAClient && !this.#finished; n++) {
       await this.#write(client, `key/${client}/${n}`, `value ${client}.${n}`);
-      if (n % WRITES_A_ROUND !== 0) continue;
+      if (n % WRITES_PER_ROUND !== 0) continue;
       await this.#read(client, `key/${(client + 1) % this.clients}/${n}`);
-      const hot = HOT_KEYS[(client + n / WRITES_A_ROUND) % HOT_KEYS.length] ?? "";
+      const hot = HOT_KEYS[(client + n / WRITES_PER_ROUND) % HOT_KEYS.length] ?? "";
       await this.#compareAndSwap(client, hot, `swap ${client}.${n}`);
-      if (n % (8 * WRITES_A_ROUND) === 0) await this.#delete(client, hot);
+      if (n % (8 * WRITES_PER_ROUND) === 0) await this.#delete(client, hot);
     }
   }
 

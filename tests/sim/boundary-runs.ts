@@ -19,7 +19,7 @@ export interface ShortRun {
 /** Actions of each run. */
 export const STEPS = 250;
 /** Seeds that are looked through: a thing that none of them brings has become too rare. */
-const MOST_SEEDS = 1000;
+const MAX_SEEDS = 1000;
 
 /** Elections take few actions. */
 const HASTY = { ...TINY_CAPACITY, heartbeat: 40 };
@@ -128,10 +128,10 @@ export const SHORT_RUNS: readonly ShortRun[] = [
 export function choose({ about, options, reaches }: ShortRun): BoundaryOptions {
   const core = new V8Core();
   const wanted = Object.entries(reaches);
-  for (let seed = 1; seed <= MOST_SEEDS; seed++) {
+  for (let seed = 1; seed <= MAX_SEEDS; seed++) {
     const chosen = { ...options, seed, steps: STEPS };
     const { probes, rule } = runSimulation({ ...chosen, core });
     if (rule !== null || wanted.every(([name, least]) => (probes[name] ?? 0) >= least)) return chosen;
   }
-  throw new Error(`no seed up to ${MOST_SEEDS} brings a run with ${about}: ${JSON.stringify(reaches)}`);
+  throw new Error(`no seed up to ${MAX_SEEDS} brings a run with ${about}: ${JSON.stringify(reaches)}`);
 }

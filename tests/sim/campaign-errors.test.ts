@@ -8,7 +8,7 @@ import { MessageKind } from "../../host/core/abi.js";
 import { runAllSeeds } from "../../sim/campaign/all-seeds.js";
 import { coreSimulator } from "../../sim/campaign/core-simulator.js";
 import { SIMULATOR_ERROR } from "../../sim/campaign/index.js";
-import { MOST_FAILURES, sharedWords, takeSeeds, takeUnfinished } from "../../sim/campaign/seeds.js";
+import { MAX_FAILURES, sharedWords, takeSeeds, takeUnfinished } from "../../sim/campaign/seeds.js";
 import type { Simulator, Sums } from "../../sim/campaign/simulator.js";
 import { ELECTABILITY } from "../../sim/core-world/liveness.js";
 import type { CoreUnderTest } from "../../sim/engines/core-under-test.js";
@@ -72,9 +72,9 @@ describe("a run that ends with an error", () => {
 
   it("ends a campaign only when there are too many of them", async () => {
     const { failures, tally } = await runSome(simulatorOf({ run: fails }), 50, 41);
-    expect(failures.map(({ seed }) => seed)).toEqual(Array.from({ length: MOST_FAILURES }, (_, i) => 41 + i));
+    expect(failures.map(({ seed }) => seed)).toEqual(Array.from({ length: MAX_FAILURES }, (_, i) => 41 + i));
     expect(failures[0]?.detail).toContain("the reason");
-    expect(tally.runs).toBe(MOST_FAILURES);
+    expect(tally.runs).toBe(MAX_FAILURES);
   });
 
   it("may leave a promise that is rejected later, which ends no process", async () => {

@@ -154,7 +154,7 @@ describe("the rules of conduct", () => {
 
 /** Seeds of a mix within which it has to catch its core: most are caught by one seed in two or three, what an installation
  * leaves behind by one in twenty. */
-const MOST_SEEDS = 40;
+const MAX_SEEDS = 40;
 
 /** The shipped core, which compacts all that a snapshot covers, whatever the plan says. */
 class CompactingCore extends FalsifiedCore {
@@ -204,7 +204,7 @@ describe("in whole runs they catch a core", () => {
     ["that keeps no entries", /^compaction: .* is to keep/, "chunks", new CompactingCore(() => ({}))],
     ["that joins images of two leaders", /^chunks: .* continues in term/, "chunks", new FalsifiedCore(continueImages)],
   ])("%s", (_, violation, mix, core) => {
-    expect(huntInMix(mix, MOST_SEEDS, core)?.violation).toMatch(violation);
+    expect(huntInMix(mix, MAX_SEEDS, core)?.violation).toMatch(violation);
   });
 });
 
@@ -224,7 +224,7 @@ describe.runIf(TAKES_ALL).each([
   }, COMPILING);
 
   it("the mutant is caught, and the core as it is is not", () => {
-    expect(huntInMix(mix, MOST_SEEDS, new V8Core(module))?.violation).toMatch(violation);
-    expect(huntInMix(mix, MOST_SEEDS, new V8Core())).toBeNull();
+    expect(huntInMix(mix, MAX_SEEDS, new V8Core(module))?.violation).toMatch(violation);
+    expect(huntInMix(mix, MAX_SEEDS, new V8Core())).toBeNull();
   });
 });

@@ -3,7 +3,7 @@
 import { describe, expect, it } from "vitest";
 import { parseHostFaults, recordHostRun, replayHostTrace, runHostWorld } from "../../sim/host-world/index.js";
 import type { HostSettings } from "../../sim/host-world/settings.js";
-import { brokenBy, MOST_SEEDS, withoutSync } from "./host-sabotage.js";
+import { brokenBy, MAX_SEEDS, withoutSync } from "./host-sabotage.js";
 
 const DISASTERS: Partial<HostSettings> = {
   faults: parseHostFaults("disaster:40,power,kill,drop,lost,partition:5"),
@@ -15,7 +15,7 @@ const DISASTERS: Partial<HostSettings> = {
 /** Runs seeds, which keep every rule, until all these rare paths were reached. @returns those that were not */
 async function missedOf(awaited: readonly string[], settings: Partial<HostSettings>): Promise<string[]> {
   const missed = new Set(awaited);
-  for (let seed = 1; seed <= MOST_SEEDS && missed.size > 0; seed++) {
+  for (let seed = 1; seed <= MAX_SEEDS && missed.size > 0; seed++) {
     const { detail, probes, rule } = await runHostWorld({ ...DISASTERS, ...settings, seed });
     expect([rule, detail]).toEqual([null, null]);
     for (const [probe, count] of Object.entries(probes)) if (count > 0) missed.delete(probe);

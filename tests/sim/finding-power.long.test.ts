@@ -13,7 +13,7 @@ import { huntInMix } from "./mix-hunt.js";
 
 /** Seeds of a mix within which it has to find its mutant. Only those stand here that one seed in two or three finds: with
  * other draws, too, one of so many does. */
-const MOST_SEEDS = 12;
+const MAX_SEEDS = 12;
 /** Bound on compiling a core, in ms: against hanging. */
 const COMPILING = 120_000;
 
@@ -35,10 +35,10 @@ describe.each(FOUND.slice(0, byExtent({ quick: 2, all: FOUND.length })))("%s", (
   }, COMPILING);
 
   it(`is found by the mix "${mix}"`, () => {
-    expect(huntInMix(mix, MOST_SEEDS, new V8Core(module))).toMatchObject({ rule });
+    expect(huntInMix(mix, MAX_SEEDS, new V8Core(module))).toMatchObject({ rule });
   });
 
   it("and nothing is found in the core as it is", () => {
-    expect(huntInMix(mix, MOST_SEEDS, new V8Core())).toBeNull();
+    expect(huntInMix(mix, MAX_SEEDS, new V8Core())).toBeNull();
   });
 });

@@ -10,7 +10,7 @@ import { runScript } from "../../sim/host-world/run.js";
 import { HOST_CAPACITY, type HostSettings, hostSettings, type Sabotage } from "../../sim/host-world/settings.js";
 import type { HostWorld } from "../../sim/host-world/world.js";
 
-const MOST_SEEDS = 20;
+const MAX_SEEDS = 20;
 
 /** Clients that leave their group time to rest, and faults that wake some of its nodes. */
 const RESTFUL = {
@@ -51,11 +51,11 @@ async function judged(settings: Partial<HostSettings>, sabotage: Sabotage = {}) 
 /** The first seed, from that of the settings on, whose run breaks the rule with such nodes. */
 async function seedThatTells(settings: Partial<HostSettings>): Promise<number> {
   const { seed: first = 1 } = settings;
-  for (let seed = first; seed < first + MOST_SEEDS; seed++) {
+  for (let seed = first; seed < first + MAX_SEEDS; seed++) {
     const { rule } = await judged({ ...settings, seed }, { instance: sleepwalking });
     if (rule === "staleness") return seed;
   }
-  throw new Error(`none of ${MOST_SEEDS} seeds tells`);
+  throw new Error(`none of ${MAX_SEEDS} seeds tells`);
 }
 
 describe("the age of a state, where groups rest", () => {

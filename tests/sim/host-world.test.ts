@@ -19,7 +19,7 @@ import { withFiles, withMachine } from "./host-sabotage.js";
 
 const STEPS = 3000;
 /** Seeds that are tried for what not every run comes upon. */
-const MOST_SEEDS = 20;
+const MAX_SEEDS = 20;
 
 /** Runs that show what was broken, if something was. */
 async function run(settings: Partial<HostSettings>): Promise<HostRunResult> {
@@ -33,7 +33,7 @@ async function search(
 ): Promise<HostRunResult> {
   const from = settings.seed ?? 1;
   let result = await run(settings);
-  for (let seed = from + 1; seed < from + MOST_SEEDS && !isFound(result); seed++)
+  for (let seed = from + 1; seed < from + MAX_SEEDS && !isFound(result); seed++)
     result = await run({ ...settings, seed });
   return result;
 }

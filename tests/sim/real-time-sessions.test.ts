@@ -192,8 +192,8 @@ describe("a client judges what it is answered", () => {
 });
 
 /** Bounds on hanging, in seconds. A run ends as soon as it notices: how soon is up to chance, and to the machine. */
-const MOST_SECONDS = 300;
-const MOST_TO_END = 60;
+const MAX_SECONDS = 300;
+const MAX_TO_END = 60;
 
 describe("a run in real time notices", () => {
   it.each([
@@ -215,13 +215,13 @@ describe("a run in real time notices", () => {
     "%s",
     async (_, rule, options) => {
       const faults = new Map([["drop", 1] as const]);
-      const patience = MOST_SECONDS * 1000;
-      const run = { nodes: 3, seconds: MOST_SECONDS, patience, seed: 1, faults, ...options };
+      const patience = MAX_SECONDS * 1000;
+      const run = { nodes: 3, seconds: MAX_SECONDS, patience, seed: 1, faults, ...options };
       const { recovered, violation } = await runRealTime(run);
       expect(violation).toMatch(rule);
       expect(recovered).toBeNull();
     },
-    (MOST_SECONDS + MOST_TO_END) * 1000,
+    (MAX_SECONDS + MAX_TO_END) * 1000,
   );
 
   it("reads that do not show what was written", async () => {

@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from "vitest";
 import { Digest } from "../../sim/base/digest.js";
-import { FaultListError, MOST_FACTOR } from "../../sim/base/fault-list.js";
+import { FaultListError, MAX_FACTOR } from "../../sim/base/fault-list.js";
 import { Random } from "../../sim/base/random.js";
 import { checkLinearizable } from "../../sim/checkers/linearizability/linearizability.js";
 import { Clients, RegisterMachine } from "../../sim/core-world/clients.js";
@@ -169,7 +169,7 @@ describe("a list of faults", () => {
     ["drop:-1", '"drop:-1": a factor must be'],
     ["drop:x", '"drop:x": a factor must be'],
     ["drop:1:2", '"drop:1:2": a factor must be'],
-    [`drop:${MOST_FACTOR + 1}`, "up to 1000"],
+    [`drop:${MAX_FACTOR + 1}`, "up to 1000"],
     ["usual:2", '"usual:2": a factor must follow the name of one fault'],
     ["batch:2", '"batch:2": batch takes no factor'],
   ])("%s is refused", (list, message) => {

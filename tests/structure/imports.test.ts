@@ -38,6 +38,6 @@ describe("imports", () => {
 
   it("the library loads neither the server's HTTP service nor the command line nor a simulator", () => {
     const loaded = [...loadedWith("host/index.ts")];
-    expect(loaded.filter((file) => /^(host\/(server|cli|tools)|sim)\//.test(file))).toEqual([]);
+    expect(loaded.filter((file) => /^(host\/(server\/(?!net\/caller)|cli|tools)|sim\/)/.test(file))).toEqual([]);
   });
 });

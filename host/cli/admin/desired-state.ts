@@ -10,7 +10,7 @@ import {
   type AdminReply,
   type AdminRequest,
   failureOf,
-  LEAST_WRITE_MS,
+  MIN_WRITE_MS,
 } from "../../client/admin-client.js";
 import type { MembersBody } from "../../server/cluster/admin-body.js";
 import { TransportError } from "../../traits/transport.js";
@@ -76,7 +76,7 @@ export async function pursue(
     const step = goal(found);
     if (step.kind === "wait") await attempts.wait(step.why);
     else if (step.kind === "ask") {
-      const left = attempts.remaining(LEAST_WRITE_MS);
+      const left = attempts.remaining(MIN_WRITE_MS);
       attempts.begins(step.what);
       const obstacle = await ask(client, step.request, left);
       if (obstacle === undefined) changes += 1;

@@ -1,7 +1,7 @@
 /** `metalraft transfer` and `metalraft snapshot`: requests to a running cluster that do not change its members. */
 
 import { Command } from "#included/commander";
-import { AdminClient, askNode, failureOf, LEAST_WRITE_MS, parseBody } from "../../client/admin-client.js";
+import { AdminClient, askNode, failureOf, MIN_WRITE_MS, parseBody } from "../../client/admin-client.js";
 import {
   SNAPSHOT_PATH,
   snapshotTakenSchema,
@@ -65,7 +65,7 @@ async function untilTransferred(
   attempts.begins("transferring leadership");
   for (;;) {
     const request = { method: "POST", path: TRANSFER_PATH, body: to === undefined ? {} : { to } } as const;
-    const reply = await client.send(request, attempts.remaining(LEAST_WRITE_MS));
+    const reply = await client.send(request, attempts.remaining(MIN_WRITE_MS));
     if (reply.kind === "done") return parseBody(transferredSchema, reply.body);
     if (reply.kind === "refused" && reply.refusal.error === "unknown node") throw failureOf(reply);
     await attempts.failed(obstacleOf(reply));

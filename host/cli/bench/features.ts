@@ -28,7 +28,7 @@ const CATCH_UP_CAPACITY = {
 const IMAGE_BYTES = 256 << 20;
 const CHUNK_CAPACITY = { ...SERVER_CAPACITY, windowEntries: 1024, keepEntries: 0 };
 /** Turns after which a follower that has not caught up never will. */
-const TURNS = 1_000_000;
+const TIME_SLICER = 1_000_000;
 /** The follower that lags. */
 const BEHIND = 3;
 
@@ -48,7 +48,7 @@ export function runReadIndex(cluster: InProcessCluster, total: number): BenchRes
     const ticket = leader.readTicket;
     // The round is sent, the followers answer, and the leader reports.
     for (let i = 0; cluster.readsAnswered < ticket; i++) {
-      if (i === TURNS) throw new Error("a read is not answered");
+      if (i === TIME_SLICER) throw new Error("a read is not answered");
       cluster.turn();
     }
   }
@@ -88,7 +88,7 @@ export function runCatchUp(): BenchResult {
   cluster.heartbeat();
   const begun = process.hrtime.bigint();
   for (let i = 0; follower.last < leader.last; i++) {
-    if (i === TURNS) throw new Error("the follower does not catch up");
+    if (i === TIME_SLICER) throw new Error("the follower does not catch up");
     cluster.turn();
   }
   const nanoseconds = Number(process.hrtime.bigint() - begun);
@@ -112,7 +112,7 @@ export function runSnapshotChunks(): BenchResult {
   cluster.heartbeat();
   const begun = process.hrtime.bigint();
   for (let i = 0; !cluster.imageComplete; i++) {
-    if (i === TURNS) throw new Error("the snapshot does not arrive");
+    if (i === TIME_SLICER) throw new Error("the snapshot does not arrive");
     cluster.turn();
   }
   const nanoseconds = Number(process.hrtime.bigint() - begun);

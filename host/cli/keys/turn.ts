@@ -10,7 +10,7 @@ import { listSchema } from "./entries.js";
 import { transact } from "./txn-answer.js";
 
 /** Most keys of one lock. */
-const MOST_WAITING = "10000";
+const MAX_WAITING = "10000";
 
 export interface Turn {
   /** The key that stands for the lock while it is held. */
@@ -31,7 +31,7 @@ export async function waitForTurn(
   const key = `${prefix}${BigInt.asUintN(64, BigInt(lease)).toString(16)}`;
   const revision = await standInLine(client, key, lease);
   for (;;) {
-    const query = new URLSearchParams({ prefix, values: "false", limit: MOST_WAITING });
+    const query = new URLSearchParams({ prefix, values: "false", limit: MAX_WAITING });
     const line = await client.json(listSchema, { method: "GET", path: `/v1/keys?${query}` });
     if (!line.keys.some((one) => one.key === key))
       throw new UsageError(`the key ${key} is gone: try again`, "lock lost");

@@ -6,9 +6,9 @@
 import { codeOf } from "../../base/fs-errors.js";
 
 /** Bytes that may wait. */
-const MOST_WAITING = 1 << 20;
+const MAX_WAITING = 1 << 20;
 /** Bytes written at a time. */
-const MOST_AT_ONCE = 1 << 16;
+const MAX_AT_ONCE = 1 << 16;
 /** ms after which to try again, by the code of what the system had no room for: the reader's buffer, or the log on its disk. */
 const PAUSES_MS: Readonly<Record<string, number>> = { EAGAIN: 50, ENOSPC: 1000, EDQUOT: 1000 };
 
@@ -40,7 +40,7 @@ export class LineSink {
   write(line: string): void {
     if (this.#isBroken) return;
     const bytes = Buffer.from(line);
-    if (this.#waiting + this.#current.length + bytes.length > MOST_WAITING) {
+    if (this.#waiting + this.#current.length + bytes.length > MAX_WAITING) {
       this.#dropped++;
       return;
     }
@@ -93,7 +93,7 @@ export class LineSink {
     }
     this.#current = this.#current.subarray(written);
     const dropped = this.#dropped;
-    if (dropped > 0 && !this.#isBroken && this.#waiting < MOST_WAITING / 2) {
+    if (dropped > 0 && !this.#isBroken && this.#waiting < MAX_WAITING / 2) {
       this.#dropped = 0;
       this.#options.onDropped(dropped);
     }
@@ -104,7 +104,7 @@ export class LineSink {
     let count = 0;
     let bytes = 0;
     for (const line of this.#lines) {
-      if (count > 0 && bytes + line.length > MOST_AT_ONCE) break;
+      if (count > 0 && bytes + line.length > MAX_AT_ONCE) break;
       bytes += line.length;
       count++;
     }

@@ -26,7 +26,7 @@ const WORD_BYTES = 8;
 const MAX_STORE_BYTES = 0xfffffffe;
 const MAX_CLUSTER = 2n ** 64n - 1n;
 /** An Append with a configuration of as many members as the plan allows. */
-const LEAST_MESSAGE_BYTES =
+const MIN_MESSAGE_BYTES =
   MessageFormat.APPEND +
   EntryFrame.HEADER +
   Configuration.size +
@@ -159,9 +159,9 @@ function messageBytes(maxDatagram = BOARD_DATAGRAM_BYTES): number {
       `--max-datagram ${maxDatagram} is more than a board's window holds: give at most ${largest + UDP_FRAME_HEADER_BYTES}`,
     );
   }
-  if (most >= LEAST_MESSAGE_BYTES) return most;
+  if (most >= MIN_MESSAGE_BYTES) return most;
   throw new UsageError(
     `--max-datagram ${maxDatagram} is too small for a configuration of ${BOARD_CAPACITY.nodes} members: give ` +
-      `${LEAST_MESSAGE_BYTES + UDP_FRAME_HEADER_BYTES} or more`,
+      `${MIN_MESSAGE_BYTES + UDP_FRAME_HEADER_BYTES} or more`,
   );
 }

@@ -98,8 +98,8 @@ async function revokeRole(flags: AdminFlags, name = "", role = ""): Promise<void
 
 async function newPassword({ newPasswordFile }: PasswordFlags, name: string): Promise<{ readonly password: string }> {
   if (newPasswordFile !== undefined) return { password: firstLine(newPasswordFile) };
-  const wayOut = "give --new-password-file";
-  const password = await askPassword(`New password of ${name}: `, wayOut);
-  if ((await askPassword("Again: ", wayOut)) === password) return { password };
+  const hint = "give --new-password-file";
+  const password = await askPassword(`New password of ${name}: `, hint);
+  if ((await askPassword("Again: ", hint)) === password) return { password };
   throw new UsageError("these were two different passwords: nothing was changed");
 }

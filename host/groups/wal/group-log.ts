@@ -2,11 +2,11 @@
 
 import { LogState } from "../../storage/wal/log-state.js";
 import { BODY, GROUP_BYTES } from "./format.js";
-import { Places } from "./places.js";
+import { RecordLocations } from "./record-locations.js";
 
 export class GroupLog {
   readonly state = new LogState();
-  readonly places = new Places();
+  readonly places = new RecordLocations();
   #liveBytes: number;
 
   constructor(

@@ -7,7 +7,7 @@ import { entrySizeAt } from "../../core/entry.js";
 import type { EntryRun } from "../../traits/storage.js";
 
 /** Of a longer log, the end is kept, because most of what is still needed is there. */
-const MOST_BYTES = 64 * 1024 * 1024;
+const MAX_BYTES = 64 * 1024 * 1024;
 
 interface Kept {
   /** Index of the first entry. */
@@ -25,7 +25,7 @@ export class RecoveredRuns {
     const copy = bytes.slice();
     this.#runs.push({ first, bytes: copy, view: new DataView(copy.buffer) });
     this.#bytes += copy.length;
-    while (this.#bytes > MOST_BYTES) this.#bytes -= this.#runs.shift()?.bytes.length ?? 0;
+    while (this.#bytes > MAX_BYTES) this.#bytes -= this.#runs.shift()?.bytes.length ?? 0;
   }
 
   /** Copies the entry at `index` into `into`, which has room for it. @returns false if it was not kept */

@@ -10,7 +10,7 @@ import { LogState } from "../../storage/wal/log-state.js";
 import { type EntryRun, READ_FAILED, type Storage, StorageError } from "../../traits/storage.js";
 import { BODY, CARRIER_TERM, countEntries, RecordEncoder, RecordKind } from "./format.js";
 import { GroupLog } from "./group-log.js";
-import type { Place } from "./places.js";
+import type { Place } from "./record-locations.js";
 import type { RecoveredRuns } from "./recovered-runs.js";
 import type { Replay } from "./replay.js";
 

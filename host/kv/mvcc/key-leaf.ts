@@ -8,7 +8,7 @@ import type { Address } from "./record-log.js";
 const ADDRESSES = WIDTH + 1;
 const LEAF_WORDS = 2 * ADDRESSES;
 /** The maximum number of leaves that share an array: a few large ones cost the garbage collector less than many small ones. */
-const LEAVES_AN_ARRAY = 128;
+const LEAVES_PER_ARRAY = 128;
 
 export class Leaf {
   readonly isLeaf = true;
@@ -95,7 +95,7 @@ export class Leaves {
     const unused = this.#unused.pop();
     if (unused !== undefined) return unused;
     // A small index has small arrays.
-    const count = Math.min(LEAVES_AN_ARRAY, Math.max(1, this.#made));
+    const count = Math.min(LEAVES_PER_ARRAY, Math.max(1, this.#made));
     const length = count * LEAF_WORDS;
     const make = (buffer: ArrayBuffer, offset: number) => new Uint32Array(buffer, offset, length);
     const words = this.allocator.take("index", length * Uint32Array.BYTES_PER_ELEMENT, make);

@@ -4,7 +4,7 @@ import type { KeyHistory } from "./key-history.js";
 import type { Address } from "./record-log.js";
 
 /** A step ends once its records have this many bytes, because the caller may compare them all. */
-const BYTES_A_STEP = 2 << 20;
+const BYTES_PER_STEP = 2 << 20;
 
 /** The keys from `from` up to `end`, `end` excluded; without `end`, all that follow. */
 export interface Span {
@@ -28,7 +28,7 @@ export function scanStep(history: KeyHistory, { end, from }: Span, change: numbe
   let next: Uint8Array | undefined;
   history.scan(from, change, (address, newest) => {
     if (end !== undefined && log.compareKey(end, newest) <= 0) return false;
-    if (left-- === 0 || bytes >= BYTES_A_STEP) {
+    if (left-- === 0 || bytes >= BYTES_PER_STEP) {
       next = log.key(newest);
       return false;
     }

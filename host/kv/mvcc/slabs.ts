@@ -8,13 +8,13 @@
 
 import { constants, type NodeGCPerformanceDetail, type PerformanceEntry, PerformanceObserver } from "node:perf_hooks";
 import { MessageChannel } from "node:worker_threads";
-import { TURNS } from "../../base/time-slicer.js";
+import { TIME_SLICER } from "../../base/time-slicer.js";
 import { type Allocator, OWN_BUFFERS, type Use } from "./allocator.js";
 
 /** glibc maps a buffer of this size by itself. Smaller ones would be in its heap, which it may shrink by a GiB in one call. */
 export const SLAB_BYTES = 32 << 20;
 /** A small store has only shorter blocks, and needs no slab. */
-export const LEAST_BLOCK_BYTES = 64 << 10;
+export const MIN_BLOCK_BYTES = 64 << 10;
 /** The time between the releases of two slabs, in ms. */
 const RELEASE_MS = 50;
 const ALIGNMENT = 8;
@@ -85,7 +85,7 @@ export class Slabs implements Allocator {
   }
 
   take<Owner extends object>(use: Use, length: number, make: (buffer: ArrayBuffer, offset: number) => Owner): Owner {
-    if (length < LEAST_BLOCK_BYTES || length > SLAB_BYTES) return OWN_BUFFERS.take(use, length, make);
+    if (length < MIN_BLOCK_BYTES || length > SLAB_BYTES) return OWN_BUFFERS.take(use, length, make);
     const aligned = Math.ceil(length / ALIGNMENT) * ALIGNMENT;
     for (let at = 0; ; at++) {
       const slab = this.#slabs[at] ?? this.#add(use);
@@ -103,7 +103,7 @@ export class Slabs implements Allocator {
   async #reclaim(): Promise<void> {
     for (const slab of [...this.#slabs]) {
       slab.reclaim();
-      if (!TURNS.hasTime()) await TURNS.next();
+      if (!TIME_SLICER.hasTime()) await TIME_SLICER.next();
     }
     this.#releaseLater();
   }

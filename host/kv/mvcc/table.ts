@@ -9,7 +9,7 @@ import type { Address } from "./record-log.js";
 import { type ScanStep, type Span, scanStep } from "./scan-step.js";
 
 /** How many entries are visited in one step: a fraction of a millisecond. */
-const ENTRIES_A_STEP = 128;
+const ENTRIES_PER_STEP = 128;
 /** How many extra cleaning steps follow a change. With fewer, dead records pile up. With more, a log entry with many leases takes several ms. */
 const CLEANING_STEPS = 4;
 const NO_BYTES = new Uint8Array(0);
@@ -78,7 +78,7 @@ export class Table {
     const { history } = this;
     for (let from: Uint8Array | undefined = span.from; from !== undefined; ) {
       const change = hold?.revision ?? history.revision;
-      const { found, next }: ScanStep = scanStep(history, { from, end: span.end }, change, ENTRIES_A_STEP);
+      const { found, next }: ScanStep = scanStep(history, { from, end: span.end }, change, ENTRIES_PER_STEP);
       if (found.length > 0 || next !== undefined) yield found;
       from = next;
     }

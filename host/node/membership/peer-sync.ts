@@ -8,7 +8,7 @@ import { type ConfigurationInfo, decodeConfiguration, type MemberInfo } from "..
 import type { CoreNode } from "../../core/node.js";
 import type { NodeId, Transport } from "../../traits/transport.js";
 
-export class Dialing {
+export class PeerSync {
   readonly #core: CoreNode;
   readonly #transport: Transport;
   readonly #onConfiguration: ((configuration: ConfigurationInfo) => void) | undefined;

@@ -3,7 +3,7 @@
  * that a large state is never in memory as a whole and other work can continue.
  */
 
-import type { Turns } from "../../base/time-slicer.js";
+import type { TimeSlicer } from "../../base/time-slicer.js";
 import { MemberRole } from "../../core/abi.js";
 import { rolesIn } from "../../core/configuration.js";
 import { type KeptSnapshot, splitImage } from "../../storage/snapshot/image.js";
@@ -12,7 +12,7 @@ import type { MakesRoom, RestoresInPieces, SnapshotSink, StateMachine } from "..
 import { StorageError } from "../../traits/storage.js";
 import type { NodeId } from "../../traits/transport.js";
 import { SnapshotError, StoppedError } from "../errors.js";
-import type { PromiseWatch } from "../promise-monitor.js";
+import type { PromiseMonitor } from "../promise-monitor.js";
 
 /** Bytes read at a time, and of these, how many the machine gets at a time: a short step. In a new process, its code is not compiled
  * yet, so it begins with fewer, and each step has a few more. */
@@ -30,10 +30,10 @@ export class StatePreparation {
   constructor(
     private readonly store: SnapshotStore,
     private readonly machine: StateMachine<unknown>,
-    private readonly turns: Turns,
+    private readonly turns: TimeSlicer,
     /** This node. */
     private readonly id: NodeId,
-    private readonly promises: PromiseWatch,
+    private readonly promises: PromiseMonitor,
     /** False once the node has stopped. */
     private readonly isWanted = () => true,
   ) {}

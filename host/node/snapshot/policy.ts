@@ -23,7 +23,7 @@ const SHORT_LOG_BYTES = 8 << 20;
 /** While a follower is catching up, the log may grow to this many times the size of the last snapshot, or of the limit in bytes if
  * that is larger. This suffices if writes use up to four fifths of the bandwidth: the rest carries the snapshot and the new
  * entries. Entries before a snapshot are kept for slow followers, and may take as much. */
-const MOST_KEPT = 4;
+const MAX_KEPT = 4;
 
 export class SnapshotSchedule {
   readonly #entries: number;
@@ -94,6 +94,6 @@ export class SnapshotSchedule {
 
   /** Bytes that the log may take for followers that lag behind. */
   #room(size: number): number {
-    return MOST_KEPT * Math.max(this.#bytes === 0 ? DEFAULT_SNAPSHOT_BYTES : this.#bytes, size);
+    return MAX_KEPT * Math.max(this.#bytes === 0 ? DEFAULT_SNAPSHOT_BYTES : this.#bytes, size);
   }
 }

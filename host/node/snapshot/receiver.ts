@@ -10,7 +10,7 @@ import type { NodeContext } from "../context.js";
 import type { PreparedSnapshot } from "./loader.js";
 
 /** Bytes that may wait to be written. A chunk beyond that is refused, and arrives again after a heartbeat interval. */
-const MOST_WAITING = 16 << 20;
+const MAX_WAITING = 16 << 20;
 const TAKEN = 0;
 const REFUSED = 1;
 
@@ -33,7 +33,7 @@ interface Transfer {
   isWhole: boolean;
 }
 
-export class Incoming {
+export class SnapshotReceiver {
   readonly #context: NodeContext;
   readonly #store: SnapshotStore;
   readonly #keeper: SnapshotKeeper;
@@ -57,7 +57,7 @@ export class Incoming {
       this.#isLost = true;
       return REFUSED;
     }
-    if (transfer.writer.waiting > MOST_WAITING) return REFUSED;
+    if (transfer.writer.waiting > MAX_WAITING) return REFUSED;
     transfer.offset += bytes.length;
     transfer.isWhole = last;
     const written = transfer.writer.write(bytes);

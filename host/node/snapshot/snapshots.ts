@@ -6,7 +6,7 @@
 
 import { expectBytes, isBytes, kindOf } from "../../base/checks.js";
 import { reasonOf } from "../../base/fs-errors.js";
-import type { Turns } from "../../base/time-slicer.js";
+import type { TimeSlicer } from "../../base/time-slicer.js";
 import { MemberRole, SnapshotAnswer, StatusCode } from "../../core/abi.js";
 import { statusName } from "../../core/node.js";
 import type { KeptSnapshot } from "../../storage/snapshot/image.js";
@@ -17,10 +17,10 @@ import type { Applier } from "../applier.js";
 import type { NodeContext } from "../context.js";
 import { type RaftError, SnapshotError } from "../errors.js";
 import type { SnapshotThresholds } from "../options.js";
-import type { PromiseWatch } from "../promise-monitor.js";
+import type { PromiseMonitor } from "../promise-monitor.js";
 import { isRestorable, needsRoom, type PreparedSnapshot, StatePreparation } from "./loader.js";
 import { SnapshotSchedule } from "./policy.js";
-import { Incoming } from "./receiver.js";
+import { SnapshotReceiver } from "./receiver.js";
 
 /** Bytes of a snapshot that are written at a time. */
 const PIECE_BYTES = 1 << 20;
@@ -40,9 +40,9 @@ export interface SnapshotsOptions {
   readonly applier: Pick<Applier<unknown>, "isAt" | "replaced" | "resume" | "suspend">;
   /** A snapshot took the place of the commands up to this entry: they are not applied here. */
   readonly onCovered: (last: EntryPosition) => void;
-  readonly promises: PromiseWatch;
+  readonly promises: PromiseMonitor;
   /** For reading and writing them. */
-  readonly turns: Turns;
+  readonly turns: TimeSlicer;
 }
 
 interface Demand {
@@ -53,7 +53,7 @@ interface Demand {
 export class Snapshots {
   readonly #context: NodeContext;
   readonly #options: SnapshotsOptions;
-  readonly #incoming: Incoming | undefined;
+  readonly #incoming: SnapshotReceiver | undefined;
   readonly #schedule: SnapshotSchedule;
   /** The snapshot that the core knows. */
   #newest: KeptSnapshot | undefined;
@@ -82,7 +82,7 @@ export class Snapshots {
     const { machine, store } = options;
     this.#lacksMethod = store !== undefined && machine.snapshot === undefined;
     if (store === undefined) return;
-    this.#incoming = new Incoming(context, store, {
+    this.#incoming = new SnapshotReceiver(context, store, {
       prepare: (info) => this.#prepareReceived(store, info),
       install: (image) => this.#install(store, image),
       discard: (index) => this.#removeUnneeded(store, index),

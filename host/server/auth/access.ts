@@ -7,7 +7,7 @@ import type { Rules } from "../../kv/auth/auth-store.js";
 import { type Need, problemOf } from "../../kv/auth/authorize.js";
 import { StoreError } from "../../kv/errors.js";
 import type { AccessControl, CallOptions, Permit } from "../../kv/types.js";
-import type { Identities } from "./authenticator.js";
+import type { Authenticator } from "./authenticator.js";
 import type { UnknownRules } from "./unknown-rules.js";
 
 export interface AccessOptions {
@@ -15,7 +15,7 @@ export interface AccessOptions {
   readonly rules: () => Rules;
   /** Resolves when they are as new as any that somebody was told of before. */
   readonly refresh: (options: CallOptions) => Promise<unknown>;
-  readonly identities: Identities;
+  readonly identities: Authenticator;
   /** Decides while this node may not know the rules. */
   readonly unknownRules?: Pick<UnknownRules, "allow" | "isDoubtful"> | undefined;
 }

@@ -4,23 +4,23 @@ import type { Rules } from "../../kv/auth/auth-store.js";
 import type { Identity } from "../../kv/auth/authorize.js";
 import { StoreError } from "../../kv/errors.js";
 import type { Caller } from "../net/caller.js";
-import { Attempts } from "./login-throttle.js";
+import { LoginThrottle } from "./login-throttle.js";
 import { Passwords } from "./passwords.js";
-import { Bearers } from "./token-cache.js";
+import { TokenCache } from "./token-cache.js";
 
 interface Login {
   readonly name: string;
   readonly password: string;
 }
 
-export class Identities {
-  readonly #attempts: Attempts;
-  readonly #bearers = new Bearers();
+export class Authenticator {
+  readonly #attempts: LoginThrottle;
+  readonly #bearers = new TokenCache();
   readonly #passwords: Passwords;
   /** Passwords that are being checked: many requests may bring the same one at a time. */
   readonly #checks = new Map<string, Promise<Identity>>();
 
-  constructor(passwords = new Passwords(), attempts = new Attempts()) {
+  constructor(passwords = new Passwords(), attempts = new LoginThrottle()) {
     this.#attempts = attempts;
     this.#passwords = passwords;
   }

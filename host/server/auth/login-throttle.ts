@@ -18,7 +18,7 @@ const LONGEST_DELAY_MS = 60_000;
 /** ms after which one wrong password is forgotten. */
 const FORGET_MS = 30_000;
 /** Wrong passwords that are recognized when they come again. */
-const MOST_RECOGNIZED = 10_000;
+const MAX_RECOGNIZED = 10_000;
 
 /** Wrong passwords from an address. */
 interface Tries {
@@ -38,9 +38,9 @@ export interface Attempt {
   fail(): void;
 }
 
-export class Attempts {
+export class LoginThrottle {
   readonly #tries = new RecentAddresses<Tries>();
-  readonly #wrong = new Digests(MOST_RECOGNIZED);
+  readonly #wrong = new Digests(MAX_RECOGNIZED);
 
   /** @param now ms of a clock that never goes back */
   constructor(private readonly now = () => performance.now()) {}

@@ -23,15 +23,15 @@ const SALT_BYTES = 16;
 const KEY_BYTES = 32;
 const HASH = /^\$scrypt\$ln=(\d{1,2}),r=(\d{1,2}),p=(\d{1,2})\$([\w+/=]+)\$([\w+/=]+)$/;
 /** Passwords that may wait for their turn: some seconds of work. */
-const MOST_WAITING = 32;
+const MAX_WAITING = 32;
 /** Those of them from one address. */
-const MOST_OF_ONE = 16;
+const MAX_OF_ONE = 16;
 /** Passwords that are known to be right, so that clients which send them with each request are checked once. */
-const MOST_KNOWN = 1000;
+const MAX_KNOWN = 1000;
 
 export class Passwords {
   /** Passwords together with the hash that they fit. */
-  readonly #known = new Digests(MOST_KNOWN);
+  readonly #known = new Digests(MAX_KNOWN);
   #turn: Promise<unknown> = Promise.resolve();
   /** Where those come from that wait, or are being hashed. */
   readonly #waiting: (string | undefined)[] = [];
@@ -81,7 +81,7 @@ export class Passwords {
   /** @throws {StoreError} when too many wait already */
   async #inTurn<Result>(action: () => Promise<Result>, place?: string): Promise<Result> {
     const own = place === undefined ? [] : this.#waiting.filter((one) => one === place);
-    if (this.#waiting.length >= MOST_WAITING || own.length >= MOST_OF_ONE) {
+    if (this.#waiting.length >= MAX_WAITING || own.length >= MAX_OF_ONE) {
       throw new StoreError("ErrTooManyRequests", "too many passwords are being checked: try again in a moment");
     }
     this.#waiting.push(place);

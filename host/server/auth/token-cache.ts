@@ -8,7 +8,7 @@ import { bearerOf } from "./tokens.js";
 const REMEMBER_MS = 1000;
 const MAX_TOKENS = 10_000;
 
-export class Bearers {
+export class TokenCache {
   readonly #known = new Map<string, Identity>();
   #secret: Uint8Array | undefined;
   #until = 0;

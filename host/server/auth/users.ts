@@ -7,7 +7,7 @@ import type { StoreRequest } from "../../kv/request.js";
 import type { AccessControl, CallOptions, Header, UserOrder, UserService } from "../../kv/types.js";
 import type { Passwords } from "../auth/passwords.js";
 import { tokenOf } from "../auth/tokens.js";
-import type { Identities } from "./authenticator.js";
+import type { Authenticator } from "./authenticator.js";
 import { ROOT_ROLE } from "./required-permissions.js";
 
 const SECRET_BYTES = 32;
@@ -17,7 +17,7 @@ const MAX_PASSWORD_LENGTH = 1024;
 
 export interface UsersOptions {
   readonly access: AccessControl;
-  readonly identities: Identities;
+  readonly identities: Authenticator;
   readonly passwords: Passwords;
   readonly present: () => Rules;
   /** Resolves when the rules here are as new as any that somebody was told of before. */

@@ -128,4 +128,4 @@ export type SnapshotTakenBody = v.InferOutput<typeof snapshotTakenSchema>;
 
 /** The body of a refusal; see refusal.ts. */
 export const refusalSchema = v.object({ error: v.string(), message: v.string(), definite: v.boolean() });
-export type RefusalBody = v.InferOutput<typeof refusalSchema>;
+export type ErrorBody = v.InferOutput<typeof refusalSchema>;

@@ -2,7 +2,7 @@
 
 import { MemberRole } from "../../core/abi.js";
 import type { MemberInfo } from "../../core/configuration.js";
-import { badRequest, Refusal } from "../net/http/http-error.js";
+import { badRequest, HttpError } from "../net/http/http-error.js";
 import type { MemberBody, MemberChange, MembersBody, NewMember, WantedMember } from "./admin-body.js";
 import { formatMemberAddress, MAX_ADDRESS_BYTES, parseMemberAddress } from "./member-address.js";
 import type { AdministeredNode } from "./served-node.js";
@@ -45,7 +45,7 @@ export function withMember(members: readonly Row[], wanted: NewMember): Edited {
     return undefined;
   }
   const message = `node ${id} is a member already, and not as it is described here: change it with PATCH`;
-  throw new Refusal(409, "bad change", message, true);
+  throw new HttpError(409, "bad change", message, true);
 }
 
 /** There is no member with this id; it cannot be removed. */
@@ -114,7 +114,7 @@ function addressOf({
 
 function expectMember(members: readonly Row[], id: number): Row {
   const there = members.find((member) => member.id === id);
-  if (there === undefined) throw new Refusal(404, "unknown node", `node ${id} is not a member`, true);
+  if (there === undefined) throw new HttpError(404, "unknown node", `node ${id} is not a member`, true);
   return there;
 }
 

@@ -16,22 +16,22 @@ import {
   UnknownNodeError,
 } from "../../node/errors.js";
 import { planChange } from "../../node/membership/change-plan.js";
-import { Refusal, type RefusalName } from "../net/http/http-error.js";
+import { HttpError, type HttpErrorName } from "../net/http/http-error.js";
 import { type ChangedBody, MEMBERS_PATH, type MembersBody, type TransferredBody } from "./admin-body.js";
 import { type Edited, membersBody } from "./admin-members.js";
 import type { Boards } from "./boards.js";
 import type { ForwardedRequest } from "./forwarder.js";
-import type { Gateway, Origin, Outcome } from "./leader-router.js";
+import type { LeaderRouter, Origin, Outcome } from "./leader-router.js";
 import type { AdministeredNode } from "./served-node.js";
 
 const WAY_OUT = `GET ${MEMBERS_PATH} tells`;
 
 export interface AdministrationOptions {
   readonly node: AdministeredNode;
-  readonly gateway: Gateway;
+  readonly gateway: LeaderRouter;
   /** Boards among the members. */
   readonly boards: Boards | undefined;
-  /** Rejects with a {@link Refusal} if one of these nodes does not understand what the log has already. */
+  /** Rejects with a {@link HttpError} if one of these nodes does not understand what the log has already. */
   readonly expectCapable?: ((newcomers: Rows) => Promise<void>) | undefined;
 }
 
@@ -46,7 +46,7 @@ export interface Asked {
 /** The members after the change. */
 export type Edit = (members: Rows) => Edited;
 
-/** Each method throws a {@link Refusal} if the change was not made, or its outcome is unknown. */
+/** Each method throws a {@link HttpError} if the change was not made, or its outcome is unknown. */
 export class Administration {
   constructor(private readonly options: AdministrationOptions) {}
 
@@ -108,13 +108,13 @@ export class Administration {
     return gateway.run({
       act,
       ask: boards === undefined ? undefined : (remaining) => ask(remaining, boards),
-      ...{ isDoneHere: () => false, effect, wayOut: WAY_OUT, ...asked },
+      ...{ isDoneHere: () => false, effect, hint: WAY_OUT, ...asked },
     });
   }
 }
 
 /** How each refusal of the node is answered. If one is missing here, the gateway tries again; see gateway.ts. */
-const REFUSALS: readonly (readonly [new (...args: never[]) => RaftError, number, RefusalName])[] = [
+const REFUSALS: readonly (readonly [new (...args: never[]) => RaftError, number, HttpErrorName])[] = [
   [ChangePendingError, 409, "change pending"],
   [NotCaughtUpError, 409, "not caught up"],
   [TransferFailedError, 409, "transfer failed"],
@@ -132,7 +132,7 @@ export async function refusing<T>(act: () => Promise<T>): Promise<T> {
     return await act();
   } catch (error) {
     for (const [kind, status, name] of REFUSALS) {
-      if (error instanceof kind) throw new Refusal(status, name, error.message, error.definite);
+      if (error instanceof kind) throw new HttpError(status, name, error.message, error.definite);
     }
     throw error;
   }

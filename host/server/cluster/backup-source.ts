@@ -4,7 +4,7 @@ import { reasonOf } from "../../base/fs-errors.js";
 import { encodeConfiguration } from "../../core/configuration.js";
 import type { KvMachine } from "../../kv/machine.js";
 import type { EntryPosition } from "../../traits/machine.js";
-import { Refusal } from "../net/http/http-error.js";
+import { HttpError } from "../net/http/http-error.js";
 import { ReadOn } from "../net/http/read-on.js";
 import { type AdministeredNode, isWitness } from "./served-node.js";
 
@@ -24,12 +24,12 @@ export class BackupSource {
   /**
    * Waits until the node has applied everything that was acknowledged before the request.
    * @param deadline by `performance.now()`
-   * @throws {Refusal} if there is no leader, or the node has no state
+   * @throws {HttpError} if there is no leader, or the node has no state
    */
   async ready(deadline: number): Promise<void> {
     const { node } = this.options;
     if (isWitness(node))
-      throw new Refusal(503, "no state", "this node is a witness, which has no state: ask another", true);
+      throw new HttpError(503, "no state", "this node is a witness, which has no state: ask another", true);
     let timer: NodeJS.Timeout | undefined;
     const late = new Promise<never>((_, reject) => {
       const reason = "no leader says what is committed: try again, or ask another node";
@@ -38,7 +38,7 @@ export class BackupSource {
     try {
       await Promise.race([node.read("index"), late]);
     } catch (error) {
-      if (error instanceof Refusal) throw error;
+      if (error instanceof HttpError) throw error;
       const reason = reasonOf(error);
       throw noLeader(`${reason}: try again, or ask another node`);
     } finally {
@@ -60,6 +60,6 @@ function* following(head: Uint8Array, pieces: Iterable<Uint8Array>): Generator<U
   yield* pieces;
 }
 
-function noLeader(message: string): Refusal {
-  return new Refusal(503, "no leader", message, true);
+function noLeader(message: string): HttpError {
+  return new HttpError(503, "no leader", message, true);
 }

@@ -27,7 +27,7 @@ import { plainRefusal } from "../../node/refusal.js";
 import { formatCluster } from "../../transport/tcp/hello.js";
 import { type AskAnswer, AskKind, AskStatus } from "../../transport/udp/udp-ask.js";
 import type { AskOptions, UdpAsker } from "../../transport/udp/udp-asker.js";
-import { outcomeUnknown, Refusal } from "../net/http/http-error.js";
+import { HttpError, outcomeUnknown } from "../net/http/http-error.js";
 import { MEMBERS_PATH } from "./admin-body.js";
 
 /**
@@ -106,7 +106,7 @@ export class Boards {
   /** Lets the leading board propose a command; resolves with its outcome there. @throws {RaftError | Refusal} if it did not */
   async propose(command: Uint8Array, asked: KvCommand, timeout: number): Promise<KvStoreResult> {
     const { index, result } = await this.#ask({ kind: AskKind.PROPOSE, payload: command, timeout });
-    if (result === Applied.OVER_LIMIT && index === NOT_PROPOSED) throw new Refusal(507, "full", HOLDS_LESS, true);
+    if (result === Applied.OVER_LIMIT && index === NOT_PROPOSED) throw new HttpError(507, "full", HOLDS_LESS, true);
     if (result === Applied.OVER_LIMIT) return { kind: "full", index };
     const reason = `the board answers ${result} to the command`;
     if (CHANGED_NOTHING.has(result)) return { kind: "rejected", index, reason };
@@ -126,7 +126,7 @@ export class Boards {
   /**
    * Lets the leading board change the members from the configuration at `base`. Resolves when this node knows that
    * the change, or a later one, is committed.
-   * @throws {RaftError}, and {Refusal} if this node cannot know the outcome
+   * @throws {RaftError}, and {HttpError} if this node cannot know the outcome
    */
   async reconfigure({ flags, members }: ChangePlan, base: number, timeout: number): Promise<void> {
     const begun = performance.now();

@@ -3,7 +3,7 @@
 import type { LeaderChange } from "./cluster-body.js";
 
 /** How many changes are kept. */
-const MOST_CHANGES = 50;
+const MAX_CHANGES = 50;
 
 export class LeaderHistory {
   readonly #changes: LeaderChange[] = [];
@@ -18,6 +18,6 @@ export class LeaderHistory {
     const [latest] = this.#changes;
     if (latest !== undefined && latest.leader === leader && latest.term === term) return;
     this.#changes.unshift({ at: Date.now(), leader, term });
-    this.#changes.length = Math.min(this.#changes.length, MOST_CHANGES);
+    this.#changes.length = Math.min(this.#changes.length, MAX_CHANGES);
   }
 }

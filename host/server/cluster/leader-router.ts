@@ -4,7 +4,7 @@
  * have no effect. So can requests that take effect once however often they are sent.
  */
 
-import { TimeLimits } from "../../node/deadline-queue.js";
+import { DeadlineQueue } from "../../node/deadline-queue.js";
 import {
   BusyError,
   NotLeaderError,
@@ -18,7 +18,7 @@ import {
 import { EVENT_LOOP, type RaftNode } from "../../node/raft-node.js";
 import type { SocketAddress } from "../../transport/address.js";
 import type { Caller } from "../net/caller.js";
-import { outcomeUnknown, Refusal, type RefusalName, tooLarge, unavailable } from "../net/http/http-error.js";
+import { HttpError, type HttpErrorName, outcomeUnknown, tooLarge, unavailable } from "../net/http/http-error.js";
 import { SilentBoardError } from "./boards.js";
 import { DEFINITE_HEADER, type ForwardedRequest, type ForwardedResponse, type Forwarder } from "./forwarder.js";
 import type { LeaderSignal } from "./leader-signal.js";
@@ -70,7 +70,7 @@ export interface Work<Result> {
   /** The effect of carrying it out twice: none, the same as once, or the same again. */
   readonly effect: "none" | "once" | "again";
   /** What to do if the outcome is unknown. */
-  readonly wayOut: string;
+  readonly hint: string;
   /** The original request, to be forwarded. */
   readonly request: ForwardedRequest;
   readonly origin: Origin;
@@ -88,13 +88,13 @@ export type Outcome<Result> =
 /** Why an attempt had no known outcome. */
 interface Retry {
   readonly kind: "retry";
-  readonly error: RefusalName;
+  readonly error: HttpErrorName;
   readonly reason: string;
   /** Whether it may have taken effect, or still may. */
   readonly uncertain: boolean;
 }
 
-export interface GatewayOptions {
+export interface LeaderRouterOptions {
   readonly node: LedNode;
   readonly forwarder: Forwarder;
   readonly leaders: LeaderSignal;
@@ -106,15 +106,15 @@ export interface GatewayOptions {
   readonly random: () => number;
 }
 
-export class Gateway {
-  readonly #options: GatewayOptions;
-  readonly #limits = new TimeLimits(EVENT_LOOP, () => performance.now());
+export class LeaderRouter {
+  readonly #options: LeaderRouterOptions;
+  readonly #limits = new DeadlineQueue(EVENT_LOOP, () => performance.now());
 
-  constructor(options: GatewayOptions) {
+  constructor(options: LeaderRouterOptions) {
     this.#options = options;
   }
 
-  /** @throws {Refusal} if it was not done, or the outcome is unknown */
+  /** @throws {HttpError} if it was not done, or the outcome is unknown */
   async run<Result>(work: Work<Result>): Promise<Outcome<Result>> {
     const { isRemoved, leaders, random } = this.#options;
     const { origin } = work;
@@ -127,7 +127,7 @@ export class Gateway {
       uncertain ||= outcome.uncertain;
       if (outcome.kind === "applied") return { ...outcome, uncertain };
       const { error, reason } = outcome;
-      const refusal = () => (uncertain ? outcomeUnknown(reason, work.wayOut) : unavailable(error, reason));
+      const refusal = () => (uncertain ? outcomeUnknown(reason, work.hint) : unavailable(error, reason));
       if (uncertain && work.effect === "again") throw refusal();
       if (error === "shutting down" || (origin.forwardedBy !== undefined && error !== "busy")) throw refusal();
       await leaders.wait(backoff * (0.5 + random() / 2));
@@ -223,7 +223,7 @@ export class Gateway {
  * outcome of the first attempt.
  */
 async function afterUncertain<Result>(
-  { request, wayOut }: Work<Result>,
+  { request, hint }: Work<Result>,
   attempt: Promise<Outcome<Result> | Retry>,
 ): Promise<Outcome<Result> | Retry> {
   let refused: { readonly status: number; readonly reason: string };
@@ -235,14 +235,14 @@ async function afterUncertain<Result>(
     if (status === KEY_REUSED && request.idempotencyKey !== undefined) return outcome;
     refused = { status, reason: `the leader answers ${status} to another attempt` };
   } catch (error) {
-    if (!(error instanceof Refusal)) throw error;
+    if (!(error instanceof HttpError)) throw error;
     refused = { status: error.status, reason: error.message };
   }
   if (refused.status === CONFLICT) return retry("change pending", refused.reason);
-  throw outcomeUnknown(`an earlier attempt was not answered, and now ${refused.reason}`, wayOut);
+  throw outcomeUnknown(`an earlier attempt was not answered, and now ${refused.reason}`, hint);
 }
 
-function retry(error: RefusalName, reason: string, uncertain = false): Retry {
+function retry(error: HttpErrorName, reason: string, uncertain = false): Retry {
   return { kind: "retry", error, reason, uncertain };
 }
 
@@ -257,7 +257,7 @@ function retryAfter(error: unknown, effect: Work<unknown>["effect"]): Retry | un
   return retry("no leader", error.message, true);
 }
 
-function refusalName(error: RaftError): RefusalName {
+function refusalName(error: RaftError): HttpErrorName {
   if (error instanceof BusyError) return "busy";
   if (error instanceof SilentBoardError) return "unreachable leader";
   if (error instanceof NotReadyError) return "not ready";

@@ -11,7 +11,7 @@ import { decodeText } from "../../base/text.js";
 import { readIfThere } from "../../base/text-file.js";
 import { UsageError } from "../../cli/process/output.js";
 import { replaceFile } from "../../storage/replace-file.js";
-import { DAMAGE_WAY_OUT } from "../../storage/wal/errors.js";
+import { DAMAGE_HINT } from "../../storage/wal/errors.js";
 
 const FILE = "node.json";
 const LOG = /^wal-\d+\.log$/;
@@ -120,7 +120,7 @@ export function hasLog(folder: string): boolean {
 export function expectLog(folder: string): void {
   const found = readIdentity(folder);
   if (found === undefined || hasLog(folder)) return;
-  throw new UsageError(`${folder} holds node ${found.id}, but its log (wal-*.log) is missing. ${DAMAGE_WAY_OUT}`);
+  throw new UsageError(`${folder} holds node ${found.id}, but its log (wal-*.log) is missing. ${DAMAGE_HINT}`);
 }
 
 /** @throws {UsageError} if the folder belongs to another node. */

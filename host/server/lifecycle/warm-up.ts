@@ -4,20 +4,20 @@
  * store in memory carries out some before.
  */
 
-import { TURNS } from "../../base/time-slicer.js";
+import { TIME_SLICER } from "../../base/time-slicer.js";
 import type { TxnOperation } from "../../kv/types.js";
 import { memoryStore } from "../service/memory-store.js";
 
 const TRANSACTIONS = 50;
 const CHANGES = 10;
 const WATCHES = 50;
-const WATCHES_A_TURN = 10;
+const WATCHES_PER_TURN = 10;
 const KEY_BYTES = 16;
 const VALUE = new Uint8Array(64);
 const LEASE_S = 60;
 
 /** @param make returns a store that is not needed otherwise, and is closed at the end */
-export async function warmUp(make = () => memoryStore({ turns: TURNS }), turns = TURNS): Promise<void> {
+export async function warmUp(make = () => memoryStore({ turns: TIME_SLICER }), turns = TIME_SLICER): Promise<void> {
   // None of this is fast yet: it is divided from the first step on.
   await turns.next();
   const store = make();
@@ -29,7 +29,7 @@ export async function warmUp(make = () => memoryStore({ turns: TURNS }), turns =
   await turns.next();
   const stream = store.watch();
   for (let watch = 0; watch < WATCHES; watch++) {
-    if (watch % WATCHES_A_TURN === 0) await turns.next();
+    if (watch % WATCHES_PER_TURN === 0) await turns.next();
     stream.create({ key: keyOf(0), end: keyOf(1) });
   }
   const read = async () => {

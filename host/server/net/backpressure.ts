@@ -1,7 +1,7 @@
 /** Writing to slow readers. */
 
 import type { Writable } from "node:stream";
-import { TURNS } from "../../base/time-slicer.js";
+import { TIME_SLICER } from "../../base/time-slicer.js";
 
 /** {@link joined} ends a piece once it has this many characters. */
 const PIECE_LENGTH = 16 << 10;
@@ -37,7 +37,7 @@ export async function writePieces(response: Writable, pieces: Iterable<Uint8Arra
   try {
     for (const piece of pieces) {
       // A wait for a fast reader may end in the same turn.
-      if (count++ > 0 && !TURNS.hasTime()) await TURNS.next();
+      if (count++ > 0 && !TIME_SLICER.hasTime()) await TIME_SLICER.next();
       if (response.closed) return;
       if (piece.length > 0 && !response.write(piece)) await drained(response);
     }

@@ -11,7 +11,7 @@ import type { AnyResponse } from "./http/message.js";
 import type { Http2Connection } from "./http2/connection.js";
 
 /** The maximum number of places, whatever the process may open: a connection costs memory, too. */
-const MOST_PLACES = 8192;
+const MAX_PLACES = 8192;
 /** Reserved for files, for the peers of Raft and for requests forwarded to a leader (forwarder.ts). */
 const RESERVED_DESCRIPTORS = 400;
 /** The assumed limit of a process, if the system does not say it. */
@@ -23,7 +23,7 @@ const GRPC_SHARE = 0.75;
 /** Places for clients in a process that may open this many descriptors. */
 export function placesFor(descriptors: number): number {
   const left = Math.max(descriptors - RESERVED_DESCRIPTORS, Math.floor(descriptors / 2));
-  return Math.min(MOST_PLACES, left);
+  return Math.min(MAX_PLACES, left);
 }
 
 /** How many descriptors this process may have open. */
@@ -53,7 +53,7 @@ interface Place {
 /** The part of the places that one address may take, so that it cannot lock out all others. This machine may take all. */
 const ADDRESS_SHARE = 0.5;
 
-export class Places {
+export class ConnectionLimiter {
   /** Changes only when connections come and go. A map that changes with every request would keep finished requests in
    * memory for a long time. */
   readonly #places = new Map<Socket, Place>();

@@ -9,8 +9,8 @@ import type { Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import { bracketProblem, formatAddress, type SocketAddress } from "../../transport/address.js";
 import { Acceptor } from "../../transport/tls/acceptor.js";
-import { Places } from "./connection-limiter.js";
-import { Refusal, type RefusalName } from "./http/http-error.js";
+import { ConnectionLimiter } from "./connection-limiter.js";
+import { HttpError, type HttpErrorName } from "./http/http-error.js";
 import type {
   AnyRequest,
   AnyResponse,
@@ -24,7 +24,7 @@ import { refusalAnswer, sendAnswer } from "./http/response.js";
 import { BrokenRequests } from "./http1/broken-requests.js";
 import { ShortWay } from "./http1/short-way.js";
 import { type CallHandler, Http2Server } from "./http2/server.js";
-import type { RequestRates } from "./rate-limiter.js";
+import type { RateLimiter } from "./rate-limiter.js";
 import { type ClientSecurity, isHealthCheck, isTrusted, refusalOf, refusePlain, refuseTls } from "./security.js";
 import { type Protocol, recognize } from "./sniff.js";
 
@@ -69,20 +69,20 @@ export interface ClientListenerOptions {
   readonly security?: ClientSecurity | undefined;
   /** The listening socket failed. */
   readonly onError: (error: unknown) => void;
-  readonly places?: Places;
+  readonly places?: ConnectionLimiter;
   /** The maximum number of unfinished TLS handshakes; 256 by default. */
   readonly maxHandshakes?: number;
   /** Limits the requests that one address may make, without calls of gRPC and health checks; no limit by default. */
-  readonly rates?: RequestRates | undefined;
+  readonly rates?: RateLimiter | undefined;
   /** A request was refused here: because of the client's rate, or its certificate. */
-  readonly onRefused?: (reason: RefusalName) => void;
+  readonly onRefused?: (reason: HttpErrorName) => void;
   /** The time limit for the header of a request, in ms; 10,000 by default. */
   readonly headersTimeout?: number;
 }
 
 export class ClientListener {
   readonly #options: ClientListenerOptions;
-  readonly #places: Places;
+  readonly #places: ConnectionLimiter;
   readonly #server: Server;
   readonly #shortWay: ShortWay;
   /** What is done with a connection over HTTP/1.1. */
@@ -96,7 +96,7 @@ export class ClientListener {
 
   constructor(options: ClientListenerOptions) {
     this.#options = options;
-    this.#places = options.places ?? new Places();
+    this.#places = options.places ?? new ConnectionLimiter();
     const { headersTimeout = HEADERS_TIMEOUT_MS } = options;
     this.#server = createServer({
       keepAliveTimeout: KEEP_ALIVE_MS,
@@ -108,7 +108,7 @@ export class ClientListener {
       keepAlive: true,
       keepAliveInitialDelay: SILENT_LINE_MS,
     });
-    const onRefused = (reason: RefusalName) => options.onRefused?.(reason);
+    const onRefused = (reason: HttpErrorName) => options.onRefused?.(reason);
     new BrokenRequests({ onRefused, onError: options.onError }).watch(this.#server);
     const admits = (request: AnyRequest, response: AnyResponse) => {
       this.#places.asks(request.socket, response);
@@ -273,16 +273,16 @@ export class ClientListener {
 }
 
 /** A balancer asks from the address from which it passes on everybody's requests: it would take a busy node for a dead one. */
-function tooMany(rates: RequestRates | undefined, request: AnyRequest): Refusal | undefined {
+function tooMany(rates: RateLimiter | undefined, request: AnyRequest): HttpError | undefined {
   if (rates === undefined || rates.admits(request.socket, request.headers) || isHealthCheck(request)) return undefined;
   const message = `more than ${rates.rate} requests a second come from your address: try again in a moment`;
-  return new Refusal(429, "busy", message, true, { "retry-after": "1" });
+  return new HttpError(429, "busy", message, true, { "retry-after": "1" });
 }
 
 /** Says what to do about an address that cannot be listened on. */
 export function listenError(address: string, cause: Error): ServiceError {
   const code = "code" in cause ? cause.code : undefined;
-  const wayOut =
+  const hint =
     code === "EADDRINUSE"
       ? "the port is taken: stop what uses it, or choose another"
       : code === "EADDRNOTAVAIL"
@@ -290,5 +290,5 @@ export function listenError(address: string, cause: Error): ServiceError {
         : code === "EACCES"
           ? "this user may not: choose a port above 1023"
           : cause.message;
-  return new ServiceError(`cannot serve HTTP on ${address}: ${wayOut}`, { cause });
+  return new ServiceError(`cannot serve HTTP on ${address}: ${hint}`, { cause });
 }

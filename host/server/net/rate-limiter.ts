@@ -21,7 +21,7 @@ interface Allowance {
   readonly at: number;
 }
 
-export class RequestRates {
+export class RateLimiter {
   readonly #allowances = new RecentAddresses<Allowance>();
 
   /** @param rate requests a second; 0: no limit. @param now ms of a clock that never goes back */

@@ -3,8 +3,8 @@
 import type { Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import type { CredentialSource } from "../../transport/tls/credentials.js";
-import { distrustOf, isTrustedPeer } from "../../transport/tls/trust.js";
-import { Refusal } from "./http/http-error.js";
+import { isTrustedPeer, verifyPeer } from "../../transport/tls/trust.js";
+import { HttpError } from "./http/http-error.js";
 import type { AnyRequest } from "./http/message.js";
 
 export interface ClientSecurity {
@@ -33,12 +33,12 @@ export function isTrusted(security: ClientSecurity | undefined, socket: Socket):
 }
 
 /** Why a request is refused; undefined if it is not. */
-export function refusalOf(security: ClientSecurity | undefined, request: AnyRequest): Refusal | undefined {
+export function refusalOf(security: ClientSecurity | undefined, request: AnyRequest): HttpError | undefined {
   const { socket } = request;
   if (isTrusted(security, socket) || isHealthCheck(request)) return undefined;
-  const reason = distrustOf(socket as TLSSocket);
+  const reason = verifyPeer(socket as TLSSocket);
   const message = `this port serves clients with a certificate that its authority has signed (${reason}): see metalraft certs`;
-  return new Refusal(401, "no certificate", message, true);
+  return new HttpError(401, "no certificate", message, true);
 }
 
 /** Tells an HTTP client that this port uses TLS. */

@@ -10,7 +10,7 @@ import type { NodeReport, NodeStatus } from "../../node/raft-node.js";
 import type { WalStats } from "../../storage/wal/wal.js";
 import type { TransportStats } from "../../transport/stats.js";
 import type { TcpStats } from "../../transport/tcp/context.js";
-import type { RefusalName } from "../net/http/http-error.js";
+import type { HttpErrorName } from "../net/http/http-error.js";
 import type { TracerStats } from "../tracer.js";
 import { RequestDurations } from "./request-durations.js";
 
@@ -186,7 +186,7 @@ export class Metrics {
     this.#leaderChanges.inc();
   }
 
-  refused(reason: RefusalName): void {
+  refused(reason: HttpErrorName): void {
     this.#refusals.inc({ reason });
   }
 

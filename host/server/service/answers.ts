@@ -1,6 +1,6 @@
 /** Requests of this node's clients that wait for their entry of the log to be applied here. */
 
-import { RecentMap } from "../../base/id-map.js";
+import { IdMap } from "../../base/id-map.js";
 import { StoreError } from "../../kv/errors.js";
 import type { StoreOutcome } from "../../kv/executor.js";
 import type { Asker } from "../../kv/request.js";
@@ -20,7 +20,7 @@ interface Waiting {
 }
 
 export class Answers {
-  readonly #waiting = new RecentMap<Waiting>();
+  readonly #waiting = new IdMap<Waiting>();
   readonly #node: number;
   #last: number;
 

@@ -7,7 +7,7 @@
 import type { KeySpace } from "../../kv/key-space.js";
 import type { StoreRequest } from "../../kv/request.js";
 
-export interface HistoryKeeperOptions {
+export interface CompactorOptions {
   readonly space: () => KeySpace;
   /** How many bytes of memory history may take in any case. */
   readonly bytes: number;
@@ -20,13 +20,13 @@ export interface HistoryKeeperOptions {
 /** In a full store, history goes after so many ticks: until then, lists that come in pages can be read to their end. */
 const TICKS_WHEN_FULL = 5;
 
-export class HistoryKeeper {
-  readonly #options: HistoryKeeperOptions;
+export class Compactor {
+  readonly #options: CompactorOptions;
   /** The store's revision at the latest ticks. */
   readonly #revisions: number[] = [];
   #isProposing = false;
 
-  constructor(options: HistoryKeeperOptions) {
+  constructor(options: CompactorOptions) {
     this.#options = options;
   }
 

@@ -1,12 +1,12 @@
 /** The hash of the keys and their history, for comparing members. */
 
 import { crc32c } from "@node-rs/crc32";
-import type { Turns } from "../../base/time-slicer.js";
+import type { TimeSlicer } from "../../base/time-slicer.js";
 import type { KeySpace } from "../../kv/key-space.js";
 import { keyPieces } from "../../kv/snapshot.js";
 
 /** Of everything that can be read up to `revision`. */
-export async function hashOf(space: KeySpace, revision: number, turns: Turns): Promise<number> {
+export async function hashOf(space: KeySpace, revision: number, turns: TimeSlicer): Promise<number> {
   let hash = 0;
   for (const piece of keyPieces(space, revision)) {
     hash = crc32c(piece, hash);

@@ -1,6 +1,6 @@
 /** The store in memory, without a cluster: for tests, and for programs that need nothing else. */
 
-import { TURNS } from "../../base/time-slicer.js";
+import { TIME_SLICER } from "../../base/time-slicer.js";
 import { KvMachine } from "../../kv/machine.js";
 import { encodeRequest, REQUEST_LEVEL } from "../../kv/request.js";
 import { encodeEnvelope } from "../../session/envelope.js";
@@ -12,7 +12,7 @@ const TERM = 1;
 /** A store that answers at once, and loses its content when it is closed. */
 export function memoryStore(options: Pick<KeyServiceOptions, "quotaBytes" | "turns"> = {}): KeyService {
   const machine = new KvMachine();
-  const { turns = TURNS } = options;
+  const { turns = TIME_SLICER } = options;
   let index = 0;
   const apply = (command: Uint8Array) => {
     index++;

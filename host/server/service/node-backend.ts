@@ -11,11 +11,11 @@ import { encodeEnvelope } from "../../session/envelope.js";
 import { LogClock } from "../../session/log-clock.js";
 import { nodeCaller } from "../auth/tokens.js";
 import type { ForwardedRequest } from "../cluster/forwarder.js";
-import type { Gateway, Origin, Outcome, Work } from "../cluster/leader-router.js";
+import type { LeaderRouter, Origin, Outcome, Work } from "../cluster/leader-router.js";
 import { isLearner, isWitness } from "../cluster/served-node.js";
 import type { Caller } from "../net/caller.js";
 import { REQUESTS_PATH } from "../net/http/forwarded-paths.js";
-import { Refusal, type RefusalName, WRITE_WAY_OUT } from "../net/http/http-error.js";
+import { HttpError, type HttpErrorName, WRITE_HINT } from "../net/http/http-error.js";
 import type { BackendProgress, CallLimits, StoreBackend } from "./backend.js";
 
 export type BackendNode = Pick<
@@ -26,7 +26,7 @@ export type BackendNode = Pick<
 export interface NodeBackendOptions {
   readonly node: BackendNode;
   readonly machine: KvMachine;
-  readonly gateway: Gateway;
+  readonly gateway: LeaderRouter;
   /** Whether this node was removed from the cluster. */
   readonly isRemoved: () => boolean;
   /** Why requests of a level cannot be carried out; undefined if they can. */
@@ -110,7 +110,7 @@ export class NodeBackend implements StoreBackend {
 
 /** A request of this node itself, which has decided that it may be done. */
 class OwnWork implements Work<unknown>, Origin {
-  readonly wayOut = WRITE_WAY_OUT;
+  readonly hint = WRITE_HINT;
   readonly forwardedBy = undefined;
   readonly deadline: number;
 
@@ -153,7 +153,7 @@ function expectDone(outcome: Outcome<unknown>): Outcome<unknown> {
 }
 
 function refuse(error: unknown): never {
-  if (error instanceof Refusal) throw new StoreError(codeOf(error.error), error.message, error.definite);
+  if (error instanceof HttpError) throw new StoreError(codeOf(error.error), error.message, error.definite);
   throw error;
 }
 
@@ -161,7 +161,7 @@ function refuse(error: unknown): never {
 function forwardedError(body: Buffer): StoreError {
   try {
     const { definite, error, message } = JSON.parse(body.toString()) as Record<string, unknown>;
-    return new StoreError(codeOf(error as RefusalName), String(message), definite === true);
+    return new StoreError(codeOf(error as HttpErrorName), String(message), definite === true);
   } catch {
     return new StoreError(
       "ErrInternal",
@@ -171,7 +171,7 @@ function forwardedError(body: Buffer): StoreError {
   }
 }
 
-function codeOf(name: RefusalName): StoreErrorName {
+function codeOf(name: HttpErrorName): StoreErrorName {
   switch (name) {
     case "no leader":
     case "not leader":

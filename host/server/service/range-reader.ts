@@ -1,13 +1,13 @@
 /** Reads ranges of any length, in turns of the event loop if they are long. */
 
-import type { Turns } from "../../base/time-slicer.js";
+import type { TimeSlicer } from "../../base/time-slicer.js";
 import type { PendingTxn } from "../../kv/executor.js";
 import type { KeySpace } from "../../kv/key-space.js";
 import type { RangeRead } from "../../kv/range-read.js";
 import type { TxnOperationResult, TxnResult } from "../../kv/types.js";
 
 export class RangeReader {
-  constructor(private readonly turns: Turns) {}
+  constructor(private readonly turns: TimeSlicer) {}
 
   /** Reads for as long as there is time in this turn. @returns whether there is more to read */
   begin(read: RangeRead): boolean {

@@ -14,7 +14,7 @@ const LOOK_MS = 10;
 /** ms after which it is decided whether a client that has connected should rather go to another node: most nodes have caught up by then. */
 const DECISION_MS = 1000;
 
-export class Gate {
+export class ReadinessBarrier {
   readonly #backend: StoreBackend;
   #isOpen = false;
   #isStopped = false;

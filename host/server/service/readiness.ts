@@ -7,7 +7,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { StoreError } from "../../kv/errors.js";
 import type { StoreService } from "../../kv/types.js";
 import type { StoreBackend } from "./backend.js";
-import { Gate } from "./readiness-barrier.js";
+import { ReadinessBarrier } from "./readiness-barrier.js";
 
 /** ms that a request waits until this node has caught up after its start, and the members of a new cluster have agreed that all understand
  * it. */
@@ -19,20 +19,20 @@ const CUT_OFF_MS = 3000;
 
 export class Readiness {
   readonly #backend: StoreBackend;
-  readonly #gate: Gate;
+  readonly #gate: ReadinessBarrier;
   /** Since when there has been no leader, by `performance.now()`. */
   #leaderlessSince = Number.POSITIVE_INFINITY;
 
   constructor(backend: StoreBackend) {
     this.#backend = backend;
-    this.#gate = new Gate(backend);
+    this.#gate = new ReadinessBarrier(backend);
   }
 
   get isReady(): boolean {
     return this.#gate.isOpen;
   }
 
-  /** Whether a client that has just connected is let in: see {@link Gate.admits}. */
+  /** Whether a client that has just connected is let in: see {@link ReadinessBarrier.admits}. */
   admits(): true | Promise<boolean> {
     return this.#gate.admits();
   }

@@ -18,21 +18,21 @@ const ANSWER_MS = 900;
 const answerSchema = v.object({ member: v.boolean(), index: v.number() });
 type Answer = v.InferOutput<typeof answerSchema>;
 
-export interface RemovalWatchOptions {
+export interface RemovalMonitorOptions {
   readonly node: Pick<RaftNode<unknown>, "configuration" | "roles" | "status">;
   readonly forwarder: Pick<Forwarder, "send">;
   readonly onRemoved: () => void;
 }
 
-export class RemovalWatch {
-  readonly #options: RemovalWatchOptions;
+export class RemovalMonitor {
+  readonly #options: RemovalMonitorOptions;
   readonly #timer = setInterval(() => this.look(), LOOK_MS).unref();
   /** It has followed a leader, or led, as a member. */
   #wasMember = false;
   #isRemoved = false;
   #isAsking = false;
 
-  constructor(options: RemovalWatchOptions) {
+  constructor(options: RemovalMonitorOptions) {
     this.#options = options;
   }
 

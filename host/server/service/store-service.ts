@@ -1,6 +1,6 @@
 /** The service over a key-value machine: see {@link StoreService}. */
 
-import { TURNS, type Turns } from "../../base/time-slicer.js";
+import { TIME_SLICER, type TimeSlicer } from "../../base/time-slicer.js";
 import type { Rules } from "../../kv/auth/auth-store.js";
 import type { Need } from "../../kv/auth/authorize.js";
 import { StoreError } from "../../kv/errors.js";
@@ -25,7 +25,7 @@ import type {
   WatchStream,
 } from "../../kv/types.js";
 import { Access } from "../auth/access.js";
-import { Identities } from "../auth/authenticator.js";
+import { Authenticator } from "../auth/authenticator.js";
 import { Passwords } from "../auth/passwords.js";
 import { LOGIN, needOfKeys, needsOf } from "../auth/required-permissions.js";
 import type { UnknownRules } from "../auth/unknown-rules.js";
@@ -34,9 +34,9 @@ import { THIS_NODE } from "../net/caller.js";
 import { type Answered, Answers } from "./answers.js";
 import type { CallLimits, StoreBackend } from "./backend.js";
 import { checkKey, checkPut, checkTxn, MAX_TTL } from "./checks.js";
-import { HistoryKeeper } from "./compactor.js";
+import { Compactor } from "./compactor.js";
 import { hashOf } from "./hash.js";
-import { LEASE_TICK_MS, LeaseKeeper } from "./lease/lessor.js";
+import { LEASE_TICK_MS, Lessor } from "./lease/lessor.js";
 import { Renewals } from "./lease/renewals.js";
 import { DEFAULT_HISTORY_BYTES, DEFAULT_QUOTA_BYTES } from "./limits.js";
 import { spaceProblemOf } from "./quota.js";
@@ -73,7 +73,7 @@ export interface KeyServiceOptions {
   /** By default, they cost much to hash. */
   readonly passwords?: Passwords | undefined;
   /** For work that takes several turns of the event loop; those of this process by default. */
-  readonly turns?: Turns;
+  readonly turns?: TimeSlicer;
   /** For a node that may not know the users of its cluster. */
   readonly unknownRules?: UnknownRules | undefined;
 }
@@ -84,10 +84,10 @@ export class KeyService implements StoreService {
   readonly #timeout: number;
   readonly #quota: number;
   readonly #random: () => number;
-  readonly #turns: Turns;
+  readonly #turns: TimeSlicer;
   readonly #answers: Answers;
   readonly #watches: Watches;
-  readonly #leases: LeaseKeeper;
+  readonly #leases: Lessor;
   readonly #readiness: Readiness;
   readonly #requests: Requests;
   readonly #reader: RangeReader;
@@ -109,13 +109,13 @@ export class KeyService implements StoreService {
     this.#timeout = timeout;
     this.#quota = options.quotaBytes ?? DEFAULT_QUOTA_BYTES;
     this.#random = random;
-    this.#turns = options.turns ?? TURNS;
+    this.#turns = options.turns ?? TIME_SLICER;
     this.#reader = new RangeReader(this.#turns);
     this.#answers = new Answers(backend.member, Math.floor(random() * 2 ** 52));
     const space = () => machine.space;
     this.#rules = machine.space.rules;
     const { passwords = new Passwords() } = options;
-    const identities = new Identities(passwords);
+    const identities = new Authenticator(passwords);
     const knowing = {
       identities,
       refresh: (options: CallOptions) => backend.read("linearizable", this.#limits(options)),
@@ -142,13 +142,13 @@ export class KeyService implements StoreService {
       leads: () => backend.progress().leader === backend.member && backend.objection(1) === undefined,
       propose: (request: StoreRequest) => this.#submit(request, { caller: THIS_NODE }),
     };
-    this.#leases = new LeaseKeeper({
+    this.#leases = new Lessor({
       ...keeping,
       logTime: () => machine.logTime,
       now: () => performance.now(),
       turns: this.#turns,
     });
-    const history = new HistoryKeeper({
+    const history = new Compactor({
       ...keeping,
       bytes: options.historyBytes ?? DEFAULT_HISTORY_BYTES,
       isFull: () => machine.space.history.log.live >= this.#quota,

@@ -11,7 +11,7 @@ import type { SocketAddress } from "../../transport/address.js";
 import { type Forwarder, question } from "../cluster/forwarder.js";
 import { httpAddressIn, httpAddressOf } from "../cluster/served-node.js";
 import { LEVEL_PATH } from "../net/http/forwarded-paths.js";
-import { Refusal } from "../net/http/http-error.js";
+import { HttpError } from "../net/http/http-error.js";
 import type { BackendNode } from "./node-backend.js";
 
 /** ms between two rounds of questions, until all members understand requests. */
@@ -21,7 +21,7 @@ const ANSWER_MS = 900;
 
 const UNASKED = "the members have not agreed yet that all of them understand this request: try again in a moment";
 
-export interface LevelKeeperOptions {
+export interface VersionMonitorOptions {
   readonly node: BackendNode;
   readonly forwarder: Forwarder;
   /** The level that the log records; 0 for none. */
@@ -32,8 +32,8 @@ export interface LevelKeeperOptions {
   readonly take: (request: Uint8Array) => Promise<unknown>;
 }
 
-export class LevelKeeper {
-  readonly #options: LevelKeeperOptions;
+export class VersionMonitor {
+  readonly #options: VersionMonitorOptions;
   #reason = UNASKED;
   #timer: NodeJS.Timeout | undefined;
   #isAsking = false;
@@ -42,7 +42,7 @@ export class LevelKeeper {
   /** The level after the last round. */
   #known = 0;
 
-  constructor(options: LevelKeeperOptions) {
+  constructor(options: VersionMonitorOptions) {
     this.#options = options;
   }
 
@@ -57,7 +57,7 @@ export class LevelKeeper {
   }
 
   /** An older release would pass over requests that the log has already, and its state would lack them. One that does not answer may not
-   * have started yet. @throws {Refusal} if one of these nodes is of an older release */
+   * have started yet. @throws {HttpError} if one of these nodes is of an older release */
   async expectCapable(newcomers: readonly Pick<MemberInfo, "id" | "address">[]): Promise<void> {
     const needed = this.#options.level();
     if (needed === 0) return;
@@ -67,7 +67,7 @@ export class LevelKeeper {
         const level = http === undefined ? undefined : await this.#ask(http);
         if (level === undefined || level >= needed) return;
         const problem = `node ${id} runs an older release, which does not understand all that this cluster has stored`;
-        throw new Refusal(422, "bad change", `${problem}: start it with the release of the other members`, true);
+        throw new HttpError(422, "bad change", `${problem}: start it with the release of the other members`, true);
       }),
     );
   }

@@ -11,7 +11,7 @@ const GRPC_PORT = "4317";
 /** ms in which a collector has to answer. */
 const TIMEOUT_MS = 10_000;
 /** Characters of its answer that are read. */
-const MOST_ANSWER = 4096;
+const MAX_ANSWER = 4096;
 /** With these it asks for the same again, later. */
 const LATER = [429, 502, 503, 504];
 
@@ -87,9 +87,9 @@ function tracesUrl(address: string): URL {
 async function readAnswer(response: IncomingMessage): Promise<string> {
   let text = "";
   for await (const piece of response.setEncoding("utf8") as AsyncIterable<string>) {
-    if (text.length < MOST_ANSWER) text += piece;
+    if (text.length < MAX_ANSWER) text += piece;
   }
-  return text.slice(0, MOST_ANSWER);
+  return text.slice(0, MAX_ANSWER);
 }
 
 function outcomeOf(status: number, text: string): Delivery {

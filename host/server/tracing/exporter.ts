@@ -9,9 +9,9 @@ import { encodeSpans, type Origin } from "./otlp.js";
 import type { EndedSpan } from "./span.js";
 
 /** Spans that may wait, those being sent included: a few megabytes. */
-const MOST_WAITING = 4096;
+const MAX_WAITING = 4096;
 /** Spans that are sent together: encoding them takes about a millisecond. */
-const MOST_AT_ONCE = 256;
+const MAX_AT_ONCE = 256;
 /** ms that spans wait for others. */
 const GATHER_MS = 1000;
 /** ms until a failed delivery is tried again: doubles from the first to the second. */
@@ -53,7 +53,7 @@ export class Exporter {
   }
 
   take(span: EndedSpan): void {
-    if (this.#isClosed || this.#waiting.length >= MOST_WAITING) {
+    if (this.#isClosed || this.#waiting.length >= MAX_WAITING) {
       this.#dropped++;
       if (!this.#isClosed) this.#troubled("it takes them more slowly than they come");
       return;
@@ -85,7 +85,7 @@ export class Exporter {
 
   #schedule(): void {
     if (this.#sending !== undefined || this.#isClosed) return;
-    const isFull = this.#pause === 0 && this.#waiting.length >= MOST_AT_ONCE;
+    const isFull = this.#pause === 0 && this.#waiting.length >= MAX_AT_ONCE;
     if (isFull) {
       clearTimeout(this.#timer);
       void this.#send();
@@ -104,7 +104,7 @@ export class Exporter {
   }
 
   async #deliver(): Promise<void> {
-    const spans = this.#waiting.slice(0, MOST_AT_ONCE);
+    const spans = this.#waiting.slice(0, MAX_AT_ONCE);
     this.#setClock();
     const delivery = await this.#options.deliver(encodeSpans(spans, this.#options.origin, this.#zero));
     this.#pause = delivery.kind === "taken" ? 0 : Math.min(RETRY_MAX_MS, this.#pause * 2 || RETRY_MIN_MS);
@@ -116,7 +116,7 @@ export class Exporter {
       this.#exported += spans.length - refused;
     }
     if (delivery.kind !== "taken") this.#troubled(delivery.reason);
-    else if (this.#isInTrouble && this.#waiting.length <= MOST_WAITING / 2) {
+    else if (this.#isInTrouble && this.#waiting.length <= MAX_WAITING / 2) {
       this.#isInTrouble = false;
       this.#options.onTrouble(undefined);
     }

@@ -4,7 +4,7 @@ import type { Attributes, EndedSpan } from "./span.js";
 
 const ERROR = 2;
 const NS_DIGITS = 6;
-const NS_A_MS = 10 ** NS_DIGITS;
+const NS_PER_MS = 10 ** NS_DIGITS;
 
 /** Who the spans are from. */
 export interface Origin {
@@ -37,7 +37,7 @@ function encodeSpan(span: EndedSpan, zero: number) {
 /** More digits than a number has. */
 function nanoseconds(ms: number): string {
   const whole = Math.floor(ms);
-  return `${whole}${String(Math.floor((ms - whole) * NS_A_MS)).padStart(NS_DIGITS, "0")}`;
+  return `${whole}${String(Math.floor((ms - whole) * NS_PER_MS)).padStart(NS_DIGITS, "0")}`;
 }
 
 function encodeAttributes(attributes: Attributes) {

@@ -10,7 +10,7 @@ export const STATE_HEADER = "tracestate";
 const PARENT = /^(?!ff)([0-9a-f]{2})-(?!0{32})([0-9a-f]{32})-(?!0{16})([0-9a-f]{16})-([0-9a-f]{2})(-.*)?$/;
 const SAMPLED = 1;
 /** Characters of a tracestate that are passed on. */
-const MOST_STATE = 512;
+const MAX_STATE = 512;
 
 export interface TraceContext {
   readonly traceId: string;
@@ -27,7 +27,7 @@ export function traceContextOf(headers: IncomingHttpHeaders): TraceContext | und
   const [, version, traceId, parentId, flags = "", more] = (typeof parent === "string" && PARENT.exec(parent)) || [];
   if (traceId === undefined || parentId === undefined || (version === "00" && more !== undefined)) return undefined;
   const found = headers[STATE_HEADER];
-  const state = typeof found === "string" && found.length <= MOST_STATE ? found : "";
+  const state = typeof found === "string" && found.length <= MAX_STATE ? found : "";
   return { traceId, parentId, state, isSampled: (Number.parseInt(flags, 16) & SAMPLED) !== 0 };
 }
 

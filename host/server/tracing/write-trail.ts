@@ -18,7 +18,7 @@ import type { RoundTrip } from "../tracer.js";
 import type { Span } from "./span.js";
 
 /** Writes that are followed at a time. Others only have the span of their proposal. */
-const MOST_WRITES = 1024;
+const MAX_WRITES = 1024;
 /** ms after its outcome in which a write is still followed. */
 const LATE_MS = 1000;
 
@@ -167,7 +167,7 @@ export class WriteTrail {
   }
 
   #hasRoom(): boolean {
-    if (this.#writes.size < MOST_WRITES) return true;
+    if (this.#writes.size < MAX_WRITES) return true;
     const [oldest] = this.#writes.values();
     if (oldest?.proposal.isOver !== true) return false;
     this.#forget(oldest);

@@ -147,6 +147,6 @@ function describe(folder: string, { owner }: FoundLock, isHere: boolean): string
 
 function inUse(folder: string, lock: FoundLock, isHere: boolean, patience: number): StorageError {
   const waited = isHere || patience === 0 ? "" : `, which has not ended within ${patience / 1000} s`;
-  const wayOut = `Stop it, or choose another folder. If it is not a node, remove ${lock.file}`;
-  return new StorageError(`${describe(folder, lock, isHere)}${waited}. ${wayOut}.`, lock.file);
+  const hint = `Stop it, or choose another folder. If it is not a node, remove ${lock.file}`;
+  return new StorageError(`${describe(folder, lock, isHere)}${waited}. ${hint}.`, lock.file);
 }

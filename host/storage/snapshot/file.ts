@@ -14,7 +14,7 @@ import {
 import type { SnapshotInfo } from "./store.js";
 
 /** Blocks that are read at a time: about 1 MiB. */
-const BLOCKS_A_READ = 16;
+const BLOCKS_PER_READ = 16;
 
 export class SnapshotFile {
   #scratch: Uint8Array | undefined;
@@ -59,7 +59,7 @@ export class SnapshotFile {
 
   /** All of the image, in pieces that are good until the next one. */
   *pieces(): Generator<Uint8Array> {
-    const piece = new Uint8Array(BLOCKS_A_READ * BLOCK_BYTES);
+    const piece = new Uint8Array(BLOCKS_PER_READ * BLOCK_BYTES);
     for (let at = 0; at < this.info.bytes; at += piece.length) yield piece.subarray(0, this.read(at, piece));
   }
 
@@ -67,9 +67,9 @@ export class SnapshotFile {
    * into `into`. @returns how many bytes, at least one */
   #readBlocks(offset: number, into: Uint8Array): number {
     const { file, info, name } = this;
-    this.#scratch ??= new Uint8Array(BLOCKS_A_READ * BLOCK_STRIDE);
+    this.#scratch ??= new Uint8Array(BLOCKS_PER_READ * BLOCK_STRIDE);
     const first = Math.floor(offset / BLOCK_BYTES);
-    const last = Math.min(Math.floor((offset + into.length - 1) / BLOCK_BYTES), first + BLOCKS_A_READ - 1);
+    const last = Math.min(Math.floor((offset + into.length - 1) / BLOCK_BYTES), first + BLOCKS_PER_READ - 1);
     const end = Math.min(blockOffset(last + 1), blockOffset(last) + CHECKSUM_BYTES + info.bytes - last * BLOCK_BYTES);
     const bytes = this.#scratch.subarray(0, end - blockOffset(first));
     if (file.read(bytes, blockOffset(first)) < bytes.length)

@@ -3,7 +3,7 @@
  * files are not touched before that one step.
  */
 
-import { SPARE_BUFFERS } from "../../base/buffer-pool.js";
+import { BUFFER_POOL } from "../../base/buffer-pool.js";
 import type { EntryPosition } from "../../traits/machine.js";
 import type { FileSystem, WalFile } from "../wal/file-system.js";
 import {
@@ -17,7 +17,7 @@ import {
 import type { SnapshotInfo, SnapshotWriter } from "./store.js";
 
 /** Blocks written at a time: about 1 MiB. */
-const BLOCKS_A_WRITE = 16;
+const BLOCKS_PER_WRITE = 16;
 
 export interface FileNames {
   readonly folder: string;
@@ -31,7 +31,7 @@ export class FileWriter implements SnapshotWriter {
   private file: WalFile | undefined;
   /** The calls so far, one after the other. */
   private tail: Promise<void> = Promise.resolve();
-  private readonly buffer = new Uint8Array(BLOCKS_A_WRITE * BLOCK_STRIDE);
+  private readonly buffer = new Uint8Array(BLOCKS_PER_WRITE * BLOCK_STRIDE);
   private readonly view = new DataView(this.buffer.buffer);
   /** Where the block that is being filled begins in `buffer`. */
   private place = 0;
@@ -51,13 +51,13 @@ export class FileWriter implements SnapshotWriter {
   ) {}
 
   write(bytes: Uint8Array): Promise<void> {
-    const copy = SPARE_BUFFERS.take(bytes.length);
+    const copy = BUFFER_POOL.take(bytes.length);
     copy.set(bytes);
     this.waiting += copy.length;
     return this.enqueue(async () => {
       await this.append(copy);
       this.waiting -= copy.length;
-      SPARE_BUFFERS.give(copy);
+      BUFFER_POOL.give(copy);
     });
   }
 

@@ -4,14 +4,14 @@ import { fileProblem } from "../../base/fs-errors.js";
 import { StorageError } from "../../traits/storage.js";
 
 /** What to do if the data on disk cannot be trusted. */
-export const DAMAGE_WAY_OUT =
+export const DAMAGE_HINT =
   "Nothing was changed. Restore the folder from a copy of this node's own storage, or remove the member from the " +
   "cluster, empty the folder and add it again as a new member; do not start it empty under its old id, because it " +
   "would have forgotten its vote";
 
 /** The data on disk cannot be trusted. */
 export function damage(file: string, offset: number, what: string): StorageError {
-  return new StorageError(`${file} is damaged at byte ${offset}: ${what}. ${DAMAGE_WAY_OUT}.`, file, offset);
+  return new StorageError(`${file} is damaged at byte ${offset}: ${what}. ${DAMAGE_HINT}.`, file, offset);
 }
 
 /** A call of the file system failed. @param next what to do once the cause is removed */

@@ -23,7 +23,7 @@ import { Segment, segmentFile, segmentNumber } from "./segment.js";
 import { proofOfDurability } from "./tail.js";
 
 /** Bytes of a log that are read before other work continues: a few milliseconds, even if the records are small. */
-const BYTES_A_TURN = 256 * 1024;
+const BYTES_PER_TURN = 256 * 1024;
 /** Bytes of the last batch that are written again at a time. */
 const COPY_BYTES = 256 * 1024;
 
@@ -165,7 +165,7 @@ async function scan(
   let batch = SEGMENT_HEADER_BYTES;
   let offset = SEGMENT_HEADER_BYTES;
   for (let turn = offset; ; ) {
-    if (offset - turn >= BYTES_A_TURN) {
+    if (offset - turn >= BYTES_PER_TURN) {
       await fs.pause?.();
       turn = offset;
     }

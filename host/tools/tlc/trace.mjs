@@ -10,7 +10,7 @@ import { set, value } from "./text.mjs";
 /** The form of the file that this code reads. */
 const FORMAT = 1;
 /** Most lines of a trace: TLC compares whole states, and the network only grows. */
-const MOST_LINES = 5000;
+const MAX_LINES = 5000;
 
 const NAME = "TraceData";
 
@@ -37,8 +37,8 @@ export async function checkTrace(text, name) {
   if (header?.["metalraftSpecTrace"] !== FORMAT) {
     throw new Error(`${name} is no trace for the specification: metalraft sim --spec-trace FILE writes one`);
   }
-  if (lines.length === 0 || lines.length > MOST_LINES) {
-    throw new Error(`${name} has ${lines.length} lines after the header, and may have 1 to ${MOST_LINES}`);
+  if (lines.length === 0 || lines.length > MAX_LINES) {
+    throw new Error(`${name} has ${lines.length} lines after the header, and may have 1 to ${MAX_LINES}`);
   }
   const { ok, output } = await runTlc({
     ...{ name: NAME, module: moduleOf(header, lines), config: configOf(header) },

@@ -96,7 +96,7 @@ export class Connection implements Ranked {
       : { kind: "silent", reason: `no hello within ${helloTimeoutMs} ms` };
     this.#timer = setTimeout(() => this.#end(late), dialled ? connectTimeoutMs : helloTimeoutMs);
     context.sockets.add(socket);
-    const isSecure = context.impostureOf !== undefined;
+    const isSecure = context.verifyNodeId !== undefined;
     if (dialled) socket.on(isSecure ? "secureConnect" : "connect", () => this.#sayHello());
     this.#paced = new PacedSocket(socket, (chunk) => this.#take(chunk));
     socket.on("error", (error) => {
@@ -219,10 +219,10 @@ export class Connection implements Ranked {
 
   /** @returns the hello, or why nothing may be exchanged with its sender. */
   #checkHello(payload: Uint8Array): Hello | string {
-    const { identity, impostureOf } = this.#context;
+    const { identity, verifyNodeId } = this.#context;
     const hello = checkHello(identity, payload);
     if (typeof hello === "string") return hello;
-    return impostureOf?.(this.#socket, hello.sender) ?? hello;
+    return verifyNodeId?.(this.#socket, hello.sender) ?? hello;
   }
 
   #sayHello(): void {

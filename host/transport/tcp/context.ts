@@ -59,7 +59,7 @@ export interface TcpContext {
   /** A socket that connects to an address. */
   connect(address: SocketAddress): Socket;
   /** Why whoever is at the other end may not speak for a node, by its certificate; left out where there are none. */
-  readonly impostureOf?: ((socket: Socket, id: NodeId) => string | undefined) | undefined;
+  readonly verifyNodeId?: ((socket: Socket, id: NodeId) => string | undefined) | undefined;
   readonly limits: TcpLimits;
   readonly stats: TcpStats;
   readonly events: TransportEvents;

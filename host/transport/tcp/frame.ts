@@ -12,7 +12,7 @@
  */
 
 import { crc32c } from "@node-rs/crc32";
-import { SPARE_BUFFERS } from "../../base/buffer-pool.js";
+import { BUFFER_POOL } from "../../base/buffer-pool.js";
 
 export const FRAME_HEADER_BYTES = 12;
 /** What a frame adds to its payload: header and kind. */
@@ -146,7 +146,7 @@ export class FrameDecoder {
   #hold(chunk: Uint8Array, at: number, count: number): number {
     const needed = this.#held + count;
     if (needed > this.#partial.length) {
-      this.#collectIn(SPARE_BUFFERS.take(Math.max(needed, 2 * this.#partial.length, MIN_PARTIAL_BYTES)));
+      this.#collectIn(BUFFER_POOL.take(Math.max(needed, 2 * this.#partial.length, MIN_PARTIAL_BYTES)));
     }
     this.#partial.set(chunk.subarray(at, at + count), this.#held);
     this.#held = needed;
@@ -156,7 +156,7 @@ export class FrameDecoder {
   /** Moves what is held to another buffer. */
   #collectIn(buffer: Uint8Array<ArrayBuffer>): void {
     buffer.set(this.#partial.subarray(0, this.#held));
-    SPARE_BUFFERS.give(this.#partial);
+    BUFFER_POOL.give(this.#partial);
     this.#partial = buffer;
   }
 

@@ -7,7 +7,7 @@ import { formatAddress } from "../address.js";
 import type { NoticeGate } from "../notice.js";
 import { Acceptor, originOf } from "../tls/acceptor.js";
 import type { CredentialSource } from "../tls/credentials.js";
-import { distrustOf } from "../tls/trust.js";
+import { verifyPeer } from "../tls/trust.js";
 import type { TcpContext } from "./context.js";
 
 export class Listener {
@@ -41,7 +41,7 @@ export class Listener {
       ...{ credentials, minVersion: "TLSv1.3", patience: context.limits.helloTimeoutMs },
       onSecure: (secure, accepted) => {
         context.sockets.forget(accepted);
-        const distrust = distrustOf(secure);
+        const distrust = verifyPeer(secure);
         if (distrust === undefined) accept(secure);
         else {
           context.sockets.add(secure);
@@ -65,7 +65,7 @@ export class Listener {
   listen(host: string, port: number): Promise<number> {
     return new Promise((resolve, reject) => {
       const failed = (error: NodeJS.ErrnoException): void => {
-        const text = `cannot listen on ${formatAddress(host, port)}: ${wayOut(error, port)}`;
+        const text = `cannot listen on ${formatAddress(host, port)}: ${hint(error, port)}`;
         reject(new TransportError(text, { cause: error }));
       };
       this.#server.once("error", failed);
@@ -92,7 +92,7 @@ function reasonOf(error: Error): string {
 }
 
 /** Why listening failed, and what to do about it. */
-function wayOut(error: NodeJS.ErrnoException, port: number): string {
+function hint(error: NodeJS.ErrnoException, port: number): string {
   switch (error.code) {
     case "EADDRINUSE":
       return `port ${port} is taken: stop the process that uses it, or choose another port`;

@@ -19,7 +19,7 @@ import { Dialer } from "../dialer.js";
 import { fitting } from "../message-splitting.js";
 import { type Notice, NoticeGate } from "../notice.js";
 import type { CredentialSource } from "../tls/credentials.js";
-import { impostureOf } from "../tls/node-name.js";
+import { verifyNodeId } from "../tls/node-name.js";
 import { expectOwnCertificate } from "../tls/own-certificate.js";
 import { emptyStats, SocketSet, type TcpContext, type TcpStats } from "./context.js";
 import { PROTOCOL_VERSION } from "./hello.js";
@@ -83,7 +83,7 @@ export class TcpTransport implements Transport {
       identity,
       nextHello: () => ({ ...identity, number: ++hellos }),
       connect: this.#dialer.connect,
-      impostureOf: tls === undefined ? undefined : (socket, id) => impostureOf(socket as TLSSocket, id),
+      verifyNodeId: tls === undefined ? undefined : (socket, id) => verifyNodeId(socket as TLSSocket, id),
       limits,
       random,
       stats: emptyStats(),

@@ -33,7 +33,7 @@ export function isNodeCertificate(socket: TLSSocket): boolean {
 }
 
 /** Why the other side may not speak for a node; undefined if it may. */
-export function impostureOf(socket: TLSSocket, id: NodeId): string | undefined {
+export function verifyNodeId(socket: TLSSocket, id: NodeId): string | undefined {
   const problem = nameProblem(socket.getPeerX509Certificate(), id);
   return problem === undefined ? undefined : `says it is node ${id}, and its certificate is ${problem}`;
 }

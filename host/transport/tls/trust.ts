@@ -6,11 +6,11 @@ import type { TLSSocket } from "node:tls";
 const known = new WeakMap<TLSSocket, string>();
 
 export function isTrustedPeer(socket: TLSSocket): boolean {
-  return distrustOf(socket) === undefined;
+  return verifyPeer(socket) === undefined;
 }
 
 /** Why the other side is not trusted; undefined if it is. */
-export function distrustOf(socket: TLSSocket): string | undefined {
+export function verifyPeer(socket: TLSSocket): string | undefined {
   let reason = known.get(socket);
   if (reason === undefined) {
     reason = reasonFor(socket);

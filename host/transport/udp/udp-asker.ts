@@ -9,10 +9,10 @@ import { ASK_LANES, type AskAnswer, type AskKind, AskStatus, decodeAnswer, encod
 /** ms after which a request is repeated: enough for a few commits on flash and a Wi-Fi round trip. */
 const REPEAT_MS = 150;
 /** Requests that may wait for a lane of one board: more than it handles within a request's time. */
-const MOST_WAITING = 128;
+const MAX_WAITING = 128;
 /** ms that a request to a leader which has been replaced may still take: that node may know the outcome. */
 const GRACE_MS = 500;
-const MOST_NUMBER = 0xffffffff;
+const MAX_NUMBER = 0xffffffff;
 
 export interface UdpAskerOptions {
   readonly id: number;
@@ -66,7 +66,7 @@ export class UdpAsker {
   /** Never rejects. */
   ask(asked: AskOptions): Promise<AskOutcome> {
     const others = [...this.#asks].filter(({ asked: { to } }) => to === asked.to).length;
-    if (others >= ASK_LANES + MOST_WAITING) return Promise.resolve({ kind: "busy" });
+    if (others >= ASK_LANES + MAX_WAITING) return Promise.resolve({ kind: "busy" });
     return new Promise((resolve) => {
       const ask: Waiting = {
         asked,
@@ -116,7 +116,7 @@ export class UdpAsker {
     while (taken.has(lane)) lane += 1;
     if (lane >= ASK_LANES) return;
     ask.lane = lane;
-    if (this.#number === MOST_NUMBER) {
+    if (this.#number === MAX_NUMBER) {
       this.#life += 1;
       this.#number = 0;
     }

@@ -51,7 +51,7 @@ interface Peer {
 /** ms after which a name that was found is looked up again. */
 const REFRESH_MS = 30_000;
 /** Only a few nodes send to one that is being added; more are strays. */
-const MOST_STRANGERS = 16;
+const MAX_STRANGERS = 16;
 /** The system's default holds about 200 datagrams of 1 KiB. This has room for a burst of the whole cluster while this
  * process is busy. */
 const RECEIVE_BUFFER_BYTES = 1 << 20;
@@ -125,7 +125,7 @@ export class UdpTransport implements Transport {
     const { host, port } = this.#options;
     await new Promise<void>((resolve, reject) => {
       const failed = (error: NodeJS.ErrnoException): void => {
-        const text = `cannot listen on ${formatAddress(host, port)}: ${wayOut(error, port)}`;
+        const text = `cannot listen on ${formatAddress(host, port)}: ${hint(error, port)}`;
         reject(new TransportError(text, { cause: error }));
       };
       this.#socket.once("error", failed);
@@ -284,7 +284,7 @@ export class UdpTransport implements Transport {
     if (this.#peers.has(sender)) return;
     this.#strangers.delete(sender);
     this.#strangers.set(sender, { ip: address, port });
-    if (this.#strangers.size <= MOST_STRANGERS) return;
+    if (this.#strangers.size <= MAX_STRANGERS) return;
     for (const oldest of this.#strangers.keys()) {
       this.#strangers.delete(oldest);
       return;
@@ -336,7 +336,7 @@ function viewOf(bytes: Uint8Array): DataView {
 }
 
 /** What went wrong on listening, and what to do about it. */
-function wayOut(error: NodeJS.ErrnoException, port: number): string {
+function hint(error: NodeJS.ErrnoException, port: number): string {
   switch (error.code) {
     case "EADDRINUSE":
       return `UDP port ${port} is taken: stop the process that uses it, or choose another port`;

@@ -7,13 +7,13 @@ import type { World } from "../world.js";
 import type { RandomNodes } from "./nodes.js";
 
 /** How many effects a node may emit before it dies between two of them, exclusive: flushes have few. */
-const MOST_EFFECTS = 12;
+const MAX_EFFECTS = 12;
 /** How many writes under way survive such a death if not all do, exclusive. */
-const MOST_KEPT = 4;
+const MAX_KEPT = 4;
 /** Stands for all writes under way. */
 const KEEP_ALL = 1 << 16;
 /** How many entries of an append may survive a crash. */
-const MOST_TORN = 4;
+const MAX_TORN = 4;
 
 export class RandomCrashes {
   constructor(
@@ -30,7 +30,7 @@ export class RandomCrashes {
     const node = leader !== undefined && random.oneIn(2) ? leader : nodes.any();
     if (!node.isUp) return false;
     const keep = random.below(node.disk.pending.length + 1);
-    nodes.stop(node, keep, random.below(MOST_TORN + 1));
+    nodes.stop(node, keep, random.below(MAX_TORN + 1));
     return true;
   }
 
@@ -40,8 +40,8 @@ export class RandomCrashes {
     const leader = world.nodes.find((one) => one.leads);
     const node = leader !== undefined && random.oneIn(3) ? leader : nodes.any();
     if (!node.isUp || node.core.state.failure !== 0) return false;
-    const keep = random.oneIn(2) ? random.below(MOST_KEPT) : KEEP_ALL;
-    world.dieAfter(node, random.below(MOST_EFFECTS), keep, random.below(MOST_TORN + 1));
+    const keep = random.oneIn(2) ? random.below(MAX_KEPT) : KEEP_ALL;
+    world.dieAfter(node, random.below(MAX_EFFECTS), keep, random.below(MAX_TORN + 1));
     return true;
   }
 

@@ -5,7 +5,7 @@
  */
 
 import type { Random } from "../../base/random.js";
-import { type Act, type DrawCounts, type Lot, Lots } from "../../base/weighted-choice.js";
+import { type Act, type DrawCounts, type Lot, WeightedChoice } from "../../base/weighted-choice.js";
 import { Agenda } from "../agenda.js";
 import type { Clients } from "../clients.js";
 import { type Draw, type Fault, WEIGHTS, type Weights } from "../faults.js";
@@ -26,7 +26,7 @@ import { RandomTimers } from "./timers.js";
 export type { DrawCounts } from "../../base/weighted-choice.js";
 
 /** With more messages under way than this, the driver only delivers: a network that loses nothing is bounded, too. */
-const MOST_UNDER_WAY = 256;
+const MAX_UNDER_WAY = 256;
 /** After this many draws without a possible action, time passes. */
 const DRAWS = 8;
 
@@ -40,7 +40,7 @@ export class RandomDriver {
   readonly #process: RandomProcess;
   readonly #nodes: RandomNodes;
   readonly #timers: RandomTimers;
-  readonly #lots: Lots;
+  readonly #lots: WeightedChoice;
 
   constructor(
     readonly world: World,
@@ -60,7 +60,7 @@ export class RandomDriver {
       ...this.#onNodes(),
       ...this.#asked(),
     };
-    this.#lots = new Lots({ faults, weights, sessions: clients.sessions !== null }, acts);
+    this.#lots = new WeightedChoice({ faults, weights, sessions: clients.sessions !== null }, acts);
   }
 
   get counts(): DrawCounts {
@@ -77,7 +77,7 @@ export class RandomDriver {
 
   #act(): void {
     const { all } = this.#lots;
-    if (this.world.network.count > MOST_UNDER_WAY) {
+    if (this.world.network.count > MAX_UNDER_WAY) {
       if (!this.#take(all.deliver)) this.#process.awakeAll();
       return;
     }

@@ -13,9 +13,9 @@ import type { World } from "../world.js";
 import type { RandomNodes } from "./nodes.js";
 
 /** The maximum number of delayed messages. */
-const MOST_HELD_UP = 64;
+const MAX_HELD_UP = 64;
 /** Number of copies kept of each link's messages. */
-const MOST_KEPT = 4;
+const MAX_KEPT = 4;
 /**
  * For how many actions a message is delayed: the minimum, and how often it may be doubled, exclusive. Each doubling
  * has a chance of one in two, so there is no practical limit.
@@ -106,7 +106,7 @@ export class RandomMessages {
   }
 
   #delay(link: Link, position: number): boolean {
-    if (this.world.network.heldUp.length >= MOST_HELD_UP) return false;
+    if (this.world.network.heldUp.length >= MAX_HELD_UP) return false;
     const envelope = this.world.holdUp(link, position);
     const { random } = this;
     let doublings = 0;
@@ -118,8 +118,8 @@ export class RandomMessages {
 
   #keepCopy(link: Link, position: number): boolean {
     const { heldUp } = this.world.network;
-    if (heldUp.length >= MOST_HELD_UP || link.blocked || link.hindrance !== null) return false;
-    if (heldUp.filter(({ from, to }) => from === link.from && to === link.to).length >= MOST_KEPT) return false;
+    if (heldUp.length >= MAX_HELD_UP || link.blocked || link.hindrance !== null) return false;
+    if (heldUp.filter(({ from, to }) => from === link.from && to === link.to).length >= MAX_KEPT) return false;
     this.world.duplicate(link, position);
     const envelope = this.world.holdUp(link, link.messages.length - 1);
     this.#lookAt(envelope, LOOKS);

@@ -14,7 +14,7 @@ import type { World } from "../world.js";
 /** Number of kinds of messages; they begin with 1. */
 const KINDS = Object.keys(MessageKind).length;
 /** Room of a link with little room, exclusive and at least 1. */
-const MOST_ROOM = 6;
+const MAX_ROOM = 6;
 /** How often an unstable link is cut: the minimum, and the random part. */
 const FLAPS = 4;
 const MORE_FLAPS = 16;
@@ -22,7 +22,7 @@ const MORE_FLAPS = 16;
 const FLAP_BITS = 2;
 const MORE_FLAP_BITS = 6;
 /** The maximum number of links in a swizzle. */
-const MOST_SWIZZLED = 16;
+const MAX_SWIZZLED = 16;
 /** Number of actions between two of its links, exclusive. */
 const SWIZZLE_PACE = 32;
 
@@ -132,7 +132,7 @@ export class RandomNetwork {
     const { random } = this;
     const links = shuffled(this.world.network.links, random);
     if (links.length === 0) return false;
-    const chosen = links.slice(0, 1 + random.below(Math.min(MOST_SWIZZLED, links.length)));
+    const chosen = links.slice(0, 1 + random.below(Math.min(MAX_SWIZZLED, links.length)));
     let due = this.world.steps;
     const soon = (link: Link, blocked: boolean) => {
       due += random.below(SWIZZLE_PACE);
@@ -161,7 +161,7 @@ export class RandomNetwork {
   }
 
   queue(): boolean {
-    const hindrance = { room: 1 + this.random.below(MOST_ROOM), losesOldest: this.random.oneIn(2) };
+    const hindrance = { room: 1 + this.random.below(MAX_ROOM), losesOldest: this.random.oneIn(2) };
     return this.random.oneIn(2) ? this.#hinderOne(hindrance) : this.#hinderAll(hindrance);
   }
 

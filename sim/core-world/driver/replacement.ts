@@ -9,7 +9,7 @@ import type { RandomOperator } from "./operator.js";
 
 /** Number of actions between two steps of a replacement, exclusive, and the number of steps. */
 const REPLACING = 300;
-const MOST_REPLACING = 100;
+const MAX_REPLACING = 100;
 
 export class RandomReplacement {
   /** Nodes that are to replace others. */
@@ -29,7 +29,7 @@ export class RandomReplacement {
     const lost = newcomer === undefined ? null : process.loseDisk();
     if (newcomer === undefined || lost === null) return false;
     this.#newcomers.add(newcomer);
-    this.#replace(lost, newcomer, MOST_REPLACING);
+    this.#replace(lost, newcomer, MAX_REPLACING);
     return true;
   }
 

@@ -29,7 +29,7 @@ export interface Chunk {
   readonly last: boolean;
 }
 
-interface Incoming {
+interface IncomingSnapshot {
   readonly index: number;
   readonly term: number;
   /** The node's term when the first chunk arrived. */
@@ -47,7 +47,7 @@ function split(image: Uint8Array): readonly [configuration: Uint8Array, state: U
 export class NodeSnapshots {
   /** Whether chunks are refused for now. */
   busy = false;
-  #incoming: Incoming | null = null;
+  #incoming: IncomingSnapshot | null = null;
   /** A durable snapshot that the core does not know of yet. */
   #untold = false;
 

@@ -25,7 +25,7 @@ export interface Command {
 
 const INITIAL_BUFFER = 1 << 16;
 /** How much of the process's standard error is shown, in bytes. */
-const MOST_COMPLAINT = 2000;
+const MAX_COMPLAINT = 2000;
 
 /** Both ends of a pipe. It is opened for reading and writing at first, because opening one end alone waits for the
  * other. */
@@ -120,8 +120,8 @@ export class DrivenPipe {
     const { program, args } = this.#command;
     let complaint = "";
     if (this.#open) {
-      const buffer = Buffer.alloc(MOST_COMPLAINT);
-      complaint = buffer.toString("utf8", 0, readSync(this.#complaint, buffer, 0, MOST_COMPLAINT, 0)).trim();
+      const buffer = Buffer.alloc(MAX_COMPLAINT);
+      complaint = buffer.toString("utf8", 0, readSync(this.#complaint, buffer, 0, MAX_COMPLAINT, 0)).trim();
     }
     this.close();
     const said = complaint === "" ? "it is not there, or said nothing" : complaint;

@@ -17,8 +17,8 @@ export interface Place extends Point {
 
 /** Height of the picture, in its own units; its width follows from the place that it has. */
 export const HEIGHT = 600;
-const LEAST_WIDTH = 560;
-const MOST_WIDTH = 1100;
+const MIN_WIDTH = 560;
+const MAX_WIDTH = 1100;
 export const RADIUS = 42;
 /** Room around the nodes for what is written above, below and beside them. */
 const MARGIN_X = 92;
@@ -26,8 +26,8 @@ const MARGIN_Y = 112;
 
 /** Height of names in the picture's units, the least that they should have on a screen in px, and how much they may grow. */
 const TEXT = 19;
-const LEAST_TEXT = 13;
-const MOST_GROWTH = 1.45;
+const MIN_TEXT = 13;
+const MAX_GROWTH = 1.45;
 
 /** What follows from the room that the picture has. */
 export interface Frame {
@@ -38,9 +38,9 @@ export interface Frame {
 
 /** @param room in px */
 export function frameFor(room: { readonly width: number; readonly height: number }): Frame {
-  const width = Math.round(Math.min(MOST_WIDTH, Math.max(LEAST_WIDTH, (HEIGHT * room.width) / room.height)));
+  const width = Math.round(Math.min(MAX_WIDTH, Math.max(MIN_WIDTH, (HEIGHT * room.width) / room.height)));
   const scale = Math.min(room.width / width, room.height / HEIGHT);
-  return { width, text: Math.min(MOST_GROWTH, Math.max(1, LEAST_TEXT / (TEXT * scale))) };
+  return { width, text: Math.min(MAX_GROWTH, Math.max(1, MIN_TEXT / (TEXT * scale))) };
 }
 
 /** Nodes by id: those of the cluster in a ring, the first one at the top; the others wait at the lower corners. */

@@ -46,9 +46,9 @@ const MARK = 7;
 const MARKS = 3 * MARK + 2;
 const SCALE = 14;
 /** The thickest bar of a lane, where there are few. */
-const MOST_TALL = 16;
+const MAX_TALL = 16;
 /** The least distance from one number of the scale to the next, in px. */
-const LEAST_APART = 70;
+const MIN_APART = 70;
 
 const LANE_COLOURS: Readonly<Record<number, keyof Colours | undefined>> = {
   [Lane.LEADS]: "leads",
@@ -79,7 +79,7 @@ export function drawTimeline(context: CanvasRenderingContext2D, track: Track, en
   const x = (tick: number) => (tick - from) * scale;
   const ids = lanesOf(track);
   const lane = (height - MARKS - SCALE) / Math.max(1, ids.length);
-  const tall = Math.min(MOST_TALL, Math.max(1, lane - 3));
+  const tall = Math.min(MAX_TALL, Math.max(1, lane - 3));
   for (const [i, id] of ids.entries()) {
     drawLane(context, track.lanes[id] ?? [], {
       ...frame,
@@ -96,7 +96,7 @@ export function drawTimeline(context: CanvasRenderingContext2D, track: Track, en
 /** Numbers in steps of 1, 2 or 5, and zeros. */
 function drawScale(context: CanvasRenderingContext2D, x: (tick: number) => number, frame: Frame): void {
   const { colours, from, height, to, unit, width } = frame;
-  const least = (((to - from) / unit.ticks) * LEAST_APART) / width;
+  const least = (((to - from) / unit.ticks) * MIN_APART) / width;
   const power = 10 ** Math.floor(Math.log10(least));
   const step = ([1, 2, 5].find((one) => one * power >= least) ?? 10) * power;
   context.fillStyle = colours.muted;

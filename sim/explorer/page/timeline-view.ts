@@ -4,7 +4,7 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import { isTyping } from "./keys.js";
 
 /** The least time that can be looked at, in ms. */
-const LEAST_VIEW = 500;
+const MIN_VIEW = 500;
 /** How much closer one looks after one turn of the wheel. */
 export const TURN = 1.25;
 
@@ -62,7 +62,7 @@ export function useView(tick: number, span: number): View {
   const start = Math.min(Math.max(from.current, tick - width), tick);
   from.current = Math.min(Math.max(0, start), span - width);
   const turn = (by: number, at: number) => {
-    const next = Math.min(Math.max(1, zoom * by), Math.max(1, span / LEAST_VIEW));
+    const next = Math.min(Math.max(1, zoom * by), Math.max(1, span / MIN_VIEW));
     from.current += at * (width - span / next);
     setZoom(next);
   };

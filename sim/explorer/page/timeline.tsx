@@ -7,7 +7,7 @@ import { type Colours, drawTimeline, lanesOf, Track } from "./timeline-drawing.j
 import { Fingers, TURN, useView, useZoomKeys } from "./timeline-view.js";
 
 /** The least time that the line shows of a run, in ms. */
-const LEAST_SPAN = 10_000;
+const MIN_SPAN = 10_000;
 /** Ms between two looks at what is new. */
 const REFRESH = 250;
 
@@ -62,7 +62,7 @@ interface Props {
 export function Timeline({ branch, parting, player, scene }: Props) {
   const canvas = useRef<HTMLCanvasElement>(null);
   const track = useTrack(player, branch, scene.length);
-  const { from, to, turn } = useView(scene.tick, Math.max(LEAST_SPAN, scene.endTick, scene.tick));
+  const { from, to, turn } = useView(scene.tick, Math.max(MIN_SPAN, scene.endTick, scene.tick));
   useEffect(() => {
     const element = canvas.current;
     const context = element?.getContext("2d") ?? null;

@@ -28,7 +28,7 @@ import { describeAnswer, HostedMachine } from "./machine.js";
 import { membersOf, type Setting, STORY_CAPACITY, strangersOf } from "./story.js";
 
 /** The limit of a wait in steps: some hundred election timeouts. */
-const MOST_STEPS = 5000;
+const MAX_STEPS = 5000;
 const TIMERS = [TimerKind.ELECTION, TimerKind.HEARTBEAT] as const;
 const KINDS = { index: Kind.INDEX, lease: Kind.LEASE } as const;
 
@@ -201,7 +201,7 @@ export class TimelessDriver extends Driver {
   }
 
   protected isTooLong(steps: number): boolean {
-    return steps > MOST_STEPS;
+    return steps > MAX_STEPS;
   }
 
   protected async takeSnapshot(id: number): Promise<boolean> {

@@ -1,7 +1,7 @@
 /** Long buffers that are used again. */
 
 import { expect, onTestFinished, test, vi } from "vitest";
-import { IDLE_MS, SpareBuffers } from "../../../host/base/buffer-pool.js";
+import { BufferPool, IDLE_MS } from "../../../host/base/buffer-pool.js";
 import { encodeFrame, FrameDecoder } from "../../../host/transport/tcp/frame.js";
 import { SendQueue } from "../../../host/transport/tcp/send-queue.js";
 
@@ -10,7 +10,7 @@ const LONG = 300_000;
 test("a buffer has one user at a time, and is released when nobody has needed any for a while", () => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
-  const buffers = new SpareBuffers();
+  const buffers = new BufferPool();
   const first = buffers.take(LONG);
   buffers.give(first.subarray(1));
   const [second, third] = [buffers.take(LONG + 1), buffers.take(LONG)];

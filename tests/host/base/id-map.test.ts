@@ -2,13 +2,13 @@
 
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { RecentMap } from "../../../host/base/id-map.js";
+import { IdMap } from "../../../host/base/id-map.js";
 
 test("does what a Map does, whatever comes and goes", () => {
   const step = fc.record({ ahead: fc.nat(3), back: fc.nat(200), deletes: fc.boolean() });
   fc.assert(
     fc.property(fc.nat(2 ** 52), fc.array(step, { maxLength: 300 }), (first, steps) => {
-      const [map, model] = [new RecentMap<string>(), new Map<number, string>()];
+      const [map, model] = [new IdMap<string>(), new Map<number, string>()];
       let newest = first;
       for (const { ahead, back, deletes } of steps) {
         newest += ahead;
@@ -27,7 +27,7 @@ test("does what a Map does, whatever comes and goes", () => {
 });
 
 test("one key that stays does not get in the way of many others", () => {
-  const map = new RecentMap<number>();
+  const map = new IdMap<number>();
   map.set(0, -1);
   for (let key = 1; key <= 10_000; key++) {
     map.set(key, key);

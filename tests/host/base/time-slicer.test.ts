@@ -1,7 +1,7 @@
 /** How much a node does before the event loop continues. */
 
 import { expect, onTestFinished, test } from "vitest";
-import { LONG_WORK_MS, Turns } from "../../../host/base/time-slicer.js";
+import { LONG_WORK_MS, TimeSlicer } from "../../../host/base/time-slicer.js";
 import { EVENT_LOOP, RaftNode } from "../../../host/node/raft-node.js";
 import { MemoryStorage } from "../../../host/storage/memory.js";
 import { RealTimers } from "../../../host/timer/real.js";
@@ -112,7 +112,7 @@ test("all long work together takes a fixed time of a turn, and whoever waits get
   let steps = 0;
   const perTurn: number[] = [];
   const later = (action: () => void) => void setImmediate(action);
-  const turns = new Turns(later, () => now);
+  const turns = new TimeSlicer(later, () => now);
   let isOver = false;
   const count = () => {
     perTurn.push(steps);
@@ -139,7 +139,7 @@ test("all long work together takes a fixed time of a turn, and whoever waits get
 
 test("without a clock, a turn has one step of long work", async () => {
   const later: (() => void)[] = [];
-  const turns = new Turns((action) => later.push(action));
+  const turns = new TimeSlicer((action) => later.push(action));
   let steps = 0;
   const work = async () => {
     for (; steps < 6; steps++) if (!turns.hasTime()) await turns.next();

@@ -5,11 +5,11 @@ import { readdirSync, readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { pino } from "#included/pino";
 import { NodeFailedError } from "../../../host/node/errors.js";
-import { ExpiryWatch } from "../../../host/server/observe/monitors/certificate-expiry.js";
-import { DiskSpaceWatch } from "../../../host/server/observe/monitors/disk-space.js";
+import { CertificateExpiryMonitor } from "../../../host/server/observe/monitors/certificate-expiry.js";
+import { DiskSpaceMonitor } from "../../../host/server/observe/monitors/disk-space.js";
 import { NodeEvents } from "../../../host/server/observe/monitors/node-events.js";
-import { PeerWatch } from "../../../host/server/observe/monitors/peers.js";
-import { StoreSpaceWatch } from "../../../host/server/observe/monitors/store-space.js";
+import { PeerMonitor } from "../../../host/server/observe/monitors/peers.js";
+import { StoreSpaceMonitor } from "../../../host/server/observe/monitors/store-space.js";
 import { TestAuthority } from "../transport/certificates.js";
 
 function eventsOf(watchesPeers = true) {
@@ -64,7 +64,7 @@ test("a node that stops says whether its disk is full", () => {
 test("a full store is mentioned once, and room in it when it lasts", () => {
   const { events, lines } = eventsOf();
   let problem: string | undefined;
-  const watch = new StoreSpaceWatch({
+  const watch = new StoreSpaceMonitor({
     problem: () => problem,
     onFull: (reason) => events.storeFull(reason),
     onRoom: () => events.storeHasRoom(),
@@ -85,7 +85,7 @@ test("a full store is mentioned once, and room in it when it lasts", () => {
 test("a member is lost after a while without a connection, and back with the next", () => {
   const { events, lines } = eventsOf();
   let connected = [2];
-  const watch = new PeerWatch({
+  const watch = new PeerMonitor({
     members: () => [2, 3],
     connected: () => connected,
     onLost: (peer) => events.peerLost(peer),
@@ -119,10 +119,10 @@ test("a disk that fills up is mentioned once, and again after there was room", a
   const sizes = [50, 9, 8, 12, 9, 16, 5];
   const told: number[] = [];
   const measure = async () => ({ free: sizes.shift() ?? 0, size: 100 });
-  const watch = new DiskSpaceWatch({ measure, onNearlyFull: ({ free }) => told.push(free) });
+  const watch = new DiskSpaceMonitor({ measure, onNearlyFull: ({ free }) => told.push(free) });
   while (sizes.length > 0) await watch.look();
   expect(told).toEqual([9, 5]);
-  await new DiskSpaceWatch({
+  await new DiskSpaceMonitor({
     measure: () => Promise.reject(new Error("ENOSYS")),
     onNearlyFull: () => expect.unreachable(),
   }).look();
@@ -140,7 +140,7 @@ test("every event is in the manual", () => {
 test("certificates that end within 30 days are mentioned once a day, until they are renewed", () => {
   const { ca, cert } = new TestAuthority(60).credentials(1).current.options;
   const { events, lines } = eventsOf();
-  const watch = new ExpiryWatch({
+  const watch = new CertificateExpiryMonitor({
     current: () => ({ ca, cert }),
     onEndingSoon: (end, days) => events.certificatesEnd(end, days),
   });

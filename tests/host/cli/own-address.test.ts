@@ -1,7 +1,7 @@
 /** When a node says that the members look for it where it is not. */
 
 import { expect, test } from "vitest";
-import { type OwnAddressOptions, OwnAddressWatch } from "../../../host/server/observe/monitors/own-address.js";
+import { OwnAddressMonitor, type OwnAddressOptions } from "../../../host/server/observe/monitors/own-address.js";
 import { formatCluster } from "../../../host/transport/tcp/hello.js";
 import { HOST, startService } from "../server/api/v1/http-fixture.js";
 
@@ -16,7 +16,7 @@ async function told(
 ): Promise<string[]> {
   const lines: string[] = [];
   let now: string | undefined;
-  const watch = new OwnAddressWatch({
+  const watch = new OwnAddressMonitor({
     ...{ id: 3, cluster: formatCluster(0xabcn), listen: at(HOST, 8213), http: at(HOST, 8113), ...own },
     configured: () => now,
     onWrong: (address, command) => lines.push(`${address}: ${command}`),

@@ -28,10 +28,10 @@ import { type Draw, drawFrom, FaultyDisk } from "../storage/faulty-disk.js";
 
 const FOLDER = "/groups";
 /** More turns of the microtask queue than any of the log's promises needs to move on by one call of the disk. */
-const TURNS = 40;
+const TIME_SLICER = 40;
 
 async function turns(): Promise<void> {
-  for (let i = 0; i < TURNS; i++) await Promise.resolve();
+  for (let i = 0; i < TIME_SLICER; i++) await Promise.resolve();
 }
 
 function make(disk: FaultyDisk, options: { segmentBytes?: number; garbageBytes?: number; random?: () => number } = {}) {

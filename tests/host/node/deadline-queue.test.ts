@@ -1,7 +1,7 @@
 /** Many time limits with one alarm. */
 
 import { expect, test } from "vitest";
-import { TimeLimits } from "../../../host/node/deadline-queue.js";
+import { DeadlineQueue } from "../../../host/node/deadline-queue.js";
 
 /** A clock that stands still, and alarms that go off only when they are told to. */
 function setUp() {
@@ -19,7 +19,7 @@ function setUp() {
     return () => void alarms.delete(id);
   };
   const reached: string[] = [];
-  const limits = new TimeLimits({ after }, () => now);
+  const limits = new DeadlineQueue({ after }, () => now);
   return {
     alarms,
     reached,
@@ -81,7 +81,7 @@ test("an alarm that goes off too early is set again", () => {
     alarms.push(task);
     return () => undefined;
   };
-  const limits = new TimeLimits({ after }, () => now);
+  const limits = new DeadlineQueue({ after }, () => now);
   let isReached = false;
   limits.begin(10, () => {
     isReached = true;

@@ -16,7 +16,7 @@ import type { NodeContext } from "../../../host/node/context.js";
 import { LostError } from "../../../host/node/errors.js";
 import { PendingProposals } from "../../../host/node/pending.js";
 import { Reads } from "../../../host/node/reads.js";
-import { Incoming } from "../../../host/node/snapshot/receiver.js";
+import { SnapshotReceiver } from "../../../host/node/snapshot/receiver.js";
 import { Recorder } from "../memory-cluster.js";
 
 /** Longer than the test takes, in ms. */
@@ -68,7 +68,7 @@ describe("chunks of a leader's snapshot", () => {
     const context = { core, running: true, input: (take: () => number) => take(), notice: () => {} };
     const prepare = () => Promise.reject(new Error("no snapshot comes to its end here"));
     const keeper = { prepare, install: () => StatusCode.OK, discard: () => Promise.resolve() };
-    const incoming = new Incoming(context as unknown as NodeContext, new MemorySnapshotStore(), keeper);
+    const incoming = new SnapshotReceiver(context as unknown as NodeContext, new MemorySnapshotStore(), keeper);
     const write = (index: number, offset: number) => incoming.write(index, 1, offset, new Uint8Array(8), false);
     for (const [index, offset] of [
       [5, 16],

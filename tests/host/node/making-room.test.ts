@@ -1,7 +1,7 @@
 /** A follower with a large state gives it up before it loads the leader's snapshot. */
 
 import { afterEach, expect, test } from "vitest";
-import { TURNS } from "../../../host/base/time-slicer.js";
+import { TIME_SLICER } from "../../../host/base/time-slicer.js";
 import {
   type EntryPosition,
   type MakesRoom,
@@ -253,7 +253,7 @@ test("a second snapshot waits until the first one is loaded", async () => {
 test("a state that is ahead of the core counts as that of its snapshot, and no snapshot is taken of it", () => {
   const machine = new Recorder();
   const ignored = { onApplied: () => undefined, onCaughtUp: () => undefined, onFailure: () => undefined };
-  const applier = new Applier({ machine, turns: TURNS, running: () => true, ...ignored });
+  const applier = new Applier({ machine, turns: TIME_SLICER, running: () => true, ...ignored });
   applier.suspend(10, 3);
   applier.resume();
   expect([applier.reached(9), applier.isAt(9), applier.isAt(10)]).toEqual([10, false, true]);

@@ -1,7 +1,7 @@
 /** Parts of the running node by themselves. */
 
 import { describe, expect, it } from "vitest";
-import { TURNS } from "../../../host/base/time-slicer.js";
+import { TIME_SLICER } from "../../../host/base/time-slicer.js";
 import { ConfigurationFlag, MemberRole } from "../../../host/core/abi.js";
 import { decodeConfiguration, encodeConfiguration } from "../../../host/core/configuration.js";
 import type { Effects } from "../../../host/core/instance.js";
@@ -12,12 +12,12 @@ import { SERVER_CAPACITY } from "../../../host/core/plan.js";
 import { OutcomeUnknownError } from "../../../host/node/errors.js";
 import { planChange, withLearners } from "../../../host/node/membership/change-plan.js";
 import { Changes } from "../../../host/node/membership/changes.js";
-import { Dialing } from "../../../host/node/membership/peer-sync.js";
+import { PeerSync } from "../../../host/node/membership/peer-sync.js";
 import { PendingProposals } from "../../../host/node/pending.js";
-import { PromiseWatch } from "../../../host/node/promise-monitor.js";
+import { PromiseMonitor } from "../../../host/node/promise-monitor.js";
 import { CommittedLog } from "../../../host/node/proposal-outcome.js";
 import { StatePreparation } from "../../../host/node/snapshot/loader.js";
-import { Incoming } from "../../../host/node/snapshot/receiver.js";
+import { SnapshotReceiver } from "../../../host/node/snapshot/receiver.js";
 import { splitImage } from "../../../host/storage/snapshot/image.js";
 import { MemorySnapshotStore } from "../../../host/storage/snapshot/memory.js";
 
@@ -173,7 +173,7 @@ describe("dialing", () => {
       { id: 3, address: "given:3" },
       { id: 1, address: "self" },
     ];
-    const dialing = new Dialing(state as never, transport as never, given, undefined);
+    const dialing = new PeerSync(state as never, transport as never, given, undefined);
     const inForce = (index: number, members: Parameters<typeof encodeConfiguration>[0]) => {
       Object.assign(state, { configurationIndex: index, members: members.length });
       state.configuration = encodeConfiguration(members);
@@ -211,7 +211,7 @@ describe("dialing", () => {
     };
     const none = { plan: { id: 4 }, commit: 0, configurationIndex: 0, members: 0, configuration: new Uint8Array(0) };
     const state = { ...none };
-    const dialing = new Dialing(state as never, transport as never, [{ id: 1, address: "given:1" }], undefined);
+    const dialing = new PeerSync(state as never, transport as never, [{ id: 1, address: "given:1" }], undefined);
     dialing.begin();
     const configuration = encodeConfiguration([{ id: 1 }, { id: 2, address: "a:2" }, { id: 4 }]);
     Object.assign(state, { configurationIndex: 5, members: 3, configuration });
@@ -249,9 +249,9 @@ describe("an image on its way in", () => {
     const installed: number[] = [];
     const store = new MemorySnapshotStore();
     const machine = { apply: () => undefined, restore: (state: Uint8Array) => void installed.push(state.length) };
-    const promises = new PromiseWatch(() => undefined);
-    const incoming = new Incoming(context, store, {
-      prepare: ({ index }) => new StatePreparation(store, machine, TURNS, 1, promises).prepare(index),
+    const promises = new PromiseMonitor(() => undefined);
+    const incoming = new SnapshotReceiver(context, store, {
+      prepare: ({ index }) => new StatePreparation(store, machine, TIME_SLICER, 1, promises).prepare(index),
       install: ({ adopt, index }) => {
         installed.push(index);
         adopt();

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { Role } from "../../../host/core/abi.js";
-import { GATHER_MS, Gathering } from "../../../host/node/proposal-batching.js";
+import { GATHER_MS, ProposalBatching } from "../../../host/node/proposal-batching.js";
 
 function setUp(role: number = Role.LEADER) {
   const core = { role, commit: 0, durable: 0, applied: 0, last: 0 };
@@ -13,7 +13,7 @@ function setUp(role: number = Role.LEADER) {
     alarms.push(alarm);
     return () => void alarms.splice(alarms.indexOf(alarm), 1);
   };
-  const gathering = new Gathering(core, { after }, () => turns++);
+  const gathering = new ProposalBatching(core, { after }, () => turns++);
   return {
     alarms,
     core,

@@ -1,7 +1,7 @@
 /** Commands that take the state machine several turns: the node goes on, and nothing overtakes them. */
 
 import { afterEach, expect, it } from "vitest";
-import { Turns } from "../../../host/base/time-slicer.js";
+import { TimeSlicer } from "../../../host/base/time-slicer.js";
 import { NodeFailedError, OutcomeUnknownError } from "../../../host/index.js";
 import { Applier } from "../../../host/node/applier.js";
 import { MemoryCluster, type Part, QUICK, text, until } from "../memory-cluster.js";
@@ -132,7 +132,7 @@ it("a machine that falls far behind catches up at once: what waits takes memory"
       },
       proceed: () => (--steps > 0 ? undefined : 0),
     },
-    turns: new Turns(() => undefined),
+    turns: new TimeSlicer(() => undefined),
     running: () => true,
     onApplied: ({ index }) => applied.push(index),
     onCaughtUp: () => undefined,

@@ -2,7 +2,7 @@
 
 import { request } from "node:http";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
-import { TURNS } from "../../../host/base/time-slicer.js";
+import { TIME_SLICER } from "../../../host/base/time-slicer.js";
 import { StoredKeyValue } from "../../../host/kv/mvcc/stored-key-value.js";
 import {
   CompareTarget,
@@ -17,7 +17,7 @@ import { GrpcClient } from "../../../host/server/net/grpc/grpc-client.js";
 
 const ALL = { key: Buffer.from("key/"), rangeEnd: Buffer.from("key0") };
 const ALL_IN_JSON = { key: ALL.key.toString("base64"), range_end: ALL.rangeEnd.toString("base64") };
-const STEPS_A_TURN = 2;
+const STEPS_PER_TURN = 2;
 
 type Read = "peekKey" | "peekValue";
 
@@ -30,7 +30,7 @@ function countReads(read: Read): () => number {
   let [steps, reads, most] = [0, 0, 0];
   const original = StoredKeyValue.prototype[read];
   const spies = [
-    vi.spyOn(TURNS, "hasTime").mockImplementation(() => steps++ < STEPS_A_TURN),
+    vi.spyOn(TIME_SLICER, "hasTime").mockImplementation(() => steps++ < STEPS_PER_TURN),
     vi.spyOn(StoredKeyValue.prototype, read).mockImplementation(function (this: StoredKeyValue) {
       most = Math.max(most, ++reads);
       return original.call(this);

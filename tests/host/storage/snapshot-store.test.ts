@@ -15,7 +15,7 @@ import { drawFrom, FaultyDisk } from "./faulty-disk.js";
 const SIZES = [8, BLOCK_BYTES - 1, BLOCK_BYTES, BLOCK_BYTES + 1, 16 * BLOCK_BYTES, 17 * BLOCK_BYTES + 5];
 const FOLDER = "/node";
 /** More turns of the microtask queue than any of the store's promises needs to move on by one call of the disk. */
-const TURNS = 40;
+const TIME_SLICER = 40;
 
 let folder: string;
 
@@ -38,7 +38,7 @@ async function keep(store: SnapshotStore, index: number, term: number, image: Ui
 }
 
 async function turns(): Promise<void> {
-  for (let i = 0; i < TURNS; i++) await Promise.resolve();
+  for (let i = 0; i < TIME_SLICER; i++) await Promise.resolve();
 }
 
 describe.each([

@@ -25,7 +25,7 @@ import { type Draw, drawFrom, FaultyDisk } from "./faulty-disk.js";
 
 const FOLDER = "/log";
 /** More turns of the microtask queue than any of the log's promises needs to move on by one call of the disk. */
-const TURNS = 30;
+const TIME_SLICER = 30;
 
 type Step =
   | { readonly do: "write"; readonly kind: number; readonly size: number }
@@ -60,7 +60,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
 );
 
 async function turns(): Promise<void> {
-  for (let i = 0; i < TURNS; i++) await Promise.resolve();
+  for (let i = 0; i < TIME_SLICER; i++) await Promise.resolve();
 }
 
 /** A node's storage through its lives, and what it should hold. */

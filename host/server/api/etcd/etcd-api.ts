@@ -4,10 +4,10 @@ import type { Socket } from "node:net";
 import { StoreError } from "../../../kv/errors.js";
 import { GrpcServer } from "../../net/grpc/grpc-server.js";
 import { HTTP_STATUS } from "../../net/grpc/status.js";
-import type { RefusalName } from "../../net/http/http-error.js";
+import type { HttpErrorName } from "../../net/http/http-error.js";
 import type { Route } from "../../net/http/route.js";
 import type { CallHandler } from "../../net/http2/server.js";
-import type { RequestRates } from "../../net/rate-limiter.js";
+import type { RateLimiter } from "../../net/rate-limiter.js";
 import type { Tracer } from "../../tracer.js";
 import { toRefusal } from "../v1/store-refusal.js";
 import { STOPPED, toRpcError } from "./errors.js";
@@ -30,18 +30,18 @@ import { systemRoutes } from "./system-routes.js";
 /** Bytes that a request may have beyond the longest command. */
 const OVERHEAD_BYTES = 512 << 10;
 /** Bytes of JSON for each byte of a request: base64 takes four for three, and names take more. */
-const JSON_BYTES_A_BYTE = 2;
+const JSON_BYTES_PER_BYTE = 2;
 
 export interface EtcdApiOptions extends ContextOptions, MaintenanceOptions {
   readonly maxCommandBytes: number;
   /** Follows calls. */
   readonly tracer?: Tracer | undefined;
   /** Limits the calls that one address may make over gRPC. */
-  readonly rates?: RequestRates | undefined;
+  readonly rates?: RateLimiter | undefined;
   /** A call over gRPC with one answer has ended; `status` is what it would be over HTTP. */
   readonly onCall?: ((path: string, status: number, seconds: number) => void) | undefined;
   /** The store, or the limit on calls, refused a request. */
-  readonly onRefused?: ((reason: RefusalName) => void) | undefined;
+  readonly onRefused?: ((reason: HttpErrorName) => void) | undefined;
   /** A call failed through a fault of this program. */
   readonly onError: (error: unknown) => void;
 }
@@ -76,7 +76,7 @@ export class EtcdApi {
       onTooMany: () => onRefused?.("busy"),
       onAnswered: (path, code, seconds) => onCall?.(path, HTTP_STATUS[code], seconds),
     });
-    this.#json = new JsonGateway({ methods, maxBytes: maxMessageBytes * JSON_BYTES_A_BYTE, errorOf });
+    this.#json = new JsonGateway({ methods, maxBytes: maxMessageBytes * JSON_BYTES_PER_BYTE, errorOf });
     store.whenRemoved(() => this.close());
     this.routes = [this.#json.route, ...systemRoutes(store)];
   }

@@ -8,11 +8,11 @@ import { drained, writePieces } from "../../net/backpressure.js";
 import { Call } from "../../net/grpc/call.js";
 import type { Method } from "../../net/grpc/method.js";
 import { Code, HTTP_STATUS, RpcError } from "../../net/grpc/status.js";
-import { Refusal } from "../../net/http/http-error.js";
+import { HttpError } from "../../net/http/http-error.js";
 import { longJsonAnswer } from "../../net/http/long-answer.js";
 import { type HttpResponse, isSentWhole } from "../../net/http/message.js";
 import { type Answer, jsonAnswer } from "../../net/http/response.js";
-import type { Exchange, Route } from "../../net/http/route.js";
+import type { RequestContext, Route } from "../../net/http/route.js";
 import { fromJson, parseJson, toJson } from "../../net/protobuf/json.js";
 import { longJson } from "../../net/protobuf/long-json.js";
 import { isLong } from "../../net/protobuf/parts.js";
@@ -53,7 +53,7 @@ export class JsonGateway {
     for (const call of this.#streaming) call.end(reason);
   }
 
-  async #serve(exchange: Exchange): Promise<Answer> {
+  async #serve(exchange: RequestContext): Promise<Answer> {
     const { caller, deadline, recipient, target } = exchange;
     const method = this.#methods.get(target.path.slice(PREFIX.length));
     if (method === undefined) return errorAnswer(new RpcError(Code.NOT_FOUND, "Not Found"));
@@ -73,7 +73,7 @@ export class JsonGateway {
       return await this.#stream(method, request, call, exchange.response);
     } catch (error) {
       // The body could not be read: that is answered as on all paths.
-      if (error instanceof Refusal) throw error;
+      if (error instanceof HttpError) throw error;
       return errorAnswer(this.#options.errorOf(error));
     } finally {
       this.#streaming.delete(call);

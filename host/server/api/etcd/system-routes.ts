@@ -4,12 +4,12 @@ import { reasonOf } from "../../../base/fs-errors.js";
 import type { StoreService } from "../../../kv/types.js";
 import { THIS_NODE } from "../../net/caller.js";
 import { jsonAnswer } from "../../net/http/response.js";
-import type { Exchange, Route } from "../../net/http/route.js";
+import type { RequestContext, Route } from "../../net/http/route.js";
 import { ETCD_CLUSTER_VERSION, ETCD_VERSION } from "./version.js";
 
 export function systemRoutes(store: StoreService): Route[] {
   const version = { etcdserver: ETCD_VERSION, etcdcluster: ETCD_CLUSTER_VERSION, storage: ETCD_CLUSTER_VERSION };
-  const health = async ({ deadline, target: { query } }: Exchange) => {
+  const health = async ({ deadline, target: { query } }: RequestContext) => {
     const reason = await problemOf(store, query, deadline);
     return jsonAnswer(reason === "" ? 200 : 503, { health: String(reason === ""), reason });
   };

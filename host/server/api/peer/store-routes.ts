@@ -5,20 +5,20 @@ import { decodeRequest, REQUEST_LEVEL, StoreRequestError } from "../../../kv/req
 import type { AccessControl } from "../../../kv/types.js";
 import { LOGIN, ROOT_ROLE } from "../../auth/required-permissions.js";
 import type { UnknownRules } from "../../auth/unknown-rules.js";
-import type { Gateway } from "../../cluster/leader-router.js";
+import type { LeaderRouter } from "../../cluster/leader-router.js";
 import type { AdministeredNode } from "../../cluster/served-node.js";
 import { ACCESS_PATH, LEVEL_PATH, MEMBER_PATH, REQUESTS_PATH } from "../../net/http/forwarded-paths.js";
-import { badRequest, unavailable, WRITE_WAY_OUT } from "../../net/http/http-error.js";
+import { badRequest, unavailable, WRITE_HINT } from "../../net/http/http-error.js";
 import { expectParameters, memberId } from "../../net/http/request-target.js";
 import { type Answer, jsonAnswer } from "../../net/http/response.js";
-import type { Exchange, Route } from "../../net/http/route.js";
+import type { RequestContext, Route } from "../../net/http/route.js";
 import type { NodeBackend } from "../../service/node-backend.js";
 import { permit } from "../v1/store-refusal.js";
 
 interface StoreRoutesOptions {
   readonly node: Pick<AdministeredNode, "configuration" | "status">;
   readonly backend: NodeBackend;
-  readonly gateway: Gateway;
+  readonly gateway: LeaderRouter;
   readonly maxCommandBytes: number;
   readonly access: AccessControl;
   readonly unknownRules?: Pick<UnknownRules, "isDoubtful"> | undefined;
@@ -49,7 +49,7 @@ export function storeRoutes(options: StoreRoutesOptions): Route[] {
 }
 
 /** Whether whoever asks another node may do that. */
-async function decide({ access, unknownRules }: StoreRoutesOptions, exchange: Exchange): Promise<Answer> {
+async function decide({ access, unknownRules }: StoreRoutesOptions, exchange: RequestContext): Promise<Answer> {
   const { caller, deadline, target } = exchange;
   expectParameters(target.query, ["role"]);
   if (unknownRules?.isDoubtful === true) throw unavailable("not ready", "this node does not know the users, either");
@@ -59,7 +59,7 @@ async function decide({ access, unknownRules }: StoreRoutesOptions, exchange: Ex
 }
 
 /** Whether a node belongs to the latest configuration that is known here to be committed. */
-function membership({ node }: StoreRoutesOptions, { target }: Exchange): Answer {
+function membership({ node }: StoreRoutesOptions, { target }: RequestContext): Answer {
   expectParameters(target.query, ["id"]);
   const id = memberId(target.query.get("id") ?? "");
   const { index, members, pending } = node.configuration();
@@ -69,7 +69,10 @@ function membership({ node }: StoreRoutesOptions, { target }: Exchange): Answer 
 }
 
 /** Puts a request into the log, if this node leads. */
-async function take({ backend, gateway, maxCommandBytes }: StoreRoutesOptions, exchange: Exchange): Promise<Answer> {
+async function take(
+  { backend, gateway, maxCommandBytes }: StoreRoutesOptions,
+  exchange: RequestContext,
+): Promise<Answer> {
   const body = await exchange.readBody({ what: "the request", maxBytes: maxCommandBytes });
   checkRequest(body);
   const { method, url } = exchange;
@@ -77,7 +80,7 @@ async function take({ backend, gateway, maxCommandBytes }: StoreRoutesOptions, e
     act: () => backend.take(body),
     effect: "again",
     isDoneHere: () => false,
-    wayOut: WRITE_WAY_OUT,
+    hint: WRITE_HINT,
     request: { method, target: url, body, idempotencyKey: undefined },
     origin: exchange,
   });

@@ -25,7 +25,7 @@ import { badRequest } from "../../net/http/http-error.js";
 import { problemIn } from "../../net/http/json-problem.js";
 import { expectParameters, memberId } from "../../net/http/request-target.js";
 import { type Answer, jsonAnswer } from "../../net/http/response.js";
-import type { Exchange, Route } from "../../net/http/route.js";
+import type { RequestContext, Route } from "../../net/http/route.js";
 
 /** The longest JSON of a request: the maximum number of members, with long addresses. */
 const MAX_BODY_BYTES = 64 << 10;
@@ -70,7 +70,7 @@ class AdminRoutes {
   }
 
   /** The members according to the leader, or to this node. */
-  members(exchange: Exchange): Promise<Answer> | Answer {
+  members(exchange: RequestContext): Promise<Answer> | Answer {
     const { query } = exchange.target;
     expectParameters(query, ["consistency"]);
     const consistency = query.get("consistency") ?? "leader";
@@ -83,35 +83,35 @@ class AdminRoutes {
     return answered(this.#administration.members(asked(exchange)));
   }
 
-  async add(exchange: Exchange): Promise<Answer> {
+  async add(exchange: RequestContext): Promise<Answer> {
     const [wanted, body] = await this.#readJson(exchange, newMemberSchema);
     return this.#change(exchange, body, (members) => withMember(members, wanted));
   }
 
-  async put(exchange: Exchange): Promise<Answer> {
+  async put(exchange: RequestContext): Promise<Answer> {
     const [wanted, body] = await this.#readJson(exchange, wantedMembersSchema);
     return this.#change(exchange, body, (members) => exactly(members, wanted.members), ["force"]);
   }
 
-  async patch(exchange: Exchange): Promise<Answer> {
+  async patch(exchange: RequestContext): Promise<Answer> {
     const id = memberId(exchange.target.path.slice(MEMBER_PREFIX.length));
     const [change, body] = await this.#readJson(exchange, memberChangeSchema);
     return this.#change(exchange, body, (members) => withChange(members, id, change));
   }
 
-  async delete(exchange: Exchange): Promise<Answer> {
+  async delete(exchange: RequestContext): Promise<Answer> {
     const id = memberId(exchange.target.path.slice(MEMBER_PREFIX.length));
     return this.#change(exchange, undefined, (members) => withoutMember(members, id), ["force"]);
   }
 
-  async transfer(exchange: Exchange): Promise<Answer> {
+  async transfer(exchange: RequestContext): Promise<Answer> {
     const [{ to }, body] = await this.#readJson(exchange, transferSchema);
     expectParameters(exchange.target.query, []);
     return answered(this.#administration.transfer(asked(exchange, body), to));
   }
 
   /** On this node, whether it leads or not. */
-  async snapshot(exchange: Exchange): Promise<Answer> {
+  async snapshot(exchange: RequestContext): Promise<Answer> {
     await this.#readJson(exchange, v.strictObject({}));
     const { node } = this.options;
     const { index, term } = await refusing(() => node.snapshot());
@@ -119,7 +119,7 @@ class AdminRoutes {
   }
 
   #change(
-    exchange: Exchange,
+    exchange: RequestContext,
     body: Buffer | undefined,
     edit: Edit,
     parameters: readonly string[] = [],
@@ -129,7 +129,7 @@ class AdminRoutes {
   }
 
   async #readJson<Output>(
-    exchange: Exchange,
+    exchange: RequestContext,
     schema: v.GenericSchema<unknown, Output>,
   ): Promise<readonly [Output, Buffer]> {
     const body = await exchange.readBody({ what: "the JSON", maxBytes: MAX_BODY_BYTES });
@@ -137,7 +137,7 @@ class AdminRoutes {
   }
 }
 
-function asked(exchange: Exchange, body: Uint8Array = new Uint8Array(0)): Asked {
+function asked(exchange: RequestContext, body: Uint8Array = new Uint8Array(0)): Asked {
   const { method, url } = exchange;
   return { request: { method, target: url, body, idempotencyKey: undefined }, origin: exchange };
 }
@@ -148,7 +148,7 @@ async function answered(outcome: Promise<Outcome<unknown>>): Promise<Answer> {
 }
 
 /** Whether a voter may be removed although no majority of the others answers. */
-function isForced({ target: { query } }: Exchange): boolean {
+function isForced({ target: { query } }: RequestContext): boolean {
   const value = query.get("force") ?? "false";
   if (value !== "true" && value !== "false") throw badRequest(`force=${JSON.stringify(value)} is not known: use true`);
   return value === "true";

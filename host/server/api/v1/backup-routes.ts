@@ -7,7 +7,7 @@ import type { BackupSource } from "../../cluster/backup-source.js";
 import { sendPieces } from "../../net/backpressure.js";
 import { expectParameters } from "../../net/http/request-target.js";
 import type { Answer } from "../../net/http/response.js";
-import type { Exchange, Route } from "../../net/http/route.js";
+import type { RequestContext, Route } from "../../net/http/route.js";
 
 export const BACKUP_PATH = "/v1/backup";
 /** The index of the state in the log. */
@@ -18,7 +18,7 @@ export function backupRoute(source: BackupSource): Route {
   return { name: "backup", path: BACKUP_PATH, methods: { GET: (exchange) => backup(exchange, source) } };
 }
 
-async function backup(exchange: Exchange, source: BackupSource): Promise<Answer> {
+async function backup(exchange: RequestContext, source: BackupSource): Promise<Answer> {
   expectParameters(exchange.target.query, []);
   await source.ready(exchange.deadline);
   const { image, index, term } = source.take();

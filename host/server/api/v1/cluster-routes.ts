@@ -11,7 +11,7 @@ import { type AdministeredNode, httpAddressOf } from "../../cluster/served-node.
 import type { Caller } from "../../net/caller.js";
 import { expectParameters } from "../../net/http/request-target.js";
 import { jsonAnswer } from "../../net/http/response.js";
-import type { Exchange, Route } from "../../net/http/route.js";
+import type { RequestContext, Route } from "../../net/http/route.js";
 import type { StatusBody } from "./node-routes.js";
 
 /** How long a member may take for its status, in ms: a user wants to see soon that it does not answer. */
@@ -34,7 +34,7 @@ type Body = Omit<ClusterBody, "members"> & {
 };
 
 export function clusterRoute(options: ClusterRouteOptions): Route {
-  const look = async ({ caller, deadline, target }: Exchange) => {
+  const look = async ({ caller, deadline, target }: RequestContext) => {
     expectParameters(target.query, []);
     const own = options.status();
     const patience = Math.min(PATIENCE_MS, deadline - performance.now());

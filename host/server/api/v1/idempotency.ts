@@ -7,17 +7,17 @@ import type { KvResult } from "../../../kv/machine.js";
 import type { KvStoreResult } from "../../../kv/store.js";
 import { encodeEnvelope, idempotencyKeyProblem } from "../../../session/envelope.js";
 import { IDEMPOTENCY_HEADER } from "../../cluster/forwarder.js";
-import { badRequest, KEYED_WAY_OUT, outcomeUnknown, Refusal } from "../../net/http/http-error.js";
+import { badRequest, HttpError, KEYED_HINT, outcomeUnknown } from "../../net/http/http-error.js";
 import type { Answer } from "../../net/http/response.js";
-import type { Exchange } from "../../net/http/route.js";
+import type { RequestContext } from "../../net/http/route.js";
 
 /** "true" on an answer that was given before. */
 const REPLAYED_HEADER = "metalraft-replayed";
 /** Seconds after which there may be room for a new key again. */
 const RETRY_AFTER_SECONDS = 5;
 
-/** The idempotency key of a request; undefined if it has none. @throws {Refusal} if it is not a valid key */
-export function idempotencyKeyOf({ request }: Pick<Exchange, "request">): string | undefined {
+/** The idempotency key of a request; undefined if it has none. @throws {HttpError} if it is not a valid key */
+export function idempotencyKeyOf({ request }: Pick<RequestContext, "request">): string | undefined {
   const given = request.headers[IDEMPOTENCY_HEADER];
   if (given === undefined) return undefined;
   const key = Array.isArray(given) ? given.join(", ") : given;
@@ -27,7 +27,7 @@ export function idempotencyKeyOf({ request }: Pick<Exchange, "request">): string
 }
 
 /** Refuses a key where it would be ignored. */
-export function refuseIdempotencyKey(exchange: Pick<Exchange, "request">): void {
+export function refuseIdempotencyKey(exchange: Pick<RequestContext, "request">): void {
   if (idempotencyKeyOf(exchange) === undefined) return;
   throw badRequest(
     "Idempotency-Key is for single keys without a lease, and for transactions of puts and deletes only: in a transaction, compare " +
@@ -57,12 +57,12 @@ export function onceAnswer(
   if (answer.kind !== "refused") throw new TypeError(`a command under a key came to "${answer.kind}"`);
   switch (answer.refusal) {
     case "key reused":
-      throw new Refusal(422, "key reused", answer.reason, true);
+      throw new HttpError(422, "key reused", answer.reason, true);
     case "too many keys":
-      if (uncertain) throw outcomeUnknown(answer.reason, KEYED_WAY_OUT);
-      throw new Refusal(429, "busy", answer.reason, true, { "retry-after": String(RETRY_AFTER_SECONDS) });
+      if (uncertain) throw outcomeUnknown(answer.reason, KEYED_HINT);
+      throw new HttpError(429, "busy", answer.reason, true, { "retry-after": String(RETRY_AFTER_SECONDS) });
     default:
       // This program encoded and applied it, so only a bug leads here.
-      throw new Refusal(500, "internal error", `${answer.refusal}: ${answer.reason}`, false);
+      throw new HttpError(500, "internal error", `${answer.refusal}: ${answer.reason}`, false);
   }
 }

@@ -3,8 +3,8 @@
 import type { KvEntry, KvMachine } from "../../../kv/machine.js";
 import type { Permit } from "../../../kv/types.js";
 import { isWitness, keepsState } from "../../cluster/served-node.js";
-import { Refusal } from "../../net/http/http-error.js";
-import type { Exchange } from "../../net/http/request-context.js";
+import { HttpError } from "../../net/http/http-error.js";
+import type { RequestContext } from "../../net/http/request-context.js";
 import { ANY_LENGTH, type Consistency, consistencyOf, KEY_PREFIX, keyOf } from "../../net/http/request-target.js";
 import type { Answer } from "../../net/http/response.js";
 import type { Route } from "../../net/http/route.js";
@@ -51,7 +51,7 @@ export function keyRoutes(options: KeyRoutesOptions): Route[] {
 class KeyReads {
   constructor(private readonly options: KeyRoutesOptions) {}
 
-  async get(exchange: Exchange): Promise<Answer> {
+  async get(exchange: RequestContext): Promise<Answer> {
     const key = keyOf(exchange.target.path, ANY_LENGTH);
     const consistency = consistencyOf(exchange.target.query);
     if (consistency === "local") {
@@ -69,20 +69,20 @@ class KeyReads {
   #local(key: string): Answer {
     if (isWitness(this.options.node)) {
       const message = "this node is a witness, which has no state: ask another, or without consistency=local";
-      throw new Refusal(409, "no state", message, true);
+      throw new HttpError(409, "no state", message, true);
     }
     const { local } = this.options;
     const headers = local.headers();
     const entry = this.#entry(key);
     if (entry === undefined && local.isPartial) {
       const message = "this node has not caught up with a leader since its start, and may lack the key: ask another";
-      throw new Refusal(503, "not ready", message, true, headers);
+      throw new HttpError(503, "not ready", message, true, headers);
     }
     return valueAnswer(key, entry, headers);
   }
 
   /** From any node that has the state, once the leader has said how far it must have applied. */
-  async #read(exchange: Exchange, key: string, consistency: Exclude<Consistency, "local">): Promise<Answer> {
+  async #read(exchange: RequestContext, key: string, consistency: Exclude<Consistency, "local">): Promise<Answer> {
     const { gateway, node } = this.options;
     const kind = consistency === "lease" ? "lease" : "index";
     const outcome = await gateway.run({
@@ -94,14 +94,14 @@ class KeyReads {
       },
       isDoneHere: () => keepsState(node),
       effect: "none",
-      wayOut: "",
+      hint: "",
       request: { method: exchange.method, target: exchange.url, body: NO_BYTES, idempotencyKey: undefined },
       origin: exchange,
     });
     return outcome.kind === "forwarded" ? outcome.response : outcome.result;
   }
 
-  /** @throws {Refusal} while the node loads a snapshot */
+  /** @throws {HttpError} while the node loads a snapshot */
   #entry(key: string): KvEntry | undefined {
     try {
       return this.options.machine.get(key);
@@ -110,8 +110,8 @@ class KeyReads {
     }
   }
 
-  /** At once, if possible. @throws {Refusal} when the client may not read the key */
-  #admitReader({ caller, deadline }: Exchange, key: string): Permit | Promise<Permit> | undefined {
+  /** At once, if possible. @throws {HttpError} when the client may not read the key */
+  #admitReader({ caller, deadline }: RequestContext, key: string): Permit | Promise<Permit> | undefined {
     const { store } = this.options;
     if (store === undefined) return undefined;
     return permit(store.access, () => [{ kind: "read", key: Buffer.from(key) }], { caller, deadline });
@@ -123,7 +123,8 @@ class KeyReads {
 }
 
 function valueAnswer(key: string, entry: KvEntry | undefined, headers: Readonly<Record<string, string>>): Answer {
-  if (entry === undefined) throw new Refusal(404, "not found", `there is no key ${JSON.stringify(key)}`, true, headers);
+  if (entry === undefined)
+    throw new HttpError(404, "not found", `there is no key ${JSON.stringify(key)}`, true, headers);
   const index = String(entry.modIndex);
   const own = {
     "content-type": "application/octet-stream",

@@ -20,11 +20,11 @@ import type { StoreService, TxnRequest } from "../../../kv/types.js";
 import { LogClock } from "../../../session/log-clock.js";
 import type { Boards } from "../../cluster/boards.js";
 import type { ForwardedRequest } from "../../cluster/forwarder.js";
-import type { Gateway } from "../../cluster/leader-router.js";
+import type { LeaderRouter } from "../../cluster/leader-router.js";
 import { keepsState, type ServedNode } from "../../cluster/served-node.js";
-import { badRequest, KEYED_WAY_OUT, Refusal, storeFull, tooLarge, WRITE_WAY_OUT } from "../../net/http/http-error.js";
+import { badRequest, HttpError, KEYED_HINT, storeFull, tooLarge, WRITE_HINT } from "../../net/http/http-error.js";
 import { longJsonAnswer } from "../../net/http/long-answer.js";
-import type { Exchange } from "../../net/http/request-context.js";
+import type { RequestContext } from "../../net/http/request-context.js";
 import { expectParameters, keyOf } from "../../net/http/request-target.js";
 import { type Answer, jsonAnswer, refusalAnswer } from "../../net/http/response.js";
 import { idempotencyKeyOf, onceAnswer, refuseIdempotencyKey, wrapOnce } from "./idempotency.js";
@@ -38,13 +38,13 @@ export const TRANSACTION_PATH = "/v1/txn";
  * Bytes of JSON that a transaction may have for each byte of its command: base64 takes four for three, and escapes
  * and names take more. The limit of the command itself is exact.
  */
-const JSON_BYTES_A_COMMAND_BYTE = 2;
+const JSON_BYTES_PER_COMMAND_BYTE = 2;
 const NO_BYTES = new Uint8Array(0);
 
 export interface KeyWritesOptions {
   readonly node: ServedNode<KvResult>;
   readonly machine: Pick<KvMachine, "logTime" | "space">;
-  readonly gateway: Gateway;
+  readonly gateway: LeaderRouter;
   /** Boards among the members. */
   readonly boards: Boards | undefined;
   /** For transactions that do more than put and delete; undefined if only those are possible. */
@@ -63,7 +63,7 @@ export class KeyWrites {
     );
   }
 
-  async put(exchange: Exchange): Promise<Answer> {
+  async put(exchange: RequestContext): Promise<Answer> {
     const key = keyOf(exchange.target.path);
     expectParameters(exchange.target.query, []);
     const compare = comparisonsOf(exchange, key);
@@ -72,16 +72,16 @@ export class KeyWrites {
     return await this.#write(exchange, { kind: "put", key, value }, compare, value);
   }
 
-  async delete(exchange: Exchange): Promise<Answer> {
+  async delete(exchange: RequestContext): Promise<Answer> {
     const key = keyOf(exchange.target.path);
     expectParameters(exchange.target.query, []);
     const body = await exchange.readBody({ what: "the body of a deletion", maxBytes: 0 });
     return this.#write(exchange, { kind: "delete", key }, comparisonsOf(exchange, key), body);
   }
 
-  async transact(exchange: Exchange): Promise<Answer> {
+  async transact(exchange: RequestContext): Promise<Answer> {
     expectParameters(exchange.target.query, []);
-    const maxBytes = this.options.node.maxCommandBytes * JSON_BYTES_A_COMMAND_BYTE;
+    const maxBytes = this.options.node.maxCommandBytes * JSON_BYTES_PER_COMMAND_BYTE;
     const body = await exchange.readBody({ what: "the transaction's JSON", maxBytes });
     const { boards, store } = this.options;
     const rich = store === undefined ? undefined : richTransaction(body);
@@ -94,12 +94,17 @@ export class KeyWrites {
   }
 
   /** Writes a key; if there are preconditions, by a transaction that compares. */
-  #write(exchange: Exchange, operation: KvOperation, compare: readonly KvCompare[], body: Uint8Array): Promise<Answer> {
+  #write(
+    exchange: RequestContext,
+    operation: KvOperation,
+    compare: readonly KvCompare[],
+    body: Uint8Array,
+  ): Promise<Answer> {
     if (compare.length > 0) return this.#writeIf(exchange, operation, compare);
     return this.#run(exchange, operation, requestOf(exchange, body));
   }
 
-  async #writeIf(exchange: Exchange, operation: KvOperation, compare: readonly KvCompare[]): Promise<Answer> {
+  async #writeIf(exchange: RequestContext, operation: KvOperation, compare: readonly KvCompare[]): Promise<Answer> {
     const asked = conditional(operation, compare);
     const done = await this.#run(exchange, asked, {
       // It is forwarded as a transaction, too: an older release would ignore the preconditions.
@@ -114,7 +119,7 @@ export class KeyWrites {
   }
 
   /** Lets the leader propose the command, on whichever node that is, and answers with the result. */
-  async #run(exchange: Exchange, asked: KvCommand, request: ForwardedRequest): Promise<Answer> {
+  async #run(exchange: RequestContext, asked: KvCommand, request: ForwardedRequest): Promise<Answer> {
     const { boards, gateway, node, storeBytes } = this.options;
     const { idempotencyKey } = request;
     this.#checkUnderstood(asked);
@@ -129,7 +134,7 @@ export class KeyWrites {
       ask: boards === undefined ? undefined : (remaining) => boards.propose(command, asked, remaining),
       isDoneHere: () => false,
       effect: isKeyed ? "once" : "again",
-      wayOut: isKeyed ? KEYED_WAY_OUT : WRITE_WAY_OUT,
+      hint: isKeyed ? KEYED_HINT : WRITE_HINT,
       request,
       origin: exchange,
     });
@@ -140,7 +145,7 @@ export class KeyWrites {
   }
 
   /** Puts a command into the log, on the leader, if the client may ask for it. */
-  async #propose({ caller, deadline }: Exchange, asked: KvCommand, command: Uint8Array): Promise<KvResult> {
+  async #propose({ caller, deadline }: RequestContext, asked: KvCommand, command: Uint8Array): Promise<KvResult> {
     const { node, store } = this.options;
     if (store === undefined) return node.propose(command);
     for (;;) {
@@ -153,7 +158,7 @@ export class KeyWrites {
   }
 
   /** The maximum length of a value, given the rest of its command. */
-  #maxValueBytes(exchange: Exchange, key: string, compare: readonly KvCompare[]): number {
+  #maxValueBytes(exchange: RequestContext, key: string, compare: readonly KvCompare[]): number {
     const { maxCommandBytes } = this.options.node;
     const sure = maxCommandBytes / 2;
     // The exact limit matters only for a long one.
@@ -164,7 +169,7 @@ export class KeyWrites {
   }
 
   /**
-   * The command to propose. @throws {Refusal} if it breaks a limit of its own, such as that of a transaction's
+   * The command to propose. @throws {HttpError} if it breaks a limit of its own, such as that of a transaction's
    * operations
    */
   #encode(asked: KvCommand, idempotencyKey: string | undefined): Uint8Array {
@@ -182,15 +187,15 @@ export class KeyWrites {
   #checkUnderstood(asked: KvCommand): void {
     if (!isLater(asked)) return;
     const { boards, machine, node } = this.options;
-    const wayOut = "name one entity tag, or If-None-Match: *";
-    if (boards !== undefined) throw notUnderstood(`the boards of this cluster do not know this condition: ${wayOut}`);
+    const hint = "name one entity tag, or If-None-Match: *";
+    if (boards !== undefined) throw notUnderstood(`the boards of this cluster do not know this condition: ${hint}`);
     if (keepsState(node) && !machine.space.counts) {
-      throw notUnderstood(`not all members understand this condition yet: upgrade those that lag, or ${wayOut}`);
+      throw notUnderstood(`not all members understand this condition yet: upgrade those that lag, or ${hint}`);
     }
   }
 }
 
-async function transactRichly(store: StoreService, request: TxnRequest, exchange: Exchange): Promise<Answer> {
+async function transactRichly(store: StoreService, request: TxnRequest, exchange: RequestContext): Promise<Answer> {
   refuseIdempotencyKey(exchange);
   const { caller, deadline, signal } = exchange;
   const done = await withStore(() => store.txn(request, { caller, deadline, signal }));
@@ -198,7 +203,7 @@ async function transactRichly(store: StoreService, request: TxnRequest, exchange
 }
 
 /** The original request, to be forwarded to another node. */
-function requestOf(exchange: Exchange, body: Uint8Array): ForwardedRequest {
+function requestOf(exchange: RequestContext, body: Uint8Array): ForwardedRequest {
   return { method: exchange.method, target: exchange.url, body, idempotencyKey: idempotencyKeyOf(exchange) };
 }
 
@@ -219,12 +224,12 @@ function adds(asked: KvCommand): boolean {
 }
 
 /** Boards would have to store the answers, and have no room for them. */
-function unkept(): Refusal {
+function unkept(): HttpError {
   return notUnderstood("the boards of this cluster keep no idempotency keys: send the write without Idempotency-Key");
 }
 
-function notUnderstood(message: string): Refusal {
-  return new Refusal(501, "not implemented", message, true);
+function notUnderstood(message: string): HttpError {
+  return new HttpError(501, "not implemented", message, true);
 }
 
 /** The answer to a command that was applied. */
@@ -242,7 +247,7 @@ function resultAnswer(result: KvStoreResult, storeBytes = 0): Answer {
       throw storeFull(storeBytes);
     case "rejected":
       // This program encoded and applied it, so only a bug leads here; nothing changed.
-      throw new Refusal(500, "internal error", result.reason, true, headers);
+      throw new HttpError(500, "internal error", result.reason, true, headers);
     default:
       throw new TypeError(`a write came to "${result.kind}"`);
   }

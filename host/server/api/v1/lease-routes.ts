@@ -8,12 +8,12 @@ import * as v from "#included/valibot";
 import { reasonOf } from "../../../base/fs-errors.js";
 import { mapped } from "../../../base/lazy-array.js";
 import type { StoreService } from "../../../kv/types.js";
-import { badRequest, Refusal } from "../../net/http/http-error.js";
+import { badRequest, HttpError } from "../../net/http/http-error.js";
 import { problemIn } from "../../net/http/json-problem.js";
 import { longJsonAnswer } from "../../net/http/long-answer.js";
 import { expectParameters, KEY_PREFIX, keyOf } from "../../net/http/request-target.js";
 import { type Answer, jsonAnswer } from "../../net/http/response.js";
-import type { Exchange, Route } from "../../net/http/route.js";
+import type { RequestContext, Route } from "../../net/http/route.js";
 import { refuseIdempotencyKey } from "./idempotency.js";
 import { withStore } from "./store-refusal.js";
 
@@ -49,14 +49,14 @@ export function leaseRoutes(options: LeaseRoutesOptions): Route[] {
   ];
 }
 
-async function list({ store }: LeaseRoutesOptions, exchange: Exchange): Promise<Answer> {
+async function list({ store }: LeaseRoutesOptions, exchange: RequestContext): Promise<Answer> {
   const { caller, deadline, signal, target } = exchange;
   expectParameters(target.query, []);
   const { leases } = await withStore(() => store.leases({ caller, deadline, signal }));
   return jsonWithList({}, "leases", mapped(leases, String), exchange);
 }
 
-async function grant({ store }: LeaseRoutesOptions, exchange: Exchange): Promise<Answer> {
+async function grant({ store }: LeaseRoutesOptions, exchange: RequestContext): Promise<Answer> {
   expectParameters(exchange.target.query, []);
   refuseIdempotencyKey(exchange);
   const wanted = parseGrant(await exchange.readBody({ what: "the lease's JSON", maxBytes: MAX_GRANT_BYTES }));
@@ -77,7 +77,7 @@ function parseGrant(body: Uint8Array): v.InferOutput<typeof grantSchema> {
   throw badRequest(`the body is not {"ttl": seconds}: ${reason}`);
 }
 
-async function show({ store }: LeaseRoutesOptions, exchange: Exchange): Promise<Answer> {
+async function show({ store }: LeaseRoutesOptions, exchange: RequestContext): Promise<Answer> {
   const { caller, deadline, signal, target } = exchange;
   expectParameters(target.query, []);
   const id = leaseOf(target.path);
@@ -88,7 +88,12 @@ async function show({ store }: LeaseRoutesOptions, exchange: Exchange): Promise<
 }
 
 /** An answer with some fields, and a list of any length after them. */
-function jsonWithList(fields: object, name: string, list: readonly string[], { response }: Exchange): Promise<Answer> {
+function jsonWithList(
+  fields: object,
+  name: string,
+  list: readonly string[],
+  { response }: RequestContext,
+): Promise<Answer> {
   function* texts(): Generator<string> {
     yield JSON.stringify({ ...fields, [name]: [] }).slice(0, -"]}".length);
     let before = "";
@@ -103,7 +108,7 @@ function jsonWithList(fields: object, name: string, list: readonly string[], { r
 
 async function keepAlive(
   { store }: LeaseRoutesOptions,
-  { caller, deadline, signal, target }: Exchange,
+  { caller, deadline, signal, target }: RequestContext,
 ): Promise<Answer> {
   expectParameters(target.query, []);
   const id = leaseOf(target.path);
@@ -112,14 +117,17 @@ async function keepAlive(
   return jsonAnswer(200, { id: String(id), ttl });
 }
 
-async function revoke({ store }: LeaseRoutesOptions, { caller, deadline, signal, target }: Exchange): Promise<Answer> {
+async function revoke(
+  { store }: LeaseRoutesOptions,
+  { caller, deadline, signal, target }: RequestContext,
+): Promise<Answer> {
   expectParameters(target.query, []);
   const id = leaseOf(target.path);
   const { header } = await withStore(() => store.leaseRevoke(id, { caller, deadline, signal }));
   return jsonAnswer(200, { revision: header.revision });
 }
 
-async function put({ maxCommandBytes, store }: LeaseRoutesOptions, exchange: Exchange): Promise<Answer> {
+async function put({ maxCommandBytes, store }: LeaseRoutesOptions, exchange: RequestContext): Promise<Answer> {
   const { caller, deadline, signal, target } = exchange;
   expectParameters(target.query, []);
   refuseIdempotencyKey(exchange);
@@ -138,6 +146,6 @@ function leaseOf(path: string): bigint {
   throw badRequest(`${JSON.stringify(digits)} is not the id of a lease: POST /v1/leases gives one`);
 }
 
-function noLease(id: bigint): Refusal {
-  return new Refusal(404, "not found", `there is no lease ${id}, or no more`, true);
+function noLease(id: bigint): HttpError {
+  return new HttpError(404, "not found", `there is no lease ${id}, or no more`, true);
 }

@@ -6,12 +6,12 @@
 import { NO_END, prefixEnd } from "../../../kv/key-range.js";
 import type { KeyRange, RangeResult, StoreService, WatchEvent, WatchMessage, WatchStream } from "../../../kv/types.js";
 import { joined, writePieces } from "../../net/backpressure.js";
-import { badRequest, Refusal, unavailable } from "../../net/http/http-error.js";
+import { badRequest, HttpError, unavailable } from "../../net/http/http-error.js";
 import { longJsonAnswer } from "../../net/http/long-answer.js";
 import type { HttpResponse } from "../../net/http/message.js";
 import { ANY_LENGTH, CONSISTENCIES, expectParameters, keyProblem } from "../../net/http/request-target.js";
 import type { Answer } from "../../net/http/response.js";
-import type { Exchange, Route } from "../../net/http/route.js";
+import type { RequestContext, Route } from "../../net/http/route.js";
 import { entryTexts } from "./entry-json.js";
 import type { LocalState } from "./local-state.js";
 import { toRefusal, withStore } from "./store-refusal.js";
@@ -39,7 +39,7 @@ export function listRoutes(store: StoreService, local: LocalState): Route[] {
 }
 
 /** In the order of the keys' bytes; `after` is the last key of the previous page, `revision` that of the first page. */
-async function list(store: StoreService, local: LocalState, exchange: Exchange): Promise<Answer> {
+async function list(store: StoreService, local: LocalState, exchange: RequestContext): Promise<Answer> {
   const { caller, deadline, signal, target } = exchange;
   const { query } = target;
   expectParameters(query, [...RANGE, "after", "afterBase64", "limit", "revision", "consistency", "values"]);
@@ -86,7 +86,7 @@ function lastKeyOf(query: URLSearchParams): Buffer | undefined {
   return base64 === null ? undefined : bytesIn(base64);
 }
 
-/** In a query, a plus sign that is not percent-encoded stands for a space. @throws {Refusal} for what is no base64, of which Node would
+/** In a query, a plus sign that is not percent-encoded stands for a space. @throws {HttpError} for what is no base64, of which Node would
  * read a part */
 function bytesIn(base64: string): Buffer {
   const bytes = Buffer.from(base64.replaceAll(" ", "+"), "base64");
@@ -95,7 +95,7 @@ function bytesIn(base64: string): Buffer {
   throw badRequest(`afterBase64=${JSON.stringify(base64)} is not base64: give the "keyBase64" of the last key`);
 }
 
-async function watch(store: StoreService, exchange: Exchange): Promise<Answer> {
+async function watch(store: StoreService, exchange: RequestContext): Promise<Answer> {
   const { query } = exchange.target;
   expectParameters(query, [...RANGE, "since"]);
   const since = sinceOf(exchange);
@@ -111,7 +111,7 @@ async function watch(store: StoreService, exchange: Exchange): Promise<Answer> {
  * between are gone. The stream starts with an id alone, and repeats that while there are no events, so that a client
  * always knows where to continue.
  */
-async function follow(store: StoreService, range: KeyRange, since: number, exchange: Exchange): Promise<void> {
+async function follow(store: StoreService, range: KeyRange, since: number, exchange: RequestContext): Promise<void> {
   const { caller, response, signal } = exchange;
   await withStore(() => store.ready(true, exchange));
   const stream = store.watch({ caller });
@@ -135,7 +135,7 @@ async function follow(store: StoreService, range: KeyRange, since: number, excha
 }
 
 /** The revision after which a watch begins; 0 for now. */
-function sinceOf(exchange: Exchange): number {
+function sinceOf(exchange: RequestContext): number {
   const last = exchange.header("last-event-id") ?? "";
   if (last === "") return numberOf(exchange.target.query, "since", 0);
   if (/^\d{1,15}$/.test(last)) return Number(last);
@@ -146,7 +146,11 @@ function sinceOf(exchange: Exchange): number {
  * That of the whole cluster, if this node learns it in time. Another node may be ahead of this one. But if nobody has the revision that
  * a client has seen, the cluster was restored from a backup, and the client would wait for changes that have other numbers now.
  */
-async function latestRevision(store: StoreService, { key }: KeyRange, exchange: Exchange): Promise<number | undefined> {
+async function latestRevision(
+  store: StoreService,
+  { key }: KeyRange,
+  exchange: RequestContext,
+): Promise<number | undefined> {
   const { caller, deadline, signal } = exchange;
   const read = store.range({ key, countOnly: true }, { caller, deadline, signal });
   return read.then(
@@ -156,11 +160,11 @@ async function latestRevision(store: StoreService, { key }: KeyRange, exchange: 
 }
 
 /** The refusal if a watch cannot start. */
-function unwatched(message: WatchMessage | undefined): Refusal {
+function unwatched(message: WatchMessage | undefined): HttpError {
   if (message?.kind !== "canceled") return unavailable("shutting down", "this node is stopping: ask another one");
   if (message.error !== undefined) return toRefusal(message.error);
   const reason = message.reason ?? "nothing can be watched here";
-  return message.problem === "not capable" ? new Refusal(501, "not implemented", reason, true) : badRequest(reason);
+  return message.problem === "not capable" ? new HttpError(501, "not implemented", reason, true) : badRequest(reason);
 }
 
 async function tellAll(stream: WatchStream, response: HttpResponse, hasLeader: () => boolean): Promise<void> {

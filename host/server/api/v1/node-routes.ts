@@ -13,10 +13,10 @@ import type { MemberBody } from "../../cluster/admin-body.js";
 import { membersBody } from "../../cluster/admin-members.js";
 import { type Boards, SilentBoardError } from "../../cluster/boards.js";
 import { type AdministeredNode, isWitness } from "../../cluster/served-node.js";
-import { Refusal } from "../../net/http/http-error.js";
+import { HttpError } from "../../net/http/http-error.js";
 import { expectParameters, memberId } from "../../net/http/request-target.js";
 import { type Answer, jsonAnswer, textAnswer } from "../../net/http/response.js";
-import type { Exchange, Handler, Route } from "../../net/http/route.js";
+import type { Handler, RequestContext, Route } from "../../net/http/route.js";
 import type { Metrics } from "../../observe/metrics.js";
 import type { LocalState } from "./local-state.js";
 
@@ -91,7 +91,7 @@ export function nodeRoutes(options: NodeRoutesOptions): Route[] {
 
 /** The status of a board, which has no HTTP service itself. */
 function boardRoute(boards: Boards): Route {
-  const ask = async ({ deadline, target }: Exchange): Promise<Answer> => {
+  const ask = async ({ deadline, target }: RequestContext): Promise<Answer> => {
     expectParameters(target.query, []);
     const id = memberId(target.path.slice(BOARD_PREFIX.length));
     try {
@@ -99,7 +99,7 @@ function boardRoute(boards: Boards): Route {
     } catch (error) {
       if (!(error instanceof RaftError)) throw error;
       const message = error instanceof SilentBoardError ? `node ${id} answers no request over UDP` : error.message;
-      throw new Refusal(504, "unreachable board", message, true);
+      throw new HttpError(504, "unreachable board", message, true);
     }
   };
   return { name: "board", path: BOARD_PREFIX, access: "users", methods: { GET: ask } };

@@ -1,8 +1,8 @@
 /** The explorer's page, at `/`. */
 
-import { Refusal } from "../../net/http/http-error.js";
+import { HttpError } from "../../net/http/http-error.js";
 import { type Answer, textAnswer } from "../../net/http/response.js";
-import type { Exchange, Route } from "../../net/http/route.js";
+import type { RequestContext, Route } from "../../net/http/route.js";
 import { PageFiles } from "./page-files.js";
 
 const NOT_BUILT = `The explorer is not built. In a clone of the project:
@@ -21,9 +21,9 @@ export function pageRoutes(files = new PageFiles()): Route[] {
     const text = Buffer.from(file.body).toString("utf8");
     return { status: 200, headers: file.headers, body: text.replace("</head>", `${MARK}</head>`) };
   };
-  const part = ({ target }: Exchange): Answer => {
+  const part = ({ target }: RequestContext): Answer => {
     const file = files.get(target.path);
-    if (file === undefined) throw new Refusal(404, "not found", "the page has no such file: load it again", true);
+    if (file === undefined) throw new HttpError(404, "not found", "the page has no such file: load it again", true);
     return { status: 200, ...file };
   };
   return [

@@ -7,8 +7,8 @@
  */
 
 import type { KvCompare } from "../../../kv/command.js";
-import { badRequest, Refusal } from "../../net/http/http-error.js";
-import type { Exchange } from "../../net/http/request-context.js";
+import { badRequest, HttpError } from "../../net/http/http-error.js";
+import type { RequestContext } from "../../net/http/request-context.js";
 import { type Answer, refusalAnswer } from "../../net/http/response.js";
 
 /** The index in an answer that identifies the value. */
@@ -24,7 +24,7 @@ export function entityTag(modIndex: number | string): string {
 type Tags = "any" | readonly number[];
 
 /** Ignores tags that no key can have, and weak ones where only strong ones count. */
-function tagsOf(exchange: Pick<Exchange, "header">, name: string, counts: "strong" | "weak"): Tags | undefined {
+function tagsOf(exchange: Pick<RequestContext, "header">, name: string, counts: "strong" | "weak"): Tags | undefined {
   const text = exchange.header(name)?.trim();
   if (text === undefined) return undefined;
   if (text === "*") return "any";
@@ -36,8 +36,8 @@ function tagsOf(exchange: Pick<Exchange, "header">, name: string, counts: "stron
     .filter((index) => Number.isSafeInteger(index));
 }
 
-/** What a write requires of its key. @throws {Refusal} if no key could meet it, or the header is malformed */
-export function comparisonsOf(exchange: Pick<Exchange, "header">, key: string): KvCompare[] {
+/** What a write requires of its key. @throws {HttpError} if no key could meet it, or the header is malformed */
+export function comparisonsOf(exchange: Pick<RequestContext, "header">, key: string): KvCompare[] {
   const match = tagsOf(exchange, "if-match", "strong");
   const noneMatch = tagsOf(exchange, "if-none-match", "weak");
   if (match?.length === 0) throw preconditionFailed();
@@ -58,7 +58,7 @@ function isOneOf(key: string, modIndexes: readonly number[]): KvCompare {
 }
 
 /** The answer to a read, given its preconditions. */
-export function conditionalRead(exchange: Exchange, answer: Answer): Answer {
+export function conditionalRead(exchange: RequestContext, answer: Answer): Answer {
   const modIndex = answer.headers[MOD_INDEX_HEADER];
   if (answer.status !== 200 || modIndex === undefined) return answer;
   const names = (tags: Tags) => tags === "any" || tags.includes(Number(modIndex));
@@ -71,13 +71,13 @@ export function conditionalRead(exchange: Exchange, answer: Answer): Answer {
 }
 
 /** 412: nothing changed. */
-export function preconditionFailed(headers: Readonly<Record<string, string>> = {}): Refusal {
+export function preconditionFailed(headers: Readonly<Record<string, string>> = {}): HttpError {
   const message = "the key is not as If-Match or If-None-Match asks: read it again, and decide anew";
-  return new Refusal(412, "precondition failed", message, true, headers);
+  return new HttpError(412, "precondition failed", message, true, headers);
 }
 
 /** Refuses a write whose preconditions would be ignored. */
-export function refusePreconditions(exchange: Exchange): void {
+export function refusePreconditions(exchange: RequestContext): void {
   const name = ["if-match", "if-none-match"].find((one) => exchange.header(one) !== undefined);
   if (name === undefined) return;
   throw badRequest(`${name} applies to /v1/kv/<key> only: compare in a transaction (POST /v1/txn) in place of it`);

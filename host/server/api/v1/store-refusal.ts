@@ -5,14 +5,14 @@ import { StoreError, type StoreErrorName } from "../../../kv/errors.js";
 import type { AccessControl, CallOptions, Permit } from "../../../kv/types.js";
 import {
   badRequest,
+  HttpError,
+  type HttpErrorName,
   outcomeUnknown,
-  Refusal,
-  type RefusalName,
   unavailable,
-  WRITE_WAY_OUT,
+  WRITE_HINT,
 } from "../../net/http/http-error.js";
 
-const UNAVAILABLE: Readonly<Partial<Record<StoreErrorName, RefusalName>>> = {
+const UNAVAILABLE: Readonly<Partial<Record<StoreErrorName, HttpErrorName>>> = {
   ErrNoLeader: "no leader",
   ErrLeaderChanged: "not ready",
   ErrAuthOldRevision: "busy",
@@ -26,7 +26,7 @@ const UNAVAILABLE: Readonly<Partial<Record<StoreErrorName, RefusalName>>> = {
 /** Browsers ask for name and password, and send them from then on. Tokens are taken, too. */
 const CHALLENGE = 'Basic realm="metalraft", charset="UTF-8"';
 
-/** Does something with the store. @throws {Refusal} in place of a StoreError */
+/** Does something with the store. @throws {HttpError} in place of a StoreError */
 export async function withStore<T>(act: () => Promise<T>): Promise<T> {
   try {
     return await act();
@@ -35,7 +35,7 @@ export async function withStore<T>(act: () => Promise<T>): Promise<T> {
   }
 }
 
-/** {@link AccessControl.allow}, which usually answers at once. @throws {Refusal} in place of a StoreError */
+/** {@link AccessControl.allow}, which usually answers at once. @throws {HttpError} in place of a StoreError */
 export function permit(
   access: AccessControl,
   needs: () => readonly Need[],
@@ -45,33 +45,33 @@ export function permit(
   return permitted instanceof Promise ? permitted.catch(refuse) : permitted;
 }
 
-/** Throws an error again; a StoreError as a {@link Refusal}. */
+/** Throws an error again; a StoreError as a {@link HttpError}. */
 export function refuse(error: unknown): never {
   throw error instanceof StoreError ? toRefusal(error) : error;
 }
 
-export function toRefusal({ code, definite, message }: StoreError): Refusal {
+export function toRefusal({ code, definite, message }: StoreError): HttpError {
   const name = UNAVAILABLE[code];
-  if (!definite) return outcomeUnknown(message, WRITE_WAY_OUT);
+  if (!definite) return outcomeUnknown(message, WRITE_HINT);
   if (name !== undefined) return unavailable(name, message);
   switch (code) {
     case "ErrUserEmpty":
     case "ErrAuthFailed":
     case "ErrInvalidAuthToken":
-      return new Refusal(401, "not logged in", message, true, { "www-authenticate": CHALLENGE });
+      return new HttpError(401, "not logged in", message, true, { "www-authenticate": CHALLENGE });
     case "ErrPermissionDenied":
-      return new Refusal(403, "no permission", message, true);
+      return new HttpError(403, "no permission", message, true);
     case "ErrNotCapable":
-      return new Refusal(501, "not implemented", message, true);
+      return new HttpError(501, "not implemented", message, true);
     case "ErrLeaseNotFound":
     case "ErrKeyNotFound":
-      return new Refusal(404, "not found", message, true);
+      return new HttpError(404, "not found", message, true);
     case "ErrCompacted":
-      return new Refusal(410, "compacted", message, true);
+      return new HttpError(410, "compacted", message, true);
     case "ErrNoSpace":
-      return new Refusal(507, "full", message, true);
+      return new HttpError(507, "full", message, true);
     case "ErrRequestTooLarge":
-      return new Refusal(413, "too large", message, true);
+      return new HttpError(413, "too large", message, true);
     default:
       return badRequest(message);
   }

@@ -4,7 +4,7 @@ import type { Draft } from "../protobuf/schema.js";
  * Several answers of a stream that differ only in one number, as an event does for many watches. The rest is encoded once. Only calls
  * with several requests have them, so the JSON gateway never sees any.
  */
-export class Copies<Message> {
+export class FanOut<Message> {
   /**
    * @param common all fields but that one
    * @param field its name

@@ -1,10 +1,10 @@
 /** Messages on a stream of gRPC: a byte that says whether the message is compressed, its length in four more, and then it. */
 
-import { TURNS, type Turns } from "../../../base/time-slicer.js";
+import { TIME_SLICER, type TimeSlicer } from "../../../base/time-slicer.js";
 import { type LongBinary, longBinary } from "../protobuf/long-binary.js";
 import type { Draft, MessageType } from "../protobuf/schema.js";
 import { encode, Writer } from "../protobuf/writer.js";
-import type { Copies } from "./fan-out.js";
+import type { FanOut } from "./fan-out.js";
 import { Code, RpcError } from "./status.js";
 
 const HEAD_BYTES = 5;
@@ -22,7 +22,7 @@ export function frameOf<Message>(type: MessageType<Message>, message: Draft<Mess
 export async function piecesOfFrame<Message>(
   type: MessageType<Message>,
   message: Draft<Message>,
-  turns: Turns = TURNS,
+  turns: TimeSlicer = TIME_SLICER,
 ): Promise<Iterable<Uint8Array>> {
   return framed(await longBinary(type, message, turns));
 }
@@ -30,9 +30,9 @@ export async function piecesOfFrame<Message>(
 /** The frames of all copies of a long message, like {@link piecesOfFrame}. */
 export async function piecesOfCopies<Message>(
   type: MessageType<Message>,
-  { common, field, values }: Copies<Message>,
+  { common, field, values }: FanOut<Message>,
 ): Promise<Iterable<Uint8Array>> {
-  const binary = await longBinary(type, common, TURNS);
+  const binary = await longBinary(type, common, TIME_SLICER);
   function* all(): Generator<Uint8Array> {
     for (const value of values.splice(0)) yield* framed(binary, encode(type, { [field]: value } as Draft<Message>));
   }
@@ -57,7 +57,7 @@ function framed(binary: LongBinary, first: Uint8Array = new Uint8Array(0)): Iter
 }
 
 /** The frames of all copies, several in each piece. A piece is made when it is asked for, so that a slow client costs little memory. */
-export function* framesOf<Message>(type: MessageType<Message>, copies: Copies<Message>): Generator<Uint8Array> {
+export function* framesOf<Message>(type: MessageType<Message>, copies: FanOut<Message>): Generator<Uint8Array> {
   const field = type.fields.find(({ name }) => name === copies.field);
   if (field === undefined) throw new RangeError(`${type.name} has no field ${copies.field}`);
   const common = encode(type, copies.common);

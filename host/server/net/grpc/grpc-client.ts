@@ -21,7 +21,7 @@ type ResponseOf<Type> = Type extends { readonly response: MessageType<infer Resp
 const CLOSED = "the connection was closed";
 
 /** Both directions of a call. */
-export interface Exchange<Request, Response> extends AsyncIterable<Response> {
+export interface ClientCall<Request, Response> extends AsyncIterable<Response> {
   send(request: Request): void;
   /** There are no more requests. */
   end(): void;
@@ -88,7 +88,7 @@ export class GrpcClient {
     service: Service,
     name: Name,
     headers: Readonly<Record<string, string>> = {},
-  ): Exchange<RequestOf<Service["methods"][Name]>, ResponseOf<Service["methods"][Name]>> {
+  ): ClientCall<RequestOf<Service["methods"][Name]>, ResponseOf<Service["methods"][Name]>> {
     const type = service.methods[name];
     if (type === undefined) throw new RangeError(`${service.name} has no method ${name}`);
     if (this.isLost) throw new RpcError(Code.UNAVAILABLE, this.#loss ?? CLOSED);

@@ -5,7 +5,7 @@
 
 import type { IncomingHttpHeaders } from "node:http2";
 import type { Socket } from "node:net";
-import { TURNS } from "../../../base/time-slicer.js";
+import { TIME_SLICER } from "../../../base/time-slicer.js";
 import type { ServedSpan, Tracer } from "../../tracer.js";
 import { type Caller, callerOf, saysWhoAsks } from "../caller.js";
 import { ErrorCode } from "../http2/protocol.js";
@@ -14,9 +14,9 @@ import type { Http2Stream } from "../http2/stream.js";
 import { isLong } from "../protobuf/parts.js";
 import { decode } from "../protobuf/reader.js";
 import type { MessageType } from "../protobuf/schema.js";
-import type { RequestRates } from "../rate-limiter.js";
+import type { RateLimiter } from "../rate-limiter.js";
 import { Call } from "./call.js";
-import { Copies } from "./fan-out.js";
+import { FanOut } from "./fan-out.js";
 import { frameOf, framesOf, piecesOfCopies, piecesOfFrame, wholeMessage } from "./frames.js";
 import type { Method } from "./method.js";
 import { type MessageReader, PartialRequests } from "./partial-requests.js";
@@ -34,7 +34,7 @@ export interface GrpcServerOptions {
   /** What a call ends with that failed. */
   readonly errorOf: (error: unknown) => RpcError;
   /** Limits the calls that one address may make. */
-  readonly rates?: RequestRates | undefined;
+  readonly rates?: RateLimiter | undefined;
   /** A call was refused because of them. */
   readonly onTooMany?: (() => void) | undefined;
   /** Follows calls with one answer. */
@@ -159,7 +159,7 @@ export class GrpcServer {
         if (stream.destroyed) return;
         if (!stream.hasResponded) respond(stream);
         const type = method.response;
-        if (response instanceof Copies) await writeCopies(stream, type, response);
+        if (response instanceof FanOut) await writeCopies(stream, type, response);
         else if (isLong(type, response)) await writeLong(stream, await piecesOfFrame(type, response));
         else if (!stream.write(frameOf(type, response))) await stream.drained();
       }
@@ -183,7 +183,7 @@ export class GrpcServer {
       for (const message of read(piece)) {
         yield decode(request, message);
         // A client that connects again asks for all its watches at once.
-        if (!TURNS.hasTime()) await TURNS.next();
+        if (!TIME_SLICER.hasTime()) await TIME_SLICER.next();
       }
     }
   }
@@ -192,7 +192,7 @@ export class GrpcServer {
 async function writeCopies<Message>(
   stream: Http2Stream,
   type: MessageType<Message>,
-  copies: Copies<Message>,
+  copies: FanOut<Message>,
 ): Promise<void> {
   if (isLong(type, copies.common)) await writeLong(stream, await piecesOfCopies(type, copies));
   else await writeAll(stream, framesOf(type, copies));

@@ -2,7 +2,7 @@
 
 import type { Draft, MessageType } from "../protobuf/schema.js";
 import type { Call } from "./call.js";
-import type { Copies } from "./fan-out.js";
+import type { FanOut } from "./fan-out.js";
 
 interface MethodType {
   readonly request: MessageType<unknown>;
@@ -20,7 +20,7 @@ type RequestOf<Type> = Type extends { readonly request: MessageType<infer Reques
 type ResponseOf<Type> = Type extends { readonly response: MessageType<infer Response> } ? Response : never;
 type InputOf<Type> = Type extends { readonly requestStream: true } ? AsyncIterable<RequestOf<Type>> : RequestOf<Type>;
 type OutputOf<Type> = Type extends { readonly responseStream: true }
-  ? AsyncIterable<Draft<ResponseOf<Type>> | Copies<ResponseOf<Type>>>
+  ? AsyncIterable<Draft<ResponseOf<Type>> | FanOut<ResponseOf<Type>>>
   : Promise<Draft<ResponseOf<Type>>>;
 
 /** What carries out the methods of a service; a method that is left out is not there for clients either. */

@@ -1,6 +1,6 @@
 /** How calls end on their streams of HTTP/2. */
 
-import { TURNS } from "../../../base/time-slicer.js";
+import { TIME_SLICER } from "../../../base/time-slicer.js";
 import { encodeFields } from "../http2/hpack/encoder.js";
 import type { Http2Stream } from "../http2/stream.js";
 import { Code, type RpcError } from "./status.js";
@@ -43,7 +43,7 @@ export async function answerLong(stream: Http2Stream, pieces: Iterable<Uint8Arra
 export async function writeLong(stream: Http2Stream, pieces: Iterable<Uint8Array>): Promise<void> {
   for (const piece of pieces) {
     if (!stream.write(piece)) await stream.drained();
-    if (!TURNS.hasTime()) await TURNS.next();
+    if (!TIME_SLICER.hasTime()) await TIME_SLICER.next();
     if (stream.destroyed) return;
   }
 }

@@ -1,6 +1,6 @@
 /** What browsers do by themselves, and what keeps that from harming anyone. */
 
-import { Refusal } from "./http-error.js";
+import { HttpError } from "./http-error.js";
 import type { AnyRequest } from "./message.js";
 import type { Answer } from "./response.js";
 
@@ -13,7 +13,7 @@ const CHALLENGE = "www-authenticate";
 /**
  * A browser adds the user's password or certificate to each request, also to those that a page of another site makes. Such a page
  * cannot read the answers, but it could change something.
- * @throws {Refusal} if it tries
+ * @throws {HttpError} if it tries
  */
 export function refuseForeignPage({ headers }: Asked): void {
   const { host, origin } = headers;
@@ -24,7 +24,7 @@ export function refuseForeignPage({ headers }: Asked): void {
   const isOwn =
     site === undefined ? origin === undefined || hosts.includes(hostOf(origin)) : OWN_SITES.includes(String(site));
   if (isOwn) return;
-  throw new Refusal(403, "no permission", "a page of another site may change nothing here", true);
+  throw new HttpError(403, "no permission", "a page of another site may change nothing here", true);
 }
 
 /** A browser answers a challenge for a password with a dialog of its own. The explorer's page has a better one. */

@@ -5,7 +5,7 @@
  */
 
 /** The short names of refusals, for programs. */
-export type RefusalName =
+export type HttpErrorName =
   | "bad request"
   | "no certificate"
   | "not logged in"
@@ -42,13 +42,13 @@ export type RefusalName =
 /** Seconds after which a refused client may try again: about the length of an election. */
 export const RETRY_AFTER_SECONDS = 1;
 
-export class Refusal extends Error {
-  override readonly name = "Refusal";
+export class HttpError extends Error {
+  override readonly name = "HttpError";
 
   constructor(
     /** HTTP status. */
     readonly status: number,
-    readonly error: RefusalName,
+    readonly error: HttpErrorName,
     message: string,
     readonly definite: boolean,
     /** Further headers of the answer. */
@@ -59,47 +59,47 @@ export class Refusal extends Error {
 }
 
 /** 400: the request cannot be understood. */
-export function badRequest(message: string): Refusal {
-  return new Refusal(400, "bad request", message, true);
+export function badRequest(message: string): HttpError {
+  return new HttpError(400, "bad request", message, true);
 }
 
 /** 405: the resource exists, but does not support this method. */
-export function methodNotAllowed(method: string, allowed: readonly string[]): Refusal {
+export function methodNotAllowed(method: string, allowed: readonly string[]): HttpError {
   const allow = allowed.join(", ");
-  return new Refusal(405, "method not allowed", `${method} does not apply here: use ${allow}`, true, { allow });
+  return new HttpError(405, "method not allowed", `${method} does not apply here: use ${allow}`, true, { allow });
 }
 
 /** 408: the request did not arrive in time. */
-export function tooSlow(): Refusal {
-  return new Refusal(408, "too slow", "the request took too long to arrive: send it again", true);
+export function tooSlow(): HttpError {
+  return new HttpError(408, "too slow", "the request took too long to arrive: send it again", true);
 }
 
 /** 413: more bytes than a log entry has room for. 431: the same of a header. */
-export function tooLarge(what: string, limit: number, status: 413 | 431 = 413): Refusal {
+export function tooLarge(what: string, limit: number, status: 413 | 431 = 413): HttpError {
   const message = `${what} is longer than the limit of ${limit} bytes`;
-  return new Refusal(status, "too large", message, true, { "metalraft-limit": String(limit) });
+  return new HttpError(status, "too large", message, true, { "metalraft-limit": String(limit) });
 }
 
 /** 507: the store would become larger than the cluster's boards can hold. */
-export function storeFull(limit: number): Refusal {
+export function storeFull(limit: number): HttpError {
   const message = `the store would have more than the ${limit} bytes that the boards of this cluster hold: delete keys first`;
-  return new Refusal(507, "full", message, true, { "metalraft-limit": String(limit) });
+  return new HttpError(507, "full", message, true, { "metalraft-limit": String(limit) });
 }
 
 /** 503: it did not happen, and may be tried again. */
-export function unavailable(error: RefusalName, message: string): Refusal {
-  return new Refusal(503, error, message, true);
+export function unavailable(error: HttpErrorName, message: string): HttpError {
+  return new HttpError(503, error, message, true);
 }
 
 const DOUBT = ". It may or may not have taken effect: ";
 
 /** 504: it may have happened, or still may. @param reason may be the message of such a refusal, of this node or another one */
-export function outcomeUnknown(reason: string, wayOut: string): Refusal {
+export function outcomeUnknown(reason: string, hint: string): HttpError {
   const [cause] = reason.split(DOUBT);
-  return new Refusal(504, "outcome unknown", `${cause}${DOUBT}${wayOut}`, false);
+  return new HttpError(504, "outcome unknown", `${cause}${DOUBT}${hint}`, false);
 }
 
 /** The advice for a write with an unknown outcome. */
-export const WRITE_WAY_OUT = "read the key before trying again";
+export const WRITE_HINT = "read the key before trying again";
 /** The same for a write with an idempotency key. */
-export const KEYED_WAY_OUT = "send it again with the same Idempotency-Key";
+export const KEYED_HINT = "send it again with the same Idempotency-Key";

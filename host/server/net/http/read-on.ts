@@ -1,6 +1,6 @@
 /** Pieces for a client that may stop reading. */
 
-import { Refusal } from "./http-error.js";
+import { HttpError } from "./http-error.js";
 
 /** A client that takes longer for one piece, in ms, has stopped. */
 const PATIENCE_MS = 300_000;
@@ -18,11 +18,11 @@ export class ReadOn implements IterableIterator<Uint8Array, undefined> {
     return this;
   }
 
-  /** @throws {Refusal} if the reader comes back too late */
+  /** @throws {HttpError} if the reader comes back too late */
   next(): IteratorResult<Uint8Array, undefined> {
     if (this.#pieces === undefined) {
       const minutes = PATIENCE_MS / 60_000;
-      throw new Refusal(408, "too slow", `nothing was read for ${minutes} minutes: begin again`, true);
+      throw new HttpError(408, "too slow", `nothing was read for ${minutes} minutes: begin again`, true);
     }
     const result = this.#pieces.next();
     if (result.done === true) return this.return();

@@ -3,7 +3,7 @@
  * bodies together have a limit for their memory.
  */
 
-import { badRequest, type Refusal, tooLarge, unavailable } from "./http-error.js";
+import { badRequest, type HttpError, tooLarge, unavailable } from "./http-error.js";
 import { type AnyRequest, type AnyResponse, type HttpRequest, isSentWhole, isWhole } from "./message.js";
 
 /**
@@ -19,11 +19,11 @@ const MAX_DISCARDED_BYTES = 16 << 20;
 const MAX_DISCARD_MS = 2000;
 
 /** Why bodies come to no end. */
-const broken = new WeakMap<HttpRequest, Refusal>();
+const broken = new WeakMap<HttpRequest, HttpError>();
 const BROKEN = Symbol("broken");
 
 /** The rest of a body cannot be read, or nobody waits for it any longer: whoever reads it gets this refusal. */
-export function breakOff(request: HttpRequest, reason: Refusal): void {
+export function breakOff(request: HttpRequest, reason: HttpError): void {
   broken.set(request, reason);
   request.emit(BROKEN);
 }
@@ -38,7 +38,7 @@ export class BodyBudget {
     return this.#held;
   }
 
-  /** @throws {Refusal} if there is no room for this many more bytes */
+  /** @throws {HttpError} if there is no room for this many more bytes */
   take(bytes: number): void {
     if (this.#held + bytes > this.limit) {
       throw unavailable("busy", `requests under way hold ${this.#held} bytes already, as much as is allowed`);
@@ -80,7 +80,7 @@ export class RequestBody {
     return this.#isUnread;
   }
 
-  /** Reads all of it. @throws {Refusal} if it is longer than allowed, cut short, or there is no room for it now */
+  /** Reads all of it. @throws {HttpError} if it is longer than allowed, cut short, or there is no room for it now */
   async read({ maxBytes, what }: BodyLimits): Promise<Buffer> {
     const { request, response } = this;
     if (!this.#isUnread) return NOTHING;

@@ -6,13 +6,13 @@ import { type AnyRequest, type AnyResponse, type HttpResponse, isSentWhole } fro
 import { type BodyBudget, type BodyLimits, RequestBody } from "./request-body.js";
 import { splitTarget, type Target } from "./request-target.js";
 
-export interface ExchangeOptions {
+export interface RequestContextOptions {
   readonly budget: BodyBudget;
   /** The time limit, in ms. */
   readonly timeout: number;
 }
 
-export class Exchange {
+export class RequestContext {
   readonly started = performance.now();
   /** The request's method, but GET for HEAD, which gets the same answer without the body. */
   readonly method: string;
@@ -32,7 +32,7 @@ export class Exchange {
     readonly request: AnyRequest,
     /** Closed when the client disconnects. */
     readonly recipient: AnyResponse,
-    { budget, timeout }: ExchangeOptions,
+    { budget, timeout }: RequestContextOptions,
   ) {
     const { method = "", url = "" } = request;
     this.method = method === "HEAD" ? "GET" : method;

@@ -1,7 +1,7 @@
 /** The answer to a request, and how it is sent. */
 
 import { DEFINITE_HEADER } from "../../cluster/forwarder.js";
-import { RETRY_AFTER_SECONDS, type Refusal } from "./http-error.js";
+import { type HttpError, RETRY_AFTER_SECONDS } from "./http-error.js";
 import { type AnyRequest, type AnyResponse, isSentWhole, isWhole, type Payload } from "./message.js";
 import { outgrowsRecords } from "./record-size.js";
 import { discardRest, hasBody } from "./request-body.js";
@@ -25,7 +25,7 @@ export function textAnswer(status: number, body: string, type = "text/plain; cha
   return { status, headers: { "content-type": type }, body };
 }
 
-export function refusalAnswer({ definite, error, headers, message, status }: Refusal): Answer {
+export function refusalAnswer({ definite, error, headers, message, status }: HttpError): Answer {
   return jsonAnswer(status, { error, message, definite }, { [DEFINITE_HEADER]: String(definite), ...headers });
 }
 

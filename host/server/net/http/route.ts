@@ -1,12 +1,12 @@
 /** Routes: which path and method lead to which handler. */
 
-import { methodNotAllowed, Refusal } from "./http-error.js";
-import type { Exchange } from "./request-context.js";
+import { HttpError, methodNotAllowed } from "./http-error.js";
+import type { RequestContext } from "./request-context.js";
 import type { Answer } from "./response.js";
 
-export type { Exchange } from "./request-context.js";
+export type { RequestContext } from "./request-context.js";
 
-export type Handler = (exchange: Exchange) => Promise<Answer> | Answer;
+export type Handler = (exchange: RequestContext) => Promise<Answer> | Answer;
 
 /** Who may use a resource where the cluster has users. */
 export type RouteAccess =
@@ -42,11 +42,11 @@ function isFolder({ path }: Route): boolean {
   return path.length > 1 && path.endsWith("/");
 }
 
-/** The handler for a method. @throws {Refusal} when there is none. */
+/** The handler for a method. @throws {HttpError} when there is none. */
 export function findHandler(routes: readonly Route[], route: Route | undefined, method: string): Handler {
   if (route === undefined) {
     const known = routes.map((one) => (isFolder(one) ? `${one.path}<key>` : one.path)).join(", ");
-    throw new Refusal(404, "not found", `there is no such resource: there is ${known}`, true);
+    throw new HttpError(404, "not found", `there is no such resource: there is ${known}`, true);
   }
   const handler = Object.hasOwn(route.methods, method) ? route.methods[method] : undefined;
   if (handler === undefined) throw methodNotAllowed(method, allowedMethods(route));

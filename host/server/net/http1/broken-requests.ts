@@ -7,7 +7,7 @@ import { type IncomingMessage, maxHeaderSize, type Server, type ServerResponse }
 import { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import { codeOf, reasonOf } from "../../../base/fs-errors.js";
-import { badRequest, type Refusal, type RefusalName, tooLarge, tooSlow } from "../http/http-error.js";
+import { badRequest, type HttpError, type HttpErrorName, tooLarge, tooSlow } from "../http/http-error.js";
 import { breakOff } from "../http/request-body.js";
 import { refusalAnswer, sendAnswer } from "../http/response.js";
 import { WholeAnswer } from "./whole-answer.js";
@@ -19,7 +19,7 @@ const LINGER_MS = 1000;
 const NO_BYTES = Buffer.alloc(0);
 
 export interface BrokenRequestsOptions {
-  readonly onRefused: (reason: RefusalName) => void;
+  readonly onRefused: (reason: HttpErrorName) => void;
   readonly onError: (error: unknown) => void;
 }
 
@@ -75,7 +75,7 @@ export class BrokenRequests {
     return connection;
   }
 
-  #refuse(socket: Socket, refusal: Refusal): void {
+  #refuse(socket: Socket, refusal: HttpError): void {
     if (!socket.writable) return;
     const { onError, onRefused } = this.options;
     onRefused(refusal.error);
@@ -88,7 +88,7 @@ export class BrokenRequests {
   }
 }
 
-function refusalOf(error: Error): Refusal {
+function refusalOf(error: Error): HttpError {
   switch (codeOf(error)) {
     case "ERR_HTTP_REQUEST_TIMEOUT":
       return tooSlow();

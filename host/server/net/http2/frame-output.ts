@@ -5,8 +5,8 @@ import { type ErrorCode, Flag, FrameType, HEAD_BYTES, MAX_PAYLOAD_BYTES } from "
 
 const NOTHING = Buffer.alloc(0);
 /** Bytes that are reserved for a turn: half more than the last one took, within these limits. */
-const LEAST_BYTES = 512;
-const MOST_BYTES = 64 << 10;
+const MIN_BYTES = 512;
+const MAX_BYTES = 64 << 10;
 /** Payloads from this size on are not copied, but written beside what surrounds them. */
 const LARGE_BYTES = 4096;
 /** "The table of header fields has 0 bytes from now on", which is what this side needs. */
@@ -20,7 +20,7 @@ export class FrameOutput {
   #bytes: Buffer = NOTHING;
   #start = 0;
   #used = 0;
-  #expected = LEAST_BYTES;
+  #expected = MIN_BYTES;
   #tellsTableSize = false;
 
   /** @param flushed called after the socket has taken what there was */
@@ -87,7 +87,7 @@ export class FrameOutput {
     if (this.#used === 0) return;
     const parts = this.#parts;
     const last = this.#bytes.subarray(this.#start, this.#used);
-    this.#expected = Math.min(Math.max(LEAST_BYTES, Math.ceil(this.#used * 1.5)), MOST_BYTES);
+    this.#expected = Math.min(Math.max(MIN_BYTES, Math.ceil(this.#used * 1.5)), MAX_BYTES);
     if (parts.length > 0) this.#parts = [];
     this.#partBytes = 0;
     this.#bytes = NOTHING;

@@ -5,8 +5,8 @@
 
 import type { IncomingHttpHeaders } from "node:http";
 import type { Socket } from "node:net";
-import { TimeLimits } from "../../../node/deadline-queue.js";
-import { type Refusal, tooSlow } from "../http/http-error.js";
+import { DeadlineQueue } from "../../../node/deadline-queue.js";
+import { type HttpError, tooSlow } from "../http/http-error.js";
 import type { HttpRequest, HttpResponse, WholeRequest, WholeResponse } from "../http/message.js";
 import { breakOff } from "../http/request-body.js";
 import { refusalAnswer, sendAnswer } from "../http/response.js";
@@ -32,7 +32,7 @@ const AFTER = {
 };
 
 export class Http2Requests {
-  readonly #limits = new TimeLimits(AFTER, () => performance.now());
+  readonly #limits = new DeadlineQueue(AFTER, () => performance.now());
 
   /** @param receiveTimeout ms for receiving a whole request */
   constructor(
@@ -88,7 +88,7 @@ export class Http2Requests {
   }
 }
 
-function refuse(stream: Http2Stream, socket: Socket, refusal: Refusal): void {
+function refuse(stream: Http2Stream, socket: Socket, refusal: HttpError): void {
   const { headers } = stream;
   const request = { method: headers[":method"], url: headers[":path"], headers, socket, body: NOTHING };
   void sendAnswer(request, new WholeAnswer(stream), refusalAnswer(refusal), false);

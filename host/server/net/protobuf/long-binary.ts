@@ -1,6 +1,6 @@
 /** The binary form of a long message, piece by piece. Its length goes first, and so does that of each message inside. */
 
-import type { Turns } from "../../../base/time-slicer.js";
+import type { TimeSlicer } from "../../../base/time-slicer.js";
 import { partsOf } from "./parts.js";
 import type { Draft, Field, MessageType } from "./schema.js";
 import { encode, Writer } from "./writer.js";
@@ -25,7 +25,7 @@ type Piece = Uint8Array | Head;
 export async function longBinary<Message>(
   type: MessageType<Message>,
   message: Draft<Message>,
-  turns: Turns,
+  turns: TimeSlicer,
 ): Promise<LongBinary> {
   const heads: Head[] = [];
   let kept: Piece[] | undefined = [];

@@ -2,24 +2,24 @@
 
 import type { SecureContextOptions } from "node:tls";
 import { certificatesIn } from "../../../transport/tls/pem.js";
-import { RegularWatch } from "./periodic-monitor.js";
+import { PeriodicMonitor } from "./periodic-monitor.js";
 
 const DAY_MS = 86_400_000;
 const LOOK_MS = DAY_MS / 24;
 const SOON_DAYS = 30;
 
-export interface ExpiryWatchOptions {
+export interface CertificateExpiryMonitorOptions {
   readonly current: () => SecureContextOptions;
   /** Called once a day. */
   readonly onEndingSoon: (end: Date, days: number) => void;
 }
 
-export class ExpiryWatch extends RegularWatch {
-  readonly #options: ExpiryWatchOptions;
+export class CertificateExpiryMonitor extends PeriodicMonitor {
+  readonly #options: CertificateExpiryMonitorOptions;
   /** The days that were left when it was mentioned last. */
   #told: number | undefined;
 
-  constructor(options: ExpiryWatchOptions) {
+  constructor(options: CertificateExpiryMonitorOptions) {
     super(LOOK_MS);
     this.#options = options;
   }

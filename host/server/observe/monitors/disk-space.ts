@@ -1,11 +1,11 @@
 /** Notices when the disk of a folder is nearly full. */
 
 import { statfs } from "node:fs/promises";
-import { RegularWatch } from "./periodic-monitor.js";
+import { PeriodicMonitor } from "./periodic-monitor.js";
 
 const LOOK_MS = 60_000;
 /** The part of the disk that has to be free. */
-const LEAST_FREE = 0.1;
+const MIN_FREE = 0.1;
 /** And what has to be free before it is mentioned again. */
 const ENOUGH_FREE = 0.15;
 
@@ -15,16 +15,16 @@ export interface DiskSpace {
   readonly size: number;
 }
 
-export interface DiskSpaceWatchOptions {
+export interface DiskSpaceMonitorOptions {
   readonly onNearlyFull: (space: DiskSpace) => void;
   readonly measure: () => Promise<DiskSpace>;
 }
 
-export class DiskSpaceWatch extends RegularWatch {
-  readonly #options: DiskSpaceWatchOptions;
+export class DiskSpaceMonitor extends PeriodicMonitor {
+  readonly #options: DiskSpaceMonitorOptions;
   #isTold = false;
 
-  constructor(options: DiskSpaceWatchOptions) {
+  constructor(options: DiskSpaceMonitorOptions) {
     super(LOOK_MS);
     this.#options = options;
   }
@@ -40,7 +40,7 @@ export class DiskSpaceWatch extends RegularWatch {
     const space = await this.#options.measure().catch(() => undefined);
     if (space === undefined || space.size === 0) return;
     const free = space.free / space.size;
-    if (free < LEAST_FREE && !this.#isTold) {
+    if (free < MIN_FREE && !this.#isTold) {
       this.#isTold = true;
       this.#options.onNearlyFull(space);
     } else if (free > ENOUGH_FREE) {

@@ -24,7 +24,7 @@ const FULL = ["ENOSPC", "EDQUOT"];
 const PASSING: readonly Notice["kind"][] = ["connected", "disconnected", "connect-failed"];
 
 /** Peers whose reason is kept: more than a cluster has. */
-const MOST_REASONS = 64;
+const MAX_REASONS = 64;
 
 export interface NodeEventsOptions {
   readonly id: number;
@@ -155,7 +155,7 @@ export class NodeEvents {
       this.#reasons.delete(peer);
     } else {
       // Without certificates, strangers can connect under any number of ids.
-      if (this.#reasons.size >= MOST_REASONS) this.#reasons.clear();
+      if (this.#reasons.size >= MAX_REASONS) this.#reasons.clear();
       this.#reasons.set(peer, message);
     }
   }

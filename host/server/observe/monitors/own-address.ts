@@ -9,7 +9,7 @@ import { usable } from "../../../cli/admin/desired-state.js";
 import { askNode } from "../../../client/admin-client.js";
 import { formatAddress, type SocketAddress } from "../../../transport/address.js";
 import { parseMemberAddress } from "../../cluster/member-address.js";
-import { RegularWatch } from "./periodic-monitor.js";
+import { PeriodicMonitor } from "./periodic-monitor.js";
 
 const LOOK_MS = 2000;
 const PATIENCE_MS = 2000;
@@ -29,7 +29,7 @@ export interface OwnAddressOptions {
   readonly onWrong: (configured: string, command: string) => void;
 }
 
-export class OwnAddressWatch extends RegularWatch {
+export class OwnAddressMonitor extends PeriodicMonitor {
   readonly #options: OwnAddressOptions;
   /** The address at the last look. A change may be on its way, so one look proves nothing. */
   #seen: string | undefined;

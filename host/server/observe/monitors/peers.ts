@@ -3,13 +3,13 @@
  * within moments; that is no event. So it looks at them once a second, and has some patience.
  */
 
-import { RegularWatch } from "./periodic-monitor.js";
+import { PeriodicMonitor } from "./periodic-monitor.js";
 
 const LOOK_MS = 1000;
 /** Looks in a row without a connection after which a member is lost. */
 const PATIENCE = 3;
 
-export interface PeerWatchOptions {
+export interface PeerMonitorOptions {
   /** The other members. */
   readonly members: () => readonly number[];
   /** Those with a connection to this node. */
@@ -18,12 +18,12 @@ export interface PeerWatchOptions {
   readonly onConnected: (peer: number) => void;
 }
 
-export class PeerWatch extends RegularWatch {
-  readonly #options: PeerWatchOptions;
+export class PeerMonitor extends PeriodicMonitor {
+  readonly #options: PeerMonitorOptions;
   /** For each member, the looks in a row without a connection; 0 while there is one. */
   #misses = new Map<number, number>();
 
-  constructor(options: PeerWatchOptions) {
+  constructor(options: PeerMonitorOptions) {
     super(LOOK_MS);
     this.#options = options;
   }

@@ -1,5 +1,5 @@
 /** Looks at something again and again while the node runs. */
-export abstract class RegularWatch {
+export abstract class PeriodicMonitor {
   #timer: NodeJS.Timeout | undefined;
 
   /** @param interval ms between two looks */

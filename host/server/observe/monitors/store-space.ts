@@ -1,24 +1,24 @@
 /** Notices when the store is full, and when it has room again. */
 
-import { RegularWatch } from "./periodic-monitor.js";
+import { PeriodicMonitor } from "./periodic-monitor.js";
 
 const LOOK_MS = 5000;
 /** Looks in a row with room after which it is mentioned: at the limit, keys may come and go. */
 const PATIENCE = 12;
 
-export interface StoreSpaceWatchOptions {
+export interface StoreSpaceMonitorOptions {
   /** Why nothing can be added; undefined if there is room. */
   readonly problem: () => string | undefined;
   readonly onFull: (problem: string) => void;
   readonly onRoom: () => void;
 }
 
-export class StoreSpaceWatch extends RegularWatch {
-  readonly #options: StoreSpaceWatchOptions;
+export class StoreSpaceMonitor extends PeriodicMonitor {
+  readonly #options: StoreSpaceMonitorOptions;
   /** Looks in a row with room. */
   #roomy = PATIENCE;
 
-  constructor(options: StoreSpaceWatchOptions) {
+  constructor(options: StoreSpaceMonitorOptions) {
     super(LOOK_MS);
     this.#options = options;
   }

@@ -6,8 +6,8 @@
  * A lease may last longer than its time to live, and never shorter: a new leader gives its clients time to reconnect.
  */
 
-import type { Turns } from "../../../base/time-slicer.js";
-import { KEYS_AN_EXPIRY } from "../../../kv/executor.js";
+import type { TimeSlicer } from "../../../base/time-slicer.js";
+import { KEYS_PER_EXPIRY } from "../../../kv/executor.js";
 import type { KeySpace } from "../../../kv/key-space.js";
 import { ENDED, type LeaseRecord } from "../../../kv/leases.js";
 import type { StoreRequest } from "../../../kv/request.js";
@@ -18,10 +18,10 @@ export const LEASE_TICK_MS = 250;
 /** A new leader ends no lease within this many ms, or within its time to live if that is shorter. */
 const GRACE_MS = 30_000;
 /** The maximum number of leases that one entry ends, and of keys that it deletes: one step for all members. */
-const LEASES_AN_ENTRY = 100;
-const KEYS_AN_ENTRY = KEYS_AN_EXPIRY;
+const LEASES_PER_ENTRY = 100;
+const KEYS_PER_ENTRY = KEYS_PER_EXPIRY;
 
-export interface LeaseKeeperOptions {
+export interface LessorOptions {
   readonly space: () => KeySpace;
   /** The latest time stamp in the log, in ms. */
   readonly logTime: () => number;
@@ -30,18 +30,18 @@ export interface LeaseKeeperOptions {
   readonly leads: () => boolean;
   readonly propose: (request: StoreRequest) => Promise<unknown>;
   /** For looking at many leases. */
-  readonly turns: Turns;
+  readonly turns: TimeSlicer;
 }
 
-export class LeaseKeeper {
-  readonly #options: LeaseKeeperOptions;
+export class Lessor {
+  readonly #options: LessorOptions;
   #timers: LeaseTimers;
   #leads = false;
   /** Since when, by this node's clock. */
   #ledSince = 0;
   #isProposing = false;
 
-  constructor(options: LeaseKeeperOptions) {
+  constructor(options: LessorOptions) {
     this.#options = options;
     this.#timers = this.#newTimers();
   }
@@ -132,8 +132,8 @@ export class LeaseKeeper {
           timers.postpone(id, due);
           continue;
         }
-        keys += Math.min(leases.countKeys(id), KEYS_AN_ENTRY);
-        if (ended.length === LEASES_AN_ENTRY || (ended.length > 0 && keys > KEYS_AN_ENTRY)) return ended;
+        keys += Math.min(leases.countKeys(id), KEYS_PER_ENTRY);
+        if (ended.length === LEASES_PER_ENTRY || (ended.length > 0 && keys > KEYS_PER_ENTRY)) return ended;
         ended.push({ id, deadline: lease.deadline });
       }
       if (steps++ > 0 && !turns.hasTime()) await turns.next();

@@ -13,7 +13,7 @@ interface Batch {
 }
 
 /** The maximum number of leases in one entry: it is one step for all members, of about 2 ms. */
-const LEASES_AN_ENTRY = 200;
+const LEASES_PER_ENTRY = 200;
 
 export class Renewals {
   #batch: Batch | undefined;
@@ -24,7 +24,7 @@ export class Renewals {
   async renew(id: bigint, options: CallOptions): Promise<{ readonly ttl: number; readonly revision: number }> {
     const batch = this.#batch ?? this.#open(options);
     batch.ids.add(id);
-    if (batch.ids.size === LEASES_AN_ENTRY) this.#batch = undefined;
+    if (batch.ids.size === LEASES_PER_ENTRY) this.#batch = undefined;
     const { renewed, revision } = await batch.done;
     return { ttl: renewed.find((lease) => lease.id === id)?.ttl ?? 0, revision };
   }

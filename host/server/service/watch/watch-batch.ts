@@ -11,7 +11,7 @@ import { FoundEvents } from "./watch-events.js";
 const MESSAGE_EVENTS = 1000;
 const MESSAGE_BYTES = 1 << 20;
 /** How many changes are read in one step. */
-const CHANGES_A_STEP = 250;
+const CHANGES_PER_STEP = 250;
 
 /** What the hub does for those who read. */
 export interface EventSource {
@@ -57,7 +57,7 @@ export class Batch {
     this.revision = space.revision;
     const position = watch.position ?? positionOf(watch, space);
     let isComplete = true;
-    let left = CHANGES_A_STEP;
+    let left = CHANGES_PER_STEP;
     let isAtEnd = true;
     if (position !== undefined) {
       watch.position = history.follow(position, (address) => {

@@ -14,9 +14,9 @@ import { eventOf } from "./watch-events.js";
 import { Queue } from "./watch-queue.js";
 
 /** How many times a change is compared with a range in one step. */
-const CHECKS_A_STEP = 2000;
+const CHECKS_PER_STEP = 2000;
 /** How many watches are told of events in one step: each will send a message before the next one. */
-const WATCHES_A_STEP = 256;
+const WATCHES_PER_STEP = 256;
 /** How many events the watches share, and how many batches of them, so that each is made only once. */
 const SHARED_EVENTS = 1024;
 const SHARED_BATCHES = 16;
@@ -190,12 +190,12 @@ export class WatchHub implements EventSource {
     if (this.#size === 0) return;
     const space = this.#options.space();
     const { history } = space;
-    let watches = this.#tellOfSnapshot(WATCHES_A_STEP);
+    let watches = this.#tellOfSnapshot(WATCHES_PER_STEP);
     this.#forget();
     this.#checkOvertaken(space);
     this.#position ??= history.position(space.change(this.#seen) + 1);
     if (this.#position === undefined) return;
-    let checks = CHECKS_A_STEP;
+    let checks = CHECKS_PER_STEP;
     let seen = history.revision;
     this.#position = history.follow(this.#position, (address, position) => {
       const change = history.log.revision(address);
@@ -223,7 +223,7 @@ export class WatchHub implements EventSource {
       this.#compacted = compacted;
       this.#unchecked = this.#watches();
     }
-    for (let left = CHECKS_A_STEP; left > 0; left--) {
+    for (let left = CHECKS_PER_STEP; left > 0; left--) {
       const watch = this.#unchecked.next().value;
       if (watch === undefined) {
         this.#unchecked = undefined;

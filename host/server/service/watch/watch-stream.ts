@@ -1,6 +1,6 @@
 /** The watches of one client: see {@link WatchStream}. */
 
-import type { Turns } from "../../../base/time-slicer.js";
+import type { TimeSlicer } from "../../../base/time-slicer.js";
 import type { StoreError } from "../../../kv/errors.js";
 import type { KeySpace } from "../../../kv/key-space.js";
 import type {
@@ -20,15 +20,15 @@ import { Queue } from "./watch-queue.js";
 /** It takes long to write a message with so many events. */
 const MANY_EVENTS = 100;
 /** How many watches learn of their progress, or end with their stream, before the time is checked. */
-const WATCHES_A_STEP = 50;
+const WATCHES_PER_STEP = 50;
 /** How many messages with the same events are taken at once. */
-const MOST_ALIKE = 256;
+const MAX_ALIKE = 256;
 /** The id in a message for all watches. */
 const ALL = -1;
 
 export interface WatchStreamOptions {
   readonly hub: WatchHub;
-  readonly turns: Turns;
+  readonly turns: TimeSlicer;
   readonly space: () => KeySpace;
   readonly header: (revision: number) => Header;
   /** Why nothing can be watched; undefined if it can. */
@@ -117,7 +117,7 @@ export class KeyWatchStream implements WatchStream {
     if (!hub.catchUp()) return;
     let count = 0;
     for (const watch of this.#watches.values()) {
-      if (++count % WATCHES_A_STEP === 0 && !turns.hasTime()) {
+      if (++count % WATCHES_PER_STEP === 0 && !turns.hasTime()) {
         await turns.next();
         if (!hub.catchUp()) return;
       }
@@ -161,7 +161,7 @@ export class KeyWatchStream implements WatchStream {
     // A watch must not get events before the message that it was created.
     if (message.kind !== "events" || this.#ready.length > 0 || this.#isClosed) return ids;
     const space = this.#options.space();
-    for (let watch = this.#behind.first; watch !== undefined && ids.length < MOST_ALIKE; watch = this.#behind.first) {
+    for (let watch = this.#behind.first; watch !== undefined && ids.length < MAX_ALIKE; watch = this.#behind.first) {
       const batch = this.#options.hub.shared(watch);
       if (batch?.events !== message.events) break;
       batch.pass(watch, space);
@@ -184,7 +184,7 @@ export class KeyWatchStream implements WatchStream {
     const { turns } = this.#options;
     let count = 0;
     for (const watch of this.#watches.values()) {
-      if (count++ % WATCHES_A_STEP === 0 && !turns.hasTime()) await turns.next();
+      if (count++ % WATCHES_PER_STEP === 0 && !turns.hasTime()) await turns.next();
       this.#drop(watch);
     }
   }

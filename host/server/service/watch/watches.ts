@@ -1,6 +1,6 @@
 /** The watches of this node's clients. */
 
-import type { Turns } from "../../../base/time-slicer.js";
+import type { TimeSlicer } from "../../../base/time-slicer.js";
 import type { KeySpace } from "../../../kv/key-space.js";
 import type { CallOptions, Header, WatchStream } from "../../../kv/types.js";
 import type { Access } from "../../auth/access.js";
@@ -13,7 +13,7 @@ const TELLING_MS = 1;
 
 export interface WatchesOptions {
   readonly space: () => KeySpace;
-  readonly turns: Turns;
+  readonly turns: TimeSlicer;
   readonly access: Access;
   readonly header: (revision: number) => Header;
   /** Why this node cannot serve a watch; undefined if it can. */

@@ -24,7 +24,7 @@ export interface KeySource {
 
 const KEY = /^[0-9a-f]{64}$/i;
 /** The old one and the new one. */
-const MOST_KEYS = 2;
+const MAX_KEYS = 2;
 const LOOK_INTERVAL_MS = 1000;
 
 export function clusterKey(bytes: Uint8Array): ClusterKey {
@@ -77,7 +77,7 @@ function readKeys(file: string): ClusterKey[] {
     throw new TransportError(error.message, { cause: error });
   }
   const lines = text.split(/\s+/).filter((line) => line !== "");
-  if (lines.length < 1 || lines.length > MOST_KEYS || !lines.every((line) => KEY.test(line))) {
+  if (lines.length < 1 || lines.length > MAX_KEYS || !lines.every((line) => KEY.test(line))) {
     throw new TransportError(`${file} holds no keys: write one of 64 hexadecimal digits, or two in lines of their own`);
   }
   return lines.map((line) => clusterKey(Buffer.from(line, "hex")));

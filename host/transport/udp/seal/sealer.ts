@@ -76,7 +76,7 @@ const ASK_INTERVAL_MS = 100;
 /** ms for which the question stays the same, so that a slow answer still fits it; then another key has its turn. */
 const ASK_MS = 1000;
 /** One in use, one that takes its place, and one that both sides began at once. */
-const MOST_SESSIONS = 3;
+const MAX_SESSIONS = 3;
 const NOTHING = new Uint8Array(0);
 
 export class Sealer {
@@ -198,7 +198,7 @@ export class Sealer {
 
   #add(peer: Peer, keys: Omit<Session, "received" | "sent" | "proven">): Session {
     const oldest = peer.sessions.find((other) => other !== peer.current);
-    if (oldest !== undefined && peer.sessions.length >= MOST_SESSIONS) this.#drop(peer, oldest);
+    if (oldest !== undefined && peer.sessions.length >= MAX_SESSIONS) this.#drop(peer, oldest);
     const session = { ...keys, received: new ReplayWindow(), sent: 0, proven: false };
     peer.sessions.push(session);
     this.#sessions.set(session.id, session);

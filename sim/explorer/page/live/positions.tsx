@@ -5,7 +5,7 @@ import { rateOf } from "./rates.js";
 import type { Look } from "./watching.js";
 
 /** The least number of entries that the bars tell apart: those of a healthy cluster then end in a line. */
-const LEAST_RANGE = 64;
+const MIN_RANGE = 64;
 
 type Member = ClusterBody["members"][number];
 
@@ -22,7 +22,7 @@ export function Positions({ looks, onSelect, selected }: Props) {
   const known = members.flatMap(({ status }) => (status === null ? [] : [status]));
   const newest = Math.max(0, ...known.map(({ lastIndex }) => lastIndex));
   const oldest = Math.min(newest, ...known.map(({ applied }) => applied));
-  const range = Math.max(LEAST_RANGE, (newest - oldest) * 1.25);
+  const range = Math.max(MIN_RANGE, (newest - oldest) * 1.25);
   return (
     <table class="positions">
       <caption>Logs</caption>

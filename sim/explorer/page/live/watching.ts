@@ -7,7 +7,7 @@ import { ask, problemOf, Refused } from "./node.js";
 
 const INTERVAL = 1000;
 /** Looks that are kept for rates. */
-const MOST_LOOKS = 61;
+const MAX_LOOKS = 61;
 
 /** How the cluster was at a moment, in ms of the page's clock. */
 export interface Look {
@@ -48,7 +48,7 @@ export function useCluster({ turn }: User): Watched {
         const latest = document.hidden ? null : await look();
         if (isOver) return;
         if (latest !== null) {
-          setWatched(({ looks }) => ({ ...NOTHING, looks: [...looks, latest].slice(-MOST_LOOKS) }));
+          setWatched(({ looks }) => ({ ...NOTHING, looks: [...looks, latest].slice(-MAX_LOOKS) }));
         }
       } catch (error) {
         if (isOver) return;

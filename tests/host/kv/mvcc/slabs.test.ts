@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { expect, onTestFinished, test } from "vitest";
 import type { Use } from "../../../../host/kv/mvcc/allocator.js";
-import { LEAST_BLOCK_BYTES, SLAB_BYTES, Slabs } from "../../../../host/kv/mvcc/slabs.js";
+import { MIN_BLOCK_BYTES, SLAB_BYTES, Slabs } from "../../../../host/kv/mvcc/slabs.js";
 import { bufferBytes, untilCollected } from "../../../garbage.js";
 
 const MIB = 1 << 20;
@@ -21,7 +21,7 @@ function stepped() {
 
 test("blocks of any length never overlap, and what comes back joins up again", async () => {
   const round = fc.array(
-    fc.record({ length: fc.integer({ min: LEAST_BLOCK_BYTES, max: 3 * MIB }), stays: fc.boolean() }),
+    fc.record({ length: fc.integer({ min: MIN_BLOCK_BYTES, max: 3 * MIB }), stays: fc.boolean() }),
     { minLength: 10, maxLength: 30 },
   );
   const property = fc.asyncProperty(fc.array(round, { minLength: 3, maxLength: 4 }), async (rounds) => {
@@ -92,7 +92,7 @@ test("an index does not keep the slabs of records", () => {
   expect([second.buffer === first.buffer, index.buffer === first.buffer]).toEqual([true, false]);
 });
 
-test.each([LEAST_BLOCK_BYTES - 1, SLAB_BYTES + 1])("%d bytes have a buffer of their own", (length) => {
+test.each([MIN_BLOCK_BYTES - 1, SLAB_BYTES + 1])("%d bytes have a buffer of their own", (length) => {
   const slabs = new Slabs();
   expect([take(slabs, length).buffer.byteLength, slabs.bytes]).toEqual([length, 0]);
 });

@@ -1,11 +1,11 @@
 /** Snapshots that get their name and cannot be kept, while another one of the same index comes by the other way. */
 
 import { describe, expect, it } from "vitest";
-import { TURNS } from "../../../../host/base/time-slicer.js";
+import { TIME_SLICER } from "../../../../host/base/time-slicer.js";
 import { MemberRole, Role, StatusCode } from "../../../../host/core/abi.js";
 import { encodeConfiguration } from "../../../../host/core/configuration.js";
 import type { NodeContext } from "../../../../host/node/context.js";
-import { PromiseWatch } from "../../../../host/node/promise-monitor.js";
+import { PromiseMonitor } from "../../../../host/node/promise-monitor.js";
 import { Snapshots } from "../../../../host/node/snapshot/snapshots.js";
 import { MemorySnapshotStore } from "../../../../host/storage/snapshot/memory.js";
 import { Recorder, until } from "../../memory-cluster.js";
@@ -70,8 +70,8 @@ function made() {
     termAt: () => TERM,
     applier: { isAt: () => true, replaced: () => undefined, resume: () => undefined, suspend: () => undefined },
     onCovered: () => undefined,
-    promises: new PromiseWatch(() => undefined),
-    turns: TURNS,
+    promises: new PromiseMonitor(() => undefined),
+    turns: TIME_SLICER,
   });
   /** Begins a snapshot of all that is applied, up to the last step of its commit. */
   const begin = {

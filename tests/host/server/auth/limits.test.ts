@@ -3,20 +3,20 @@
 import { expect, test, vi } from "vitest";
 import { NO_RULES, type Rules, type User } from "../../../../host/kv/auth/auth-store.js";
 import { KVService } from "../../../../host/server/api/etcd/messages.js";
-import { Identities } from "../../../../host/server/auth/authenticator.js";
-import { Attempts } from "../../../../host/server/auth/login-throttle.js";
+import { Authenticator } from "../../../../host/server/auth/authenticator.js";
+import { LoginThrottle } from "../../../../host/server/auth/login-throttle.js";
 import { Passwords } from "../../../../host/server/auth/passwords.js";
-import { Bearers } from "../../../../host/server/auth/token-cache.js";
+import { TokenCache } from "../../../../host/server/auth/token-cache.js";
 import { bearerOf, tokenOf } from "../../../../host/server/auth/tokens.js";
 import { neighbourhood } from "../../../../host/server/net/client-subnet.js";
-import { RequestRates } from "../../../../host/server/net/rate-limiter.js";
+import { RateLimiter } from "../../../../host/server/net/rate-limiter.js";
 import { serveEtcd } from "../api/etcd/served.js";
 
 const CHEAP = { ln: 4, r: 1, p: 1 };
 
 test("wrong passwords from an address make each further one wait for longer", () => {
   let now = 0;
-  const attempts = new Attempts(() => now);
+  const attempts = new LoginThrottle(() => now);
   let guesses = 0;
   const guess = (address = "10.0.0.1") => {
     const attempt = attempts.of(address, ["ann", `${guesses++}`]);
@@ -46,7 +46,7 @@ async function rulesOf(passwords: Passwords, ...names: readonly string[]): Promi
 test("the same wrong password counts once, is not hashed again, and may be right when the user has changed", async () => {
   const passwords = new Passwords(CHEAP);
   const hashed = vi.spyOn(passwords, "fits");
-  const identities = new Identities(passwords);
+  const identities = new Authenticator(passwords);
   const [before, after] = [await rulesOf(passwords, "ann"), await rulesOf(passwords, "ann", "bob")];
   const logIn = (name: string, password: string, rules = before) =>
     identities.logIn({ name, password }, "10.0.0.1", rules);
@@ -59,7 +59,7 @@ test("the same wrong password counts once, is not hashed again, and may be right
 test("a right password keeps nobody waiting, however many come at a time, and after wrong ones too", async () => {
   let now = 0;
   const passwords = new Passwords(CHEAP);
-  const identities = new Identities(passwords, new Attempts(() => now));
+  const identities = new Authenticator(passwords, new LoginThrottle(() => now));
   const names = Array.from({ length: 8 }, (_, i) => `user-${i}`);
   const rules = await rulesOf(passwords, ...names);
   const logIn = (name: string, password = name) => identities.logIn({ name, password }, "10.0.0.1", rules);
@@ -77,7 +77,7 @@ test("a right password keeps nobody waiting, however many come at a time, and af
 
 test("an address may make so many requests a second, and twice as many at once", () => {
   let now = 0;
-  const rates = new RequestRates(10, () => now);
+  const rates = new RateLimiter(10, () => now);
   const taken = () => Array.from({ length: 100 }, () => rates.take("10.0.0.1")).filter(Boolean).length;
   expect(taken()).toBe(20);
   now += 500;
@@ -86,7 +86,7 @@ test("an address may make so many requests a second, and twice as many at once",
 });
 
 test("calls over gRPC beyond the limit end with the error that clients know", async () => {
-  class Full extends RequestRates {
+  class Full extends RateLimiter {
     override admits = () => false;
   }
   const refused: string[] = [];
@@ -115,7 +115,7 @@ test("a token ends after an hour, and is worth nothing with another secret", () 
 
 test("a token that was just checked is not checked again, unless the secret is another", () => {
   let now = 0;
-  const bearers = new Bearers(() => now);
+  const bearers = new TokenCache(() => now);
   const rules = { ...NO_RULES, secret: Buffer.from("secret") };
   const token = tokenOf(rules, { name: "ann", since: 7 });
   const first = bearers.of(rules, token);

@@ -3,16 +3,16 @@
 import { createServer, type RequestListener } from "node:http";
 import { expect, onTestFinished, test } from "vitest";
 import { Forwarder } from "../../../../host/server/cluster/forwarder.js";
-import { Gateway, type GatewayOptions } from "../../../../host/server/cluster/leader-router.js";
+import { LeaderRouter, type LeaderRouterOptions } from "../../../../host/server/cluster/leader-router.js";
 import { LeaderSignal } from "../../../../host/server/cluster/leader-signal.js";
 
 const request = { method: "GET", target: "/", body: new Uint8Array(0), idempotencyKey: undefined };
 
-function gatewayOf(leader: number, options: Partial<GatewayOptions> = {}): Gateway {
-  return new Gateway({
-    node: { status: { id: 4, leader }, isLeader: false } as GatewayOptions["node"],
-    forwarder: {} as GatewayOptions["forwarder"],
-    leaders: { wait: () => Promise.resolve() } as unknown as GatewayOptions["leaders"],
+function gatewayOf(leader: number, options: Partial<LeaderRouterOptions> = {}): LeaderRouter {
+  return new LeaderRouter({
+    node: { status: { id: 4, leader }, isLeader: false } as LeaderRouterOptions["node"],
+    forwarder: {} as LeaderRouterOptions["forwarder"],
+    leaders: { wait: () => Promise.resolve() } as unknown as LeaderRouterOptions["leaders"],
     addressOf: () => undefined,
     random: () => 0,
     ...options,
@@ -24,7 +24,7 @@ test("a node that learns only now that it is a member reads by itself, and needs
   const outcome = await gatewayOf(2).run({
     act: () => Promise.resolve("read"),
     isDoneHere: () => ++looks > 2,
-    ...{ effect: "none", wayOut: "", request },
+    ...{ effect: "none", hint: "", request },
     origin: { forwardedBy: undefined, deadline: performance.now() + 60_000, isGone: false },
   });
   expect(outcome).toMatchObject({ kind: "applied", result: "read" });
@@ -37,7 +37,7 @@ test("a node that was removed does not wait for a leader", async () => {
     act: () => Promise.resolve("read"),
     // Whoever looks again has waited.
     isDoneHere: () => ++looks > 1,
-    ...{ effect: "none", wayOut: "", request },
+    ...{ effect: "none", hint: "", request },
     origin: { forwardedBy: undefined, deadline: performance.now() + 60_000, isGone: false },
   });
   await expect(done).rejects.toMatchObject({ status: 503, error: "no leader" });
@@ -72,11 +72,11 @@ test.each([
     const forwarder = new Forwarder(4, 1000);
     onTestFinished(() => forwarder.close());
     const addressOf = (id: number) => ({ host: "127.0.0.1", port: id === 2 ? silent : next });
-    const node = { status, isLeader: false } as GatewayOptions["node"];
+    const node = { status, isLeader: false } as LeaderRouterOptions["node"];
     const done = gatewayOf(2, { node, leaders, forwarder, addressOf }).run({
       act: () => Promise.reject(new Error("only a leader can do it")),
       isDoneHere: () => false,
-      ...{ effect, wayOut: "", request },
+      ...{ effect, hint: "", request },
       origin: { forwardedBy: undefined, deadline: performance.now() + 60_000, isGone: false },
     });
     expect(await done.catch((error: unknown) => error)).toMatchObject(end);

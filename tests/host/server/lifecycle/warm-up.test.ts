@@ -1,5 +1,5 @@
 import { expect, test, vi } from "vitest";
-import { Turns } from "../../../../host/base/time-slicer.js";
+import { TimeSlicer } from "../../../../host/base/time-slicer.js";
 import { warmUp } from "../../../../host/server/lifecycle/warm-up.js";
 import { memoryStore } from "../../../../host/server/service/memory-store.js";
 
@@ -10,7 +10,7 @@ test("a new process first carries out transactions on a store that no one needs,
   const close = vi.spyOn(store, "close");
   await warmUp(
     () => store,
-    new Turns((action) => {
+    new TimeSlicer((action) => {
       turns++;
       setImmediate(action);
     }),

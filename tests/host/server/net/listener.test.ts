@@ -6,10 +6,10 @@ import { connect as connectHttp2 } from "node:http2";
 import { connect, Socket } from "node:net";
 import { createSecureContext } from "node:tls";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { Places, placesFor } from "../../../../host/server/net/connection-limiter.js";
+import { ConnectionLimiter, placesFor } from "../../../../host/server/net/connection-limiter.js";
 import type { HttpResponse } from "../../../../host/server/net/http/message.js";
 import { ClientListener, type ClientListenerOptions } from "../../../../host/server/net/listener.js";
-import { RequestRates } from "../../../../host/server/net/rate-limiter.js";
+import { RateLimiter } from "../../../../host/server/net/rate-limiter.js";
 import { protocolOf } from "../../../../host/server/net/sniff.js";
 import { HOST, raw } from "../api/v1/http-fixture.js";
 
@@ -121,7 +121,7 @@ test("a header that is too long is refused", async () => {
 });
 
 test("a client that keeps its connection idle makes room for another, and one that waits for an answer does not", async () => {
-  const places = new Places(2);
+  const places = new ConnectionLimiter(2);
   const { port } = await startListener({
     places,
     onRequest: (request, response) => {
@@ -144,7 +144,7 @@ test("a client that keeps its connection idle makes room for another, and one th
 
 test("so does an idle connection of HTTP/2, but not while anything is under way", async () => {
   const { port } = await startListener({
-    places: new Places(2),
+    places: new ConnectionLimiter(2),
     onRequest: (request, response) => {
       if (request.url === "/") response.end("done");
       else response.writeHead(200);
@@ -208,7 +208,7 @@ function socketFrom(address: string): Socket {
 }
 
 test("one address cannot take all places, except on this machine", () => {
-  const places = new Places(8);
+  const places = new ConnectionLimiter(8);
   const busy = (remoteAddress: string) => {
     const taken = socketFrom(remoteAddress);
     const isIn = places.take(taken);
@@ -217,12 +217,12 @@ test("one address cannot take all places, except on this machine", () => {
   };
   expect([1, 2, 3, 4, 5].map(() => busy("10.0.0.1"))).toEqual([true, true, true, true, false]);
   expect(busy("10.0.0.2")).toBe(true);
-  const local = new Places(8);
+  const local = new ConnectionLimiter(8);
   expect(Array.from({ length: 8 }, () => local.take(socketFrom("127.0.0.1"))).every(Boolean)).toBe(true);
 });
 
 test("more requests from one address than the limit are refused, except on this machine", async () => {
-  const rates = new RequestRates(1);
+  const rates = new RateLimiter(1);
   const { port } = await startListener({ rates });
   const asked = await Promise.all(
     Array.from({ length: 5 }, () => raw(port, GET.replace("x", "x\r\nconnection: close"))),
@@ -235,7 +235,7 @@ test("more requests from one address than the limit are refused, except on this 
 });
 
 test("who asks too much is refused and counted, but told whether the node lives", async () => {
-  class Full extends RequestRates {
+  class Full extends RateLimiter {
     override admits = () => false;
   }
   const refused: string[] = [];

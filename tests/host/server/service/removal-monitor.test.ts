@@ -4,7 +4,7 @@ import { describe, expect, onTestFinished, test } from "vitest";
 import { MemberRole } from "../../../../host/core/abi.js";
 import type { NodeStatus } from "../../../../host/node/raft-node.js";
 import { formatMemberAddress } from "../../../../host/server/cluster/member-address.js";
-import { RemovalWatch } from "../../../../host/server/service/removal-monitor.js";
+import { RemovalMonitor } from "../../../../host/server/service/removal-monitor.js";
 import { eventually } from "../../../integration/harness.js";
 import { Nodes, places } from "./nodes.js";
 
@@ -38,7 +38,7 @@ describe("a node without a leader", () => {
   async function judge(...answers: readonly { readonly status?: number; readonly body: object }[]): Promise<boolean> {
     const left = [...answers];
     let count = 0;
-    const watch = new RemovalWatch({
+    const watch = new RemovalMonitor({
       node: {
         status: { id: 1, leader: 0 } as NodeStatus,
         roles: () => MemberRole.VOTER,

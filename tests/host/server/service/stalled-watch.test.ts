@@ -1,7 +1,7 @@
 /** Clients that watch keys and are far behind. */
 
 import { expect, test } from "vitest";
-import { Turns } from "../../../../host/base/time-slicer.js";
+import { TimeSlicer } from "../../../../host/base/time-slicer.js";
 import { memoryStore } from "../../../../host/server/service/memory-store.js";
 import { bufferBytes } from "../../../garbage.js";
 
@@ -30,7 +30,7 @@ test("does not keep compacted changes in memory", async () => {
 
 test("sends nothing of what a compaction interrupts: the header would say that the client has seen all", async () => {
   // Without a clock, a turn has time for a single step.
-  const store = memoryStore({ turns: new Turns() });
+  const store = memoryStore({ turns: new TimeSlicer() });
   const put = (key: string) => store.put({ key: Buffer.from(key), value: new Uint8Array(1) });
   await put("a");
   for (let i = 0; i < 5000; i++) await put("b");

@@ -103,6 +103,6 @@ function addressOf(url: string): string {
 }
 
 function badUrls() {
-  const wayOut = "give two, http://host:port of Raft (--listen), and the same of clients (--http)";
-  return etcdError(Code.INVALID_ARGUMENT, `given member URLs are invalid: ${wayOut}`);
+  const hint = "give two, http://host:port of Raft (--listen), and the same of clients (--http)";
+  return etcdError(Code.INVALID_ARGUMENT, `given member URLs are invalid: ${hint}`);
 }

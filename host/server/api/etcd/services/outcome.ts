@@ -4,7 +4,7 @@ import * as v from "#included/valibot";
 import { refusalSchema } from "../../../cluster/admin-body.js";
 import type { Outcome } from "../../../cluster/leader-router.js";
 import { Code, type RpcError } from "../../../net/grpc/status.js";
-import { Refusal } from "../../../net/http/http-error.js";
+import { HttpError } from "../../../net/http/http-error.js";
 import { etcdError, NO_LEADER } from "../errors.js";
 
 /** @throws {RpcError} */
@@ -24,7 +24,7 @@ export async function refusedAs<Result>(done: Promise<Result>): Promise<Result> 
   try {
     return await done;
   } catch (error) {
-    throw error instanceof Refusal ? errorOf(error.error, error.message) : error;
+    throw error instanceof HttpError ? errorOf(error.error, error.message) : error;
   }
 }
 

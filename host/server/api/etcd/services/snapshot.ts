@@ -1,6 +1,6 @@
 /** etcd's `Snapshot`: a backup in the format of `metalraft backup`, which `metalraft restore` reads. */
 
-import { TURNS } from "../../../../base/time-slicer.js";
+import { TIME_SLICER } from "../../../../base/time-slicer.js";
 import { sealedBytes } from "../../../../storage/snapshot/format.js";
 import { sealedFile } from "../../../../storage/snapshot/stream.js";
 import type { BackupSource } from "../../../cluster/backup-source.js";
@@ -24,7 +24,7 @@ export async function* snapshot(
   let bytes = 0;
   for (const piece of counted) {
     bytes += piece.length;
-    if (!TURNS.hasTime()) await TURNS.next();
+    if (!TIME_SLICER.hasTime()) await TIME_SLICER.next();
     if (signal.aborted) return;
   }
   let remainingBytes = sealedBytes(bytes);
@@ -33,7 +33,7 @@ export async function* snapshot(
     for (const blob of sealedFile({ index, term, bytes }, image)) {
       remainingBytes -= blob.length;
       yield { header, remainingBytes, blob, version: ETCD_CLUSTER_VERSION };
-      if (!TURNS.hasTime()) await TURNS.next();
+      if (!TIME_SLICER.hasTime()) await TIME_SLICER.next();
       if (signal.aborted) return;
     }
   } catch (error) {

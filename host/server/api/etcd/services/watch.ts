@@ -3,7 +3,7 @@
 import { mapped } from "../../../../base/lazy-array.js";
 import type { StoreError } from "../../../../kv/errors.js";
 import type { WatchEvent, WatchMessage, WatchProblem, WatchStream } from "../../../../kv/types.js";
-import { Copies } from "../../../net/grpc/fan-out.js";
+import { FanOut } from "../../../net/grpc/fan-out.js";
 import { implement, type Method } from "../../../net/grpc/method.js";
 import { Code, RpcError } from "../../../net/grpc/status.js";
 import type { Draft } from "../../../net/protobuf/schema.js";
@@ -85,7 +85,7 @@ function create(request: WatchCreateRequest, stream: WatchStream): void {
 /** @param ids of the watches that get this message */
 function responses(message: WatchMessage, ids: number[], context: Context) {
   if (ids.length === 1) return response(message, BigInt(message.id), context);
-  return new Copies<WatchResponse>(response(message, undefined, context), "watchId", ids);
+  return new FanOut<WatchResponse>(response(message, undefined, context), "watchId", ids);
 }
 
 function response(message: WatchMessage, watchId: bigint | undefined, context: Context): Draft<WatchResponse> {

@@ -14,7 +14,7 @@ const LENGTHS =
 const END = 256;
 const LONGEST = 30;
 /** What follows the last symbol is the beginning of the end's code, ones alone, and shorter than a byte. */
-const MOST_PADDING = 7;
+const MAX_PADDING = 7;
 
 /** Beside the next node, a step has these, and a symbol above them. */
 const NODE_BITS = 9;
@@ -69,7 +69,7 @@ function prepare(): void {
     for (let bits = 0; bits < 16; bits++) STEPS[(node << 4) | bits] = stepFrom(children, node, bits);
   }
   let node = 0;
-  for (let ones = 0; ones <= MOST_PADDING; ones++) {
+  for (let ones = 0; ones <= MAX_PADDING; ones++) {
     ENDS.add(node);
     node = children[node]?.[1] as number;
   }

@@ -2,9 +2,9 @@
 
 import fc from "fast-check";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { TURNS } from "../../../../../host/base/time-slicer.js";
+import { TIME_SLICER } from "../../../../../host/base/time-slicer.js";
 import { FilterType, WatchResponse, WatchService } from "../../../../../host/server/api/etcd/messages.js";
-import { Copies } from "../../../../../host/server/net/grpc/fan-out.js";
+import { FanOut } from "../../../../../host/server/net/grpc/fan-out.js";
 import { FrameReader, framesOf } from "../../../../../host/server/net/grpc/frames.js";
 import { decode } from "../../../../../host/server/net/protobuf/reader.js";
 import { encode } from "../../../../../host/server/net/protobuf/writer.js";
@@ -15,7 +15,7 @@ test("copies of a message read like the messages one by one, and come in short p
   const ids = fc.array(fc.oneof(fc.nat(2), fc.maxSafeInteger()), { maxLength: 150, size: "max" });
   const readAlike = fc.property(ids, fc.constantFrom(0, 100, 5000, 20_000), (values, length) => {
     const common = { header: { revision: 7 }, events: [{ kv: { value: Buffer.alloc(length, "ab") } }] };
-    const pieces = [...framesOf(WatchResponse, new Copies<WatchResponse>(common, "watchId", [...values]))];
+    const pieces = [...framesOf(WatchResponse, new FanOut<WatchResponse>(common, "watchId", [...values]))];
     const read = new FrameReader(1 << 20).push(Buffer.concat(pieces)).map((one) => decode(WatchResponse, one));
     const hex = (message: typeof common | WatchResponse) => Buffer.from(encode(WatchResponse, message)).toString("hex");
     expect(read.map(hex)).toEqual(values.map((id) => ({ ...common, watchId: BigInt(id) })).map(hex));
@@ -76,7 +76,7 @@ test("messages with the same events are taken together, but none before its watc
 
 test("watches that a client asks for at once begin in several turns", async () => {
   const { client, store } = await serveEtcd();
-  const hasTime = vi.spyOn(TURNS, "hasTime").mockReturnValue(false);
+  const hasTime = vi.spyOn(TIME_SLICER, "hasTime").mockReturnValue(false);
   onTestFinished(() => hasTime.mockRestore());
   const stream = store.watch();
   const create = vi.spyOn(stream, "create");

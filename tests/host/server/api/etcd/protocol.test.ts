@@ -4,7 +4,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import fc from "fast-check";
 import protobuf from "protobufjs";
 import { describe, expect, test } from "vitest";
-import { Turns } from "../../../../../host/base/time-slicer.js";
+import { TimeSlicer } from "../../../../../host/base/time-slicer.js";
 import * as messages from "../../../../../host/server/api/etcd/messages.js";
 import { frameOf, piecesOfFrame } from "../../../../../host/server/net/grpc/frames.js";
 import { DecodeError } from "../../../../../host/server/net/protobuf/errors.js";
@@ -130,7 +130,7 @@ describe("etcd's messages", () => {
     await fc.assert(
       fc.asyncProperty(long, async ([[type, message], times, depth]) => {
         const draft = stretched(type, message, times, depth);
-        const made = [...(await piecesOfFrame(type, draft, new Turns()))];
+        const made = [...(await piecesOfFrame(type, draft, new TimeSlicer()))];
         pieces = Math.max(pieces, made.length);
         expect(Buffer.compare(Buffer.concat(made), frameOf(type, draft))).toBe(0);
         expect([...longJson(type, draft)].join("")).toBe(JSON.stringify(toJson(type, draft)));
@@ -152,7 +152,7 @@ describe("etcd's messages", () => {
     };
     const range = (length: number) => ({ responseRange: { kvs: Array.from({ length }, () => kv), count: length } });
     const draft = { succeeded: true, responses: [range(3), { responseTxn: { responses: [range(20), range(0)] } }] };
-    const pieces = await piecesOfFrame(messages.TxnResponse, draft, new Turns());
+    const pieces = await piecesOfFrame(messages.TxnResponse, draft, new TimeSlicer());
     const measuring = reads;
     const frame = Buffer.concat([...pieces]);
     expect(reads).toBe(2 * measuring);

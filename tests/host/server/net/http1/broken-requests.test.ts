@@ -4,9 +4,9 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
-import type { Refusal } from "../../../../../host/server/net/http/http-error.js";
+import type { HttpError } from "../../../../../host/server/net/http/http-error.js";
 import { BodyBudget } from "../../../../../host/server/net/http/request-body.js";
-import { Exchange } from "../../../../../host/server/net/http/request-context.js";
+import { RequestContext } from "../../../../../host/server/net/http/request-context.js";
 import { refusalAnswer, sendAnswer } from "../../../../../host/server/net/http/response.js";
 import { BrokenRequests } from "../../../../../host/server/net/http1/broken-requests.js";
 import { HOST, raw, startService } from "../../api/v1/http-fixture.js";
@@ -62,8 +62,8 @@ test("a body that does not come is given up on", async () => {
   };
   new BrokenRequests({ onRefused: fail, onError: fail }).watch(server);
   server.on("request", (request, response) => {
-    const exchange = new Exchange(request, response, { budget: new BodyBudget(), timeout: 20_000 });
-    exchange.readBody({ what: "the body", maxBytes: 10 }).catch((refusal: Refusal) => {
+    const exchange = new RequestContext(request, response, { budget: new BodyBudget(), timeout: 20_000 });
+    exchange.readBody({ what: "the body", maxBytes: 10 }).catch((refusal: HttpError) => {
       void sendAnswer(request, response, refusalAnswer(refusal), false, exchange.hasUnreadBody);
     });
   });

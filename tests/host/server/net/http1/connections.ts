@@ -2,10 +2,10 @@
 
 import { connect, type Socket } from "node:net";
 import { onTestFinished } from "vitest";
-import { Refusal } from "../../../../../host/server/net/http/http-error.js";
+import { HttpError } from "../../../../../host/server/net/http/http-error.js";
 import type { AnyRequest, AnyResponse } from "../../../../../host/server/net/http/message.js";
 import { BodyBudget } from "../../../../../host/server/net/http/request-body.js";
-import { Exchange } from "../../../../../host/server/net/http/request-context.js";
+import { RequestContext } from "../../../../../host/server/net/http/request-context.js";
 import { jsonAnswer, refusalAnswer, sendAnswer } from "../../../../../host/server/net/http/response.js";
 import { ClientListener, type ClientListenerOptions } from "../../../../../host/server/net/listener.js";
 import { HOST } from "../../api/v1/http-fixture.js";
@@ -19,7 +19,7 @@ export interface Served {
   /** How many requests took the short way. */
   whole: number;
   /** Exchanges, the newest last. */
-  readonly exchanges: Exchange[];
+  readonly exchanges: RequestContext[];
   /** Whether each answer is the last one on its connection. */
   isClosing: boolean;
 }
@@ -34,12 +34,12 @@ export async function startListener(
   options: Partial<ClientListenerOptions> = {},
 ): Promise<Served> {
   const budget = new BodyBudget();
-  const exchanges: Exchange[] = [];
+  const exchanges: RequestContext[] = [];
   const serve = async (request: AnyRequest, response: AnyResponse) => {
-    const exchange = new Exchange(request, response, { budget, timeout: 20_000 });
+    const exchange = new RequestContext(request, response, { budget, timeout: 20_000 });
     exchanges.push(exchange);
     const answer = await echo(exchange).catch((error: unknown) => {
-      if (error instanceof Refusal) return refusalAnswer(error);
+      if (error instanceof HttpError) return refusalAnswer(error);
       throw error;
     });
     const waits = answering();
@@ -67,7 +67,7 @@ export async function startListener(
   return served;
 }
 
-async function echo(exchange: Exchange) {
+async function echo(exchange: RequestContext) {
   const { method, request, url } = exchange;
   const body = await exchange.readBody({ what: "the body", maxBytes: MAX_BODY_BYTES });
   return jsonAnswer(200, { method, url, headers: request.headers, body: body.toString("latin1") });

@@ -6,7 +6,7 @@ import { createServer } from "node:net";
 import { connect } from "node:tls";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { Forwarder } from "../../../../../host/server/cluster/forwarder.js";
-import { Places } from "../../../../../host/server/net/connection-limiter.js";
+import { ConnectionLimiter } from "../../../../../host/server/net/connection-limiter.js";
 import { ShortWay } from "../../../../../host/server/net/http1/short-way.js";
 import { TestAuthority } from "../../../transport/certificates.js";
 import { HOST, startService } from "../../api/v1/http-fixture.js";
@@ -80,7 +80,7 @@ test("a client that is slow to read gets all answers whole", async () => {
 test("an idle connection makes room for another, and one that waits for its answer does not", async () => {
   const { open, opened } = gate();
   const served: Served = await startListener(true, () => (served.exchanges.length > 1 ? opened : undefined), {
-    places: new Places(2),
+    places: new ConnectionLimiter(2),
   });
   const idle = new Client(served.port);
   await idle.says(get("a"));

@@ -1,21 +1,21 @@
 /** How leases end when there are many at once. */
 
 import { expect, test } from "vitest";
-import { Turns } from "../../../../../host/base/time-slicer.js";
+import { TimeSlicer } from "../../../../../host/base/time-slicer.js";
 import { KeySpace } from "../../../../../host/kv/key-space.js";
-import { LeaseKeeper } from "../../../../../host/server/service/lease/lessor.js";
+import { Lessor } from "../../../../../host/server/service/lease/lessor.js";
 
 test("leases that expire together end one after the other, and an entry deletes only so many keys", async () => {
   const space = new KeySpace();
   const { leases } = space;
   let now = 0;
   const entries: { readonly ids: number; readonly keys: number }[] = [];
-  const keeper = new LeaseKeeper({
+  const keeper = new Lessor({
     space: () => space,
     logTime: () => 0,
     now: () => now,
     leads: () => true,
-    turns: new Turns(),
+    turns: new TimeSlicer(),
     propose: async (request) => {
       if (request.kind !== "expire") throw new Error(`a request to ${request.kind}`);
       const ids = request.leases.map(({ id }) => id);
@@ -45,12 +45,12 @@ function keeping() {
   const space = new KeySpace();
   const state = { now: 0, logTime: 0, leads: false, ended: [] as bigint[], isSlow: false };
   let answer: () => void = () => undefined;
-  const keeper = new LeaseKeeper({
+  const keeper = new Lessor({
     space: () => space,
     logTime: () => state.logTime,
     now: () => state.now,
     leads: () => state.leads,
-    turns: new Turns(),
+    turns: new TimeSlicer(),
     propose: async (request) => {
       if (request.kind !== "expire") throw new Error(`a request to ${request.kind}`);
       for (const { id } of request.leases) {

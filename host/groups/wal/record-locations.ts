@@ -19,7 +19,7 @@ export interface Place {
   readonly bytes: number;
 }
 
-export class Places {
+export class RecordLocations {
   #count = 0;
   /** First index and carrier of the oldest record; the others are stored relative to these. Because the log is cut off
    * when most of it is garbage, it holds fewer than 2^32 records after any checkpoint. */
