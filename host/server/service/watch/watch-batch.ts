@@ -84,6 +84,11 @@ export class Batch {
     return true;
   }
 
+  /** Whether a watch is further on after this batch than before it. */
+  get advances(): boolean {
+    return this.#next.from > this.#begin.from || this.#next.taken > this.#begin.taken;
+  }
+
   /** Whether a watch would read the same. */
   suits({ from, group, taken, wishes }: Watch, space: KeySpace): boolean {
     const isThere = from === this.#begin.from && taken === this.#begin.taken && space === this.#space;

@@ -98,8 +98,12 @@ export class WatchHub implements EventSource {
     return this.#batches.find((batch) => batch.suits(watch, space));
   }
 
-  /** Other watches may need the events of a complete batch. */
+  /**
+   * Offers a complete batch to the other watches of its range. A batch that read no change is not offered: a watch that took it would
+   * stay where it is, and take it again for ever once the store has a later revision.
+   */
   share(batch: Batch): void {
+    if (!batch.advances) return;
     if (batch.watch.group?.watches.size === 1) return;
     if (this.#batches.length === SHARED_BATCHES) this.#batches.pop();
     this.#batches.unshift(batch);
