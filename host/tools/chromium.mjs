@@ -23,7 +23,7 @@ function isProgram(path) {
   }
 }
 
-/** The command line that installs a browser; undefined when there is one. Installs it first where that is possible. */
+/** The command line that installs a browser; undefined when there is one. */
 export function missing() {
   return missingOf([{ name: "chromium", isThere: async () => chromiumPath() !== undefined, packages: ["chromium"] }]);
 }

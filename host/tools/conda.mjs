@@ -5,7 +5,7 @@
 
 import { existsSync, readdirSync } from "node:fs";
 import { delimiter, join } from "node:path";
-import { lackingOf, quietly } from "./packages.mjs";
+import { lackingOf, mayInstall, quietly } from "./packages.mjs";
 import { progress, ROOT } from "./process.mjs";
 
 const FOLDER = join(ROOT, "build", "programs");
@@ -18,7 +18,7 @@ export function findProgram(program) {
 }
 
 /**
- * The command line that installs programs that the machine lacks; undefined when it lacks none. Installs them first where possible.
+ * The command line that installs programs that the machine lacks; undefined when it lacks none. Installs them first where allowed.
  * @param {string} set Names their folder.
  * @param {readonly string[]} programs
  * @param {readonly string[]} packages With their versions.
@@ -28,6 +28,8 @@ export async function missingOfConda(set, programs, packages) {
   if ((await lackingOf(tools)).length === 0) return undefined;
   const place = ["--prefix", join(FOLDER, set), "--channel", "conda-forge"];
   const install = ["create", "--yes", "--quiet", ...place, ...packages];
+  const line = ["micromamba", ...install].join(" ");
+  if (!mayInstall()) return line;
   try {
     progress(`installing ${programs.join(", ")} (micromamba)`);
     const { status, output } = await quietly("micromamba", install);
@@ -35,5 +37,5 @@ export async function missingOfConda(set, programs, packages) {
   } catch {
     // There is no micromamba: the caller says how to get the programs.
   }
-  return (await lackingOf(tools)).length === 0 ? undefined : ["micromamba", ...install].join(" ");
+  return (await lackingOf(tools)).length === 0 ? undefined : line;
 }

@@ -3,7 +3,7 @@
  * declares, and uses it: by its exports map, by its command, by its types.
  */
 
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { ROOT, run, runNode, runNpm } from "./process.mjs";
@@ -13,9 +13,7 @@ import { ROOT, run, runNode, runNpm } from "./process.mjs";
 const REQUIRED_FILES = [
   "README.md",
   "LICENSE",
-  "docs/abi.md",
-  "docs/http.md",
-  "docs/membership.md",
+  "docs/embedding.md",
   "docs/operations.md",
   "build/metalraft.wasm",
   "build/packages/LICENCES.md",
@@ -27,8 +25,8 @@ const REQUIRED_FILES = [
   "dist/sim/index.d.ts",
 ];
 const ALLOWED_FILES =
-  /^(package\.json|README\.md|LICENSE|docs\/(abi|http|membership|operations)\.md|build\/metalraft\.wasm|build\/(explorer|packages|program)\/.+|dist\/(host|sim)\/.+)$/;
-const FORBIDDEN_FILES = /^dist\/host\/tools\/|\.tsbuildinfo$|\.test\./;
+  /^(package\.json|(.+\/)?README\.md|LICENSE|docs\/.+|build\/metalraft\.wasm|build\/(explorer|packages|program)\/.+|dist\/(host|sim)\/.+)$/;
+const FORBIDDEN_FILES = /^dist\/host\/tools\/|\.tsbuildinfo$|\.map$|^dist\/.*\.test\./;
 
 /** Uses every entry of the exports map. Runs in a process of its own. */
 const CONSUMER_JS = `
@@ -62,8 +60,13 @@ export const missingInSim = sim.thisIsNotExported;
 /** A strict program for Node, without the types of browsers; it checks those of its packages, too. */
 const CONSUMER_TSCONFIG = {
   compilerOptions: {
-    ...{ strict: true, exactOptionalPropertyTypes: true, noEmit: true },
-    ...{ target: "ES2022", lib: ["ES2022"], module: "NodeNext", types: ["node"] },
+    strict: true,
+    exactOptionalPropertyTypes: true,
+    noEmit: true,
+    target: "ES2022",
+    lib: ["ES2022"],
+    module: "NodeNext",
+    types: ["node"],
   },
   files: ["consumer.ts"],
 };
@@ -87,6 +90,22 @@ export function problemWithFiles(files) {
   const excess = files.filter((file) => !ALLOWED_FILES.test(file) || FORBIDDEN_FILES.test(file));
   if (missing.length > 0) return `missing from the package: ${missing.join(", ")}`;
   return excess.length > 0 ? `does not belong into the package: ${excess.join(", ")}` : undefined;
+}
+
+/**
+ * @param {string} folder The unpacked package.
+ * @param {readonly string[]} files
+ * @returns {string | undefined} The links of its pages to files that it lacks.
+ */
+function deadLinks(folder, files) {
+  const dead = files
+    .filter((file) => file.endsWith(".md") && !file.startsWith("build/"))
+    .flatMap((page) => {
+      const prose = readFileSync(join(folder, page), "utf8").replace(/^```.*?^```/gms, "");
+      const links = [...prose.matchAll(/\]\((?![a-z]+:)([^)#\s]+)/g)].map(([, link = ""]) => link);
+      return links.filter((link) => !existsSync(join(folder, dirname(page), link))).map((link) => `${page}: ${link}`);
+    });
+  return dead.length > 0 ? `links to files outside the package:\n${dead.join("\n")}` : undefined;
 }
 
 /**
@@ -129,6 +148,7 @@ export async function packageChecks() {
     };
     return [
       { name: "the files in the package", problem: problemWithFiles(files) },
+      { name: "the links of its pages", problem: deadLinks(join(project, "node_modules/metalraft"), files) },
       await use("imports by the exports map", "consumer.mjs", []),
       await use("the command", "node_modules/metalraft/dist/host/cli/main.js", ["--help"]),
       await use("the types", join(ROOT, "node_modules/typescript-native/bin/tsc"), [

@@ -1,6 +1,6 @@
 /**
- * Programs that npm does not install: finds out which are missing, and installs them where that is known to work (Debian,
- * as root). Node built-ins only: runs before any dependency is installed.
+ * Programs that npm does not install: finds out which are missing, and installs them where that is known to work (Debian, as
+ * root). `npm test` turns installing off. Node built-ins only: runs before any dependency is installed.
  */
 
 import { existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
@@ -47,8 +47,18 @@ export async function lackingOf(tools) {
   return tools.filter((_, i) => !there[i]);
 }
 
-/** Whether this is a machine on which packages may be installed without asking. */
-function mayInstall() {
+let isInstallingAllowed = true;
+
+/** @param {boolean} isAllowed Whether missing programs are installed from now on, or only named. */
+export function allowInstalling(isAllowed) {
+  isInstallingAllowed = isAllowed;
+}
+
+export function mayInstall() {
+  return isInstallingAllowed;
+}
+
+function canUseApt() {
   return process.getuid?.() === 0 && existsSync("/etc/debian_version") && existsSync("/usr/bin/apt-get");
 }
 
@@ -80,14 +90,14 @@ async function withSettings(settings, action) {
 
 /**
  * The command line that installs those of the tools that the machine lacks; undefined when it lacks none. Installs them
- * first where that is possible.
+ * first where that is allowed and possible.
  * @param {readonly Tool[]} tools
  * @returns {Promise<string | undefined>}
  */
 export async function missingOf(tools) {
   let lacking = await lackingOf(tools);
   const packages = lacking.flatMap((tool) => tool.packages);
-  if (packages.length > 0 && mayInstall()) {
+  if (packages.length > 0 && mayInstall() && canUseApt()) {
     const settings = lacking.flatMap((tool) => tool.setting ?? []);
     await withSettings(settings, () => install(packages));
     lacking = await lackingOf(tools);

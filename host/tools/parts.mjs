@@ -1,7 +1,7 @@
 /**
- * The parts of the tests. `npm test` runs each; `npm run test:all` runs them with all that takes long: every engine, more
- * random runs, and whole searches. A part may need what npm does not install; it is then left out, and its line says how to
- * get it. Under CI a part left out is a failure.
+ * The parts of the tests. `npm test` runs those that need only Node. `npm run test:all` runs all of them, with every engine,
+ * more random runs, and whole searches. A part whose programs are missing is left out, and its line says how to get them.
+ * Under CI that is a failure.
  */
 
 import { mkdtempSync, rmSync } from "node:fs";
@@ -24,7 +24,7 @@ import { runVitest } from "./vitest.mjs";
  * @property {string} title
  * @property {number} cores How many it keeps busy. With 0, it runs beside whatever does.
  * @property {readonly string[]} [after] Parts that it waits for, beside the build.
- * @property {boolean} [isLong] Only `npm run test:all` runs it.
+ * @property {boolean} [isLong] It needs more than Node, or takes long: `npm test` runs it only by name.
  * @property {() => Promise<string | undefined>} [missing] A command line that installs what the part needs and the machine
  *   lacks; undefined when nothing is missing.
  * @property {(extent: Extent) => Promise<Tally>} run Shows what failed on standard error.
@@ -209,6 +209,7 @@ export const PARTS = [
     name: "firmware",
     title: "the firmware's ports compile",
     cores: 2,
+    isLong: true,
     missing: firmwareIsMissing,
     run: compileFirmware,
   },
@@ -235,6 +236,7 @@ export const PARTS = [
     name: "spec",
     title: "the specification, searched by TLC within bounds",
     cores: 1,
+    isLong: true,
     missing: tlcIsMissing,
     run: checkSpecification,
   },
@@ -243,6 +245,7 @@ export const PARTS = [
     name: "firmware-c",
     title: "the firmware's own tests",
     cores: 1,
+    isLong: true,
     missing: firmwareIsMissing,
     run: runFirmwareTests,
   },
@@ -267,6 +270,7 @@ export const PARTS = [
     title: "the explorer's page, in a browser",
     // It waits for the page most of the time.
     cores: 0,
+    isLong: true,
     missing: browserIsMissing,
     run: runExplorer,
   },

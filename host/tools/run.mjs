@@ -17,8 +17,8 @@ const USAGE = `usage: node host/tools/run.mjs <task> [arguments]
                         with --peers, compare a commit with raft-rs and etcd/raft; with --tls, clusters with and without TLS;
                         with --store [--keys n] [--changes n] [--bytes n] [--watchers n], fill a large store and measure it;
                         with --follower [--keys n], let a follower catch up with a large store
-  test [part ...]       build, then run the tests, or the named parts of them; with --all also what takes long:
-                        every engine, whole searches, more random runs
+  test [part ...]       build, then run the tests that need only Node, or the named parts; with --all, install the programs that
+                        the other parts need and run everything: every engine, whole searches, more random runs
   build                 compile the core and the TypeScript and bundle the command, as far as they are stale
   explorer [--pictures] build, then make the explorer's page in build/explorer/, or also take the pictures of its manual
   dashboard             take the picture of the dashboard in docs/operations.md; needs prometheus

@@ -4,6 +4,7 @@
  */
 
 import { availableParallelism } from "node:os";
+import { allowInstalling } from "./packages.mjs";
 import { PARTS, sum } from "./parts.mjs";
 import { progress } from "./process.mjs";
 import { runSideBySide } from "./schedule.mjs";
@@ -67,13 +68,32 @@ function underCi() {
  * What is said at the end, and whether the run has passed.
  * @param {readonly Result[]} results
  * @param {boolean} ci Whether a part left out is a failure.
+ * @param {readonly string[]} [notRun] The parts that only `npm run test:all` runs.
  * @returns {{ text: string, ok: boolean }}
  */
-export function conclude(results, ci) {
+export function conclude(results, ci, notRun = []) {
   const { passed, failed } = sum(results.map(({ tally }) => tally));
   const leftOut = results.some((result) => result.leftOut !== undefined);
-  const text = `\n${results.map(summaryLine).join("\n")}\n\n${passed} passed, ${failed} failed\n`;
+  const lines = results.map(summaryLine);
+  if (notRun.length > 0) {
+    lines.push(
+      `left out: ${notRun.join(", ")}, and the long tests. npm run test:all installs their programs and runs them`,
+    );
+  }
+  const text = `\n${lines.join("\n")}\n\n${passed} passed, ${failed} failed\n`;
   return { text, ok: failed === 0 && !(leftOut && ci) };
+}
+
+/** Says which programs the parts lack, before any of them is installed. @param {readonly Part[]} parts */
+async function announceInstalling(parts) {
+  /** @type {Set<string>} */
+  const lines = new Set();
+  for (const part of parts) {
+    const line = await part.missing?.();
+    if (line !== undefined) lines.add(line);
+  }
+  if (lines.size > 0) progress(`this run installs, where it has the rights:\n  ${[...lines].join("\n  ")}`);
+  allowInstalling(true);
 }
 
 /**
@@ -82,11 +102,15 @@ export function conclude(results, ci) {
  * @returns {Promise<boolean>} Whether everything passed and, under CI, nothing was left out.
  */
 export async function test(names, extent) {
-  const jobs = chosenParts(names, extent).map((part) => {
+  const parts = chosenParts(names, extent);
+  allowInstalling(false);
+  if (extent === "all") await announceInstalling(parts);
+  const jobs = parts.map((part) => {
     const after = part.name === BUILD ? [] : [BUILD, ...(part.after ?? [])];
     return { name: part.name, cores: part.cores, after, run: () => runPart(part, extent) };
   });
-  const { text, ok } = conclude(await runSideBySide(jobs, availableParallelism()), underCi());
+  const notRun = names.length > 0 ? [] : PARTS.filter((part) => !parts.includes(part)).map(({ name }) => name);
+  const { text, ok } = conclude(await runSideBySide(jobs, availableParallelism()), underCi(), notRun);
   process.stdout.write(text);
   return ok;
 }

@@ -223,6 +223,12 @@ describe("the end of npm test", () => {
     });
   });
 
+  it("names the parts that only test:all runs, which fail no run", () => {
+    const { ok, text } = conclude([passed], true, ["firmware", "spec"]);
+    expect(text).toContain("left out: firmware, spec, and the long tests. npm run test:all");
+    expect(ok).toBe(true);
+  });
+
   it("takes a part left out for a failure under CI only", () => {
     expect(conclude([passed, leftOut], false).ok).toBe(true);
     expect(conclude([passed, leftOut], true).ok).toBe(false);
@@ -235,7 +241,7 @@ describe("the package's files", () => {
     ...["package.json", "README.md", "LICENSE", "build/metalraft.wasm"],
     ...["build/packages/LICENCES.md", "build/program/main.js"],
     "dist/host/cli/main.js",
-    ...["docs/abi.md", "docs/http.md", "docs/membership.md", "docs/operations.md"],
+    ...["docs/embedding.md", "docs/operations.md"],
     ...["dist/host/index.js", "dist/host/index.d.ts", "dist/sim/index.js", "dist/sim/index.d.ts"],
   ];
 
@@ -249,6 +255,7 @@ describe("the package's files", () => {
     "dist/host/tools/run.mjs",
     "assembly/index.ts",
     "dist/.tsbuildinfo",
+    "dist/host/index.js.map",
     "build/metalraft.wat",
   ])("are not %s", (file) => {
     expect(problemWithFiles([...whole, file])).toBe(`does not belong into the package: ${file}`);

@@ -52,8 +52,8 @@ async function fetchJar() {
 }
 
 /**
- * The command line that installs what TLC needs and the machine lacks; undefined when nothing is missing. Installs and
- * fetches it first where that is possible.
+ * The command line that installs what TLC needs and the machine lacks; undefined when nothing is missing.
+ * Fetches the jar first.
  * @returns {Promise<string | undefined>}
  */
 export async function missing() {
