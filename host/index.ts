@@ -90,6 +90,14 @@ export {
   type MessageFilter,
 } from "./transport/memory.js";
 export type { Notice } from "./transport/notice.js";
+export {
+  PeerRequestError,
+  type PeerRequestFailure,
+  PeerRequests,
+  type RequestHandler,
+  RequestKind,
+  type RequestOptions,
+} from "./transport/requests/peer-requests.js";
 export type { TcpStats } from "./transport/tcp/context.js";
 export { TcpTransport, type TcpTransportOptions } from "./transport/tcp/tcp.js";
 export {

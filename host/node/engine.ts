@@ -15,6 +15,7 @@ import { drawIncarnation, SERVER_CAPACITY } from "../core/plan.js";
 import type { Recovered, Storage } from "../traits/storage.js";
 import type { Timers } from "../traits/timer.js";
 import type { NodeId } from "../traits/transport.js";
+import { PeerRequests } from "../transport/requests/peer-requests.js";
 import { Applier } from "./applier.js";
 import { Barrier } from "./barrier.js";
 import { checkOptions } from "./check-options.js";
@@ -64,6 +65,7 @@ export class Engine<Result> implements NodeContext {
   readonly changes: Changes;
   readonly transfers: Transfers;
   readonly snapshots: Snapshots;
+  readonly requests: PeerRequests;
   readonly runtime: Runtime;
   readonly disk: DiskMonitor;
   /** Resolves when the node has stopped, for whatever reason. */
@@ -117,6 +119,7 @@ export class Engine<Result> implements NodeContext {
     // Drawn again at each start: a late answer to a read from before the restart must not match a ticket of this run.
     const incarnation = drawIncarnation(() => runtime.random());
     const plan = { ...SERVER_CAPACITY, ...options.capacity, cluster, group, id, incarnation };
+    this.requests = new PeerRequests({ cluster, group, id, transport, runtime });
     this.disk = new DiskMonitor(storage, plan.electionTimeout, () => this.now());
     this.core = new CoreNode(instance, plan, this.#effects(instance));
     const terms = new TermReader(storage, plan.maxMessage);
@@ -248,6 +251,7 @@ export class Engine<Result> implements NodeContext {
   #stopTimers(): void {
     const { timers } = this.#options;
     timers.stop();
+    this.requests.close();
     inUse.delete(timers);
   }
 
@@ -271,7 +275,7 @@ export class Engine<Result> implements NodeContext {
 
   #receive(bytes: Uint8Array): void {
     const { core } = this;
-    if (isFromAnotherCluster(core, bytes)) return;
+    if (this.requests.receive(bytes) || isFromAnotherCluster(core, bytes)) return;
     const isAboutEntries = bytes[Header.kind] === MessageKind.APPEND_REPLY && !core.awaitsRound;
     this.input(() => core.receive(this.now(), bytes), isAboutEntries);
   }

@@ -8,6 +8,7 @@ import { Role } from "../core/abi.js";
 import type { ConfigurationInfo, MemberInfo } from "../core/configuration.js";
 import type { SnapshotInfo } from "../storage/snapshot/store.js";
 import type { NodeId } from "../traits/transport.js";
+import type { PeerRequests } from "../transport/requests/peer-requests.js";
 import { Engine } from "./engine.js";
 import { StoppedError } from "./errors.js";
 import {
@@ -156,6 +157,11 @@ export class RaftNode<Result> {
   /** Takes a snapshot now. @throws {SnapshotError | StoppedError} */
   snapshot(): Promise<SnapshotInfo> {
     return this.#engine.snapshots.demand();
+  }
+
+  /** Requests to and from other members, over this node's transport. Handlers may be set before the start. */
+  get requests(): PeerRequests {
+    return this.#engine.requests;
   }
 
   /** The longest allowed command, in bytes. */

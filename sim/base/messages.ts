@@ -23,6 +23,7 @@ import {
   VoteRequest,
 } from "../../host/core/abi.js";
 import { entrySizeAt, entrySizeOf } from "../../host/core/entry.js";
+import { isPacket, PacketType } from "../../host/transport/requests/format.js";
 
 /** An entry before it is encoded. A string is its payload in UTF-8. */
 export interface EntrySpec {
@@ -161,6 +162,10 @@ export function describeMessage(bytes: Uint8Array): string {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const from = view.getUint32(Header.from, true);
   const to = view.getUint32(Header.to, true);
+  if (isPacket(bytes)) {
+    const type = Object.entries(PacketType).find(([, code]) => code === bytes[Header.kind])?.[0];
+    return `${from} -> ${to} PEER ${type} code=${view.getUint32(Header.flags, true)}`;
+  }
   const term = getNumber(view, Header.term);
   return `${from} -> ${to} ${describeBody(view, view.getUint8(Header.kind), view.getUint32(Header.flags, true), `t${term}`)}`;
 }

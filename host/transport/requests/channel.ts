@@ -1,0 +1,92 @@
+/** The state that the requesting and the responding side share: the way to the peers, and the memory budget. */
+
+import type { NodeId, Transport } from "../../traits/transport.js";
+import { Download } from "./download.js";
+import { type Endpoint, encodePacket, PACKET_HEADER_BYTES, type Packet } from "./format.js";
+
+/** The longest payload of a request or a response, in bytes. */
+export const MAX_PAYLOAD_BYTES = 32 << 20;
+/** The limit on all payloads that are being received, handled, or kept for their receivers. */
+const MAX_BUFFERED_BYTES = 4 * MAX_PAYLOAD_BYTES;
+/** Raft's messages wait behind a packet, so even a stream carries no longer ones. */
+const MAX_PACKET_BYTES = 64 << 10;
+
+export const EMPTY = new Uint8Array(0);
+
+export interface ChannelOptions extends Endpoint {
+  readonly transport: Pick<Transport, "send" | "maxMessageBytes">;
+  /** The only source of time and chance. */
+  readonly runtime: {
+    after(ms: number, task: () => void): () => void;
+    random(): number;
+  };
+}
+
+/** A request or a response on its way out. */
+export interface Outgoing {
+  readonly type: number;
+  readonly code: number;
+  readonly peer: NodeId;
+  readonly requestId: number;
+  readonly payload: Uint8Array;
+  /** Fixed for a payload, although the transport's limit may change. */
+  readonly fragmentBytes: number;
+}
+
+export class Channel {
+  readonly #options: ChannelOptions;
+  #buffered = 0;
+
+  constructor(options: ChannelOptions) {
+    this.#options = options;
+  }
+
+  get runtime(): ChannelOptions["runtime"] {
+    return this.#options.runtime;
+  }
+
+  /** The longest payload that travels in one packet. */
+  get fragmentBytes(): number {
+    const { maxMessageBytes = MAX_PACKET_BYTES } = this.#options.transport;
+    return Math.min(maxMessageBytes, MAX_PACKET_BYTES) - PACKET_HEADER_BYTES;
+  }
+
+  /** Takes bytes from the budget. @returns whether there was room */
+  reserve(bytes: number): boolean {
+    if (this.#buffered + bytes > MAX_BUFFERED_BYTES) return false;
+    this.#buffered += bytes;
+    return true;
+  }
+
+  release(bytes: number): void {
+    this.#buffered -= bytes;
+  }
+
+  sendFragment({ type, code, peer, requestId, payload, fragmentBytes }: Outgoing, offset: number): void {
+    const fragment = payload.subarray(offset, offset + fragmentBytes);
+    this.#send({ type, code, peer, requestId, total: payload.length, offset, fragment });
+  }
+
+  /** Asks the sender of `first` for another fragment. */
+  fetch(type: number, { peer, requestId, total }: Packet, offset: number): void {
+    this.#send({ type, code: 0, peer, requestId, total, offset, fragment: EMPTY });
+  }
+
+  /** Fetches the rest of the payload that begins with `first`. */
+  download(type: number, first: Packet, ended: (payload: Uint8Array | undefined) => void): Download {
+    return new Download(first, {
+      after: (ms, task) => this.runtime.after(ms, task),
+      fetch: (offset) => this.fetch(type, first, offset),
+      ended,
+    });
+  }
+
+  #send(packet: Packet): void {
+    this.#options.transport.send(packet.peer, encodePacket(this.#options, packet));
+  }
+}
+
+/** Whether a packet can begin a payload. */
+export function isFirst({ fragment, offset, total }: Packet): boolean {
+  return offset === 0 && (fragment.length > 0 || total === 0);
+}

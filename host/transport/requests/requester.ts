@@ -1,0 +1,138 @@
+/** The requesting side of peer requests: the calls in flight, each with its deadline. */
+
+import type { NodeId } from "../../traits/transport.js";
+import { type Channel, isFirst, MAX_PAYLOAD_BYTES, type Outgoing } from "./channel.js";
+import type { Download } from "./download.js";
+import { type Packet, PacketType, ResponseStatus } from "./format.js";
+
+const MAX_CALLS = 4096;
+const DEFAULT_TIMEOUT = 5000;
+/** Ids begin below this, which leaves as much room above it. */
+const MAX_FIRST_ID = 2 ** 52;
+
+export interface RequestOptions {
+  /** ms until the whole response must have arrived. Default 5,000. */
+  readonly timeout?: number;
+  readonly signal?: AbortSignal;
+}
+
+export type PeerRequestFailure = "timeout" | "aborted" | "closed" | "unsupported" | "busy" | "too-large" | "failed";
+
+/** A request got no usable response. Except with the reason "unsupported", its handler may have run. */
+export class PeerRequestError extends Error {
+  override readonly name = "PeerRequestError";
+  constructor(
+    readonly reason: PeerRequestFailure,
+    message: string,
+  ) {
+    super(message);
+  }
+}
+
+interface Call {
+  readonly request: Outgoing;
+  readonly resolve: (response: Uint8Array) => void;
+  readonly reject: (error: PeerRequestError) => void;
+  /** Ends the deadline and the subscription to the signal. */
+  readonly disarm: () => void;
+  download: Download | undefined;
+}
+
+export class Requester {
+  readonly #channel: Channel;
+  readonly #calls = new Map<number, Call>();
+  /** Drawn at the first request, so that a late response to an earlier process matches no call. */
+  #nextId: number | undefined;
+  #isClosed = false;
+
+  constructor(channel: Channel) {
+    this.#channel = channel;
+  }
+
+  request(peer: NodeId, kind: number, payload: Uint8Array, options: RequestOptions): Promise<Uint8Array> {
+    const { signal, timeout = DEFAULT_TIMEOUT } = options;
+    const refusal = this.#refusal(payload, signal);
+    if (refusal !== undefined) return Promise.reject(refusal);
+    const { fragmentBytes, runtime } = this.#channel;
+    const requestId = this.#nextId ?? Math.floor(runtime.random() * MAX_FIRST_ID);
+    this.#nextId = requestId + 1;
+    const request = { type: PacketType.REQUEST, code: kind, peer, requestId, payload, fragmentBytes };
+    return new Promise((resolve, reject) => {
+      const abort = () => this.#fail(call, "aborted", "the request was aborted");
+      const cancel = runtime.after(timeout, () =>
+        this.#fail(call, "timeout", `node ${peer} did not respond within ${timeout} ms`),
+      );
+      const disarm = () => {
+        cancel();
+        signal?.removeEventListener("abort", abort);
+      };
+      const call: Call = { request, resolve, reject, disarm, download: undefined };
+      signal?.addEventListener("abort", abort);
+      this.#calls.set(requestId, call);
+      this.#channel.sendFragment(request, 0);
+    });
+  }
+
+  /** Takes a RESPONSE or a FETCH_REQUEST. */
+  receive(packet: Packet): void {
+    const call = this.#calls.get(packet.requestId);
+    if (call?.request.peer !== packet.peer) return;
+    if (packet.type === PacketType.FETCH_REQUEST) {
+      if (packet.offset < call.request.payload.length) this.#channel.sendFragment(call.request, packet.offset);
+    } else if (packet.code !== ResponseStatus.OK) this.#refused(call, packet);
+    else if (call.download !== undefined) call.download.add(packet);
+    else if (isFirst(packet)) this.#beginResponse(call, packet);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const call of this.#calls.values()) this.#fail(call, "closed", "the node has stopped");
+  }
+
+  #refusal(payload: Uint8Array, signal: AbortSignal | undefined): PeerRequestError | undefined {
+    if (this.#isClosed) return new PeerRequestError("closed", "the node has stopped");
+    if (signal?.aborted === true) return new PeerRequestError("aborted", "the request was aborted");
+    if (this.#calls.size >= MAX_CALLS) return new PeerRequestError("busy", `${MAX_CALLS} requests are in flight`);
+    if (payload.length <= MAX_PAYLOAD_BYTES) return undefined;
+    const message = `the request has ${payload.length} bytes, and the limit is ${MAX_PAYLOAD_BYTES}: split it`;
+    return new PeerRequestError("too-large", message);
+  }
+
+  #beginResponse(call: Call, first: Packet): void {
+    const { fragment, peer, total } = first;
+    if (fragment.length === total) {
+      this.#end(call);
+      call.resolve(new Uint8Array(fragment));
+    } else if (total > MAX_PAYLOAD_BYTES) this.#fail(call, "too-large", `node ${peer} responded with ${total} bytes`);
+    else if (!this.#channel.reserve(total)) this.#fail(call, "busy", `no room for a response of ${total} bytes`);
+    else {
+      call.download = this.#channel.download(PacketType.FETCH_RESPONSE, first, (response) => {
+        if (response === undefined) return this.#fail(call, "timeout", `node ${peer} stopped sending its response`);
+        this.#channel.fetch(PacketType.FETCH_RESPONSE, first, total);
+        this.#end(call);
+        call.resolve(response);
+      });
+    }
+  }
+
+  #refused(call: Call, { code, fragment, peer }: Packet): void {
+    const what = `a request of kind ${call.request.code}`;
+    if (code === ResponseStatus.UNSUPPORTED) this.#fail(call, "unsupported", `node ${peer} cannot handle ${what}`);
+    else if (code === ResponseStatus.BUSY) this.#fail(call, "busy", `node ${peer} has no room for ${what}`);
+    else if (code === ResponseStatus.TOO_LARGE)
+      this.#fail(call, "too-large", `${what}, or its response, is too large for node ${peer}`);
+    else this.#fail(call, "failed", `node ${peer}: ${new TextDecoder().decode(fragment)}`);
+  }
+
+  #fail(call: Call, reason: PeerRequestFailure, message: string): void {
+    this.#end(call);
+    call.reject(new PeerRequestError(reason, message));
+  }
+
+  #end({ disarm, download, request }: Call): void {
+    this.#calls.delete(request.requestId);
+    disarm();
+    download?.cancel();
+    this.#channel.release(download?.bytes ?? 0);
+  }
+}
