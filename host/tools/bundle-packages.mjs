@@ -1,40 +1,95 @@
-/** Makes build/packages/: a module of each package that is part of this one, and the licences of all that is in them. */
+/** Makes build/packages/: a module and its types for each included package, and the licences of all code in them. */
 
-import { copyFileSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { dirname, join, posix } from "node:path";
 import { build } from "esbuild";
 import { INCLUDED, INCLUDED_FOLDER, REQUIRE } from "./included.mjs";
 import { ROOT } from "./process.mjs";
 
 const PACKAGE_FOLDER = /^(.*node_modules\/(?:@[^/]+\/)?[^/]+)\//;
+const RELATIVE_IMPORT = /(?:from |import\()"(\.[^"]*)\.js"/g;
 
-/** A module that exports what a package does, whichever kind of module that is. @param {string} name */
-async function reexport(name) {
-  const names = Object.keys(await import(name)).filter((each) => each !== "default" && each !== "module.exports");
-  return `export { ${names.join(", ")} } from "${name}";`;
+/** @param {string} specifier @returns {Promise<string[]>} Its exports, whichever kind of module it is. */
+async function exportsOf(specifier) {
+  return Object.keys(await import(specifier)).filter((each) => each !== "default" && each !== "module.exports");
+}
+
+/** @param {import("./included.mjs").Source} source */
+async function reexport({ from, names }) {
+  return `export { ${(names ?? (await exportsOf(from))).join(", ")} } from "${from}";\n`;
+}
+
+/**
+ * Copies a file of declarations to types/, with all that it imports from its own package.
+ * @param {string} path Below node_modules/.
+ * @param {Set<string>} copied
+ */
+function copyTypes(path, copied) {
+  if (copied.has(path)) return;
+  copied.add(path);
+  const text = readFileSync(join(ROOT, "node_modules", path), "utf8");
+  const target = join(INCLUDED_FOLDER, "types", path);
+  mkdirSync(dirname(target), { recursive: true });
+  writeFileSync(target, text);
+  for (const [, relative] of text.matchAll(RELATIVE_IMPORT)) {
+    copyTypes(posix.join(posix.dirname(path), `${relative}.d.ts`), copied);
+  }
+}
+
+/** @param {readonly import("./included.mjs").Source[]} sources */
+function declarationsOf(sources) {
+  const [{ types: only } = {}, ...others] = sources;
+  // One file stands in for the module itself: that works also if it has `export =`.
+  if (only !== undefined && others.length === 0) return readFileSync(join(ROOT, "node_modules", only), "utf8");
+  const copied = new Set();
+  const lines = sources.map(({ from, names, types }) => {
+    if (types !== undefined) copyTypes(types, copied);
+    const specifier = types === undefined ? from : `./types/${types.replace(/\.d\.(m?)ts$/, ".$1js")}`;
+    return `export ${names === undefined ? "*" : `{ ${names.join(", ")} }`} from "${specifier}";\n`;
+  });
+  return lines.join("");
 }
 
 /** The text that a package's licence asks for. @param {string} folder */
 function licenceOf(folder) {
-  const { name, version } = JSON.parse(readFileSync(join(ROOT, folder, "package.json"), "utf8"));
+  const { license, name, version } = JSON.parse(readFileSync(join(ROOT, folder, "package.json"), "utf8"));
   const files = readdirSync(join(ROOT, folder)).filter((each) => /^(licen[cs]e|notice)\b/i.test(each));
-  if (files.length === 0) throw new Error(`${folder} has no file with its licence, so it cannot be included`);
-  const texts = files.map((file) => readFileSync(join(ROOT, folder, file), "utf8").trim());
-  return `## ${name} ${version}\n\n${texts.join("\n\n")}\n`;
+  const paths = files.length > 0 ? files.map((file) => join(folder, file)) : LICENCE_FILES[name];
+  if (paths === undefined) throw new Error(`${folder} has no file with its licence, so it cannot be included`);
+  const texts = paths.map((path) => licenceIn(path));
+  return `## ${name} ${version} (${license})\n\n${texts.join("\n\n")}\n`;
 }
+
+/** @param {string} path A licence, or a source file that opens with one in line comments. */
+function licenceIn(path) {
+  const text = readFileSync(join(ROOT, path), "utf8");
+  return (/^(\/\/.*\n)+/.exec(text)?.[0].replace(/^\/\/ ?/gm, "") ?? text).trim();
+}
+
+/** Where the licences of packages without a licence file are. @type {Readonly<Record<string, string[]>>} */
+const LICENCE_FILES = {
+  "@bufbuild/protobuf": ["create.js", "wire/varint.js"].map(
+    (file) => `node_modules/@bufbuild/protobuf/dist/esm/${file}`,
+  ),
+};
 
 mkdirSync(INCLUDED_FOLDER, { recursive: true });
 /** @type {Set<string>} */
 const folders = new Set();
-for (const [name, types] of Object.entries(INCLUDED)) {
+for (const [name, sources] of Object.entries(INCLUDED)) {
   const { metafile, outputFiles } = await build({
-    stdin: { contents: await reexport(name), resolveDir: ROOT },
-    ...{ bundle: true, format: "esm", platform: "node", target: "node20", legalComments: "none" },
-    ...{ metafile: true, write: false },
+    stdin: { contents: (await Promise.all(sources.map(reexport))).join(""), resolveDir: ROOT },
+    bundle: true,
+    format: "esm",
+    platform: "node",
+    target: "node20",
+    legalComments: "none",
+    metafile: true,
+    write: false,
   });
   const text = outputFiles.map((file) => file.text).join("");
   writeFileSync(join(INCLUDED_FOLDER, `${name}.js`), text.includes("__require(") ? `${REQUIRE}\n${text}` : text);
-  copyFileSync(join(ROOT, "node_modules", name, types), join(INCLUDED_FOLDER, `${name}.d.ts`));
+  writeFileSync(join(INCLUDED_FOLDER, `${name}.d.ts`), declarationsOf(sources));
   for (const input of Object.keys(metafile.inputs)) {
     const folder = PACKAGE_FOLDER.exec(input)?.[1];
     if (folder !== undefined) folders.add(folder);

@@ -14,10 +14,23 @@ export const REQUIRE = `import { createRequire as requireFrom } from "node:modul
 
 export const INCLUDED_FOLDER = join(ROOT, "build/packages");
 
-/** By name, with the file of their types. @type {Readonly<Record<string, string>>} */
+/**
+ * @typedef {object} Source
+ * @property {string} from The package, or one of its entry points.
+ * @property {readonly string[]} [names] The exports that are used; by default, all.
+ * @property {string} [types] Its declarations, below node_modules/, which are copied. Without them, the types resolve only
+ *   in a checkout, so they must not appear in what this package exports.
+ */
+
+/** The sources of each module, by its name. @type {Readonly<Record<string, readonly Source[]>>} */
 export const INCLUDED = {
-  commander: "typings/index.d.ts",
-  pino: "pino.d.ts",
-  "prom-client": "index.d.ts",
-  valibot: "dist/index.d.mts",
+  commander: [{ from: "commander", types: "commander/typings/index.d.ts" }],
+  pino: [{ from: "pino", types: "pino/pino.d.ts" }],
+  "prom-client": [{ from: "prom-client", types: "prom-client/index.d.ts" }],
+  protobuf: [
+    { from: "@bufbuild/protobuf", types: "@bufbuild/protobuf/dist/esm/index.d.ts" },
+    { from: "@bufbuild/protobuf/codegenv2", types: "@bufbuild/protobuf/dist/esm/codegenv2/index.d.ts" },
+    { from: "@bufbuild/protobuf/wire", types: "@bufbuild/protobuf/dist/esm/wire/index.d.ts" },
+  ],
+  valibot: [{ from: "valibot", types: "valibot/dist/index.d.mts" }],
 };

@@ -7,9 +7,10 @@
 
 import { once } from "node:events";
 import { connect } from "node:http2";
+import type { DescMessage } from "#included/protobuf";
 import { KVService, WatchService } from "../../host/server/api/etcd/messages.js";
 import { frameOf } from "../../host/server/net/grpc/frames.js";
-import type { Draft, MessageType } from "../../host/server/net/protobuf/schema.js";
+import type { DraftOf } from "../../host/server/net/protobuf/codec.js";
 
 /** The last one deletes the keys, and gets them from a watch. */
 export type Way = "range" | "transaction" | "deletion";
@@ -24,7 +25,7 @@ await once(process, "message");
 const session = connect(url, { settings: { initialWindowSize: WINDOW } });
 session.once("connect", () => session.setLocalWindowSize(WINDOW));
 
-function open<Request>(path: string, type: MessageType<Request>, request: Draft<Request>) {
+function open<Type extends DescMessage>(path: string, type: Type, request: DraftOf<Type>) {
   const stream = session.request({
     ":method": "POST",
     ":path": path,
@@ -35,17 +36,17 @@ function open<Request>(path: string, type: MessageType<Request>, request: Draft<
   return stream;
 }
 
-async function call<Request>(method: string, type: MessageType<Request>, request: Draft<Request>): Promise<void> {
-  const [trailers] = await once(open(`/${KVService.name}/${method}`, type, request).resume(), "trailers");
+async function call<Type extends DescMessage>(method: string, type: Type, request: DraftOf<Type>): Promise<void> {
+  const [trailers] = await once(open(`/${KVService.typeName}/${method}`, type, request).resume(), "trailers");
   if (trailers["grpc-status"] !== "0") throw new Error(`${method} failed: ${trailers["grpc-message"]}`);
 }
 
 async function watchDeletion(): Promise<void> {
   const createRequest = { ...range, prevKv: true };
-  const watch = open(`/${WatchService.name}/Watch`, WatchService.methods.Watch.request, { createRequest });
+  const watch = open(`/${WatchService.typeName}/Watch`, WatchService.method.watch.input, { createRequest });
   const pieces: AsyncIterator<Buffer> = watch[Symbol.asyncIterator]();
   await pieces.next();
-  await call("DeleteRange", KVService.methods.DeleteRange.request, range);
+  await call("DeleteRange", KVService.method.deleteRange.input, range);
   let piece: Buffer = (await pieces.next()).value;
   for (let left = HEAD_BYTES + piece.readUInt32BE(1) - piece.length; left > 0; left -= piece.length) {
     piece = (await pieces.next()).value;
@@ -54,7 +55,7 @@ async function watchDeletion(): Promise<void> {
 }
 
 if (way === "deletion") await watchDeletion();
-else if (way === "range") await call("Range", KVService.methods.Range.request, range);
-else await call("Txn", KVService.methods.Txn.request, { success: [{ requestRange: range }] });
+else if (way === "range") await call("Range", KVService.method.range.input, range);
+else await call("Txn", KVService.method.txn.input, { success: [{ requestRange: range }] });
 session.close();
 process.disconnect();

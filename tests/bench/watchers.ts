@@ -8,7 +8,7 @@
 
 import { once } from "node:events";
 import { connect } from "node:http2";
-import { KVService, WatchRequest, WatchService } from "../../host/server/api/etcd/messages.js";
+import { KVService, WatchService } from "../../host/server/api/etcd/messages.js";
 import { frameOf } from "../../host/server/net/grpc/frames.js";
 import { GrpcClient } from "../../host/server/net/grpc/grpc-client.js";
 
@@ -63,7 +63,8 @@ async function watch(watches: number): Promise<() => void> {
   stream.on("close", () => {
     if (!isOver) throw new Error("a stream of watches has ended");
   });
-  for (let i = 0; i < watches; i++) stream.write(frameOf(WatchRequest, { createRequest: { key, rangeEnd } }));
+  for (let i = 0; i < watches; i++)
+    stream.write(frameOf(WatchService.method.watch.input, { createRequest: { key, rangeEnd } }));
   await arrivals(new Float64Array(watches));
   return () => {
     isOver = true;

@@ -102,7 +102,9 @@ const WAYS: Record<string, (client: Client, count: number) => Promise<string[]>>
   "a range in a nested transaction": async ({ grpc }) => {
     const inner = { requestTxn: { success: [{ requestRange: ALL }] } };
     const { responses } = await grpc.call(KVService, "Txn", { success: [inner] });
-    return keysOf(responses[0]?.responseTxn?.responses[0]?.responseRange?.kvs ?? []);
+    const outer = responses[0]?.response;
+    const range = outer?.case === "responseTxn" ? outer.value.responses[0]?.response : undefined;
+    return keysOf(range?.case === "responseRange" ? range.value.kvs : []);
   },
   "a deletion with the previous keys": async ({ grpc }) =>
     keysOf((await grpc.call(KVService, "DeleteRange", { ...ALL, prevKv: true })).prevKvs),

@@ -40,7 +40,8 @@ async function answerOf(send: () => Promise<unknown>): Promise<unknown> {
 }
 
 function revisionOf(answer: unknown): number | undefined {
-  return (answer as { readonly header?: { readonly revision: number } }).header?.revision;
+  const { header } = answer as { readonly header?: { readonly revision: bigint } };
+  return header === undefined ? undefined : Number(header.revision);
 }
 
 /** All events that a watch from the first revision that is left gets. */
@@ -54,7 +55,7 @@ async function historyOf(client: GrpcClient): Promise<string> {
     exchange.send({ createRequest: { ...all, startRevision } });
     for await (const message of exchange) {
       // Of what the compacted revision itself deleted, etcd has forgotten more than this store.
-      if (message.compactRevision > 0) startRevision = message.compactRevision + 1;
+      if (message.compactRevision > 0) startRevision = Number(message.compactRevision) + 1;
       events.push(...message.events);
       const last = message.events.at(-1)?.kv?.modRevision;
       if (message.canceled || last === header?.revision) break;
@@ -68,7 +69,7 @@ function show(value: unknown): string {
   return JSON.stringify(value, (name, inner: unknown) => {
     if (OWN.has(name)) return undefined;
     // Seconds that a lease has left.
-    if (name === "TTL" && typeof inner === "number" && inner > 0) return "some";
+    if (name === "TTL" && typeof inner === "bigint" && inner > 0) return "some";
     // Those of a lease come in any order.
     if (name === "keys" && Array.isArray(inner)) return inner.map((key) => Buffer.from(key).toString("latin1")).sort();
     if (typeof inner === "bigint") return String(inner);

@@ -33,7 +33,7 @@ export interface Copied {
 /** @throws {RpcError} of whichever server refuses something */
 export async function copyKeys({ from, key, onProgress, rangeEnd, to }: CopyOptions): Promise<Copied> {
   const { header } = await from.call(KVService, "Range", { key, rangeEnd, countOnly: true });
-  const revision = header?.revision ?? 0;
+  const revision = Number(header?.revision ?? 0);
   const leases = new LeaseCopier(from, to);
   // Their owners renew them, whether they have keys or not.
   if (key.length === 1 && key[0] === 0) await leases.copyAll();
@@ -70,7 +70,7 @@ function nameOf(batch: readonly KeyValue[]): string {
 
 /** How many keys a range has. */
 export async function countKeys(client: GrpcClient, key: Uint8Array, rangeEnd: Uint8Array): Promise<number> {
-  return (await client.call(KVService, "Range", { key, rangeEnd, countOnly: true })).count;
+  return Number((await client.call(KVService, "Range", { key, rangeEnd, countOnly: true })).count);
 }
 
 /** The keys in groups that fit a transaction; a long value is alone. */
@@ -116,7 +116,7 @@ class LeaseCopier {
     if (id === NO_LEASE || this.#copied.has(id)) return id;
     const { grantedTTL, TTL } = await this.#from.call(LeaseService, "LeaseTimeToLive", { ID: id });
     // A key whose lease is ending lives as long as the shortest lease does.
-    const ttl = TTL > 0 ? grantedTTL : 1;
+    const ttl = TTL > 0 ? Number(grantedTTL) : 1;
     const granted = await this.#grant(id, ttl);
     this.#copied.add(id);
     this.#shortest = Math.min(this.#shortest, granted);
@@ -136,7 +136,7 @@ class LeaseCopier {
 
   async #grant(ID: bigint, TTL: number): Promise<number> {
     try {
-      return (await this.#to.call(LeaseService, "LeaseGrant", { ID, TTL })).TTL;
+      return Number((await this.#to.call(LeaseService, "LeaseGrant", { ID, TTL })).TTL);
     } catch (error) {
       // It was copied before.
       if (error instanceof RpcError && error.message.endsWith("lease already exists")) return TTL;

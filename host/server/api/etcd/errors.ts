@@ -2,7 +2,7 @@
 
 import { StoreError, type StoreErrorName } from "../../../kv/errors.js";
 import { Code, RpcError } from "../../net/grpc/status.js";
-import { DecodeError } from "../../net/protobuf/errors.js";
+import { DecodeError } from "../../net/protobuf/codec.js";
 
 const { FAILED_PRECONDITION, INVALID_ARGUMENT, NOT_FOUND, OUT_OF_RANGE, RESOURCE_EXHAUSTED, UNAVAILABLE } = Code;
 

@@ -3,20 +3,21 @@
  * them in an object of its own, is what comes back.
  */
 
+import type { DescMessage } from "#included/protobuf";
 import { reasonOf } from "../../../base/fs-errors.js";
 import { drained, writePieces } from "../../net/backpressure.js";
 import { Call } from "../../net/grpc/call.js";
-import type { Method } from "../../net/grpc/method.js";
+import { FanOut, type Method } from "../../net/grpc/method.js";
 import { Code, HTTP_STATUS, RpcError } from "../../net/grpc/status.js";
 import { HttpError } from "../../net/http/http-error.js";
 import { longJsonAnswer } from "../../net/http/long-answer.js";
 import { type HttpResponse, isSentWhole } from "../../net/http/message.js";
 import { type Answer, jsonAnswer } from "../../net/http/response.js";
 import type { RequestContext, Route } from "../../net/http/route.js";
-import { fromJson, parseJson, toJson } from "../../net/protobuf/json.js";
+import type { Fields } from "../../net/protobuf/codec.js";
+import { decodeJson, encodeJson } from "../../net/protobuf/json.js";
 import { longJson } from "../../net/protobuf/long-json.js";
 import { isLong } from "../../net/protobuf/parts.js";
-import type { Draft, MessageType } from "../../net/protobuf/schema.js";
 import { JSON_PATHS } from "./json-paths.js";
 
 const PREFIX = "/v3/";
@@ -67,7 +68,7 @@ export class JsonGateway {
         if (isLong(method.response, result) && !isSentWhole(recipient)) {
           return await longJsonAnswer(longJson(method.response, result), recipient);
         }
-        return jsonAnswer(200, toJson(method.response, result));
+        return jsonAnswer(200, encodeJson(method.response, result));
       }
       this.#streaming.add(call);
       return await this.#stream(method, request, call, exchange.response);
@@ -91,9 +92,10 @@ export class JsonGateway {
     try {
       for await (const one of method.run(only(request), call)) {
         if (response.closed) break;
+        if (one instanceof FanOut) throw new TypeError("a call with one request has no fan-out");
         if (!response.headersSent) response.writeHead(200, { "content-type": "application/json" });
         if (isLong(method.response, one)) await writePieces(response, longLine(method.response, one));
-        else if (!write({ result: toJson(method.response, one) })) await drained(response);
+        else if (!write({ result: encodeJson(method.response, one) })) await drained(response);
       }
     } catch (error) {
       failure = this.#options.errorOf(error);
@@ -107,7 +109,7 @@ export class JsonGateway {
 }
 
 /** The JSON line of a long streamed message, in chunks. */
-function* longLine(type: MessageType<unknown>, message: Draft<unknown>): Generator<Uint8Array | string> {
+function* longLine(type: DescMessage, message: Fields): Generator<Uint8Array | string> {
   const chunk = [Buffer.from('{"result":')];
   let length = 0;
   for (const text of longJson(type, message)) {
@@ -122,7 +124,7 @@ function* longLine(type: MessageType<unknown>, message: Draft<unknown>): Generat
 /** @throws {RpcError} as etcd's gateway says it of what is no such request */
 function requestOf({ request }: Method, text: string): unknown {
   try {
-    return fromJson(request, parseJson(text));
+    return decodeJson(request, text);
   } catch (error) {
     throw new RpcError(Code.INVALID_ARGUMENT, reasonOf(error));
   }

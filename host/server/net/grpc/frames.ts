@@ -1,10 +1,10 @@
 /** Messages on a stream of gRPC: a byte that says whether the message is compressed, its length in four more, and then it. */
 
+import type { DescMessage } from "#included/protobuf";
 import { TIME_SLICER, type TimeSlicer } from "../../../base/time-slicer.js";
+import { type DraftOf, encode, type Fields } from "../protobuf/codec.js";
 import { type LongBinary, longBinary } from "../protobuf/long-binary.js";
-import type { Draft, MessageType } from "../protobuf/schema.js";
-import { encode, Writer } from "../protobuf/writer.js";
-import type { FanOut } from "./fan-out.js";
+import type { FanOut } from "./method.js";
 import { Code, RpcError } from "./status.js";
 
 const HEAD_BYTES = 5;
@@ -12,29 +12,28 @@ const MAX_LENGTH = 2 ** 32 - 1;
 /** Short copies are written in pieces of about this length. */
 const PIECE_BYTES = 12 << 10;
 
-export function frameOf<Message>(type: MessageType<Message>, message: Draft<Message>): Uint8Array {
-  const bytes = encode(type, message, HEAD_BYTES);
-  writeHead(bytes, bytes.length - HEAD_BYTES);
-  return bytes;
+export function frameOf<Type extends DescMessage>(type: Type, message: DraftOf<Type>): Uint8Array {
+  const bytes = encode(type, message);
+  return Buffer.concat([headOf(bytes.length), bytes]);
 }
 
 /** The same for a long message, in pieces that are made over several turns. @throws {RpcError} if it is too long for a frame */
-export async function piecesOfFrame<Message>(
-  type: MessageType<Message>,
-  message: Draft<Message>,
+export async function piecesOfFrame(
+  type: DescMessage,
+  message: Fields,
   turns: TimeSlicer = TIME_SLICER,
 ): Promise<Iterable<Uint8Array>> {
   return framed(await longBinary(type, message, turns));
 }
 
 /** The frames of all copies of a long message, like {@link piecesOfFrame}. */
-export async function piecesOfCopies<Message>(
-  type: MessageType<Message>,
-  { common, field, values }: FanOut<Message>,
+export async function piecesOfCopies(
+  type: DescMessage,
+  { common, field, values }: FanOut<Fields>,
 ): Promise<Iterable<Uint8Array>> {
   const binary = await longBinary(type, common, TIME_SLICER);
   function* all(): Generator<Uint8Array> {
-    for (const value of values.splice(0)) yield* framed(binary, encode(type, { [field]: value } as Draft<Message>));
+    for (const value of values.splice(0)) yield* framed(binary, encode(type, { [field]: value }));
   }
   return all();
 }
@@ -46,9 +45,7 @@ function framed(binary: LongBinary, first: Uint8Array = new Uint8Array(0)): Iter
     const reason = `grpc: trying to send message larger than max (${length} vs. ${MAX_LENGTH}): ask for less at a time`;
     throw new RpcError(Code.RESOURCE_EXHAUSTED, reason);
   }
-  const head = new Uint8Array(HEAD_BYTES + first.length);
-  writeHead(head, length);
-  head.set(first, HEAD_BYTES);
+  const head = Buffer.concat([headOf(length), first]);
   function* pieces(): Generator<Uint8Array> {
     yield head;
     yield* binary.pieces();
@@ -57,31 +54,20 @@ function framed(binary: LongBinary, first: Uint8Array = new Uint8Array(0)): Iter
 }
 
 /** The frames of all copies, several in each piece. A piece is made when it is asked for, so that a slow client costs little memory. */
-export function* framesOf<Message>(type: MessageType<Message>, copies: FanOut<Message>): Generator<Uint8Array> {
-  const field = type.fields.find(({ name }) => name === copies.field);
-  if (field === undefined) throw new RangeError(`${type.name} has no field ${copies.field}`);
+export function* framesOf(type: DescMessage, copies: FanOut<Fields>): Generator<Uint8Array> {
   const common = encode(type, copies.common);
-  const head = new Uint8Array(HEAD_BYTES);
   const count = Math.ceil(PIECE_BYTES / (HEAD_BYTES + common.length));
   while (copies.values.length > 0) {
-    const writer = new Writer();
-    for (const value of copies.values.splice(0, count).reverse()) {
-      const end = writer.written();
-      writer.field(field, value);
-      writer.raw(common);
-      writeHead(head, writer.written() - end);
-      writer.raw(head);
-    }
-    yield writer.finish();
+    const frames = copies.values.splice(0, count).flatMap((value) => {
+      const own = encode(type, { [copies.field]: value });
+      return [headOf(own.length + common.length), own, common];
+    });
+    yield Buffer.concat(frames);
   }
 }
 
-function writeHead(bytes: Uint8Array, length: number): void {
-  bytes[0] = 0;
-  bytes[1] = length >>> 24;
-  bytes[2] = length >>> 16;
-  bytes[3] = length >>> 8;
-  bytes[4] = length;
+function headOf(length: number): Uint8Array {
+  return Uint8Array.of(0, length >>> 24, length >>> 16, length >>> 8, length);
 }
 
 /** The message that a piece consists of, which is how most arrive; undefined if it is anything else. */

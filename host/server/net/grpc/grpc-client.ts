@@ -7,16 +7,16 @@ import {
   type IncomingHttpHeaders,
   type SecureClientSessionOptions,
 } from "node:http2";
+import type { DescMessage, DescMethod, DescService, MessageShape } from "#included/protobuf";
 import { reasonOf } from "../../../base/fs-errors.js";
 import { AuthService } from "../../api/etcd/messages.js";
-import { decode } from "../protobuf/reader.js";
-import type { Draft, MessageType } from "../protobuf/schema.js";
+import { type DraftOf, decode, type Fields } from "../protobuf/codec.js";
 import { FrameReader, frameOf } from "./frames.js";
-import type { ServiceType } from "./method.js";
+import { describeMethod, type MethodName, type MethodOf } from "./method.js";
 import { Code, RpcError } from "./status.js";
 
-type RequestOf<Type> = Type extends { readonly request: MessageType<infer Request> } ? Draft<Request> : never;
-type ResponseOf<Type> = Type extends { readonly response: MessageType<infer Response> } ? Response : never;
+type RequestOf<Type extends DescMethod> = DraftOf<Type["input"]>;
+type ResponseOf<Type extends DescMethod> = MessageShape<Type["output"]>;
 
 const CLOSED = "the connection was closed";
 
@@ -69,32 +69,31 @@ export class GrpcClient {
   }
 
   /** A call with one request and one answer. @throws {RpcError} */
-  async call<Service extends ServiceType, Name extends keyof Service["methods"] & string>(
+  async call<Service extends DescService, Name extends MethodName<Service>>(
     service: Service,
     name: Name,
-    request: RequestOf<Service["methods"][Name]>,
-  ): Promise<ResponseOf<Service["methods"][Name]>> {
+    request: RequestOf<MethodOf<Service, Name>>,
+  ): Promise<ResponseOf<MethodOf<Service, Name>>> {
     const exchange = this.open(service, name);
     exchange.send(request);
     exchange.end();
-    let last: ResponseOf<Service["methods"][Name]> | undefined;
+    let last: ResponseOf<MethodOf<Service, Name>> | undefined;
     for await (const response of exchange) last = response;
     if (last === undefined) throw new RpcError(Code.INTERNAL, "the server answered with nothing");
     return last;
   }
 
   /** A call with any number of requests and answers; iterating over it throws an {@link RpcError} if it fails. */
-  open<Service extends ServiceType, Name extends keyof Service["methods"] & string>(
+  open<Service extends DescService, Name extends MethodName<Service>>(
     service: Service,
     name: Name,
     headers: Readonly<Record<string, string>> = {},
-  ): ClientCall<RequestOf<Service["methods"][Name]>, ResponseOf<Service["methods"][Name]>> {
-    const type = service.methods[name];
-    if (type === undefined) throw new RangeError(`${service.name} has no method ${name}`);
+  ): ClientCall<RequestOf<MethodOf<Service, Name>>, ResponseOf<MethodOf<Service, Name>>> {
+    const type = describeMethod(service, name);
     if (this.isLost) throw new RpcError(Code.UNAVAILABLE, this.#loss ?? CLOSED);
     const stream = this.#session.request({
       ":method": "POST",
-      ":path": `/${service.name}/${name}`,
+      ":path": type.path,
       "content-type": "application/grpc",
       te: "trailers",
       ...this.#headers,
@@ -106,10 +105,10 @@ export class GrpcClient {
     });
     const responses = responsesOf(stream, type.response, () => this.#loss);
     return {
-      send: (request) => void stream.write(frameOf(type.request, request as Draft<unknown>)),
+      send: (request) => void stream.write(frameOf(type.request, request as Fields)),
       end: () => void stream.end(),
       cancel: () => stream.close(8),
-      [Symbol.asyncIterator]: () => responses as AsyncGenerator<ResponseOf<Service["methods"][Name]>>,
+      [Symbol.asyncIterator]: () => responses as AsyncGenerator<ResponseOf<MethodOf<Service, Name>>>,
     };
   }
 
@@ -121,7 +120,7 @@ export class GrpcClient {
 /** @param lossOf says why the connection was lost */
 async function* responsesOf(
   stream: ClientHttp2Stream,
-  type: MessageType<unknown>,
+  type: DescMessage,
   lossOf: () => string | undefined,
 ): AsyncGenerator<unknown> {
   let status: IncomingHttpHeaders = {};

@@ -5,20 +5,19 @@
 
 import type { IncomingHttpHeaders } from "node:http2";
 import type { Socket } from "node:net";
+import type { DescMessage } from "#included/protobuf";
 import { TIME_SLICER } from "../../../base/time-slicer.js";
 import type { ServedSpan, Tracer } from "../../tracer.js";
 import { type Caller, callerOf, saysWhoAsks } from "../caller.js";
 import { ErrorCode } from "../http2/protocol.js";
 import type { CallHandler } from "../http2/server.js";
 import type { Http2Stream } from "../http2/stream.js";
+import { decode, type Fields } from "../protobuf/codec.js";
 import { isLong } from "../protobuf/parts.js";
-import { decode } from "../protobuf/reader.js";
-import type { MessageType } from "../protobuf/schema.js";
 import type { RateLimiter } from "../rate-limiter.js";
 import { Call } from "./call.js";
-import { FanOut } from "./fan-out.js";
 import { frameOf, framesOf, piecesOfCopies, piecesOfFrame, wholeMessage } from "./frames.js";
-import type { Method } from "./method.js";
+import { FanOut, type Method } from "./method.js";
 import { type MessageReader, PartialRequests } from "./partial-requests.js";
 import { piecesOf } from "./requests.js";
 import { answer, answerLong, end, respond, writeAll, writeLong } from "./response.js";
@@ -189,11 +188,7 @@ export class GrpcServer {
   }
 }
 
-async function writeCopies<Message>(
-  stream: Http2Stream,
-  type: MessageType<Message>,
-  copies: FanOut<Message>,
-): Promise<void> {
+async function writeCopies(stream: Http2Stream, type: DescMessage, copies: FanOut<Fields>): Promise<void> {
   if (isLong(type, copies.common)) await writeLong(stream, await piecesOfCopies(type, copies));
   else await writeAll(stream, framesOf(type, copies));
 }

@@ -1,70 +1,88 @@
-/** Methods of a service, with the types that its .proto file gives them. */
+/** The methods of a service, with the types that its .proto file gives them. */
 
-import type { Draft, MessageType } from "../protobuf/schema.js";
+import type { DescMessage, DescMethod, DescService, MessageShape } from "#included/protobuf";
+import type { DraftOf, Fields } from "../protobuf/codec.js";
 import type { Call } from "./call.js";
-import type { FanOut } from "./fan-out.js";
 
-interface MethodType {
-  readonly request: MessageType<unknown>;
-  readonly response: MessageType<unknown>;
-  readonly requestStream: boolean;
-  readonly responseStream: boolean;
+/**
+ * Several responses of a stream that differ in one number, as an event does for many watches. The rest is encoded
+ * once. Only calls with several requests have them, so the JSON gateway never sees any.
+ */
+export class FanOut<Response> {
+  /**
+   * @param common all fields but that one
+   * @param field its name
+   * @param values its value in each response. They are removed as they are sent: a waiting stream still holds its last response
+   */
+  constructor(
+    readonly common: Response,
+    readonly field: keyof Response & string,
+    readonly values: number[],
+  ) {}
 }
 
-export interface ServiceType {
-  readonly name: string;
-  readonly methods: Readonly<Record<string, MethodType>>;
-}
+/** The names of a service's methods, as the .proto file spells them. */
+export type MethodName<Service extends DescService> = Capitalize<keyof Service["method"] & string>;
+export type MethodOf<Service extends DescService, Name extends string> = Service["method"][Uncapitalize<Name>];
 
-type RequestOf<Type> = Type extends { readonly request: MessageType<infer Request> } ? Request : never;
-type ResponseOf<Type> = Type extends { readonly response: MessageType<infer Response> } ? Response : never;
-type InputOf<Type> = Type extends { readonly requestStream: true } ? AsyncIterable<RequestOf<Type>> : RequestOf<Type>;
-type OutputOf<Type> = Type extends { readonly responseStream: true }
-  ? AsyncIterable<Draft<ResponseOf<Type>> | FanOut<ResponseOf<Type>>>
-  : Promise<Draft<ResponseOf<Type>>>;
+type InputOf<Type extends DescMethod> = Type["methodKind"] extends "bidi_streaming"
+  ? AsyncIterable<MessageShape<Type["input"]>>
+  : MessageShape<Type["input"]>;
+type OutputOf<Type extends DescMethod> = Type["methodKind"] extends "unary"
+  ? Promise<DraftOf<Type["output"]>>
+  : AsyncIterable<DraftOf<Type["output"]> | FanOut<DraftOf<Type["output"]>>>;
 
-/** What carries out the methods of a service; a method that is left out is not there for clients either. */
-export type Implementation<Service extends ServiceType> = {
-  readonly [Name in keyof Service["methods"]]?: (
-    input: InputOf<Service["methods"][Name]>,
+/** The handlers of a service. A method without a handler is unimplemented. */
+export type Implementation<Service extends DescService> = {
+  readonly [Name in MethodName<Service>]?: (
+    input: InputOf<MethodOf<Service, Name>>,
     call: Call,
-  ) => OutputOf<Service["methods"][Name]>;
+  ) => OutputOf<MethodOf<Service, Name>>;
 };
 
-export type Unary = (request: unknown, call: Call) => Promise<Draft<unknown>>;
-export type Streaming = (requests: AsyncIterable<unknown>, call: Call) => AsyncIterable<Draft<unknown>>;
+export type Unary = (request: unknown, call: Call) => Promise<Fields>;
+export type Streaming = (requests: AsyncIterable<unknown>, call: Call) => AsyncIterable<Fields | FanOut<Fields>>;
 
-/** A method as those know it who bring it requests. */
+/** A method with its handler, for the transports. */
 export type Method = {
   /** As gRPC names it: "/package.Service/Method". */
   readonly path: string;
-  readonly request: MessageType<unknown>;
-  readonly response: MessageType<unknown>;
+  readonly request: DescMessage;
+  readonly response: DescMessage;
 } & (
   | { readonly kind: "unary"; readonly run: Unary }
-  /** Any number of answers; perhaps also of requests. */
+  /** Any number of responses; perhaps also of requests. */
   | { readonly kind: "streaming"; readonly run: Streaming }
 );
 
-export function implement<Service extends ServiceType>(service: Service, by: Implementation<Service>): Method[] {
-  return Object.entries(by).map(([name, run]) => {
-    const type = service.methods[name];
-    if (type === undefined) throw new RangeError(`${service.name} has no method ${name}`);
-    const { request, requestStream, response, responseStream } = type;
-    const method = { path: `/${service.name}/${name}`, request, response };
-    // The types of Implementation say which of them it is; the description of the method says it here.
-    if (!responseStream) return { ...method, kind: "unary", run: run as Unary };
-    if (requestStream) return { ...method, kind: "streaming", run: run as Streaming };
-    return {
-      ...method,
-      kind: "streaming",
-      run: withOne(run as (request: unknown, call: Call) => ReturnType<Streaming>),
-    };
+/** @throws {RangeError} if the service has no such method */
+export function describeMethod(
+  service: DescService,
+  name: string,
+): Pick<Method, "path" | "request" | "response"> & Pick<DescMethod, "methodKind"> {
+  const type = service.methods.find((method) => method.name === name);
+  if (type === undefined) throw new RangeError(`${service.typeName} has no method ${name}`);
+  return {
+    path: `/${service.typeName}/${name}`,
+    request: type.input,
+    response: type.output,
+    methodKind: type.methodKind,
+  };
+}
+
+export function implement<Service extends DescService>(service: Service, handlers: Implementation<Service>): Method[] {
+  return Object.entries(handlers).map(([name, run]) => {
+    const { methodKind, ...method } = describeMethod(service, name);
+    // `Implementation` has checked the handler's type against the method's kind.
+    if (methodKind === "unary") return { ...method, kind: "unary", run: run as Unary };
+    if (methodKind === "bidi_streaming") return { ...method, kind: "streaming", run: run as Streaming };
+    return { ...method, kind: "streaming", run: withFirstRequest(run as ServerStreaming) };
   });
 }
 
-/** Of a stream of requests the first is the only one. */
-function withOne(run: (request: unknown, call: Call) => ReturnType<Streaming>): Streaming {
+type ServerStreaming = (request: unknown, call: Call) => ReturnType<Streaming>;
+
+function withFirstRequest(run: ServerStreaming): Streaming {
   return async function* (requests, call) {
     for await (const request of requests) {
       yield* run(request, call);

@@ -1,9 +1,9 @@
 /** The binary form of a long message, piece by piece. Its length goes first, and so does that of each message inside. */
 
+import { BinaryWriter, type DescField, type DescMessage, WireType } from "#included/protobuf";
 import type { TimeSlicer } from "../../../base/time-slicer.js";
+import { encode, type Fields } from "./codec.js";
 import { partsOf } from "./parts.js";
-import type { Draft, Field, MessageType } from "./schema.js";
-import { encode, Writer } from "./writer.js";
 
 /** A longer message is encoded twice, for its length and while it is sent, so that it takes no memory. */
 export const KEPT_BYTES = 32 << 20;
@@ -16,17 +16,13 @@ export interface LongBinary {
 
 /** The tag and length before a nested message. The length is known after the last piece of that message. */
 interface Head {
-  readonly field: Field;
+  readonly field: DescField;
   length: number;
 }
 
 type Piece = Uint8Array | Head;
 
-export async function longBinary<Message>(
-  type: MessageType<Message>,
-  message: Draft<Message>,
-  turns: TimeSlicer,
-): Promise<LongBinary> {
+export async function longBinary(type: DescMessage, message: Fields, slicer: TimeSlicer): Promise<LongBinary> {
   const heads: Head[] = [];
   let kept: Piece[] | undefined = [];
   let bytes = 0;
@@ -37,26 +33,26 @@ export async function longBinary<Message>(
     else heads.push(next.value);
     if (bytes > KEPT_BYTES) kept = undefined;
     kept?.push(next.value);
-    if (!turns.hasTime()) await turns.next();
+    if (!slicer.hasTime()) await slicer.next();
   }
   return { length: next.value, pieces: () => withHeads(kept ?? piecesOf(type, message), heads) };
 }
 
 /** @returns the total length */
-function* piecesOf<Message>(type: MessageType<Message>, message: Draft<Message>): Generator<Piece, number> {
+function* piecesOf(type: DescMessage, message: Fields): Generator<Piece, number> {
   let length = 0;
   for (const part of partsOf(type, message)) {
     if (part.kind === "inner") {
       const head = { field: part.field, length: 0 };
       yield head;
-      head.length = yield* piecesOf(part.type, part.message as Draft<unknown>);
+      head.length = yield* piecesOf(part.type, part.message);
       length += bytesOf(head).length + head.length;
       continue;
     }
     const pieces =
       part.kind === "bytes"
         ? [bytesOf({ field: part.field, length: part.bytes.length }), part.bytes]
-        : [encode(type, part.fields as Draft<Message>)];
+        : [encode(type, part.fields)];
     for (const piece of pieces) {
       length += piece.length;
       if (piece.length > 0) yield piece;
@@ -72,7 +68,5 @@ function* withHeads(pieces: Iterable<Piece>, heads: readonly Head[]): Generator<
 }
 
 function bytesOf({ field, length }: Head): Uint8Array {
-  const writer = new Writer();
-  writer.head(field, length);
-  return writer.finish();
+  return new BinaryWriter().tag(field.number, WireType.LengthDelimited).uint64(length).finish();
 }

@@ -1,33 +1,32 @@
 /** The JSON of a long message, piece by piece. */
 
+import type { DescField, DescMessage } from "#included/protobuf";
 import { jsonString } from "../json-strings.js";
-import { toJson } from "./json.js";
+import type { Fields } from "./codec.js";
+import { encodeJson } from "./json.js";
 import { partsOf } from "./parts.js";
-import type { Draft, Field, MessageType } from "./schema.js";
 
-/** @returns the text of what {@link toJson} makes */
-export function* longJson<Message>(type: MessageType<Message>, message: Draft<Message>): Generator<string> {
+/** @returns the text of what {@link encodeJson} makes */
+export function* longJson(type: DescMessage, message: Fields): Generator<string> {
   let before = "{";
   /** The list whose items are being written. */
-  let open: Field | undefined;
+  let open: DescField | undefined;
   for (const part of partsOf(type, message)) {
-    const list = part.kind !== "fields" && part.field.repeated === true ? part.field : undefined;
+    const list = part.kind !== "fields" && part.field.fieldKind === "list" ? part.field : undefined;
     const continues = open !== undefined && open === list;
     if (open !== undefined && !continues) yield "]";
     open = list;
     if (part.kind === "fields") {
-      const json = contentOf(toJson(type, part.fields as Draft<Message>));
+      const json = contentOf(encodeJson(type, part.fields));
       if (json === "") continue;
       yield before + json;
     } else {
-      const { original } = part.field;
-      const head = continues ? "," : `${before}"${original}":${list === undefined ? "" : "["}`;
-      if (part.kind === "items") yield head + contentOf(toJson(type, part.fields as Draft<Message>)[original]);
+      const { name } = part.field;
+      const head = continues ? "," : `${before}"${name}":${list === undefined ? "" : "["}`;
+      if (part.kind === "items") yield head + contentOf(encodeJson(type, part.fields)[name]);
       else {
         yield head;
-        yield* part.kind === "bytes"
-          ? jsonString(part.bytes, "base64")
-          : longJson(part.type, part.message as Draft<unknown>);
+        yield* part.kind === "bytes" ? jsonString(part.bytes, "base64") : longJson(part.type, part.message);
       }
     }
     before = ",";

@@ -1,10 +1,11 @@
 /**
- * Long messages in parts, so that nobody has to write them at once. A message is long if it has many items or many bytes, however deep
+ * Long messages in parts, so that encoding one does not block the event loop. A message is long if it has many items or many bytes, however deep
  * inside. In binary form, a message with some fields and one with the others, one after the other, are the message with all of them.
  * The same is true of a list and its items.
  */
 
-import type { Draft, Field, MessageType } from "./schema.js";
+import { type DescField, type DescMessage, ScalarType } from "#included/protobuf";
+import { type Fields, isDelimited } from "./codec.js";
 
 /** Weights are in bytes. Writing a message or an item takes about as long as writing this many bytes. */
 const ITEM_WEIGHT = 512;
@@ -13,58 +14,55 @@ const SHORT_WEIGHT = 200 * ITEM_WEIGHT;
 /** A part ends with the item that brings it to this weight: a fraction of a millisecond. */
 const PART_WEIGHT = 32 << 10;
 
-/** A message may say how many bytes its fields have, if it takes time to read them. */
-type Fields = Readonly<Record<string, unknown>> & { readonly dataBytes?: number };
-
 export type Part =
   /** Short fields. */
   | { readonly kind: "fields"; readonly fields: Fields }
   /** The next items of a long list, as the only field. */
-  | { readonly kind: "items"; readonly field: Field; readonly fields: Fields }
+  | { readonly kind: "items"; readonly field: DescField; readonly fields: Fields }
   /** A long field of bytes. */
-  | { readonly kind: "bytes"; readonly field: Field; readonly bytes: Uint8Array }
+  | { readonly kind: "bytes"; readonly field: DescField; readonly bytes: Uint8Array }
   /** A long nested message: a field, or the next item of a list. */
-  | { readonly kind: "inner"; readonly field: Field; readonly type: MessageType<unknown>; readonly message: unknown };
+  | { readonly kind: "inner"; readonly field: DescField; readonly type: DescMessage; readonly message: Fields };
 
 /** Whether it takes long to write the message. */
-export function isLong<Message>(type: MessageType<Message>, message: Draft<Message>): boolean {
-  return messageWeight(type, message as Fields, SHORT_WEIGHT) > SHORT_WEIGHT;
+export function isLong(type: DescMessage, message: Fields): boolean {
+  return messageWeight(type, message, SHORT_WEIGHT) > SHORT_WEIGHT;
 }
 
 /** The parts of a message, in the order of its fields. */
-export function* partsOf<Message>(type: MessageType<Message>, message: Draft<Message>): Generator<Part> {
+export function* partsOf(type: DescMessage, message: Fields): Generator<Part> {
   let fields: Record<string, unknown> = {};
   for (const field of type.fields) {
-    const value = (message as Fields)[field.name];
+    const value = message[field.localName];
     if (value === undefined) continue;
-    const isDivisible = field.repeated === true || field.kind !== "string";
+    const isDivisible = field.fieldKind === "list" || field.scalar !== ScalarType.STRING;
     if (!isDivisible || fieldWeight(field, value, SHORT_WEIGHT) <= SHORT_WEIGHT) {
-      fields[field.name] = value;
+      fields[field.localName] = value;
       continue;
     }
     yield { kind: "fields", fields };
     fields = {};
-    if (field.repeated === true) yield* partsOfList(field, value as Iterable<unknown>);
-    else if (field.type !== undefined) yield { kind: "inner", field, type: field.type(), message: value };
+    if (field.fieldKind === "list") yield* partsOfList(field, value as Iterable<unknown>);
+    else if (field.message !== undefined) yield { kind: "inner", field, type: field.message, message: value as Fields };
     else yield { kind: "bytes", field, bytes: value as Uint8Array };
   }
   yield { kind: "fields", fields };
 }
 
-function* partsOfList(field: Field, list: Iterable<unknown>): Generator<Part> {
+function* partsOfList(field: DescField, list: Iterable<unknown>): Generator<Part> {
   let items: unknown[] = [];
   let weight = 0;
   const part = (): Part => {
-    const fields = { [field.name]: items };
+    const fields = { [field.localName]: items };
     items = [];
     weight = 0;
     return { kind: "items", field, fields };
   };
   for (const item of list) {
     const more = itemWeight(field, item, SHORT_WEIGHT);
-    if (more > SHORT_WEIGHT && field.type !== undefined) {
+    if (more > SHORT_WEIGHT && field.message !== undefined) {
       if (items.length > 0) yield part();
-      yield { kind: "inner", field, type: field.type(), message: item };
+      yield { kind: "inner", field, type: field.message, message: item as Fields };
     } else {
       items.push(item);
       weight += more;
@@ -74,33 +72,31 @@ function* partsOfList(field: Field, list: Iterable<unknown>): Generator<Part> {
   if (items.length > 0) yield part();
 }
 
-/** Stops counting once the weight is above `most`, as the functions below do. */
-function messageWeight({ fields }: MessageType<unknown>, message: Fields, most: number): number {
-  if (message.dataBytes !== undefined) return ITEM_WEIGHT + message.dataBytes;
+/** Stops counting once the weight is above `max`, as the functions below do. */
+function messageWeight({ fields }: DescMessage, message: Fields, max: number): number {
+  // The store's entries state their size, because reading their key and value copies them.
+  const { dataBytes } = message;
+  if (typeof dataBytes === "number") return ITEM_WEIGHT + dataBytes;
   let weight = ITEM_WEIGHT;
-  for (let i = 0; i < fields.length && weight <= most; i++) {
-    const field = fields[i] as Field;
-    if (hasWeight(field)) weight += fieldWeight(field, message[field.name], most - weight);
+  for (let i = 0; i < fields.length && weight <= max; i++) {
+    const field = fields[i] as DescField;
+    if (isDelimited(field)) weight += fieldWeight(field, message[field.localName], max - weight);
   }
   return weight;
 }
 
-/** Numbers have no weight, because no answer has many of them. */
-function hasWeight({ kind }: Field): boolean {
-  return kind === "message" || kind === "bytes" || kind === "string";
-}
-
-function fieldWeight(field: Field, value: unknown, most: number): number {
-  if (value === undefined || !hasWeight(field)) return 0;
-  if (field.repeated !== true) return itemWeight(field, value, most);
+function fieldWeight(field: DescField, value: unknown, max: number): number {
+  // Numbers have no weight, because no response has many of them.
+  if (value === undefined || !isDelimited(field)) return 0;
+  if (field.fieldKind !== "list") return itemWeight(field, value, max);
   const list = value as readonly unknown[];
-  if (list.length * ITEM_WEIGHT > most) return list.length * ITEM_WEIGHT;
+  if (list.length * ITEM_WEIGHT > max) return list.length * ITEM_WEIGHT;
   let weight = 0;
-  for (let i = 0; i < list.length && weight <= most; i++) weight += itemWeight(field, list[i], most - weight);
+  for (let i = 0; i < list.length && weight <= max; i++) weight += itemWeight(field, list[i], max - weight);
   return weight;
 }
 
-function itemWeight({ type }: Field, item: unknown, most: number): number {
-  if (type !== undefined) return messageWeight(type(), item as Fields, most);
+function itemWeight({ message: type }: DescField, item: unknown, max: number): number {
+  if (type !== undefined) return messageWeight(type, item as Fields, max);
   return ITEM_WEIGHT + (item as Uint8Array | string).length;
 }

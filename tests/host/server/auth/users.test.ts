@@ -25,7 +25,7 @@ test("where there are users, nobody else reads or writes, over any protocol", as
     "etcdserver: user name is empty",
   );
   expect(await stranger.call(AuthService, "AuthStatus", {})).toMatchObject({ enabled: true });
-  expect(await stranger.call(HealthService, "Check", {})).toEqual({ status: ServingStatus.SERVING });
+  expect(await stranger.call(HealthService, "Check", {})).toMatchObject({ status: ServingStatus.SERVING });
   const refused = await fetch(`${served.url}/v1/kv/a`, { method: "PUT", body: "1" });
   expect(refused.status).toBe(401);
   expect(refused.headers.get("www-authenticate")).toBe('Basic realm="metalraft", charset="UTF-8"');

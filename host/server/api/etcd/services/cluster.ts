@@ -8,7 +8,7 @@ import type { Administration, Edit } from "../../../cluster/administration.js";
 import type { Call } from "../../../net/grpc/call.js";
 import { implement, type Method } from "../../../net/grpc/method.js";
 import { Code } from "../../../net/grpc/status.js";
-import type { Draft } from "../../../net/protobuf/schema.js";
+import type { Draft } from "../../../net/protobuf/codec.js";
 import { etcdError } from "../errors.js";
 import { ClusterService, type Member } from "../messages.js";
 import type { Context } from "./context.js";

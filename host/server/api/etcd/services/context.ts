@@ -4,6 +4,7 @@ import { StoreError } from "../../../../kv/errors.js";
 import type { Header, CallOptions as ServiceOptions, StoreService } from "../../../../kv/types.js";
 import type { Asked } from "../../../cluster/administration.js";
 import type { Call } from "../../../net/grpc/call.js";
+import type { Draft } from "../../../net/protobuf/codec.js";
 import type { ResponseHeader } from "../messages.js";
 
 /**
@@ -42,8 +43,8 @@ export class Context {
     this.#requestTimeout = requestTimeout;
   }
 
-  header({ member, revision, term }: Header): ResponseHeader {
-    return { clusterId: this.#cluster, memberId: BigInt(member), revision, raftTerm: term };
+  header({ member, revision, term }: Header): Draft<ResponseHeader> {
+    return { clusterId: this.#cluster, memberId: member, revision, raftTerm: term };
   }
 
   /** Who asks, and until when. The node may be cut off at any time while a call waits. */

@@ -6,7 +6,10 @@ import { implement, type Method } from "../../../net/grpc/method.js";
 import { Code, RpcError } from "../../../net/grpc/status.js";
 import { ElectionService, type LeaderKey } from "../messages.js";
 import type { Context } from "./context.js";
+import { saturate } from "./requests.js";
 import { Line } from "./wait-queue.js";
+
+type Candidate = Pick<LeaderKey, "name" | "key" | "lease"> & { readonly rev: number };
 
 export function electionMethods(context: Context): Method[] {
   return implement(ElectionService, {
@@ -37,7 +40,7 @@ export function electionMethods(context: Context): Method[] {
   });
 }
 
-async function proclaim(context: Context, leader: LeaderKey, value: Uint8Array, call: Call): Promise<Header> {
+async function proclaim(context: Context, leader: Candidate, value: Uint8Array, call: Call): Promise<Header> {
   const { key, lease, rev } = leader;
   const done = await context.store.txn(
     {
@@ -83,7 +86,7 @@ async function* observe(context: Context, name: Uint8Array, call: Call) {
   }
 }
 
-function expectLeader(leader: LeaderKey | undefined): LeaderKey {
+function expectLeader(leader: LeaderKey | undefined): Candidate {
   if (leader === undefined) throw new RpcError(Code.UNKNOWN, '"leader" field must be provided');
-  return leader;
+  return { name: leader.name, key: leader.key, rev: saturate(leader.rev), lease: leader.lease };
 }

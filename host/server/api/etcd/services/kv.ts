@@ -3,10 +3,10 @@
 import type { Header, RangeOptions, RangeResult, TxnOperationResult, TxnResult } from "../../../../kv/types.js";
 import type { Call } from "../../../net/grpc/call.js";
 import { implement, type Method } from "../../../net/grpc/method.js";
-import type { Draft } from "../../../net/protobuf/schema.js";
+import type { Draft } from "../../../net/protobuf/codec.js";
 import { KVService, type RangeRequest, type ResponseOp, type TxnResponse } from "../messages.js";
 import type { Context } from "./context.js";
-import { toDeleteRange, toPut, toRange, toTxn } from "./requests.js";
+import { nonNegative, toDeleteRange, toPut, toRange, toTxn } from "./requests.js";
 
 export function kvMethods(context: Context): Method[] {
   const { store } = context;
@@ -40,7 +40,7 @@ export function kvMethods(context: Context): Method[] {
       return { ...txnResponse(result, result.header.revision), header: context.header(result.header) };
     },
     Compact: async ({ physical, revision }, call) => {
-      const { header } = await store.compact(Math.max(0, revision), { ...context.limits(call), physical });
+      const { header } = await store.compact(nonNegative(revision), { ...context.limits(call), physical });
       return { header: context.header(header) };
     },
   });

@@ -1,10 +1,10 @@
 /** etcd's service "Lease": keys that go when nobody keeps them alive. */
 
-import { mapped } from "../../../../base/lazy-array.js";
 import { implement, type Method } from "../../../net/grpc/method.js";
 import { LeaseService } from "../messages.js";
 import type { Context } from "./context.js";
 import { inOrder } from "./in-order.js";
+import { saturate } from "./requests.js";
 
 /** Renewals of one client that are under way at a time: those that come together share an entry of the log. */
 const RENEWALS = 1000;
@@ -13,7 +13,7 @@ export function leaseMethods(context: Context): Method[] {
   const { store } = context;
   return implement(LeaseService, {
     LeaseGrant: async ({ ID, TTL }, call) => {
-      const { header, id, ttl } = await store.leaseGrant({ id: ID, ttl: TTL }, context.limits(call));
+      const { header, id, ttl } = await store.leaseGrant({ id: ID, ttl: saturate(TTL) }, context.limits(call));
       return { header: context.header(header), ID: id, TTL: ttl };
     },
     LeaseRevoke: async ({ ID }, call) => {
@@ -32,7 +32,7 @@ export function leaseMethods(context: Context): Method[] {
     },
     LeaseLeases: async (_, call) => {
       const { header, leases } = await store.leases(context.limits(call));
-      return { header: context.header(header), leases: mapped(leases, (ID) => ({ ID })) };
+      return { header: context.header(header), leases: leases.map((ID) => ({ ID })) };
     },
   });
 }

@@ -10,6 +10,7 @@ import { AlarmType, DowngradeAction, MaintenanceService } from "../messages.js";
 import { ETCD_CLUSTER_VERSION, ETCD_VERSION } from "../version.js";
 import type { Context } from "./context.js";
 import { resultOf } from "./outcome.js";
+import { nonNegative } from "./requests.js";
 import { snapshot } from "./snapshot.js";
 
 const MINOR_RELEASE = ETCD_CLUSTER_VERSION.replace(/\.\d+$/, "");
@@ -63,7 +64,7 @@ export function maintenanceMethods(context: Context, { administration, backups }
       return { header: context.header(at), hash };
     },
     HashKV: async ({ revision }) => {
-      const { compactRevision, hash, hashRevision, header: at } = await store.hash(Math.max(0, revision));
+      const { compactRevision, hash, hashRevision, header: at } = await store.hash(nonNegative(revision));
       return { header: context.header(at), hash, compactRevision, hashRevision };
     },
     Snapshot: (_, call) => {

@@ -24,8 +24,23 @@ import {
 } from "../messages.js";
 
 const SORT_TARGETS: readonly SortTarget[] = ["key", "version", "create", "mod", "value"];
-const SORT_ORDERS: readonly number[] = Object.values(SortOrder);
+const SORT_ORDERS = [SortOrder.NONE, SortOrder.ASCEND, SortOrder.DESCEND];
 const KEY_TARGET = 0;
+
+const MAX_SAFE = BigInt(Number.MAX_SAFE_INTEGER);
+
+/**
+ * A 64-bit integer as a number, clamped to ±(2^53 - 1). Revisions, versions, counts and TTLs stay below that, so the
+ * result compares with each of them exactly as the integer does.
+ */
+export function saturate(value: bigint): number {
+  return Number(value > MAX_SAFE ? MAX_SAFE : value < -MAX_SAFE ? -MAX_SAFE : value);
+}
+
+/** A revision or a limit, where negative values mean the same as 0. */
+export function nonNegative(value: bigint): number {
+  return Math.max(0, saturate(value));
+}
 
 export function keyRange(key: Uint8Array, rangeEnd: Uint8Array): KeyRange {
   return { key, end: endOf(rangeEnd) };
@@ -43,15 +58,14 @@ export function toRange(range: EtcdRange): RangeRequest {
     key: range.key,
     end: endOf(range.rangeEnd),
     sort: toSort(range),
-    // Below 0 they mean what 0 means.
-    revision: Math.max(0, range.revision),
-    limit: Math.max(0, range.limit),
+    revision: nonNegative(range.revision),
+    limit: nonNegative(range.limit),
     countOnly: range.countOnly,
     keysOnly: range.keysOnly,
-    minModRevision: Math.max(0, range.minModRevision),
-    maxModRevision: Math.max(0, range.maxModRevision),
-    minCreateRevision: Math.max(0, range.minCreateRevision),
-    maxCreateRevision: Math.max(0, range.maxCreateRevision),
+    minModRevision: nonNegative(range.minModRevision),
+    maxModRevision: nonNegative(range.maxModRevision),
+    minCreateRevision: nonNegative(range.minCreateRevision),
+    maxCreateRevision: nonNegative(range.maxCreateRevision),
   };
 }
 
@@ -78,11 +92,11 @@ export function toTxn({ compare, failure, success }: EtcdTxn): TxnRequest {
   return { compare: compare.map(toCompare), success: success.map(toOperation), failure: failure.map(toOperation) };
 }
 
-function toOperation({ requestDeleteRange, requestPut, requestRange, requestTxn }: RequestOp): TxnOperation {
-  if (requestRange !== undefined) return { kind: "range", request: toRange(requestRange) };
-  if (requestPut !== undefined) return { kind: "put", request: toPut(requestPut) };
-  if (requestDeleteRange !== undefined) return { kind: "deleteRange", request: toDeleteRange(requestDeleteRange) };
-  if (requestTxn !== undefined) return { kind: "txn", request: toTxn(requestTxn) };
+function toOperation({ request }: RequestOp): TxnOperation {
+  if (request.case === "requestRange") return { kind: "range", request: toRange(request.value) };
+  if (request.case === "requestPut") return { kind: "put", request: toPut(request.value) };
+  if (request.case === "requestDeleteRange") return { kind: "deleteRange", request: toDeleteRange(request.value) };
+  if (request.case === "requestTxn") return { kind: "txn", request: toTxn(request.value) };
   // As etcd says it of an operation that is none.
   throw new StoreError("ErrEmptyKey", "an operation of the transaction is empty");
 }
@@ -95,21 +109,24 @@ const RESULTS: Readonly<Record<number, Compare["result"]>> = {
 };
 
 function toCompare(compare: EtcdCompare): Compare {
-  const { createRevision = 0, key, lease = 0n, modRevision = 0, target, value, version = 0 } = compare;
+  const { key, target, targetUnion: given } = compare;
+  // An operand that is given for another target counts as missing.
+  const integer = (name: "version" | "createRevision" | "modRevision" | "lease") =>
+    given.case === name ? given.value : 0n;
   const end = endOf(compare.rangeEnd);
   const result = RESULTS[compare.result];
   if (result === undefined) throw new StoreError("ErrInvalidSortOption", "there is no such comparison");
   switch (target) {
     case CompareTarget.VERSION:
-      return { key, end, result, target: "version", operand: version };
+      return { key, end, result, target: "version", operand: saturate(integer("version")) };
     case CompareTarget.CREATE:
-      return { key, end, result, target: "create", operand: createRevision };
+      return { key, end, result, target: "create", operand: saturate(integer("createRevision")) };
     case CompareTarget.MOD:
-      return { key, end, result, target: "mod", operand: modRevision };
+      return { key, end, result, target: "mod", operand: saturate(integer("modRevision")) };
     case CompareTarget.VALUE:
-      return { key, end, result, target: "value", operand: value ?? new Uint8Array(0) };
+      return { key, end, result, target: "value", operand: given.case === "value" ? given.value : new Uint8Array(0) };
     case CompareTarget.LEASE:
-      return { key, end, result, target: "lease", operand: lease };
+      return { key, end, result, target: "lease", operand: integer("lease") };
     default:
       throw new StoreError("ErrInvalidSortOption", "there is nothing of this kind to compare");
   }

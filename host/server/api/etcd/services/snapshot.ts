@@ -5,7 +5,7 @@ import { sealedBytes } from "../../../../storage/snapshot/format.js";
 import { sealedFile } from "../../../../storage/snapshot/stream.js";
 import type { BackupSource } from "../../../cluster/backup-source.js";
 import type { Call } from "../../../net/grpc/call.js";
-import type { Draft } from "../../../net/protobuf/schema.js";
+import type { Draft } from "../../../net/protobuf/codec.js";
 import type { SnapshotResponse } from "../messages.js";
 import { ETCD_CLUSTER_VERSION } from "../version.js";
 import type { Context } from "./context.js";

@@ -1,12 +1,10 @@
 /** etcd's service "Watch": any number of watches on one stream. */
 
-import { mapped } from "../../../../base/lazy-array.js";
 import type { StoreError } from "../../../../kv/errors.js";
 import type { WatchEvent, WatchMessage, WatchProblem, WatchStream } from "../../../../kv/types.js";
-import { FanOut } from "../../../net/grpc/fan-out.js";
-import { implement, type Method } from "../../../net/grpc/method.js";
+import { FanOut, implement, type Method } from "../../../net/grpc/method.js";
 import { Code, RpcError } from "../../../net/grpc/status.js";
-import type { Draft } from "../../../net/protobuf/schema.js";
+import type { Draft } from "../../../net/protobuf/codec.js";
 import { toRpcError } from "../errors.js";
 import {
   type Event,
@@ -18,7 +16,7 @@ import {
   WatchService,
 } from "../messages.js";
 import type { Context } from "./context.js";
-import { keyRange } from "./requests.js";
+import { keyRange, nonNegative } from "./requests.js";
 
 const FIRST_KEY = Uint8Array.of(0);
 /** The id of a watch that was not begun. */
@@ -60,10 +58,10 @@ export function watchMethods(context: Context): Method[] {
 
 /** A client that has no more requests still wants the events. */
 async function take(requests: AsyncIterable<WatchRequest>, stream: WatchStream): Promise<void> {
-  for await (const { cancelRequest, createRequest, progressRequest } of requests) {
-    if (createRequest !== undefined) create(createRequest, stream);
-    else if (cancelRequest !== undefined) stream.cancel(Number(cancelRequest.watchId));
-    else if (progressRequest !== undefined) stream.requestProgress();
+  for await (const { requestUnion: request } of requests) {
+    if (request.case === "createRequest") create(request.value, stream);
+    else if (request.case === "cancelRequest") stream.cancel(Number(request.value.watchId));
+    else if (request.case === "progressRequest") stream.requestProgress();
   }
 }
 
@@ -75,17 +73,19 @@ function create(request: WatchCreateRequest, stream: WatchStream): void {
   stream.create({
     ...keyRange(key.length === 0 ? FIRST_KEY : key, rangeEnd),
     id: watchId === 0n ? undefined : Number(watchId),
-    startRevision: Math.max(0, startRevision),
+    startRevision: nonNegative(startRevision),
     noPut: filters.includes(FilterType.NOPUT),
     noDelete: filters.includes(FilterType.NODELETE),
-    ...{ prevKv, progressNotify, fragment },
+    prevKv,
+    progressNotify,
+    fragment,
   });
 }
 
 /** @param ids of the watches that get this message */
 function responses(message: WatchMessage, ids: number[], context: Context) {
   if (ids.length === 1) return response(message, BigInt(message.id), context);
-  return new FanOut<WatchResponse>(response(message, undefined, context), "watchId", ids);
+  return new FanOut(response(message, undefined, context), "watchId", ids);
 }
 
 function response(message: WatchMessage, watchId: bigint | undefined, context: Context): Draft<WatchResponse> {
@@ -96,7 +96,7 @@ function response(message: WatchMessage, watchId: bigint | undefined, context: C
     case "progress":
       return { header, watchId };
     case "events":
-      return { header, watchId, fragment: message.fragment, events: mapped(message.events, eventOf) };
+      return { header, watchId, fragment: message.fragment, events: message.events.map(eventOf) };
     case "canceled": {
       const { compactRevision, error, problem, reason } = message;
       const refusal = error === undefined ? undefined : forbidden(error);

@@ -2,6 +2,7 @@
 
 import { describe, expect, onTestFinished, test } from "vitest";
 import {
+  CompareResult,
   CompareTarget,
   type Event,
   EventType,
@@ -21,17 +22,17 @@ describe("keys", () => {
   test("are put, read with their revisions, and deleted", async () => {
     const { client } = await serveEtcd();
     const put = await client.call(KVService, "Put", { key: bytes("a"), value: bytes("1") });
-    expect(put.header).toEqual({ clusterId: CLUSTER, memberId: 1n, revision: 2, raftTerm: 1 });
+    expect(put.header).toMatchObject({ clusterId: CLUSTER, memberId: 1n, revision: 2n, raftTerm: 1n });
     const again = await client.call(KVService, "Put", { key: bytes("a"), value: bytes("2"), prevKv: true });
     expect(text(again.prevKv?.value)).toBe("1");
     const { count, kvs, more } = await client.call(KVService, "Range", { key: bytes("a") });
-    expect({ count, more }).toEqual({ count: 1, more: false });
-    expect(kvs).toMatchObject([{ createRevision: 2, modRevision: 3, version: 2, lease: 0n }]);
+    expect({ count, more }).toEqual({ count: 1n, more: false });
+    expect(kvs).toMatchObject([{ createRevision: 2n, modRevision: 3n, version: 2n, lease: 0n }]);
     expect(text(kvs[0]?.value)).toBe("2");
     const old = await client.call(KVService, "Range", { key: bytes("a"), revision: 2 });
     expect(text(old.kvs[0]?.value)).toBe("1");
     const deleted = await client.call(KVService, "DeleteRange", { ...ALL, prevKv: true });
-    expect(deleted).toMatchObject({ deleted: 1, header: { revision: 4 }, prevKvs: [{ version: 2 }] });
+    expect(deleted).toMatchObject({ deleted: 1n, header: { revision: 4n }, prevKvs: [{ version: 2n }] });
   });
 
   test("come sorted, limited and without values if that is asked for", async () => {
@@ -39,10 +40,10 @@ describe("keys", () => {
     for (const key of ["b", "a", "c"]) await client.call(KVService, "Put", { key: bytes(key), value: bytes(key) });
     const sorted = { ...ALL, sortOrder: SortOrder.DESCEND, sortTarget: SortTarget.CREATE, limit: 2, keysOnly: true };
     const { count, kvs, more } = await client.call(KVService, "Range", sorted);
-    expect({ count, more }).toEqual({ count: 3, more: true });
+    expect({ count, more }).toEqual({ count: 3n, more: true });
     expect(kvs.map(({ key, value }) => text(key) + text(value))).toEqual(["c", "a"]);
     const counted = await client.call(KVService, "Range", { ...ALL, countOnly: true });
-    expect(counted).toMatchObject({ count: 3, kvs: [] });
+    expect(counted).toMatchObject({ count: 3n, kvs: [] });
   });
 
   test("come in pieces, of which the last says how many there are", async () => {
@@ -56,8 +57,8 @@ describe("keys", () => {
     for await (const { rangeResponse } of exchange) parts.push(rangeResponse);
     expect(parts.length).toBeGreaterThan(1);
     expect(parts.flatMap((part) => part?.kvs ?? [])).toHaveLength(300);
-    expect(parts.map((part) => part?.count)).toEqual([...parts.slice(1).map(() => 0), 300]);
-    expect(parts.at(-1)).toMatchObject({ more: false, header: { revision: 301 } });
+    expect(parts.map((part) => part?.count)).toEqual([...parts.slice(1).map(() => 0n), 300n]);
+    expect(parts.at(-1)).toMatchObject({ more: false, header: { revision: 301n } });
   });
 
   test("come in one answer, however many there are", async () => {
@@ -70,7 +71,7 @@ describe("keys", () => {
       await store.txn({ compare: [], success, failure: [] });
     }
     const { count, kvs } = await client.call(KVService, "Range", { key: bytes("many/"), rangeEnd: bytes("many0") });
-    expect(count).toBe(5000);
+    expect(count).toBe(5000n);
     expect(kvs.map(({ value }) => text(value))).toEqual(Array.from({ length: 5000 }, (_, number) => `${number}`));
   });
 
@@ -83,12 +84,48 @@ describe("keys", () => {
       success: [{ requestRange: { key } }, { requestPut: { key: bytes("b") } }, { requestTxn: inner }],
       failure: [{ requestRange: { key } }],
     });
-    expect(txn).toMatchObject({ succeeded: true, header: { revision: 2 } });
+    expect(txn).toMatchObject({ succeeded: true, header: { revision: 2n } });
+    const response = (kind: string, value: object) => ({ response: { case: kind, value } });
+    const nested = [response("responseRange", { count: 0n }), response("responseDeleteRange", {})];
     expect(txn.responses).toMatchObject([
-      { responseRange: { header: { revision: 1 }, count: 0 } },
-      { responsePut: { header: { revision: 2 } } },
-      { responseTxn: { succeeded: true, responses: [{ responseRange: { count: 0 } }, { responseDeleteRange: {} }] } },
+      response("responseRange", { header: { revision: 1n }, count: 0n }),
+      response("responsePut", { header: { revision: 2n } }),
+      response("responseTxn", { succeeded: true, responses: nested }),
     ]);
+  });
+
+  test.each([2n ** 63n - 1n, 2n ** 53n, -(2n ** 53n), -(2n ** 63n)])(
+    "are compared exactly with %s",
+    async (operand) => {
+      const { client } = await serveEtcd();
+      const key = bytes("a");
+      await client.call(KVService, "Put", { key });
+      const targets = [
+        { target: CompareTarget.VERSION, version: operand },
+        { target: CompareTarget.CREATE, createRevision: operand },
+        { target: CompareTarget.MOD, modRevision: operand },
+        { target: CompareTarget.LEASE, lease: operand },
+      ];
+      for (const target of targets) {
+        const compare = [{ key, result: CompareResult.LESS, ...target }];
+        const { succeeded } = await client.call(KVService, "Txn", { compare, success: [{ requestPut: { key } }] });
+        expect(succeeded).toBe(operand > 0);
+      }
+    },
+  );
+
+  test("the largest revision is in the future, the largest limit is none, and the largest TTL is refused", async () => {
+    const { client } = await serveEtcd();
+    const [key, max] = [bytes("a"), 2n ** 63n - 1n];
+    await client.call(KVService, "Put", { key });
+    const range = { key, limit: max, maxModRevision: max };
+    const { responses } = await client.call(KVService, "Txn", {
+      success: [{ requestRange: range }, { requestPut: { key } }],
+    });
+    expect(responses[0]?.response.value).toMatchObject({ kvs: [{ key }] });
+    await expect(client.call(KVService, "Range", { key, revision: max })).rejects.toThrow("future revision");
+    await expect(client.call(KVService, "Compact", { revision: max })).rejects.toThrow("future revision");
+    await expect(client.call(LeaseService, "LeaseGrant", { TTL: max })).rejects.toThrow("too large lease TTL");
   });
 });
 
@@ -120,7 +157,7 @@ describe("what is refused", () => {
 
   test("a method that is not there", async () => {
     const { client } = await serveEtcd();
-    const unknown = { ...KVService, name: "etcdserverpb.None" };
+    const unknown = { ...KVService, typeName: "etcdserverpb.None" };
     await expect(client.call(unknown, "Put", {})).rejects.toMatchObject({ code: Code.UNIMPLEMENTED });
   });
 });
@@ -134,7 +171,7 @@ describe("watches", () => {
     const next = async () => (await messages.next()).value;
     exchange.send({ createRequest: { key: bytes("a"), startRevision: 1, prevKv: true } });
     expect(await next()).toMatchObject({ created: true, watchId: 0n });
-    expect(await next()).toMatchObject({ watchId: 0n, events: [{ type: EventType.PUT, kv: { modRevision: 2 } }] });
+    expect(await next()).toMatchObject({ watchId: 0n, events: [{ type: EventType.PUT, kv: { modRevision: 2n } }] });
     exchange.send({ createRequest: { ...ALL, watchId: 7n, filters: [0] } });
     expect(await next()).toMatchObject({ created: true, watchId: 7n });
     exchange.send({ createRequest: { ...ALL, watchId: 7n } });
@@ -147,7 +184,7 @@ describe("watches", () => {
     expect(events.map(({ prevKv }) => text(prevKv?.value)).sort()).toEqual(["", "1"]);
     expect(events).toMatchObject([{ type: EventType.DELETE }, { type: EventType.DELETE }]);
     exchange.send({ progressRequest: {} });
-    expect(await next()).toMatchObject({ watchId: -1n, header: { revision: 3 }, events: [] });
+    expect(await next()).toMatchObject({ watchId: -1n, header: { revision: 3n }, events: [] });
     exchange.send({ cancelRequest: { watchId: 7n } });
     expect(await next()).toMatchObject({ canceled: true, watchId: 7n, cancelReason: "" });
     exchange.cancel();
@@ -161,7 +198,7 @@ describe("watches", () => {
     const messages = exchange[Symbol.asyncIterator]();
     exchange.send({ createRequest: { key: bytes("a"), startRevision: 2 } });
     await messages.next();
-    expect((await messages.next()).value).toMatchObject({ canceled: true, compactRevision: 3 });
+    expect((await messages.next()).value).toMatchObject({ canceled: true, compactRevision: 3n });
     api.close();
     await expect(messages.next()).rejects.toMatchObject({
       ...{ code: Code.UNAVAILABLE, message: "etcdserver: server stopped" },
@@ -172,25 +209,25 @@ describe("watches", () => {
 test("leases are granted, kept alive, listed with their keys, and revoked", async () => {
   const { client } = await serveEtcd();
   const { ID, TTL } = await client.call(LeaseService, "LeaseGrant", { TTL: 60, ID: 77n });
-  expect({ ID, TTL }).toEqual({ ID: 77n, TTL: 60 });
+  expect({ ID, TTL }).toEqual({ ID: 77n, TTL: 60n });
   await client.call(KVService, "Put", { key: bytes("a"), lease: ID });
   const renewals = client.open(LeaseService, "LeaseKeepAlive");
   for (const id of [ID, 78n, ID]) renewals.send({ ID: id });
   renewals.end();
   const renewed = [];
   for await (const answer of renewals) renewed.push([answer.ID, answer.TTL]);
-  expect(renewed).toEqual([[77n, 60], [78n, 0], [77n, 60]]); // biome-ignore format: a table
+  expect(renewed).toEqual([[77n, 60n], [78n, 0n], [77n, 60n]]); // biome-ignore format: a table
   const none = client.open(LeaseService, "LeaseKeepAlive");
   none.end();
   expect(await none[Symbol.asyncIterator]().next()).toMatchObject({ done: true });
   const lease = await client.call(LeaseService, "LeaseTimeToLive", { ID, keys: true });
-  expect(lease).toMatchObject({ grantedTTL: 60, keys: [Buffer.from("a")] });
+  expect(lease).toMatchObject({ grantedTTL: 60n, keys: [Buffer.from("a")] });
   // Part of a second does not count.
   expect(lease.TTL).toBeLessThan(60);
   expect(await client.call(LeaseService, "LeaseLeases", {})).toMatchObject({ leases: [{ ID }] });
   await client.call(LeaseService, "LeaseRevoke", { ID });
-  expect(await client.call(LeaseService, "LeaseTimeToLive", { ID })).toMatchObject({ TTL: -1 });
-  expect(await client.call(KVService, "Range", { key: bytes("a") })).toMatchObject({ count: 0 });
+  expect(await client.call(LeaseService, "LeaseTimeToLive", { ID })).toMatchObject({ TTL: -1n });
+  expect(await client.call(KVService, "Range", { key: bytes("a") })).toMatchObject({ count: 0n });
 });
 
 test("calls are counted by what came of them, and refusals by their reason", async () => {

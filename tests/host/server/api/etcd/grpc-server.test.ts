@@ -3,7 +3,11 @@
 import { once } from "node:events";
 import { type ClientHttp2Stream, connect } from "node:http2";
 import { expect, onTestFinished, test } from "vitest";
-import { RangeRequest, RangeResponse } from "../../../../../host/server/api/etcd/messages.js";
+import {
+  type RangeRequest,
+  RangeRequestSchema,
+  RangeResponseSchema,
+} from "../../../../../host/server/api/etcd/generated/kv_pb.js";
 import type { Call } from "../../../../../host/server/net/grpc/call.js";
 import { frameOf } from "../../../../../host/server/net/grpc/frames.js";
 import { GrpcServer } from "../../../../../host/server/net/grpc/grpc-server.js";
@@ -12,7 +16,7 @@ import { ClientListener } from "../../../../../host/server/net/listener.js";
 import { bytes } from "./served.js";
 
 const PATH = "/test.Service/Method";
-const REQUEST = frameOf(RangeRequest, { key: bytes("a key") });
+const REQUEST = frameOf(RangeRequestSchema, { key: bytes("a key") });
 /** Longer than a test may take. */
 const GRACE_MS = 600_000;
 
@@ -26,12 +30,12 @@ interface Asked {
 async function serve() {
   const asked: Asked[] = [];
   const run = (request: unknown, call: Call) =>
-    new Promise<object>((resolve) => {
+    new Promise<{ count: number }>((resolve) => {
       const key = Buffer.from((request as RangeRequest).key).toString();
       asked.push({ key, call, answer: (count) => resolve({ count }) });
     });
   const server = new GrpcServer({
-    methods: [{ path: PATH, kind: "unary", request: RangeRequest, response: RangeResponse, run }],
+    methods: [{ path: PATH, kind: "unary", request: RangeRequestSchema, response: RangeResponseSchema, run }],
     maxMessageBytes: 1000,
     errorOf: (error) => (error instanceof RpcError ? error : new RpcError(Code.INTERNAL, String(error))),
   });
@@ -86,7 +90,7 @@ test.each([
   ["nothing", Buffer.alloc(0), Code.INTERNAL],
   ["half of a message", REQUEST.subarray(0, 8), Code.INTERNAL],
   ["a compressed message", Buffer.concat([Buffer.of(1), REQUEST.subarray(1)]), Code.UNIMPLEMENTED],
-  ["a message that is too long", frameOf(RangeRequest, { key: Buffer.alloc(2000) }), Code.RESOURCE_EXHAUSTED],
+  ["a message that is too long", frameOf(RangeRequestSchema, { key: Buffer.alloc(2000) }), Code.RESOURCE_EXHAUSTED],
 ])("a request with %s is refused", async (_, sent, code) => {
   const { asked, open } = await serve();
   const stream = open();

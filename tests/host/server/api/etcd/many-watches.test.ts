@@ -3,22 +3,22 @@
 import fc from "fast-check";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { TIME_SLICER } from "../../../../../host/base/time-slicer.js";
-import { FilterType, WatchResponse, WatchService } from "../../../../../host/server/api/etcd/messages.js";
-import { FanOut } from "../../../../../host/server/net/grpc/fan-out.js";
+import { FilterType, WatchService } from "../../../../../host/server/api/etcd/messages.js";
 import { FrameReader, framesOf } from "../../../../../host/server/net/grpc/frames.js";
-import { decode } from "../../../../../host/server/net/protobuf/reader.js";
-import { encode } from "../../../../../host/server/net/protobuf/writer.js";
+import { FanOut } from "../../../../../host/server/net/grpc/method.js";
+import { type DraftOf, decode, encode, type Fields } from "../../../../../host/server/net/protobuf/codec.js";
 import { memoryStore } from "../../../../../host/server/service/memory-store.js";
 import { bytes, serveEtcd, text } from "./served.js";
 
 test("copies of a message read like the messages one by one, and come in short pieces", () => {
+  const type = WatchService.method.watch.output;
   const ids = fc.array(fc.oneof(fc.nat(2), fc.maxSafeInteger()), { maxLength: 150, size: "max" });
   const readAlike = fc.property(ids, fc.constantFrom(0, 100, 5000, 20_000), (values, length) => {
     const common = { header: { revision: 7 }, events: [{ kv: { value: Buffer.alloc(length, "ab") } }] };
-    const pieces = [...framesOf(WatchResponse, new FanOut<WatchResponse>(common, "watchId", [...values]))];
-    const read = new FrameReader(1 << 20).push(Buffer.concat(pieces)).map((one) => decode(WatchResponse, one));
-    const hex = (message: typeof common | WatchResponse) => Buffer.from(encode(WatchResponse, message)).toString("hex");
-    expect(read.map(hex)).toEqual(values.map((id) => ({ ...common, watchId: BigInt(id) })).map(hex));
+    const pieces = [...framesOf(type, new FanOut<Fields>(common, "watchId", [...values]))];
+    const read = new FrameReader(1 << 20).push(Buffer.concat(pieces)).map((one) => decode(type, one));
+    const hex = (message: DraftOf<typeof type>) => Buffer.from(encode(type, message)).toString("hex");
+    expect(read.map(hex)).toEqual(values.map((watchId) => hex({ ...common, watchId })));
     for (const piece of pieces) expect(piece.length).toBeLessThan(32 << 10);
   });
   fc.assert(readAlike, { seed: 1, numRuns: 30 });

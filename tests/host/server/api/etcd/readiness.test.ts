@@ -33,7 +33,7 @@ describe("a node that has just started", () => {
       expect(await client.call(MaintenanceService, "Status", {})).toMatchObject({ leader: 2n });
       await catchUp();
       expect((await first).value).toMatchObject({ created: true, canceled: false });
-      expect(await put).toMatchObject({ header: { revision: 2 } });
+      expect(await put).toMatchObject({ header: { revision: 2n } });
     },
   );
 
@@ -113,15 +113,15 @@ test("gRPC's health check says whether this node serves clients", async () => {
   const watch = client.open(HealthService, "Watch");
   watch.send({});
   const told = watch[Symbol.asyncIterator]();
-  expect((await told.next()).value).toEqual({ status: ServingStatus.NOT_SERVING });
-  expect(await client.call(HealthService, "Check", {})).toEqual({ status: ServingStatus.NOT_SERVING });
+  expect((await told.next()).value).toMatchObject({ status: ServingStatus.NOT_SERVING });
+  expect(await client.call(HealthService, "Check", {})).toMatchObject({ status: ServingStatus.NOT_SERVING });
   findLeader();
   await catchUp();
-  expect((await told.next()).value).toEqual({ status: ServingStatus.SERVING });
-  expect(await client.call(HealthService, "Check", {})).toEqual({ status: ServingStatus.SERVING });
+  expect((await told.next()).value).toMatchObject({ status: ServingStatus.SERVING });
+  expect(await client.call(HealthService, "Check", {})).toMatchObject({ status: ServingStatus.SERVING });
   store.removed();
   await expect(told.next()).rejects.toMatchObject(STOPPED);
-  expect(await client.call(HealthService, "Check", {})).toEqual({ status: ServingStatus.NOT_SERVING });
+  expect(await client.call(HealthService, "Check", {})).toMatchObject({ status: ServingStatus.NOT_SERVING });
 
   const service = "no.such.Service";
   await expect(client.call(HealthService, "Check", { service })).rejects.toMatchObject({ code: Code.NOT_FOUND });

@@ -128,7 +128,13 @@ describe("members", () => {
 test("maintenance tells how the node is", async () => {
   await client.call(KVService, "Put", { key: bytes("a") });
   const status = await client.call(MaintenanceService, "Status", {});
-  expect(status).toMatchObject({ leader: 1n, errors: [], isLearner: false, version: "3.7.0", header: { revision: 2 } });
+  expect(status).toMatchObject({
+    leader: 1n,
+    errors: [],
+    isLearner: false,
+    version: "3.7.0",
+    header: { revision: 2n },
+  });
   expect(status.dbSize).toBeGreaterThan(0);
   const { hash } = await client.call(MaintenanceService, "HashKV", { revision: 2 });
   await client.call(KVService, "Put", { key: bytes("b") });
@@ -146,13 +152,13 @@ test("a snapshot ends with the digest of all before it, and is a backup that can
   exchange.send({});
   exchange.end();
   const blobs: Uint8Array[] = [];
-  let remaining = 0;
+  let remaining = 0n;
   for await (const { blob, remainingBytes } of exchange) {
-    if (blobs.length > 0) expect(remainingBytes).toBe(remaining - blob.length);
+    if (blobs.length > 0) expect(remainingBytes).toBe(remaining - BigInt(blob.length));
     remaining = remainingBytes;
     blobs.push(blob);
   }
-  expect(remaining).toBe(0);
+  expect(remaining).toBe(0n);
   const file = Buffer.concat(blobs);
   // etcdctl looks for the digest behind whole sectors.
   expect(file.length % 512).toBe(32);
