@@ -50,6 +50,8 @@ export const RequestKind = {
   DIGEST: 2,
   /** The identity of a member's cluster. */
   IDENTITY: 3,
+  /** Has a server close its folder to releases that lack a cluster version. */
+  PREPARE_VERSION: 15,
   /** Commands that a replica forwards to its leader. */
   FORWARD: 16,
   /** A replica's machine and its view of the cluster. */

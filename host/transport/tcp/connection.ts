@@ -8,6 +8,7 @@
  */
 
 import type { Socket } from "node:net";
+import { checkCluster, NO_IDENTITY } from "../cluster-identity.js";
 import type { NoticeKind } from "../notice.js";
 import type { TcpContext } from "./context.js";
 import { encodeFrame, FRAME_KIND, FrameDecoder } from "./frame.js";
@@ -166,8 +167,20 @@ export class Connection implements Ranked {
   #take(chunk: Buffer): void {
     this.#context.stats.bytesIn += chunk.length;
     if (this.#state === "open") this.#unansweredPings = 0;
+    const foreign = this.#checkIdentity();
+    if (foreign !== undefined) {
+      this.#end({ kind: "refused", reason: `the node there ${foreign}` });
+      return;
+    }
     const refusal = this.#decoder.push(chunk);
     if (refusal !== undefined) this.#endBadFrame(refusal);
+  }
+
+  /** This node may have learned its cluster's identity since the hellos. */
+  #checkIdentity(): string | undefined {
+    if (this.#peer === undefined) return undefined;
+    const { cluster, clusterIdentity: identity = NO_IDENTITY } = this.#peer;
+    return checkCluster({ cluster, identity: this.#context.clusterIdentity?.() ?? NO_IDENTITY }, { cluster, identity });
   }
 
   #receive(kind: number, payload: Uint8Array): void {
@@ -219,8 +232,8 @@ export class Connection implements Ranked {
 
   /** @returns the hello, or why nothing may be exchanged with its sender. */
   #checkHello(payload: Uint8Array): Hello | string {
-    const { identity, verifyNodeId } = this.#context;
-    const hello = checkHello(identity, payload);
+    const { clusterIdentity, identity, verifyNodeId } = this.#context;
+    const hello = checkHello(identity, payload, clusterIdentity?.());
     if (typeof hello === "string") return hello;
     return verifyNodeId?.(this.#socket, hello.sender) ?? hello;
   }

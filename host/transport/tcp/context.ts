@@ -54,6 +54,8 @@ export function emptyStats(): TcpStats {
 
 export interface TcpContext {
   readonly identity: Identity;
+  /** The identity of the cluster, as far as this node knows it by now. */
+  readonly clusterIdentity?: (() => bigint) | undefined;
   /** This node's next hello. */
   nextHello(): Hello;
   /** A socket that connects to an address. */

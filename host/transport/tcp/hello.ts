@@ -8,11 +8,18 @@
  *          8   u64  id of the cluster
  *         16   u64  incarnation: a number that the sender drew when it started
  *         24   u64  number of this hello among all that this incarnation has sent, from 1 on
+ *         32   u64  in version 4: the identity of the cluster (cluster-identity.ts)
  *
- * The last two fields decide the order of the connections between two nodes (survivor.ts).
+ * Incarnation and number decide the order of the connections between two nodes (tie-break.ts).
+ *
+ * A node sends version 4 once it knows the identity, and accepts both versions. A cluster gets its identity after the last member is
+ * upgraded. So releases that know only version 3 are members until then, and are refused afterwards.
  */
 
 import type { NodeId } from "../../traits/transport.js";
+import { checkCluster, NO_IDENTITY } from "../cluster-identity.js";
+
+export { formatCluster, otherCluster } from "../cluster-identity.js";
 
 /** The version of everything after the hello: the kinds of frames and their order. */
 export const PROTOCOL_VERSION = 3;
@@ -20,17 +27,10 @@ export const PROTOCOL_VERSION = 3;
  * version. */
 export const MAX_HELLO_BYTES = 64;
 
+/** The version of a hello with the identity of the cluster. Everything after the hello is as in version 3. */
+const IDENTIFIED_VERSION = 4;
 const HELLO_BYTES = 32;
-
-/** A cluster's id as people read it, wherever it is told. */
-export function formatCluster(cluster: bigint): string {
-  return `0x${cluster.toString(16).padStart(16, "0")}`;
-}
-
-/** Why nothing is exchanged with a node of another cluster. */
-export function otherCluster(theirs: bigint, own: bigint): string {
-  return `belongs to cluster ${formatCluster(theirs)}, this node to cluster ${formatCluster(own)}`;
-}
+const IDENTIFIED_HELLO_BYTES = 40;
 
 /** What a node says about itself in every hello. */
 export interface Identity {
@@ -45,16 +45,21 @@ export interface Identity {
 export interface Hello extends Identity {
   /** An unsigned 64-bit number. */
   readonly number: bigint;
+  /** Left out while the sender does not know it. */
+  readonly clusterIdentity?: bigint;
 }
 
 export function encodeHello(hello: Hello): Uint8Array {
-  const bytes = new Uint8Array(HELLO_BYTES);
+  const { clusterIdentity = NO_IDENTITY } = hello;
+  const isIdentified = clusterIdentity !== NO_IDENTITY;
+  const bytes = new Uint8Array(isIdentified ? IDENTIFIED_HELLO_BYTES : HELLO_BYTES);
   const view = new DataView(bytes.buffer);
-  view.setUint32(0, hello.version, true);
+  view.setUint32(0, isIdentified ? IDENTIFIED_VERSION : hello.version, true);
   view.setUint32(4, hello.sender, true);
   view.setBigUint64(8, hello.cluster, true);
   view.setBigUint64(16, hello.incarnation, true);
   view.setBigUint64(24, hello.number, true);
+  if (isIdentified) view.setBigUint64(HELLO_BYTES, clusterIdentity, true);
   return bytes;
 }
 
@@ -63,22 +68,25 @@ export const ITSELF = "is this node itself";
 
 /** Parses a hello and compares it with this node's own. @returns the hello, or why nothing may be exchanged with its
  * sender. */
-export function checkHello(own: Identity, payload: Uint8Array): Hello | string {
+export function checkHello(own: Identity, payload: Uint8Array, ownIdentity = NO_IDENTITY): Hello | string {
   const view = new DataView(payload.buffer, payload.byteOffset, payload.byteLength);
   if (payload.length < 4) return `sent a hello of ${payload.length} bytes`;
   const version = view.getUint32(0, true);
-  if (version !== own.version) {
+  const isIdentified = version === IDENTIFIED_VERSION;
+  if (version !== own.version && !isIdentified) {
     return `speaks protocol version ${version}, this node version ${own.version}: run the same release on both`;
   }
-  if (payload.length !== HELLO_BYTES) return `sent a hello of ${payload.length} bytes instead of ${HELLO_BYTES}`;
+  const length = isIdentified ? IDENTIFIED_HELLO_BYTES : HELLO_BYTES;
+  if (payload.length !== length) return `sent a hello of ${payload.length} bytes instead of ${length}`;
   const sender = view.getUint32(4, true);
   const cluster = view.getBigUint64(8, true);
-  if (cluster !== own.cluster) {
-    return `${otherCluster(cluster, own.cluster)}: check the addresses of the peers, and the cluster's name`;
-  }
+  const identity = isIdentified ? view.getBigUint64(HELLO_BYTES, true) : NO_IDENTITY;
+  const foreign = checkCluster({ cluster: own.cluster, identity: ownIdentity }, { cluster, identity });
+  if (foreign !== undefined) return `${foreign}: check the addresses of the peers, and the cluster's name`;
   if (sender === 0) return "says it is node 0; ids begin at 1";
   const incarnation = view.getBigUint64(16, true);
   if (sender === own.sender && incarnation === own.incarnation) return ITSELF;
   if (sender === own.sender) return `says it is node ${sender}, as this node does: an id belongs to one node only`;
-  return { version, sender, cluster, incarnation, number: view.getBigUint64(24, true) };
+  const hello = { version, sender, cluster, incarnation, number: view.getBigUint64(24, true) };
+  return isIdentified ? { ...hello, clusterIdentity: identity } : hello;
 }

@@ -15,6 +15,7 @@ import { expectObject, kindOf } from "../../base/checks.js";
 import { type NodeId, type Transport, TransportError, type TransportEvents } from "../../traits/transport.js";
 import { formatAddress, parseAddress } from "../address.js";
 import { checkSocket } from "../check-socket.js";
+import { NO_IDENTITY } from "../cluster-identity.js";
 import { Dialer } from "../dialer.js";
 import { fitting } from "../message-splitting.js";
 import { type Notice, NoticeGate } from "../notice.js";
@@ -33,6 +34,8 @@ export interface TcpTransportOptions extends Partial<TcpLimits> {
   readonly id: NodeId;
   /** The cluster's id, an unsigned 64-bit number; nodes of another cluster are refused. */
   readonly cluster: bigint;
+  /** The cluster's drawn identity, or 0n until this node knows it. Nodes with another one are refused, whatever their `cluster` is. */
+  readonly identity?: (() => bigint) | undefined;
   /** Name or address of the interface to listen on, an IPv6 address without brackets. "0.0.0.0" or "::" for all. */
   readonly host: string;
   /** Port to listen on, 0 to 65535; at 0 the system chooses one, see {@link TcpTransport.address}. */
@@ -81,7 +84,8 @@ export class TcpTransport implements Transport {
     this.#dialer = new Dialer(tls);
     this.#context = {
       identity,
-      nextHello: () => ({ ...identity, number: ++hellos }),
+      clusterIdentity: options.identity,
+      nextHello: () => ({ ...identity, number: ++hellos, clusterIdentity: options.identity?.() ?? NO_IDENTITY }),
       connect: this.#dialer.connect,
       verifyNodeId: tls === undefined ? undefined : (socket, id) => verifyNodeId(socket as TLSSocket, id),
       limits,
