@@ -2,6 +2,8 @@
 
 import { Command, CommanderError, InvalidArgumentError } from "#included/commander";
 import { COMMANDS, calledCommand, loadCommand, unloadedCommand } from "./commands.js";
+import { completionCommand } from "./completion.js";
+import { acceptUnits } from "./flags/units.js";
 import { forgetEmptyVariables } from "./process/environment.js";
 import { packageVersion, sayFailure, sayJson } from "./process/output.js";
 
@@ -13,6 +15,7 @@ Examples:
   metalraft sim --seed 1 --nodes 5 --steps 20000
   metalraft help serve           more about one command
 
+Durations and sizes take units, such as 5s and 2GiB.
 With --json, the last line of standard output is one JSON object, {"error", "message"} if the command failed. Exit status 0
 means success: what you asked for is done, or what was checked holds.`;
 
@@ -30,25 +33,35 @@ async function program(args: readonly string[]): Promise<Command> {
     const sub = listing === called ? await loadCommand(listing) : unloadedCommand(listing);
     command.addCommand(settled(sub.helpGroup(listing.group), listing.name));
   }
+  const completion = completionCommand(program).description(
+    "print the script with which a shell completes commands and flags",
+  );
+  command.addCommand(settled(completion, completion.name()));
   return command;
 }
 
-/** A command, and those below it, whose errors are told here. */
+/** A command, and those below it, whose flags take units and whose errors are printed here. */
 function settled(command: Command, name: string): Command {
   for (const below of command.commands) settled(below, `${name} ${below.name()}`);
+  for (const option of command.options) acceptUnits(option);
   return command
     .showHelpAfterError(`(metalraft ${name} --help shows every flag, with examples)`)
-    .configureOutput({ outputError: (text, write) => write(withWayOut(command, text)) })
+    .configureOutput({ outputError: (text, write) => write(withHint(command, text)) })
     .exitOverride((error) => {
-      error.message = withWayOut(command, error.message);
+      error.message = withHint(command, error.message);
       throw error;
     });
 }
 
 /** Where a command takes texts, what looks like an option may be one of them. */
-function withWayOut({ registeredArguments }: Command, message: string): string {
+function withHint({ registeredArguments }: Command, message: string): string {
   if (registeredArguments.length === 0) return message;
   return message.replace(/^error: unknown option '.*'$/m, "$&. If it is not meant as one, write -- before it");
+}
+
+/** `help user add` is `user add --help`: the parser's own help command knows only one level. */
+function withNestedHelp(args: readonly string[]): string[] {
+  return args[0] === "help" && args.length > 2 ? [...args.slice(1), "--help"] : [...args];
 }
 
 /** Runs the command that the arguments call. Sets the process's exit status: 0 means that what was asked for held. */
@@ -58,7 +71,7 @@ export async function runCommand(args: readonly string[]): Promise<void> {
   const end = args.indexOf("--");
   const asJson = args.slice(0, end < 0 ? args.length : end).includes("--json");
   try {
-    await (await program(args)).parseAsync([...args], { from: "user" });
+    await (await program(args)).parseAsync(withNestedHelp(args), { from: "user" });
   } catch (error) {
     process.exitCode = 1;
     if (!(error instanceof CommanderError) || error instanceof InvalidArgumentError) sayFailure(error, asJson);

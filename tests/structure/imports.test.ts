@@ -25,6 +25,8 @@ describe("imports", () => {
       "host/base/fs-errors.ts",
       "host/cli/command.ts",
       "host/cli/commands.ts",
+      "host/cli/completion.ts",
+      "host/cli/flags/units.ts",
       "host/cli/process/environment.ts",
       "host/cli/process/output.ts",
       "host/cli/program.ts",

@@ -1,6 +1,6 @@
 /** The flags that all commands against a running cluster share. */
 
-import type { Command } from "#included/commander";
+import { type Command, Option } from "#included/commander";
 import { identifyAs, logInAs } from "../../client/admin-client.js";
 import { httpAddress, type ServiceAddress, wholeNumber } from "../flags/flags.js";
 import { addTlsFlags, clientCredentials, type TlsFlags } from "../flags/tls-flags.js";
@@ -21,13 +21,27 @@ export interface AdminFlags extends TlsFlags, UserFlags {
 export function addAdminFlags(command: Command): Command {
   command.hook("preAction", (_, called) => introduce(called.optsWithGlobals()));
   return addUserFlags(addTlsFlags(command))
-    .option(
-      "--node <host:port>",
-      `the HTTP address of any node; give several in case one is down (default: ${DEFAULT_NODE})`,
-      (text: string, earlier: readonly ServiceAddress[] = []) => [...earlier, httpAddress(text)],
+    .addOption(
+      new Option(
+        "--node <host:port,...>",
+        `the HTTP address of any node; give several in case one is down (default: ${DEFAULT_NODE})`,
+      )
+        .env("METALRAFT_NODE")
+        .argParser(addNodes),
     )
     .option("--timeout <seconds>", "give up after this", wholeNumber(1, MAX_TIMEOUT_S), DEFAULT_TIMEOUT_S)
     .option("--json", "end with one JSON object on standard output");
+}
+
+/** Adds addresses that commas or white space separate. */
+function addNodes(text: string, earlier: readonly ServiceAddress[] = []): ServiceAddress[] {
+  return [
+    ...earlier,
+    ...text
+      .trim()
+      .split(/[\s,]+/)
+      .map(httpAddress),
+  ];
 }
 
 /** Has requests say who they are from. */

@@ -6,7 +6,7 @@
 import { type Command, Option } from "#included/commander";
 import { linesOf } from "../../base/text.js";
 import { readTextFile } from "../../base/text-file.js";
-import { UsageError } from "../process/output.js";
+import { tell, UsageError } from "../process/output.js";
 import { askPassword } from "./ask-password.js";
 
 export interface UserFlags {
@@ -75,8 +75,15 @@ function usualPasswordFile(name: string): string | undefined {
 
 /** The first line of a file, which is a password. @throws {UsageError} when it has none */
 export function firstLine(file: string): string {
-  const [line] = linesOf(readTextFile(file));
+  const text = readTextFile(file);
+  const [line] = linesOf(text);
   if (line === undefined) throw new UsageError(`${file} is empty: write the password into its first line`);
+  if (text.split("\n")[line.number - 1] !== line.text) {
+    tell(
+      `warning: the quotes around the password in ${file} are not part of it. Remove them; ` +
+        'or, for a password that has them, write """like this"""',
+    );
+  }
   return line.text;
 }
 

@@ -14,10 +14,10 @@ export async function complaintOf(args: readonly string[], to: "stderr" | "stdou
 
 /** What a command that succeeds writes to standard output. */
 export async function answerOf(args: readonly string[]): Promise<string> {
-  return (await writtenBy(args, undefined)).stdout;
+  return (await writtenBy(args, 0)).stdout;
 }
 
-async function writtenBy(args: readonly string[], expected: number | undefined) {
+async function writtenBy(args: readonly string[], expected: number) {
   const { exitCode } = process;
   process.exitCode = undefined;
   const written = { stderr: "", stdout: "" };
@@ -29,7 +29,7 @@ async function writtenBy(args: readonly string[], expected: number | undefined) 
   );
   try {
     await runCommand(args);
-    expect(process.exitCode, written.stdout + written.stderr).toBe(expected);
+    expect(process.exitCode ?? 0, written.stdout + written.stderr).toBe(expected);
   } finally {
     for (const write of writes) write.mockRestore();
     process.exitCode = exitCode;

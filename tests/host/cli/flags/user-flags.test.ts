@@ -20,6 +20,20 @@ test("a password is the first line of a file, in whatever form that is saved", a
   await expect(loginOf({ user: "ann", passwordFile: file })).rejects.toThrow("is empty");
 });
 
+test("quotes around a password are dropped with a warning, which says how to keep them", async () => {
+  const file = join(mkdtempSync(join(tmpdir(), "user-")), "password");
+  const write = vi.spyOn(process.stderr, "write").mockReturnValue(true);
+  onTestFinished(() => write.mockRestore());
+  writeFileSync(file, 'a"b"\n');
+  expect((await loginOf({ user: "ann", passwordFile: file }))?.password).toBe('a"b"');
+  expect(write).not.toHaveBeenCalled();
+  writeFileSync(file, '"a b"\n');
+  expect((await loginOf({ user: "ann", passwordFile: file }))?.password).toBe("a b");
+  expect(write).toHaveBeenCalledWith(expect.stringContaining(`the quotes around the password in ${file} are not part`));
+  writeFileSync(file, '"""a b"""\n');
+  expect((await loginOf({ user: "ann", passwordFile: file }))?.password).toBe('"a b"');
+});
+
 test("the password file of the environment is for the user of the environment", async () => {
   const file = join(mkdtempSync(join(tmpdir(), "user-")), "password");
   writeFileSync(file, "toor");
