@@ -182,8 +182,7 @@ async function runCampaign(extent) {
     const campaign = ["sim", "--campaign", ...bounds, "--out", folder];
     const { status, output } = await runNode("dist/host/cli/main.js", campaign, { capture: true });
     const isWhole = new RegExp(`\\b${runs} runs\\b`).test(output);
-    const hasPassed = status === 0 || (extent === "quick" && /^0 failures, /m.test(output));
-    return verdict(hasPassed && isWhole, isWhole ? output : `it did not come to its ${runs} runs:\n${output}`);
+    return verdict(status === 0 && isWhole, isWhole ? output : `it did not come to its ${runs} runs:\n${output}`);
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }

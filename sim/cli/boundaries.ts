@@ -8,13 +8,13 @@ import { type BoundaryFailure, type BoundaryReport, DENSE_WEIGHTS, tryBoundaries
 import { weightsOf } from "../index.js";
 import { writeTrace } from "../trace/index.js";
 import { onCore, openAny } from "./core.js";
+import { counterTables } from "./counters.js";
+import { Progress } from "./progress.js";
 import { tellSound, writeShrunk } from "./shrink.js";
 import type { SimFlags } from "./sim-flags.js";
 
 /** Default number of steps: trying all their boundaries takes seconds. */
 const DEFAULT_STEPS = 1000;
-/** Time between two lines of progress, in ms. */
-const PROGRESS_INTERVAL = 2000;
 
 /** Adds the flags that only this mode has. */
 export function boundariesOptions(command: Command): Command {
@@ -33,17 +33,15 @@ export function boundaries(flags: SimFlags, isLengthGiven: boolean): void {
   try {
     const { every, faults, json, nodes, record, seed, sessions, shrink } = flags;
     const steps = isLengthGiven ? flags.steps : DEFAULT_STEPS;
-    let told = performance.now();
-    const onProgress = (step: number, report: BoundaryReport) => {
-      if (performance.now() - told < PROGRESS_INTERVAL) return;
-      told = performance.now();
-      tell(`step ${step} of ${report.steps}: ${report.boundaries} crashes, ${report.failures.length} failures`);
-    };
+    const progress = new Progress();
+    const onProgress = (step: number, report: BoundaryReport) =>
+      progress.update(step / report.steps, `${report.boundaries} crashes, ${report.failures.length} failures`);
     const weights = weightsOf(faults, DENSE_WEIGHTS);
     const run = { seed, nodes, steps, faults: [...faults.keys()], weights, sessions };
     const report = tryBoundaries({ ...run, every, core, onProgress });
+    progress.clear();
     if (json === true) sayJson({ ...report, failures: report.failures.map(({ trace: _, ...failure }) => failure) });
-    else for (const line of table(report)) say(line);
+    else for (const line of table(report, flags.verbose)) say(line);
     for (const failure of report.failures) tell(describe(failure));
     const [first] = report.failures;
     if (first === undefined) {
@@ -68,14 +66,13 @@ function describe({ effects, node, rule, step }: BoundaryFailure): string {
   return `"${rule}" is broken when ${node} dies in step ${step + 1}, after ${effects} effects`;
 }
 
-function table({ actions, behind, boundaries, core, failures, flushes, seed, slowestRecovery, steps }: BoundaryReport) {
-  const rows = Object.entries(behind).map(([kind, count]) => `  ${kind.padEnd(28)}${`${count}`.padStart(14)}`);
+function table(report: BoundaryReport, verbose: boolean): string[] {
+  const { actions, behind, boundaries, core, failures, flushes, seed, slowestRecovery, steps } = report;
   return [
     `seed ${seed}: ${steps} steps, ${flushes} flushes, ${boundaries} crashes, ${actions} actions`,
     `slowest recovery: ${slowestRecovery} election timeouts`,
-    "crashes by the effect after which they came:",
-    ...rows,
-    `${failures.length} failures`,
+    ...counterTables(verbose, { "crashes by the effect after which they came": behind }),
     `core ${core}`,
+    `${failures.length} failures`,
   ];
 }

@@ -7,14 +7,12 @@ import { say, sayJson, tell } from "../../host/cli/process/output.js";
 import { shellWord } from "../../host/cli/process/shell-word.js";
 import { type Failure, SIMULATOR_ERROR } from "../campaign/index.js";
 import { onCore } from "./core.js";
+import { Progress } from "./progress.js";
 import type { SimFlags } from "./sim-flags.js";
 
-/** Time between two lines of progress, in ms. */
-const PROGRESS_INTERVAL = 2000;
-const SECOND = 1000;
-const MINUTE = 60 * SECOND;
+const MINUTE = 60_000;
 
-export type ReportFlags = Pick<SimFlags, "core" | "json" | "minutes" | "out">;
+export type ReportFlags = Pick<SimFlags, "core" | "json" | "minutes" | "out" | "runs" | "verbose">;
 
 /** What differs between the simulators. */
 export interface Wording {
@@ -26,18 +24,36 @@ export interface Wording {
   readonly prefix: string;
   /** Whether the explorer shows these runs. */
   readonly hasPage: boolean;
+  /** The number of runs that reach every rare path. */
+  readonly sufficientRuns: number;
 }
 
 interface Result {
+  readonly runs: number;
   readonly failures: readonly Failure[];
   /** Problems of the campaign itself, and their reasons. */
   readonly troubles: readonly string[];
-  readonly passed: boolean;
+}
+
+/**
+ * A campaign fails if a run does. It also fails if it was long enough for every rare path and missed one: something is then no
+ * longer tested.
+ */
+export function verdictOf(
+  { failures, runs }: Pick<Result, "failures" | "runs">,
+  missed: readonly string[],
+  sufficientRuns: number,
+): { readonly passed: boolean; readonly line: string } {
+  if (failures.length > 0) return { passed: false, line: `FAILED: ${failures.length} failures in ${runs} runs` };
+  const line = `no rule is broken in ${runs} runs`;
+  if (missed.length === 0) return { passed: true, line: `${line}, and every rare path was reached` };
+  if (runs < sufficientRuns)
+    return { passed: true, line: `${line}; a longer campaign reaches ${missed.length} more rare paths` };
+  return { passed: false, line: `FAILED: ${line}, but ${missed.length} rare paths were never reached` };
 }
 
 export class CampaignReport {
-  readonly #start = performance.now();
-  #told = this.#start;
+  readonly #progress = new Progress();
   #failures = 0;
 
   constructor(
@@ -46,24 +62,25 @@ export class CampaignReport {
   ) {}
 
   /** Reports progress now and then, and failures at once, because a campaign may be interrupted hours later. */
-  progress(what: string, news: readonly Failure[]): void {
+  progress(runs: number, work: string, news: readonly Failure[]): void {
+    if (news.length > 0) this.#progress.clear();
     for (const failure of news) this.#tellFailure(failure);
     this.#failures += news.length;
-    const now = performance.now();
-    if (now - this.#told < PROGRESS_INTERVAL) return;
-    this.#told = now;
-    const share = Math.min(100, Math.round(((now - this.#start) * 100) / (this.flags.minutes * MINUTE)));
-    tell(`${share} %, ${Math.round((now - this.#start) / SECOND)} s: ${what}, ${this.#failures} failures`);
+    const share = Math.max(runs / this.flags.runs, this.#progress.elapsed / (this.flags.minutes * MINUTE));
+    this.#progress.update(share, `${runs} runs, ${work}, ${this.#failures} failures`);
   }
 
-  /** Reports the result of a campaign. @param lines for people */
+  /** Reports the result of a campaign, the verdict last. @param lines for people */
   end<Campaign extends Result>(result: Campaign, lines: readonly string[], missed: readonly string[]): void {
-    const report = withoutTraces(result);
+    this.#progress.clear();
+    const { line: verdict, passed } = verdictOf(result, missed, this.wording.sufficientRuns);
+    const report = { ...withoutTraces(result), passed };
     if (this.#failures > 0) this.#write("report.json", `${JSON.stringify(report, null, 2)}\n`);
+    const isMissedShown = this.flags.verbose || (!passed && result.failures.length === 0);
+    for (const line of [...result.troubles.map(firstLine), ...(isMissedShown ? missed : [])]) tell(line);
     if (this.flags.json === true) sayJson(report);
-    else for (const line of lines) say(line);
-    for (const line of [...result.troubles.map(firstLine), ...missed]) tell(line);
-    if (!result.passed) process.exitCode = 1;
+    else for (const line of [...lines, verdict]) say(line);
+    if (!passed) process.exitCode = 1;
   }
 
   /** Writes a failure as a trace and as a diagram, and reports it. */

@@ -5,12 +5,15 @@ import { positiveNumber, wholeNumber } from "../../host/cli/flags/flags.js";
 import { type CampaignResult, MAX_JOBS, runCampaign } from "../campaign/index.js";
 import { CampaignReport } from "./campaign-report.js";
 import { moduleOf } from "./core.js";
+import { counterTables } from "./counters.js";
 import type { SimFlags } from "./sim-flags.js";
 
 const MAX_MINUTES = 60 * 24 * 30;
 const MAX_SHARES = 100_000;
 /** More than a machine runs in a year. */
 const SEEDS_PER_SHARE = 10_000_000_000;
+/** So many runs reach every rare path. */
+export const SUFFICIENT_RUNS = 6000;
 const DEFAULT_MINUTES = 1;
 const DEFAULT_FOLDER = "sim-failures";
 
@@ -55,36 +58,34 @@ function rules(list: string): string[] {
 export async function campaign(flags: SimFlags): Promise<void> {
   const { allow: allowed, core, jobs, minutes, runs } = flags;
   const seed = firstSeed(flags);
-  const report = new CampaignReport(flags, { command: "metalraft sim", parts: "steps", prefix: "", hasPage: true });
+  const report = new CampaignReport(flags, {
+    command: "metalraft sim",
+    parts: "steps",
+    prefix: "",
+    hasPage: true,
+    sufficientRuns: SUFFICIENT_RUNS,
+  });
   const result = await runCampaign({ seed, runs, minutes, jobs, allowed }, moduleOf(core), (tally, news) =>
-    report.progress(`${tally.runs} runs, ${tally.actions} actions`, news),
+    report.progress(tally.runs, `${tally.actions} actions`, news),
   );
   report.end(
     result,
-    table(result),
+    table(result, flags.verbose),
     result.missedProbes.map((probe) => `a rare path was never reached: ${probe}`),
   );
 }
 
 /** For people. */
-export function table(result: CampaignResult): string[] {
+export function table(result: CampaignResult, verbose: boolean): string[] {
   const { actions, allowed, answered, commits, elections, events, runs, seed, wallMs } = result;
-  const rows = (counts: Readonly<Record<string, number>>) =>
-    Object.entries(counts)
-      .sort(([a], [b]) => (a < b ? -1 : 1))
-      .map(([name, count]) => `  ${name.padEnd(28)}${`${count}`.padStart(14)}`);
   return [
     `seeds ${seed} to ${seed + runs - 1}: ${runs} runs in ${Math.round(wallMs / 1000)} s with ${result.jobs} workers`,
     `${actions} actions (${result.actionsPerSecond} a second), ${events} events reported to observers`,
     `inert (fewer than 5 entries committed before faults stop): ${result.inertRuns} runs, ${result.inertActions} actions`,
     `${elections} elections, ${commits} entries committed, ${answered} requests answered`,
     `slowest recovery: ${result.slowestRecovery} election timeouts after faults stopped`,
-    "faults injected:",
-    ...rows(result.faults),
-    "rare paths reached:",
-    ...rows(result.probes),
-    ...(Object.keys(allowed).length > 0 ? ["broken rules that are allowed:", ...rows(allowed)] : []),
-    `${result.failures.length} failures, ${result.missedProbes.length} rare paths never reached`,
+    ...counterTables(verbose, { "faults injected": result.faults, "rare paths reached": result.probes }),
+    ...counterTables(Object.keys(allowed).length > 0, { "broken rules that are allowed": allowed }),
     `core ${result.core}`,
   ];
 }

@@ -18,6 +18,7 @@ import {
   MOST_NODES,
   type Trace,
 } from "../model-check/index.js";
+import { Progress } from "./progress.js";
 import { sumChecks, WORLDS } from "./worlds.js";
 
 const EXAMPLES = `
@@ -42,6 +43,7 @@ const MAX_MINUTES = 60 * 24 * 30;
 
 interface CheckFlags extends CheckOptions {
   readonly json?: boolean;
+  readonly verbose: boolean;
   readonly world?: number;
   readonly sum?: string;
 }
@@ -101,6 +103,7 @@ export function checkCommand(): Command {
     .option("--jobs <n>", "workers", wholeNumber(1, MAX_JOBS), jobs)
     .option("--memory <MiB>", "most memory", wholeNumber(MIN_MEMORY, MAX_MEMORY), memory)
     .option("--minutes <n>", "most time", wholeNumber(1, MAX_MINUTES), minutes)
+    .option("--verbose", "also print the speed of the search", false)
     .option("--json", "end with one JSON object on standard output")
     .option("--world <n>", "a world of docs/model-checking.md, instead of bounds", wholeNumber(0, WORLDS.length - 1))
     .option("--sum <file>", "make one report of what --json wrote on several machines (-: standard input)")
@@ -108,25 +111,22 @@ export function checkCommand(): Command {
     .action(runCheck);
 }
 
-async function runCheck({ json, sum, world, ...given }: CheckFlags, command: Command): Promise<void> {
+async function runCheck({ json, sum, verbose, world, ...given }: CheckFlags, command: Command): Promise<void> {
   if (sum !== undefined) return await sumChecks(sum, json === true);
   const options = world === undefined ? given : { ...given, ...boundsOf(world, command) };
   requireVoters(options);
   requireCampaigns(options);
-  const start = performance.now();
-  const onProgress = (states: number, depth: number) => {
-    const seconds = Math.round((performance.now() - start) / 1000);
-    tell(`${states} states, depth ${depth}, ${seconds} s`);
-  };
-  const result = await checked(options, onProgress);
+  const progress = new Progress();
+  const onProgress = (states: number, depth: number) => progress.update(undefined, `${states} states, depth ${depth}`);
+  const result = await checked(options, onProgress).finally(() => progress.clear());
   if (json === true) sayJson(result);
-  else for (const line of describe(result)) say(line);
+  else for (const line of describe(result, verbose)) say(line);
   if (result.violation !== null) for (const line of describeTrace(result.violation)) tell(line);
   if (!result.complete) process.exitCode = 1;
 }
 
 /** Flags that are no bounds of a world. */
-const APART = ["json", "world", "jobs", "memory", "minutes", "selfCheck", "symmetry", "reductions"];
+const APART = ["json", "verbose", "world", "jobs", "memory", "minutes", "selfCheck", "symmetry", "reductions"];
 
 /** @throws {UsageError} when a bound was given, too */
 function boundsOf(world: number, command: Command): Partial<CheckOptions> {
@@ -169,7 +169,7 @@ async function checked(
   }
 }
 
-function describe(result: CheckResult): string[] {
+function describe(result: CheckResult, verbose: boolean): string[] {
   const { depth, ended, states, transitions, wallMs } = result;
   const outcome = {
     complete: "complete: nothing is left to find",
@@ -180,10 +180,10 @@ function describe(result: CheckResult): string[] {
   return [
     ...describeWorld(result),
     `${states} states, ${transitions} transitions, depth ${depth}, in ${wallMs} ms`,
-    `${result.statesPerSecond} states and ${result.transitionsPerSecond} transitions a second`,
+    ...(verbose ? [`${result.statesPerSecond} states and ${result.transitionsPerSecond} transitions a second`] : []),
+    `core ${result.sha256}`,
     outcome,
     `${result.violations} violations`,
-    `core ${result.sha256}`,
   ];
 }
 

@@ -7,9 +7,10 @@ import { moduleOf } from "./core.js";
 import { describeCampaign } from "./host-report.js";
 import type { SimFlags } from "./sim-flags.js";
 
-export async function hostCampaign(
-  flags: ReportFlags & Pick<SimFlags, "jobs" | "runs" | "seed" | "share">,
-): Promise<void> {
+/** So many runs inject every fault and reach every rare path. */
+const SUFFICIENT_RUNS = 3000;
+
+export async function hostCampaign(flags: ReportFlags & Pick<SimFlags, "jobs" | "seed" | "share">): Promise<void> {
   const { core, jobs, minutes, runs } = flags;
   const seed = firstSeed(flags);
   const report = new CampaignReport(flags, {
@@ -17,13 +18,14 @@ export async function hostCampaign(
     parts: "faults",
     prefix: "host-",
     hasPage: false,
+    sufficientRuns: SUFFICIENT_RUNS,
   });
   const result = await runHostCampaign({ seed, runs, minutes, jobs }, moduleOf(core), (tally, news) =>
-    report.progress(`${tally.runs} runs, ${tally.events} events`, news),
+    report.progress(tally.runs, `${tally.events} events`, news),
   );
   report.end(
     result,
-    describeCampaign(result),
+    describeCampaign(result, flags.verbose),
     result.missed.map((missed) => `never injected, or never reached: ${missed}`),
   );
 }

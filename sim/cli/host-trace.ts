@@ -41,7 +41,7 @@ async function replay(trace: HostTrace, { core: name, diagram, json, shrink }: T
   const passedOver = trace.injections.length - taken.injections.length;
   if (diagram) for (const line of await drawHostTrace(trace, core)) say(line);
   if (json === true) sayJson({ ...result, passedOver });
-  else for (const line of describeRun(result)) say(line);
+  else for (const line of describeRun(result, false)) say(line);
   if (passedOver > 0) tell(`${passedOver} of ${trace.injections.length} faults could not happen and were skipped`);
   if (!isSame) tell(`the trace was made with another core: ${trace.core}`);
   if (result.rule === null) {

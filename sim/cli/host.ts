@@ -32,7 +32,7 @@ async function runOnce(flags: HostFlags): Promise<void> {
   const settings = flags.swarm ? drawHostSwarm(flags.seed) : settingsOf(flags);
   const result = await runHostWorld(settings, core);
   if (flags.json === true) sayJson(result);
-  else for (const line of describeRun(result)) say(line);
+  else for (const line of describeRun(result, flags.verbose)) say(line);
   if (result.rule === null) {
     if (flags.shrink !== undefined) tellSound(flags.shrink);
     return;

@@ -19,29 +19,31 @@ interface Mode {
   readonly takes: readonly Flag[];
 }
 
-const RUN: readonly Flag[] = ["record", "specTrace", "shrink", "diagram", "explore", "core", "json"];
-const HOST_CAMPAIGN: readonly Flag[] = ["seed", "minutes", "runs", "share", "jobs", "out", "core", "json"];
+/** The flags of every mode whose report has counters. */
+const COUNTED: readonly Flag[] = ["core", "verbose", "json"];
+const RUN: readonly Flag[] = ["record", "specTrace", "shrink", "diagram", "explore", ...COUNTED];
+const HOST_CAMPAIGN: readonly Flag[] = ["seed", "minutes", "runs", "share", "jobs", "out", ...COUNTED];
 
 /** The first mode whose flags are given applies. */
 const MODES: readonly Mode[] = [
-  { name: "--sum", chosenBy: ["sum"], takes: ["json"] },
+  { name: "--sum", chosenBy: ["sum"], takes: ["verbose", "json"] },
   { name: "--host --trace", chosenBy: ["host", "trace"], takes: ["diagram", "shrink", "core", "json"] },
   { name: "--host --campaign", chosenBy: ["host", "campaign"], takes: HOST_CAMPAIGN },
-  { name: "--host --swarm", chosenBy: ["host", "swarm"], takes: ["seed", "shrink", "diagram", "core", "json"] },
+  { name: "--host --swarm", chosenBy: ["host", "swarm"], takes: ["seed", "shrink", "diagram", ...COUNTED] },
   {
     name: "--host",
     chosenBy: ["host"],
-    takes: ["seed", "nodes", "steps", "faults", "shrink", "diagram", "core", "json"],
+    takes: ["seed", "nodes", "steps", "faults", "shrink", "diagram", ...COUNTED],
   },
   {
     name: "--boundaries",
     chosenBy: ["boundaries"],
-    takes: ["seed", "nodes", "steps", "faults", "sessions", "every", "record", "shrink", "diagram", "core", "json"],
+    takes: ["seed", "nodes", "steps", "faults", "sessions", "every", "record", "shrink", "diagram", ...COUNTED],
   },
   {
     name: "--campaign",
     chosenBy: ["campaign"],
-    takes: ["seed", "minutes", "runs", "share", "jobs", "out", "allow", "core", "json"],
+    takes: ["seed", "minutes", "runs", "share", "jobs", "out", "allow", ...COUNTED],
   },
   {
     name: "--real-time",

@@ -15,6 +15,7 @@ import {
   TRANSPORTS,
 } from "../real-time/index.js";
 import { moduleOf } from "./core.js";
+import { Progress } from "./progress.js";
 import type { SimFlags } from "./sim-flags.js";
 
 const DEFAULT_SECONDS = 10;
@@ -45,6 +46,7 @@ export async function runInRealTime(flags: RealTimeFlags): Promise<void> {
     throw new UsageError(`a run in real time has at most ${MOST_REAL_TIME_NODES} nodes`);
   const mix = faultsOf(flags.faults);
   const folder = makeTemporaryFolder("real-time");
+  const progress = new Progress();
   try {
     const result = await runRealTime({
       nodes,
@@ -54,8 +56,8 @@ export async function runInRealTime(flags: RealTimeFlags): Promise<void> {
       folder,
       faults: mix,
       core: moduleOf(flags.core),
-      onProgress: (answered) => tell(`${answered} operations answered`),
-    });
+      onProgress: (answered) => progress.update(progress.elapsed / (seconds * 1000), `${answered} operations answered`),
+    }).finally(() => progress.clear());
     if (flags.json === true) sayJson(result);
     else for (const line of describe(result)) say(line);
     if (result.violation !== null) tell(result.violation);
@@ -85,8 +87,8 @@ function describe(result: RealTimeRunResult): string[] {
     `${operations} operations: ${answered} answered, ${failed} refused, ${unknown} without an outcome`,
     describeSessions(result),
     `${elections} elections, ${commits} entries committed, ${messages} messages, ${lost} lost on purpose`,
-    `${violations} violations, linearizable: ${linearizable ? "yes" : "NO"}, recovered: ${isRecovered}`,
     `core ${result.core}`,
+    `${violations} violations, linearizable: ${linearizable ? "yes" : "NO"}, recovered: ${isRecovered}`,
   ];
 }
 

@@ -16,6 +16,7 @@ import {
 } from "../index.js";
 import { recordRun, type Trace, writeTrace } from "../trace/index.js";
 import { onCore, openAny } from "./core.js";
+import { counterTables } from "./counters.js";
 import { expectPage, explore } from "./explore.js";
 import { tellSound, writeShrunk } from "./shrink.js";
 import type { SimFlags } from "./sim-flags.js";
@@ -36,6 +37,7 @@ type RunFlags = Pick<
   | "specTrace"
   | "steps"
   | "swarm"
+  | "verbose"
 >;
 
 export async function runOnce(flags: RunFlags): Promise<void> {
@@ -52,7 +54,7 @@ function take(flags: RunFlags): Trace | null {
     const options = flags.swarm ? drawSwarm(flags.seed) : optionsOf(flags);
     const result = runSimulation({ ...options, core });
     if (flags.json === true) sayJson(result);
-    else for (const line of describe(result)) say(line);
+    else for (const line of describe(result, flags.verbose)) say(line);
     const isAsked = flags.record !== undefined || flags.specTrace !== undefined || flags.explore;
     const isRecorded = isAsked || (flags.shrink !== undefined && result.rule !== null);
     const trace = isRecorded ? recordRun({ ...options, core }).trace : null;
@@ -89,7 +91,7 @@ export function withFactors(options: SettingsOptions, mix: FaultMix<Fault>): Set
   return isPlain ? options : { ...options, weights: weightsOf(mix, settle(options).settings.weights) };
 }
 
-function describe(result: SimulationResult): string[] {
+function describe(result: SimulationResult, verbose: boolean): string[] {
   const { commits, core, digest, elections, events, linearizable, recovery, seed, steps, violations, wallMs } = result;
   const lines = [
     `seed ${seed}: ${steps} actions in ${wallMs} ms, digest ${digest}`,
@@ -100,15 +102,13 @@ function describe(result: SimulationResult): string[] {
   const injected = INJECTED_FAULTS.filter((fault) => result.faults.includes(fault));
   return [
     ...lines,
-    ...rows("faults injected:", Object.fromEntries(injected.map((fault) => [fault, result.injected[fault]]))),
-    ...rows("reached:", result.probes),
+    ...counterTables(verbose, {
+      "faults injected": Object.fromEntries(injected.map((fault) => [fault, result.injected[fault]])),
+      reached: result.probes,
+    }),
     `core ${core}`,
+    result.rule === null ? "no rule is broken" : `broken: ${result.rule}`,
   ];
-}
-
-function rows(title: string, counts: Readonly<Record<string, number>>): string[] {
-  const sorted = Object.entries(counts).sort(([a], [b]) => (a < b ? -1 : 1));
-  return [title, ...sorted.map(([name, count]) => `  ${name.padEnd(28)}${`${count}`.padStart(14)}`)];
 }
 
 /** Reports what was broken. */
@@ -118,7 +118,7 @@ export function tellBroken({ explanation, violation }: Pick<SimulationResult, "e
 }
 
 /** The command that gives the same run. */
-export function repeat(flags: Omit<RunFlags, "explore">): string {
+export function repeat(flags: Omit<RunFlags, "explore" | "verbose">): string {
   const { core, faults, liveness, nodes, seed, sessions, steps, swarm } = flags;
   const on = onCore(core);
   if (swarm) return `metalraft sim --swarm --seed ${seed}${on}`;

@@ -5,9 +5,7 @@ import { shellWord } from "../../host/cli/process/shell-word.js";
 import type { OpenCore } from "../engines/engines.js";
 import { drawTrace, shrinkTrace, type Trace, writeTrace } from "../trace/index.js";
 import { onCore } from "./core.js";
-
-/** Time between two lines of progress, in ms. */
-const PROGRESS_INTERVAL = 2000;
+import { Progress } from "./progress.js";
 
 /** Reports that there is nothing to shrink. */
 export function tellSound(file: string): void {
@@ -17,18 +15,15 @@ export function tellSound(file: string): void {
 /** Writes the shortest trace that breaks the same rule, and returns it. @param name the value of `--core` */
 export function writeShrunk(file: string, trace: Trace, core: OpenCore, name: string): Trace {
   const on = onCore(name);
-  let told = performance.now();
+  const progress = new Progress();
   const {
     isMinimal,
     replays,
     trace: shrunk,
   } = shrinkTrace(trace, core, {
-    onProgress: (steps) => {
-      if (performance.now() - told < PROGRESS_INTERVAL) return;
-      told = performance.now();
-      tell(`shrinking: ${steps} steps left`);
-    },
+    onProgress: (steps) => progress.update(undefined, `shrinking: ${steps} steps left`),
   });
+  progress.clear();
   writeTrace(file, shrunk);
   const much = isMinimal ? "none of them can be removed" : "the search was stopped early";
   tell(`${trace.steps.length} steps shrunk to ${shrunk.steps.length} in ${replays} replays, ${much}`);

@@ -39,5 +39,7 @@ export interface SimFlags {
   readonly transport: TransportName;
   readonly seconds: number;
   readonly allow: readonly string[];
+  /** Adds the counters of faults and rare paths to the report. */
+  readonly verbose: boolean;
   readonly json?: boolean;
 }

@@ -53,7 +53,7 @@ The same seed, nodes, steps and faults give the same digest everywhere, if the c
 v8 is this process's own, wamr and wamr-classic are WAMR's two interpreters in a process of their own, rv32 and
 rv32-classic the same on an emulated RISC-V microcontroller. All but v8 have to be built: node host/tools/firmware.mjs
 Exit status 1: a rule was broken, or the answers that clients got are not linearizable; with --campaign, also a run that
-ended with an error, or a rare path that was never reached; with --against, the two differ.`;
+ended with an error, or a rare path that thousands of runs never reached; with --against, the two differ.`;
 
 export function simCommand(): Command {
   const whole = (least: number) => wholeNumber(least, Number.MAX_SAFE_INTEGER);
@@ -83,6 +83,7 @@ export function simCommand(): Command {
       "--sum <file>",
       "make one report of those that campaigns with --json wrote, a line each; - for standard input",
     )
+    .option("--verbose", "also print how often each fault was injected, and each rare path reached", false)
     .option("--json", "end with one JSON object on standard output")
     .addHelpText("after", EXAMPLES)
     .action(sim);

@@ -5,7 +5,8 @@ import { say, sayJson, UsageError } from "../../host/cli/process/output.js";
 import type { CampaignResult } from "../campaign/index.js";
 import { missedProbes } from "../campaign/probes.js";
 import { addTally, emptyTally } from "../campaign/tally.js";
-import { table } from "./campaign.js";
+import { SUFFICIENT_RUNS, table } from "./campaign.js";
+import { verdictOf } from "./campaign-report.js";
 import { readReports } from "./reports.js";
 import type { SimFlags } from "./sim-flags.js";
 
@@ -20,16 +21,18 @@ const reportSchema = v.object({
 });
 type Report = v.InferOutput<typeof reportSchema>;
 
-/** Exit status 1 if one of them failed, or none reached some rare path. */
-export async function sumReports(file: string, { json }: Pick<SimFlags, "json">): Promise<void> {
+/** Exit status 1 if one of them failed, or many runs missed a rare path. */
+export async function sumReports(file: string, { json, verbose }: Pick<SimFlags, "json" | "verbose">): Promise<void> {
   const result = sumOf(await readReports(file, reportSchema, "metalraft sim --campaign --json"));
-  if (json === true) sayJson(result);
+  const { line: verdict, passed } = verdictOf(result, result.missedProbes, SUFFICIENT_RUNS);
+  if (json === true) sayJson({ ...result, passed });
   else {
-    for (const line of table(result)) say(line);
+    for (const line of table(result, verbose)) say(line);
     for (const { detail, rule, seed } of result.failures)
       say(`seed ${seed} breaks "${rule}": ${detail.split("\n")[0]}`);
+    say(verdict);
   }
-  if (!result.passed) process.exitCode = 1;
+  if (!passed) process.exitCode = 1;
 }
 
 /** @throws {UsageError} when they are not of one core */

@@ -36,16 +36,18 @@ export interface Standing {
 /**
  * Takes the actions of a run, checks it and closes its world.
  * @param act takes the actions
+ * @param recoveryTap receives the steps of the recovery, which belong to no trace
  */
 export function judge(
   run: OpenRun,
   { liveness }: Pick<Settings, "liveness">,
   act: () => void,
+  recoveryTap: World["tap"] = null,
 ): { readonly verdict: Verdict; readonly before: Standing } {
   const { clients, world } = run;
   let broken = firstBroken(world, act);
   const before = { steps: world.steps, digest: world.digest.hex(), commits: world.committed };
-  world.tap = null;
+  world.tap = recoveryTap;
   let recovery: Recovery | null = null;
   if (broken === null && liveness) {
     broken = firstBroken(world, () => {

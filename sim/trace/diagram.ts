@@ -27,6 +27,8 @@ const LANES: Readonly<Record<number, string>> = {
   [Role.LEADER]: "#",
 };
 const DOWN = " ";
+/** The lines of a recovery that are drawn at most, half from each end: one that never settles has thousands. */
+const MAX_RECOVERY_LINES = 400;
 /** What is done with a message that is not delivered normally. */
 const WORDS = {
   DROP: "drop",
@@ -44,16 +46,31 @@ interface Seen {
   readonly commit: number;
 }
 
-/** Draws a trace: lines of text. */
+/** Draws a trace as lines of text. If a rule breaks only in the recovery after its last step, that is drawn too. */
 export function drawTrace(trace: Trace, core: CoreUnderTest): string[] {
   const drawing = new Drawing();
+  let traceLines: number | undefined;
   const replayed = replayTrace(trace, core, {
     onOpen: (world) => drawing.begin(world),
     tap: (step) => drawing.step(step),
     onTaken: () => drawing.consequences(),
+    recoveryTap: (step) => {
+      drawing.consequences();
+      traceLines ??= drawing.lines.length;
+      drawing.step(step);
+    },
   });
   drawing.consequences();
-  return [...drawing.lines, ...conclude(replayed)];
+  const recovery = drawing.lines.splice(traceLines ?? drawing.lines.length);
+  const isBrokenInRecovery = replayed.verdict.rule !== null && recovery.length > 0;
+  return [...drawing.lines, ...(isBrokenInRecovery ? drawRecovery(recovery) : []), ...conclude(replayed)];
+}
+
+function drawRecovery(lines: readonly string[]): string[] {
+  const half = MAX_RECOVERY_LINES / 2;
+  const omitted = lines.length - MAX_RECOVERY_LINES;
+  const shown = omitted <= 0 ? lines : [...lines.slice(0, half), `... ${omitted} lines ...`, ...lines.slice(-half)];
+  return ["The trace ends here. All faults stop, and the cluster goes on:", ...shown];
 }
 
 function conclude({ verdict, world }: Replayed): string[] {

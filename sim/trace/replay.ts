@@ -310,25 +310,29 @@ export interface ReplayOptions {
   readonly tap?: Tap;
   /** Called after each step. */
   readonly onTaken?: (world: World) => void;
+  /** Called before each step of the recovery that follows the trace. */
+  readonly recoveryTap?: Tap;
 }
 
 /**
  * Replays a trace and checks all rules.
  * @throws {TraceError} if a step of an exact trace does not apply
  */
-export function replayTrace(trace: Trace, core: CoreUnderTest, { onOpen, onTaken, tap }: ReplayOptions = {}): Replayed {
+export function replayTrace(trace: Trace, core: CoreUnderTest, options: ReplayOptions = {}): Replayed {
+  const { onOpen, onTaken, recoveryTap, tap } = options;
   const replay = new Replay(trace, core);
   const { world } = replay;
   if (tap !== undefined) world.tap = tap;
   onOpen?.(world);
   let skipped = 0;
-  const { before, verdict } = judge(replay.run, trace.settings, () => {
+  const act = () => {
     for (const [i, step] of trace.steps.entries()) {
       if (replay.take(step)) onTaken?.(world);
       else if (trace.exact) throw doesNotApply(trace, core, step, i);
       else skipped++;
     }
-  });
+  };
+  const { before, verdict } = judge(replay.run, trace.settings, act, recoveryTap);
   return { ...before, verdict, skipped, world };
 }
 

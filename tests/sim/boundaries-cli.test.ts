@@ -6,7 +6,7 @@ import { runCli } from "../integration/harness.js";
 describe("metalraft sim", () => {
   it("--boundaries tells how many crashes there were after each kind of effect", async () => {
     const args = ["sim", "--boundaries", "--seed", "4", "--nodes", "3", "--steps", "60", "--sessions"];
-    const { code, stderr, stdout } = await runCli(args);
+    const { code, stderr, stdout } = await runCli([...args, "--verbose"]);
     expect(code, stderr).toBe(0);
     expect(stdout).toMatch(/^seed 4: \d+ steps, \d+ flushes, \d+ crashes/);
     expect(stdout).toMatch(/\n {2}send +[1-9]\d*\n/);

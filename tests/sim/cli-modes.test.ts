@@ -95,7 +95,8 @@ describe("metalraft sim", () => {
 
   it("tells what was injected and reached, with faults as often as they are asked for", async () => {
     const args = ["sim", "--seed", "3", "--nodes", "3", "--steps", "2000", "--faults", "drop:20,crash,query"];
-    const { code, stdout } = await runCli(args);
+    expect((await runCli(args)).stdout).toMatch(/^(.*\n){4}no rule is broken\n$/);
+    const { code, stdout } = await runCli([...args, "--verbose"]);
     expect(code).toBe(0);
     expect(stdout).toMatch(/\nfaults injected:\n {2}crash +\d+\n {2}drop +[1-9]\d{2}\nreached:\n/);
     expect(stdout).toMatch(/\n {2}readsAnswered +\d+\n/);

@@ -34,21 +34,20 @@ describe("metalraft sim --host", () => {
   });
 
   it("tells in a campaign what was injected, reached and missed", async () => {
-    const { code, stderr, stdout } = await runCli(["sim", "--host", "--campaign", "--runs", "1", "--seed", "1"]);
+    const { code, stderr, stdout } = await runCli(["sim", "--host", "--campaign", "--runs", "1", "--verbose"]);
     expect(stdout).toContain("seeds 1 to 1: 1 runs");
     expect(stdout).toMatch(/faults injected:\n {2}bit-rot +\d+\n/);
-    expect(stdout).toContain("0 failures");
+    expect(stdout).toMatch(/\nno rule is broken in 1 runs; a longer campaign reaches \d+ more rare paths\n$/);
     // One run does not reach everything.
     expect(stderr).toContain("never injected, or never reached: ");
-    expect(code).toBe(1);
+    expect(code).toBe(0);
   });
 
   it("comes in a campaign to the same with any number of workers", async () => {
     const common = ["sim", "--host", "--campaign", "--seed", "108", "--runs", "2", "--minutes", "10", "--json"];
     const report = async (jobs: number) => {
       const { code, stderr, stdout } = await runCli([...common, "--jobs", `${jobs}`]);
-      // So few runs cannot reach everything.
-      expect(code, stderr).toBe(1);
+      expect(code, stderr).toBe(0);
       const { eventsPerSecond: _, wallMs: __, ...counts } = JSON.parse(stdout.trimEnd().split("\n").at(-1) ?? "");
       expect(counts).toMatchObject({ jobs, runs: 2, failures: [] });
       return { ...counts, jobs: 0 };

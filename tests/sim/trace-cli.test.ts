@@ -73,7 +73,7 @@ describe("metalraft sim --trace", () => {
 
 describe("metalraft sim --campaign", () => {
   it.runIf(TAKES_ALL)(
-    "runs seeds on several workers, reports them, and fails when rare paths are not reached",
+    "runs seeds on several workers, reports them, and names the rare paths that it did not reach",
     async () => {
       const folder = join(temporaryFolder(), "failures");
       const common = [
@@ -89,16 +89,16 @@ describe("metalraft sim --campaign", () => {
         "--out",
         folder,
       ];
-      const args = [...common, "--allow", "electability"];
+      const args = [...common, "--allow", "electability", "--verbose"];
       const report = async (jobs: number) => {
         const { code, stderr, stdout } = await runCli([...args, "--jobs", `${jobs}`]);
-        expect(code, stderr).toBe(1);
+        expect(code, stderr).toBe(0);
         expect(stderr).toContain("a rare path was never reached: ");
         return JSON.parse(stdout.trimEnd().split("\n").at(-1) ?? "");
       };
       const alone = await report(1);
       const together = await report(2);
-      expect(alone).toMatchObject({ runs: 6, failures: [], passed: false });
+      expect(alone).toMatchObject({ runs: 6, failures: [], passed: true });
       for (const key of ["runs", "actions", "events", "faults", "probes", "slowestRecovery"]) {
         expect(together[key]).toEqual(alone[key]);
       }
@@ -114,7 +114,7 @@ describe("metalraft sim --campaign", () => {
     const { code, stderr, stdout } = await runCli(args);
     expect(code).toBe(1);
     expect(stdout).toContain(`seeds 7 to ${6 + MAX_FAILURES}: ${MAX_FAILURES} runs`);
-    expect(stdout).toContain(`${MAX_FAILURES} failures, 0 rare paths never reached`);
+    expect(stdout).toContain(`FAILED: ${MAX_FAILURES} failures`);
     expect(stderr).toContain("seed 7 ends with an error of the simulator: ");
     expect(stderr).toContain(`to repeat it: metalraft sim --swarm --seed 7 --core ${file}\n`);
     expect(readFileSync(join(out, "seed-7.txt"), "utf8")).toMatch(/\n +at /);

@@ -18,7 +18,13 @@ const FAILURE: Failure = {
   troubles: [],
 };
 const WITHOUT_TRACE = { recorded: 0, left: 0, trace: null, diagram: null };
-const WORDING = { command: "metalraft sim --host", parts: "faults", prefix: "host-", hasPage: false };
+const WORDING = {
+  command: "metalraft sim --host",
+  parts: "faults",
+  prefix: "host-",
+  hasPage: false,
+  sufficientRuns: 100,
+};
 
 const exitCode = process.exitCode;
 afterEach(() => {
@@ -33,16 +39,19 @@ function begin(flags: { readonly out: string; readonly core?: string }) {
   const listen = (line: unknown) => told.push(String(line).trimEnd()) > 0;
   vi.spyOn(process.stderr, "write").mockImplementation(listen);
   vi.spyOn(process.stdout, "write").mockImplementation(listen);
-  return { report: new CampaignReport({ core: "v8", json: true, minutes: 1, ...flags }, WORDING), told };
+  return {
+    report: new CampaignReport({ core: "v8", json: true, minutes: 1, runs: 9, verbose: false, ...flags }, WORDING),
+    told,
+  };
 }
 
 describe("a failure of a campaign", () => {
   it("is told and written at once, with the commands that repeat and show it", () => {
     const out = join(temporaryFolder(), "the failures");
     const { report, told } = begin({ out, core: "my core.wasm" });
-    report.progress("1 runs", []);
+    report.progress(1, "5 events", []);
     expect(existsSync(out)).toBe(false);
-    report.progress("2 runs", [FAILURE]);
+    report.progress(2, "5 events", [FAILURE]);
     expect(told).toEqual([
       'metalraft: seed 5 breaks "a rule", 40 faults shrunk to 3: broken',
       "metalraft: to repeat it: metalraft sim --host --swarm --seed 5 --core 'my core.wasm'",
@@ -61,7 +70,7 @@ describe("a failure of a campaign", () => {
     const out = temporaryFolder();
     const { report, told } = begin({ out });
     const detail = "RangeError: too deep\n    at here";
-    report.progress("1 runs", [{ ...FAILURE, ...WITHOUT_TRACE, rule: SIMULATOR_ERROR, detail }]);
+    report.progress(1, "5 events", [{ ...FAILURE, ...WITHOUT_TRACE, rule: SIMULATOR_ERROR, detail }]);
     expect(told[0]).toBe("metalraft: seed 5 ends with an error of the simulator: RangeError: too deep");
     expect(readdirSync(out)).toEqual(["host-seed-5.txt"]);
     expect(readFileSync(join(out, "host-seed-5.txt"), "utf8")).toContain(`error of the simulator: ${detail}\n`);
@@ -71,7 +80,7 @@ describe("a failure of a campaign", () => {
     const out = temporaryFolder();
     const { report, told } = begin({ out });
     const trouble = "shrinking it failed: RangeError: too deep\n    at here";
-    report.progress("1 runs", [{ ...FAILURE, left: 40, troubles: [trouble] }]);
+    report.progress(1, "5 events", [{ ...FAILURE, left: 40, troubles: [trouble] }]);
     expect(told.slice(0, 2)).toEqual([
       'metalraft: seed 5 breaks "a rule", 40 faults: broken',
       "metalraft: shrinking it failed: RangeError: too deep",
@@ -82,14 +91,14 @@ describe("a failure of a campaign", () => {
   it("is in the report, without what its own files hold", () => {
     const out = temporaryFolder();
     const { report, told } = begin({ out });
-    report.progress("1 runs", [FAILURE]);
+    report.progress(1, "5 events", [FAILURE]);
     const { diagram: _, trace: __, ...failure } = FAILURE;
     const result = { runs: 1, troubles: ["a worker ended: Error\n    at here"], passed: false };
     report.end({ ...result, failures: [FAILURE] }, ["for people"], ["missed"]);
     const expected = { ...result, failures: [failure] };
     expect(JSON.parse(readFileSync(join(out, "host-report.json"), "utf8"))).toEqual(expected);
-    expect(JSON.parse(told.at(-3) ?? "")).toEqual(expected);
-    expect(told.slice(-2)).toEqual(["metalraft: a worker ended: Error", "metalraft: missed"]);
+    expect(JSON.parse(told.at(-1) ?? "")).toEqual(expected);
+    expect(told.at(-2)).toBe("metalraft: a worker ended: Error");
     expect(process.exitCode).toBe(1);
   });
 
@@ -97,10 +106,28 @@ describe("a failure of a campaign", () => {
     const file = join(temporaryFolder(), "a file");
     writeFileSync(file, "");
     const { report, told } = begin({ out: join(file, "failures") });
-    report.progress("1 runs", [FAILURE]);
-    report.end({ failures: [FAILURE], troubles: [], passed: false }, [], []);
+    report.progress(1, "5 events", [FAILURE]);
+    report.end({ failures: [FAILURE], troubles: [], runs: 1 }, [], []);
     expect(told.filter((line) => line.includes("cannot be written: ENOTDIR"))).toHaveLength(3);
     expect(told).toContain(`metalraft: ${FAILURE.detail}`);
     expect(JSON.parse(told.at(-1) ?? "")).toMatchObject({ passed: false });
+  });
+});
+
+describe("a campaign without failures that missed a rare path", () => {
+  const ended = (runs: number) => {
+    const { report, told } = begin({ out: temporaryFolder() });
+    report.end({ runs, failures: [], troubles: [] }, [], ["missed"]);
+    return told;
+  };
+
+  it("passes if it was short", () => {
+    expect(ended(99).map((line) => JSON.parse(line).passed)).toEqual([true]);
+    expect(process.exitCode).toBe(exitCode);
+  });
+
+  it("fails, and names the path, if it was long enough to reach all", () => {
+    expect(ended(100)).toEqual(["metalraft: missed", expect.stringContaining('"passed":false')]);
+    expect(process.exitCode).toBe(1);
   });
 });

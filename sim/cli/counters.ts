@@ -1,0 +1,18 @@
+/** The tables of counters that `--verbose` adds to a report. */
+
+const NAME_WIDTH = 36;
+const COUNT_WIDTH = 12;
+
+/** The lines of tables, by their titles; none unless `verbose`. */
+export function counterTables(
+  verbose: boolean,
+  tables: Readonly<Record<string, Readonly<Record<string, number>>>>,
+): string[] {
+  if (!verbose) return [];
+  return Object.entries(tables).flatMap(([title, counts]) => [
+    `${title}:`,
+    ...Object.entries(counts)
+      .sort(([a], [b]) => (a < b ? -1 : 1))
+      .map(([name, count]) => `  ${name.padEnd(NAME_WIDTH)}${`${count}`.padStart(COUNT_WIDTH)}`),
+  ]);
+}
