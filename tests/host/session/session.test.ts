@@ -412,9 +412,30 @@ describe("log time", () => {
     expect(clock.now()).toBe(10);
     seen = 500;
     expect(clock.now()).toBe(500);
-    monotonic += 7;
+    monotonic += 3;
+    expect(clock.now()).toBe(503);
+    monotonic += 4;
     // What this node's own entries brought is no news.
     seen = 503;
     expect(clock.now()).toBe(507);
+  });
+
+  test("does not jump by the time for which this process has run while others proposed", () => {
+    const state = { seen: 40, monotonic: 0, term: 1 };
+    const clock = new LogClock(
+      () => state.seen,
+      () => state.monotonic,
+      () => state.term,
+    );
+    state.monotonic += 3_600_000;
+    state.seen = clock.now();
+    expect(state.seen).toBe(41);
+    // A restarted node leads for a moment, an hour later, and its entries leave log time as it is.
+    state.monotonic += 3_600_000;
+    state.term = 3;
+    expect(clock.now()).toBe(42);
+    state.monotonic += 3_600_000;
+    state.seen = 50;
+    expect(clock.now()).toBe(50);
   });
 });
