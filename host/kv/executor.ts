@@ -13,7 +13,7 @@ import type { Hold } from "./mvcc/key-history.js";
 import { copyOf } from "./mvcc/pooled-bytes.js";
 import type { StoredKeyValue } from "./mvcc/stored-key-value.js";
 import { RangeRead } from "./range-read.js";
-import type { StoreRequest } from "./request.js";
+import { type StoreRequest, WHOLE_LEASE_LEVEL } from "./request.js";
 import type {
   Compare,
   DeleteRangeRequest,
@@ -26,7 +26,7 @@ import type {
   TxnRequest,
 } from "./types.js";
 
-/** How many keys the end of a lease deletes at once; further entries delete the rest. */
+/** Below cluster version 4: how many keys the end of a lease deletes at once. Further entries delete the rest. */
 export const KEYS_PER_EXPIRY = 1000;
 /** How many comparisons and operations of a transaction are one step. */
 export const PARTS_PER_STEP = 200;
@@ -34,6 +34,8 @@ export const PARTS_PER_STEP = 200;
 const LEASES_PER_STEP = 16;
 const LEASED_KEYS_PER_STEP = 100;
 const MS_PER_SECOND = 1000;
+/** Above every log time, by which lower cluster versions have numbered renewals. */
+const FIRST_RENEWAL = 2 ** 52;
 
 /** A range in a transaction: complete, or as far as it could be read at once. */
 export interface PendingRange {
@@ -61,7 +63,7 @@ export type StoreOutcome =
   | { readonly kind: "grant"; readonly result: Lease }
   /** The renewed leases, with their times to live. */
   | { readonly kind: "renew"; readonly result: readonly Lease[] }
-  | { readonly kind: "compact" | "revoke" | "expire" | "level" | "rules" }
+  | { readonly kind: "compact" | "revoke" | "expire" | "level" | "rules" | "identify" }
   | { readonly kind: "error"; readonly error: StoreError };
 
 /** The context in which a request is carried out. */
@@ -121,14 +123,13 @@ export class Executor {
         }
         case "revoke":
           if (this.#leases.living(asked.id) === undefined) throw noLease(asked.id);
-          yield* this.#end(asked.id, moment);
+          yield* this.#end([asked.id], moment);
           return { kind: "revoke" };
-        case "expire":
-          for (const [at, { deadline, id }] of asked.leases.entries()) {
-            if (at > 0 && at % LEASES_PER_STEP === 0) yield;
-            if (this.#leases.get(id)?.deadline === deadline) yield* this.#end(id, moment);
-          }
+        case "expire": {
+          const due = asked.leases.filter(({ id, renewal }) => this.#leases.get(id)?.renewal === renewal);
+          yield* this.#end([...new Set(due.map(({ id }) => id))], moment);
           return { kind: "expire" };
+        }
       }
     } catch (error) {
       return refusalOf(error);
@@ -160,6 +161,9 @@ export class Executor {
       case "rules":
         this.#space.rules = changedRules(this.#space.rules, asked.change);
         return { kind: "rules" };
+      case "identify":
+        if (this.#space.identity === asked.replaces) this.#space.identity = asked.identity;
+        return { kind: "identify" };
     }
   }
 
@@ -278,26 +282,47 @@ export class Executor {
     this.#space.compact(revision);
   }
 
-  #grant({ id, ttl }: StoreRequest & { readonly kind: "grant" }, { logTime }: Moment): Lease {
+  #grant({ id, ttl }: StoreRequest & { readonly kind: "grant" }, moment: Moment): Lease {
     if (this.#leases.get(id) !== undefined) throw new StoreError("ErrLeaseExist", `there is a lease ${id} already`);
-    this.#leases.set({ id, ttl, deadline: logTime + ttl * MS_PER_SECOND });
+    this.#leases.set({ id, ttl, renewal: this.#renewal(ttl, moment) });
     return { id, ttl };
   }
 
-  #renew(ids: readonly bigint[], { logTime }: Moment): Lease[] {
+  #renew(ids: readonly bigint[], moment: Moment): Lease[] {
     const renewed: Lease[] = [];
     for (const id of ids) {
       const lease = this.#leases.living(id);
       if (lease === undefined) continue;
-      this.#leases.set({ ...lease, deadline: logTime + lease.ttl * MS_PER_SECOND });
+      this.#leases.set({ ...lease, renewal: this.#renewal(lease.ttl, moment) });
       renewed.push({ id, ttl: lease.ttl });
     }
     return renewed;
   }
 
-  /** A lease ends, and its keys are deleted; if there are many, the rest are deleted later. */
-  *#end(id: bigint, moment: Moment): Steps<void> {
-    for (let left = KEYS_PER_EXPIRY; left > 0; left -= LEASED_KEYS_PER_STEP) {
+  /** The number of a grant or renewal. Two entries may have the same log time, but never the same index. */
+  #renewal(ttl: number, { index, logTime }: Moment): number {
+    return this.#space.level >= WHOLE_LEASE_LEVEL ? FIRST_RENEWAL + index : logTime + ttl * MS_PER_SECOND;
+  }
+
+  /**
+   * Ends leases and deletes their keys. The leases go in the last step, when the deletions become visible: a backup that is taken in a
+   * pause must not have keys without their lease.
+   */
+  *#end(ids: readonly bigint[], moment: Moment): Steps<void> {
+    for (const [at, id] of ids.entries()) {
+      if (at > 0 && at % LEASES_PER_STEP === 0) yield;
+      yield* this.#deleteKeysOf(id, moment);
+    }
+    for (const id of ids) {
+      const lease = this.#leases.get(id);
+      if (lease !== undefined && this.#leases.countKeys(id) > 0) this.#leases.set({ ...lease, renewal: ENDED });
+      else this.#leases.remove(id);
+    }
+  }
+
+  *#deleteKeysOf(id: bigint, moment: Moment): Steps<void> {
+    const maxKeys = this.#space.level >= WHOLE_LEASE_LEVEL ? Number.POSITIVE_INFINITY : KEYS_PER_EXPIRY;
+    for (let left = maxKeys; left > 0; left -= LEASED_KEYS_PER_STEP) {
       const deleted = this.#space.deleteKeysOf(id, Math.min(left, LEASED_KEYS_PER_STEP), moment);
       this.#parts += deleted;
       if (this.#parts >= LEASED_KEYS_PER_STEP) {
@@ -306,9 +331,6 @@ export class Executor {
       }
       if (deleted < LEASED_KEYS_PER_STEP) break;
     }
-    const lease = this.#leases.get(id);
-    if (lease !== undefined && this.#leases.countKeys(id) > 0) this.#leases.set({ ...lease, deadline: ENDED });
-    else this.#leases.remove(id);
   }
 }
 

@@ -22,6 +22,8 @@ export class KeySpace {
   compacted = 0;
   /** Who may do what. */
   rules = NO_RULES;
+  /** The random identity of the cluster, as the log says; 0n for none. */
+  identity = 0n;
   #level = 0;
 
   /** @param isVacant whether it only stands in for one that was given up, see {@link vacated} */
@@ -41,6 +43,7 @@ export class KeySpace {
     vacant.history.reach(this.history.revision);
     vacant.compacted = this.compacted;
     vacant.rules = this.rules;
+    vacant.identity = this.identity;
     vacant.#level = this.#level;
     return vacant;
   }

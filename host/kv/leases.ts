@@ -1,6 +1,6 @@
 /**
- * Leases: each has a deadline in log time, and keys that are deleted when it ends. Whether the deadline has passed is
- * not decided here, but by a log entry (see the service's lease-keeper).
+ * The table of leases. Each has a time to live, and keys that are deleted when it ends. The table knows no clock: the leader's lessor
+ * (server/service/lease/lessor.ts) measures the time, and ends a lease by a log entry.
  */
 
 import { arrayOf, mapped } from "../base/lazy-array.js";
@@ -16,8 +16,11 @@ export interface LeaseRecord {
   readonly id: bigint;
   /** In seconds. */
   readonly ttl: number;
-  /** Log time in ms; {@link ENDED} once the lease has ended and only its keys must still be deleted. */
-  readonly deadline: number;
+  /**
+   * Identifies the grant or the latest renewal, so that an expiry holds only for the one that it was measured from. It is
+   * {@link ENDED} once the lease has ended and only its keys must still be deleted, which happens only below cluster version 4.
+   */
+  readonly renewal: number;
 }
 
 export const ENDED = 0;
@@ -26,7 +29,7 @@ const NOTHING: readonly bigint[] = [];
 export class Leases {
   /** Leases are numbered as they are granted: that is their order in a snapshot. By id, the number of each. */
   readonly #numbers: Table;
-  /** By number, the id, the time to live and the deadline. */
+  /** By number, the id, the time to live and the renewal. */
   readonly #records: Table;
   /** For each key that has a lease, the id and the key, without a value. */
   readonly #keys: Table;
@@ -53,7 +56,7 @@ export class Leases {
   /** The lease, unless it has ended. */
   living(id: bigint): LeaseRecord | undefined {
     const lease = this.get(id);
-    return lease?.deadline === ENDED ? undefined : lease;
+    return lease?.renewal === ENDED ? undefined : lease;
   }
 
   /** Keeps the present leases for {@link steps}. */
@@ -75,7 +78,7 @@ export class Leases {
     const hold = this.hold();
     let count = 0;
     for (const some of this.steps(hold)) {
-      for (const { deadline, id } of some) if (deadline !== ENDED) ids[count++] = id;
+      for (const { renewal, id } of some) if (renewal !== ENDED) ids[count++] = id;
       yield;
     }
     hold.end();
@@ -91,14 +94,14 @@ export class Leases {
   }
 
   /** Adds a lease of a snapshot. */
-  restore({ deadline, id, ttl }: LeaseRecord): void {
+  restore({ renewal, id, ttl }: LeaseRecord): void {
     const key = packed([id]);
     let number = this.#numbers.peek(key);
     if (number === undefined) {
       number = packed([this.#granted++]);
       this.#numbers.set(key, number);
     }
-    this.#records.set(number, packed([id, ttl, deadline]));
+    this.#records.set(number, packed([id, ttl, renewal]));
   }
 
   set(lease: LeaseRecord): void {
@@ -153,7 +156,7 @@ export class Leases {
 }
 
 function leaseIn(record: Uint8Array): LeaseRecord {
-  return { id: bigintIn(record, 0), ttl: numberIn(record, 1), deadline: numberIn(record, 2) };
+  return { id: bigintIn(record, 0), ttl: numberIn(record, 1), renewal: numberIn(record, 2) };
 }
 
 /** The entries for the keys of a lease, from a key on. The id -1 comes last in byte order. */

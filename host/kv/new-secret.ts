@@ -42,7 +42,7 @@ function renewSecret(image: Uint8Array): boolean | undefined {
   if (store === undefined) return undefined;
   const reader = new FieldReader(store);
   const format = reader.u8();
-  if (reader.fault === undefined && format !== RULES_FORMAT) return false;
+  if (reader.fault === undefined && format < RULES_FORMAT) return false;
   // Revision, compacted revision, and level.
   reader.view(8 + 8 + 4);
   const isEnabled = reader.u8() === 1;

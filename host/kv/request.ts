@@ -27,6 +27,9 @@ export interface Asker {
   readonly number: number;
 }
 
+/** For a request that no client waits for. */
+export const NOBODY: Asker = { node: 0, number: 0 };
+
 export type StoreRequest =
   | { readonly kind: "put"; readonly request: PutRequest }
   | { readonly kind: "deleteRange"; readonly request: DeleteRangeRequest }
@@ -35,8 +38,10 @@ export type StoreRequest =
   | { readonly kind: "grant"; readonly id: bigint; readonly ttl: number }
   | { readonly kind: "revoke"; readonly id: bigint }
   | { readonly kind: "renew"; readonly ids: readonly bigint[] }
-  /** Ends the leases that have not been renewed since, which still have these deadlines. */
-  | { readonly kind: "expire"; readonly leases: readonly { readonly id: bigint; readonly deadline: number }[] }
+  /** Ends each lease whose latest renewal is still the named one (leases.ts). */
+  | { readonly kind: "expire"; readonly leases: readonly { readonly id: bigint; readonly renewal: number }[] }
+  /** Sets the cluster's identity, if it is still `replaces`; 0n stands for none. Both are unsigned. */
+  | { readonly kind: "identify"; readonly identity: bigint; readonly replaces: bigint }
   /** Changes who the users are, and what they may do. */
   | { readonly kind: "rules"; readonly change: RulesChange }
   /** All members understand requests of this level: from here on they are carried out. */
@@ -52,12 +57,28 @@ const VERSION = 3;
  * The level of requests that this program understands. It rises with every kind, field or length that older programs do
  * not know.
  */
-export const REQUEST_LEVEL = 3;
+export const REQUEST_LEVEL = 4;
 /** The level that brought users. */
 const RULES_LEVEL = 2;
 /** The level that brought longer requests (service/message-length.ts). */
 export const LONG_LEVEL = 3;
-const KINDS = ["put", "deleteRange", "txn", "compact", "grant", "revoke", "renew", "expire", "level", "rules"] as const;
+/** The level that brought the cluster's identity. */
+export const IDENTITY_LEVEL = 4;
+/** From this level on, a lease ends with all its keys in one revision, and each renewal has a number of its own. */
+export const WHOLE_LEASE_LEVEL = 4;
+const KINDS = [
+  "put",
+  "deleteRange",
+  "txn",
+  "compact",
+  "grant",
+  "revoke",
+  "renew",
+  "expire",
+  "level",
+  "rules",
+  "identify",
+] as const;
 const OPERATIONS = ["range", "put", "deleteRange", "txn"] as const;
 const TARGETS = ["version", "create", "mod", "value", "lease"] as const;
 const RESULTS = ["equal", "greater", "less", "notEqual"] as const;
@@ -68,6 +89,7 @@ export const MAX_TXN_DEPTH = 32;
 /** The level that all members must understand before a request is carried out. */
 export function levelOf({ kind }: StoreRequest): number {
   if (kind === "level") return 0;
+  if (kind === "identify") return IDENTITY_LEVEL;
   return kind === "rules" ? RULES_LEVEL : 1;
 }
 
@@ -171,9 +193,9 @@ function writeBody(writer: RequestWriter, asked: StoreRequest): void {
       writer.list(asked.ids, (id) => writer.i64(id));
       break;
     case "expire":
-      writer.list(asked.leases, ({ deadline, id }) => {
+      writer.list(asked.leases, ({ id, renewal }) => {
         writer.i64(id);
-        writer.u64(deadline);
+        writer.u64(renewal);
       });
       break;
     case "level":
@@ -181,6 +203,10 @@ function writeBody(writer: RequestWriter, asked: StoreRequest): void {
       break;
     case "rules":
       writeChange(writer, asked.change);
+      break;
+    case "identify":
+      writer.i64(BigInt.asIntN(64, asked.identity));
+      writer.i64(BigInt.asIntN(64, asked.replaces));
       break;
   }
 }
@@ -202,11 +228,13 @@ function readBody(reader: RequestReader, kind: StoreRequest["kind"]): StoreReque
     case "renew":
       return { kind, ids: reader.list(() => reader.i64()) };
     case "expire":
-      return { kind, leases: reader.list(() => ({ id: reader.i64(), deadline: reader.u64() })) };
+      return { kind, leases: reader.list(() => ({ id: reader.i64(), renewal: reader.u64() })) };
     case "level":
       return { kind, level: reader.u32() };
     case "rules":
       return { kind, change: readChange(reader) };
+    case "identify":
+      return { kind, identity: BigInt.asUintN(64, reader.i64()), replaces: BigInt.asUintN(64, reader.i64()) };
   }
 }
 

@@ -7,7 +7,7 @@ import { KeySpace } from "./key-space.js";
 import type { Allocator } from "./mvcc/allocator.js";
 import type { KeyHistory } from "./mvcc/key-history.js";
 import { FIRST_REVISION } from "./mvcc/revisions.js";
-import { oldest, PLAIN_FORMAT, REVISION_FORMAT, RULES_FORMAT, Tag } from "./snapshot.js";
+import { IDENTITY_FORMAT, oldest, PLAIN_FORMAT, REVISION_FORMAT, RULES_FORMAT, Tag } from "./snapshot.js";
 
 /** Bytes that are not a snapshot, or not a complete one. */
 export class KvSnapshotError extends Error {
@@ -98,14 +98,15 @@ export class SnapshotReader implements SnapshotSink {
       this.#left = reader.u32();
       return this.#left > 0 ? "key" : "end";
     }
-    if (format !== REVISION_FORMAT && format !== RULES_FORMAT) {
-      const known = [PLAIN_FORMAT, REVISION_FORMAT, RULES_FORMAT].join(", ");
+    if (format < REVISION_FORMAT || format > IDENTITY_FORMAT) {
+      const known = [PLAIN_FORMAT, REVISION_FORMAT, RULES_FORMAT, IDENTITY_FORMAT].join(", ");
       reader.fail(`it has format ${format}, and this program reads ${known}`);
     }
     this.#revision = reader.u64();
     this.#space.compacted = reader.u64();
-    const level = format === RULES_FORMAT ? reader.u32() : 1;
-    if (format === RULES_FORMAT) this.#space.rules = readRules(reader);
+    const level = format >= RULES_FORMAT ? reader.u32() : 1;
+    if (format >= RULES_FORMAT) this.#space.rules = readRules(reader);
+    if (format >= IDENTITY_FORMAT) this.#space.identity = BigInt.asUintN(64, reader.i64());
     this.#left = reader.u32();
     if (reader.fault !== undefined) return "end";
     this.#space.raise(level);
@@ -127,7 +128,7 @@ export class SnapshotReader implements SnapshotSink {
   }
 
   #lease(reader: ByteReader): Part {
-    const lease = { id: reader.i64(), ttl: reader.u64(), deadline: reader.u64() };
+    const lease = { id: reader.i64(), ttl: reader.u64(), renewal: reader.u64() };
     if (reader.fault !== undefined) return "end";
     this.#space.leases.restore(lease);
     return --this.#left > 0 ? "lease" : "record";

@@ -5,7 +5,7 @@
  * order of the keys' bytes.
  *
  * Format 3: a version byte, the revision and the lowest one that can be read, both u64; the leases, as a u32 number and of each
- * the id, the time to live and the deadline, 8 bytes each; and then records, of which each begins with a byte:
+ * the id, the time to live and the renewal, 8 bytes each; and then records, of which each begins with a byte:
  *
  *   1   a key as it was before the first revision that can be read: key, value, lease, index, revision, create revision and
  *       version; in the order of the keys
@@ -17,6 +17,8 @@
  *
  * Format 4, once all members understand it: as format 3, with two more fields before the leases, the u32 level of requests that all
  * members understand, and the rules (auth/format.ts).
+ *
+ * Format 5, from level 4 on: as format 4, with the cluster's u64 identity after the rules.
  */
 
 import { FieldWriter } from "../base/bytes.js";
@@ -25,10 +27,12 @@ import type { KeySpace } from "./key-space.js";
 import type { Hold, Position } from "./mvcc/key-history.js";
 import type { Address } from "./mvcc/record-log.js";
 import { FIRST_REVISION } from "./mvcc/revisions.js";
+import { IDENTITY_LEVEL } from "./request.js";
 
 export const PLAIN_FORMAT = 1;
 export const REVISION_FORMAT = 3;
 export const RULES_FORMAT = 4;
+export const IDENTITY_FORMAT = 5;
 /** Bytes for each key in format 1 besides the key and the value: two lengths and the modIndex. */
 export const RECORD_BYTES = 14;
 
@@ -83,26 +87,33 @@ function* plain(space: KeySpace, hold: Hold): Generator<Uint8Array> {
   hold.end();
 }
 
+function formatOf(level: number): number {
+  if (level >= IDENTITY_LEVEL) return IDENTITY_FORMAT;
+  return level > 1 ? RULES_FORMAT : REVISION_FORMAT;
+}
+
 function* withRevisions(space: KeySpace, hold: Hold, leasesHold: Hold): Generator<Uint8Array> {
   const { compacted, history, leases, level, revision, rules } = space;
   const latest = history.revision;
   const position = history.position(hold.revision + 1);
   const head = new FieldWriter();
-  head.u8(level > 1 ? RULES_FORMAT : REVISION_FORMAT);
+  const format = formatOf(level);
+  head.u8(format);
   head.u64(revision);
   head.u64(compacted);
-  if (level > 1) {
+  if (format >= RULES_FORMAT) {
     head.u32(level);
     head.bytes(encodeRules(rules));
   }
+  if (format >= IDENTITY_FORMAT) head.i64(BigInt.asIntN(64, space.identity));
   head.u32(leases.size);
   yield head.finish();
   for (const some of leases.steps(leasesHold)) {
     const writer = new FieldWriter();
-    for (const { deadline, id, ttl } of some) {
+    for (const { renewal, id, ttl } of some) {
       writer.i64(id);
       writer.u64(ttl);
-      writer.u64(deadline);
+      writer.u64(renewal);
     }
     yield writer.finish();
   }

@@ -38,7 +38,11 @@ export class StoreSide {
     this.#turns = new TimeSlicer(later);
     this.#hub = new WatchHub({ space, later, next: later });
     this.#leases = new Lessor({
-      ...{ space, now, leads, logTime: () => kv.logTime, turns: this.#turns },
+      space,
+      now,
+      hasLeader: () => true,
+      leaderTerm: () => Number(leads()),
+      turns: this.#turns,
       propose: (request) => this.propose(request),
     });
     kv.listen({

@@ -17,8 +17,8 @@ export const STORE_MUTANTS: readonly HostMutant[] = [
     name: "lease-ends-early",
     rule: "A lease lives for its whole time after each renewal.",
     file: "host/server/service/lease/lessor.ts",
-    text: "now + lease.ttl * 1000)",
-    instead: "now + lease.ttl * 100)",
+    text: "start + ttl * 1000;",
+    instead: "start + ttl * 100;",
     tests: WORLD,
   },
 ];

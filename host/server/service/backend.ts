@@ -11,6 +11,8 @@ export interface StoreBackend {
    * only with a {@link StoreError}.
    */
   propose(request: Uint8Array, limits: CallLimits): Promise<void>;
+  /** Appends a request to this node's own log, and resolves once it is applied. Rejects if this node does not lead. */
+  take(request: Uint8Array): Promise<unknown>;
   /** Resolves when this node has applied everything that was written before. Rejects like {@link propose}. */
   read(kind: "linearizable" | "lease", limits: CallLimits): Promise<void>;
   /**

@@ -22,6 +22,13 @@ export function memoryStore(options: Pick<KeyServiceOptions, "quotaBytes" | "tur
     });
   };
   apply(encodeRequest({ kind: "level", level: REQUEST_LEVEL }, { node: 0, number: 0 }));
+  const propose = async (request: Uint8Array) => {
+    apply(request);
+    while (machine.isBusy) {
+      if (!turns.hasTime()) await turns.next();
+      machine.proceed();
+    }
+  };
   return new KeyService({
     ...options,
     machine,
@@ -29,13 +36,8 @@ export function memoryStore(options: Pick<KeyServiceOptions, "quotaBytes" | "tur
       member: MEMBER,
       term: TERM,
       progress: () => ({ leader: MEMBER, applied: index, committed: index, isLearner: false }),
-      propose: async (request) => {
-        apply(request);
-        while (machine.isBusy) {
-          if (!turns.hasTime()) await turns.next();
-          machine.proceed();
-        }
-      },
+      propose,
+      take: propose,
       read: () => Promise.resolve(),
       absence: () => undefined,
       objection: () => undefined,

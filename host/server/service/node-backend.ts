@@ -48,6 +48,7 @@ export class NodeBackend implements StoreBackend {
     this.#clock = new LogClock(
       () => options.machine.logTime,
       () => performance.now(),
+      () => options.node.term,
     );
   }
 

@@ -5,10 +5,11 @@ import type { Rules } from "../../kv/auth/auth-store.js";
 import type { Need } from "../../kv/auth/authorize.js";
 import { StoreError } from "../../kv/errors.js";
 import { checkRevision, type StoreOutcome } from "../../kv/executor.js";
+import { guarded, guardOf } from "../../kv/guard.js";
 import type { KeySpace } from "../../kv/key-space.js";
 import type { KvMachine } from "../../kv/machine.js";
 import { RangeRead } from "../../kv/range-read.js";
-import type { StoreRequest } from "../../kv/request.js";
+import { encodeRequest, NOBODY, type StoreRequest } from "../../kv/request.js";
 import type {
   CallOptions,
   DeleteRangeRequest,
@@ -143,8 +144,10 @@ export class KeyService implements StoreService {
       propose: (request: StoreRequest) => this.#submit(request, { caller: THIS_NODE }),
     };
     this.#leases = new Lessor({
-      ...keeping,
-      logTime: () => machine.logTime,
+      space,
+      hasLeader: () => backend.progress().leader !== 0,
+      leaderTerm: () => (keeping.leads() ? backend.term : 0),
+      propose: (request) => backend.take(guarded(encodeRequest(request, NOBODY), guardOf(machine.space.rules))),
       now: () => performance.now(),
       turns: this.#turns,
     });

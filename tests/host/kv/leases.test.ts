@@ -80,8 +80,8 @@ test("leases are in the order in which they were granted, as a snapshot has them
           leases.remove(id);
           model.delete(id);
         } else {
-          leases.set({ id, ttl, deadline: 1000 * ttl });
-          model.set(id, { id, ttl, deadline: 1000 * ttl });
+          leases.set({ id, ttl, renewal: 1000 * ttl });
+          model.set(id, { id, ttl, renewal: 1000 * ttl });
         }
         expect(leases.get(id)).toEqual(model.get(id));
       }
@@ -94,7 +94,7 @@ test("leases are in the order in which they were granted, as a snapshot has them
 function withLeases(count: number): KvMachine {
   const machine = new KvMachine();
   machine.space.raise(1);
-  for (let id = 1n; id <= count; id++) machine.space.leases.set({ id, ttl: 10, deadline: id === 5n ? ENDED : 10_000 });
+  for (let id = 1n; id <= count; id++) machine.space.leases.set({ id, ttl: 10, renewal: id === 5n ? ENDED : 10_000 });
   return machine;
 }
 
@@ -102,7 +102,7 @@ function withLeases(count: number): KvMachine {
 function change(leases: Leases): void {
   for (let id = 1n; id <= 4000n; id++) {
     if (id % 2n === 0n) leases.remove(id);
-    else leases.set({ id, ttl: 10, deadline: 20_000 });
+    else leases.set({ id, ttl: 10, renewal: 20_000 });
   }
 }
 

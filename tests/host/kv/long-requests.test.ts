@@ -218,7 +218,7 @@ test("are abandoned when a snapshot replaces the state", () => {
 
 test.each<[string, StoreRequest]>([
   ["a revocation", { kind: "revoke", id: 1n }],
-  ["an expiry", { kind: "expire", leases: [{ id: 1n, deadline: KEYS + 2 + 60_000 }] }],
+  ["an expiry", { kind: "expire", leases: [{ id: 1n, renewal: KEYS + 2 + 60_000 }] }],
 ])("%s deletes the keys of a lease in steps, and nobody sees a part of that", (_, asked) => {
   const subject = new Subject();
   const { machine } = subject;

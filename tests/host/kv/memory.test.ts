@@ -28,8 +28,8 @@ test("leases and their keys take no objects, and renewals take no memory for goo
   const machine = new KvMachine();
   const { leases } = machine.space;
   machine.space.raise(1);
-  const renew = (deadline: number) => {
-    for (let id = 1n; id <= 30_000n; id++) leases.set({ id, ttl: 10, deadline });
+  const renew = (renewal: number) => {
+    for (let id = 1n; id <= 30_000n; id++) leases.set({ id, ttl: 10, renewal });
     leases.takeChanged();
   };
   bufferBytes();
@@ -40,7 +40,7 @@ test("leases and their keys take no objects, and renewals take no memory for goo
   expect(process.memoryUsage().heapUsed - heapUsed).toBeLessThan(30_000 * 100);
   // These must not keep the old leases once they are done.
   expect([...machine.snapshot(), ...leases.livingIds()].length).toBeGreaterThan(100);
-  for (let deadline = 2; deadline < 8; deadline++) renew(deadline);
+  for (let renewal = 2; renewal < 8; renewal++) renew(renewal);
   expect(bufferBytes() - buffers).toBeLessThan(4 << 20);
   expect(leases.size).toBe(30_000);
 });

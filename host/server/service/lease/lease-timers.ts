@@ -1,5 +1,5 @@
 /**
- * When each lease expires, by this node's clock. Its timer rings then or earlier: a renewal leaves the timer as it is, and the keeper
+ * When each lease expires, by this node's clock. Its timer rings then or earlier: a renewal leaves the timer as it is, and the lessor
  * postpones the timer when it rings.
  */
 

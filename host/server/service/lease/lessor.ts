@@ -1,13 +1,14 @@
 /**
- * Decides when a lease ends. The leader appends a log entry with the lease and its deadline, which has no effect if
- * the lease was renewed meanwhile. Every node measures the remaining time, from the moment when it applied the entry
- * that granted or renewed the lease. So the next leader can continue, and only monotonic clocks are read.
+ * The lessor: the one place where a lease expires.
  *
- * A lease may last longer than its time to live, and never shorter: a new leader gives its clients time to reconnect.
+ * Each node measures every lease on its own monotonic clock, from when it applied the last renewal or loaded the state. Nothing in the
+ * log shortens that time. When the leader has seen the whole time pass, it appends an entry that names the lease and that renewal. The
+ * entry is never forwarded, so it takes effect only if it is committed as this leader appended it, and only if no renewal came first.
+ *
+ * A new leader gives clients a grace to find it. Elections do not repeat the grace: it is counted over all leaders.
  */
 
 import type { TimeSlicer } from "../../../base/time-slicer.js";
-import { KEYS_PER_EXPIRY } from "../../../kv/executor.js";
 import type { KeySpace } from "../../../kv/key-space.js";
 import { ENDED, type LeaseRecord } from "../../../kv/leases.js";
 import type { StoreRequest } from "../../../kv/request.js";
@@ -15,30 +16,39 @@ import { LeaseTimers } from "./lease-timers.js";
 
 /** ms between two checks for expired leases. */
 export const LEASE_TICK_MS = 250;
-/** A new leader ends no lease within this many ms, or within its time to live if that is shorter. */
-const GRACE_MS = 30_000;
-/** The maximum number of leases that one entry ends, and of keys that it deletes: one step for all members. */
+/** For how many ms there must have been a leader before a lease ends that was last renewed under an earlier one. */
+export const GRACE_MS = 5000;
+const GRACE_TICKS = GRACE_MS / LEASE_TICK_MS;
+/** ms after which a lease in its grace is checked again. */
+const RECHECK_MS = 1000;
+/** One entry ends at most so many leases, and takes no further lease above so many keys. */
 const LEASES_PER_ENTRY = 100;
-const KEYS_PER_ENTRY = KEYS_PER_EXPIRY;
+const KEYS_PER_ENTRY = 1000;
 
 export interface LessorOptions {
   readonly space: () => KeySpace;
-  /** The latest time stamp in the log, in ms. */
-  readonly logTime: () => number;
   /** The time of a monotonic clock, in ms. */
   readonly now: () => number;
-  readonly leads: () => boolean;
+  /** Whether this node knows a leader. */
+  readonly hasLeader: () => boolean;
+  /** The term in which this node leads; 0 if it does not. */
+  readonly leaderTerm: () => number;
+  /** Appends a request to this node's own log. Rejects if the node does not lead. */
   readonly propose: (request: StoreRequest) => Promise<unknown>;
   /** For looking at many leases. */
   readonly turns: TimeSlicer;
 }
 
+type Expiry = Pick<LeaseRecord, "id" | "renewal">;
+
 export class Lessor {
   readonly #options: LessorOptions;
   #timers: LeaseTimers;
-  #leads = false;
-  /** Since when, by this node's clock. */
+  /** The term in which this node leads, and since when. */
+  #term = 0;
   #ledSince = 0;
+  /** The times of the latest ticks at which there was a leader: together they span the grace. */
+  readonly #ledTicks: number[] = [];
   #isProposing = false;
 
   constructor(options: LessorOptions) {
@@ -51,41 +61,39 @@ export class Lessor {
     const { leases } = this.#options.space();
     const ids = leases.takeChanged();
     if (ids.length === 0) return;
+    this.#leads();
     const now = this.#options.now();
     for (const id of ids) {
       const lease = leases.get(id);
       if (lease === undefined) this.#timers.delete(id);
-      else this.#timers.set(id, lease.deadline === ENDED ? now : now + lease.ttl * 1000);
+      else this.#timers.set(id, dueOf(lease, now));
     }
   }
 
-  /** A snapshot replaced the leases; the log says how much time they have. If there are many, some may end a little later. */
+  /** A snapshot replaced the leases. It does not say when they were renewed, so each gets its whole time. */
   restored(): void {
     this.#timers = this.#newTimers();
-    void this.#takeOver(this.#timers, this.#options.now(), this.#options.logTime());
+    void this.#load(this.#timers, this.#options.now());
   }
 
-  /** Seconds that a lease has left, at least 0; undefined if that is not known. */
+  /** Seconds that a lease has left on this node's clock, at least 0; undefined if that is not known. */
   left(id: bigint): number | undefined {
-    const due = this.#dueOf(id);
+    const due = this.#timers.dueOf(id);
     return due === undefined ? undefined : Math.max(0, (due - this.#options.now()) / 1000);
   }
 
   /** Call this every {@link LEASE_TICK_MS}. */
   async tick(): Promise<void> {
-    const { leads, now, propose } = this.#options;
-    const led = this.#leads;
-    this.#leads = leads();
-    // Also while a proposal of an earlier time is under way.
-    if (this.#leads && !led) this.#ledSince = now();
-    if (!this.#leads || this.#isProposing) return;
+    const { hasLeader, now, propose } = this.#options;
+    if (hasLeader() && this.#ledTicks.push(now()) > GRACE_TICKS + 1) this.#ledTicks.shift();
+    if (!this.#leads() || this.#isProposing) return;
     this.#isProposing = true;
     try {
-      // An entry ends only some of the leases, and deletes only some of their keys.
-      while (leads()) {
-        const ended = await this.#findEnded(now());
-        if (ended.length === 0) break;
-        await propose({ kind: "expire", leases: ended });
+      const term = this.#term;
+      while (this.#options.leaderTerm() === term) {
+        const leases = await this.#findExpired(now());
+        if (leases.length === 0 || this.#options.leaderTerm() !== term) break;
+        await propose({ kind: "expire", leases });
       }
     } catch {
       // The next tick tries again.
@@ -94,55 +102,67 @@ export class Lessor {
     }
   }
 
+  /** Whether this node leads. Notes when that began. */
+  #leads(): boolean {
+    const term = this.#options.leaderTerm();
+    if (term !== this.#term) this.#ledSince = this.#options.now();
+    this.#term = term;
+    return term !== 0;
+  }
+
   /** @param timers are replaced when there is another snapshot */
-  async #takeOver(timers: LeaseTimers, now: number, logTime: number): Promise<void> {
+  async #load(timers: LeaseTimers, now: number): Promise<void> {
     const { space, turns } = this.#options;
     for (const some of space().leases.steps()) {
-      for (const { deadline, id } of some) {
+      for (const lease of some) {
         // It may have been renewed meanwhile.
-        if (timers.dueOf(id) === undefined) timers.set(id, now + Math.max(0, deadline - logTime));
+        if (timers.dueOf(lease.id) === undefined) timers.set(lease.id, dueOf(lease, now));
       }
       if (!turns.hasTime()) await turns.next();
       if (timers !== this.#timers) return;
     }
   }
 
-  /** When a lease expires. Clients could renew nothing while there was no leader. */
-  #dueOf(id: bigint): number | undefined {
-    const due = this.#timers.dueOf(id);
-    const lease = this.#options.space().leases.living(id);
-    if (due === undefined || lease === undefined || !this.#leads) return due;
-    return Math.max(due, this.#ledSince + Math.min(GRACE_MS, lease.ttl * 1000));
+  /** Whether the client of an overdue lease may still be looking for the leader. */
+  #isInGrace({ renewal, ttl }: LeaseRecord, due: number, now: number): boolean {
+    const isRenewedHere = due >= this.#ledSince + ttl * 1000;
+    if (renewal === ENDED || isRenewedHere || now >= this.#ledSince + GRACE_MS) return false;
+    return this.#ledTicks.length <= GRACE_TICKS || due > (this.#ledTicks[0] ?? 0);
   }
 
   /** The next leases that have expired, as many as an entry may end. They keep their timers until that is applied. */
-  async #findEnded(now: number): Promise<readonly Pick<LeaseRecord, "id" | "deadline">[]> {
+  async #findExpired(now: number): Promise<readonly Expiry[]> {
     const { space, turns } = this.#options;
     const timers = this.#timers;
-    const ended: Pick<LeaseRecord, "id" | "deadline">[] = [];
+    const expired: Expiry[] = [];
     let keys = 0;
     let steps = 0;
     for (const ids of timers.ringing(now)) {
       const { leases } = space();
       for (const id of ids) {
         const lease = leases.get(id);
-        const due = this.#dueOf(id);
+        const due = timers.dueOf(id);
         if (lease === undefined || due === undefined) continue;
-        if (due > now) {
-          timers.postpone(id, due);
+        if (due > now || this.#isInGrace(lease, due, now)) {
+          timers.postpone(id, due > now ? due : now + RECHECK_MS);
           continue;
         }
-        keys += Math.min(leases.countKeys(id), KEYS_PER_ENTRY);
-        if (ended.length === LEASES_PER_ENTRY || (ended.length > 0 && keys > KEYS_PER_ENTRY)) return ended;
-        ended.push({ id, deadline: lease.deadline });
+        keys += leases.countKeys(id);
+        if (expired.length === LEASES_PER_ENTRY || (expired.length > 0 && keys > KEYS_PER_ENTRY)) return expired;
+        expired.push({ id, renewal: lease.renewal });
       }
       if (steps++ > 0 && !turns.hasTime()) await turns.next();
       if (timers !== this.#timers) break;
     }
-    return ended;
+    return expired;
   }
 
   #newTimers(): LeaseTimers {
     return new LeaseTimers(this.#options.space().history.log.allocator);
   }
+}
+
+/** When a lease expires whose time begins at `start`. */
+function dueOf({ renewal, ttl }: LeaseRecord, start: number): number {
+  return renewal === ENDED ? start : start + ttl * 1000;
 }

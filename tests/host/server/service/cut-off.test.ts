@@ -37,6 +37,7 @@ test("a node counts as cut off after 3 s without a leader, until it has one agai
   onTestFinished(() => void vi.useRealTimers());
   let leader = 2;
   const backend: StoreBackend = {
+    take: () => Promise.resolve(),
     ...{ member: 1, term: 1, progress: () => ({ leader, applied: 1, committed: 1, isLearner: false }) },
     ...{ propose: () => Promise.resolve(), read: () => Promise.resolve() },
     ...{ absence: () => undefined, objection: () => undefined, isOpen: () => false },

@@ -30,6 +30,7 @@ async function following(allocator?: Allocator) {
     apply(encodeRequest(request, { node: 0, number: 0 }), machines);
   ask({ kind: "level", level: REQUEST_LEVEL });
   const backend: StoreBackend = {
+    take: () => Promise.resolve(),
     ...{ member: 1, term: 1, propose: async (command) => apply(command) },
     progress: () => ({ leader: 2, applied: index, committed: index, isLearner: false }),
     read: () => eventually("the state", () => !machine.space.isVacant || undefined).then(() => undefined),

@@ -1,0 +1,75 @@
+/** What cluster version 4 changes in the state machine, and that lower versions stay as older releases apply them. */
+
+import { expect, test } from "vitest";
+import { KvMachine } from "../../../host/kv/machine.js";
+import { encodeRequest, NOBODY, type StoreRequest } from "../../../host/kv/request.js";
+import { encodeEnvelope } from "../../../host/session/envelope.js";
+
+/** A machine at a cluster version, in which log time stands still. */
+function machineAt(level: number) {
+  const machine = new KvMachine();
+  let index = 0;
+  const begin = (request: StoreRequest) => {
+    const command = encodeRequest(request, NOBODY);
+    machine.apply(encodeEnvelope({ kind: "plain", time: 1, command }), { index: ++index, term: 1 });
+  };
+  const apply = (request: StoreRequest) => {
+    for (begin(request); machine.isBusy; ) machine.proceed();
+  };
+  const grant = (id: bigint, keys: number) => {
+    apply({ kind: "grant", id, ttl: 10 });
+    for (let at = 0; at < keys; at++) {
+      apply({ kind: "put", request: { key: Buffer.from(`${id}/${at}`), value: Buffer.of(1), lease: id } });
+    }
+    return { id, renewal: machine.space.leases.get(id)?.renewal ?? 0 };
+  };
+  const copy = () => KvMachine.restore(Buffer.concat([...machine.snapshot()]));
+  apply({ kind: "level", level });
+  return { machine, begin, apply, grant, copy };
+}
+
+test.each([
+  [3, 1500],
+  [4, 0],
+])("at version %i, a revocation of 2,500 keys leaves %i for later entries", (level, left) => {
+  const { apply, grant, machine } = machineAt(level);
+  grant(1n, 2500);
+  const { revision } = machine.space;
+  apply({ kind: "revoke", id: 1n });
+  expect([machine.size, machine.space.revision]).toEqual([left, revision + 1]);
+});
+
+test("an expiry does not end a lease that was renewed or granted again, although log time has not moved", () => {
+  const { apply, grant, machine } = machineAt(4);
+  const leases = [grant(1n, 1), grant(2n, 0), grant(3n, 1)];
+  apply({ kind: "renew", ids: [1n] });
+  apply({ kind: "revoke", id: 2n });
+  grant(2n, 1);
+  apply({ kind: "expire", leases });
+  expect([...machine.entries()].map(([key]) => key)).toEqual(["1/0", "2/0"]);
+});
+
+test.each([3, 4])("at version %i, a backup in any pause of an expiry has each key with its lease", (level) => {
+  const { begin, copy, grant, machine } = machineAt(level);
+  const leases = Array.from({ length: 40 }, (_, at) => grant(BigInt(at + 1), 20));
+  const seen = new Set<string>();
+  for (begin({ kind: "expire", leases }); machine.isBusy; machine.proceed()) {
+    const { size, space } = copy();
+    seen.add(`${size} keys, ${space.leases.size} leases`);
+  }
+  expect([...seen]).toEqual(["800 keys, 40 leases"]);
+  expect([machine.size, machine.space.leases.size]).toEqual([0, 0]);
+});
+
+test("the identity is set only from the expected one, and a snapshot keeps it", () => {
+  const { apply, copy, machine } = machineAt(3);
+  const identity = 2n ** 64n - 5n;
+  apply({ kind: "identify", identity, replaces: 0n });
+  expect(machine.space.identity).toBe(0n);
+  apply({ kind: "level", level: 4 });
+  apply({ kind: "identify", identity, replaces: 0n });
+  apply({ kind: "identify", identity: 7n, replaces: 0n });
+  expect(copy().space.identity).toBe(identity);
+  apply({ kind: "identify", identity: 7n, replaces: identity });
+  expect(copy().space.identity).toBe(7n);
+});
