@@ -45,7 +45,7 @@ const OID = {
 const NAME = { dns: 0x82, uri: 0x86, ip: 0x87 } as const;
 const SIGNED_WITH = sequence(oid(OID.ecdsaWithSha256));
 const VERSION_3 = tagged(0, integer(Buffer.of(2)));
-const DAY_MS = 86_400_000;
+export const DAY_MS = 86_400_000;
 /** Clocks differ: it is valid from a little earlier on. */
 const SLACK_MS = 3_600_000;
 

@@ -18,9 +18,9 @@ import type { NodeId } from "../../traits/transport.js";
 import type { CredentialFiles } from "../../transport/tls/credentials.js";
 import { nodeName } from "../../transport/tls/node-name.js";
 import { certificatesIn, keyIn } from "../../transport/tls/pem.js";
-import { UsageError } from "../process/output.js";
+import { tell, UsageError } from "../process/output.js";
 import { shellWord } from "../process/shell-word.js";
-import { type Issued, issue, makeAuthority } from "./certificate.js";
+import { DAY_MS, type Issued, issue, makeAuthority } from "./certificate.js";
 
 export const CLIENT = "client";
 const AUTHORITY = "ca";
@@ -129,14 +129,25 @@ export function makeCertificates(folder: string, { clients, days, nodes }: Wante
   }
   const authorityKey = keyIn(key, readTextFile(key));
   // There are two while one replaces the other.
-  const authority = certificatesIn(readTextFile(cert)).find((one) => one.checkPrivateKey(authorityKey));
+  const [authority] = certificatesIn(readTextFile(cert))
+    .filter((one) => one.checkPrivateKey(authorityKey))
+    .sort((one, other) => Date.parse(other.validTo) - Date.parse(one.validTo));
   if (authority === undefined) throw new UsageError(`${key} is not the key of an authority in ${cert}: put that back`);
+  checkAuthorityEnd(cert, authority, days);
   for (const { hosts, id } of nodes) {
     const subject = { name: holderOf(id), hosts: [...OWN_HOSTS, ...hosts], uris: [nodeName(id)], days };
     written.push(...write(folder, holderOf(id), issue(authority, authorityKey, subject)));
   }
   for (const name of clients) written.push(...write(folder, name, issue(authority, authorityKey, { name, days })));
   return written;
+}
+
+/** A certificate is valid only while its authority is. @throws {UsageError} if the authority has expired */
+function checkAuthorityEnd(file: string, { validTo }: X509Certificate, days: number): void {
+  const left = Date.parse(validTo) - Date.now();
+  const hint = `move ${file} away and repeat this command, which renews the authority with the same key. Then give the new file to all nodes and clients`;
+  if (left <= 0) throw new UsageError(`the authority in ${file} expired on ${validTo}: ${hint}`);
+  if (Math.ceil(left / DAY_MS) < days) tell(`these certificates end with their authority, on ${validTo}. Before that, ${hint}`);
 }
 
 /** With the key that is there, if there is one: what it has signed stays valid. */

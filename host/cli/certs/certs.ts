@@ -10,8 +10,11 @@ const DEFAULT_NODES = 3;
 const MAX_NODES = 64;
 const DEFAULT_DAYS = 365;
 const MAX_DAYS = 3650;
-/** The last part is no number: otherwise it is an address with a mistake in it. */
-const HOST_NAME = /^(?!(.*\.)?\d+$)[\w*]([\w.-]*\w)?$/;
+/**
+ * Labels of up to 63 characters (RFC 1034, 3.5), with underscores as in the names of containers. The first may be a wildcard. The last
+ * is no number: otherwise it is an address with a mistake in it.
+ */
+const HOST_NAME = /^(?=.{1,253}$)(?!(.*\.)?\d+$)(\*\.)?(\w([\w-]{0,61}\w)?\.)*\w([\w-]{0,61}\w)?$/;
 /** A file's name too. */
 const CLIENT_NAME = /^[\w@][\w.@-]{0,63}$/;
 /** Files that are there for others, whatever the case of their letters: some disks do not tell it apart. */

@@ -60,6 +60,7 @@ export class TcpTransport implements Transport {
   readonly #gate: NoticeGate;
   readonly #links: Links;
   readonly #dialer: Dialer;
+  readonly #tls: CredentialSource | undefined;
   /** The peers' addresses, as given. */
   readonly #addresses = new Map<NodeId, string>();
   #events: TransportEvents | undefined;
@@ -79,6 +80,7 @@ export class TcpTransport implements Transport {
     this.#id = id;
     this.#host = host;
     this.#port = port;
+    this.#tls = tls;
     const identity = { version: PROTOCOL_VERSION, sender: id, cluster, incarnation: randomBytes(8).readBigUInt64LE() };
     let hellos = 0n;
     this.#dialer = new Dialer(tls);
@@ -158,7 +160,8 @@ export class TcpTransport implements Transport {
   async start(events: TransportEvents): Promise<void> {
     if (this.#listening !== undefined || this.#stopped) throw new Error("a transport can start only once");
     this.#events = events;
-    this.#listening = this.#listener.listen(this.#host, this.#port);
+    const listen = () => this.#listener.listen(this.#host, this.#port);
+    this.#listening = this.#tls?.selfTest?.().then(listen) ?? listen();
     this.#boundPort = await this.#listening;
     if (!this.#stopped) this.#links.start();
   }

@@ -11,7 +11,8 @@ import { codeOf, reasonOf } from "../../base/fs-errors.js";
 import { TextError } from "../../base/text.js";
 import { readTextFile } from "../../base/text-file.js";
 import { TransportError } from "../../traits/transport.js";
-import { certificatesIn, keyIn } from "./pem.js";
+import { certificatesIn, keyIn, trustAnchors } from "./pem.js";
+import { testHandshake } from "./self-test.js";
 
 export interface CredentialFiles {
   /** The certificates of the authorities that are trusted, as PEM. */
@@ -40,6 +41,8 @@ export interface CredentialSource {
   readonly current: LoadedCredentials;
   /** Has what comes later refused if this throws a TransportError. */
   readonly addCheck?: (check: CredentialCheck) => void;
+  /** Rejects with a TransportError if two nodes with these credentials would refuse each other. Later ones are tested likewise. */
+  readonly selfTest?: () => Promise<void>;
 }
 
 export type CredentialCheck = (options: SecureContextOptions) => void;
@@ -57,6 +60,7 @@ export class Credentials implements CredentialSource {
   #lookFrom = performance.now() + LOOK_INTERVAL_MS;
   readonly #checks: CredentialCheck[] = [];
   #timer: NodeJS.Timeout | undefined;
+  #isSelfTested = false;
 
   /** @throws {TransportError} that names the file and what is wrong with it */
   constructor(options: CredentialsOptions) {
@@ -67,6 +71,12 @@ export class Credentials implements CredentialSource {
 
   addCheck(check: CredentialCheck): void {
     this.#checks.push(check);
+  }
+
+  async selfTest(): Promise<void> {
+    this.#isSelfTested = true;
+    const problem = await checkHandshake(this.#options, this.#loaded);
+    if (problem !== undefined) throw new TransportError(problem);
   }
 
   get current(): LoadedCredentials {
@@ -90,17 +100,39 @@ export class Credentials implements CredentialSource {
     const stamp = stampOf(this.#options);
     if (stamp === this.#stamp) return;
     this.#stamp = stamp;
-    const { cert, onNotice } = this.#options;
     try {
       const loaded = load(this.#options);
       for (const check of this.#checks) check(loaded.options);
-      this.#loaded = loaded;
-      onNotice?.(`new connections use the new files beside ${cert ?? this.#options.ca}`, false);
+      if (this.#isSelfTested) void this.#useIfSound(loaded, stamp);
+      else this.#use(loaded);
     } catch (error) {
       if (!(error instanceof TransportError)) throw error;
-      onNotice?.(`${error.message}; what was there before stays in use`, true);
+      this.#refuse(error.message);
     }
   }
+
+  async #useIfSound(loaded: LoadedCredentials, stamp: string): Promise<void> {
+    const problem = await checkHandshake(this.#options, loaded);
+    if (stamp !== this.#stamp) return;
+    if (problem === undefined) this.#use(loaded);
+    else this.#refuse(problem);
+  }
+
+  #use(loaded: LoadedCredentials): void {
+    const { ca, cert = ca, onNotice } = this.#options;
+    this.#loaded = loaded;
+    onNotice?.(`new connections use the new files beside ${cert}`, false);
+  }
+
+  #refuse(problem: string): void {
+    this.#options.onNotice?.(`${problem}; what was there before stays in use`, true);
+  }
+}
+
+async function checkHandshake({ ca, cert }: CredentialFiles, loaded: LoadedCredentials): Promise<string | undefined> {
+  const reason = await testHandshake(loaded.options, loaded.context);
+  if (reason === undefined) return undefined;
+  return `other nodes would refuse the certificate in ${cert} with the authorities in ${ca} (${reason}): renew the certificate or its authority`;
 }
 
 function stampOf({ ca, cert, key }: CredentialFiles): string {
@@ -121,7 +153,7 @@ function load(files: CredentialFiles): LoadedCredentials {
   if ((files.cert === undefined) !== (files.key === undefined)) {
     throw new TransportError("a certificate and its key belong together: give both, or neither");
   }
-  const ca = read(files.ca);
+  const ca = trustAnchors(read(files.ca));
   // An authority that is replaced may run out before it is removed.
   if (!certificatesOf(files.ca, ca).some((one) => datesProblem(files.ca, one) === undefined)) expectFirst(files.ca, ca);
   let options: SecureContextOptions = { ca };

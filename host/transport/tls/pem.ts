@@ -18,6 +18,22 @@ export function certificatesIn(text: string): X509Certificate[] {
   });
 }
 
+/** OpenSSL's trust settings, in DER: the certificate is trusted for server and client authentication. */
+const TRUSTED_FOR_TLS = Buffer.from("3016301406082b0601050507030106082b06010505070302", "hex");
+
+/**
+ * The authorities of a text, with every intermediate one marked as a trust anchor. Otherwise OpenSSL trusts only chains that end at a
+ * self-signed root. Node's option `allowPartialTrustChain` is missing before 20.18, and its servers ignore it.
+ */
+export function trustAnchors(text: string): string {
+  return text.replace(CERTIFICATE, (pem, label) => {
+    const [certificate] = certificatesIn(pem);
+    if (label === "TRUSTED CERTIFICATE" || certificate?.ca !== true || certificate.checkIssued(certificate)) return pem;
+    const base64 = Buffer.concat([certificate.raw, TRUSTED_FOR_TLS]).toString("base64");
+    return `-----BEGIN TRUSTED CERTIFICATE-----\n${base64.replace(/.{1,64}/g, "$&\n")}-----END TRUSTED CERTIFICATE-----`;
+  });
+}
+
 /** The key in a file's text. @throws {TransportError} when there is none that can be used */
 export function keyIn(file: string, text: string): KeyObject {
   try {

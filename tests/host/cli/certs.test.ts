@@ -1,9 +1,10 @@
 /** Certificates as other programs see them. */
 
-import { X509Certificate } from "node:crypto";
+import { createPrivateKey, X509Certificate } from "node:crypto";
 import { chmodSync, chownSync, copyFileSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import { makeAuthority } from "../../../host/cli/certs/certificate.js";
 import { certsCommand } from "../../../host/cli/certs/certs.js";
 import { makeCertificates } from "../../../host/cli/certs/certs-folder.js";
 import { TestAuthority } from "../transport/certificates.js";
@@ -134,3 +135,18 @@ test("whoever may read a file may read the one that replaces it", async () => {
   expect(statSync(key).mode & 0o777).toBe(0o640);
   expect(statSync(key).ino).not.toBe(ino);
 });
+
+test("an expired authority signs nothing, and is renewed as the error says", async () => {
+  const authority = new TestAuthority();
+  const { ca, key } = authority.files("ca");
+  writeFileSync(ca, makeAuthority("metalraft", -0.01, createPrivateKey(readFileSync(key))).certificate);
+  expect(() => authority.renew()).toThrow(/expired on .*move .* away and repeat this command/);
+  rmSync(ca);
+  authority.renew();
+  await authority.credentials(1).selfTest();
+});
+
+test.each(["a..b", "a.-b", "a-.b", "a.*.b", "*a.b", "*", `${"a".repeat(64)}.b`, `${"a.".repeat(127)}a`])(
+  "%s is no host name",
+  (name) => expect(certs(new TestAuthority(), "--node", `1=${name}`)).rejects.toThrow("with names or IP addresses"),
+);

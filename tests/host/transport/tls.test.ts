@@ -1,10 +1,12 @@
 /** Nodes that speak TLS with each other, and whom they refuse. */
 
+import { createPrivateKey, X509Certificate } from "node:crypto";
 import { once } from "node:events";
-import { copyFileSync, readFileSync } from "node:fs";
+import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
 import { connect as connectPlainly } from "node:net";
 import { connect } from "node:tls";
 import { afterEach, expect, it, vi } from "vitest";
+import { makeAuthority } from "../../../host/cli/certs/certificate.js";
 import type { CredentialSource } from "../../../host/transport/tls/credentials.js";
 import { TestAuthority } from "./certificates.js";
 import { bytesOf, cleanUp, link, newNode, startNode } from "./peers.js";
@@ -164,11 +166,44 @@ it("uses new files for new connections, and keeps what is connected", async () =
   authority.renew();
   const later = performance.now() + 60_000;
   vi.spyOn(performance, "now").mockReturnValue(later);
-  expect(credentials.current).not.toBe(before);
+  await vi.waitFor(() => expect(credentials.current).not.toBe(before));
   expect(notices).toHaveLength(1);
   const three = await startNode(3, { tls: authority.credentials(3) });
   await link(three, 1, one.transport.address);
   two.transport.send(1, bytesOf("still there"));
   await one.recorder.received(1);
   expect(two.recorder.of("disconnected")).toEqual([]);
+});
+
+it("trusts an intermediate authority without its root", async () => {
+  const authority = new TestAuthority();
+  const { ca } = authority.files(1);
+  // The first name in a certificate is that of its issuer.
+  const der = Buffer.from(new X509Certificate(readFileSync(ca)).raw);
+  der.write("otherroot", der.indexOf("metalraft"));
+  const intermediate = new X509Certificate(der);
+  expect([intermediate.issuer, intermediate.subject]).toEqual(["CN=otherroot", "CN=metalraft"]);
+  writeFileSync(ca, intermediate.toString());
+  const one = await startNode(1, { tls: authority.credentials(1) });
+  const two = await startNode(2, { tls: authority.credentials(2) });
+  await link(one, 2, two.transport.address);
+  one.transport.send(2, bytesOf("there"));
+  await two.recorder.received(1);
+});
+
+it("refuses files that fail a handshake, when they are replaced and at the start", async () => {
+  const authority = new TestAuthority();
+  const notices: string[] = [];
+  const credentials = authority.credentials(1, (message) => notices.push(message));
+  await startNode(1, { tls: credentials });
+  const before = credentials.current;
+  // The signatures fit and the file has a valid authority, but the one that signed has expired.
+  const { ca, key } = authority.files("ca");
+  const expired = makeAuthority("metalraft", -0.01, createPrivateKey(readFileSync(key)));
+  writeFileSync(ca, `${expired.certificate}${makeAuthority("other", 1).certificate}`);
+  vi.spyOn(performance, "now").mockReturnValue(performance.now() + 60_000);
+  expect(credentials.current).toBe(before);
+  await vi.waitFor(() => expect(notices.join()).toMatch(/would refuse the certificate.*expired.*stays in use/));
+  expect(credentials.current).toBe(before);
+  await expect(startNode(2, { tls: authority.credentials(2) })).rejects.toThrow("would refuse the certificate");
 });
