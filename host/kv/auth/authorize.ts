@@ -25,7 +25,7 @@ export type Identity =
 export type Need =
   /** All keys of a range. */
   | (KeyRange & { readonly kind: "read" | "write" })
-  /** Some keys, which may be many: `from` finds the first of them that is not below a key. */
+  /** The keys of a lease, which may be many: `from` finds the first of them that is not below a key. */
   | {
       readonly kind: "each";
       readonly access: "read" | "write";
@@ -86,10 +86,8 @@ export function problemOf(rules: Rules, identity: Identity, needs: readonly Need
         return need.name === name ? undefined : need;
       case "role":
         return user?.roles.includes(need.name) === true ? undefined : need;
-      case "each": {
-        const key = firstOutside(grantsOf(rules, name)[need.access], need.from);
-        return key === undefined ? undefined : { kind: need.access, key };
-      }
+      case "each":
+        return firstOutside(grantsOf(rules, name)[need.access], need.from) === undefined ? undefined : need;
       default:
         return covers(grantsOf(rules, name)[need.kind], need) ? undefined : need;
     }
@@ -108,6 +106,9 @@ function describe(need: Need): string {
       const key = JSON.stringify(Buffer.from(need.key).toString());
       return need.end === undefined ? `${need.kind} the key ${key}` : `${need.kind} all keys of the range from ${key}`;
     }
+    // The caller did not name these keys, and must not learn them.
+    case "each":
+      return `${need.access} all keys of the lease`;
     case "user":
     case "role":
       return `see the ${need.kind} ${JSON.stringify(need.name)}`;

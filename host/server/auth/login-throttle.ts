@@ -1,79 +1,101 @@
 /**
- * Slows down whoever tries passwords: after a few wrong ones from an address, each further one has to wait, twice as long as the
- * one before, up to a minute. Wrong ones are forgotten one by one. Nobody can lock out a user who comes from elsewhere.
+ * The login throttle, which slows down password guessing. After a few wrong passwords from an address, each further attempt has to wait
+ * twice as long as the one before, up to a minute. Wrong passwords are forgotten one by one.
  *
- * Only what tells something new counts. So a program with an old password, which it sends again and again, keeps nobody waiting, and
- * neither does a right one.
+ * A client can change its address within an IPv6 subnet, and can claim any address if it poses as a node without TLS. So the subnet of
+ * the connection has a larger allowance of its own. One address cannot use that up, and so cannot lock out its neighbours.
+ *
+ * Only a new guess counts. A program that repeats an old password delays nobody, and neither does a right one.
  */
 
 import { StoreError } from "../../kv/errors.js";
+import { SYSTEM_RUNTIME } from "../environment/runtime.js";
+import type { Caller } from "../net/caller.js";
 import { neighbourhood } from "../net/client-subnet.js";
 import { RecentAddresses } from "../net/recent-addresses.js";
 import { Digests } from "./digests.js";
 
 /** Wrong passwords that cost nothing: people mistype. */
-const FREE = 5;
-const FIRST_DELAY_MS = 1000;
-const LONGEST_DELAY_MS = 60_000;
+const FREE_PER_ADDRESS = 5;
+const FREE_PER_SUBNET = 50;
+const MIN_DELAY_MS = 1000;
+const MAX_DELAY_MS = 60_000;
 /** ms after which one wrong password is forgotten. */
 const FORGET_MS = 30_000;
-/** Wrong passwords that are recognized when they come again. */
+/** The number of wrong passwords that are recognized when they come again. */
 const MAX_RECOGNIZED = 10_000;
 
-/** Wrong passwords from an address. */
-interface Tries {
-  readonly wrong: number;
-  readonly last: number;
-}
-
-/** Somebody shows a password. */
+/** One login with a password. */
 export interface Attempt {
-  /** The address, as far as it counts. */
-  readonly place: string;
-  /** The same was wrong before, and still is. */
+  /** The subnet of the connection. */
+  readonly subnet: string;
+  /** The same password was wrong before, and still is. */
   readonly isKnownWrong: boolean;
-  /** @throws {StoreError} when it is too early to check it */
+  /** @throws {StoreError} when it is too early to check the password */
   expectTime(): void;
-  /** It was checked, and is wrong. */
+  /** The password was checked, and is wrong. */
   fail(): void;
 }
 
 export class LoginThrottle {
-  readonly #tries = new RecentAddresses<Tries>();
+  readonly #addresses: FailureCounts;
+  readonly #subnets: FailureCounts;
   readonly #wrong = new Digests(MAX_RECOGNIZED);
 
-  /** @param now ms of a clock that never goes back */
-  constructor(private readonly now = () => performance.now()) {}
+  /** @param now ms of a monotonic clock */
+  constructor(now = SYSTEM_RUNTIME.now) {
+    this.#addresses = new FailureCounts(FREE_PER_ADDRESS, now);
+    this.#subnets = new FailureCounts(FREE_PER_SUBNET, now);
+  }
 
   /** @param shown all that decides whether the password is right: when the user changes, it is another attempt */
-  of(address: string | undefined, shown: readonly string[]): Attempt {
-    const place = neighbourhood(address);
-    const text = JSON.stringify([place, ...shown]);
+  of({ address = "unknown", via }: Pick<Caller, "address" | "via">, shown: readonly string[]): Attempt {
+    const subnet = neighbourhood(via ?? address);
+    // A claimed address counts apart from the real one, which its claimant could otherwise lock out.
+    const source = via === undefined ? address : `${address} via ${subnet}`;
+    const guess = JSON.stringify([source, ...shown]);
     return {
-      place,
-      isKnownWrong: this.#wrong.has(text),
-      expectTime: () => this.#expectTime(place),
+      subnet,
+      isKnownWrong: this.#wrong.has(guess),
+      expectTime: () => {
+        const seconds = Math.ceil(Math.max(this.#addresses.delay(source), this.#subnets.delay(subnet)) / 1000);
+        if (seconds <= 0) return;
+        throw new StoreError("ErrTooManyRequests", `too many wrong passwords: the next may be tried in ${seconds} s`);
+      },
       fail: () => {
-        // Somebody else at this address may have shown the same meanwhile.
-        if (this.#wrong.has(text)) return;
-        this.#tries.set(place, { wrong: this.#triesOf(place).wrong + 1, last: this.now() });
-        this.#wrong.add(text);
+        // Another request from this address may have shown the same meanwhile.
+        if (this.#wrong.has(guess)) return;
+        this.#wrong.add(guess);
+        if (this.#addresses.add(source) <= FREE_PER_ADDRESS) this.#subnets.add(subnet);
       },
     };
   }
+}
 
-  #expectTime(place: string): void {
-    const { last, wrong } = this.#triesOf(place);
-    const delay = wrong < FREE ? 0 : Math.min(LONGEST_DELAY_MS, FIRST_DELAY_MS * 2 ** (wrong - FREE));
-    const left = last + delay - this.now();
-    if (left <= 0) return;
-    const seconds = Math.ceil(left / 1000);
-    throw new StoreError("ErrTooManyRequests", `too many wrong passwords: the next may be tried in ${seconds} s`);
+/** The wrong passwords of each source that are not forgotten yet. */
+class FailureCounts {
+  readonly #failures = new RecentAddresses<{ readonly count: number; readonly last: number }>();
+
+  constructor(
+    private readonly free: number,
+    private readonly now: () => number,
+  ) {}
+
+  /** @returns the new count */
+  add(source: string): number {
+    const count = this.#of(source).count + 1;
+    this.#failures.set(source, { count, last: this.now() });
+    return count;
   }
 
-  /** Those that are not forgotten yet. */
-  #triesOf(place: string): Tries {
-    const { last, wrong } = this.#tries.get(place) ?? { wrong: 0, last: this.now() };
-    return { last, wrong: Math.max(0, wrong - Math.floor((this.now() - last) / FORGET_MS)) };
+  /** ms until the next attempt; not positive if it need not wait. */
+  delay(source: string): number {
+    const { count, last } = this.#of(source);
+    return count < this.free ? 0 : last + Math.min(MAX_DELAY_MS, MIN_DELAY_MS * 2 ** (count - this.free)) - this.now();
+  }
+
+  #of(source: string) {
+    const { count, last } = this.#failures.get(source) ?? { count: 0, last: this.now() };
+    return { last, count: Math.max(0, count - Math.floor((this.now() - last) / FORGET_MS)) };
   }
 }

@@ -1,12 +1,13 @@
 /**
- * Hashes passwords with scrypt, off the event loop. It is meant to cost much, and the disk's writes wait for the same threads: so
- * one password is hashed at a time, and only so many wait.
+ * Password hashing with scrypt, off the event loop. It is expensive on purpose, and the disk's writes wait for the same threads. So one
+ * password is hashed at a time, and the queue has a limit.
  *
  * A hash is a text with all that is needed to check it: $scrypt$ln=14,r=8,p=5$salt$key, with salt and key in base64.
  */
 
-import { randomBytes, type ScryptOptions, scrypt, timingSafeEqual } from "node:crypto";
+import { type ScryptOptions, scrypt, scryptSync, timingSafeEqual } from "node:crypto";
 import { StoreError } from "../../kv/errors.js";
+import { SYSTEM_RUNTIME } from "../environment/runtime.js";
 import { Digests } from "./digests.js";
 import type { Attempt } from "./login-throttle.js";
 
@@ -17,32 +18,45 @@ interface Cost {
   readonly p: number;
 }
 
+export interface PasswordOptions {
+  /** The source of salts. */
+  readonly randomBytes?: (length: number) => Uint8Array;
+  /** Hashes on the event loop, in an order that a simulation can repeat. Only for a low cost. */
+  readonly isSynchronous?: boolean;
+}
+
 /** 16 MiB of memory, and as much work as OWASP's password storage cheat sheet asks for. */
 const COST: Cost = { ln: 14, r: 8, p: 5 };
 const SALT_BYTES = 16;
 const KEY_BYTES = 32;
 const HASH = /^\$scrypt\$ln=(\d{1,2}),r=(\d{1,2}),p=(\d{1,2})\$([\w+/=]+)\$([\w+/=]+)$/;
-/** Passwords that may wait for their turn: some seconds of work. */
-const MAX_WAITING = 32;
-/** Those of them from one address. */
-const MAX_OF_ONE = 16;
+/** Different passwords that may wait. After a restart all users log in at once, and clients take a refusal as final. */
+export const MAX_WAITING = 1024;
+/** Those of them from one subnet. */
+export const MAX_WAITING_PER_SUBNET = 512;
 /** Passwords that are known to be right, so that clients which send them with each request are checked once. */
-const MAX_KNOWN = 1000;
+const MAX_KNOWN = 2 * MAX_WAITING;
 
 export class Passwords {
   /** Passwords together with the hash that they fit. */
   readonly #known = new Digests(MAX_KNOWN);
-  #turn: Promise<unknown> = Promise.resolve();
-  /** Where those come from that wait, or are being hashed. */
+  /** The checks in flight, by hash and password: all instances of a service show the same one. */
+  readonly #checks = new Map<string, Promise<boolean>>();
+  #queue: Promise<unknown> = Promise.resolve();
+  /** The subnets of the passwords that wait, or are being hashed. */
   readonly #waiting: (string | undefined)[] = [];
 
   /** @param cost of new hashes; those that exist have their own */
-  constructor(private readonly cost = COST) {}
+  constructor(
+    private readonly cost = COST,
+    private readonly options: PasswordOptions = {},
+  ) {}
 
   async hash(password: string): Promise<string> {
-    const salt = randomBytes(SALT_BYTES);
+    const { randomBytes = SYSTEM_RUNTIME.randomBytes } = this.options;
+    const salt = Buffer.from(randomBytes(SALT_BYTES));
     const { ln, p, r } = this.cost;
-    const key = await this.#inTurn(() => derive(password, salt, this.cost));
+    const key = await this.#enqueue(() => this.#derive(password, salt, this.cost));
     return `$scrypt$ln=${ln},r=${r},p=${p}$${salt.toString("base64")}$${key.toString("base64")}`;
   }
 
@@ -53,55 +67,64 @@ export class Passwords {
 
   /**
    * @param hash "" takes as long as any other, and no password fits it
-   * @param attempt learns whether it failed before the next one has its turn
+   * @param attempt is told of a failure before the next password is checked
    * @throws {StoreError} when it is too early, or too many wait already
    */
   async fits(password: string, hash: string, attempt?: Omit<Attempt, "isKnownWrong">): Promise<boolean> {
-    if (this.isKnown(password, hash)) return true;
-    // At once, so that it takes nobody's place.
-    attempt?.expectTime();
-    return await this.#inTurn(async () => {
-      if (this.isKnown(password, hash)) return true;
+    const pair = `${hash} ${password}`;
+    // A shared check may end with the throttling of its own caller. Then another caller takes over.
+    for (;;) {
+      if (this.#known.has(pair)) return true;
+      // At once, so that a throttled caller takes no room in the queue.
+      attempt?.expectTime();
+      const shared = this.#checks.get(pair);
+      if (shared === undefined) break;
+      if ((await shared.catch(() => undefined)) !== false) continue;
+      attempt?.fail();
+      return false;
+    }
+    const check = this.#enqueue(async () => {
       attempt?.expectTime();
       const isRight = await this.#compare(password, hash);
-      if (isRight) this.#known.add(`${hash} ${password}`);
+      if (isRight) this.#known.add(pair);
       else attempt?.fail();
       return isRight;
-    }, attempt?.place);
+    }, attempt?.subnet).finally(() => this.#checks.delete(pair));
+    this.#checks.set(pair, check);
+    return await check;
   }
 
   async #compare(password: string, hash: string): Promise<boolean> {
     const [, ln, r, p, salt = "", key = ""] = HASH.exec(hash) ?? [];
     const cost = ln === undefined ? this.cost : { ln: Number(ln), r: Number(r), p: Number(p) };
-    const found = await derive(password, Buffer.from(salt, "base64"), cost);
+    const found = await this.#derive(password, Buffer.from(salt, "base64"), cost);
     const expected = Buffer.from(key, "base64");
     return found.length === expected.length && timingSafeEqual(found, expected);
   }
 
   /** @throws {StoreError} when too many wait already */
-  async #inTurn<Result>(action: () => Promise<Result>, place?: string): Promise<Result> {
-    const own = place === undefined ? [] : this.#waiting.filter((one) => one === place);
-    if (this.#waiting.length >= MAX_WAITING || own.length >= MAX_OF_ONE) {
+  async #enqueue<Result>(action: () => Promise<Result>, subnet?: string): Promise<Result> {
+    const own = subnet === undefined ? [] : this.#waiting.filter((one) => one === subnet);
+    if (this.#waiting.length >= MAX_WAITING || own.length >= MAX_WAITING_PER_SUBNET) {
       throw new StoreError("ErrTooManyRequests", "too many passwords are being checked: try again in a moment");
     }
-    this.#waiting.push(place);
-    const done = this.#turn.then(action);
-    this.#turn = done.catch(() => undefined);
+    this.#waiting.push(subnet);
+    const done = this.#queue.then(action);
+    this.#queue = done.catch(() => undefined);
     try {
       return await done;
     } finally {
-      this.#waiting.splice(this.#waiting.indexOf(place), 1);
+      this.#waiting.splice(this.#waiting.indexOf(subnet), 1);
     }
   }
-}
 
-function derive(password: string, salt: Buffer, { ln, p, r }: Cost): Promise<Buffer> {
-  const cost: ScryptOptions = { N: 2 ** ln, r, p, maxmem: 2 ** (ln + 8) * r };
-  return new Promise((resolve, reject) => {
+  async #derive(password: string, salt: Buffer, { ln, p, r }: Cost): Promise<Buffer> {
+    const cost: ScryptOptions = { N: 2 ** ln, r, p, maxmem: 2 ** (ln + 8) * r };
     // Characters that look the same are the same, whatever keyboard they come from.
-    scrypt(password.normalize("NFKC"), salt, KEY_BYTES, cost, (error, key) => {
-      if (error === null) resolve(key);
-      else reject(error);
+    const text = password.normalize("NFKC");
+    if (this.options.isSynchronous === true) return scryptSync(text, salt, KEY_BYTES, cost);
+    return await new Promise((resolve, reject) => {
+      scrypt(text, salt, KEY_BYTES, cost, (error, key) => (error === null ? resolve(key) : reject(error)));
     });
-  });
+  }
 }

@@ -1,7 +1,14 @@
-/** Remembers for a moment whose a token is: clients send the same one with every request. */
+/**
+ * The token cache. Clients send the same token with every request, so its signature is checked once a second.
+ *
+ * A stream keeps the token with which it was opened, and its client cannot renew that. So a token does not expire during a call. A new
+ * password or a deleted user still ends it, because `authorize` compares the identity with the present rules.
+ */
 
 import type { Rules } from "../../kv/auth/auth-store.js";
 import type { Identity } from "../../kv/auth/authorize.js";
+import { type ServerRuntime, SYSTEM_RUNTIME } from "../environment/runtime.js";
+import type { Caller } from "../net/caller.js";
 import { bearerOf } from "./tokens.js";
 
 /** In ms. A token may live so much longer than it says. */
@@ -9,22 +16,38 @@ const REMEMBER_MS = 1000;
 const MAX_TOKENS = 10_000;
 
 export class TokenCache {
-  readonly #known = new Map<string, Identity>();
-  #secret: Uint8Array | undefined;
+  readonly #recent = new Map<string, Identity>();
+  /** Each request or stream has a caller object of its own. */
+  #ofCalls = new WeakMap<Caller, Identity>();
+  #secret: Uint8Array = new Uint8Array(0);
   #until = 0;
 
-  /** @param now ms of a clock that never goes back */
-  constructor(private readonly now = () => performance.now()) {}
+  constructor(private readonly runtime: Pick<ServerRuntime, "now" | "timeOfDay"> = SYSTEM_RUNTIME) {}
 
-  of(rules: Rules, token: string): Identity {
-    const now = this.now();
-    if (now >= this.#until || rules.secret !== this.#secret || this.#known.size >= MAX_TOKENS) {
-      this.#known.clear();
+  of(rules: Rules, token: string, caller: Caller): Identity {
+    if (rules.secret !== this.#secret) this.#changeSecret(rules.secret);
+    const identity = this.#ofCalls.get(caller) ?? this.#verify(rules, token);
+    if (identity.kind !== "stranger") this.#ofCalls.set(caller, identity);
+    return identity;
+  }
+
+  #changeSecret(secret: Uint8Array): void {
+    // A snapshot brings the same secret in another array.
+    const isSame = Buffer.compare(secret, this.#secret) === 0;
+    this.#secret = secret;
+    if (isSame) return;
+    this.#recent.clear();
+    this.#ofCalls = new WeakMap();
+  }
+
+  #verify(rules: Rules, token: string): Identity {
+    const now = this.runtime.now();
+    if (now >= this.#until || this.#recent.size >= MAX_TOKENS) {
+      this.#recent.clear();
       this.#until = now + REMEMBER_MS;
-      this.#secret = rules.secret;
     }
-    const known = this.#known.get(token) ?? bearerOf(rules, token);
-    if (known.kind !== "stranger") this.#known.set(token, known);
-    return known;
+    const identity = this.#recent.get(token) ?? bearerOf(rules, token, Math.floor(this.runtime.timeOfDay() / 1000));
+    if (identity.kind !== "stranger") this.#recent.set(token, identity);
+    return identity;
   }
 }

@@ -26,9 +26,9 @@ export function tokenOf({ secret }: Rules, { name, since }: Pick<User, "name" | 
   return sign(secret, [name, since, now + TOKEN_SECONDS]);
 }
 
-/** How a node of the cluster calls another one; nobody in particular before there are rules. */
-export function nodeCaller({ isEnabled, secret }: Rules): Caller {
-  return isEnabled ? { authorization: `Bearer ${sign(secret, [NODE_NAME, 0, seconds() + NODE_SECONDS])}` } : {};
+/** How a node of the cluster calls another one; nobody in particular before there are rules. @param now seconds since 1970 */
+export function nodeCaller({ isEnabled, secret }: Rules, now = seconds()): Caller {
+  return isEnabled ? { authorization: `Bearer ${sign(secret, [NODE_NAME, 0, now + NODE_SECONDS])}` } : {};
 }
 
 /** Who the bearer of a token is. @param now seconds since 1970 */

@@ -1,13 +1,12 @@
 /** Users and roles: see {@link UserService}. */
 
-import { randomBytes } from "node:crypto";
 import { type Rules, type RulesChange, userOf } from "../../kv/auth/auth-store.js";
 import { StoreError } from "../../kv/errors.js";
 import type { StoreRequest } from "../../kv/request.js";
 import type { AccessControl, CallOptions, Header, UserOrder, UserService } from "../../kv/types.js";
-import type { Passwords } from "../auth/passwords.js";
-import { tokenOf } from "../auth/tokens.js";
+import { type ServerRuntime, SYSTEM_RUNTIME } from "../environment/runtime.js";
 import type { Authenticator } from "./authenticator.js";
+import type { Passwords } from "./passwords.js";
 import { ROOT_ROLE } from "./required-permissions.js";
 
 const SECRET_BYTES = 32;
@@ -25,6 +24,7 @@ export interface UsersOptions {
   /** Has a request applied. */
   readonly submit: (request: StoreRequest, options: CallOptions) => Promise<unknown>;
   readonly header: () => Header;
+  readonly runtime?: Pick<ServerRuntime, "randomBytes"> | undefined;
 }
 
 export class Users implements UserService {
@@ -60,14 +60,15 @@ export class Users implements UserService {
     await refresh(options);
     const rules = present();
     if (!rules.isEnabled) throw new StoreError("ErrAuthNotEnabled", "nobody has to log in: this cluster has no users");
-    const identity = await identities.logIn({ name, password }, options.caller?.address, rules);
+    const identity = await identities.logIn({ name, password }, options.caller ?? {}, rules);
     if (identity.kind === "stranger") throw identity.problem;
-    return { header: header(), token: tokenOf(rules, userOf(rules, name)) };
+    return { header: header(), token: identities.issueToken(rules, userOf(rules, name)) };
   }
 
   /** The change with all that is random or costs time: members only copy it. */
   async #settled(order: UserOrder): Promise<RulesChange> {
-    if (order.kind === "enable") return { kind: "enable", secret: randomBytes(SECRET_BYTES) };
+    const { runtime = SYSTEM_RUNTIME } = this.options;
+    if (order.kind === "enable") return { kind: "enable", secret: runtime.randomBytes(SECRET_BYTES) };
     if (!("password" in order)) return order;
     const { kind, password, user } = order;
     return { kind, user, password: password === undefined ? "" : await this.options.passwords.hash(password) };

@@ -20,6 +20,8 @@ export interface Caller {
   readonly certified?: Certified | undefined;
   /** Where they come from. */
   readonly address?: string | undefined;
+  /** The address of the connection, if `address` is only the word of a forwarding node without a certificate. */
+  readonly via?: string | undefined;
 }
 
 /** This program itself: it may do everything. */
@@ -29,6 +31,10 @@ export const THIS_NODE: Caller = { certified: { kind: "node" } };
 export const FORWARDED_HEADER = "metalraft-forwarded";
 /** For whom a node passes a request on that came with a certificate: "node", or "user:" and the name, percent-encoded. */
 export const CALLER_HEADER = "metalraft-caller";
+/** The address of the client whose request a node forwards, so that its wrong passwords count against it alone. */
+const CLIENT_HEADER = "metalraft-client";
+/** An IP address, as a socket gives it. */
+const ADDRESS = /^[\w.:%-]{2,64}$/;
 const NODE = "node";
 const USER = "user:";
 
@@ -38,6 +44,8 @@ const certifiedBy = new WeakMap<object, Certified | "nobody">();
 export function callerOf(socket: Socket | undefined, headers: IncomingHttpHeaders): Caller {
   const { authorization, token } = headers;
   const certified = certifiedOf(socket);
+  const client = headers[CLIENT_HEADER];
+  const isRelayed = typeof client === "string" && ADDRESS.test(client) && isFromNode(socket, headers);
   return {
     authorization: authorization ?? (typeof token === "string" ? token : undefined),
     // Only a node may speak for others.
@@ -45,7 +53,8 @@ export function callerOf(socket: Socket | undefined, headers: IncomingHttpHeader
       certified?.kind === "node" && headers[FORWARDED_HEADER] !== undefined
         ? parseCertified(headers[CALLER_HEADER])
         : certified,
-    address: socket?.remoteAddress,
+    address: isRelayed ? client : socket?.remoteAddress,
+    via: isRelayed && certified === undefined ? socket?.remoteAddress : undefined,
   };
 }
 
@@ -63,9 +72,10 @@ export function isFromNode(socket: Socket | undefined, headers: IncomingHttpHead
 }
 
 /** Headers by which another node learns who the caller is. */
-export function callerHeaders({ authorization, certified }: Caller): Record<string, string> {
+export function callerHeaders({ address, authorization, certified }: Caller): Record<string, string> {
   return {
     ...(authorization === undefined ? {} : { authorization }),
+    ...(authorization === undefined || address === undefined ? {} : { [CLIENT_HEADER]: address }),
     ...(certified === undefined ? {} : { [CALLER_HEADER]: formatCertified(certified) }),
   };
 }

@@ -8,7 +8,10 @@ import { connect, createServer, type SecureContext, type SecureContextOptions } 
 import { reasonOf } from "../../base/fs-errors.js";
 
 /** @returns why the handshake fails; undefined if each side accepts the other */
-export function testHandshake(options: SecureContextOptions, secureContext: SecureContext): Promise<string | undefined> {
+export function testHandshake(
+  options: SecureContextOptions,
+  secureContext: SecureContext,
+): Promise<string | undefined> {
   const [near, far] = duplexPair();
   return new Promise<string | undefined>((resolve) => {
     const fail = (error: unknown) => resolve(reasonOf(error));

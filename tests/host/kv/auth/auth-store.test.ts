@@ -132,10 +132,12 @@ describe("a user", () => {
     };
     expect(writing()).toBe("yes");
     expect(writing("k", "m", "n1", ...some)).toBe("yes");
-    expect(writing("a", ...some)).toContain('"a"');
-    expect(writing("k", "l", ...some)).toContain('"l"');
-    expect(writing("r/1", ...some)).toContain('"r/1"');
-    expect(writing(...some, "x")).toContain('"x"');
+    // The error names no key: the caller may not know of it.
+    const denied = '"ann" may not write all keys of the lease';
+    expect(writing("a", ...some)).toBe(denied);
+    expect(writing("k", "l", ...some)).toBe(denied);
+    expect(writing("r/1", ...some)).toBe(denied);
+    expect(writing(...some, "x")).toBe(denied);
   });
 
   test("with the role root may do everything, and so may a node", () => {

@@ -5,7 +5,7 @@ import { NO_RULES, type Rules, type User } from "../../../../host/kv/auth/auth-s
 import { KVService } from "../../../../host/server/api/etcd/messages.js";
 import { Authenticator } from "../../../../host/server/auth/authenticator.js";
 import { LoginThrottle } from "../../../../host/server/auth/login-throttle.js";
-import { Passwords } from "../../../../host/server/auth/passwords.js";
+import { MAX_WAITING, MAX_WAITING_PER_SUBNET, Passwords } from "../../../../host/server/auth/passwords.js";
 import { TokenCache } from "../../../../host/server/auth/token-cache.js";
 import { bearerOf, tokenOf } from "../../../../host/server/auth/tokens.js";
 import { neighbourhood } from "../../../../host/server/net/client-subnet.js";
@@ -19,7 +19,7 @@ test("wrong passwords from an address make each further one wait for longer", ()
   const attempts = new LoginThrottle(() => now);
   let guesses = 0;
   const guess = (address = "10.0.0.1") => {
-    const attempt = attempts.of(address, ["ann", `${guesses++}`]);
+    const attempt = attempts.of({ address }, ["ann", `${guesses++}`]);
     attempt.expectTime();
     attempt.fail();
   };
@@ -33,6 +33,20 @@ test("wrong passwords from an address make each further one wait for longer", ()
   guess("10.0.0.2");
   now += 600_000;
   for (let wrong = 0; wrong < 5; wrong++) guess();
+});
+
+test.each([
+  { kind: "an IPv6 subnet", caller: (n: number) => ({ address: `2001:db8::${n}` }) },
+  { kind: "a follower without TLS", caller: (n: number) => ({ address: `10.0.1.${n}`, via: "10.0.0.2" }) },
+])("one client locks out nobody else behind $kind, and gains little from changing its address", ({ caller }) => {
+  let now = 0;
+  const throttle = new LoginThrottle(() => now);
+  const attempt = (n: number) => throttle.of(caller(n), ["ann", `${now}`]);
+  for (; now < 200; now++) attempt(1).fail();
+  expect(attempt(1).expectTime).toThrow("too many wrong passwords");
+  expect(attempt(2).expectTime).not.toThrow();
+  for (let n = 2; n < 50; n++) attempt(n).fail();
+  expect(attempt(99).expectTime).toThrow("too many wrong passwords");
 });
 
 /** Users whose passwords cost little to check. */
@@ -49,7 +63,7 @@ test("the same wrong password counts once, is not hashed again, and may be right
   const identities = new Authenticator(passwords);
   const [before, after] = [await rulesOf(passwords, "ann"), await rulesOf(passwords, "ann", "bob")];
   const logIn = (name: string, password: string, rules = before) =>
-    identities.logIn({ name, password }, "10.0.0.1", rules);
+    identities.logIn({ name, password }, { address: "10.0.0.1" }, rules);
   for (let i = 0; i < 20; i++) expect(await logIn("bob", "bob")).toMatchObject({ problem: { code: "ErrAuthFailed" } });
   expect(hashed).toHaveBeenCalledTimes(1);
   expect(await logIn("ann", "ann")).toMatchObject({ name: "ann" });
@@ -59,10 +73,10 @@ test("the same wrong password counts once, is not hashed again, and may be right
 test("a right password keeps nobody waiting, however many come at a time, and after wrong ones too", async () => {
   let now = 0;
   const passwords = new Passwords(CHEAP);
-  const identities = new Authenticator(passwords, new LoginThrottle(() => now));
+  const identities = new Authenticator(passwords, { now: () => now, timeOfDay: Date.now });
   const names = Array.from({ length: 8 }, (_, i) => `user-${i}`);
   const rules = await rulesOf(passwords, ...names);
-  const logIn = (name: string, password = name) => identities.logIn({ name, password }, "10.0.0.1", rules);
+  const logIn = (name: string, password = name) => identities.logIn({ name, password }, { address: "10.0.0.1" }, rules);
   for (let i = 0; i < 5; i++) await logIn("user-0", `wrong-${i}`);
   expect(await logIn("user-0")).toMatchObject({ problem: { code: "ErrTooManyRequests" } });
   now += 1000;
@@ -73,6 +87,29 @@ test("a right password keeps nobody waiting, however many come at a time, and af
     { problem: { code: "ErrAuthFailed" } },
     ...names.slice(1).map(() => ({ problem: { code: "ErrTooManyRequests" } })),
   ]);
+});
+
+test("thousands of clients with one password, and a hundred users at one address, log in at once", async () => {
+  const passwords = new Passwords(CHEAP);
+  const names = Array.from({ length: 100 }, (_, i) => `user-${i}`);
+  const rules = await rulesOf(passwords, "service", ...names);
+  const identities = new Authenticator(passwords);
+  const logIn = async (name: string, address: string) => identities.logIn({ name, password: name }, { address }, rules);
+  const instances = Array.from({ length: 2 * MAX_WAITING }, (_, i) => logIn("service", `10.1.${i >> 8}.${i & 255}`));
+  const all = await Promise.all([...instances, ...names.map((name) => logIn(name, "10.0.0.1"))]);
+  expect(all.filter(({ kind }) => kind !== "user")).toEqual([]);
+});
+
+test("a token does not expire during the call that it opened, unless the secret changes", () => {
+  let now = 0;
+  const identities = new Authenticator(new Passwords(CHEAP), { now: () => now, timeOfDay: () => now });
+  const rules = { ...NO_RULES, secret: Buffer.from("secret") };
+  const stream = { authorization: tokenOf(rules, { name: "ann", since: 7 }, 0) };
+  expect(identities.identify(stream, rules)).toMatchObject({ name: "ann" });
+  now += 7_200_000;
+  expect(identities.identify(stream, { ...rules, secret: Buffer.from("secret") })).toMatchObject({ name: "ann" });
+  expect(identities.identify({ ...stream }, rules)).toMatchObject({ kind: "stranger" });
+  expect(identities.identify(stream, { ...rules, secret: Buffer.from("other") })).toMatchObject({ kind: "stranger" });
 });
 
 test("an address may make so many requests a second, and twice as many at once", () => {
@@ -115,15 +152,15 @@ test("a token ends after an hour, and is worth nothing with another secret", () 
 
 test("a token that was just checked is not checked again, unless the secret is another", () => {
   let now = 0;
-  const bearers = new TokenCache(() => now);
+  const bearers = new TokenCache({ now: () => now, timeOfDay: Date.now });
   const rules = { ...NO_RULES, secret: Buffer.from("secret") };
   const token = tokenOf(rules, { name: "ann", since: 7 });
-  const first = bearers.of(rules, token);
+  const first = bearers.of(rules, token, {});
   expect(first).toMatchObject({ name: "ann" });
-  expect(bearers.of(rules, token)).toBe(first);
-  expect(bearers.of({ ...rules, secret: Buffer.from("other") }, token).kind).toBe("stranger");
+  expect(bearers.of(rules, token, {})).toBe(first);
+  expect(bearers.of({ ...rules, secret: Buffer.from("other") }, token, {}).kind).toBe("stranger");
   now += 1000;
-  expect(bearers.of(rules, token)).not.toBe(first);
+  expect(bearers.of(rules, token, {})).not.toBe(first);
 });
 
 test("a password fits its own hash alone, and is not hashed twice", async () => {
@@ -151,17 +188,19 @@ test("while a password is hashed, everything else goes on", async () => {
 
 test("one password is hashed at a time, and only so many wait: the disk needs the same threads", async () => {
   const passwords = new Passwords(CHEAP);
-  const hashed = await Promise.allSettled(Array.from({ length: 40 }, (_, i) => passwords.hash(`${i}`)));
-  expect(hashed.filter(({ status }) => status === "fulfilled")).toHaveLength(32);
+  const hashed = await Promise.allSettled(Array.from({ length: MAX_WAITING + 8 }, (_, i) => passwords.hash(`${i}`)));
+  expect(hashed.filter(({ status }) => status === "fulfilled")).toHaveLength(MAX_WAITING);
   expect(hashed.at(-1)).toMatchObject({ reason: { code: "ErrTooManyRequests" } });
   expect(await passwords.hash("later")).toContain("$scrypt$");
   // An address has half of the places.
-  const attempt = { place: "10.0.0.1", expectTime: () => undefined, fail: () => undefined };
-  const tried = await Promise.allSettled(Array.from({ length: 20 }, (_, i) => passwords.fits(`${i}`, "", attempt)));
-  expect(tried.filter(({ status }) => status === "fulfilled")).toHaveLength(16);
+  const attempt = { subnet: "10.0.0.1", expectTime: () => undefined, fail: () => undefined };
+  const tried = await Promise.allSettled(
+    Array.from({ length: MAX_WAITING }, (_, i) => passwords.fits(`${i}`, "", attempt)),
+  );
+  expect(tried.filter(({ status }) => status === "fulfilled")).toHaveLength(MAX_WAITING_PER_SUBNET);
   // Who has to wait first takes none.
   const early = { ...attempt, expectTime: () => expect.unreachable("too early") };
-  const hashing = Array.from({ length: 32 }, (_, i) => passwords.hash(`${i}`));
+  const hashing = Array.from({ length: MAX_WAITING }, (_, i) => passwords.hash(`${i}`));
   await expect(passwords.fits("a", "", early)).rejects.toThrow("too early");
   await Promise.all(hashing);
 });
