@@ -1,3 +1,3 @@
 /** The exports of `metalraft/server`. */
 
-export { type MemoryServer, type MemoryServerOptions, startServer } from "./memory-server.js";
+export { type MemoryServer, type MemoryServerOptions, startServer } from "./start-server.js";

@@ -2,7 +2,7 @@
 
 import { Command, InvalidArgumentError } from "#included/commander";
 import * as v from "#included/valibot";
-import { askAuth, changeAuth } from "../../client/auth-client.js";
+import { askAuth, changeAuth } from "./auth-client.js";
 import { NO_END, prefixEnd } from "../../kv/key-range.js";
 import type { AdminFlags } from "../admin/flags.js";
 import { columns } from "../admin/member-text.js";

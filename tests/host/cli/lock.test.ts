@@ -1,7 +1,7 @@
 /** How long `metalraft lock` waits. */
 
 import { expect, onTestFinished, test } from "vitest";
-import { startServer } from "../../../host/server/memory-server.js";
+import { startServer } from "../../../host/server/start-server.js";
 import { complaintOf } from "./complaint.js";
 
 test("a lock that is not free within --timeout is given up, with what holds it", async () => {

@@ -4,7 +4,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
 import * as v from "#included/valibot";
-import { askAuth, changeAuth } from "../../../host/client/auth-client.js";
+import { askAuth, changeAuth } from "../../../host/cli/users/auth-client.js";
 import { ServedUsers } from "../server/auth/served-users.js";
 import { complaintOf } from "./complaint.js";
 

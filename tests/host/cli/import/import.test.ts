@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { createServer } from "node:tls";
 import { expect, onTestFinished, test } from "vitest";
 import { problemOf } from "../../../../host/cli/import/import-servers.js";
-import { startServer } from "../../../../host/server/memory-server.js";
+import { startServer } from "../../../../host/server/start-server.js";
 import { Code, RpcError } from "../../../../host/server/net/grpc/status.js";
 import { ServedUsers } from "../../server/auth/served-users.js";
 import { TestAuthority } from "../../transport/certificates.js";
