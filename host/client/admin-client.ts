@@ -6,8 +6,7 @@
 import { type ClientRequest, request as httpRequest, type IncomingMessage, type OutgoingHttpHeaders } from "node:http";
 import * as v from "#included/valibot";
 import { codeOf, reasonOf } from "../base/fs-errors.js";
-import { authorization, type Login } from "../cli/flags/user-flags.js";
-import { UsageError } from "../cli/process/output.js";
+import { UsageError } from "../base/usage-error.js";
 import {
   type ErrorBody,
   MEMBERS_PATH,
@@ -16,12 +15,13 @@ import {
   refusalSchema,
 } from "../server/cluster/admin-body.js";
 import { TIMEOUT_HEADER } from "../server/cluster/forwarder.js";
-import { formatAddress, type SocketAddress } from "../transport/address.js";
+import { TransportError } from "../traits/transport.js";
+import { formatAddress, parseAddress, type SocketAddress } from "../transport/address.js";
 import { Dialer } from "../transport/dialer.js";
 import type { CredentialSource } from "../transport/tls/credentials.js";
 
 /** Longest answer that is read, in bytes: a configuration has at most 64 members of a few hundred bytes. */
-const MAX_ANSWER_BYTES = 1 << 20;
+export const MAX_RESPONSE_BYTES = 1 << 20;
 /** ms that a node may take to answer: longer than its default limit for a request. */
 const ANSWER_TIMEOUT_MS = 10_000;
 /** ms that a node may take to list the members. Without a leader it would wait for one, and another node may know
@@ -68,6 +68,17 @@ export function identifyAs(credentials: CredentialSource | undefined): void {
   identity = credentials;
 }
 
+/** A user's name and password. */
+export interface Login {
+  readonly name: string;
+  readonly password: string;
+}
+
+/** The header "authorization" of a user's requests, over HTTP and gRPC alike (RFC 7617). */
+export function authorization({ name, password }: Login): string {
+  return `Basic ${Buffer.from(`${name}:${password}`).toString("base64")}`;
+}
+
 /** The user that requests are from; undefined: they name none. */
 let user: Login | undefined;
 
@@ -89,15 +100,31 @@ const etcdErrorSchema = v.pipe(
   }),
 );
 
-/** One exchange with one node. */
-interface Answer {
+interface HttpRequest extends Pick<AdminRequest, "method" | "path"> {
+  readonly headers: Readonly<Record<string, string | number>>;
+  readonly body: string;
+}
+
+interface HttpResponse {
   readonly status: number;
   readonly text: string;
 }
 
+/**
+ * Sends one request to one node. Rejects if there is no response within `timeout` ms: with an {@link UnsentError} if
+ * nothing was sent.
+ */
+export type Exchange = (node: SocketAddress, request: HttpRequest, timeout: number) => Promise<HttpResponse>;
+
 export class AdminClient {
-  /** @param nodes HTTP addresses, at least one; the first that answers is asked first from then on. */
-  constructor(private readonly nodes: SocketAddress[]) {}
+  /**
+   * @param nodes HTTP addresses, at least one; the first that answers is asked first from then on.
+   * @param exchange by default, a new connection for each request, with the identity and login of this process
+   */
+  constructor(
+    private readonly nodes: SocketAddress[],
+    private readonly exchange: Exchange = overNewConnection,
+  ) {}
 
   /** Tries one node after the other until one answers or refuses for good. Never rejects. `patience` is in ms, for each
    * node. */
@@ -108,8 +135,8 @@ export class AdminClient {
     let refused: AdminReply | undefined;
     for (const node of [...this.nodes]) {
       try {
-        const answer = await exchange(node, asked, Math.max(1, Math.min(patience, ANSWER_TIMEOUT_MS)));
-        const reply = readAnswer(answer);
+        const timeout = Math.max(1, Math.min(patience, ANSWER_TIMEOUT_MS));
+        const reply = parseResponse(await this.exchange(node, httpRequestOf(asked, timeout), timeout));
         // A node that was removed or cut off knows no leader, but another one may.
         if (reply.kind === "refused" && reply.status === UNAVAILABLE && reply.refusal.definite) refused = reply;
         else {
@@ -154,6 +181,17 @@ export class AdminClient {
   }
 }
 
+/** A member's HTTP address as a list of one; empty if it has none, or it is no address. */
+export function usable(http: string | null): SocketAddress[] {
+  if (http === null) return [];
+  try {
+    return [parseAddress(http)];
+  } catch (error) {
+    if (error instanceof TransportError) return [];
+    throw error;
+  }
+}
+
 /** Why a node gave no answer. What OpenSSL says of TLS is not for people. */
 export function whyUnanswered(error: unknown): string {
   const code = codeOf(error instanceof UnsentError ? error.cause : error) ?? "";
@@ -164,7 +202,7 @@ export function whyUnanswered(error: unknown): string {
 }
 
 /** Nothing of the request was sent. */
-class UnsentError extends Error {
+export class UnsentError extends Error {
   override readonly name = "UnsentError";
 }
 
@@ -211,22 +249,26 @@ export function requestTo(
   return { asked, opened };
 }
 
-function exchange(node: SocketAddress, { body, method, path }: AdminRequest, patience: number): Promise<Answer> {
+function httpRequestOf({ body, method, path }: AdminRequest, timeout: number): HttpRequest {
+  const headers = {
+    // The node's response arrives before this side gives up.
+    [TIMEOUT_HEADER]: Math.max(1, Math.floor(timeout * ANSWER_SHARE)),
+    ...(body === undefined ? {} : { "content-type": "application/json" }),
+  };
+  return { method, path, headers, body: body === undefined ? "" : JSON.stringify(body) };
+}
+
+function overNewConnection(node: SocketAddress, request: HttpRequest, patience: number): Promise<HttpResponse> {
   return new Promise((resolve, reject) => {
-    const bytes = body === undefined ? "" : JSON.stringify(body);
-    const headers = {
-      "content-length": Buffer.byteLength(bytes),
-      // The node's answer arrives before this side gives up.
-      [TIMEOUT_HEADER]: Math.max(1, Math.floor(patience * ANSWER_SHARE)),
-      ...(body === undefined ? {} : { "content-type": "application/json" }),
-    };
+    const { body, method, path } = request;
+    const headers = { "content-length": Buffer.byteLength(body), ...request.headers };
     let sent = false;
     const { asked, opened } = requestTo(node, { method, path }, headers, (response) => {
       let text = "";
       response.setEncoding("utf8");
       response.on("data", (part: string) => {
         text += part;
-        if (text.length > MAX_ANSWER_BYTES) asked.destroy(new Error("the answer is much too long"));
+        if (text.length > MAX_RESPONSE_BYTES) asked.destroy(new Error("the answer is much too long"));
       });
       response.once("error", reject);
       response.once("end", () => resolve({ status: response.statusCode ?? 0, text }));
@@ -235,11 +277,11 @@ function exchange(node: SocketAddress, { body, method, path }: AdminRequest, pat
     asked.once("close", () => clearTimeout(timer));
     void opened.then(() => (sent = true));
     asked.once("error", (error) => reject(sent ? error : new UnsentError(error.message, { cause: error })));
-    asked.end(bytes);
+    asked.end(body);
   });
 }
 
-function readAnswer({ status, text }: Answer): AdminReply {
+function parseResponse({ status, text }: HttpResponse): AdminReply {
   let body: unknown;
   try {
     body = JSON.parse(text);

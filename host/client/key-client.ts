@@ -6,13 +6,11 @@
 
 import type { IncomingMessage, OutgoingHttpHeaders } from "node:http";
 import * as v from "#included/valibot";
-import { usable } from "../cli/admin/desired-state.js";
-import { type AdminFlags, nodesOf } from "../cli/admin/flags.js";
-import { sentence, tell, UsageError } from "../cli/process/output.js";
+import { UsageError } from "../base/usage-error.js";
 import { MEMBERS_PATH, membersSchema, refusalSchema } from "../server/cluster/admin-body.js";
 import { TIMEOUT_HEADER } from "../server/cluster/forwarder.js";
 import { formatAddress, type SocketAddress } from "../transport/address.js";
-import { MIN_WRITE_MS, parseBody, refusedWith, requestTo, whyUnanswered } from "./admin-client.js";
+import { MIN_WRITE_MS, parseBody, refusedWith, requestTo, usable, whyUnanswered } from "./admin-client.js";
 
 /** Longest silence of a node, in ms: longer than its default limit for a request. */
 const ANSWER_TIMEOUT_MS = 10_000;
@@ -63,15 +61,18 @@ export class KeyClient {
   readonly #timeout: number;
   #hasAskedAround = false;
 
-  /** @param nodes HTTP addresses, at least one. @param timeout in seconds */
-  constructor(nodes: readonly SocketAddress[], timeout: number) {
+  /**
+   * @param nodes HTTP addresses, at least one
+   * @param timeout in seconds
+   * @param onRetry called once, with the error, when a request first has to be retried
+   */
+  constructor(
+    nodes: readonly SocketAddress[],
+    timeout: number,
+    private readonly onRetry?: (error: UsageError) => void,
+  ) {
     this.#nodes = [...nodes];
     this.#timeout = timeout * 1000;
-  }
-
-  /** For the nodes that the flags name. */
-  static of(flags: AdminFlags): KeyClient {
-    return new KeyClient(nodesOf(flags), flags.timeout);
   }
 
   /** The body of the answer. @throws {UsageError} if the request is refused, or nobody answers in time */
@@ -153,7 +154,7 @@ export class KeyClient {
   async #askAround(obstacle: UsageError): Promise<boolean> {
     if (this.#hasAskedAround) return false;
     this.#hasAskedAround = true;
-    tell(`${sentence(obstacle.message)} Trying again for up to ${this.#timeout / 1000} s`);
+    this.onRetry?.(obstacle);
     const known = this.#nodes.length;
     await this.learn();
     if (this.#nodes.length === known) return false;

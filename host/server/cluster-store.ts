@@ -4,7 +4,6 @@ import { guarded, guardOf } from "../kv/guard.js";
 import type { KvMachine, KvResult } from "../kv/machine.js";
 import type { RaftNode } from "../node/raft-node.js";
 import type { SocketAddress } from "../transport/address.js";
-import type { SeenAt } from "../transport/names.js";
 import type { CredentialSource } from "../transport/tls/credentials.js";
 import { storeRoutes } from "./api/peer/store-routes.js";
 import type { Passwords } from "./auth/passwords.js";
@@ -14,6 +13,8 @@ import { Forwarder } from "./cluster/forwarder.js";
 import { LeaderRouter } from "./cluster/leader-router.js";
 import { LeaderSignal } from "./cluster/leader-signal.js";
 import { type AdministeredNode, httpAddressOf } from "./cluster/served-node.js";
+import type { MemberClient } from "./environment/member-client.js";
+import type { ServerRuntime } from "./environment/runtime.js";
 import type { Route } from "./net/http/route.js";
 import { type BackendNode, NodeBackend } from "./service/node-backend.js";
 import { RemovalMonitor } from "./service/removal-monitor.js";
@@ -30,8 +31,8 @@ export interface ClusterStoreOptions {
   readonly credentials?: CredentialSource | undefined;
   /** Follows requests to the leader. */
   readonly tracer?: Tracer | undefined;
-  /** Where else to look for the host of a node. */
-  readonly seenAt?: SeenAt | undefined;
+  readonly client: MemberClient;
+  readonly runtime: ServerRuntime;
   /** What the node remembers of the cluster's users; left out if nothing outlives it. */
   readonly usersMemory?: UsersMemory | undefined;
   /** Called when this node learns that it was removed from the cluster. */
@@ -39,7 +40,7 @@ export interface ClusterStoreOptions {
   /** The default time limit for a call, in ms. */
   readonly timeout: number;
   /** See {@link KeyServiceOptions}. */
-  readonly passwords?: Passwords;
+  readonly passwords?: Passwords | undefined;
   readonly historyBytes: number;
   readonly quotaBytes: number;
 }
@@ -64,9 +65,20 @@ export class ClusterStore {
   readonly #removal: RemovalMonitor | undefined;
 
   constructor(options: ClusterStoreOptions) {
-    const { credentials, hasBoards, machine, node, onRemoved, seenAt, timeout, tracer, usersMemory, ...limits } =
-      options;
-    this.#forwarder = new Forwarder(node.status.id, MAX_ANSWER_BYTES, { credentials, seenAt, tracer });
+    const {
+      client,
+      credentials,
+      hasBoards,
+      machine,
+      node,
+      onRemoved,
+      runtime,
+      timeout,
+      tracer,
+      usersMemory,
+      ...limits
+    } = options;
+    this.#forwarder = new Forwarder(node.status.id, MAX_ANSWER_BYTES, { client, credentials, tracer });
     const isRemoved = () => this.#removal?.isRemoved === true;
     const gateway = new LeaderRouter({
       node,
@@ -74,7 +86,7 @@ export class ClusterStore {
       forwarder: this.#forwarder,
       leaders: this.#leaders,
       addressOf: (id): SocketAddress | undefined => httpAddressOf(node, id),
-      random: Math.random,
+      random: () => runtime.random(),
     });
     const expectCapable: AdministrationOptions["expectCapable"] = async (newcomers) =>
       this.#levels?.expectCapable(newcomers);
@@ -93,7 +105,7 @@ export class ClusterStore {
       this.#unknownRules = new UnknownRules({
         ...{ node, forwarder: this.#forwarder, memory: usersMemory },
         rules: () => machine.space.rules,
-        refresh: ({ deadline = performance.now() + timeout, givesUp, signal }) =>
+        refresh: ({ deadline = runtime.now() + timeout, givesUp, signal }) =>
           backend.read("linearizable", { deadline, givesUp, signal }),
       });
     }

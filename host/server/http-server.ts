@@ -7,7 +7,6 @@
 import type { KvResult } from "../kv/machine.js";
 import type { StoreService } from "../kv/types.js";
 import type { SocketAddress } from "../transport/address.js";
-import type { SeenAt } from "../transport/names.js";
 import { adminRoutes } from "./api/v1/admin-routes.js";
 import { clusterRoute } from "./api/v1/cluster-routes.js";
 import { keyRoutes, type ReadableMachine } from "./api/v1/key-routes.js";
@@ -25,6 +24,7 @@ import { LeaderHistory } from "./cluster/leader-history.js";
 import { LeaderRouter } from "./cluster/leader-router.js";
 import { LeaderSignal } from "./cluster/leader-signal.js";
 import { type AdministeredNode, httpAddressOf, type ServedNode } from "./cluster/served-node.js";
+import type { MemberClient } from "./environment/member-client.js";
 import { ConnectionLimiter } from "./net/connection-limiter.js";
 import { refuseForeignPage, withoutDialog } from "./net/http/browsers.js";
 import { HttpError, type HttpErrorName } from "./net/http/http-error.js";
@@ -77,8 +77,8 @@ export interface KvServiceOptions extends Omit<NodeSources, "status"> {
   readonly rates?: RateLimiter | undefined;
   /** Follows requests. */
   readonly tracer?: Tracer | undefined;
-  /** Where else to look for the host of a node. */
-  readonly seenAt?: SeenAt | undefined;
+  /** Calls other members; by default over sockets. */
+  readonly client?: MemberClient | undefined;
   /** For the metrics. */
   readonly storeStats?: () => StoreStats;
 }
@@ -120,10 +120,10 @@ export class KvService {
     const { folder, storeStats = () => ({ keys: machine.size, bytes: 0, revision: 0, watchers: 0 }) } = options;
     const traces = tracer === undefined ? undefined : () => tracer.stats;
     this.#metrics = new Metrics({ ...sources, folder, report: () => node.report(), store: storeStats, traces });
-    const { seenAt, security } = options;
+    const { client, security } = options;
     const { credentials } = security ?? {};
     const longest = node.maxCommandBytes + ANSWER_OVERHEAD_BYTES;
-    this.#forwarder = new Forwarder(node.status.id, longest, { credentials, seenAt, tracer });
+    this.#forwarder = new Forwarder(node.status.id, longest, { client, credentials, tracer });
     const gateway = new LeaderRouter({
       node,
       forwarder: this.#forwarder,

@@ -1,156 +1,271 @@
-/** A server of one node in memory: for tests of programs that use etcd, instead of a container. */
+/** `startServer`: a server inside the caller's process. It is in memory by default, and can be durable and clustered. */
 
-import { expectFunction, expectText, expectTime } from "../base/checks.js";
-import { MemberRole } from "../core/abi.js";
+import { pino } from "#included/pino";
+import { expectFunction, expectNodeId, expectObject, expectText, expectTime, expectWhole } from "../base/checks.js";
 import { StoreError } from "../kv/errors.js";
-import { NO_END } from "../kv/key-range.js";
-import { KvMachine, type KvResult } from "../kv/machine.js";
-import { RaftNode } from "../node/raft-node.js";
-import { MemoryStorage } from "../storage/memory.js";
-import { MemorySnapshotStore } from "../storage/snapshot/memory.js";
-import { RealTimers } from "../timer/real.js";
-import { formatAddress } from "../transport/address.js";
-import { MemoryNetwork, MemoryTransport } from "../transport/memory.js";
-import { emptyStats } from "../transport/tcp/context.js";
-import { EtcdApi } from "./api/etcd/etcd-api.js";
+import { formatAddress, parseAddress } from "../transport/address.js";
 import { Passwords } from "./auth/passwords.js";
-import { BackupSource } from "./cluster/backup-source.js";
-import { formatMemberAddress, MAX_ADDRESS_BYTES } from "./cluster/member-address.js";
-import { ClusterStore } from "./cluster-store.js";
-import { KvService } from "./http-server.js";
-import { DEFAULT_HISTORY_BYTES, DEFAULT_QUOTA_BYTES } from "./service/limits.js";
+import { isWitness } from "./cluster/served-node.js";
+import { type ServerConfig, tuningOf } from "./config.js";
+import { SYSTEM_RUNTIME, sleep } from "./environment/runtime.js";
+import { checkMember, type MemberSpec, memberInfo, parseClusterName } from "./lifecycle/cluster-spec.js";
+import { THIS_NODE } from "./net/caller.js";
+import { Server } from "./server.js";
 import { MAX_MESSAGE_BYTES } from "./service/message-length.js";
-import type { KeyService } from "./service/store-service.js";
+import type { ServerTuning } from "./tuning.js";
 
-const ID = 1;
-const CLUSTER = 1n;
 const DEFAULT_HOST = "127.0.0.1";
-const DEFAULT_TIMEOUT_MS = 5000;
-/** There are no other members to wait for, and little memory must be prepared. */
-const CAPACITY = {
-  ...{ electionTimeout: 10, electionJitter: 1, heartbeat: 5, quiesceRounds: 1 },
-  ...{ nodes: 3, windowEntries: 4096, windowBytes: 2 * MAX_MESSAGE_BYTES, maxMessage: MAX_MESSAGE_BYTES },
-  ...{ inflightMessages: 4, inflightBytes: MAX_MESSAGE_BYTES, uncommittedBytes: 2 * MAX_MESSAGE_BYTES },
+const MAX_PRIORITY = 255;
+/** A single node has no peers to wait for. */
+const SINGLE_TUNING = { electionTimeout: 10, electionJitter: 1, heartbeat: 5, quiesceRounds: 1, clientRate: 0 };
+/** A single node needs little memory for replication, and starts sooner without it. */
+const SINGLE_CAPACITY = {
+  nodes: 3,
+  windowEntries: 4096,
+  windowBytes: 2 * MAX_MESSAGE_BYTES,
+  inflightMessages: 4,
+  inflightBytes: MAX_MESSAGE_BYTES,
+  uncommittedBytes: 2 * MAX_MESSAGE_BYTES,
 };
-/** What is in memory alone is no secret that somebody could carry away. */
-const PASSWORD_COST = { ln: 4, r: 1, p: 1 };
-/** ms between two checks whether it answers. */
-const LOOK_MS = 2;
+/** Hashes that are only in memory cannot be stolen from a disk, so they may be cheap. */
+const MEMORY_PASSWORD_COST = { ln: 4, r: 1, p: 1 };
+/** ms between two checks whether the server answers. */
+const POLL_MS = 2;
 
-export interface MemoryServerOptions {
-  /** 127.0.0.1 by default. */
+export interface ServerMember {
+  /** "host:port" for Raft. */
+  readonly raft: string;
+  /** "host:port" of the API. */
+  readonly http: string;
+  /** The member votes, stores no values, and never leads. */
+  readonly witness?: boolean;
+  /** Members with a higher priority start elections sooner; 0 to 255. */
+  readonly priority?: number;
+}
+
+export interface ServerOptions extends Partial<ServerTuning> {
+  /** The address to listen on. By default, this member's address in `members`, or else 127.0.0.1. */
   readonly host?: string;
-  /** Any free port by default. */
+  /** The port of the API. By default, this member's port in `members`, or else any free one. */
   readonly port?: number;
-  /** The time limit for answering a request, in ms; 5,000 by default. */
-  readonly requestTimeout?: number;
+  /** The data directory, as `metalraft serve --data` has it. Without one, the data is in memory and ends with the server. */
+  readonly data?: string;
+  /** This member's id; 1 by default. */
+  readonly id?: number;
+  /** The cluster's name, as `metalraft serve --cluster` has it; "0x1" by default. */
+  readonly cluster?: string;
+  /** The initial members by id, this one included; the same on all of them and at each start. Needs `data`. */
+  readonly members?: Readonly<Record<number, ServerMember>>;
   /**
-   * Called when a request failed because of a bug in this program. By default, the error is written to standard
-   * error.
+   * API addresses of a running cluster that will add this node (`metalraft add`). `members` then has only this node.
+   */
+  readonly join?: readonly string[];
+  /** PEM files for TLS between members and to clients. Clients need a certificate unless `anonymousClients` is set. */
+  readonly tls?: {
+    readonly ca: string;
+    readonly cert: string;
+    readonly key: string;
+    readonly anonymousClients?: boolean;
+  };
+  /** Receives each line of the log, a JSON object as `metalraft serve` writes it. By default nothing is logged. */
+  readonly onLog?: (line: string) => void;
+  /**
+   * Called when a request failed because of a bug in this program, and when the node cannot continue, for example on a
+   * full disk. By default, the error is written to standard error.
    */
   readonly onError?: (error: unknown) => void;
 }
 
-export interface MemoryServer {
+export interface RunningServer {
   /** "host:port", the form that clients of etcd expect. */
   readonly endpoint: string;
-  /** "http://host:port" */
+  /** "http://host:port", or https with TLS. */
   readonly url: string;
   readonly port: number;
-  /** Closes the connections, and discards all data. */
+  /** Whether this member leads at present. */
+  readonly isLeader: boolean;
+  /** Resolves when this member answers requests: its cluster has a leader. Rejects if it stops before that. */
+  ready(): Promise<void>;
+  /** Hands leadership over and closes the connections. Without `data`, all data is discarded. */
   stop(): Promise<void>;
 }
 
+/** @deprecated Use {@link ServerOptions}. */
+export type MemoryServerOptions = ServerOptions;
+/** @deprecated Use {@link RunningServer}. */
+export type MemoryServer = RunningServer;
+
 /**
- * Starts a server that speaks etcd's API and `/v1`, and resolves when it answers.
+ * Starts a server that speaks etcd's API and `/v1`. A single server resolves when it answers. A member of a cluster
+ * resolves when it listens, because it needs the others to answer: see {@link RunningServer.ready}.
  *
  * @example
  * const server = await startServer();
  * const client = new Etcd3({ hosts: server.url });
  * // ...
  * await server.stop();
+ *
+ * @example
+ * const members = {
+ *   1: { raft: "10.0.0.1:8201", http: "10.0.0.1:8101" },
+ *   2: { raft: "10.0.0.2:8201", http: "10.0.0.2:8101" },
+ *   3: { raft: "10.0.0.3:8201", http: "10.0.0.3:8101" },
+ * };
+ * const server = await startServer({ cluster: "demo", id: 1, data: "data/1", members });
+ * await server.ready();
  */
-export async function startServer(options: MemoryServerOptions = {}): Promise<MemoryServer> {
-  const { host = DEFAULT_HOST, port = 0, requestTimeout = DEFAULT_TIMEOUT_MS, onError = console.error } = options;
-  expectText("host", host);
-  expectTime("requestTimeout", requestTimeout);
-  expectFunction("onError", onError);
-  const machine = new KvMachine();
-  const listeners: (() => void)[] = [];
-  const node = new RaftNode<KvResult>({
-    ...{ cluster: CLUSTER, id: ID, members: [memberAt(host, port)], machine },
-    transport: new MemoryTransport(new MemoryNetwork(), ID),
-    storage: new MemoryStorage(),
-    snapshots: new MemorySnapshotStore(),
-    timers: new RealTimers(),
-    capacity: { ...CAPACITY, addressBytes: MAX_ADDRESS_BYTES },
-    onLeader: () => {
-      for (const changed of listeners) changed();
-    },
-  });
-  const passwords = new Passwords(PASSWORD_COST);
-  const limits = {
-    passwords,
-    timeout: requestTimeout,
-    historyBytes: DEFAULT_HISTORY_BYTES,
-    quotaBytes: DEFAULT_QUOTA_BYTES,
+export async function startServer(options: ServerOptions = {}): Promise<RunningServer> {
+  const config = configOf(options);
+  const server = new Server(config);
+  const ended = new AbortController();
+  let stopping: Promise<void> | undefined;
+  const stop = (reason: Error) => {
+    ended.abort(reason);
+    stopping ??= server.stop({ handOver: true });
+    return stopping;
   };
-  const cluster = new ClusterStore({ node, machine, hasBoards: false, ...limits });
-  const shared = { store: cluster.service, cluster: CLUSTER, requestTimeout, onError };
-  const { maxCommandBytes } = node;
-  const { administration } = cluster;
-  const backups = new BackupSource({ node, machine });
-  const etcd = new EtcdApi({ ...shared, administration, backups, maxCommandBytes });
-  const service = new KvService({
-    ...{ ...shared, node, machine, routes: [...cluster.routes, ...etcd.routes] },
-    transport: emptyStats,
-    storage: () => ({ syncs: 0, bytes: 0 }),
-    callsOf: (socket) => etcd.callsOf(socket),
-  });
-  listeners.push(
-    () => cluster.leaderChanged(),
-    () => service.leaderChanged(),
-  );
-  const stop = async () => {
-    cluster.stop();
-    etcd.close();
-    await service.close();
-    cluster.close();
-    await node.stop();
-  };
-  await service.listen({ host, port });
-  try {
-    await node.start();
-    await answering(cluster.service);
-    // Only now is the free port known.
-    await node.reconfigure([memberAt(host, service.port)]);
-  } catch (error) {
-    await stop();
-    throw error;
-  }
-  const endpoint = formatAddress(host, service.port);
-  return { endpoint, url: `http://${endpoint}`, port: service.port, stop };
-}
-
-function memberAt(host: string, port: number) {
-  const address = formatAddress(host, port);
-  return {
-    id: ID,
-    roles: MemberRole.VOTER,
-    priority: 0,
-    address: formatMemberAddress({ raft: address, http: address }),
-  };
-}
-
-/** Resolves when the node leads, and all members, which is only this one, understand all requests. */
-async function answering(store: KeyService): Promise<void> {
-  for (;;) {
+  await server.start();
+  server.failed
+    .then((error) => {
+      config.onError?.(error);
+      return stop(error);
+    })
+    .catch(config.onError);
+  const endpoint = options.members?.[config.id]?.http ?? formatAddress(config.http.host, server.port);
+  if (config.listen === undefined) {
     try {
-      await store.range({ key: NO_END, end: NO_END, countOnly: true });
-      return;
+      if (server.node.members().length > 1) {
+        throw new Error(
+          `${config.data} holds a member of a cluster of several nodes: give members as at its first start`,
+        );
+      }
+      await untilReady(server, ended.signal);
+      await advertise(server, singleMember(config.id, endpoint));
     } catch (error) {
-      if (!(error instanceof StoreError)) throw error;
-      await new Promise((resolve) => setTimeout(resolve, LOOK_MS));
+      await stop(new Error("the server did not start"));
+      throw error;
     }
+  }
+  return {
+    endpoint,
+    url: `${config.tls === undefined ? "http" : "https"}://${endpoint}`,
+    port: server.port,
+    get isLeader() {
+      return server.node.isLeader;
+    },
+    ready: () => untilReady(server, ended.signal),
+    stop: () => stop(new Error("the server was stopped")),
+  };
+}
+
+function configOf(options: ServerOptions): ServerConfig {
+  expectObject("the options object of a server", options);
+  const { cluster = "0x1", data, host, id = 1, members, onError = console.error, onLog, port, tls } = options;
+  if (host !== undefined) expectText("host", host);
+  if (data !== undefined) expectText("data", data);
+  expectText("cluster", cluster);
+  expectNodeId("id", id);
+  expectTime("requestTimeout", options.requestTimeout);
+  expectFunction("onError", onError);
+  expectFunction("onLog", onLog);
+  if (tls !== undefined) {
+    expectObject("tls", tls);
+    for (const name of ["ca", "cert", "key"] as const) expectText(`tls.${name}`, tls[name]);
+  }
+  const tuning = tuningOf(members === undefined ? { ...SINGLE_TUNING, ...options } : options);
+  for (const [name, value] of Object.entries(tuning)) {
+    if (name !== "requestTimeout") expectWhole(name, value, 0, Number.MAX_SAFE_INTEGER);
+  }
+  const common = {
+    ...tuning,
+    id,
+    cluster: parseClusterName(cluster),
+    data,
+    tls: tls && { ca: tls.ca, cert: tls.cert, key: tls.key, anonymousClients: tls.anonymousClients === true },
+    passwords: data === undefined ? new Passwords(MEMORY_PASSWORD_COST) : undefined,
+    log: pino(
+      { level: onLog === undefined ? "silent" : "info", base: { node: id } },
+      { write: (line) => onLog?.(line) },
+    ),
+    onError,
+  };
+  if (members !== undefined) return { ...common, ...clusterOf(options, id, members) };
+  if (options.join !== undefined) throw new TypeError("join needs this node's own addresses: give them in members");
+  const http = { host: host ?? DEFAULT_HOST, port: port ?? 0 };
+  const own = singleMember(id, formatAddress(http.host, http.port));
+  return { ...common, origin: "first", members: [own], listen: undefined, http, capacity: SINGLE_CAPACITY };
+}
+
+/** The settings of a member of a cluster. */
+function clusterOf({ data, host, join, port }: ServerOptions, id: number, given: Record<number, ServerMember>) {
+  if (data === undefined) {
+    throw new TypeError(
+      "members needs data: a member that forgets its log and its vote could lose acknowledged writes",
+    );
+  }
+  const members = membersOf(given);
+  const own = members.find((member) => member.id === id);
+  if (own?.http === undefined) throw new RangeError(`members has no entry for this node, ${id}: add one, or give id`);
+  const raft = parseAddress(own.raft);
+  const http = parseAddress(own.http);
+  const addresses = {
+    listen: { host: host ?? raft.host, port: raft.port },
+    http: { host: host ?? http.host, port: port ?? http.port },
+  };
+  if (join === undefined) {
+    if (members.every(({ witness }) => witness)) throw new RangeError("all members are witnesses: none could lead");
+    return { ...addresses, origin: "first", members } as const;
+  }
+  if (!Array.isArray(join) || join.length === 0) throw new TypeError('join must list members: give ["host:port", ...]');
+  if (members.length > 1)
+    throw new RangeError("with join, the cluster knows its members: give only this node in members");
+  return { ...addresses, origin: "joined", members: [], join: join.map(parseAddress) } as const;
+}
+
+function membersOf(given: Record<number, ServerMember>): MemberSpec[] {
+  expectObject("members", given);
+  const members: MemberSpec[] = [];
+  for (const [key, member] of Object.entries(given)) {
+    const name = `members[${key}]`;
+    expectNodeId(`the id of ${name}`, Number(key));
+    expectObject(name, member);
+    const { http, priority = 0, raft, witness = false } = member;
+    expectText(`${name}.raft`, raft);
+    expectText(`${name}.http`, http);
+    expectWhole(`${name}.priority`, priority, 0, MAX_PRIORITY);
+    parseAddress(raft);
+    parseAddress(http);
+    const spec = { id: Number(key), raft, http, witness, priority };
+    checkMember(spec, members);
+    members.push(spec);
+  }
+  return members;
+}
+
+function singleMember(id: number, endpoint: string): MemberSpec {
+  return { id, raft: endpoint, http: endpoint, witness: false, priority: 0 };
+}
+
+/** Writes a single server's address into its configuration: a free port is known only after the start. */
+async function advertise({ node }: Server, own: MemberSpec): Promise<void> {
+  const member = memberInfo(own);
+  if (node.members()[0]?.address !== member.address) await node.reconfigure([member]);
+}
+
+/** Resolves when the server answers a linearizable read. A witness has no data, and is ready once it has a leader. */
+async function untilReady(server: Server, ended: AbortSignal): Promise<void> {
+  for (;;) {
+    ended.throwIfAborted();
+    if (isWitness(server.node)) {
+      if (server.status.leader !== 0) return;
+    } else {
+      try {
+        await server.store.leases({ caller: THIS_NODE, signal: ended });
+        return;
+      } catch (error) {
+        if (!(error instanceof StoreError)) throw error;
+      }
+    }
+    await sleep(SYSTEM_RUNTIME, POLL_MS, ended);
   }
 }

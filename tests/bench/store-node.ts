@@ -6,7 +6,7 @@ import { TimeSlicer } from "../../host/base/time-slicer.js";
 import { findFreePorts } from "../../host/cli/cluster/ports.js";
 import type { PutRequest, TxnOperation } from "../../host/kv/types.js";
 import { DEFAULT_SNAPSHOT_BYTES, DEFAULT_SNAPSHOT_ENTRIES } from "../../host/node/options.js";
-import { ServingNode } from "../../host/server/server.js";
+import { Server } from "../../host/server/server.js";
 import { DEFAULT_HISTORY_BYTES, DEFAULT_QUOTA_BYTES } from "../../host/server/service/limits.js";
 import type { KeyService } from "../../host/server/service/store-service.js";
 
@@ -45,16 +45,14 @@ export async function findPlaces(folder: string, count: number): Promise<Place[]
   });
 }
 
-export function makeNode(own: Place, members: readonly Place[] = [own]): ServingNode {
-  return new ServingNode({
+export function makeNode(own: Place, members: readonly Place[] = [own]): Server {
+  return new Server({
     ...{ id: own.id, cluster: 0xbe7cn, data: own.folder, origin: "first", join: [], boards: undefined },
     members: members.map(({ http, id, priority = 0, raft, witness = false }) => {
       return { id, priority, witness, raft: `${HOST}:${raft}`, http: `${HOST}:${http}` };
     }),
     ...{ listen: { host: HOST, port: own.raft }, http: { host: HOST, port: own.http } },
     log: pino({ level: "error" }),
-    onLeader: () => undefined,
-    calledOff: new AbortController().signal,
     ...{ electionTimeout: 1000, electionJitter: 100, heartbeat: 100, requestTimeout: 600_000 },
     ...{ snapshotEntries: DEFAULT_SNAPSHOT_ENTRIES, snapshotBytes: DEFAULT_SNAPSHOT_BYTES, keepEntries: KEPT_ENTRIES },
     ...{ leaseDrift: 0, quiesceRounds: 0, historyBytes: DEFAULT_HISTORY_BYTES, quotaBytes: DEFAULT_QUOTA_BYTES },

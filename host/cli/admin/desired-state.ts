@@ -11,10 +11,9 @@ import {
   type AdminRequest,
   failureOf,
   MIN_WRITE_MS,
+  usable,
 } from "../../client/admin-client.js";
 import type { MembersBody } from "../../server/cluster/admin-body.js";
-import { TransportError } from "../../traits/transport.js";
-import { parseAddress, type SocketAddress } from "../../transport/address.js";
 import { sentence, tell, UsageError } from "../process/output.js";
 
 /** ms between two checks: doubles from the first to the second. */
@@ -174,13 +173,4 @@ export function obstacleOf(reply: Exclude<AdminReply, { kind: "done" }>): string
   throw failureOf(reply);
 }
 
-/** An address from the log may be any text. */
-export function usable(http: string | null): SocketAddress[] {
-  if (http === null) return [];
-  try {
-    return [parseAddress(http)];
-  } catch (error) {
-    if (error instanceof TransportError) return [];
-    throw error;
-  }
-}
+export type { usable };

@@ -2,31 +2,18 @@
  * The values of flags. Each parser takes the text from the command line, and throws an error that says what to write.
  */
 
-import { createHash } from "node:crypto";
 import { InvalidArgumentError } from "#included/commander";
 import * as v from "#included/valibot";
-import { formatMemberAddress, MAX_ADDRESS_BYTES } from "../../server/cluster/member-address.js";
+import { checkMember, type MemberSpec, parseClusterName } from "../../server/lifecycle/cluster-spec.js";
 import { TransportError } from "../../traits/transport.js";
 import { parseAddress, type SocketAddress } from "../../transport/address.js";
 
 /** A member as written on the command line. */
-export interface MemberFlag {
-  readonly id: number;
-  /** Its address for the other nodes, host:port. */
-  readonly raft: string;
-  /** The address of its HTTP service, host:port; undefined for a board, which has none. */
-  readonly http: string | undefined;
-  /** Stores terms but no payloads, and never leads. */
-  readonly witness: boolean;
-  /** Members with a higher priority start elections sooner. */
-  readonly priority: number;
-}
+export type MemberFlag = MemberSpec;
+export { formatMember } from "../../server/lifecycle/cluster-spec.js";
 
 const MAX_ID = 0xffffffff;
 const MAX_PORT = 65535;
-/** Longest cluster name, because names are for people. */
-const MAX_NAME_LENGTH = 128;
-const HEX_CLUSTER = /^0x[0-9a-f]{1,16}$/i;
 const MEMBER = /^(\d+)=([^,]+)(?:,http=(?:http:\/\/)?([^,]+?)\/?|(,board))(,witness)?(?:,priority=([^,]*))?$/;
 const MAX_PRIORITY = 255;
 
@@ -112,16 +99,7 @@ export function httpAddress(text: string): ServiceAddress {
 
 /** A cluster's id: a number after 0x is used as it is, any other name is hashed. */
 export function clusterId(text: string): bigint {
-  if (text.startsWith("0x")) {
-    const id = HEX_CLUSTER.test(text) ? BigInt(text) : 0n;
-    if (id === 0n) throw new InvalidArgumentError("After 0x, give 1 to 16 hexadecimal digits, not all of them 0.");
-    return id;
-  }
-  if (text === "" || text.length > MAX_NAME_LENGTH) {
-    throw new InvalidArgumentError(`Give a name of 1 to ${MAX_NAME_LENGTH} characters, the same on all nodes.`);
-  }
-  const id = createHash("sha256").update(text, "utf8").digest().readBigUInt64LE();
-  return id === 0n ? 1n : id;
+  return asFlag(() => parseClusterName(text));
 }
 
 /** "ID=host:port,http=host:port", or "ID=host:port,board" for one without HTTP, optionally followed by ",witness" and
@@ -137,24 +115,8 @@ export function member(text: string, earlier: readonly MemberFlag[] = []): Membe
   const found = { id: nodeId(id), raft, http, witness: witness !== undefined, priority: priority(priorityText ?? "0") };
   address(raft);
   if (http !== undefined) address(http);
-  if (Buffer.byteLength(formatMemberAddress(found)) > MAX_ADDRESS_BYTES) {
-    throw new InvalidArgumentError(`The addresses of node ${found.id} are longer than ${MAX_ADDRESS_BYTES} bytes.`);
-  }
-  if (raft === http) throw new InvalidArgumentError(`Node ${found.id} needs a port for Raft and another for HTTP.`);
-  for (const other of earlier) {
-    if (other.id === found.id) throw new InvalidArgumentError(`Node ${found.id} is listed twice.`);
-    const taken = [other.raft, other.http];
-    if (taken.includes(raft) || (http !== undefined && taken.includes(http))) {
-      throw new InvalidArgumentError(`Node ${found.id} has the same address as node ${other.id}.`);
-    }
-  }
+  asFlag(() => checkMember(found, earlier));
   return [...earlier, found];
-}
-
-/** A member as {@link member} reads it. */
-export function formatMember({ http, id, priority: rank, raft, witness }: MemberFlag): string {
-  const service = http === undefined ? ",board" : `,http=${http}`;
-  return `${id}=${raft}${service}${witness ? ",witness" : ""}${rank === 0 ? "" : `,priority=${rank}`}`;
 }
 
 /** Members separated by commas. */
@@ -170,6 +132,15 @@ export function choice<const Name extends string>(names: readonly Name[]): (text
 
 /** How much to log. */
 export const logLevel = choice(LOG_LEVELS);
+
+/** Reports the RangeError of a check as an error of the flag. */
+function asFlag<Output>(check: () => Output): Output {
+  try {
+    return check();
+  } catch (error) {
+    throw error instanceof RangeError ? new InvalidArgumentError(error.message) : error;
+  }
+}
 
 function parsed<Output>(schema: v.GenericSchema<unknown, Output>, text: string): Output {
   const result = v.safeParse(schema, text);

@@ -2,10 +2,8 @@
 
 import type { Command } from "#included/commander";
 import { PlanLimit } from "../../core/abi.js";
-import { SERVER_CAPACITY } from "../../core/plan.js";
-import { DEFAULT_SNAPSHOT_BYTES, DEFAULT_SNAPSHOT_ENTRIES } from "../../node/options.js";
-import { DEFAULT_CLIENT_RATE } from "../../server/net/rate-limiter.js";
-import { DEFAULT_HISTORY_BYTES, DEFAULT_QUOTA_BYTES } from "../../server/service/limits.js";
+import { DEFAULT_TUNING } from "../../server/config.js";
+import type { ServerTuning } from "../../server/tuning.js";
 import { UsageError } from "../process/output.js";
 import { LOG_LEVELS, logLevel, wholeNumber } from "./flags.js";
 import { addTracingFlags, type TracingFlags, tracingArguments } from "./tracing-flags.js";
@@ -15,36 +13,15 @@ const MAX_TIME_MS = 3_600_000;
 /** The longest of the plan's whole numbers. */
 const MAX_NUMBER = 0xffffffff;
 
-export interface NodeFlags extends TracingFlags {
-  readonly electionTimeout: number;
-  readonly electionJitter: number;
-  readonly heartbeat: number;
-  readonly requestTimeout: number;
-  /** A snapshot is taken after this many entries, or this many bytes of them; 0 turns a limit off. */
-  readonly snapshotEntries: number;
-  readonly snapshotBytes: number;
-  /** Entries kept before a snapshot, for slow followers. */
-  readonly keepEntries: number;
-  /** Bytes of memory for old versions of keys. */
-  readonly historyBytes: number;
-  /** Bytes that the store may take before it refuses to grow. */
-  readonly quotaBytes: number;
-  /** Requests a second from one address; 0: no limit. */
-  readonly clientRate?: number;
-  /** Thousandths; 0: no leases. */
-  readonly leaseDrift: number;
-  /** Idle heartbeat rounds after which the cluster rests; 0: never. */
-  readonly quiesceRounds: number;
+export interface NodeFlags extends ServerTuning, TracingFlags {
   readonly logLevel: (typeof LOG_LEVELS)[number];
   /** Whether the explorer's page is served at /. */
   readonly explorer: boolean;
 }
 
-const DEFAULT_REQUEST_TIMEOUT_MS = 5000;
-
 /** Adds the flags to a command. */
 export function addNodeFlags(command: Command): Command {
-  const { electionTimeout, electionJitter, heartbeat, keepEntries, leaseDrift, quiesceRounds } = SERVER_CAPACITY;
+  const { electionTimeout, electionJitter, heartbeat, keepEntries, leaseDrift, quiesceRounds } = DEFAULT_TUNING;
   const number = wholeNumber(0, MAX_NUMBER);
   const time = wholeNumber(1, MAX_TIME_MS);
   return addTracingFlags(command)
@@ -56,32 +33,37 @@ export function addNodeFlags(command: Command): Command {
     )
     .option("--election-jitter <ms>", "add a random time up to this to each election timeout", time, electionJitter)
     .option("--heartbeat <ms>", "time between two heartbeats of a leader", time, heartbeat)
-    .option("--request-timeout <ms>", "answer every request within this time", time, DEFAULT_REQUEST_TIMEOUT_MS)
+    .option("--request-timeout <ms>", "answer every request within this time", time, DEFAULT_TUNING.requestTimeout)
     .option(
       "--snapshot-entries <n>",
       "take a snapshot after this many entries; 0: never",
       number,
-      DEFAULT_SNAPSHOT_ENTRIES,
+      DEFAULT_TUNING.snapshotEntries,
     )
-    .option("--snapshot-bytes <n>", "or after this many bytes of entries; 0: never", number, DEFAULT_SNAPSHOT_BYTES)
+    .option(
+      "--snapshot-bytes <n>",
+      "or after this many bytes of entries; 0: never",
+      number,
+      DEFAULT_TUNING.snapshotBytes,
+    )
     .option("--keep-entries <n>", "entries kept before a snapshot, for slow followers", number, keepEntries)
     .option(
       "--history-bytes <n>",
       "memory for old revisions of keys, for watches and reads; older history is removed",
       number,
-      DEFAULT_HISTORY_BYTES,
+      DEFAULT_TUNING.historyBytes,
     )
     .option(
       "--quota-bytes <n>",
       "memory that the store may take: beyond it, nothing is added until keys are deleted",
       wholeNumber(1, Number.MAX_SAFE_INTEGER),
-      DEFAULT_QUOTA_BYTES,
+      DEFAULT_TUNING.quotaBytes,
     )
     .option(
       "--client-rate <n>",
       "requests per second from one address, beyond which they are refused; this machine is not limited. 0: no limit",
       number,
-      DEFAULT_CLIENT_RATE,
+      DEFAULT_TUNING.clientRate,
     )
     .option(
       "--lease-drift <permille>",
@@ -114,7 +96,7 @@ export function nodeFlagArguments(flags: NodeFlags): string[] {
     ...["--keep-entries", String(flags.keepEntries)],
     ...["--history-bytes", String(flags.historyBytes)],
     ...["--quota-bytes", String(flags.quotaBytes)],
-    ...["--client-rate", String(flags.clientRate ?? DEFAULT_CLIENT_RATE)],
+    ...["--client-rate", String(flags.clientRate)],
     ...["--lease-drift", String(flags.leaseDrift)],
     ...["--quiesce-rounds", String(flags.quiesceRounds)],
     ...["--log-level", flags.logLevel],

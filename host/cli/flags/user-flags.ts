@@ -6,6 +6,7 @@
 import { type Command, Option } from "#included/commander";
 import { linesOf } from "../../base/text.js";
 import { readTextFile } from "../../base/text-file.js";
+import type { Login } from "../../client/admin-client.js";
 import { tell, UsageError } from "../process/output.js";
 import { askPassword } from "./ask-password.js";
 
@@ -14,11 +15,7 @@ export interface UserFlags {
   readonly passwordFile?: string;
 }
 
-/** A user who can prove it. */
-export interface Login {
-  readonly name: string;
-  readonly password: string;
-}
+export { authorization, type Login } from "../../client/admin-client.js";
 
 /** Adds the flags to a command. */
 export function addUserFlags(command: Command): Command {
@@ -85,11 +82,6 @@ export function firstLine(file: string): string {
     );
   }
   return line.text;
-}
-
-/** The header "authorization" of a user's requests, over HTTP and gRPC alike (RFC 7617). */
-export function authorization({ name, password }: Login): string {
-  return `Basic ${Buffer.from(`${name}:${password}`).toString("base64")}`;
 }
 
 /** From then on, whoever lists the processes of this machine no longer sees the password. */

@@ -2,11 +2,12 @@
 
 import { Command } from "#included/commander";
 import * as v from "#included/valibot";
-import { KeyClient } from "../../client/key-client.js";
+import type { KeyClient } from "../../client/key-client.js";
 import { MAX_KEY_BYTES } from "../../kv/bytes.js";
 import { KEY_PREFIX } from "../../server/net/http/request-target.js";
 import { type AdminFlags, addAdminFlags } from "../admin/flags.js";
 import { say, sayJson } from "../process/output.js";
+import { keyClientOf } from "./connect.js";
 import { transact } from "./txn-answer.js";
 
 const EXAMPLES = `
@@ -29,7 +30,7 @@ export function delCommand(): Command {
 }
 
 async function runDel(key: string, flags: DelFlags): Promise<void> {
-  const client = KeyClient.of(flags);
+  const client = keyClientOf(flags);
   // Clients of etcd may have written a key that is longer than those of single requests.
   const isLong = Buffer.byteLength(key) > MAX_KEY_BYTES;
   const deleted =

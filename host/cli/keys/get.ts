@@ -1,11 +1,12 @@
 /** `metalraft get`: the value of one key, or the keys with a prefix. */
 
 import { Command } from "#included/commander";
-import { KeyClient } from "../../client/key-client.js";
+import type { KeyClient } from "../../client/key-client.js";
 import { KEY_PREFIX } from "../../server/net/http/request-target.js";
 import { type AdminFlags, addAdminFlags } from "../admin/flags.js";
 import { choice, wholeNumber } from "../flags/flags.js";
 import { sayJson, UsageError } from "../process/output.js";
+import { keyClientOf } from "./connect.js";
 import { keyIn, type Listing, linesOf, listSchema, rangeQuery, valueIn, write } from "./entries.js";
 
 const EXAMPLES = `
@@ -46,7 +47,7 @@ export function getCommand(): Command {
 }
 
 async function runGet(key: string | undefined, flags: GetFlags): Promise<void> {
-  const client = KeyClient.of(flags);
+  const client = keyClientOf(flags);
   if (flags.prefix === true) await getAll(client, key ?? "", flags);
   else if (key === undefined) throw new UsageError("name a key, or give --prefix for all keys", "usage");
   else if (flags.limit !== undefined)

@@ -2,10 +2,10 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { Command } from "#included/commander";
-import { KeyClient } from "../../client/key-client.js";
 import { type AdminFlags, addAdminFlags } from "../admin/flags.js";
 import { wholeNumber } from "../flags/flags.js";
 import { say, sayJson } from "../process/output.js";
+import { keyClientOf } from "./connect.js";
 import { write } from "./entries.js";
 import { leaseId } from "./lease-id.js";
 import { grantLease, listLeases, renewLease, revokeLease, showLease } from "./leases.js";
@@ -63,19 +63,19 @@ function withFlags<Argument>(act: (argument: Argument, flags: KeepAliveFlags) =>
 }
 
 async function grant(ttl: number, flags: AdminFlags): Promise<void> {
-  const lease = await grantLease(KeyClient.of(flags), ttl);
+  const lease = await grantLease(keyClientOf(flags), ttl);
   if (flags.json === true) sayJson(lease);
   else say(lease.id);
 }
 
 async function revoke(id: string, flags: AdminFlags): Promise<void> {
-  await revokeLease(KeyClient.of(flags), id);
+  await revokeLease(keyClientOf(flags), id);
   if (flags.json === true) sayJson({ id });
   else say("OK");
 }
 
 async function keepAlive(id: string, flags: KeepAliveFlags): Promise<void> {
-  const client = KeyClient.of(flags);
+  const client = keyClientOf(flags);
   if (flags.once !== true) await client.learn();
   for (let isFirst = true; ; isFirst = false) {
     const lease = await renewLease(client, id, { isStubborn: !isFirst });
@@ -87,13 +87,13 @@ async function keepAlive(id: string, flags: KeepAliveFlags): Promise<void> {
 }
 
 async function list(flags: AdminFlags): Promise<void> {
-  const leases = await listLeases(KeyClient.of(flags));
+  const leases = await listLeases(keyClientOf(flags));
   if (flags.json === true) sayJson({ leases });
   else for (const id of leases) say(id);
 }
 
 async function show(id: string, flags: AdminFlags): Promise<void> {
-  const lease = await showLease(KeyClient.of(flags), id);
+  const lease = await showLease(keyClientOf(flags), id);
   if (flags.json === true) {
     sayJson(lease);
     return;

@@ -3,11 +3,11 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { Command } from "#included/commander";
 import { reasonOf } from "../../base/fs-errors.js";
-import { KeyClient } from "../../client/key-client.js";
 import { type AdminFlags, addAdminFlags } from "../admin/flags.js";
 import { wholeNumber } from "../flags/flags.js";
 import { tell, UsageError } from "../process/output.js";
 import { runProgram, statusOf } from "./child.js";
+import { keyClientOf } from "./connect.js";
 import { HeldLease } from "./held-lease.js";
 import { type Turn, waitForTurn } from "./turn.js";
 
@@ -52,7 +52,7 @@ async function runLock(
   // Whoever does not say how long waits for as long as it takes.
   const isPatient = command.getOptionValueSource("timeout") === "default";
   const begun = performance.now();
-  const client = KeyClient.of(flags);
+  const client = keyClientOf(flags);
   await client.learn();
   const lease = await HeldLease.grant(client, flags.ttl);
   const waiting = new AbortController();

@@ -3,11 +3,12 @@
 import { Command } from "#included/commander";
 import * as v from "#included/valibot";
 import { readFile } from "../../base/text-file.js";
-import { KeyClient } from "../../client/key-client.js";
+import type { KeyClient } from "../../client/key-client.js";
 import { KEY_PREFIX, keyProblem } from "../../server/net/http/request-target.js";
 import { type AdminFlags, addAdminFlags } from "../admin/flags.js";
 import { wholeNumber } from "../flags/flags.js";
 import { say, sayJson, UsageError } from "../process/output.js";
+import { keyClientOf } from "./connect.js";
 import { standardInput } from "./input.js";
 import { leaseId } from "./lease-id.js";
 import { EARLIER_RELEASE, type TxnAnswer, transact } from "./txn-answer.js";
@@ -52,7 +53,7 @@ async function runPut(key: string, value: string | undefined, flags: PutFlags): 
   }
   const problem = keyProblem(key);
   if (problem !== undefined) throw new UsageError(problem, "bad request");
-  const client = KeyClient.of(flags);
+  const client = keyClientOf(flags);
   const bytes = await contentOf(value, file);
   const compare = [
     ...(ifAbsent ? [{ key, absent: true }] : []),

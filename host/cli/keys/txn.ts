@@ -4,9 +4,9 @@ import { Command } from "#included/commander";
 import * as v from "#included/valibot";
 import { decodeText } from "../../base/text.js";
 import { readTextFile } from "../../base/text-file.js";
-import { KeyClient } from "../../client/key-client.js";
 import { type AdminFlags, addAdminFlags } from "../admin/flags.js";
 import { say, sayJson } from "../process/output.js";
+import { keyClientOf } from "./connect.js";
 import { standardInput } from "./input.js";
 
 const EXAMPLES = `
@@ -33,7 +33,7 @@ async function runTxn(file: string | undefined, flags: AdminFlags): Promise<void
     file === undefined ? decodeText(await standardInput("the transaction"), "standard input") : readTextFile(file);
   const headers = { "content-type": "application/json" };
   const request = { method: "POST", path: "/v1/txn", headers, body } as const;
-  const answer = await KeyClient.of(flags).json(answerSchema, request);
+  const answer = await keyClientOf(flags).json(answerSchema, request);
   if (!answer.succeeded) process.exitCode = ELSE;
   if (flags.json === true) sayJson(answer);
   else say(JSON.stringify(answer, undefined, 2));

@@ -1,11 +1,11 @@
 /** `metalraft watch`: tells of changes as they happen. */
 
 import { Command } from "#included/commander";
-import { KeyClient } from "../../client/key-client.js";
 import { type AdminFlags, addAdminFlags } from "../admin/flags.js";
 import { wholeNumber } from "../flags/flags.js";
 import { UsageError } from "../process/output.js";
 import { type Change, changesOf } from "./changes.js";
+import { keyClientOf } from "./connect.js";
 import { keyIn, linesOf, rangeQuery, valueIn, write } from "./entries.js";
 
 const EXAMPLES = `
@@ -35,7 +35,7 @@ export function watchCommand(): Command {
 async function runWatch(key: string | undefined, flags: WatchFlags): Promise<void> {
   const { json = false, limit = Number.POSITIVE_INFINITY, prefix, rev } = flags;
   if (key === undefined && prefix !== true) throw new UsageError("name a key, or give --prefix for all keys", "usage");
-  const client = KeyClient.of(flags);
+  const client = keyClientOf(flags);
   await client.learn();
   let left = limit;
   // No revision changed anything before the second.

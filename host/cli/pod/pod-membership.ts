@@ -9,7 +9,7 @@ import { reasonOf } from "../../base/fs-errors.js";
 import { AdminClient } from "../../client/admin-client.js";
 import { SERVER_CAPACITY } from "../../core/plan.js";
 import type { MembersBody, NewMember } from "../../server/cluster/admin-body.js";
-import type { ServingNode } from "../../server/server.js";
+import type { Server } from "../../server/server.js";
 import type { SocketAddress } from "../../transport/address.js";
 import { type Goal, pursue, type Step } from "../admin/desired-state.js";
 import { absent, present, replaced } from "../admin/desired-states.js";
@@ -27,7 +27,7 @@ const LEAVE_TIMEOUT_S = 30;
 export interface PodMembershipOptions {
   readonly id: number;
   readonly set: StatefulSet;
-  readonly node: Pick<ServingNode, "isMember" | "status">;
+  readonly node: Pick<Server, "isMember" | "status">;
   /** HTTP addresses of the other pods, and of this one: a node that is no member yet knows no leader. */
   readonly pods: readonly SocketAddress[];
   /** How many pods there are to be; undefined while nobody knows. */

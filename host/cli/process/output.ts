@@ -2,19 +2,9 @@
 
 import { readFileSync } from "node:fs";
 import { codeOf, reasonOf, uncaughtFileProblem } from "../../base/fs-errors.js";
+import { UsageError } from "../../base/usage-error.js";
 
-/** An error that the user can correct: its message is shown, its stack is not. */
-export class UsageError extends Error {
-  override readonly name = "UsageError";
-
-  /** @param kind a name for programs: the cluster's name for this refusal. */
-  constructor(
-    message: string,
-    readonly kind = "failed",
-  ) {
-    super(message);
-  }
-}
+export { UsageError };
 
 /** A message that another one follows. */
 export function sentence(message: string): string {

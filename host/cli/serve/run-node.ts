@@ -1,8 +1,14 @@
 /** A node as a process: it serves until the process is asked to stop, or the node cannot continue. */
 
 import type { Logger } from "#included/pino";
-import { ServingNode, type ServingNodeOptions } from "../../server/server.js";
+import { identifyAs, userHeaders } from "../../client/admin-client.js";
+import { type ServerConfig, tuningOf } from "../../server/config.js";
+import { Server } from "../../server/server.js";
+import type { SocketAddress } from "../../transport/address.js";
+import { holderOf } from "../certs/certs-folder.js";
+import type { MetricsFlags } from "../flags/metrics-flag.js";
 import type { NodeFlags } from "../flags/node-flags.js";
+import { credentialFiles, type TlsFlags } from "../flags/tls-flags.js";
 import { openTracing } from "../flags/tracing-flags.js";
 import { onStopSignals } from "../process/stop-signals.js";
 import { shortenPauses } from "./gc-tuning.js";
@@ -60,26 +66,62 @@ export interface Companion {
   beforeStop(): Promise<void>;
 }
 
-export type ServedOptions = Omit<ServingNodeOptions, "log" | "calledOff" | "onLeader" | "onMembers" | "tracing">;
+/** The flags of `serve` or `pod`, and the node that they describe. */
+export interface ServedOptions
+  extends NodeFlags,
+    TlsFlags,
+    MetricsFlags,
+    Pick<ServerConfig, "id" | "cluster" | "origin" | "members" | "moved" | "http" | "boards"> {
+  readonly data: string;
+  readonly listen: SocketAddress;
+  readonly join: readonly SocketAddress[];
+  readonly anonymousClients?: boolean;
+}
+
+function configOf(options: ServedOptions, log: Logger): ServerConfig {
+  const { boards, cluster, data, explorer, http, id, join, listen, members, metrics, moved, origin } = options;
+  const { anonymousClients = false, otlp, otlpRatio: ratio } = options;
+  const files = credentialFiles(options, holderOf(id), holderOf("*"));
+  return {
+    ...tuningOf(options),
+    id,
+    cluster,
+    data,
+    origin,
+    members,
+    moved,
+    join,
+    loginHeaders: userHeaders,
+    listen,
+    http,
+    metrics: metrics === false ? undefined : metrics,
+    tls: files && { ...files, anonymousClients },
+    boards,
+    explorer,
+    log,
+    otlp: typeof otlp === "string" ? { url: otlp, ...(ratio === undefined ? {} : { ratio }) } : undefined,
+  };
+}
 
 /** @returns the stopped node; undefined if the process was asked to stop before it had started. */
 export async function serveUntilStopped(
   { describe, log, stopRequested }: ProcessLife,
   options: ServedOptions,
-  accompany?: (node: ServingNode) => Companion,
-): Promise<ServingNode | undefined> {
-  const calledOff = new AbortController();
+  accompany?: (node: Server) => Companion,
+): Promise<Server | undefined> {
+  const cancel = new AbortController();
   const onLeader = (leader: number, term: number) => report({ kind: "leader", leader, term });
   const onMembers = (ids: readonly number[]) => report({ kind: "members", members: [...ids] });
   const tracing = await openTracing(options, options, log);
-  const node = new ServingNode({ ...options, log, tracing, calledOff: calledOff.signal, onLeader, onMembers });
+  const node = new Server({ ...configOf(options, log), tracing, signal: cancel.signal, onLeader, onMembers });
+  if (node.credentials !== undefined) identifyAs(node.credentials);
   describe(() => ({
     term: node.status.term,
     ...(tracing?.traceId === undefined ? {} : { trace_id: tracing.traceId }),
   }));
   const started = node.start();
   const early = await Promise.race([started, stopRequested]);
-  if (early !== undefined) calledOff.abort();
+  if (early !== undefined) cancel.abort();
   try {
     await started;
   } catch (error) {
@@ -91,7 +133,7 @@ export async function serveUntilStopped(
   const companion = accompany?.(node);
   const reason = await Promise.race([
     stopRequested,
-    node.failed,
+    node.failed.then(() => undefined),
     ...(companion === undefined ? [] : [companion.failed]),
   ]);
   if (reason === undefined) process.exitCode = 1;

@@ -6,7 +6,8 @@
 
 import type { Command } from "#included/commander";
 import { Configuration, EntryFrame, Member, MessageFormat } from "../../core/abi.js";
-import { type Capacity, MICRO_CAPACITY } from "../../core/plan.js";
+import { MICRO_CAPACITY } from "../../core/plan.js";
+import type { BoardPlan } from "../../server/cluster/boards.js";
 import { formatMemberAddress } from "../../server/cluster/member-address.js";
 import { MAX_UDP_MESSAGE_BYTES, UDP_FRAME_HEADER_BYTES } from "../../transport/udp/udp-frame.js";
 import { choice, type MemberFlag, wholeNumber } from "../flags/flags.js";
@@ -39,13 +40,6 @@ export interface TransportFlags {
   readonly storeBytes?: number;
   readonly datagramKey?: string;
   readonly unsealedToo?: boolean;
-}
-
-/** Settings that differ for a node in a cluster with boards. */
-export interface BoardPlan {
-  readonly capacity: Capacity;
-  /** Most bytes of the store. */
-  readonly storeBytes: number;
 }
 
 /** Adds the flags to a command that has --cluster. */
@@ -117,7 +111,12 @@ export function planBoards(flags: PlannedFlags, members: readonly MemberFlag[]):
     if (value !== 0) throw new UsageError(`${name} is not supported by boards: leave it out with --transport udp`);
   }
   checkGroup(members);
-  return { capacity: { ...BOARD_CAPACITY, maxMessage: messageBytes(maxDatagram) }, storeBytes };
+  return {
+    capacity: { ...BOARD_CAPACITY, maxMessage: messageBytes(maxDatagram) },
+    storeBytes,
+    keyFile: flags.datagramKey,
+    unsealedToo: flags.unsealedToo === true,
+  };
 }
 
 function checkServers(flags: TransportFlags, members: readonly MemberFlag[]): void {

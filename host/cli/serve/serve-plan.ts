@@ -1,12 +1,12 @@
 /** How to serve a node: as one of the first members, as the only first one, or as one that is added later. */
 
-import { MemberRole } from "../../core/abi.js";
-import type { MemberInfo } from "../../core/configuration.js";
 import { formatMemberAddress } from "../../server/cluster/member-address.js";
 import type { NodeIdentity } from "../../server/lifecycle/data-dir.js";
 import { formatAddress, parseAddress, type SocketAddress } from "../../transport/address.js";
 import { type MemberFlag, member, type ServiceAddress } from "../flags/flags.js";
 import { UsageError } from "../process/output.js";
+
+export { memberInfo } from "../../server/lifecycle/cluster-spec.js";
 
 /** Hosts that mean all interfaces; nobody can connect to these. */
 const ALL_INTERFACES = ["0.0.0.0", "::"];
@@ -85,11 +85,4 @@ function founder({ advertise, id, priority = 0 }: ServeAddressFlags, listen: Soc
   const [own] = member(`${id}=${advertise ?? formatMemberAddress(address)}`);
   if (own === undefined) throw new Error("a member was read and is not there");
   return { ...own, priority };
-}
-
-/** A member as a configuration has it. */
-export function memberInfo(member: MemberFlag): MemberInfo {
-  const { id, priority, witness } = member;
-  const roles = witness ? MemberRole.VOTER | MemberRole.WITNESS : MemberRole.VOTER;
-  return { id, roles, priority, address: formatMemberAddress(member) };
 }

@@ -1,10 +1,10 @@
 /** Asks a running cluster about its users and roles, by the JSON of etcd's Auth API. */
 
 import * as v from "#included/valibot";
+import { AdminClient, failureOf, parseBody } from "../../client/admin-client.js";
 import { type AdminFlags, nodesOf } from "../admin/flags.js";
 import { meaningOf } from "../process/etcd-refusals.js";
 import { UsageError } from "../process/output.js";
-import { AdminClient, failureOf, parseBody } from "../../client/admin-client.js";
 
 const PREFIX = "/v3/auth/";
 const WAYS_IN = { user: "--user", needed: "this takes the role root" };

@@ -2,9 +2,9 @@
 
 import { Command } from "#included/commander";
 import * as v from "#included/valibot";
-import { askAuth, changeAuth } from "./auth-client.js";
 import type { AdminFlags } from "../admin/flags.js";
 import { say, sayJson, UsageError } from "../process/output.js";
+import { askAuth, changeAuth } from "./auth-client.js";
 import { nestedCommand, sayDone, withFlags } from "./nested.js";
 
 const EXAMPLES = `

@@ -2,11 +2,11 @@
 
 import { Command, InvalidArgumentError } from "#included/commander";
 import * as v from "#included/valibot";
-import { askAuth, changeAuth } from "./auth-client.js";
 import { NO_END, prefixEnd } from "../../kv/key-range.js";
 import type { AdminFlags } from "../admin/flags.js";
 import { columns } from "../admin/member-text.js";
 import { say, sayJson, UsageError } from "../process/output.js";
+import { askAuth, changeAuth } from "./auth-client.js";
 import { nestedCommand, sayDone, withFlags } from "./nested.js";
 
 const EXAMPLES = `

@@ -2,11 +2,11 @@
 
 import { Command } from "#included/commander";
 import * as v from "#included/valibot";
-import { askAuth, changeAuth } from "./auth-client.js";
 import type { AdminFlags } from "../admin/flags.js";
 import { askPassword } from "../flags/ask-password.js";
 import { firstLine } from "../flags/user-flags.js";
 import { say, sayJson, UsageError } from "../process/output.js";
+import { askAuth, changeAuth } from "./auth-client.js";
 import { nestedCommand, sayDone, withFlags } from "./nested.js";
 
 const EXAMPLES = `

@@ -8,6 +8,7 @@ import { reasonOf } from "../../base/fs-errors.js";
 import { MemberRole, StatusCode } from "../../core/abi.js";
 import { encodeConfiguration, type MemberInfo } from "../../core/configuration.js";
 import { statusName } from "../../core/node.js";
+import type { Capacity } from "../../core/plan.js";
 import type { KvCommand } from "../../kv/command.js";
 import type { KvStoreResult } from "../../kv/store.js";
 import {
@@ -84,6 +85,17 @@ export class SilentBoardError extends RaftError {
         `(metalraft add ${id}=host:port,http=host:port)`,
     );
   }
+}
+
+/** The settings that differ for a node in a cluster with boards. */
+export interface BoardPlan {
+  readonly capacity: Capacity;
+  /** The maximum size of the store, in bytes. */
+  readonly storeBytes: number;
+  /** The file with the key that encrypts datagrams. */
+  readonly keyFile: string | undefined;
+  /** Whether members without the key are spoken to, unencrypted. */
+  readonly unsealedToo: boolean;
 }
 
 type AskingNode = Pick<RaftNode<unknown>, "configuration" | "maxCommandBytes" | "status">;

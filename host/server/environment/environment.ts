@@ -1,20 +1,72 @@
 /** Everything that a server takes from outside. `serve` passes the machine's own; the simulator passes simulated ones. */
 
+import type { KvResult } from "../../kv/machine.js";
+import type { RaftNode, RaftNodeOptions } from "../../node/raft-node.js";
+import type { LockWaiting } from "../../storage/lock/folder-lock.js";
 import type { FileSystem } from "../../storage/wal/file-system.js";
 import type { Timers } from "../../traits/timer.js";
-import type { Transport } from "../../traits/transport.js";
+import type { NodeId, Transport } from "../../traits/transport.js";
+import type { SocketAddress } from "../../transport/address.js";
+import type { Notice } from "../../transport/notice.js";
+import type { TransportStats } from "../../transport/stats.js";
+import type { Credentials } from "../../transport/tls/credentials.js";
+import type { UdpAsker } from "../../transport/udp/udp-asker.js";
 import type { MemberClient } from "./member-client.js";
 import type { ServerRuntime } from "./runtime.js";
 
 export interface ServerEnvironment {
   /** Clocks, timers and randomness. */
   readonly runtime: ServerRuntime;
-  /** The timers of the Raft core. */
-  readonly timers: Timers;
-  /** Holds the data directory. */
-  readonly fileSystem: FileSystem;
-  /** Carries Raft's messages. */
+  /** Makes the timers of the Raft core. */
+  createTimers(): Timers;
+  /** The file system of the data directory. */
+  openFileSystem(waiting: LockWaiting): FileSystem;
+  /** Makes the Raft transport and the client for other members. Nothing is opened before the transport is started. */
+  openNetwork(options: PeerNetworkOptions): PeerNetwork;
+  /** Whether the API listens on sockets. If not, it is reached only through `Server.handle`. */
+  readonly hasSockets: boolean;
+  /** Measures the disk of a directory, in bytes. Left out where that is not known. */
+  diskSpace?(directory: string): Promise<{ readonly free: number; readonly size: number }>;
+  /** Replaces `new RaftNode(options)`. The simulator puts its checkers around the node's parts here. */
+  createNode?(options: RaftNodeOptions<KvResult>): RaftNode<KvResult>;
+}
+
+export interface PeerNetworkOptions {
+  readonly id: NodeId;
+  readonly cluster: bigint;
+  /** Undefined for a node that has no peers. */
+  readonly listen: SocketAddress | undefined;
+  readonly credentials: Credentials | undefined;
+  /** For a cluster with boards; undefined over TCP. */
+  readonly datagrams: DatagramOptions | undefined;
+  /** The present address of a member that has `address` in the configuration. */
+  readonly addressOf: (id: NodeId, address: string) => string;
+  /** The longest message that all servers accept at present. */
+  readonly maxMessageBytes: () => number;
+  readonly onNotice: (notice: Notice) => void;
+  /** The key for datagrams was loaded again, or was refused. */
+  readonly onKeyNotice: (message: string, isRefused: boolean) => void;
+}
+
+export interface DatagramOptions {
+  readonly maxMessageBytes: number;
+  /** The file with the key that encrypts datagrams. */
+  readonly keyFile: string | undefined;
+  /** Whether members without the key are spoken to, unencrypted. */
+  readonly unsealedToo: boolean;
+}
+
+/** A server's connections to the other members. */
+export interface PeerNetwork {
+  /** Carries Raft's messages. It takes addresses as the configuration has them (cluster/member-address.ts). */
   readonly transport: Transport;
   /** Calls the HTTP API of other members. */
   readonly memberClient: MemberClient;
+  stats(): TransportStats;
+  /** The members with a connection to this node. Left out where there are no connections. */
+  readonly connected?: () => readonly NodeId[];
+  /** The last measured round trip to a member, in ms. */
+  readonly roundTrip?: (peer: NodeId) => number | undefined;
+  /** Over UDP: sends requests to boards. */
+  readonly asker?: UdpAsker;
 }

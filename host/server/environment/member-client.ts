@@ -42,9 +42,9 @@ export interface MemberResponse {
 export type MemberOutcome =
   | { readonly kind: "answer"; readonly response: MemberResponse }
   /** Nothing was sent, so nothing happened. */
-  | { readonly kind: "unreachable"; readonly reason: string }
+  | { readonly kind: "unreachable"; readonly reason: string; readonly cause?: Error }
   /** The request was sent, at least in part, and got no response. */
-  | { readonly kind: "unknown"; readonly reason: string };
+  | { readonly kind: "unknown"; readonly reason: string; readonly cause?: Error };
 
 export interface MemberClient {
   /** Sends one request, once. Never rejects. The address proves nothing about the server that responds. */
@@ -97,8 +97,9 @@ export class HttpMemberClient implements MemberClient {
         resolve(outcome);
       };
       const fail = (error: Error) => {
-        const reason = `${to.host}:${to.port}: ${(givenUp ?? error).message}`;
-        settle({ kind: sent ? "unknown" : "unreachable", reason });
+        const cause = givenUp ?? error;
+        const reason = `${to.host}:${to.port}: ${cause.message}`;
+        settle({ kind: sent ? "unknown" : "unreachable", reason, cause });
       };
       request.on("socket", (socket) => this.#dialer.whenOpen(socket, () => (sent = true)));
       request.on("error", fail);

@@ -3,19 +3,20 @@
  * log, as a node of another cluster, or by creating a second cluster when it is a member of the first.
  */
 
-import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import * as v from "#included/valibot";
-import { reasonOf } from "../../base/fs-errors.js";
-import { decodeText } from "../../base/text.js";
-import { readIfThere } from "../../base/text-file.js";
-import { UsageError } from "../../cli/process/output.js";
+import { codeOf, fileProblem, reasonOf } from "../../base/fs-errors.js";
+import { decodeText, TextError } from "../../base/text.js";
+import { UsageError } from "../../base/usage-error.js";
 import { replaceFile } from "../../storage/replace-file.js";
 import { DAMAGE_HINT } from "../../storage/wal/errors.js";
+import type { FileSystem } from "../../storage/wal/file-system.js";
+import { NodeFileSystem } from "../../storage/wal/node-file-system.js";
 
 const FILE = "node.json";
 const LOG = /^wal-\d+\.log$/;
 const MAX_ID = 0xffffffff;
+const SYSTEM_FILES: FileSystem = new NodeFileSystem();
 
 /** How the node was started the last time, as flags have it: enough to start it again. Earlier versions did not write it, and
  * pass over it. */
@@ -61,9 +62,9 @@ export type NodeIdentity = v.InferOutput<typeof identitySchema>;
 const isEmptied = (bytes: Uint8Array) => bytes.every((byte) => byte === 0);
 
 /** Undefined if the folder does not exist or does not say. @throws {UsageError} if the file cannot be read. */
-export function readIdentity(folder: string): NodeIdentity | undefined {
+export function readIdentity(folder: string, fileSystem = SYSTEM_FILES): NodeIdentity | undefined {
   const file = join(folder, FILE);
-  const bytes = readIfThere(file);
+  const bytes = readIfThere(file, fileSystem);
   if (bytes === undefined || isEmptied(bytes)) return undefined;
   try {
     const found: unknown = JSON.parse(decodeText(bytes, file));
@@ -90,42 +91,66 @@ function refuseUnfinished(folder: string, command: string): never {
 }
 
 /** Has every start refuse the folder until it has an identity. */
-export async function markUnfinished(folder: string, command: string): Promise<void> {
-  await replaceFile(join(folder, FILE), `${JSON.stringify({ unfinished: command })}\n`);
+export async function markUnfinished(folder: string, command: string, fileSystem = SYSTEM_FILES): Promise<void> {
+  await replaceFile(join(folder, FILE), `${JSON.stringify({ unfinished: command })}\n`, fileSystem);
 }
 
 /** Whether a power failure took what node.json said. */
-export function isIdentityLost(folder: string): boolean {
-  const bytes = readIfThere(join(folder, FILE));
+export function isIdentityLost(folder: string, fileSystem = SYSTEM_FILES): boolean {
+  const bytes = readIfThere(join(folder, FILE), fileSystem);
   return bytes !== undefined && isEmptied(bytes);
 }
 
 /** Durable when it resolves. If the file already has these contents, nothing is written, so a full disk does not
  * matter. */
-export async function writeIdentity(folder: string, identity: NodeIdentity): Promise<void> {
+export async function writeIdentity(folder: string, identity: NodeIdentity, fileSystem = SYSTEM_FILES): Promise<void> {
   const file = join(folder, FILE);
   const text = `${JSON.stringify(identity, undefined, 2)}\n`;
-  const found = readIfThere(file);
-  if (found === undefined || new TextDecoder().decode(found) !== text) await replaceFile(file, text);
+  const found = readIfThere(file, fileSystem);
+  if (found === undefined || new TextDecoder().decode(found) !== text) await replaceFile(file, text, fileSystem);
 }
 
 /** Whether a node has run in this folder, which may lack its node.json. */
-export function hasLog(folder: string): boolean {
-  const isFolder = statSync(folder, { throwIfNoEntry: false })?.isDirectory() === true;
-  return isFolder && readdirSync(folder).some((name) => LOG.test(name));
+export function hasLog(folder: string, fileSystem = SYSTEM_FILES): boolean {
+  try {
+    return fileSystem.list(folder).some((name) => LOG.test(name));
+  } catch (error) {
+    if (isMissing(error)) return false;
+    throw error;
+  }
+}
+
+/** The bytes of a small file; undefined if there is no such file. @throws {TextError} if it cannot be read */
+export function readIfThere(file: string, fileSystem: FileSystem): Uint8Array | undefined {
+  try {
+    const opened = fileSystem.open(file, "read");
+    try {
+      const bytes = new Uint8Array(opened.size());
+      return bytes.subarray(0, opened.read(bytes, 0));
+    } finally {
+      opened.close();
+    }
+  } catch (error) {
+    if (isMissing(error)) return undefined;
+    throw new TextError(fileProblem("read", file, error, "try again"), { cause: error });
+  }
+}
+
+function isMissing(error: unknown): boolean {
+  return ["ENOENT", "ENOTDIR"].includes(codeOf(error) ?? "");
 }
 
 /** A node has had a log since before its folder says who it is. Started without, it would have forgotten what it acknowledged and
  * whom it voted for. @throws {UsageError} if the log is missing */
-export function expectLog(folder: string): void {
-  const found = readIdentity(folder);
-  if (found === undefined || hasLog(folder)) return;
+export function expectLog(folder: string, fileSystem = SYSTEM_FILES): void {
+  const found = readIdentity(folder, fileSystem);
+  if (found === undefined || hasLog(folder, fileSystem)) return;
   throw new UsageError(`${folder} holds node ${found.id}, but its log (wal-*.log) is missing. ${DAMAGE_HINT}`);
 }
 
 /** @throws {UsageError} if the folder belongs to another node. */
-export function checkFolder(folder: string, own: NodeIdentity): void {
-  const found = readIdentity(folder);
+export function checkFolder(folder: string, own: NodeIdentity, fileSystem = SYSTEM_FILES): void {
+  const found = readIdentity(folder, fileSystem);
   if (found === undefined) return;
   if (found.id !== own.id) {
     throw new UsageError(`${folder} holds the data of node ${found.id}: leave --id out, or give another --data`);

@@ -1,19 +1,19 @@
 /**
- * A node that will be added does not know the others. The leader sends to it, but it can answer only once it knows the
- * leader's address. So it asks the nodes given at its start for the members, again and again, until it has a
- * configuration.
+ * The discovery of peers by a node that will be added. The leader sends to the node, but the node can respond only
+ * once it knows the leader's address. So it polls the given members for the member list until it has a configuration.
  */
 
 import type { Logger } from "#included/pino";
-import { UsageError } from "../../cli/process/output.js";
-import { askNode, failureOf, parseBody } from "../../client/admin-client.js";
+import { UsageError } from "../../base/usage-error.js";
+import { AdminClient, type Exchange, failureOf, parseBody } from "../../client/admin-client.js";
+import type { Runtime } from "../../node/runtime.js";
 import type { Transport } from "../../traits/transport.js";
 import { formatAddress, type SocketAddress } from "../../transport/address.js";
 import { MEMBERS_PATH, membersSchema } from "../cluster/admin-body.js";
+import { SYSTEM_RUNTIME, sleep } from "../environment/runtime.js";
 
-/** ms between two rounds of requests. */
-const PAUSE_MS = 250;
-const PATIENCE_MS = 2000;
+const POLL_INTERVAL_MS = 250;
+const REQUEST_TIMEOUT_MS = 2000;
 
 export interface JoiningOptions {
   readonly nodes: readonly SocketAddress[];
@@ -21,12 +21,14 @@ export interface JoiningOptions {
   readonly log: Logger;
   /** Whether the node has a configuration by now. */
   readonly isMember: () => boolean;
+  readonly exchange?: Exchange;
+  readonly runtime?: Runtime;
 }
 
 export class Joining {
   readonly #options: JoiningOptions;
   readonly #end = new AbortController();
-  #told = false;
+  #hasWarned = false;
 
   constructor(options: JoiningOptions) {
     this.#options = options;
@@ -34,15 +36,16 @@ export class Joining {
 
   /** Resolves when the node is a member, or was stopped. */
   async run(): Promise<void> {
-    const { isMember, log, nodes } = this.#options;
+    const { isMember, log, nodes, runtime = SYSTEM_RUNTIME } = this.#options;
     if (isMember()) return;
+    const { signal } = this.#end;
     const asked = nodes.map(({ host, port }) => formatAddress(host, port));
     log.info({ event: "waiting-to-join", nodes: asked }, "waiting to be added to the cluster");
-    while (!this.#end.signal.aborted && !isMember()) {
-      for (const node of nodes) await this.#ask(node);
-      await this.#pause();
+    while (!signal.aborted && !isMember()) {
+      for (const node of nodes) if (!signal.aborted) await this.#ask(node);
+      await sleep(runtime, POLL_INTERVAL_MS, signal);
     }
-    if (!this.#end.signal.aborted) log.info({ event: "joined" }, "this node has been added to the cluster");
+    if (!signal.aborted) log.info({ event: "joined" }, "this node has been added to the cluster");
   }
 
   stop(): void {
@@ -50,9 +53,9 @@ export class Joining {
   }
 
   async #ask(node: SocketAddress): Promise<void> {
-    const { log, transport } = this.#options;
+    const { exchange, log, transport } = this.#options;
     const request = { method: "GET", path: `${MEMBERS_PATH}?consistency=local` } as const;
-    const reply = await askNode(node, request, PATIENCE_MS);
+    const reply = await new AdminClient([node], exchange).send(request, REQUEST_TIMEOUT_MS);
     if (this.#end.signal.aborted) return;
     try {
       if (reply.kind === "silent") throw new UsageError(reply.problems.join("; "));
@@ -61,23 +64,11 @@ export class Joining {
       for (const { id, raft } of members) transport.addPeer(id, raft);
     } catch (error) {
       if (!(error instanceof UsageError)) throw error;
-      if (!this.#told) {
+      if (!this.#hasWarned) {
         const asked = formatAddress(node.host, node.port);
         log.warn({ asked }, `cannot learn the members yet, but can be added all the same: ${error.message}`);
       }
-      this.#told = true;
+      this.#hasWarned = true;
     }
-  }
-
-  #pause(): Promise<void> {
-    return new Promise((resolve) => {
-      const done = () => {
-        clearTimeout(timer);
-        this.#end.signal.removeEventListener("abort", done);
-        resolve();
-      };
-      const timer = setTimeout(done, PAUSE_MS);
-      this.#end.signal.addEventListener("abort", done);
-    });
   }
 }

@@ -1,15 +1,17 @@
 /**
- * Members that were started again at other addresses, all at once (`serve --moved`). The configuration in the log still says where
- * they were, and without a leader nobody can correct it. So they are looked for where the flags say, and the first leader writes
- * that into the log. Only addresses of before the start are replaced: what is changed later counts.
+ * Members that were all restarted at new addresses (`serve --moved`). The configuration in the log still has the old
+ * addresses, and only a leader can correct it. So the transport uses the addresses of the flags, and the first leader
+ * writes them into the log. Only addresses from before the start are replaced: a later change takes precedence.
  */
 
-import type { MemberFlag } from "../../cli/flags/flags.js";
 import type { MemberInfo } from "../../core/configuration.js";
 import { RaftError } from "../../node/errors.js";
 import type { RaftNode } from "../../node/raft-node.js";
+import type { Runtime } from "../../node/runtime.js";
 import type { NodeId } from "../../traits/transport.js";
 import { formatMemberAddress } from "../cluster/member-address.js";
+import { sleep } from "../environment/runtime.js";
+import type { MemberSpec } from "./cluster-spec.js";
 
 /** ms from one attempt to correct the configuration to the next. */
 const PAUSE_MS = 100;
@@ -19,12 +21,15 @@ export class MovedMembers {
   /** The first address that the configuration had for each. */
   readonly #before = new Map<NodeId, string>();
 
-  constructor(members: readonly MemberFlag[]) {
+  constructor(
+    members: readonly MemberSpec[],
+    private readonly runtime: Runtime,
+  ) {
     this.#now = new Map(members.map((member) => [member.id, formatMemberAddress(member)]));
   }
 
-  /** Where a member is that the configuration has at `address`. */
-  readonly placeOf = (id: NodeId, address: string): string => {
+  /** The present address of a member that has `address` in the configuration. */
+  readonly addressOf = (id: NodeId, address: string): string => {
     const before = this.#before.get(id) ?? address;
     this.#before.set(id, before);
     return address === before ? (this.#now.get(id) ?? address) : address;
@@ -35,14 +40,14 @@ export class MovedMembers {
     while (node.isLeader) {
       const { members } = node.configuration();
       const corrected = members.map(
-        (member): MemberInfo => ({ ...member, address: this.placeOf(member.id, member.address) }),
+        (member): MemberInfo => ({ ...member, address: this.addressOf(member.id, member.address) }),
       );
       if (corrected.every(({ address }, i) => address === members[i]?.address)) return;
       try {
         await node.reconfigure(corrected);
       } catch (error) {
         if (!(error instanceof RaftError)) throw error;
-        await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
+        await sleep(this.runtime, PAUSE_MS);
       }
     }
   }

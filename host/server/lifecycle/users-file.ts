@@ -1,25 +1,29 @@
 /**
- * The file `users` in a node's folder, which is there while the cluster has users. So a node that starts again lets nobody in before it
- * has learned who they are.
+ * The file `users` in a data directory, which exists while the cluster has users. A restarted node that finds it lets
+ * nobody in before it knows the users again.
  */
 
-import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { replaceFile } from "../../storage/replace-file.js";
+import type { FileSystem } from "../../storage/wal/file-system.js";
 import type { UsersMemory } from "../auth/unknown-rules.js";
+import { readIfThere } from "./data-dir.js";
 
 const TEXT = "This cluster has users: until this node knows them again, it lets nobody in.\n";
 
 export class UsersFile implements UsersMemory {
   readonly #file: string;
   #hasUsers: boolean;
+  #writing = Promise.resolve();
 
-  /** @param onProblem the file could not be written, or removed */
+  /** @param onProblem the file could not be written or removed */
   constructor(
-    folder: string,
+    directory: string,
+    private readonly fileSystem: FileSystem,
     private readonly onProblem: (error: unknown) => void,
   ) {
-    this.#file = join(folder, "users");
-    this.#hasUsers = existsSync(this.#file);
+    this.#file = join(directory, "users");
+    this.#hasUsers = readIfThere(this.#file, fileSystem) !== undefined;
   }
 
   get hasUsers(): boolean {
@@ -29,11 +33,18 @@ export class UsersFile implements UsersMemory {
   keep(hasUsers: boolean): void {
     if (hasUsers === this.#hasUsers) return;
     this.#hasUsers = hasUsers;
-    try {
-      if (hasUsers) writeFileSync(this.#file, TEXT, { mode: 0o600 });
-      else rmSync(this.#file, { force: true });
-    } catch (error) {
-      this.onProblem(error);
-    }
+    const write = () => (hasUsers ? this.#create() : this.fileSystem.remove(this.#file));
+    this.#writing = this.#writing.then(write).catch(this.onProblem);
+  }
+
+  /** Resolves when the last change has been written. */
+  close(): Promise<void> {
+    return this.#writing;
+  }
+
+  #create(): Promise<void> {
+    // Only the name matters, and a process that is killed during the write must leave it.
+    this.fileSystem.open(this.#file, "create").close();
+    return replaceFile(this.#file, TEXT, this.fileSystem);
   }
 }

@@ -2,6 +2,7 @@
 
 import type { SecureContextOptions } from "node:tls";
 import { certificatesIn } from "../../../transport/tls/pem.js";
+import type { ServerRuntime } from "../../environment/runtime.js";
 import { PeriodicMonitor } from "./periodic-monitor.js";
 
 const DAY_MS = 86_400_000;
@@ -24,9 +25,9 @@ export class CertificateExpiryMonitor extends PeriodicMonitor {
     this.#options = options;
   }
 
-  override start(): void {
+  override start(runtime?: ServerRuntime): void {
     this.look();
-    super.start();
+    super.start(runtime);
   }
 
   look(now = Date.now()): void {

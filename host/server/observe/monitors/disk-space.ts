@@ -1,6 +1,7 @@
 /** Notices when the disk of a folder is nearly full. */
 
 import { statfs } from "node:fs/promises";
+import type { ServerRuntime } from "../../environment/runtime.js";
 import { PeriodicMonitor } from "./periodic-monitor.js";
 
 const LOOK_MS = 60_000;
@@ -29,9 +30,9 @@ export class DiskSpaceMonitor extends PeriodicMonitor {
     this.#options = options;
   }
 
-  override start(): void {
+  override start(runtime?: ServerRuntime): void {
     void this.look();
-    super.start();
+    super.start(runtime);
   }
 
   /** Never rejects. */

@@ -5,8 +5,7 @@
 
 import { isIP } from "node:net";
 import * as v from "#included/valibot";
-import { usable } from "../../../cli/admin/desired-state.js";
-import { askNode } from "../../../client/admin-client.js";
+import { AdminClient, type Exchange, usable } from "../../../client/admin-client.js";
 import { formatAddress, type SocketAddress } from "../../../transport/address.js";
 import { parseMemberAddress } from "../../cluster/member-address.js";
 import { PeriodicMonitor } from "./periodic-monitor.js";
@@ -23,6 +22,7 @@ export interface OwnAddressOptions {
   readonly cluster: string;
   readonly listen: SocketAddress;
   readonly http: SocketAddress;
+  readonly exchange?: Exchange;
   /** This node's address in the configuration; undefined while that may be outdated, or lacks this node. */
   readonly configured: () => string | undefined;
   /** @param command what corrects the address */
@@ -59,8 +59,8 @@ export class OwnAddressMonitor extends PeriodicMonitor {
   }
 
   async #answersAt(address: SocketAddress): Promise<boolean> {
-    const { cluster, id } = this.#options;
-    const reply = await askNode(address, { method: "GET", path: "/v1/status" }, PATIENCE_MS);
+    const { cluster, exchange, id } = this.#options;
+    const reply = await new AdminClient([address], exchange).send({ method: "GET", path: "/v1/status" }, PATIENCE_MS);
     // A node that wants to know who asks does not say which one it is.
     if (reply.kind !== "done") return reply.kind === "refused";
     const status = v.safeParse(statusSchema, reply.body);

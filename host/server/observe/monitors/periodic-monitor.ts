@@ -1,18 +1,21 @@
-/** Looks at something again and again while the node runs. */
-export abstract class PeriodicMonitor {
-  #timer: NodeJS.Timeout | undefined;
+/** The base of monitors that check something at a fixed interval while the node runs. */
 
-  /** @param interval ms between two looks */
+import { type ServerRuntime, SYSTEM_RUNTIME } from "../../environment/runtime.js";
+
+export abstract class PeriodicMonitor {
+  #cancel: (() => void) | undefined;
+
+  /** @param interval ms between two checks */
   constructor(private readonly interval: number) {}
 
   /** Never throws. */
   abstract look(): unknown;
 
-  start(): void {
-    this.#timer = setInterval(() => this.look(), this.interval).unref();
+  start(runtime: ServerRuntime = SYSTEM_RUNTIME): void {
+    this.#cancel = runtime.every(this.interval, () => this.look());
   }
 
   stop(): void {
-    clearInterval(this.#timer);
+    this.#cancel?.();
   }
 }

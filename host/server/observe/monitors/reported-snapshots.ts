@@ -1,6 +1,6 @@
 /** Snapshots on disk, with a word about each that is complete. */
 
-import { DiskSnapshotStore } from "../../../storage/snapshot/disk.js";
+import { DiskSnapshotStore, type DiskSnapshotStoreOptions } from "../../../storage/snapshot/disk.js";
 import type { SnapshotInfo, SnapshotWriter } from "../../../storage/snapshot/store.js";
 import type { EntryPosition } from "../../../traits/machine.js";
 
@@ -8,8 +8,8 @@ export class ReportedSnapshots extends DiskSnapshotStore {
   readonly #onBegin: (position: EntryPosition) => (info: SnapshotInfo) => void;
 
   /** @param onBegin is told that a snapshot is begun, and returns what to do once it is complete */
-  constructor(folder: string, onBegin: (position: EntryPosition) => (info: SnapshotInfo) => void) {
-    super({ folder });
+  constructor(options: DiskSnapshotStoreOptions, onBegin: (position: EntryPosition) => (info: SnapshotInfo) => void) {
+    super(options);
     this.#onBegin = onBegin;
   }
 

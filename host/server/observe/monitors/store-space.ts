@@ -1,5 +1,6 @@
 /** Notices when the store is full, and when it has room again. */
 
+import type { ServerRuntime } from "../../environment/runtime.js";
 import { PeriodicMonitor } from "./periodic-monitor.js";
 
 const LOOK_MS = 5000;
@@ -23,9 +24,9 @@ export class StoreSpaceMonitor extends PeriodicMonitor {
     this.#options = options;
   }
 
-  override start(): void {
+  override start(runtime?: ServerRuntime): void {
     this.look();
-    super.start();
+    super.start(runtime);
   }
 
   look(): void {

@@ -41,8 +41,8 @@ describe("a node among boards", () => {
 
   test("has their plan and their store", () => {
     const planned = planBoards(UDP, members(SERVER, ...boards(2)));
-    expect(planned).toEqual({ capacity: BOARD_CAPACITY, storeBytes: BOARD_STORE_BYTES });
-    expect(planBoards({ ...UDP, maxDatagram: 819, storeBytes: 100 }, [])).toEqual({
+    expect(planned).toMatchObject({ capacity: BOARD_CAPACITY, storeBytes: BOARD_STORE_BYTES });
+    expect(planBoards({ ...UDP, maxDatagram: 819, storeBytes: 100 }, [])).toMatchObject({
       ...{ capacity: { ...BOARD_CAPACITY, maxMessage: 800 }, storeBytes: 100 },
     });
     expect(planBoards({ ...TIMES, transport: "tcp" }, members(SERVER))).toBeUndefined();

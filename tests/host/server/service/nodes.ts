@@ -2,8 +2,9 @@
 
 import { onTestFinished } from "vitest";
 import { pino } from "#included/pino";
+import { firstFilesOf, holderOf } from "../../../../host/cli/certs/certs-folder.js";
 import { identifyAs } from "../../../../host/client/admin-client.js";
-import { ServingNode } from "../../../../host/server/server.js";
+import { Server } from "../../../../host/server/server.js";
 import { eventually, temporaryFolder } from "../../../integration/harness.js";
 import { freePort } from "../../../integration/ports.js";
 
@@ -34,7 +35,7 @@ export interface NodesOptions {
 
 export class Nodes {
   readonly folder = temporaryFolder();
-  readonly running = new Map<number, ServingNode>();
+  readonly running = new Map<number, Server>();
 
   constructor(
     readonly members: readonly NodePlace[],
@@ -47,11 +48,11 @@ export class Nodes {
     });
   }
 
-  async start(id: number): Promise<ServingNode> {
+  async start(id: number): Promise<Server> {
     const place = this.members.find((member) => member.id === id);
     if (place === undefined) throw new RangeError(`there is no place for node ${id}`);
     const { certs, requestTimeout = 10_000, witnesses = [] } = this.options;
-    const node = new ServingNode({
+    const node = new Server({
       id,
       cluster: 0x5707en,
       data: `${this.folder}/${id}`,
@@ -68,10 +69,11 @@ export class Nodes {
       listen: { host: HOST, port: place.raft },
       http: { host: HOST, port: place.http },
       boards: undefined,
-      ...(certs === undefined ? {} : { certs }),
+      tls:
+        certs === undefined
+          ? undefined
+          : { ...firstFilesOf(certs, [holderOf(id), holderOf("*")]), anonymousClients: false },
       log: pino({ level: "silent" }),
-      onLeader: () => undefined,
-      calledOff: new AbortController().signal,
       ...{ electionTimeout: 300, electionJitter: 300, heartbeat: 50, requestTimeout },
       ...{
         snapshotEntries: 1000,
@@ -83,6 +85,7 @@ export class Nodes {
         quotaBytes: 1 << 30,
       },
     });
+    if (node.credentials !== undefined) identifyAs(node.credentials);
     await node.start();
     this.running.set(id, node);
     return node;

@@ -1,0 +1,81 @@
+/** The settings of a server. `serve` and `pod` make them from flags, `startServer` from its options. */
+
+import type { Logger } from "#included/pino";
+import { type Capacity, SERVER_CAPACITY } from "../core/plan.js";
+import { DEFAULT_SNAPSHOT_BYTES, DEFAULT_SNAPSHOT_ENTRIES } from "../node/options.js";
+import type { SocketAddress } from "../transport/address.js";
+import type { CredentialFiles } from "../transport/tls/credentials.js";
+import type { Passwords } from "./auth/passwords.js";
+import type { BoardPlan } from "./cluster/boards.js";
+import type { MemberSpec } from "./lifecycle/cluster-spec.js";
+import type { NodeIdentity } from "./lifecycle/data-dir.js";
+import { DEFAULT_CLIENT_RATE } from "./net/rate-limiter.js";
+import { DEFAULT_HISTORY_BYTES, DEFAULT_QUOTA_BYTES } from "./service/limits.js";
+import type { NodeTracing } from "./tracer.js";
+import type { ServerTuning } from "./tuning.js";
+
+export interface ServerConfig extends Partial<ServerTuning> {
+  readonly id: number;
+  /** The cluster's name, as a number. */
+  readonly cluster: bigint;
+  /** The data directory. Without one, log and snapshots are in memory, and end with the server. */
+  readonly data: string | undefined;
+  /** Whether the node is one of the initial members, or is added later. */
+  readonly origin: NodeIdentity["origin"];
+  /** The initial members; none for a node that is added later. */
+  readonly members: readonly MemberSpec[];
+  /** The new addresses, if all members have moved. */
+  readonly moved?: readonly MemberSpec[] | undefined;
+  /** HTTP addresses of members, for a node that is added later. */
+  readonly join?: readonly SocketAddress[] | undefined;
+  /** The headers with which a node without a certificate logs in when it asks those members. */
+  readonly loginHeaders?: (() => Readonly<Record<string, string>>) | undefined;
+  /** The address for Raft; undefined for a node that has no peers. */
+  readonly listen: SocketAddress | undefined;
+  /** The address of the API. */
+  readonly http: SocketAddress;
+  /** A further address for metrics and health, without TLS and users. */
+  readonly metrics?: SocketAddress | undefined;
+  /** Undefined without TLS. */
+  readonly tls?: (CredentialFiles & { readonly anonymousClients: boolean }) | undefined;
+  /** For a cluster with boards, over UDP; undefined for a cluster of servers. */
+  readonly boards?: BoardPlan | undefined;
+  /** Overrides of the core's memory plan. */
+  readonly capacity?: Partial<Capacity> | undefined;
+  /** Hashes passwords; by default at a cost that suits hashes on a disk. */
+  readonly passwords?: Passwords | undefined;
+  /** Whether the explorer's page is served at /. */
+  readonly explorer?: boolean | undefined;
+  readonly log: Logger;
+  readonly tracing?: NodeTracing | undefined;
+  /** The settings that `tracing` was made from, which the data directory keeps for the next start. */
+  readonly otlp?: { readonly url: string; readonly ratio?: number } | undefined;
+  /** Cancels a start that waits for the lock on the data directory. */
+  readonly signal?: AbortSignal | undefined;
+  /** A request failed because of a bug in this program. The error has been logged. */
+  readonly onError?: ((error: unknown) => void) | undefined;
+  readonly onLeader?: ((leader: number, term: number) => void) | undefined;
+  readonly onMembers?: ((ids: readonly number[]) => void) | undefined;
+}
+
+export const DEFAULT_TUNING: ServerTuning = {
+  electionTimeout: SERVER_CAPACITY.electionTimeout,
+  electionJitter: SERVER_CAPACITY.electionJitter,
+  heartbeat: SERVER_CAPACITY.heartbeat,
+  requestTimeout: 5000,
+  snapshotEntries: DEFAULT_SNAPSHOT_ENTRIES,
+  snapshotBytes: DEFAULT_SNAPSHOT_BYTES,
+  keepEntries: SERVER_CAPACITY.keepEntries,
+  historyBytes: DEFAULT_HISTORY_BYTES,
+  quotaBytes: DEFAULT_QUOTA_BYTES,
+  clientRate: DEFAULT_CLIENT_RATE,
+  leaseDrift: SERVER_CAPACITY.leaseDrift,
+  quiesceRounds: SERVER_CAPACITY.quiesceRounds,
+};
+
+/** The given tuning, with a default for each missing value. Other fields are dropped. */
+export function tuningOf(given: { readonly [Name in keyof ServerTuning]?: number | undefined }): ServerTuning {
+  const tuning = { ...DEFAULT_TUNING };
+  for (const name of Object.keys(tuning) as (keyof ServerTuning)[]) tuning[name] = given[name] ?? tuning[name];
+  return tuning;
+}

@@ -1,0 +1,66 @@
+/** The environment of a server on this machine: the system's clocks and files, and TCP or, with boards, UDP. */
+
+import { NodeFileSystem } from "../../storage/wal/node-file-system.js";
+import { RealTimers } from "../../timer/real.js";
+import type { SocketAddress } from "../../transport/address.js";
+import { MemoryNetwork, MemoryTransport } from "../../transport/memory.js";
+import { emptyStats } from "../../transport/tcp/context.js";
+import { KeyFile } from "../../transport/udp/seal/keys.js";
+import { UdpAsker } from "../../transport/udp/udp-asker.js";
+import { MemberTransport, MemberUdpTransport } from "../cluster/member-address.js";
+import type {
+  DatagramOptions,
+  PeerNetwork,
+  PeerNetworkOptions,
+  ServerEnvironment,
+} from "../environment/environment.js";
+import { HttpMemberClient } from "../environment/member-client.js";
+import { SYSTEM_RUNTIME } from "../environment/runtime.js";
+import { diskSpaceOf } from "../observe/monitors/disk-space.js";
+
+export const SYSTEM_ENVIRONMENT: ServerEnvironment = {
+  runtime: SYSTEM_RUNTIME,
+  createTimers: () => new RealTimers(),
+  openFileSystem: (waiting) => new NodeFileSystem(waiting),
+  openNetwork: (options) => {
+    const { datagrams, listen } = options;
+    if (listen === undefined) return withoutPeers(options);
+    return datagrams === undefined ? overTcp(options, listen) : overUdp(options, listen, datagrams);
+  },
+  hasSockets: true,
+  diskSpace: diskSpaceOf,
+};
+
+function withoutPeers({ credentials, id }: PeerNetworkOptions): PeerNetwork {
+  const transport = new MemoryTransport(new MemoryNetwork(), id);
+  return { transport, memberClient: new HttpMemberClient(credentials), stats: emptyStats };
+}
+
+function overTcp(options: PeerNetworkOptions, { host, port }: SocketAddress): PeerNetwork {
+  const { addressOf, cluster, credentials, id, maxMessageBytes, onNotice } = options;
+  const transport = new MemberTransport(
+    { id, cluster, host, port, onNotice, tls: credentials },
+    addressOf,
+    maxMessageBytes,
+  );
+  return {
+    transport,
+    memberClient: new HttpMemberClient(credentials, (name) => transport.seenAt(name)),
+    stats: () => transport.stats,
+    connected: () => transport.connected,
+    roundTrip: (peer) => transport.roundTripTo(peer),
+  };
+}
+
+function overUdp(options: PeerNetworkOptions, { host, port }: SocketAddress, datagrams: DatagramOptions): PeerNetwork {
+  const { addressOf, cluster, credentials, id, onKeyNotice, onNotice } = options;
+  const { keyFile, maxMessageBytes, unsealedToo } = datagrams;
+  const keys = keyFile === undefined ? undefined : new KeyFile(keyFile, onKeyNotice);
+  const transport = new MemberUdpTransport(
+    { id, cluster, host, port, onNotice, maxMessageBytes, keys, unsealedToo },
+    addressOf,
+  );
+  const asker = new UdpAsker({ id, cluster, life: Date.now(), send: (to, message) => transport.send(to, message) });
+  transport.onAsk((message) => asker.received(message));
+  return { transport, memberClient: new HttpMemberClient(credentials), stats: () => transport.stats, asker };
+}

@@ -1,0 +1,149 @@
+/** A server's log, snapshots and small files: in its data directory or, without one, in memory. */
+
+import { resolve } from "node:path";
+import { MemoryStorage } from "../storage/memory.js";
+import { MemorySnapshotStore } from "../storage/snapshot/memory.js";
+import type { SnapshotStore } from "../storage/snapshot/store.js";
+import { type WalStats, WalStorage } from "../storage/wal/wal.js";
+import type { Storage } from "../traits/storage.js";
+import { formatAddress, type SocketAddress } from "../transport/address.js";
+import { UDP_FRAME_HEADER_BYTES } from "../transport/udp/udp-frame.js";
+import type { UsersMemory } from "./auth/unknown-rules.js";
+import type { ServerConfig } from "./config.js";
+import type { ServerEnvironment } from "./environment/environment.js";
+import { formatMember } from "./lifecycle/cluster-spec.js";
+import {
+  checkFolder,
+  expectLog,
+  isIdentityLost,
+  type NodeIdentity,
+  type NodeStart,
+  readIdentity,
+  writeIdentity,
+} from "./lifecycle/data-dir.js";
+import { UsersFile } from "./lifecycle/users-file.js";
+import type { NodeEvents } from "./observe/monitors/node-events.js";
+import { ReportedSnapshots } from "./observe/monitors/reported-snapshots.js";
+
+export interface Persistence {
+  readonly storage: Storage;
+  readonly snapshots: SnapshotStore;
+  readonly usersMemory: UsersMemory | undefined;
+  stats(): WalStats;
+  /** Call it before the node starts. @throws {UsageError} if the data is another node's, or its log is missing */
+  verify(): void;
+  /** Call it after the node has started: records whose data this is, and how the node was started. */
+  recordOwner(): Promise<void>;
+  close(): Promise<void>;
+}
+
+export interface PersistenceEvents {
+  readonly events: NodeEvents;
+  /** The log was synced in this many ms. */
+  readonly onSync: (duration: number) => void;
+  /** The index that the node has applied. */
+  readonly applied: () => number;
+}
+
+export function openPersistence(
+  config: ServerConfig,
+  environment: ServerEnvironment,
+  { applied, events, onSync }: PersistenceEvents,
+): Persistence {
+  const { data, log, signal } = config;
+  if (data === undefined) return inMemory();
+  const { runtime } = environment;
+  const fileSystem = environment.openFileSystem({
+    onWaiting: (message) => log.warn(message),
+    ...(signal === undefined ? {} : { signal }),
+  });
+  const storage = new WalStorage({
+    folder: data,
+    fileSystem,
+    // node.json says more.
+    notesOwner: false,
+    random: () => Buffer.from(runtime.randomBytes(4)).readUInt32LE(),
+    onSync,
+    onNotice: (torn) => events.tornTail(torn),
+  });
+  const snapshots = new ReportedSnapshots({ folder: data, fileSystem }, ({ index }) => {
+    const begun = runtime.now();
+    // A node has not applied the snapshot that it receives from a leader.
+    const isReceived = index > applied();
+    return (info) => events.snapshot(info, runtime.now() - begun, isReceived);
+  });
+  const usersMemory = new UsersFile(data, fileSystem, (error) =>
+    log.warn({ err: error }, "cannot keep whether there are users"),
+  );
+  const identity = identityOf(config);
+  return {
+    storage,
+    snapshots,
+    usersMemory,
+    stats: () => storage.stats,
+    verify: () => {
+      checkFolder(data, identity, fileSystem);
+      expectLog(data, fileSystem);
+      if (isIdentityLost(data, fileSystem)) {
+        log.warn(`a power failure left node.json in ${data} empty: it is written again from the flags`);
+      }
+    },
+    recordOwner: async () => {
+      try {
+        await writeIdentity(data, identity, fileSystem);
+      } catch (error) {
+        // A directory that already names its owner only lacks a convenience.
+        if (readIdentity(data, fileSystem) === undefined) throw error;
+        log.warn({ err: error }, "could not save how this node was started: repeat all flags the next time");
+      }
+    },
+    close: () => usersMemory.close(),
+  };
+}
+
+function inMemory(): Persistence {
+  return {
+    storage: new MemoryStorage(),
+    snapshots: new MemorySnapshotStore(),
+    usersMemory: undefined,
+    stats: () => ({ syncs: 0, bytes: 0 }),
+    verify: () => undefined,
+    recordOwner: async () => undefined,
+    close: async () => undefined,
+  };
+}
+
+/** The contents of node.json. */
+function identityOf(config: ServerConfig): NodeIdentity {
+  const { boards, cluster, id, listen, origin } = config;
+  return {
+    cluster: `0x${cluster.toString(16)}`,
+    id,
+    origin,
+    transport: boards === undefined ? "tcp" : "udp",
+    ...(listen === undefined ? {} : { start: startOf(config, listen) }),
+  };
+}
+
+function startOf(config: ServerConfig, listen: SocketAddress): NodeStart {
+  const { boards, http, join = [], members, metrics, otlp, tls } = config;
+  const format = ({ host, port }: SocketAddress) => formatAddress(host, port);
+  const start: NodeStart = {
+    listen: format(listen),
+    http: format(http),
+    members: members.map(formatMember),
+    join: join.map(format),
+  };
+  if (tls !== undefined) {
+    const { anonymousClients, ca = "", cert = "", key = "" } = tls;
+    start.tls = { ca: resolve(ca), cert: resolve(cert), key: resolve(key), anonymousClients };
+  }
+  if (metrics !== undefined) start.metrics = format(metrics);
+  if (otlp !== undefined) start.otlp = otlp;
+  if (boards !== undefined) {
+    if (boards.keyFile !== undefined) start.datagramKey = resolve(boards.keyFile);
+    start.maxDatagram = boards.capacity.maxMessage + UDP_FRAME_HEADER_BYTES;
+    start.storeBytes = boards.storeBytes;
+  }
+  return start;
+}
