@@ -2,6 +2,7 @@
  * (recovery). */
 
 import { expectFunction, expectNodeId, expectNumber, expectObject, expectTime, kindOf } from "../base/checks.js";
+import { warn } from "../base/warning.js";
 import { MemberRole } from "../core/abi.js";
 import { encodeConfiguration, type MemberInfo } from "../core/configuration.js";
 import { SERVER_CAPACITY } from "../core/plan.js";
@@ -14,6 +15,26 @@ const SNAPSHOTS = ["open", "load", "read", "begin", "remove", "close"];
 const CALLBACKS = ["onLeader", "onConfiguration", "onNotice", "onFailure"] as const;
 const THRESHOLDS = ["entries", "bytes"] as const;
 const TIMES = ["proposalTimeout", "changeTimeout", "transferTimeout"] as const;
+const IDENTITY = ["cluster", "group", "id", "members", "joins"] as const;
+const PARTS = [
+  "transport",
+  "storage",
+  "timers",
+  "machine",
+  "snapshots",
+  "observer",
+  "runtime",
+  "core",
+  "instance",
+] as const;
+const OPTIONS: readonly string[] = [
+  ...IDENTITY,
+  ...PARTS,
+  ...TIMES,
+  ...CALLBACKS,
+  "snapshot",
+  "capacity",
+] satisfies (keyof RaftNodeOptions<unknown>)[];
 
 /** @throws {TypeError | RangeError} that names the option and what to give instead */
 export function checkOptions<Result>(options: RaftNodeOptions<Result>): void {
@@ -33,6 +54,16 @@ export function checkOptions<Result>(options: RaftNodeOptions<Result>): void {
   checkSnapshots(options);
   expectFields("capacity", options.capacity ?? {}, Object.keys(SERVER_CAPACITY));
   checkMembers(options);
+  warnOfUnknown(options);
+}
+
+/** Only a warning, because programs have always been free to pass more than the options. */
+function warnOfUnknown(options: object): void {
+  for (const [name, value] of Object.entries(options)) {
+    if (value === undefined || OPTIONS.includes(name)) continue;
+    const hint = name in SERVER_CAPACITY ? `give it as capacity.${name}` : `there are ${OPTIONS.join(", ")}`;
+    warn("unknown-option", `RaftNode has no option ${name}, and ignores it: ${hint}`);
+  }
 }
 
 /** Checks who the node is, and that its transport belongs to the same node, if it says so. @throws as {@link

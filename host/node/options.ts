@@ -54,7 +54,7 @@ export interface RaftNodeOptions<Result> {
   readonly onLeader?: (leader: NodeId, term: number) => void;
   /** Another configuration took effect, committed or not. */
   readonly onConfiguration?: (configuration: ConfigurationInfo) => void;
-  /** Something happened that the node can handle but its operator should know about. */
+  /** Something happened that the node can handle but its operator should know about. Default: a process warning. */
   readonly onNotice?: (notice: NodeNotice) => void;
   /** The node cannot continue and has stopped. Without this handler, the error is thrown where nobody can catch it. */
   readonly onFailure?: (error: NodeFailedError) => void;
