@@ -33,6 +33,8 @@ export interface EffectTargets<Result> extends NodeTurns {
   readonly followerRegressed: (follower: NodeId, index: number) => void;
   /** The entry that the core applies next. */
   readonly next: () => number;
+  /** See `QueuesWork.backlog`. */
+  readonly backlog: () => Promise<void> | undefined;
   /** An entry was applied. */
   readonly applied: () => void;
   /** An effect failed with this error, and the core is about to stop. */
@@ -80,6 +82,7 @@ export function makeEffects<Result>(targets: EffectTargets<Result>): Effects {
     read: (index, count, into, capacity) =>
       attempt(() => {
         if (isFetching(storage.prefetch?.(index, capacity))) return READ_LATER;
+        if (index === targets.next() && isFetching(targets.backlog())) return READ_LATER;
         const bytes = slice(into, capacity);
         if (index === targets.next()) return storage.read(index, ahead.count(index, count), bytes);
         return forFollowers.read(index, count, bytes);

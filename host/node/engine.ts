@@ -6,12 +6,14 @@
 import { bytesProblem, isBytes } from "../base/checks.js";
 import { reasonOf } from "../base/fs-errors.js";
 import { TimeSlicer } from "../base/time-slicer.js";
-import { EventKind, Header, MessageKind, StatusCode, TimerKind } from "../core/abi.js";
+import { warn } from "../base/warning.js";
+import { EventKind, Header, MessageFormat, MessageKind, StatusCode, TimerKind } from "../core/abi.js";
 import { encodeConfiguration } from "../core/configuration.js";
 import { CoreInstance } from "../core/instance.js";
 import { type CoreModule, shippedCore } from "../core/module.js";
 import { CoreError, CoreNode, statusName } from "../core/node.js";
 import { drawIncarnation, SERVER_CAPACITY } from "../core/plan.js";
+import type { QueuesWork } from "../traits/machine.js";
 import type { Recovered, Storage } from "../traits/storage.js";
 import type { Timers } from "../traits/timer.js";
 import type { NodeId } from "../traits/transport.js";
@@ -22,7 +24,7 @@ import { checkOptions } from "./check-options.js";
 import type { NodeContext } from "./context.js";
 import { DiskMonitor } from "./disk-monitor.js";
 import { makeEffects } from "./effects.js";
-import { NodeFailedError, OutcomeUnknownError, StoppedError, TooLargeError } from "./errors.js";
+import { NodeFailedError, OutcomeUnknownError, type RaftError, StoppedError, TooLargeError } from "./errors.js";
 import { Changes } from "./membership/changes.js";
 import { PeerSync } from "./membership/peer-sync.js";
 import { Transfers } from "./membership/transfers.js";
@@ -257,25 +259,39 @@ export class Engine<Result> implements NodeContext {
 
   propose(command: Uint8Array): Promise<Result> {
     if (!isBytes(command)) return Promise.reject(bytesProblem("the command", command));
-    if (!this.running) return Promise.reject(new StoppedError());
+    const refused = this.append(command);
+    if (refused !== undefined) return Promise.reject(refused);
+    const { core } = this;
+    return this.#pending.add(core.last, core.term, this.#options.proposalTimeout ?? DEFAULT_PROPOSAL_TIMEOUT);
+  }
+
+  /** Adds a command to the leader's log. @returns why it was not added */
+  append(command: Uint8Array): RaftError | undefined {
+    if (!this.running) return new StoppedError();
     this.reads.disturb();
     const { core } = this;
     // In the log, it would hold up everything after it.
     if (command.length > this.#carried && core.members > 1) {
-      return Promise.reject(new TooLargeError(command.length, this.#carried, "transport"));
+      return new TooLargeError(command.length, this.#carried, "transport");
     }
+    if (this.#backlog !== undefined) return refusal(StatusCode.BUSY, core);
     const status = core.propose(command);
-    if (status === StatusCode.OK) {
-      this.#gathering.noteEntries();
-      return this.#pending.add(core.last, core.term, this.#options.proposalTimeout ?? DEFAULT_PROPOSAL_TIMEOUT);
-    }
-    if (status === StatusCode.TOO_LARGE) return Promise.reject(new TooLargeError(command.length, core.maxPayload));
-    return Promise.reject(refusal(status, core));
+    if (status === StatusCode.TOO_LARGE) return new TooLargeError(command.length, core.maxPayload);
+    if (status !== StatusCode.OK) return refusal(status, core);
+    this.#gathering.noteEntries();
+    return undefined;
+  }
+
+  get #backlog(): Promise<void> | undefined {
+    return (this.#options.machine as Partial<QueuesWork>).backlog;
   }
 
   #receive(bytes: Uint8Array): void {
     const { core } = this;
     if (this.requests.receive(bytes) || isFromAnotherCluster(core, bytes)) return;
+    // The leader sends the entries again. Its heartbeats still arrive.
+    const hasEntries = bytes[Header.kind] === MessageKind.APPEND && bytes.length > MessageFormat.APPEND;
+    if (hasEntries && this.#backlog !== undefined) return;
     const isAboutEntries = bytes[Header.kind] === MessageKind.APPEND_REPLY && !core.awaitsRound;
     this.input(() => core.receive(this.now(), bytes), isAboutEntries);
   }
@@ -298,7 +314,9 @@ export class Engine<Result> implements NodeContext {
   }
 
   notice(notice: NodeNotice): void {
-    this.#options.onNotice?.(notice);
+    const { onNotice } = this.#options;
+    if (onNotice === undefined) warn(notice.kind, `node ${this.id}: ${notice.message}`);
+    else onNotice(notice);
   }
 
   fail(message: string, cause: unknown): void {
@@ -408,6 +426,7 @@ export class Engine<Result> implements NodeContext {
             "replaced with an older copy. The entries are sent again",
         }),
       next: () => this.core.applied + 1,
+      backlog: () => this.#backlog,
       applied: () => {
         // One entry may be much work, and a flush applies many.
         if (options.timers.now() - this.#turnBegan >= TURN_MS) this.core.pauseApplying();

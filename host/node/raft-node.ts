@@ -3,14 +3,14 @@
  * node/engine.ts.
  */
 
-import { kindOf } from "../base/checks.js";
+import { expectBytes, kindOf } from "../base/checks.js";
 import { Role } from "../core/abi.js";
 import type { ConfigurationInfo, MemberInfo } from "../core/configuration.js";
 import type { SnapshotInfo } from "../storage/snapshot/store.js";
 import type { NodeId } from "../traits/transport.js";
 import type { PeerRequests } from "../transport/requests/peer-requests.js";
 import { Engine } from "./engine.js";
-import { StoppedError } from "./errors.js";
+import { type RaftError, StoppedError } from "./errors.js";
 import {
   type ChangeOptions,
   Membership,
@@ -50,6 +50,15 @@ export class RaftNode<Result> {
    */
   propose(command: Uint8Array): Promise<Result> {
     return this.#engine.propose(command);
+  }
+
+  /**
+   * Like {@link propose}, for a caller that learns the outcome from the state machine. Commands enter the log in the order of the calls.
+   * @returns undefined if the command is in the leader's log now, and may be committed; otherwise why it is not
+   */
+  append(command: Uint8Array): RaftError | undefined {
+    expectBytes("the command", command);
+    return this.#engine.append(command);
   }
 
   /**

@@ -64,6 +64,17 @@ export interface AppliesInSteps<Result> {
   proceed(): Result | undefined;
 }
 
+/**
+ * What a machine offers in addition if it works asynchronously. Its methods only add work to a queue of its own, in order, and it delivers
+ * results and serves reads by itself. The machine of a replica is such a one.
+ */
+export interface QueuesWork extends RestoresInPieces {
+  /** While the queue is full: a promise that resolves when it has room. The node takes no further entries until then. */
+  readonly backlog: Promise<void> | undefined;
+  /** In place of {@link StateMachine.snapshot}. The node reads it to its end or calls `return`, even before the first piece. */
+  snapshotStream(): AsyncIterableIterator<Uint8Array>;
+}
+
 /** Takes a snapshot in pieces of any size, in order. */
 export interface SnapshotSink {
   /** The bytes are valid only during the call. An exception stops the node. */
@@ -71,4 +82,8 @@ export interface SnapshotSink {
   /** All pieces have been written: from now on this is the state. If it throws, nothing has changed, and the node
    * stops. */
   end(): void;
+  /** Backpressure: the next piece waits for this promise, which must not reject. */
+  ready?(): Promise<void> | undefined;
+  /** True if the machine needs no further pieces: `end` follows without them. */
+  readonly isSatisfied?: boolean;
 }

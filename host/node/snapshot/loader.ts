@@ -97,6 +97,10 @@ export class StatePreparation {
     return {
       write: (piece) => this.promises.returned("restoring().write", sink.write(piece)),
       end: () => this.promises.returned("restoring().end", sink.end()),
+      ready: () => sink.ready?.(),
+      get isSatisfied() {
+        return sink.isSatisfied === true;
+      },
     };
   }
 
@@ -116,7 +120,7 @@ export class StatePreparation {
   async #feed(sink: SnapshotSink, info: SnapshotInfo, first: Uint8Array, piece: Uint8Array): Promise<void> {
     let size = FIRST_BYTES;
     await this.turns.next();
-    for (let at = 0; at < info.bytes; at += PIECE_BYTES) {
+    for (let at = 0; at < info.bytes && sink.isSatisfied !== true; at += PIECE_BYTES) {
       const bytes = at === 0 ? first : await this.#read(info, at, piece);
       for (let from = 0; from < bytes.length; ) {
         if (!this.turns.hasTime()) await this.turns.next();
@@ -124,6 +128,8 @@ export class StatePreparation {
         from += size;
         size = Math.min(size + FIRST_BYTES, STEP_BYTES);
       }
+      const ready = sink.ready?.();
+      if (ready !== undefined) await ready;
     }
   }
 

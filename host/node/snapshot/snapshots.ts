@@ -11,7 +11,7 @@ import { MemberRole, SnapshotAnswer, StatusCode } from "../../core/abi.js";
 import { statusName } from "../../core/node.js";
 import type { KeptSnapshot } from "../../storage/snapshot/image.js";
 import type { SnapshotInfo, SnapshotStore } from "../../storage/snapshot/store.js";
-import type { EntryPosition, StateMachine } from "../../traits/machine.js";
+import type { EntryPosition, QueuesWork, StateMachine } from "../../traits/machine.js";
 import { StorageError } from "../../traits/storage.js";
 import type { Applier } from "../applier.js";
 import type { NodeContext } from "../context.js";
@@ -33,7 +33,7 @@ const DAMAGED_WAY_OUT =
 
 export interface SnapshotsOptions {
   readonly store: SnapshotStore | undefined;
-  readonly machine: StateMachine<unknown>;
+  readonly machine: StateMachine<unknown> & Partial<QueuesWork>;
   readonly thresholds: SnapshotThresholds;
   /** Term of the entry at an index of the log, undefined if it is not known now. */
   readonly termAt: (index: number) => number | undefined;
@@ -80,7 +80,7 @@ export class Snapshots {
     this.#options = options;
     this.#schedule = new SnapshotSchedule(options.thresholds);
     const { machine, store } = options;
-    this.#lacksMethod = store !== undefined && machine.snapshot === undefined;
+    this.#lacksMethod = store !== undefined && !takesSnapshots(machine);
     if (store === undefined) return;
     this.#incoming = new SnapshotReceiver(context, store, {
       prepare: (info) => this.#prepareReceived(store, info),
@@ -209,8 +209,7 @@ export class Snapshots {
 
   #objection(): string | undefined {
     if (this.#options.store === undefined) return "the node has no snapshot store";
-    if (this.#options.machine.snapshot === undefined && !this.#isWitness())
-      return "the state machine does not support it";
+    if (!takesSnapshots(this.#options.machine) && !this.#isWitness()) return "the state machine does not support it";
     if (!this.#context.running) return "the node is not running";
     // A snapshot begins with the configuration; without one it could never be read.
     if (this.#context.core.members === 0) return "the node does not know any members yet";
@@ -252,12 +251,13 @@ export class Snapshots {
     const { core } = this.#context;
     const { configuration } = core;
     const { machine, turns } = this.#options;
-    const state = this.#isWitness() ? [] : piecesOf(machine.snapshot?.());
+    const stream = this.#isWitness() ? undefined : machine.snapshotStream?.();
+    const state = stream ?? (this.#isWitness() ? [] : piecesOf(machine.snapshot?.()));
     const writer = store.begin({ index, term });
     let info: SnapshotInfo;
     try {
       await writer.write(configuration);
-      for (const piece of state) {
+      for await (const piece of state) {
         expectBytes("a piece of the state machine's snapshot", piece);
         // The log would be removed, and nothing could take its place.
         if (piece.length > 0 && !isRestorable(machine)) {
@@ -272,6 +272,7 @@ export class Snapshots {
       }
       info = await writer.commit();
     } catch (error) {
+      await stream?.return?.();
       await writer.abort();
       // The snapshot may have got its name before it was durable.
       await this.#removeUnneeded(store, index);
@@ -394,6 +395,10 @@ export class Snapshots {
   #notice(message: string): void {
     this.#context.notice({ kind: "snapshot-failed", message });
   }
+}
+
+function takesSnapshots(machine: SnapshotsOptions["machine"]): boolean {
+  return machine.snapshot !== undefined || machine.snapshotStream !== undefined;
 }
 
 /** Reads a piece of a snapshot. @throws {StorageError} that says what to do if it is damaged */

@@ -147,6 +147,7 @@ describe("entries that were removed", () => {
       configurationChanged: () => {},
       followerRegressed: () => undefined,
       next: () => 1,
+      backlog: () => undefined,
       applied: () => undefined,
       turn: () => 0,
       flushAgain: () => undefined,
