@@ -1,5 +1,5 @@
 /**
- * The packages that only the server, the command and the simulator use are part of this one, so that a program which embeds a node does not
+ * Most packages that the sources use are part of this one, so that a program which embeds a node does not
  * install them. Each is a module in build/packages/, which the sources import as "#included/NAME" (package.json says where that is).
  */
 
@@ -24,6 +24,7 @@ export const INCLUDED_FOLDER = join(ROOT, "build/packages");
 
 /** The sources of each module, by its name. @type {Readonly<Record<string, readonly Source[]>>} */
 export const INCLUDED = {
+  cborg: [{ from: "cborg" }, { from: "cborg/taglib" }],
   commander: [{ from: "commander", types: "commander/typings/index.d.ts" }],
   pino: [{ from: "pino", types: "pino/pino.d.ts" }],
   "prom-client": [{ from: "prom-client", types: "prom-client/index.d.ts" }],
