@@ -2,6 +2,8 @@
 
 import { guarded, guardOf } from "../kv/guard.js";
 import type { KvMachine, KvResult } from "../kv/machine.js";
+import { encodeRequest, IDENTITY_LEVEL, NOBODY } from "../kv/request.js";
+import { IdentityMonitor } from "../node/identity-monitor.js";
 import type { RaftNode } from "../node/raft-node.js";
 import type { SocketAddress } from "../transport/address.js";
 import type { CredentialSource } from "../transport/tls/credentials.js";
@@ -9,10 +11,10 @@ import { storeRoutes } from "./api/peer/store-routes.js";
 import type { Passwords } from "./auth/passwords.js";
 import { UnknownRules, type UsersMemory } from "./auth/unknown-rules.js";
 import { Administration, type AdministrationOptions } from "./cluster/administration.js";
+import type { ClusterRecord } from "./cluster/cluster-record.js";
 import { Forwarder } from "./cluster/forwarder.js";
 import { LeaderRouter } from "./cluster/leader-router.js";
-import { LeaderSignal } from "./cluster/leader-signal.js";
-import { type AdministeredNode, httpAddressOf } from "./cluster/served-node.js";
+import type { AdministeredNode } from "./cluster/served-node.js";
 import type { MemberClient } from "./environment/member-client.js";
 import type { ServerRuntime } from "./environment/runtime.js";
 import type { Route } from "./net/http/route.js";
@@ -23,7 +25,12 @@ import { VersionMonitor } from "./service/version-monitor.js";
 import type { Tracer } from "./tracer.js";
 
 export interface ClusterStoreOptions {
-  readonly node: BackendNode & AdministeredNode & Pick<RaftNode<KvResult>, "maxCommandBytes">;
+  readonly node: BackendNode & AdministeredNode & Pick<RaftNode<KvResult>, "maxCommandBytes" | "requests">;
+  /** The id made from the cluster's name. */
+  readonly cluster: bigint;
+  readonly record: ClusterRecord;
+  /** HTTP addresses of members, for a node that is added later. */
+  readonly join?: readonly SocketAddress[] | undefined;
   readonly machine: KvMachine;
   /** Boards are members, or may become members: they have a small store, without revisions, watches and leases. */
   readonly hasBoards: boolean;
@@ -33,8 +40,8 @@ export interface ClusterStoreOptions {
   readonly tracer?: Tracer | undefined;
   readonly client: MemberClient;
   readonly runtime: ServerRuntime;
-  /** What the node remembers of the cluster's users; left out if nothing outlives it. */
-  readonly usersMemory?: UsersMemory | undefined;
+  /** What the node remembers of the cluster's users. */
+  readonly usersMemory: UsersMemory;
   /** Called when this node learns that it was removed from the cluster. */
   readonly onRemoved?: (() => void) | undefined;
   /** The default time limit for a call, in ms. */
@@ -45,8 +52,8 @@ export interface ClusterStoreOptions {
   readonly quotaBytes: number;
 }
 
-/** The maximum length of another node's answer, in bytes. */
-const MAX_ANSWER_BYTES = 64 << 10;
+/** How many bytes longer than a value another node's response may be. */
+const RESPONSE_OVERHEAD_BYTES = 64 << 10;
 const BOARDS_OBJECTION =
   "this cluster is made for boards (--transport udp), whose store has no revisions, ranges, watches or leases: " +
   "use /v1/kv and /v1/txn, or a cluster of servers";
@@ -58,8 +65,9 @@ export class ClusterStore {
   readonly administration: Administration;
   /** The routes for the other nodes. */
   readonly routes: readonly Route[];
-  readonly #leaders = new LeaderSignal();
-  readonly #forwarder: Forwarder;
+  /** The way to the leader, for every request of this server. */
+  readonly router: LeaderRouter;
+  readonly #identity: IdentityMonitor | undefined;
   readonly #levels: VersionMonitor | undefined;
   readonly #unknownRules: UnknownRules | undefined;
   readonly #removal: RemovalMonitor | undefined;
@@ -67,8 +75,11 @@ export class ClusterStore {
   constructor(options: ClusterStoreOptions) {
     const {
       client,
+      cluster,
       credentials,
       hasBoards,
+      join,
+      record,
       machine,
       node,
       onRemoved,
@@ -78,16 +89,16 @@ export class ClusterStore {
       usersMemory,
       ...limits
     } = options;
-    this.#forwarder = new Forwarder(node.status.id, MAX_ANSWER_BYTES, { client, credentials, tracer });
-    const isRemoved = () => this.#removal?.isRemoved === true;
-    const gateway = new LeaderRouter({
-      node,
-      isRemoved,
-      forwarder: this.#forwarder,
-      leaders: this.#leaders,
-      addressOf: (id): SocketAddress | undefined => httpAddressOf(node, id),
-      random: () => runtime.random(),
+    const forwarder = new Forwarder(node.status.id, node.maxCommandBytes + RESPONSE_OVERHEAD_BYTES, {
+      client,
+      credentials,
+      tracer,
+      cluster: () => ({ cluster, identity: record.identity }),
+      onMisdirected: () => this.#identity?.check(),
     });
+    const isRemoved = () => this.#removal?.isRemoved === true;
+    const gateway = new LeaderRouter({ node, forwarder, isRemoved, runtime });
+    this.router = gateway;
     const expectCapable: AdministrationOptions["expectCapable"] = async (newcomers) =>
       this.#levels?.expectCapable(newcomers);
     this.administration = new Administration({ node, gateway, boards: undefined, expectCapable });
@@ -97,13 +108,28 @@ export class ClusterStore {
     if (!hasBoards) {
       const level = () => machine.space.level;
       const take = (request: Uint8Array) => backend.take(guarded(request, guardOf(machine.space.rules)));
-      // If an older program is started on this folder, it stops at the snapshot, and does not skip the requests.
-      const onRaised = () => void node.snapshot().catch(() => undefined);
-      this.#levels = new VersionMonitor({ node, forwarder: this.#forwarder, level, onRaised, take });
-    }
-    if (!hasBoards && usersMemory !== undefined) {
+      const onRaised = () => {
+        this.#identity?.check();
+        // Versions before 4 do not close the data directory. An older release stops at the snapshot instead.
+        void node.snapshot().catch(() => undefined);
+      };
+      this.#levels = new VersionMonitor({ node, forwarder, record, runtime, level, onRaised, take });
+      this.#identity = new IdentityMonitor({
+        node,
+        runtime,
+        store: record,
+        log: {
+          isSupported: () => level() >= IDENTITY_LEVEL,
+          applied: () => machine.space.identity,
+          propose: (identity, replaces) => take(encodeRequest({ kind: "identify", identity, replaces }, NOBODY)),
+        },
+      });
       this.#unknownRules = new UnknownRules({
-        ...{ node, forwarder: this.#forwarder, memory: usersMemory },
+        node,
+        forwarder,
+        join,
+        runtime,
+        memory: usersMemory,
         rules: () => machine.space.rules,
         refresh: ({ deadline = runtime.now() + timeout, givesUp, signal }) =>
           backend.read("linearizable", { deadline, givesUp, signal }),
@@ -112,11 +138,17 @@ export class ClusterStore {
     const unknownRules = this.#unknownRules;
     this.service = new KeyService({ machine, backend, timeout, unknownRules, ...limits });
     if (!hasBoards) {
-      const removed = () => {
-        onRemoved?.();
-        this.service.removed();
-      };
-      this.#removal = new RemovalMonitor({ node, forwarder: this.#forwarder, onRemoved: removed });
+      this.#removal = new RemovalMonitor({
+        node,
+        forwarder,
+        runtime,
+        onRemoved: () => {
+          onRemoved?.();
+          unknownRules?.removed();
+          this.service.removed();
+        },
+        onReturned: () => this.leaderChanged(),
+      });
     }
     const { maxCommandBytes } = node;
     this.routes = hasBoards
@@ -126,7 +158,8 @@ export class ClusterStore {
 
   /** Call this when the node follows another leader, or leads. */
   leaderChanged(): void {
-    this.#leaders.changed();
+    this.router.leaderChanged();
+    this.#identity?.check();
     this.#levels?.run();
     this.#unknownRules?.leaderChanged();
     this.#removal?.look();
@@ -136,12 +169,9 @@ export class ClusterStore {
   /** Ends watches, and what is done regularly. Requests under way may still need the leader. */
   stop(): void {
     this.#levels?.stop();
+    this.#identity?.stop();
+    this.#unknownRules?.stop();
     this.#removal?.stop();
     this.service.close();
-  }
-
-  /** Call this when all requests have been answered. */
-  close(): void {
-    this.#forwarder.close();
   }
 }

@@ -18,6 +18,8 @@ export interface ServerConfig extends Partial<ServerTuning> {
   readonly id: number;
   /** The cluster's name, as a number. */
   readonly cluster: bigint;
+  /** For a new node: the identity of the only cluster that it may join. By default it takes that of its first leader. */
+  readonly identity?: bigint | undefined;
   /** The data directory. Without one, log and snapshots are in memory, and end with the server. */
   readonly data: string | undefined;
   /** Whether the node is one of the initial members, or is added later. */

@@ -7,6 +7,7 @@
 import type { KvResult } from "../kv/machine.js";
 import type { StoreService } from "../kv/types.js";
 import type { SocketAddress } from "../transport/address.js";
+import { type ClusterIds, NO_IDENTITY } from "../transport/cluster-identity.js";
 import { adminRoutes } from "./api/v1/admin-routes.js";
 import { clusterRoute } from "./api/v1/cluster-routes.js";
 import { keyRoutes, type ReadableMachine } from "./api/v1/key-routes.js";
@@ -19,12 +20,10 @@ import { permit } from "./api/v1/store-refusal.js";
 import { LOGIN, ROOT_ROLE } from "./auth/required-permissions.js";
 import type { Administration } from "./cluster/administration.js";
 import type { Boards } from "./cluster/boards.js";
-import { Forwarder } from "./cluster/forwarder.js";
+import { expectOwnCluster } from "./cluster/cluster-check.js";
 import { LeaderHistory } from "./cluster/leader-history.js";
-import { LeaderRouter } from "./cluster/leader-router.js";
-import { LeaderSignal } from "./cluster/leader-signal.js";
-import { type AdministeredNode, httpAddressOf, type ServedNode } from "./cluster/served-node.js";
-import type { MemberClient } from "./environment/member-client.js";
+import type { LeaderRouter } from "./cluster/leader-router.js";
+import type { AdministeredNode, ServedNode } from "./cluster/served-node.js";
 import { ConnectionLimiter } from "./net/connection-limiter.js";
 import { refuseForeignPage, withoutDialog } from "./net/http/browsers.js";
 import { HttpError, type HttpErrorName } from "./net/http/http-error.js";
@@ -41,8 +40,6 @@ import type { Tracer } from "./tracer.js";
 
 /** How many ms longer than the request timeout closing waits for a pending request. */
 const CLOSE_GRACE_MS = 1000;
-/** How many bytes longer than a value another node's answer may be. */
-const ANSWER_OVERHEAD_BYTES = 64 << 10;
 
 export interface KvServiceOptions extends Omit<NodeSources, "status"> {
   /** Its configuration contains the HTTP addresses of the members; see member-address.ts. */
@@ -77,8 +74,9 @@ export interface KvServiceOptions extends Omit<NodeSources, "status"> {
   readonly rates?: RateLimiter | undefined;
   /** Follows requests. */
   readonly tracer?: Tracer | undefined;
-  /** Calls other members; by default over sockets. */
-  readonly client?: MemberClient | undefined;
+  readonly router: LeaderRouter;
+  /** The cluster's identity, as far as this node knows it. */
+  readonly identity?: () => bigint;
   /** For the metrics. */
   readonly storeStats?: () => StoreStats;
 }
@@ -90,13 +88,12 @@ const PROBED = ["metrics", "healthz", "livez", "readyz"];
 const PROBE_PLACES = 64;
 
 export class KvService {
-  readonly #leaders = new LeaderSignal();
   readonly #history = new LeaderHistory();
   readonly #node: ServedNode<KvResult>;
   readonly #metrics: Metrics;
   readonly #boards: Boards | undefined;
   readonly #store: StoreService | undefined;
-  readonly #forwarder: Forwarder;
+  readonly #cluster: () => ClusterIds;
   readonly #budget = new BodyBudget();
   readonly #routes: readonly Route[];
   readonly #listener: ClientListener;
@@ -120,20 +117,19 @@ export class KvService {
     const { folder, storeStats = () => ({ keys: machine.size, bytes: 0, revision: 0, watchers: 0 }) } = options;
     const traces = tracer === undefined ? undefined : () => tracer.stats;
     this.#metrics = new Metrics({ ...sources, folder, report: () => node.report(), store: storeStats, traces });
-    const { client, security } = options;
-    const { credentials } = security ?? {};
-    const longest = node.maxCommandBytes + ANSWER_OVERHEAD_BYTES;
-    this.#forwarder = new Forwarder(node.status.id, longest, { client, credentials, tracer });
-    const gateway = new LeaderRouter({
-      node,
-      forwarder: this.#forwarder,
-      leaders: this.#leaders,
-      addressOf: (id) => httpAddressOf(node, id),
-      isRemoved: () => store?.isRemoved === true,
-      random: Math.random,
-    });
+    const { identity = () => NO_IDENTITY, router: gateway } = options;
+    this.#cluster = () => ({ cluster, identity: identity() });
     const local = new LocalState({ node, boards, store });
-    const told = { ...sources, node, cluster, boards, local, keys: () => machine.size, metrics: this.#metrics };
+    const told = {
+      ...sources,
+      node,
+      cluster,
+      identity,
+      boards,
+      local,
+      keys: () => machine.size,
+      metrics: this.#metrics,
+    };
     this.#routes = [
       ...keyRoutes({ node, machine, gateway, boards, local, storeBytes, store }),
       ...(store === undefined ? [] : [...listRoutes(store, local), ...leaseRoutes({ store, maxCommandBytes })]),
@@ -141,7 +137,7 @@ export class KvService {
       ...(options.routes ?? []),
       ...nodeRoutes(told),
       clusterRoute({
-        ...{ node, boards, forwarder: this.#forwarder, leaders: this.#history },
+        ...{ node, boards, forwarder: gateway.forwarder, leaders: this.#history },
         status: () => statusBody(told),
       }),
     ];
@@ -190,11 +186,10 @@ export class KvService {
     return this.#listener.port;
   }
 
-  /** Call this when the node follows another leader: requests that wait for one continue. */
+  /** Call this when the node follows another leader. */
   leaderChanged(): void {
     const { leader, term } = this.#node.status;
     this.#metrics.leaderChanged(leader, term);
-    this.#leaders.changed();
     this.#history.note(this.#node.status);
     this.#boards?.leaderChanged();
   }
@@ -218,7 +213,6 @@ export class KvService {
     this.#closing = true;
     const patience = this.#requestTimeout + CLOSE_GRACE_MS;
     await Promise.all([this.#listener.close(patience), this.#probes.close(patience)]);
-    this.#forwarder.close();
     this.#boards?.close();
   }
 
@@ -248,6 +242,7 @@ export class KvService {
 
   async #answer(exchange: RequestContext, route: Route | undefined, routes: readonly Route[]): Promise<Answer> {
     try {
+      expectOwnCluster(this.#cluster(), exchange);
       const handle = findHandler(routes, route, exchange.method);
       if (exchange.method !== "GET") refuseForeignPage(exchange.request);
       if (route?.access !== "store") await this.#admit(exchange, route?.access);

@@ -7,8 +7,10 @@ import type { SnapshotStore } from "../storage/snapshot/store.js";
 import { type WalStats, WalStorage } from "../storage/wal/wal.js";
 import type { Storage } from "../traits/storage.js";
 import { formatAddress, type SocketAddress } from "../transport/address.js";
+import { NO_IDENTITY } from "../transport/cluster-identity.js";
 import { UDP_FRAME_HEADER_BYTES } from "../transport/udp/udp-frame.js";
 import type { UsersMemory } from "./auth/unknown-rules.js";
+import { type ClusterRecord, MemoryClusterRecord } from "./cluster/cluster-record.js";
 import type { ServerConfig } from "./config.js";
 import type { ServerEnvironment } from "./environment/environment.js";
 import { formatMember } from "./lifecycle/cluster-spec.js";
@@ -19,8 +21,8 @@ import {
   type NodeIdentity,
   type NodeStart,
   readIdentity,
-  writeIdentity,
 } from "./lifecycle/data-dir.js";
+import { NodeFile } from "./lifecycle/node-file.js";
 import { UsersFile } from "./lifecycle/users-file.js";
 import type { NodeEvents } from "./observe/monitors/node-events.js";
 import { ReportedSnapshots } from "./observe/monitors/reported-snapshots.js";
@@ -28,7 +30,8 @@ import { ReportedSnapshots } from "./observe/monitors/reported-snapshots.js";
 export interface Persistence {
   readonly storage: Storage;
   readonly snapshots: SnapshotStore;
-  readonly usersMemory: UsersMemory | undefined;
+  readonly usersMemory: UsersMemory;
+  readonly record: ClusterRecord;
   stats(): WalStats;
   /** Call it before the node starts. @throws {UsageError} if the data is another node's, or its log is missing */
   verify(): void;
@@ -51,7 +54,7 @@ export function openPersistence(
   { applied, events, onSync }: PersistenceEvents,
 ): Persistence {
   const { data, log, signal } = config;
-  if (data === undefined) return inMemory();
+  if (data === undefined) return inMemory(config);
   const { runtime } = environment;
   const fileSystem = environment.openFileSystem({
     onWaiting: (message) => log.warn(message),
@@ -76,7 +79,9 @@ export function openPersistence(
     log.warn({ err: error }, "cannot keep whether there are users"),
   );
   const identity = identityOf(config);
+  const record = new NodeFile(data, fileSystem, identity);
   return {
+    record,
     storage,
     snapshots,
     usersMemory,
@@ -84,28 +89,40 @@ export function openPersistence(
     verify: () => {
       checkFolder(data, identity, fileSystem);
       expectLog(data, fileSystem);
+      record.load(config.identity);
       if (isIdentityLost(data, fileSystem)) {
         log.warn(`a power failure left node.json in ${data} empty: it is written again from the flags`);
       }
     },
     recordOwner: async () => {
       try {
-        await writeIdentity(data, identity, fileSystem);
+        await record.save();
       } catch (error) {
         // A directory that already names its owner only lacks a convenience.
         if (readIdentity(data, fileSystem) === undefined) throw error;
         log.warn({ err: error }, "could not save how this node was started: repeat all flags the next time");
       }
     },
-    close: () => usersMemory.close(),
+    close: async () => {
+      await Promise.all([usersMemory.close(), record.close()]);
+    },
   };
 }
 
-function inMemory(): Persistence {
+function inMemory({ identity = NO_IDENTITY }: ServerConfig): Persistence {
+  let hasUsers = false;
   return {
+    record: new MemoryClusterRecord(identity),
     storage: new MemoryStorage(),
     snapshots: new MemorySnapshotStore(),
-    usersMemory: undefined,
+    usersMemory: {
+      get hasUsers() {
+        return hasUsers;
+      },
+      keep: (present) => {
+        hasUsers = present;
+      },
+    },
     stats: () => ({ syncs: 0, bytes: 0 }),
     verify: () => undefined,
     recordOwner: async () => undefined,

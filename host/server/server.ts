@@ -118,6 +118,11 @@ export class Server {
     return this.node.status;
   }
 
+  /** The identity of the cluster; 0n until this node has learned it. */
+  get identity(): bigint {
+    return this.#persistence.record.identity;
+  }
+
   /** Whether the node belongs to the cluster, according to its own log. */
   get isMember(): boolean {
     return this.node.members().some(({ id }) => id === this.#config.id);
@@ -166,7 +171,6 @@ export class Server {
     this.#store.stop();
     this.#etcd.close();
     await this.#http.close();
-    this.#store.close();
     this.#network.memberClient.close();
     await this.#persistence.close();
     await this.node.stop();
@@ -178,6 +182,7 @@ export class Server {
     return this.#environment.openNetwork({
       id,
       cluster,
+      identity: () => this.identity,
       listen,
       credentials: this.credentials,
       datagrams: boards && {
@@ -241,10 +246,13 @@ export class Server {
   }
 
   #createStore(): ClusterStore {
-    const { boards, passwords, tracing } = this.#config;
+    const { boards, cluster, join, passwords, tracing } = this.#config;
     return new ClusterStore({
       node: this.node,
       machine: this.#machine,
+      cluster,
+      record: this.#persistence.record,
+      join,
       hasBoards: boards !== undefined,
       runtime: this.#environment.runtime,
       client: this.#network.memberClient,
@@ -279,7 +287,7 @@ export class Server {
   #createHttpApi(backups: BackupSource, rates: RateLimiter): KvService {
     const { boards, cluster, data, explorer = false, tls, tracing } = this.#config;
     const { credentials, node, store } = this;
-    const { asker, memberClient } = this.#network;
+    const { asker } = this.#network;
     const machine = this.#machine;
     return new KvService({
       node,
@@ -289,7 +297,8 @@ export class Server {
       cluster,
       rates,
       requestTimeout: this.#tuning.requestTimeout,
-      client: memberClient,
+      router: this.#store.router,
+      identity: () => this.identity,
       tracer: tracing?.tracer,
       routes: [...this.#store.routes, ...this.#etcd.routes, backupRoute(backups), ...(explorer ? pageRoutes() : [])],
       ...(asker === undefined ? {} : { boards: new Boards({ node, cluster, asker }) }),

@@ -15,6 +15,8 @@ import {
   RealTimers,
 } from "../../host/index.js";
 import type { KvResult } from "../../host/kv/machine.js";
+import { Forwarder } from "../../host/server/cluster/forwarder.js";
+import { LeaderRouter } from "../../host/server/cluster/leader-router.js";
 import { KvService } from "../../host/server/http-server.js";
 import { emptyStats } from "../../host/transport/tcp/context.js";
 import { UdpTransport } from "../../host/transport/udp/udp.js";
@@ -289,6 +291,7 @@ describe.skipIf(!boardIsBuilt)("a Node process and two firmware nodes", () => {
     const node = found(learner.node);
     const service = new KvService({
       ...{ node, machine: learner.machine, cluster: CLUSTER },
+      router: new LeaderRouter({ node, forwarder: new Forwarder(4, 65_536) }),
       transport: emptyStats,
       storage: () => ({ syncs: 0, bytes: 0 }),
     });

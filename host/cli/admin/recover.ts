@@ -1,10 +1,12 @@
 /** `metalraft recover`: a cluster that has lost a majority for good continues from the folder of one stopped node. */
 
+import { randomBytes } from "node:crypto";
 import { Command } from "#included/commander";
 import { MemberRole } from "../../core/abi.js";
 import { StoppedNode, type StoppedState } from "../../node/stopped-node.js";
 import { formatMemberAddress } from "../../server/cluster/member-address.js";
 import { readIdentity, writeIdentity } from "../../server/lifecycle/data-dir.js";
+import { drawIdentity, formatCluster } from "../../transport/cluster-identity.js";
 import { clusterId, folderPath, formatMember, type MemberFlag, memberList, nodeId } from "../flags/flags.js";
 import { say, sayJson, tell, UsageError } from "../process/output.js";
 import { shellWord } from "../process/shell-word.js";
@@ -112,7 +114,9 @@ async function rewriteIdentity({ cluster, data, members }: RecoverFlags, before:
   const places = start === undefined || hasMoved ? { listen: own.raft, http: own.http } : {};
   const founders = identity.origin === "first" ? members.map(formatMember) : [];
   const common = { listen: own.raft, http: own.http, join: [], ...start, ...places, members: founders };
-  await writeIdentity(data, { ...identity, cluster: name, start: common });
+  // The lost nodes keep the old identity, and so can never reach this cluster.
+  const drawn = identity.identity && formatCluster(drawIdentity(randomBytes));
+  await writeIdentity(data, { ...identity, cluster: name, identity: drawn, start: common });
 }
 
 function describe({ configuration, isLogSuperseded, lastIndex, lastTerm, snapshotIndex, term }: StoppedState) {

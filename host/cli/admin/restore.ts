@@ -1,5 +1,6 @@
 /** `metalraft restore`: a new cluster with the state of a backup. */
 
+import { randomBytes } from "node:crypto";
 import { readdirSync, rmSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { Command } from "#included/commander";
@@ -11,6 +12,7 @@ import type { SnapshotInfo } from "../../storage/snapshot/store.js";
 import { CheckedFileSystem } from "../../storage/wal/checked-file-system.js";
 import { makeFolders, NodeFileSystem } from "../../storage/wal/node-file-system.js";
 import { StorageError } from "../../traits/storage.js";
+import { drawIdentity, formatCluster } from "../../transport/cluster-identity.js";
 import { Credentials } from "../../transport/tls/credentials.js";
 import { expectOwnCertificate } from "../../transport/tls/own-certificate.js";
 import { holderOf } from "../certs/certs-folder.js";
@@ -150,7 +152,12 @@ async function write(backup: FoundingState, folder: string, { cluster, members, 
     await markUnfinished(folder, "metalraft restore");
     await foundFolder(folder, id, members.map(memberInfo), backup);
     await writeIdentity(folder, {
-      ...{ cluster: `0x${cluster.toString(16)}`, id, origin: "first", transport: "tcp" },
+      cluster: `0x${cluster.toString(16)}`,
+      // The backup holds the identity of the old cluster, which may still run.
+      identity: formatCluster(drawIdentity(randomBytes)),
+      id,
+      origin: "first",
+      transport: "tcp",
       start: {
         listen: raft,
         http,

@@ -19,6 +19,7 @@ a majority of the voters agrees on the leader, which can be reached.`;
 const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 const statusSchema = v.looseObject({
   cluster: v.string(),
+  identity: v.optional(v.string()),
   id: count,
   role: v.string(),
   term: count,
@@ -82,7 +83,7 @@ async function askAll(first: StatusAnswer, client: AdminClient, patience: number
   const keyOf = ({ http, id }: Pick<Asked, "http" | "id">) => `${id} ${http}`;
   for (let seen = first; ; ) {
     const open = seen.members.filter((member) => !told.has(keyOf(member)));
-    const answers = await Promise.all(open.map((member) => askMember(member, client, first.cluster, patience)));
+    const answers = await Promise.all(open.map((member) => askMember(member, client, first, patience)));
     for (const answer of answers) told.set(keyOf(answer), answer);
     const newest = answers.reduce((best, { status }) => (isNewer(status, best) ? status : best), seen);
     if (newest === seen) {
@@ -117,7 +118,7 @@ function lostText({ http, id, problem }: Asked): string {
 async function askMember(
   { http, id, role }: { readonly id: number; readonly role: string; readonly http: string | null },
   client: AdminClient,
-  cluster: string,
+  { cluster, identity }: Pick<StatusAnswer, "cluster" | "identity">,
   patience: number,
 ): Promise<Asked> {
   const member = { id, http, voter: role !== "learner" };
@@ -134,6 +135,9 @@ async function askMember(
   const status = parseBody(statusSchema, reply.body);
   if (status.id !== id) return { ...member, status: undefined, problem: `node ${status.id} answers there` };
   if (status.cluster !== cluster) return { ...member, status: undefined, problem: `it belongs to ${status.cluster}` };
+  if (identity && status.identity && status.identity !== identity) {
+    return { ...member, status: undefined, problem: "it belongs to another cluster of the same name" };
+  }
   return { ...member, status, problem: undefined };
 }
 
@@ -165,7 +169,7 @@ function leaderOf(asked: readonly Asked[]): number {
 
 function report(seen: StatusAnswer, asked: readonly Asked[], leader: number) {
   const members = asked.map(({ http, id, problem, status }) => ({ id, http, status, problem }));
-  return { cluster: seen.cluster, leader, members };
+  return { cluster: seen.cluster, identity: seen.identity, leader, members };
 }
 
 function table(seen: StatusAnswer, asked: readonly Asked[], leader: number): string[] {

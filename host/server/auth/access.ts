@@ -28,21 +28,26 @@ export class Access implements AccessControl {
   constructor(private readonly options: AccessOptions) {}
 
   allow(needs: () => readonly Need[], options: CallOptions): Permit | Promise<Permit> {
+    const { unknownRules } = this.options;
+    if (unknownRules?.isDoubtful === true && options.caller?.certified?.kind !== "node") {
+      return this.#allowRemotely(unknownRules, needs, options);
+    }
     const rules = this.options.rules();
-    if (!rules.isEnabled) return this.#allowWithoutUsers(needs, options);
+    if (!rules.isEnabled) return openTo(options);
     const identity = this.options.identities.identify(options.caller ?? {}, rules);
     const isKnown = !(identity instanceof Promise);
     if (isKnown && problemOf(rules, identity, needs()) === undefined) return { revision: rules.revision, identity };
     return this.#allowLater(needs, options);
   }
 
-  #allowWithoutUsers(needs: () => readonly Need[], options: CallOptions): Permit | Promise<Permit> {
-    const { rules, unknownRules } = this.options;
-    const isOwn = options.caller?.certified?.kind === "node";
-    if (isOwn || unknownRules?.isDoubtful !== true) return openTo(options);
-    // By then this node may have learned of users.
-    const decided = unknownRules.allow(needs(), options);
-    return decided.then(() => (rules().isEnabled ? this.allow(needs, options) : openTo(options)));
+  async #allowRemotely(
+    remote: NonNullable<AccessOptions["unknownRules"]>,
+    needs: () => readonly Need[],
+    options: CallOptions,
+  ): Promise<Permit> {
+    await remote.allow(needs(), options);
+    // A permit of other members has no revision: a write with it is decided anew if there are users.
+    return remote.isDoubtful ? openTo(options) : await this.allow(needs, options);
   }
 
   /** Why somebody who was allowed something may no longer do it; undefined if they may. */

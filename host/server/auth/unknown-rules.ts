@@ -1,21 +1,25 @@
 /**
- * Who may do what while this node may not know the cluster's users. A witness never knows them, a learner not until it has caught up,
- * and a node that has just started may have an older state than before. Then the members that know them decide. If none
- * of them answers, it matters whether there were users before.
+ * Authorization on a node whose rules may be out of date: a witness, a node that joins, one that has started and not caught up yet, and
+ * one that was removed. The members that know the rules decide for it.
+ *
+ * If none of them responds, the node refuses. The exception is a request that names no key, in a cluster that had no users when this
+ * node last knew: operators need the status of a node without a quorum.
  */
 
+import { MemberRole } from "../../core/abi.js";
 import type { Rules } from "../../kv/auth/auth-store.js";
 import type { Need } from "../../kv/auth/authorize.js";
 import { StoreError } from "../../kv/errors.js";
 import type { CallOptions } from "../../kv/types.js";
 import type { RaftNode } from "../../node/raft-node.js";
+import type { SocketAddress } from "../../transport/address.js";
 import { type Forwarder, question } from "../cluster/forwarder.js";
-import { httpAddressOf, isLearner, isWitness } from "../cluster/served-node.js";
+import { httpAddressOf, isWitness, keepsState } from "../cluster/served-node.js";
+import { type ServerRuntime, SYSTEM_RUNTIME } from "../environment/runtime.js";
 import type { Caller } from "../net/caller.js";
 import { ACCESS_PATH } from "../net/http/forwarded-paths.js";
-import { within } from "../service/within.js";
 
-/** What a node remembers while it does not run. */
+/** The fact that a node keeps across restarts. */
 export interface UsersMemory {
   /** Whether the cluster had users when this node last knew. */
   readonly hasUsers: boolean;
@@ -26,117 +30,170 @@ export interface UnknownRulesOptions {
   readonly node: Pick<RaftNode<unknown>, "configuration" | "roles" | "status">;
   readonly forwarder: Pick<Forwarder, "send">;
   readonly memory: UsersMemory;
+  /** The HTTP addresses to ask while this node has no configuration. */
+  readonly join?: readonly SocketAddress[] | undefined;
   /** The rules that this node has. */
   readonly rules: () => Rules;
-  /** Resolves when they are as new as any that somebody was told of before. */
+  /** Resolves when this node has applied all that was committed before. */
   readonly refresh: (options: CallOptions) => Promise<unknown>;
+  readonly runtime?: ServerRuntime;
 }
 
-/** ms that a member may take to answer, and that this node may take to catch up before others are asked. */
-const PATIENCE_MS = 500;
+/** A member's decision; undefined if none can tell. */
+type Decision = "allowed" | StoreError | undefined;
+
+/** The time limit for a member's response, in ms. */
+const RESPONSE_MS = 500;
 /** The same if the member has to check a password, which is slow on purpose. */
-const PASSWORD_PATIENCE_MS = 2000;
-/** The same for catching up in the background. */
-const LONG_PATIENCE_MS = 30_000;
+const PASSWORD_RESPONSE_MS = 2000;
+/** The time limit for one attempt to catch up, in ms. */
+const CATCH_UP_MS = 30_000;
+/** ms between two attempts to learn whether there are users. */
+const POLL_MS = 1000;
 
 export class UnknownRules {
-  /** This node has known all rules since it started, and hears of new ones. */
-  #isSure = false;
-  #learning: Promise<boolean> | undefined;
+  readonly #runtime: ServerRuntime;
+  readonly #stopPolling: () => void;
+  /** This node has caught up since it started, and has been a member since. */
+  #isCaughtUp = false;
+  /** A member has said since the start that there are no users. */
+  #wasToldOpen = false;
+  #catchingUp: Promise<void> | undefined;
 
-  constructor(private readonly options: UnknownRulesOptions) {}
+  constructor(private readonly options: UnknownRulesOptions) {
+    this.#runtime = options.runtime ?? SYSTEM_RUNTIME;
+    this.#stopPolling = this.#runtime.every(POLL_MS, () => this.leaderChanged());
+  }
 
-  /** Whether there may be users although this node knows of none. */
+  /** Whether this node's rules may be out of date. */
   get isDoubtful(): boolean {
-    const { memory, node, rules } = this.options;
-    if (this.#isSure || rules().isEnabled) return false;
-    return memory.hasUsers || isWitness(node) || isLearner(node, node.status.id);
+    return !this.#isCaughtUp || isWitness(this.options.node);
   }
 
   /** Call this when the node follows another leader, or leads. */
   leaderChanged(): void {
-    if (this.options.node.status.leader !== 0) void this.#learn();
+    const { memory, node } = this.options;
+    if (!this.isDoubtful || node.status.leader === 0) return;
+    void this.#catchUp();
+    // Otherwise a witness that nobody has asked would not remember the users once the others are down.
+    if (isWitness(node) && !memory.hasUsers) void this.#ask([], {});
   }
 
   /** Call this when there are other rules. */
   changed(): void {
     const { memory, rules } = this.options;
-    // Entries from before a restart are applied again: what they say of that time is no news.
-    if (rules().isEnabled || this.#isSure) memory.keep(rules().isEnabled);
+    // Entries from before a restart are applied again: their lack of users is no news.
+    if (rules().isEnabled || !this.isDoubtful) memory.keep(rules().isEnabled);
   }
 
-  /** Resolves if this node knows the rules by now, or if somebody may do all of this without them.
-   * @throws {StoreError} if they may not, or nobody can tell */
-  async allow(needs: readonly Need[], { caller = {} }: CallOptions): Promise<void> {
-    const { memory, node } = this.options;
-    if (!isWitness(node)) {
-      const learning = this.#learn();
-      // A learner that knows of no users may take long to catch up: others answer sooner.
-      if (memory.hasUsers && (await within(learning, PATIENCE_MS))) return;
+  /** Call this when the node was removed from the cluster: it hears of no further changes. */
+  removed(): void {
+    this.#isCaughtUp = false;
+  }
+
+  stop(): void {
+    this.#stopPolling();
+  }
+
+  /**
+   * Resolves if the caller may do all of this, or if this node knows the rules by now.
+   * @throws {StoreError} if the caller may not, or nobody can tell
+   */
+  async allow(needs: readonly Need[], { caller = {}, deadline }: CallOptions): Promise<void> {
+    void this.#catchUp();
+    const decision = await this.#ask(needs, caller);
+    if (decision === "allowed" || !this.isDoubtful) return;
+    // Members are only asked about a login and the role root. A caller who lacks that role may still have a permission.
+    const isExact = needs.every(({ kind }) => kind === "login" || kind === "root");
+    if (decision !== undefined && (isExact || decision.code !== "ErrPermissionDenied")) throw decision;
+    if (isExact && this.#assumesNoUsers()) return;
+    await this.#catchUpUntil(deadline ?? this.#runtime.now() + PASSWORD_RESPONSE_MS);
+    if (this.isDoubtful) throw this.#notKnown(decision);
+  }
+
+  #notKnown(decision: Decision): StoreError {
+    if (decision !== undefined || !this.options.memory.hasUsers) {
+      const reason = "this node has not caught up with a leader, and does not know who may do this: ask another";
+      return new StoreError("ErrUnhealthy", reason);
     }
-    const answer = await this.#ask(needs, caller);
-    if (answer instanceof StoreError) throw answer;
-    if (answer === "allowed" || !memory.hasUsers) return;
-    throw new StoreError(
+    return new StoreError(
       "ErrNoLeader",
       "this cluster has users, whom this node does not know at the moment, and no member that does answers",
     );
   }
 
-  /** @returns whether this node knows all rules now */
-  #learn(): Promise<boolean> {
-    this.#learning ??= this.#catchUp().finally(() => {
-      this.#learning = undefined;
+  /** A voter would have heard of users, and a node with an empty log has nothing to show. */
+  #assumesNoUsers(): boolean {
+    const { memory, node, rules } = this.options;
+    if (memory.hasUsers || rules().isEnabled) return false;
+    return this.#wasToldOpen || (node.roles() & MemberRole.VOTER) !== 0 || node.status.lastIndex === 0;
+  }
+
+  #catchUpUntil(deadline: number): Promise<void> {
+    return new Promise((resolve) => {
+      const cancel = this.#runtime.after(Math.max(0, deadline - this.#runtime.now()), resolve);
+      void this.#catchUp().then(() => {
+        cancel();
+        resolve();
+      });
     });
-    return this.#learning;
   }
 
-  async #catchUp(): Promise<boolean> {
-    const { memory, node, refresh, rules } = this.options;
-    if (this.#isSure) return true;
-    if (isWitness(node)) {
-      await this.#ask([], {});
-      return false;
-    }
-    try {
-      await refresh({ deadline: performance.now() + LONG_PATIENCE_MS });
-    } catch {
-      // Whatever the reason is: until it succeeds, others decide.
-      return false;
-    }
-    this.#isSure = true;
-    memory.keep(rules().isEnabled);
-    return true;
+  /** Resolves at once if this node cannot catch up at present. Never rejects. */
+  async #catchUp(): Promise<void> {
+    const { node, refresh } = this.options;
+    if (!this.isDoubtful || node.status.leader === 0 || !keepsState(node)) return;
+    this.#catchingUp ??= refresh({ deadline: this.#runtime.now() + CATCH_UP_MS })
+      .then(() => {
+        this.#isCaughtUp = true;
+        this.changed();
+      })
+      // Until an attempt succeeds, the other members decide.
+      .catch(() => undefined)
+      .finally(() => {
+        this.#catchingUp = undefined;
+      });
+    await this.#catchingUp;
   }
 
-  /** What the leader says, or else any other member; undefined if none can tell. */
-  async #ask(needs: readonly Need[], caller: Caller): Promise<"allowed" | StoreError | undefined> {
-    const { memory, node } = this.options;
+  /** The decision of the leader, or else of any other member. */
+  async #ask(needs: readonly Need[], caller: Caller): Promise<Decision> {
+    const { join = [], node } = this.options;
     const { id, leader } = node.status;
     const target = needs.every(({ kind }) => kind === "login") ? ACCESS_PATH : `${ACCESS_PATH}?role=root`;
     const others = node.configuration().members.flatMap((member) => (member.id === id ? [] : [member.id]));
-    for (const ids of [others.filter((other) => other === leader), others.filter((other) => other !== leader)]) {
-      const answers = ids.map((member) => this.#askMember(member, target, caller));
-      const answer = await Promise.any(answers).catch(() => undefined);
-      if (answer === undefined) continue;
-      if (answer instanceof StoreError) memory.keep(true);
-      else if (caller.authorization === undefined && caller.certified === undefined) memory.keep(false);
-      return answer;
+    const addresses = (ids: readonly number[]) => ids.flatMap((other) => httpAddressOf(node, other) ?? []);
+    const rounds = [
+      addresses(others.filter((other) => other === leader)),
+      [...addresses(others.filter((other) => other !== leader)), ...(node.roles() === 0 ? join : [])],
+    ];
+    for (const round of rounds) {
+      const decision = await Promise.any(round.map((to) => this.#askMember(to, target, caller))).catch(() => undefined);
+      if (decision === undefined) continue;
+      this.#remember(decision, caller);
+      return decision;
     }
     return undefined;
   }
 
+  #remember(decision: NonNullable<Decision>, { authorization, certified }: Caller): void {
+    const isRefused = decision !== "allowed";
+    // A caller with credentials is allowed with and without users.
+    if (!this.isDoubtful || (!isRefused && (authorization !== undefined || certified !== undefined))) return;
+    this.#wasToldOpen = !isRefused;
+    this.options.memory.keep(isRefused);
+  }
+
   /** Rejects if the member cannot tell. */
-  async #askMember(id: number, target: string, caller: Caller): Promise<"allowed" | StoreError> {
-    const address = httpAddressOf(this.options.node, id);
-    if (address === undefined) throw new Error(`the address of node ${id} is not known`);
-    const asked = question(target);
-    const patience = caller.authorization === undefined ? PATIENCE_MS : PASSWORD_PATIENCE_MS;
-    const outcome = await this.options.forwarder.send(address, asked, patience, caller);
+  async #askMember(address: SocketAddress, target: string, caller: Caller): Promise<NonNullable<Decision>> {
+    const { forwarder, memory } = this.options;
+    const timeout = caller.authorization === undefined ? RESPONSE_MS : PASSWORD_RESPONSE_MS;
+    const outcome = await forwarder.send(address, question(target), timeout, caller);
     if (outcome.kind !== "answer") throw new Error(outcome.reason);
     const { body, status } = outcome.response;
-    if (status === 200) return "allowed";
-    if (status !== 401 && status !== 403) throw new Error(`node ${id} answers ${status}`);
+    // The first release has neither this route nor users.
+    if (status === 200 || (status === 404 && !memory.hasUsers)) return "allowed";
+    if (status !== 401 && status !== 403) throw new Error(`a member responds with ${status}`);
     const { message } = JSON.parse(body.toString()) as { readonly message?: unknown };
     return new StoreError(status === 401 ? "ErrInvalidAuthToken" : "ErrPermissionDenied", String(message));
   }

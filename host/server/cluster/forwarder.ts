@@ -4,7 +4,7 @@
  */
 
 import type { SocketAddress } from "../../transport/address.js";
-import type { SeenAt } from "../../transport/names.js";
+import type { ClusterIds } from "../../transport/cluster-identity.js";
 import type { CredentialSource } from "../../transport/tls/credentials.js";
 import {
   HttpMemberClient,
@@ -14,6 +14,7 @@ import {
 } from "../environment/member-client.js";
 import { type Caller, callerHeaders, FORWARDED_HEADER } from "../net/caller.js";
 import type { Tracer } from "../tracer.js";
+import { clusterHeaders, MISDIRECTED } from "./cluster-check.js";
 
 export { FORWARDED_HEADER };
 
@@ -39,8 +40,10 @@ export interface ForwarderOptions {
   readonly credentials?: CredentialSource | undefined;
   /** Follows the requests. */
   readonly tracer?: Tracer | undefined;
-  /** Where else to look for the host of a node. */
-  readonly seenAt?: SeenAt | undefined;
+  /** The cluster that every request names. A node of another one refuses the request. */
+  readonly cluster?: () => ClusterIds;
+  /** Called when a node has refused a request for that reason. */
+  readonly onMisdirected?: () => void;
 }
 
 export interface ForwardedRequest {
@@ -75,11 +78,12 @@ export class Forwarder {
   constructor(
     private readonly from: number,
     private readonly maxResponseBytes: number,
-    { client, credentials, seenAt, tracer }: ForwarderOptions = {},
+    private readonly options: ForwarderOptions = {},
   ) {
+    const { client, credentials, tracer } = options;
     this.#tracer = tracer;
     this.#scheme = credentials === undefined ? "http" : "https";
-    this.#client = client ?? new HttpMemberClient(credentials, seenAt);
+    this.#client = client ?? new HttpMemberClient(credentials);
   }
 
   /**
@@ -95,9 +99,11 @@ export class Forwarder {
     watch?: (giveUp: (reason: Error) => void) => () => void,
   ): Promise<Forwarding> {
     const span = this.#tracer?.forward(this.#scheme, to, method, target);
+    const { cluster, onMisdirected } = this.options;
     const headers = {
       [FORWARDED_HEADER]: this.from,
       [TIMEOUT_HEADER]: Math.max(1, Math.floor(timeout - ANSWER_MARGIN_MS)),
+      ...(cluster && clusterHeaders(cluster())),
       ...callerHeaders(caller),
       ...(idempotencyKey === undefined ? {} : { [IDEMPOTENCY_HEADER]: idempotencyKey }),
       ...span?.headers,
@@ -107,6 +113,10 @@ export class Forwarder {
     const outcome = await this.#client.request(to, request);
     span?.end(outcome.kind === "answer" ? outcome.response.status : outcome.reason);
     if (outcome.kind !== "answer") return outcome;
+    if (outcome.response.status === MISDIRECTED) {
+      onMisdirected?.();
+      return { kind: "unreachable", reason: `${to.host}:${to.port}: ${messageOf(outcome.response)}` };
+    }
     return { kind: "answer", response: { ...outcome.response, headers: passedOn(outcome.response) } };
   }
 
@@ -114,6 +124,10 @@ export class Forwarder {
   close(): void {
     this.#client.close();
   }
+}
+
+function messageOf({ body }: MemberResponse): string {
+  return /"message":"([^"]*)"/.exec(body.toString())?.[1] ?? "another cluster responds there";
 }
 
 function passedOn({ headers }: MemberResponse): Record<string, string> {

@@ -8,6 +8,9 @@ const MAX_CHANGES = 50;
 export class LeaderHistory {
   readonly #changes: LeaderChange[] = [];
 
+  /** @param timeOfDay in ms since 1970 */
+  constructor(private readonly timeOfDay: () => number = Date.now) {}
+
   /** The latest first. */
   get changes(): readonly LeaderChange[] {
     return this.#changes;
@@ -17,7 +20,7 @@ export class LeaderHistory {
   note({ leader, term }: { readonly leader: number; readonly term: number }): void {
     const [latest] = this.#changes;
     if (latest !== undefined && latest.leader === leader && latest.term === term) return;
-    this.#changes.unshift({ at: Date.now(), leader, term });
+    this.#changes.unshift({ at: this.timeOfDay(), leader, term });
     this.#changes.length = Math.min(this.#changes.length, MAX_CHANGES);
   }
 }

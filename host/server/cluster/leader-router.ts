@@ -1,5 +1,5 @@
 /**
- * Carries out a request before a deadline: at the leader, on whichever node that is, or here if any node can do it.
+ * The leader router, of which a server has one. It carries out a request before a deadline: at the leader, on whichever node that is, or here if any node can do it.
  * It tries again only when it is certain that the request had no effect. Reads can always be repeated, because they
  * have no effect. So can requests that take effect once however often they are sent.
  */
@@ -15,16 +15,16 @@ import {
   TooLargeError,
   TransferringError,
 } from "../../node/errors.js";
-import { EVENT_LOOP, type RaftNode } from "../../node/raft-node.js";
-import type { SocketAddress } from "../../transport/address.js";
+import type { RaftNode } from "../../node/raft-node.js";
+import { type ServerRuntime, SYSTEM_RUNTIME } from "../environment/runtime.js";
 import type { Caller } from "../net/caller.js";
 import { HttpError, type HttpErrorName, outcomeUnknown, tooLarge, unavailable } from "../net/http/http-error.js";
 import { SilentBoardError } from "./boards.js";
 import { DEFINITE_HEADER, type ForwardedRequest, type ForwardedResponse, type Forwarder } from "./forwarder.js";
-import type { LeaderSignal } from "./leader-signal.js";
+import { httpAddressOf } from "./served-node.js";
 
 /** The question to a node that shows which node must carry out the request. */
-export type LedNode = Pick<RaftNode<unknown>, "status" | "isLeader">;
+export type LedNode = Pick<RaftNode<unknown>, "configuration" | "status" | "isLeader">;
 
 /** ms to wait before the next attempt: doubles from the first to the second value. */
 const BACKOFF_MIN_MS = 5;
@@ -49,7 +49,7 @@ const KEY_REUSED = 422;
 export interface Origin {
   /** Id of the node that forwarded it; undefined if it came from a client. */
   readonly forwardedBy: string | undefined;
-  /** The deadline for the answer, by `performance.now()`. */
+  /** The deadline for the answer, by the runtime's clock. */
   readonly deadline: number;
   /** Whether no further attempt is wanted: the client has disconnected, or had better ask another node. */
   readonly isGone: boolean;
@@ -97,31 +97,44 @@ interface Retry {
 export interface LeaderRouterOptions {
   readonly node: LedNode;
   readonly forwarder: Forwarder;
-  readonly leaders: LeaderSignal;
-  /** The HTTP address of a node; undefined if none is known. */
-  readonly addressOf: (id: number) => SocketAddress | undefined;
   /** Whether this node was removed from the cluster: then it waits in vain for a leader. */
   readonly isRemoved?: (() => boolean) | undefined;
-  /** Draws the jitter of the backoff, from [0, 1). */
-  readonly random: () => number;
+  readonly runtime?: ServerRuntime;
 }
 
 export class LeaderRouter {
   readonly #options: LeaderRouterOptions;
-  readonly #limits = new DeadlineQueue(EVENT_LOOP, () => performance.now());
+  readonly #runtime: ServerRuntime;
+  readonly #limits: DeadlineQueue;
+  /** Called at each change of the leader. */
+  readonly #listeners = new Set<() => void>();
 
   constructor(options: LeaderRouterOptions) {
+    const { runtime = SYSTEM_RUNTIME } = options;
     this.#options = options;
+    this.#runtime = runtime;
+    this.#limits = new DeadlineQueue(runtime, () => runtime.now());
+  }
+
+  /** For requests to a particular member. */
+  get forwarder(): Forwarder {
+    return this.#options.forwarder;
+  }
+
+  /** Call this when the node follows another leader, or leads: requests that wait for one continue. */
+  leaderChanged(): void {
+    for (const listener of [...this.#listeners]) listener();
   }
 
   /** @throws {HttpError} if it was not done, or the outcome is unknown */
   async run<Result>(work: Work<Result>): Promise<Outcome<Result>> {
-    const { isRemoved, leaders, random } = this.#options;
+    const { isRemoved } = this.#options;
+    const runtime = this.#runtime;
     const { origin } = work;
     let uncertain = false;
     // Every round waits, and the deadline ends the last one.
     for (let backoff = BACKOFF_MIN_MS; ; backoff = Math.min(2 * backoff, BACKOFF_MAX_MS)) {
-      const attempt = this.#attempt(work, origin.deadline - performance.now());
+      const attempt = this.#attempt(work, origin.deadline - runtime.now());
       const outcome: Outcome<Result> | Retry = await (uncertain ? afterUncertain(work, attempt) : attempt);
       if (outcome.kind === "forwarded") return outcome;
       uncertain ||= outcome.uncertain;
@@ -130,10 +143,22 @@ export class LeaderRouter {
       const refusal = () => (uncertain ? outcomeUnknown(reason, work.hint) : unavailable(error, reason));
       if (uncertain && work.effect === "again") throw refusal();
       if (error === "shutting down" || (origin.forwardedBy !== undefined && error !== "busy")) throw refusal();
-      await leaders.wait(backoff * (0.5 + random() / 2));
-      if (origin.isGone || isRemoved?.() === true || origin.deadline - performance.now() < MIN_ATTEMPT_MS)
-        throw refusal();
+      await this.#waitForLeader(backoff * (0.5 + runtime.random() / 2));
+      if (origin.isGone || isRemoved?.() === true || origin.deadline - runtime.now() < MIN_ATTEMPT_MS) throw refusal();
     }
+  }
+
+  /** Resolves at the next change of the leader, or after `ms` ms. */
+  #waitForLeader(ms: number): Promise<void> {
+    return new Promise((resolve) => {
+      const wake = () => {
+        cancel();
+        this.#listeners.delete(wake);
+        resolve();
+      };
+      const cancel = this.#runtime.after(ms, wake);
+      this.#listeners.add(wake);
+    });
   }
 
   #attempt<Result>(work: Work<Result>, remaining: number): Promise<Outcome<Result> | Retry> {
@@ -171,7 +196,7 @@ export class LeaderRouter {
   }
 
   async #forward<Result>(work: Work<Result>, remaining: number): Promise<Outcome<Result> | Retry> {
-    const { addressOf, forwarder, node } = this.#options;
+    const { forwarder, node } = this.#options;
     const { leader } = node.status;
     const { forwardedBy } = work.origin;
     if (forwardedBy !== undefined) {
@@ -179,7 +204,7 @@ export class LeaderRouter {
       return retry("not leader", reason);
     }
     if (leader === 0) return retry("no leader", "no leader is known: is a quorum up?");
-    const address = addressOf(leader);
+    const address = httpAddressOf(node, leader);
     if (address === undefined && work.ask !== undefined) return this.#act(work.ask, work.effect, remaining);
     if (address === undefined) {
       const reason = `the HTTP address of node ${leader}, the leader, is not known here: has it one in the configuration?`;
@@ -195,16 +220,16 @@ export class LeaderRouter {
 
   /** Calls back when another node has led for a moment, unless the function that it returns is called before. */
   #whenSucceeded(leader: number, callback: () => void): () => void {
-    const { leaders, node } = this.#options;
-    let timer: NodeJS.Timeout | undefined;
-    const stop = leaders.follow(() => {
-      clearTimeout(timer);
-      const { leader: next } = node.status;
-      if (next !== 0 && next !== leader) timer = setTimeout(callback, LAST_WORD_MS);
-    });
+    let cancel: (() => void) | undefined;
+    const listener = () => {
+      cancel?.();
+      const { leader: next } = this.#options.node.status;
+      if (next !== 0 && next !== leader) cancel = this.#runtime.after(LAST_WORD_MS, callback);
+    };
+    this.#listeners.add(listener);
     return () => {
-      clearTimeout(timer);
-      stop();
+      cancel?.();
+      this.#listeners.delete(listener);
     };
   }
 

@@ -34,6 +34,8 @@ export interface ServerEnvironment {
 export interface PeerNetworkOptions {
   readonly id: NodeId;
   readonly cluster: bigint;
+  /** The cluster's identity as far as this node knows it. Connections check it with `checkCluster`. */
+  readonly identity: () => bigint;
   /** Undefined for a node that has no peers. */
   readonly listen: SocketAddress | undefined;
   readonly credentials: Credentials | undefined;

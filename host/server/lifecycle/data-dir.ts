@@ -40,14 +40,32 @@ const startSchema = v.object({
 });
 export type NodeStart = v.InferOutput<typeof startSchema>;
 
+const hexadecimal = v.pipe(v.string(), v.regex(/^0x[0-9a-f]{1,16}$/));
+/**
+ * Releases before cluster version 4 ignore unknown fields, but refuse an unknown transport and quote it. So the transport of a node
+ * with a `clusterVersion` is followed by this.
+ */
+const BARRIER = "; the cluster has been upgraded, so start the newer release again and leave this file as it is";
+
 const identitySchema = v.object({
-  /** 0x and hexadecimal digits. */
-  cluster: v.pipe(v.string(), v.regex(/^0x[0-9a-f]{1,16}$/)),
+  /** The id made from the cluster's name. */
+  cluster: hexadecimal,
+  /** The cluster's drawn identity; left out until the node has learned it. */
+  identity: v.optional(hexadecimal),
+  /** The cluster version that a release must know to open the directory; left out below 4. */
+  clusterVersion: v.optional(v.pipe(v.number(), v.integer())),
   id: v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(MAX_ID)),
   /** How it was started the first time: as one of the first members, or to be added later. */
   origin: v.picklist(["first", "joined"]),
   /** The transport of its cluster. Boards can follow a log over UDP, but may be unable to follow another one. */
-  transport: v.optional(v.picklist(["tcp", "udp"]), "tcp"),
+  transport: v.optional(
+    v.pipe(
+      v.string(),
+      v.transform((text) => text.split(";")[0]),
+      v.picklist(["tcp", "udp"]),
+    ),
+    "tcp",
+  ),
   start: v.optional(startSchema),
 });
 
@@ -105,7 +123,8 @@ export function isIdentityLost(folder: string, fileSystem = SYSTEM_FILES): boole
  * matter. */
 export async function writeIdentity(folder: string, identity: NodeIdentity, fileSystem = SYSTEM_FILES): Promise<void> {
   const file = join(folder, FILE);
-  const text = `${JSON.stringify(identity, undefined, 2)}\n`;
+  const transport = identity.clusterVersion === undefined ? identity.transport : `${identity.transport}${BARRIER}`;
+  const text = `${JSON.stringify({ ...identity, transport }, undefined, 2)}\n`;
   const found = readIfThere(file, fileSystem);
   if (found === undefined || new TextDecoder().decode(found) !== text) await replaceFile(file, text, fileSystem);
 }

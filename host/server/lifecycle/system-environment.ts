@@ -37,9 +37,9 @@ function withoutPeers({ credentials, id }: PeerNetworkOptions): PeerNetwork {
 }
 
 function overTcp(options: PeerNetworkOptions, { host, port }: SocketAddress): PeerNetwork {
-  const { addressOf, cluster, credentials, id, maxMessageBytes, onNotice } = options;
+  const { addressOf, cluster, credentials, id, identity, maxMessageBytes, onNotice } = options;
   const transport = new MemberTransport(
-    { id, cluster, host, port, onNotice, tls: credentials },
+    { id, cluster, identity, host, port, onNotice, tls: credentials },
     addressOf,
     maxMessageBytes,
   );

@@ -7,6 +7,7 @@ import * as v from "#included/valibot";
 import type { RaftNode } from "../../node/raft-node.js";
 import { type Forwarder, question } from "../cluster/forwarder.js";
 import { httpAddressOf } from "../cluster/served-node.js";
+import { type ServerRuntime, SYSTEM_RUNTIME } from "../environment/runtime.js";
 import { MEMBER_PATH } from "../net/http/forwarded-paths.js";
 
 /** ms between two looks. */
@@ -22,11 +23,14 @@ export interface RemovalMonitorOptions {
   readonly node: Pick<RaftNode<unknown>, "configuration" | "roles" | "status">;
   readonly forwarder: Pick<Forwarder, "send">;
   readonly onRemoved: () => void;
+  /** The node was added again under its id. */
+  readonly onReturned?: () => void;
+  readonly runtime?: Pick<ServerRuntime, "every">;
 }
 
 export class RemovalMonitor {
   readonly #options: RemovalMonitorOptions;
-  readonly #timer = setInterval(() => this.look(), LOOK_MS).unref();
+  readonly #stop: () => void;
   /** It has followed a leader, or led, as a member. */
   #wasMember = false;
   #isRemoved = false;
@@ -34,6 +38,7 @@ export class RemovalMonitor {
 
   constructor(options: RemovalMonitorOptions) {
     this.#options = options;
+    this.#stop = (options.runtime ?? SYSTEM_RUNTIME).every(LOOK_MS, () => this.look());
   }
 
   get isRemoved(): boolean {
@@ -41,7 +46,7 @@ export class RemovalMonitor {
   }
 
   stop(): void {
-    clearInterval(this.#timer);
+    this.#stop();
   }
 
   /** Also call this when the node follows another leader, or none. */
@@ -50,8 +55,10 @@ export class RemovalMonitor {
     const { id, leader } = node.status;
     const isMember = node.roles() !== 0;
     if (isMember && leader !== 0) {
+      const hasReturned = this.#isRemoved;
       this.#wasMember = true;
       this.#isRemoved = false;
+      if (hasReturned) this.#options.onReturned?.();
     } else if (!this.#isRemoved && leader !== id) {
       // A leader that was removed knows of it. A node that joins is no member yet, either.
       if (!isMember && this.#wasMember && !node.configuration().pending) this.#found();

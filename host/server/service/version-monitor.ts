@@ -3,13 +3,20 @@
  * understand them would get another state. The leader asks each member which level of requests it understands
  * (store/request.ts), and a log entry records the highest level that all of them do. From that entry on, these requests
  * are possible.
+ *
+ * Before the leader proposes that entry, every member closes its data directory to older releases. So an older release never finds an
+ * entry in its log that it cannot apply, whenever a node goes back to it.
  */
 
 import type { MemberInfo } from "../../core/configuration.js";
-import { encodeRequest, REQUEST_LEVEL } from "../../kv/request.js";
+import { encodeRequest, IDENTITY_LEVEL, REQUEST_LEVEL } from "../../kv/request.js";
+import type { RaftNode } from "../../node/raft-node.js";
 import type { SocketAddress } from "../../transport/address.js";
+import { RequestKind } from "../../transport/requests/peer-requests.js";
+import type { ClusterRecord } from "../cluster/cluster-record.js";
 import { type Forwarder, question } from "../cluster/forwarder.js";
 import { httpAddressIn, httpAddressOf } from "../cluster/served-node.js";
+import type { ServerRuntime } from "../environment/runtime.js";
 import { LEVEL_PATH } from "../net/http/forwarded-paths.js";
 import { HttpError } from "../net/http/http-error.js";
 import type { BackendNode } from "./node-backend.js";
@@ -18,11 +25,15 @@ import type { BackendNode } from "./node-backend.js";
 const ROUND_MS = 1000;
 /** The time limit for a member's answer, in ms. */
 const ANSWER_MS = 900;
+/** The same if the member has to write to its disk. */
+const PREPARE_MS = 2000;
 
 const UNASKED = "the members have not agreed yet that all of them understand this request: try again in a moment";
 
 export interface VersionMonitorOptions {
-  readonly node: BackendNode;
+  readonly node: BackendNode & Pick<RaftNode<unknown>, "requests">;
+  readonly record: Pick<ClusterRecord, "keepVersion">;
+  readonly runtime: Pick<ServerRuntime, "after">;
   readonly forwarder: Forwarder;
   /** The level that the log records; 0 for none. */
   readonly level: () => number;
@@ -35,7 +46,8 @@ export interface VersionMonitorOptions {
 export class VersionMonitor {
   readonly #options: VersionMonitorOptions;
   #reason = UNASKED;
-  #timer: NodeJS.Timeout | undefined;
+  #cancel: () => void = () => undefined;
+  #isStopped = false;
   #isAsking = false;
   /** Whether the entry was still missing when the node began to lead or follow. */
   #hasAsked = false;
@@ -44,6 +56,11 @@ export class VersionMonitor {
 
   constructor(options: VersionMonitorOptions) {
     this.#options = options;
+    options.node.requests.handle(RequestKind.PREPARE_VERSION, async ([version = 0]) => {
+      if (version > REQUEST_LEVEL) throw new RangeError(`this release lacks cluster version ${version}`);
+      await options.record.keepVersion(version);
+      return new Uint8Array(0);
+    });
   }
 
   /** Why requests of a level are not carried out yet; undefined if they are. */
@@ -78,8 +95,8 @@ export class VersionMonitor {
 
   /** Call this when the node follows another leader, or leads: it asks until all members understand requests. */
   run(): void {
-    if (this.#isAsking || (this.#isSettled() && !this.#hasAsked)) return;
-    clearTimeout(this.#timer);
+    if (this.#isAsking || this.#isStopped || (this.#isSettled() && !this.#hasAsked)) return;
+    this.#cancel();
     this.#isAsking = true;
     this.#hasAsked = true;
     const before = this.#known;
@@ -88,27 +105,43 @@ export class VersionMonitor {
       .finally(() => {
         this.#isAsking = false;
         this.#known = this.#options.level();
-        if (this.#known > before) this.#options.onRaised();
+        if (this.#known > before && !this.#isStopped) this.#options.onRaised();
         if (this.#isSettled()) this.#hasAsked = false;
-        else this.#timer = setTimeout(() => this.run(), ROUND_MS).unref();
+        else if (!this.#isStopped) this.#cancel = this.#options.runtime.after(ROUND_MS, () => this.run());
       });
   }
 
   stop(): void {
-    clearTimeout(this.#timer);
-    this.#isAsking = true;
+    this.#cancel();
+    this.#isStopped = true;
   }
 
   async #round(): Promise<void> {
     const { level, node, take } = this.#options;
     if (this.#isSettled()) return;
-    const { members } = node.configuration();
+    const { index, members } = node.configuration();
     if (members.length === 0 || node.status.leader === 0) return;
     const answers = await Promise.all(members.map(({ id }) => this.#levelOf(id)));
     const lowest = answers.reduce((one, other) => (other.level < one.level ? other : one));
     if (lowest.problem !== undefined) this.#reason = lowest.problem;
     if (lowest.level <= level() || !node.isLeader) return;
+    await this.#prepare(lowest.level, members);
+    // A member that was added meanwhile has not been asked.
+    if (node.configuration().index !== index) return;
     await take(encodeRequest({ kind: "level", level: lowest.level }, { node: 0, number: 0 }));
+  }
+
+  /** Closes the members' data directories to older releases. Rejects unless all confirm it. Earlier versions have no such step. */
+  async #prepare(version: number, members: readonly Pick<MemberInfo, "id">[]): Promise<void> {
+    const { node, record } = this.#options;
+    if (version < IDENTITY_LEVEL) return;
+    const others = members.filter(({ id }) => id !== node.status.id);
+    const options = { timeout: PREPARE_MS };
+    const request = Uint8Array.of(version);
+    await Promise.all([
+      record.keepVersion(version),
+      ...others.map(({ id }) => node.requests.request(id, RequestKind.PREPARE_VERSION, request, options)),
+    ]);
   }
 
   /** What a member understands, and why that is not all. */

@@ -7,8 +7,8 @@ import { MemberRole } from "../../../core/abi.js";
 import { RaftError } from "../../../node/errors.js";
 import type { NodeStatus } from "../../../node/raft-node.js";
 import type { WalStats } from "../../../storage/wal/wal.js";
+import { formatCluster, NO_IDENTITY } from "../../../transport/cluster-identity.js";
 import type { TransportStats } from "../../../transport/stats.js";
-import { formatCluster } from "../../../transport/tcp/hello.js";
 import type { MemberBody } from "../../cluster/admin-body.js";
 import { membersBody } from "../../cluster/admin-members.js";
 import { type Boards, SilentBoardError } from "../../cluster/boards.js";
@@ -35,6 +35,7 @@ interface NodeRoutesOptions extends NodeSources {
   readonly keys: () => number;
   readonly node: AdministeredNode;
   readonly cluster: bigint;
+  readonly identity: () => bigint;
   readonly metrics: Metrics;
   /** Boards among the members. */
   readonly boards: Boards | undefined;
@@ -49,6 +50,8 @@ const PROBE_PARAMETERS = ["verbose", "exclude"];
 export interface StatusBody extends NodeStatus {
   /** 16 hexadecimal digits after 0x. */
   readonly cluster: string;
+  /** The cluster's drawn identity, in the same form; left out until this node has learned it. */
+  readonly identity: string | undefined;
   /** The members known to this node. */
   readonly members: readonly MemberBody[];
   /** Number of keys in this node's state machine. */
@@ -120,10 +123,19 @@ function probe(answer: (isVerbose: boolean) => Answer): Handler {
   };
 }
 
-export function statusBody({ cluster, keys, node, status, storage, transport }: NodeRoutesOptions): StatusBody {
+export function statusBody({
+  cluster,
+  identity,
+  keys,
+  node,
+  status,
+  storage,
+  transport,
+}: NodeRoutesOptions): StatusBody {
   return {
     ...status(),
     cluster: formatCluster(cluster),
+    identity: identity() === NO_IDENTITY ? undefined : formatCluster(identity()),
     members: membersBody(node).members,
     keys: keys(),
     transport: transport(),

@@ -36,6 +36,7 @@ export type HttpErrorName =
   | "bad change"
   | "snapshot failed"
   | "no state"
+  | "wrong cluster"
   | "compacted"
   | "outcome unknown";
 

@@ -56,6 +56,11 @@ test("whoever shows a certificate is the user that it names, on every node", asy
 
   const forgeries: (number | undefined)[] = [];
   // One of the three leads; the others pass on who asks.
+  const identity = await eventually("an identity", () => {
+    const all = [...nodes.running.values()].map((node) => node.identity);
+    return all.includes(0n) ? undefined : all[0];
+  });
+  const own = { "metalraft-identity": `0x${identity.toString(16)}` };
   for (const { http } of members) {
     expect(await ask(http, "ann", "PUT", "/v1/kv/a")).toBe(200);
     expect(await ask(http, "ann", "PUT", "/v1/kv/b")).toBe(403);
@@ -64,12 +69,12 @@ test("whoever shows a certificate is the user that it names, on every node", asy
     expect(await ask(http, "root", "GET", "/v1/members")).toBe(200);
     expect(await ask(http, 1, "GET", "/v1/status")).toBe(200);
     // Only a node may speak for others.
-    const forged = { "metalraft-forwarded": "1", "metalraft-caller": "user:root" };
+    const forged = { ...own, "metalraft-forwarded": "1", "metalraft-caller": "user:root" };
     for (const headers of [forged, { ...forged, "metalraft-caller": "node" }]) {
       forgeries.push(await ask(http, "ann", "PUT", "/v1/kv/b", headers));
     }
     // And a node that passes on a request without a caller does not lend its own rights.
-    expect(await ask(http, 1, "GET", "/v1/kv/a", { "metalraft-forwarded": "1" })).toBe(401);
+    expect(await ask(http, 1, "GET", "/v1/kv/a", { ...own, "metalraft-forwarded": "1" })).toBe(401);
   }
   // What was passed on once is not passed on again: followers say that they do not lead.
   expect(forgeries.sort()).toEqual([403, 403, 503, 503, 503, 503]);

@@ -1,7 +1,7 @@
 /** Nodes that do not know the users of their cluster let nobody in who is not one of them. */
 
 import { existsSync } from "node:fs";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { MemberRole } from "../../../../host/core/abi.js";
 import { NO_RULES } from "../../../../host/kv/auth/auth-store.js";
 import { StoreError } from "../../../../host/kv/errors.js";
@@ -90,12 +90,44 @@ test("a node that starts again without the others shows strangers nothing of an 
   expect(await ask(port, "GET", path)).toMatchObject({ status: 200, text: "secret" });
 });
 
+test("a node that starts alone trusts neither the rules of its snapshot, nor their absence", async () => {
+  const members = await places(3);
+  const nodes = new Nodes(members);
+  for (const { id } of members) await nodes.start(id);
+  const port = members[0]?.http ?? 0;
+  const path = "/v1/kv/a?consistency=local";
+  /** Node 1 misses a change, and then starts without the others. */
+  const missing = async (change: () => Promise<unknown>) => {
+    await ask(port, "GET", "/v1/kv/a", AS_ROOT);
+    await nodes.running.get(1)?.node.snapshot();
+    await nodes.stop(1);
+    await change();
+    for (const id of [2, 3]) await nodes.stop(id);
+    await nodes.start(1);
+  };
+  expect((await fetch(`http://127.0.0.1:${port}/v1/kv/a`, { method: "PUT", body: "secret" })).status).toBe(200);
+  await Promise.all(
+    [...nodes.running.values()].map((node) => eventually("the version", () => node.identity || undefined)),
+  );
+  await missing(() => addUsers(nodes));
+  expect(await ask(port, "GET", path)).toMatchObject({ status: 503 });
+  expect(await ask(port, "GET", "/v1/status")).toMatchObject({ status: 200 });
+
+  for (const id of [2, 3]) await nodes.start(id);
+  await nodes.leader();
+  const remove = () =>
+    nodes.running.get(2)?.store.users.change({ kind: "deleteUser", user: "ann" }, { caller: AS_ROOT });
+  await missing(() => eventually("a leader", () => remove()?.catch(() => undefined)));
+  expect(await ask(port, "GET", "/v1/status", basic("ann"))).toMatchObject({ status: 503 });
+});
+
 test("a learner that has not caught up lets the leader decide, and decides itself from then on", async () => {
   let catchUp: () => void = () => undefined;
   const caughtUp = new Promise<void>((resolve) => {
     catchUp = resolve;
   });
   const asked: string[] = [];
+  let roles: number = MemberRole.LEARNER;
   const address = formatMemberAddress({ raft: "127.0.0.1:1", http: "127.0.0.1:2" });
   const members = [1, 2].map((id) => ({ id, roles: MemberRole.VOTER, priority: 0, address }));
   const memory = {
@@ -107,7 +139,7 @@ test("a learner that has not caught up lets the leader decide, and decides itsel
   const unknown = new UnknownRules({
     node: {
       status: { id: 2, leader: 1 } as NodeStatus,
-      roles: () => MemberRole.LEARNER,
+      roles: () => roles,
       configuration: () => ({ index: 1, committed: true, joint: false, pending: false, members }) as never,
     },
     forwarder: {
@@ -121,6 +153,7 @@ test("a learner that has not caught up lets the leader decide, and decides itsel
     rules: () => NO_RULES,
     refresh: () => caughtUp,
   });
+  onTestFinished(() => unknown.stop());
   expect(unknown.isDoubtful).toBe(true);
   await unknown.allow([{ kind: "login" }], { caller: AS_ROOT });
   await expect(unknown.allow([{ kind: "root" }], {})).rejects.toThrow("log in");
@@ -129,4 +162,10 @@ test("a learner that has not caught up lets the leader decide, and decides itsel
   catchUp();
   await unknown.allow([{ kind: "login" }], {});
   expect([unknown.isDoubtful, memory.hasUsers]).toEqual([false, false]);
+  // A node that joins can catch up before it learns that it is a witness.
+  roles = MemberRole.VOTER | MemberRole.WITNESS;
+  expect(unknown.isDoubtful).toBe(true);
+  roles = 0;
+  unknown.removed();
+  await expect(unknown.allow([{ kind: "login" }], {})).rejects.toThrow("log in");
 });

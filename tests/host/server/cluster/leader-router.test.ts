@@ -4,17 +4,17 @@ import { createServer, type RequestListener } from "node:http";
 import { expect, onTestFinished, test } from "vitest";
 import { Forwarder } from "../../../../host/server/cluster/forwarder.js";
 import { LeaderRouter, type LeaderRouterOptions } from "../../../../host/server/cluster/leader-router.js";
-import { LeaderSignal } from "../../../../host/server/cluster/leader-signal.js";
 
 const request = { method: "GET", target: "/", body: new Uint8Array(0), idempotencyKey: undefined };
 
 function gatewayOf(leader: number, options: Partial<LeaderRouterOptions> = {}): LeaderRouter {
   return new LeaderRouter({
-    node: { status: { id: 4, leader }, isLeader: false } as LeaderRouterOptions["node"],
+    node: {
+      status: { id: 4, leader },
+      isLeader: false,
+      configuration: () => ({ members: [] }),
+    } as unknown as LeaderRouterOptions["node"],
     forwarder: {} as LeaderRouterOptions["forwarder"],
-    leaders: { wait: () => Promise.resolve() } as unknown as LeaderRouterOptions["leaders"],
-    addressOf: () => undefined,
-    random: () => 0,
     ...options,
   });
 }
@@ -63,17 +63,21 @@ test.each([
   "a request with the effect $effect does not wait for a leader that fell silent",
   async ({ effect, end }) => {
     const status = { id: 4, leader: 2 };
-    const leaders = new LeaderSignal();
     const silent = await nodeThat(() => {
       status.leader = 3;
-      leaders.changed();
+      router.leaderChanged();
     });
     const next = await nodeThat((_, response) => response.end("done"));
     const forwarder = new Forwarder(4, 1000);
     onTestFinished(() => forwarder.close());
-    const addressOf = (id: number) => ({ host: "127.0.0.1", port: id === 2 ? silent : next });
-    const node = { status, isLeader: false } as LeaderRouterOptions["node"];
-    const done = gatewayOf(2, { node, leaders, forwarder, addressOf }).run({
+    const members = [silent, next].map((port, at) => ({ id: 2 + at, address: `127.0.0.1:1,http=127.0.0.1:${port}` }));
+    const node = {
+      status,
+      isLeader: false,
+      configuration: () => ({ members }),
+    } as unknown as LeaderRouterOptions["node"];
+    const router = gatewayOf(2, { node, forwarder });
+    const done = router.run({
       act: () => Promise.reject(new Error("only a leader can do it")),
       isDoneHere: () => false,
       ...{ effect, hint: "", request },

@@ -7,6 +7,8 @@ import type { MemberInfo } from "../../../../../host/core/configuration.js";
 import { KvMachine, type KvResult } from "../../../../../host/kv/machine.js";
 import { NotLeaderError, type RaftError } from "../../../../../host/node/errors.js";
 import type { NodeReport, NodeStatus } from "../../../../../host/node/raft-node.js";
+import { Forwarder } from "../../../../../host/server/cluster/forwarder.js";
+import { LeaderRouter } from "../../../../../host/server/cluster/leader-router.js";
 import { formatMemberAddress, type MemberAddress } from "../../../../../host/server/cluster/member-address.js";
 import type { AdministeredNode, ServedNode } from "../../../../../host/server/cluster/served-node.js";
 import { KvService, type KvServiceOptions } from "../../../../../host/server/http-server.js";
@@ -154,8 +156,11 @@ type Options = Partial<KvServiceOptions> & {
 export function newService(options: Options = {}) {
   const { id = 1, members = [{ id, raft: `${HOST}:1`, http: `${HOST}:2` }], ...others } = options;
   const node = new FakeNode(id, members);
+  const forwarder = new Forwarder(id, node.maxCommandBytes + 65_536, { credentials: others.security?.credentials });
+  onTestFinished(() => forwarder.close());
   const service = new KvService({
     node,
+    router: new LeaderRouter({ node, forwarder }),
     machine: node.machine,
     cluster: 0xabcn,
     transport: emptyStats,
