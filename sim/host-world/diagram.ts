@@ -10,11 +10,11 @@
  */
 
 import { type CoreModule, shippedCore } from "../../host/core/module.js";
-import type { Host } from "./host.js";
+import type { Injection, Script } from "./kernel/script.js";
+import type { Host } from "./nodes/host.js";
+import type { HostWorld } from "./nodes/node-world.js";
 import { type HostReplayOptions, replayHostTrace } from "./replay.js";
-import type { Injection, Script } from "./script.js";
 import type { HostTrace } from "./trace.js";
-import type { HostWorld } from "./world.js";
 
 /** Characters of a column, and of the time. */
 const COLUMN = 7;

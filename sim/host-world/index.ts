@@ -3,7 +3,7 @@
 export { FaultListError } from "../base/fault-list.js";
 export { type HostCampaignResult, runHostCampaign } from "./campaign.js";
 export { drawHostTrace } from "./diagram.js";
-export { formatHostFaults, HOST_FAULTS, parseHostFaults } from "./faults.js";
+export { formatHostFaults, HOST_FAULTS, parseHostFaults } from "./kernel/faults.js";
 export { recordHostRun, replayHostTrace } from "./replay.js";
 export { type HostRunResult, runHostWorld } from "./run.js";
 export { type HostSettings, MAX_HOSTS } from "./settings.js";

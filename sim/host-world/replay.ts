@@ -1,11 +1,11 @@
 /** Records runs of the host world as traces, and replays traces. */
 
 import { type CoreModule, shippedCore } from "../../host/core/module.js";
+import { Script } from "./kernel/script.js";
+import type { HostWorld } from "./nodes/node-world.js";
 import { type HostRunResult, runScript } from "./run.js";
-import { Script } from "./script.js";
 import { type HostSettings, hostSettings, type Sabotage } from "./settings.js";
 import type { HostTrace } from "./trace.js";
-import type { HostWorld } from "./world.js";
 
 export interface Recorded {
   readonly result: HostRunResult;

@@ -1,11 +1,11 @@
 /** One run of the host world, and its result. */
 
 import { type CoreModule, shippedCore } from "../../host/core/module.js";
-import { formatHostFaults, type HostFault } from "./faults.js";
-import { judgeHistory, judgeRoom, recover } from "./recovery.js";
-import type { Script } from "./script.js";
+import { formatHostFaults, type HostFault } from "./kernel/faults.js";
+import type { Script } from "./kernel/script.js";
+import { HostWorld } from "./nodes/node-world.js";
+import { judgeHistory, judgeRoom, recover } from "./nodes/recovery.js";
 import { type HostSettings, hostSettings } from "./settings.js";
-import { HostWorld } from "./world.js";
 
 export interface HostRunResult {
   readonly seed: number;

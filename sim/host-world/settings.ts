@@ -4,8 +4,8 @@ import type { CoreInstance } from "../../host/core/instance.js";
 import type { Capacity } from "../../host/core/plan.js";
 import { SESSION_LIMITS, type SessionLimits } from "../../host/session/limits.js";
 import type { FileSystem } from "../../host/storage/wal/file-system.js";
-import { type HostFaultMix, parseHostFaults } from "./faults.js";
-import type { HostMachine } from "./judged-machine.js";
+import { type HostFaultMix, parseHostFaults } from "./kernel/faults.js";
+import type { HostMachine } from "./kv/checked-kv-machine.js";
 
 /** Replaces parts of the hosts with worse ones, to show that the checkers notice. */
 export interface Sabotage {

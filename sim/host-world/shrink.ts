@@ -7,8 +7,8 @@
 import { type CoreModule, shippedCore } from "../../host/core/module.js";
 import { answerLater, DeltaDebugging, type Search, type Shrunk } from "../base/delta-debugging.js";
 import { TraceError } from "../trace/json-lines.js";
+import type { Injection } from "./kernel/script.js";
 import { replayHostTrace } from "./replay.js";
-import type { Injection } from "./script.js";
 import type { Sabotage } from "./settings.js";
 import type { HostTrace } from "./trace.js";
 

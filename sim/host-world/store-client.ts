@@ -7,12 +7,12 @@ import { NO_END } from "../../host/kv/key-range.js";
 import type { KvResult } from "../../host/kv/machine.js";
 import { REQUEST_LEVEL, type StoreRequest } from "../../host/kv/request.js";
 import type { WatchMessage } from "../../host/kv/types.js";
-import type { Surroundings } from "./context.js";
+import type { Stream } from "./kernel/rng.js";
+import { bytesOf } from "./kv/values.js";
+import type { Surroundings } from "./nodes/context.js";
 import { mostDrift } from "./settings.js";
 import { changeText, type StoreRecord } from "./store-record.js";
 import type { StoreSide } from "./store-side.js";
-import type { Stream } from "./stream.js";
-import { bytesOf } from "./values.js";
 
 /** Lifetime of a lease in seconds, and average ms between two renewals. */
 const TTL = 3;

@@ -5,7 +5,7 @@
 
 import type { KeySpace } from "../../host/kv/key-space.js";
 import { FIRST_REVISION } from "../../host/kv/mvcc/revisions.js";
-import type { Judge } from "./judged-machine.js";
+import type { Judge } from "./kv/checked-kv-machine.js";
 
 export class StoreRecord {
   /** The changes of each revision, by its number. */

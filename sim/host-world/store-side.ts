@@ -10,7 +10,7 @@ import { LEASE_TICK_MS, Lessor } from "../../host/server/service/lease/lessor.js
 import { WatchHub } from "../../host/server/service/watch/watch-hub.js";
 import { KeyWatchStream } from "../../host/server/service/watch/watch-stream.js";
 import { encodeEnvelope } from "../../host/session/envelope.js";
-import type { Life } from "./incarnation.js";
+import type { Life } from "./kernel/incarnation.js";
 import type { StoreRecord } from "./store-record.js";
 
 export interface StoreSideOptions {

@@ -3,7 +3,7 @@
 
 import { SESSION_LIMITS } from "../../host/session/limits.js";
 import { Random } from "../base/random.js";
-import { HOST_FAULTS, type HostFault } from "./faults.js";
+import { HOST_FAULTS, type HostFault } from "./kernel/faults.js";
 import { HOST_CAPACITY, type HostSettings } from "./settings.js";
 
 /** Numbers of nodes, each as often as it appears here. */

@@ -1,6 +1,6 @@
 /** The combined results of the runs in a campaign of the host world. */
 
-import { HOST_FAULTS } from "./faults.js";
+import { HOST_FAULTS } from "./kernel/faults.js";
 import type { HostRunResult } from "./run.js";
 
 /** Rare paths that every campaign of a few minutes must reach. If one no longer does, something is no longer tested. */

@@ -19,8 +19,8 @@ import {
   whole,
 } from "../trace/json-lines.js";
 import { readTraceFile } from "../trace/text-file.js";
-import { formatHostFaults, HOST_FAULTS, parseHostFaults } from "./faults.js";
-import type { Plan } from "./script.js";
+import { formatHostFaults, HOST_FAULTS, parseHostFaults } from "./kernel/faults.js";
+import type { Plan } from "./kernel/script.js";
 import { type HostSettings, MAX_HOSTS } from "./settings.js";
 
 /** The version of the format that this code writes and reads. */

@@ -5,7 +5,7 @@ import type { KvResult } from "../../host/kv/machine.js";
 import { NotLeaderError, RaftError } from "../../host/node/errors.js";
 import type { NodeId } from "../../host/traits/transport.js";
 import type { Random } from "../base/random.js";
-import type { JudgedMachine } from "../host-world/judged-machine.js";
+import type { JudgedMachine } from "../host-world/kv/checked-kv-machine.js";
 import type { Life, RealTimeCluster } from "./cluster.js";
 import type { SessionCounts } from "./counts.js";
 import { pause, within } from "./waiting.js";

@@ -3,7 +3,7 @@
 import type { KvCommand } from "../../host/kv/command.js";
 import type { KvStoreResult } from "../../host/kv/store.js";
 import type { Call, Result } from "../checkers/history.js";
-import { bytesOf, textOf } from "../host-world/values.js";
+import { bytesOf, textOf } from "../host-world/kv/values.js";
 
 export type WriteCall = Exclude<Call, { readonly kind: "read" }>;
 

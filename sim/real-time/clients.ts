@@ -6,7 +6,7 @@
 import { SESSION_LIMITS, type SessionLimits } from "../../host/session/limits.js";
 import type { Random } from "../base/random.js";
 import { History } from "../checkers/history.js";
-import type { Applications, Judge } from "../host-world/judged-machine.js";
+import type { Applications, Judge } from "../host-world/kv/checked-kv-machine.js";
 import { type KvCluster, MAX_INSISTENCE } from "./asker.js";
 import { KvClient } from "./client.js";
 import { PatienceError } from "./cluster.js";

@@ -13,7 +13,7 @@ import { NO_SESSIONS } from "../../host/session/limits.js";
 import type { FaultMix } from "../base/fault-list.js";
 import { Random } from "../base/random.js";
 import { checkLinearizable } from "../checkers/linearizability/linearizability.js";
-import { Applications, type HostMachine, JudgedMachine } from "../host-world/judged-machine.js";
+import { Applications, type HostMachine, JudgedMachine } from "../host-world/kv/checked-kv-machine.js";
 import type { KvCluster } from "./asker.js";
 import { KvClients, REAL_TIME_SESSIONS } from "./clients.js";
 import { PatienceError, RealTimeCluster } from "./cluster.js";

@@ -8,7 +8,7 @@ import type { KvResult } from "../../host/kv/machine.js";
 import type { KvStoreResult } from "../../host/kv/store.js";
 import { ClientSession } from "../../host/session/client.js";
 import { encodeEnvelope } from "../../host/session/envelope.js";
-import type { Judge } from "../host-world/judged-machine.js";
+import type { Judge } from "../host-world/kv/checked-kv-machine.js";
 import type { Asker, Insisted, Outcome } from "./asker.js";
 import type { SessionCounts } from "./counts.js";
 

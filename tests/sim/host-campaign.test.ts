@@ -3,7 +3,6 @@
 import { describe, expect, it } from "vitest";
 import { shippedCore } from "../../host/core/module.js";
 import { SIMULATOR_ERROR } from "../../sim/campaign/index.js";
-import { HOST_FAULTS, parseHostFaults } from "../../sim/host-world/faults.js";
 import {
   drawHostSwarm,
   drawHostTrace,
@@ -14,6 +13,7 @@ import {
   runHostCampaign,
   runHostWorld,
 } from "../../sim/host-world/index.js";
+import { HOST_FAULTS, parseHostFaults } from "../../sim/host-world/kernel/faults.js";
 import type { Sabotage } from "../../sim/host-world/settings.js";
 import { hostSimulator } from "../../sim/host-world/simulator.js";
 import { missedBy } from "../../sim/host-world/tally.js";

@@ -8,17 +8,17 @@ import { decodeEnvelope, encodePlain, isEnvelope } from "../../host/session/enve
 import { snapshotIndex } from "../../host/storage/snapshot/format.js";
 import { MemorySnapshotStore } from "../../host/storage/snapshot/memory.js";
 import { encodeEntries, encodeVoteRequest } from "../../sim/base/messages.js";
-import { EventQueue } from "../../sim/host-world/event-queue.js";
-import { Faults, parseHostFaults } from "../../sim/host-world/faults.js";
+import { JudgedSnapshots, SnapshotRecord } from "../../sim/host-world/disk/checked-snapshots.js";
+import { Inode } from "../../sim/host-world/disk/inode.js";
+import { LogRecord } from "../../sim/host-world/disk/log-record.js";
+import { Volume } from "../../sim/host-world/disk/volume.js";
+import { Votes } from "../../sim/host-world/disk/votes.js";
 import { runHostWorld } from "../../sim/host-world/index.js";
-import { Inode } from "../../sim/host-world/inode.js";
-import { Applications } from "../../sim/host-world/judged-machine.js";
-import { JudgedSnapshots, SnapshotRecord } from "../../sim/host-world/judged-snapshots.js";
-import { LogRecord } from "../../sim/host-world/log-record.js";
+import { EventQueue } from "../../sim/host-world/kernel/event-queue.js";
+import { Faults, parseHostFaults } from "../../sim/host-world/kernel/faults.js";
+import { Stream } from "../../sim/host-world/kernel/rng.js";
+import { Applications } from "../../sim/host-world/kv/checked-kv-machine.js";
 import { HOST_CAPACITY, type HostSettings, type Sabotage } from "../../sim/host-world/settings.js";
-import { Stream } from "../../sim/host-world/stream.js";
-import { Volume } from "../../sim/host-world/volume.js";
-import { Votes } from "../../sim/host-world/votes.js";
 import { brokenBy, withFiles, withMachine } from "./host-sabotage.js";
 
 /** Few files, of which the newest snapshot is one. */

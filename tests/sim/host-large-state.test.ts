@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { parseHostFaults, runHostWorld } from "../../sim/host-world/index.js";
-import type { HostMachine } from "../../sim/host-world/judged-machine.js";
+import type { HostMachine } from "../../sim/host-world/kv/checked-kv-machine.js";
 
 /** @returns how often a machine gave up its state */
 async function run(seed: number): Promise<number> {

@@ -4,11 +4,11 @@ import { describe, expect, it } from "vitest";
 import { Node } from "../../host/core/abi.js";
 import type { CoreInstance } from "../../host/core/instance.js";
 import { shippedCore } from "../../host/core/module.js";
-import { parseHostFaults } from "../../sim/host-world/faults.js";
-import { judgeAge } from "../../sim/host-world/local-reads.js";
+import { parseHostFaults } from "../../sim/host-world/kernel/faults.js";
+import { judgeAge } from "../../sim/host-world/kv/local-reads.js";
+import type { HostWorld } from "../../sim/host-world/nodes/node-world.js";
 import { runScript } from "../../sim/host-world/run.js";
 import { HOST_CAPACITY, type HostSettings, hostSettings, type Sabotage } from "../../sim/host-world/settings.js";
-import type { HostWorld } from "../../sim/host-world/world.js";
 
 const MAX_SEEDS = 20;
 

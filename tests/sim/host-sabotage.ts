@@ -2,7 +2,7 @@
 
 import type { FileSystem, WalFile } from "../../host/storage/wal/file-system.js";
 import { type HostSettings, runHostWorld } from "../../sim/host-world/index.js";
-import type { HostMachine } from "../../sim/host-world/judged-machine.js";
+import type { HostMachine } from "../../sim/host-world/kv/checked-kv-machine.js";
 
 /** Seeds that are tried for what not every run comes upon. */
 export const MAX_SEEDS = 20;

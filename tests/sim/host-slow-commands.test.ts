@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { parseHostFaults, runHostWorld } from "../../sim/host-world/index.js";
-import type { HostMachine } from "../../sim/host-world/judged-machine.js";
+import type { HostMachine } from "../../sim/host-world/kv/checked-kv-machine.js";
 import { SlowMachine } from "./slow-machine.js";
 
 test.each([1, 2, 3, 4])("reads, snapshots and further commands wait for them, seed %i", async (seed) => {

@@ -6,8 +6,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
-import { EventQueue } from "../../sim/host-world/event-queue.js";
-import { Faults, parseHostFaults } from "../../sim/host-world/faults.js";
+import { Inode } from "../../sim/host-world/disk/inode.js";
 import {
   drawHostTrace,
   formatHostTrace,
@@ -19,10 +18,11 @@ import {
   runHostWorld,
   shrinkHostTrace,
 } from "../../sim/host-world/index.js";
-import { Inode } from "../../sim/host-world/inode.js";
-import { Script } from "../../sim/host-world/script.js";
+import { EventQueue } from "../../sim/host-world/kernel/event-queue.js";
+import { Faults, parseHostFaults } from "../../sim/host-world/kernel/faults.js";
+import { Stream } from "../../sim/host-world/kernel/rng.js";
+import { Script } from "../../sim/host-world/kernel/script.js";
 import type { HostSettings, Sabotage } from "../../sim/host-world/settings.js";
-import { Stream } from "../../sim/host-world/stream.js";
 import { parseTrace, TraceError } from "../../sim/trace/index.js";
 import { temporaryFolder } from "../integration/harness.js";
 import { withFiles, withoutSync } from "./host-sabotage.js";

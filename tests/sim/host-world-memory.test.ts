@@ -1,11 +1,11 @@
 /** A campaign runs for hours in one process: what a run leaves behind is let go. */
 
 import { expect, test } from "vitest";
-import { EventQueue } from "../../sim/host-world/event-queue.js";
-import { Faults } from "../../sim/host-world/faults.js";
-import { Mount } from "../../sim/host-world/mount.js";
-import { Stream } from "../../sim/host-world/stream.js";
-import { Volume } from "../../sim/host-world/volume.js";
+import { Mount } from "../../sim/host-world/disk/mount.js";
+import { Volume } from "../../sim/host-world/disk/volume.js";
+import { EventQueue } from "../../sim/host-world/kernel/event-queue.js";
+import { Faults } from "../../sim/host-world/kernel/faults.js";
+import { Stream } from "../../sim/host-world/kernel/rng.js";
 import { collectGarbage } from "../garbage.js";
 
 test("nothing holds what waits for the disk of a process that is gone", async () => {

@@ -9,12 +9,12 @@ import type { CoreInstance } from "../../host/core/instance.js";
 import type { KvMachine } from "../../host/kv/machine.js";
 import { decodeEnvelope, encodePlain, isEnvelope } from "../../host/session/envelope.js";
 import { FaultListError } from "../../sim/base/fault-list.js";
-import { DISK_FAULTS, formatHostFaults, HOST_FAULTS, parseHostFaults } from "../../sim/host-world/faults.js";
 import { drawHostSwarm, type HostRunResult, runHostWorld } from "../../sim/host-world/index.js";
-import type { HostMachine } from "../../sim/host-world/judged-machine.js";
+import { DISK_FAULTS, formatHostFaults, HOST_FAULTS, parseHostFaults } from "../../sim/host-world/kernel/faults.js";
+import type { HostMachine } from "../../sim/host-world/kv/checked-kv-machine.js";
+import { HostWorld } from "../../sim/host-world/nodes/node-world.js";
 import type { HostSettings, Sabotage } from "../../sim/host-world/settings.js";
 import { hostSettings } from "../../sim/host-world/settings.js";
-import { HostWorld } from "../../sim/host-world/world.js";
 import { withFiles, withMachine } from "./host-sabotage.js";
 
 const STEPS = 3000;

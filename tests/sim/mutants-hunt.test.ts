@@ -1,7 +1,7 @@
 /** The hunt of mutants: which checks are asked, what runs of whole hosts there are, and what is said of it all. */
 
 import { afterEach, describe, expect, it, vi } from "vitest";
-import type { HostMachine } from "../../sim/host-world/judged-machine.js";
+import type { HostMachine } from "../../sim/host-world/kv/checked-kv-machine.js";
 import type { CheckName } from "../../sim/mutants/checks.js";
 import type { Finding } from "../../sim/mutants/finding.js";
 import { figuresOf, type Outcome, outcomeOf, summaryOf, tableOf } from "../../sim/mutants/report.js";

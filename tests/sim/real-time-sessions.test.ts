@@ -5,7 +5,7 @@ import { KvMachine, type KvResult } from "../../host/kv/machine.js";
 import type { SessionRefusal } from "../../host/session/answers.js";
 import { decodeEnvelope, encodePlain } from "../../host/session/envelope.js";
 import { NO_SESSIONS } from "../../host/session/limits.js";
-import type { HostMachine } from "../../sim/host-world/judged-machine.js";
+import type { HostMachine } from "../../sim/host-world/kv/checked-kv-machine.js";
 import { missedBy, noSessionCounts } from "../../sim/real-time/counts.js";
 import { runRealTime } from "../../sim/real-time/index.js";
 import { SessionClient } from "../../sim/real-time/session-client.js";

@@ -2,7 +2,7 @@
 
 import type { KvResult } from "../../host/kv/machine.js";
 import type { AppliesInSteps, EntryPosition } from "../../host/traits/machine.js";
-import type { HostMachine } from "../../sim/host-world/judged-machine.js";
+import type { HostMachine } from "../../sim/host-world/kv/checked-kv-machine.js";
 
 export class SlowMachine implements HostMachine, AppliesInSteps<KvResult> {
   #held: { readonly command: Uint8Array; readonly position: EntryPosition } | undefined;

@@ -6,7 +6,7 @@
  */
 
 import type { FileSystem, FolderLock, OpenMode, WalFile } from "../../../host/storage/wal/file-system.js";
-import { applyName, type NameChange } from "../../../sim/host-world/names.js";
+import { applyName, type NameChange } from "../../../sim/host-world/disk/names.js";
 
 /** Far smaller than a real one, so that even a small log has sectors in the middle of its records. */
 const SECTOR_BYTES = 16;

@@ -6,21 +6,21 @@
  * must ignore them.
  */
 
-import type { MemberInfo } from "../../host/core/configuration.js";
-import { StoppedNode, type StoppedState } from "../../host/node/stopped-node.js";
-import type { FileSystem, FolderLock } from "../../host/storage/wal/file-system.js";
-import { WalStorage } from "../../host/storage/wal/wal.js";
-import { shuffled } from "../base/random.js";
+import type { MemberInfo } from "../../../host/core/configuration.js";
+import { StoppedNode, type StoppedState } from "../../../host/node/stopped-node.js";
+import type { FileSystem, FolderLock } from "../../../host/storage/wal/file-system.js";
+import { WalStorage } from "../../../host/storage/wal/wal.js";
+import { shuffled } from "../../base/random.js";
+import { JudgedStorage } from "../disk/checked-storage.js";
+import { describeError, isSimulated, objectionToMessage } from "../disk/errors.js";
+import { FOLDER } from "../disk/folder.js";
+import { Mount } from "../disk/mount.js";
+import { EventLabel } from "../kernel/event-queue.js";
+import { Life } from "../kernel/incarnation.js";
+import { addressOf } from "../kernel/network.js";
+import type { Stream } from "../kernel/rng.js";
 import type { SimulatedHost, Surroundings } from "./context.js";
-import { describeError, isSimulated, objectionToMessage } from "./errors.js";
-import { EventLabel } from "./event-queue.js";
-import { FOLDER } from "./folder.js";
 import { Era } from "./generation.js";
-import { Life } from "./incarnation.js";
-import { JudgedStorage } from "./judged-storage.js";
-import { Mount } from "./mount.js";
-import { addressOf } from "./network.js";
-import type { Stream } from "./stream.js";
 
 /** ms between two attempts of the operator. */
 const PAUSE = 200;

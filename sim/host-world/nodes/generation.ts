@@ -4,11 +4,11 @@
  * the rest.
  */
 
-import { encodeConfiguration, type MemberInfo } from "../../host/core/configuration.js";
-import { History } from "../checkers/history.js";
-import type { Applications } from "./judged-machine.js";
-import { addressOf } from "./network.js";
-import type { StoreRecord } from "./store-record.js";
+import { encodeConfiguration, type MemberInfo } from "../../../host/core/configuration.js";
+import { History } from "../../checkers/history.js";
+import { addressOf } from "../kernel/network.js";
+import type { Applications } from "../kv/checked-kv-machine.js";
+import type { StoreRecord } from "../store-record.js";
 
 /** The id of the first cluster. */
 const FIRST_CLUSTER = 0x4d52n;

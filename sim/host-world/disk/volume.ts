@@ -4,14 +4,14 @@
  * is.
  */
 
-import { snapshotIndex } from "../../host/storage/snapshot/format.js";
-import { EventLabel, type EventQueue } from "./event-queue.js";
-import type { Faults } from "./faults.js";
+import { snapshotIndex } from "../../../host/storage/snapshot/format.js";
+import { EventLabel, type EventQueue } from "../kernel/event-queue.js";
+import type { Faults } from "../kernel/faults.js";
+import type { Process } from "../kernel/process.js";
+import type { Stream } from "../kernel/rng.js";
+import type { Place } from "../kernel/script.js";
 import type { Inode } from "./inode.js";
 import { applyName, type NameChange } from "./names.js";
-import type { Process } from "./process.js";
-import type { Place } from "./script.js";
-import type { Stream } from "./stream.js";
 
 /** How long a drive that lied may keep unwritten data in its cache, in microseconds. */
 const MAX_OWED = 3_000_000;

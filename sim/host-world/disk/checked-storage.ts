@@ -1,8 +1,8 @@
 /** A node's storage. Everything written to it is recorded, and compared with what is found later. */
 
-import type { HardState, Recovered, Storage, StorageEvents } from "../../host/traits/storage.js";
+import type { HardState, Recovered, Storage, StorageEvents } from "../../../host/traits/storage.js";
+import type { Process } from "../kernel/process.js";
 import type { Finding, LogRecord } from "./log-record.js";
-import type { Process } from "./process.js";
 import type { Votes } from "./votes.js";
 
 export interface StorageJudge {

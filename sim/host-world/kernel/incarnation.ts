@@ -3,11 +3,11 @@
  * effect once it is dead.
  */
 
-import type { Runtime } from "../../host/node/runtime.js";
-import type { Timers } from "../../host/traits/timer.js";
+import type { Runtime } from "../../../host/node/runtime.js";
+import type { Timers } from "../../../host/traits/timer.js";
 import { EventLabel, type EventQueue, type SimEvent } from "./event-queue.js";
 import type { Process } from "./process.js";
-import type { Stream } from "./stream.js";
+import type { Stream } from "./rng.js";
 
 /** Longest time between requesting a turn and that turn, in microseconds. */
 const TURN_TIME = 60;

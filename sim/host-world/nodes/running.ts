@@ -1,23 +1,23 @@
 /** A node's process in the host world: a production node on a simulated disk, clock and network, with all its
  * checks. */
 
-import { EventKind, Header } from "../../host/core/abi.js";
-import { CoreInstance } from "../../host/core/instance.js";
-import { KvMachine, type KvResult } from "../../host/kv/machine.js";
-import { RaftNode } from "../../host/node/raft-node.js";
-import { DiskSnapshotStore } from "../../host/storage/snapshot/disk.js";
-import { WalStorage } from "../../host/storage/wal/wal.js";
+import { EventKind, Header } from "../../../host/core/abi.js";
+import { CoreInstance } from "../../../host/core/instance.js";
+import { KvMachine, type KvResult } from "../../../host/kv/machine.js";
+import { RaftNode } from "../../../host/node/raft-node.js";
+import { DiskSnapshotStore } from "../../../host/storage/snapshot/disk.js";
+import { WalStorage } from "../../../host/storage/wal/wal.js";
+import { JudgedSnapshots } from "../disk/checked-snapshots.js";
+import { JudgedStorage } from "../disk/checked-storage.js";
+import { FOLDER } from "../disk/folder.js";
+import type { Finding } from "../disk/log-record.js";
+import { Mount } from "../disk/mount.js";
+import { Life } from "../kernel/incarnation.js";
+import { SimTransport } from "../kernel/network.js";
+import { JudgedMachine, LargeJudgedMachine } from "../kv/checked-kv-machine.js";
+import { StoreSide } from "../store-side.js";
 import { Contacts } from "./contacts.js";
 import type { Place, Running, Surroundings } from "./context.js";
-import { FOLDER } from "./folder.js";
-import { Life } from "./incarnation.js";
-import { JudgedMachine, LargeJudgedMachine } from "./judged-machine.js";
-import { JudgedSnapshots } from "./judged-snapshots.js";
-import { JudgedStorage } from "./judged-storage.js";
-import type { Finding } from "./log-record.js";
-import { Mount } from "./mount.js";
-import { SimTransport } from "./network.js";
-import { StoreSide } from "./store-side.js";
 
 const ALL_EVENTS = 2 ** EventKind.COUNT - 1;
 

@@ -3,8 +3,8 @@
  * with that.
  */
 
-import { Header, MemberRole, MessageKind } from "../../host/core/abi.js";
-import type { ConfigurationInfo } from "../../host/core/configuration.js";
+import { Header, MemberRole, MessageKind } from "../../../host/core/abi.js";
+import type { ConfigurationInfo } from "../../../host/core/configuration.js";
 
 const FROM_LEADERS: readonly number[] = [MessageKind.APPEND, MessageKind.INSTALL_SNAPSHOT];
 const MICROSECONDS = 1000;

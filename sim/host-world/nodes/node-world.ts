@@ -10,24 +10,24 @@
  * (era.ts).
  */
 
-import { EventKind, EventKindName } from "../../host/core/abi.js";
-import { type CoreModule, shippedCore } from "../../host/core/module.js";
-import { Digest } from "../base/digest.js";
-import { Chaos } from "./chaos.js";
-import { Client } from "./clients.js";
+import { EventKind, EventKindName } from "../../../host/core/abi.js";
+import { type CoreModule, shippedCore } from "../../../host/core/module.js";
+import { Digest } from "../../base/digest.js";
+import { Chaos } from "../kernel/chaos.js";
+import { EventLabel, EventQueue, type SimEvent } from "../kernel/event-queue.js";
+import { Faults } from "../kernel/faults.js";
+import { Network } from "../kernel/network.js";
+import { Stream } from "../kernel/rng.js";
+import type { Script } from "../kernel/script.js";
+import { Applications } from "../kv/checked-kv-machine.js";
+import { Client } from "../kv/clients.js";
+import type { HostSettings } from "../settings.js";
+import { StoreClient } from "../store-client.js";
+import { StoreRecord } from "../store-record.js";
 import type { Surroundings, Within } from "./context.js";
-import { EventLabel, EventQueue, type SimEvent } from "./event-queue.js";
-import { Faults } from "./faults.js";
 import { Era } from "./generation.js";
 import { Host } from "./host.js";
-import { Applications } from "./judged-machine.js";
-import { Network } from "./network.js";
 import { Operator } from "./operator.js";
-import type { Script } from "./script.js";
-import type { HostSettings } from "./settings.js";
-import { StoreClient } from "./store-client.js";
-import { StoreRecord } from "./store-record.js";
-import { Stream } from "./stream.js";
 
 const MICROSECONDS = 1000;
 /** Number of events in a report. */

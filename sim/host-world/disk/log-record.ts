@@ -3,10 +3,10 @@
  * compared with what is found when the log is opened again. It belongs to a disk, and outlives the processes.
  */
 
-import { Entry, EntryKind } from "../../host/core/abi.js";
-import { entrySizeAt } from "../../host/core/entry.js";
-import { LogState } from "../../host/storage/wal/log-state.js";
-import type { Recovered } from "../../host/traits/storage.js";
+import { Entry, EntryKind } from "../../../host/core/abi.js";
+import { entrySizeAt } from "../../../host/core/entry.js";
+import { LogState } from "../../../host/storage/wal/log-state.js";
+import type { Recovered } from "../../../host/traits/storage.js";
 
 /** A write, as a change to a log. */
 type LogWrite = (log: LogImage) => void;

@@ -3,11 +3,11 @@
  * a rate (below, times a factor that a run may choose), and a counter.
  */
 
-import { type FaultMix, type FaultWords, formatFaultList, parseFaultList } from "../base/fault-list.js";
+import { type FaultMix, type FaultWords, formatFaultList, parseFaultList } from "../../base/fault-list.js";
 import type { EventQueue } from "./event-queue.js";
 import { CHAOS, type ChaosFault, HOST_FAULTS, type HostFault } from "./fault-kinds.js";
+import type { Stream } from "./rng.js";
 import type { Place, Script } from "./script.js";
-import type { Stream } from "./stream.js";
 
 /** How often each comes: out of a million calls, messages or writes; those of CHAOS, among what chaos brings. */
 export const RATES: Readonly<Record<HostFault, number>> = {

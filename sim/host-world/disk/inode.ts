@@ -3,10 +3,10 @@
  * unsynced writes in between, of which a power failure keeps any part.
  */
 
+import type { Faults } from "../kernel/faults.js";
+import type { Stream } from "../kernel/rng.js";
+import type { Place } from "../kernel/script.js";
 import { Content } from "./content.js";
-import type { Faults } from "./faults.js";
-import type { Place } from "./script.js";
-import type { Stream } from "./stream.js";
 
 const SECTOR = 512;
 const PAGE = 4096;

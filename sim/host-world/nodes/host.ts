@@ -4,21 +4,21 @@
  * start on a damaged disk, but for no other reason.
  */
 
-import { Node as NodeLayout, Role } from "../../host/core/abi.js";
-import { NodeFailedError } from "../../host/node/errors.js";
-import { StorageError } from "../../host/traits/storage.js";
+import { Node as NodeLayout, Role } from "../../../host/core/abi.js";
+import { NodeFailedError } from "../../../host/node/errors.js";
+import { StorageError } from "../../../host/traits/storage.js";
+import { SnapshotRecord } from "../disk/checked-snapshots.js";
+import { describeError, isSimulated, objectionToMessage } from "../disk/errors.js";
+import { FOLDER } from "../disk/folder.js";
+import { type Finding, LogRecord } from "../disk/log-record.js";
+import { Volume } from "../disk/volume.js";
+import { Votes } from "../disk/votes.js";
+import { EventLabel } from "../kernel/event-queue.js";
+import type { Life } from "../kernel/incarnation.js";
+import { mostDrift } from "../settings.js";
 import type { Ending, Running, SimulatedHost, Surroundings } from "./context.js";
-import { describeError, isSimulated, objectionToMessage } from "./errors.js";
-import { EventLabel } from "./event-queue.js";
-import { FOLDER } from "./folder.js";
 import type { Era } from "./generation.js";
-import type { Life } from "./incarnation.js";
-import { SnapshotRecord } from "./judged-snapshots.js";
-import { type Finding, LogRecord } from "./log-record.js";
 import { makeRunning } from "./running.js";
-import { mostDrift } from "./settings.js";
-import { Volume } from "./volume.js";
-import { Votes } from "./votes.js";
 
 /** Longest time until a process is started again, in microseconds. */
 const RESTART_TIME = 1_500_000;

@@ -1,6 +1,6 @@
 /** Examines nodes' errors: whether the simulation caused them, and whether they are helpful. */
 
-import { StorageError } from "../../host/traits/storage.js";
+import { StorageError } from "../../../host/traits/storage.js";
 import { DiskError } from "./mount.js";
 
 /** Most nested causes to examine. */

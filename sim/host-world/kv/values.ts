@@ -1,7 +1,7 @@
 /** The values that clients write: each is unique, and says who wrote it. */
 
-import type { Value } from "../checkers/history.js";
-import type { Stream } from "./stream.js";
+import type { Value } from "../../checkers/history.js";
+import type { Stream } from "../kernel/rng.js";
 
 /** One value in this many is long, so that log writes span several sectors and pages of a disk. */
 const LONG = 8;

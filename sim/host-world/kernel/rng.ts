@@ -3,7 +3,7 @@
  * that is injected again draws the same details as before, whatever else was removed.
  */
 
-import { Random } from "../base/random.js";
+import { Random } from "../../base/random.js";
 
 export class Stream {
   #random: Random;

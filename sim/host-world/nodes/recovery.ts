@@ -4,11 +4,11 @@
  * read once more, and all answers to clients are checked.
  */
 
-import type { Operation } from "../checkers/history.js";
-import { checkLinearizable } from "../checkers/linearizability/linearizability.js";
+import type { Operation } from "../../checkers/history.js";
+import { checkLinearizable } from "../../checkers/linearizability/linearizability.js";
 import type { Era } from "./generation.js";
 import type { Host } from "./host.js";
-import type { HostWorld } from "./world.js";
+import type { HostWorld } from "./node-world.js";
 
 /** Election timeouts within which a cluster must recover; replacing several nodes takes most of them. */
 const MAX_TIMEOUTS = 150;

@@ -1,23 +1,23 @@
 /** What the parts of the host world see of it: nodes, clients, the operator and the faults. */
 
-import type { CoreInstance } from "../../host/core/instance.js";
-import type { CoreModule } from "../../host/core/module.js";
-import type { KvResult } from "../../host/kv/machine.js";
-import type { RaftNode } from "../../host/node/raft-node.js";
+import type { CoreInstance } from "../../../host/core/instance.js";
+import type { CoreModule } from "../../../host/core/module.js";
+import type { KvResult } from "../../../host/kv/machine.js";
+import type { RaftNode } from "../../../host/node/raft-node.js";
+import type { SnapshotRecord } from "../disk/checked-snapshots.js";
+import type { LogRecord } from "../disk/log-record.js";
+import type { Volume } from "../disk/volume.js";
+import type { Votes } from "../disk/votes.js";
+import type { EventQueue } from "../kernel/event-queue.js";
+import type { Faults } from "../kernel/faults.js";
+import type { Life } from "../kernel/incarnation.js";
+import type { Network } from "../kernel/network.js";
+import type { Stream } from "../kernel/rng.js";
+import type { Applications, JudgedMachine } from "../kv/checked-kv-machine.js";
+import type { HostSettings } from "../settings.js";
+import type { StoreSide } from "../store-side.js";
 import type { Contacts } from "./contacts.js";
-import type { EventQueue } from "./event-queue.js";
-import type { Faults } from "./faults.js";
 import type { Era } from "./generation.js";
-import type { Life } from "./incarnation.js";
-import type { Applications, JudgedMachine } from "./judged-machine.js";
-import type { SnapshotRecord } from "./judged-snapshots.js";
-import type { LogRecord } from "./log-record.js";
-import type { Network } from "./network.js";
-import type { HostSettings } from "./settings.js";
-import type { StoreSide } from "./store-side.js";
-import type { Stream } from "./stream.js";
-import type { Volume } from "./volume.js";
-import type { Votes } from "./votes.js";
 
 /** The result of a request to a node. */
 export type Within<T> =

@@ -5,19 +5,19 @@
  */
 
 import { isDeepStrictEqual } from "node:util";
-import { encodeCommand, type KvCommand } from "../../host/kv/command.js";
-import type { KvResult } from "../../host/kv/machine.js";
-import type { KvStoreResult } from "../../host/kv/store.js";
-import { NotLeaderError, RaftError } from "../../host/node/errors.js";
-import type { SessionRefusal } from "../../host/session/answers.js";
-import { ClientSession } from "../../host/session/client.js";
-import { encodeEnvelope } from "../../host/session/envelope.js";
-import type { Result, Value } from "../checkers/history.js";
-import type { SimulatedHost, Surroundings } from "./context.js";
-import { judgeLoss } from "./definite-answers.js";
-import type { Era } from "./generation.js";
+import { encodeCommand, type KvCommand } from "../../../host/kv/command.js";
+import type { KvResult } from "../../../host/kv/machine.js";
+import type { KvStoreResult } from "../../../host/kv/store.js";
+import { NotLeaderError, RaftError } from "../../../host/node/errors.js";
+import type { SessionRefusal } from "../../../host/session/answers.js";
+import { ClientSession } from "../../../host/session/client.js";
+import { encodeEnvelope } from "../../../host/session/envelope.js";
+import type { Result, Value } from "../../checkers/history.js";
+import type { Stream } from "../kernel/rng.js";
+import type { SimulatedHost, Surroundings } from "../nodes/context.js";
+import { judgeLoss } from "../nodes/definite-answers.js";
+import type { Era } from "../nodes/generation.js";
 import { readLocally } from "./local-reads.js";
-import type { Stream } from "./stream.js";
 import { bytesOf, drawValue, textOf } from "./values.js";
 
 /** ms that a client waits for one answer, at most, and between two attempts. */

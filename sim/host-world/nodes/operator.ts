@@ -4,12 +4,12 @@
  * and recovers the cluster when a quorum is lost for good.
  */
 
-import { MemberRole } from "../../host/core/abi.js";
+import { MemberRole } from "../../../host/core/abi.js";
+import { EventLabel } from "../kernel/event-queue.js";
+import { addressOf } from "../kernel/network.js";
 import type { Running, SimulatedHost, Surroundings } from "./context.js";
 import { judgeLoss } from "./definite-answers.js";
 import { Disaster } from "./disaster.js";
-import { EventLabel } from "./event-queue.js";
-import { addressOf } from "./network.js";
 
 /** ms between two checks of a change in progress. */
 const PAUSE = 150;

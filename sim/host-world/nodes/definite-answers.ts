@@ -4,8 +4,8 @@
  * another member may still commit what was lost here.
  */
 
-import { Node as NodeLayout } from "../../host/core/abi.js";
-import { LostError } from "../../host/node/errors.js";
+import { Node as NodeLayout } from "../../../host/core/abi.js";
+import { LostError } from "../../../host/node/errors.js";
 import type { SimulatedHost, Surroundings } from "./context.js";
 
 /** Sends a request to a running node for one entry of its log, and checks the answer. */

@@ -5,15 +5,15 @@
  */
 
 import { createHash } from "node:crypto";
-import type { KvEntry, KvMachine, KvResult } from "../../host/kv/machine.js";
-import { WholeSnapshot } from "../../host/session/snapshot-reader.js";
+import type { KvEntry, KvMachine, KvResult } from "../../../host/kv/machine.js";
+import { WholeSnapshot } from "../../../host/session/snapshot-reader.js";
 import type {
   AppliesInSteps,
   EntryPosition,
   MakesRoom,
   SnapshotSink,
   StateMachine,
-} from "../../host/traits/machine.js";
+} from "../../../host/traits/machine.js";
 
 /** Reports a broken rule. The world stops after the event. */
 export type Judge = (rule: string, detail: string) => void;

@@ -1,13 +1,13 @@
 /** The network between nodes: messages take time, overtake each other, get lost, arrive twice, and meet cut links. */
 
-import type { NodeId, Transport, TransportEvents } from "../../host/traits/transport.js";
-import type { Digest } from "../base/digest.js";
-import { describeMessage } from "../base/messages.js";
+import type { NodeId, Transport, TransportEvents } from "../../../host/traits/transport.js";
+import type { Digest } from "../../base/digest.js";
+import { describeMessage } from "../../base/messages.js";
 import { EventLabel, type EventQueue } from "./event-queue.js";
 import type { Faults } from "./faults.js";
 import type { Life } from "./incarnation.js";
+import type { Stream } from "./rng.js";
 import type { Place } from "./script.js";
-import type { Stream } from "./stream.js";
 
 /** Duration of a message, in microseconds: at least, usually at most, and at most if it is delayed. */
 const MIN_TIME = 50;

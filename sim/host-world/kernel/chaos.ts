@@ -1,11 +1,11 @@
 /** Injects the faults that come at a certain moment: power failures, kills, pauses, partitions, rot, full disks, and
  * what operators do. */
 
-import type { SimulatedHost, Surroundings } from "./context.js";
+import type { SimulatedHost, Surroundings } from "../nodes/context.js";
 import { EventLabel } from "./event-queue.js";
 import { type ChaosFault, isChaos } from "./faults.js";
+import { Stream } from "./rng.js";
 import type { Injection } from "./script.js";
-import { Stream } from "./stream.js";
 
 const MICROSECONDS = 1000;
 /** Longest pause of a process, partition and shortage of disk space, in microseconds. */

@@ -3,7 +3,7 @@
  * node reports, never older than an earlier read in the same process, and no older than the node says.
  */
 
-import type { SimulatedHost, Surroundings } from "./context.js";
+import type { SimulatedHost, Surroundings } from "../nodes/context.js";
 import { textOf } from "./values.js";
 
 /** The reported age may be too low by this many ms, because clocks count whole ones. */

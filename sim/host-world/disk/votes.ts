@@ -3,8 +3,8 @@
  * names a node that asked for it in that term. This record belongs to a disk, and outlives the processes.
  */
 
-import { Header, MessageFlag, MessageKind } from "../../host/core/abi.js";
-import type { HardState } from "../../host/traits/storage.js";
+import { Header, MessageFlag, MessageKind } from "../../../host/core/abi.js";
+import type { HardState } from "../../../host/traits/storage.js";
 
 /** Number of terms for which vote requests are remembered; no message is delayed for longer than a few terms. */
 const MAX_TERMS = 256;

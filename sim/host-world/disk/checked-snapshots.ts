@@ -3,9 +3,14 @@
  * index.
  */
 
-import { splitImage } from "../../host/storage/snapshot/image.js";
-import type { LoadedSnapshot, SnapshotInfo, SnapshotStore, SnapshotWriter } from "../../host/storage/snapshot/store.js";
-import type { EntryPosition } from "../../host/traits/machine.js";
+import { splitImage } from "../../../host/storage/snapshot/image.js";
+import type {
+  LoadedSnapshot,
+  SnapshotInfo,
+  SnapshotStore,
+  SnapshotWriter,
+} from "../../../host/storage/snapshot/store.js";
+import type { EntryPosition } from "../../../host/traits/machine.js";
 import type { LogRecord } from "./log-record.js";
 
 /** The snapshots that were created on a disk; outlives the processes. */

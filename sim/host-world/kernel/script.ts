@@ -9,7 +9,7 @@
  */
 
 import { type HostFault, isChaos } from "./fault-kinds.js";
-import type { Stream } from "./stream.js";
+import type { Stream } from "./rng.js";
 
 /** Where a fault can happen. */
 export interface Place {
