@@ -12,7 +12,7 @@
 import { type CoreModule, shippedCore } from "../../host/core/module.js";
 import type { Injection, Script } from "./kernel/script.js";
 import type { Host } from "./nodes/host.js";
-import type { HostWorld } from "./nodes/node-world.js";
+import type { NodeWorld } from "./nodes/node-world.js";
 import { type HostReplayOptions, replayHostTrace } from "./replay.js";
 import type { HostTrace } from "./trace.js";
 
@@ -42,7 +42,7 @@ export async function drawHostTrace(
   options: Pick<HostReplayOptions, "sabotage"> = {},
 ): Promise<string[]> {
   const drawing = new Drawing();
-  const onStep = (world: HostWorld, script: Script) => drawing.step(world, script);
+  const onStep = (world: NodeWorld, script: Script) => drawing.step(world, script);
   const { result } = await replayHostTrace(trace, core, { ...options, onStep });
   const { commits, detail, recovery, rule } = result;
   const recovered = recovery === null ? "" : `, recovered within ${recovery.toFixed(1)} election timeouts`;
@@ -65,7 +65,7 @@ class Drawing {
   }
 
   /** Draws the changes of an event. */
-  step({ hosts, queue }: HostWorld, { taken }: Script): void {
+  step({ hosts, queue }: NodeWorld, { taken }: Script): void {
     this.#time = queue.now;
     const now = hosts.map(see);
     // The initial state is not a change.

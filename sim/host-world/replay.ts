@@ -2,7 +2,7 @@
 
 import { type CoreModule, shippedCore } from "../../host/core/module.js";
 import { Script } from "./kernel/script.js";
-import type { HostWorld } from "./nodes/node-world.js";
+import type { NodeWorld } from "./nodes/node-world.js";
 import { type HostRunResult, runScript } from "./run.js";
 import { type HostSettings, hostSettings, type Sabotage } from "./settings.js";
 import type { HostTrace } from "./trace.js";
@@ -17,7 +17,7 @@ export interface HostReplayOptions {
   /** Replacements for parts of the hosts. */
   readonly sabotage?: Sabotage;
   /** Receives the world after each of its events, with the faults so far. */
-  readonly onStep?: (world: HostWorld, script: Script) => void;
+  readonly onStep?: (world: NodeWorld, script: Script) => void;
 }
 
 /** Runs a seed like `runHostWorld`, and records every fault. */
@@ -41,7 +41,7 @@ async function record(
   settings: HostSettings,
   core: CoreModule,
   script: Script,
-  onStep?: (world: HostWorld, script: Script) => void,
+  onStep?: (world: NodeWorld, script: Script) => void,
 ): Promise<Recorded> {
   const result = await runScript(settings, core, script, onStep && ((world) => onStep(world, script)));
   const { sabotage: _, ...others } = settings;

@@ -3,8 +3,8 @@
 import { type CoreModule, shippedCore } from "../../host/core/module.js";
 import { formatHostFaults, type HostFault } from "./kernel/faults.js";
 import type { Script } from "./kernel/script.js";
-import { HostWorld } from "./nodes/node-world.js";
-import { judgeHistory, judgeRoom, recover } from "./nodes/recovery.js";
+import { NodeWorld } from "./nodes/node-world.js";
+import { checkHistory, checkRoom, recover } from "./nodes/recovery.js";
 import { type HostSettings, hostSettings } from "./settings.js";
 
 export interface HostRunResult {
@@ -43,22 +43,22 @@ const MAX_GROWTH = 4;
 const MAX_GROWN = 40_000;
 
 /** Runs a world to its end. @returns how long it took to recover, like `recover` */
-async function live(world: HostWorld, script: Script | undefined): Promise<number | undefined> {
+async function live(world: NodeWorld, script: Script | undefined): Promise<number | undefined> {
   // From here on this is a microtask, as `step` requires.
   await Promise.resolve();
   world.begin();
   while (!isOver(world, script) && (await world.step()));
   if (script !== undefined) script.end = { steps: world.steps, at: world.queue.now };
   const recovery = world.violation === undefined ? await recover(world) : undefined;
-  if (world.violation === undefined) await judgeRoom(world);
-  if (world.violation === undefined) await judgeHistory(world);
+  if (world.violation === undefined) await checkRoom(world);
+  if (world.violation === undefined) await checkHistory(world);
   world.isRunning = false;
   return recovery;
 }
 
 /** Whether faults stop now. A run with fewer faults has more events in the same time, but each fault still comes at its
  * time. */
-function isOver({ queue, settings, steps }: HostWorld, script: Script | undefined): boolean {
+function isOver({ queue, settings, steps }: NodeWorld, script: Script | undefined): boolean {
   const end = script?.plan?.end;
   if (end === undefined) return steps >= settings.steps;
   return (steps >= end.steps && queue.now >= end.at) || steps >= Math.max(MAX_GROWN, MAX_GROWTH * settings.steps);
@@ -66,10 +66,10 @@ function isOver({ queue, settings, steps }: HostWorld, script: Script | undefine
 
 /** Does something, and checks that no promise was rejected meanwhile without a handler, because that would end a
  * process in production. */
-async function watched<T>(world: HostWorld, run: () => Promise<T>): Promise<T> {
+async function watched<T>(world: NodeWorld, run: () => Promise<T>): Promise<T> {
   const onRejection = (error: unknown) => {
     const what = error instanceof Error ? error.stack : String(error);
-    world.judge("unhandled rejection", `${what}`);
+    world.violate("unhandled rejection", `${what}`);
   };
   process.on("unhandledRejection", onRejection);
   try {
@@ -97,13 +97,13 @@ export async function runScript(
   settings: HostSettings,
   core: CoreModule,
   script?: Script,
-  onStep?: (world: HostWorld) => void,
+  onStep?: (world: NodeWorld) => void,
 ): Promise<HostRunResult> {
   const start = performance.now();
-  const world = new HostWorld(settings, core, script, onStep);
+  const world = new NodeWorld(settings, core, script, onStep);
   const recovery = await watched(world, () => live(world, script));
   const { violation } = world;
-  const operations = world.eras.flatMap(({ history }) => history.operations);
+  const operations = world.generations.flatMap(({ history }) => history.operations);
   const probes = { ...world.events(), ...Object.fromEntries(world.probes) };
   return {
     seed: settings.seed,

@@ -7,9 +7,9 @@ import { NO_END } from "../../host/kv/key-range.js";
 import type { KvResult } from "../../host/kv/machine.js";
 import { REQUEST_LEVEL, type StoreRequest } from "../../host/kv/request.js";
 import type { WatchMessage } from "../../host/kv/types.js";
-import type { Stream } from "./kernel/rng.js";
+import type { Rng } from "./kernel/rng.js";
 import { bytesOf } from "./kv/values.js";
-import type { Surroundings } from "./nodes/context.js";
+import type { NodeContext } from "./nodes/context.js";
 import { mostDrift } from "./settings.js";
 import { changeText, type StoreRecord } from "./store-record.js";
 import type { StoreSide } from "./store-side.js";
@@ -23,14 +23,14 @@ const PATIENCE = 1000;
 const KEPT = 40;
 
 export class StoreClient {
-  readonly #random: Stream;
+  readonly #random: Rng;
   /** The first revision that the watch has not received yet. */
   #next = 2;
   #leases = 0n;
   #values = 0;
 
   constructor(
-    private readonly world: Surroundings,
+    private readonly world: NodeContext,
     private readonly record: StoreRecord,
   ) {
     this.#random = world.fork();
@@ -45,7 +45,7 @@ export class StoreClient {
 
   /** The client ends with its cluster. */
   get #isCurrent(): boolean {
-    return this.world.era.store === this.record;
+    return this.world.generation.store === this.record;
   }
 
   get #isRunning(): boolean {
@@ -62,7 +62,7 @@ export class StoreClient {
 
   begin(): void {
     const failed = (error: unknown) =>
-      this.world.judge("client", error instanceof Error ? `${error.stack}` : `${error}`);
+      this.world.violate("client", error instanceof Error ? `${error.stack}` : `${error}`);
     this.#write().catch(failed);
     this.#watch().catch(failed);
   }
@@ -111,7 +111,9 @@ export class StoreClient {
 
   async #watch(): Promise<void> {
     while (this.#isRunning) {
-      const up = this.world.hosts.filter(({ era, up }) => era?.store === this.record && up?.store?.counts === true);
+      const up = this.world.hosts.filter(
+        ({ generation, up }) => generation?.store === this.record && up?.store?.counts === true,
+      );
       const host = up[this.#random.below(Math.max(1, up.length))];
       const running = host?.up;
       if (running?.store === undefined) await this.world.sleep(100);
@@ -148,7 +150,7 @@ export class StoreClient {
     const expected = this.record.changes(this.#next, last);
     const told = message.events.map(({ kind, kv }) => changeText(kind, kv.key, kv.value, kv.modRevision)).join("");
     if (told !== expected) {
-      this.world.judge("watches", `from revision ${this.#next} a watch is told ${told}, and should be ${expected}`);
+      this.world.violate("watches", `from revision ${this.#next} a watch is told ${told}, and should be ${expected}`);
     }
     this.world.probe("events watched");
     this.#next = last + 1;

@@ -10,11 +10,11 @@ import { LEASE_TICK_MS, Lessor } from "../../host/server/service/lease/lessor.js
 import { WatchHub } from "../../host/server/service/watch/watch-hub.js";
 import { KeyWatchStream } from "../../host/server/service/watch/watch-stream.js";
 import { encodeEnvelope } from "../../host/session/envelope.js";
-import type { Life } from "./kernel/incarnation.js";
+import type { Incarnation } from "./kernel/incarnation.js";
 import type { StoreRecord } from "./store-record.js";
 
 export interface StoreSideOptions {
-  readonly life: Life;
+  readonly incarnation: Incarnation;
   readonly kv: KvMachine;
   readonly record: StoreRecord;
   /** The clock for requests' time stamps, in ms. */
@@ -30,11 +30,11 @@ export class StoreSide {
   readonly #leases: Lessor;
 
   constructor(options: StoreSideOptions) {
-    const { kv, leads, life, record } = options;
+    const { kv, leads, incarnation, record } = options;
     this.#options = options;
     const space = () => kv.space;
-    const later = (action: () => void) => life.nextTurn(action);
-    const now = () => life.timers.now();
+    const later = (action: () => void) => incarnation.nextTurn(action);
+    const now = () => incarnation.timers.now();
     this.#turns = new TimeSlicer(later);
     this.#hub = new WatchHub({ space, later, next: later });
     this.#leases = new Lessor({
@@ -49,13 +49,13 @@ export class StoreSide {
       awaits: () => false,
       answer: () => undefined,
       changed: () => {
-        if (!life.alive) return;
-        record.look(life.id, kv.space);
+        if (!incarnation.alive) return;
+        record.look(incarnation.id, kv.space);
         this.#hub.changed();
         this.#leases.changed();
       },
       restored: () => {
-        if (life.alive && !kv.space.isVacant) record.look(life.id, kv.space);
+        if (incarnation.alive && !kv.space.isVacant) record.look(incarnation.id, kv.space);
         this.#hub.restored();
         this.#leases.restored();
       },
@@ -90,7 +90,7 @@ export class StoreSide {
       hub: this.#hub,
       turns: this.#turns,
       space: () => this.#options.kv.space,
-      header: (revision) => ({ member: this.#options.life.id, revision, term: 0 }),
+      header: (revision) => ({ member: this.#options.incarnation.id, revision, term: 0 }),
       objection: () => undefined,
       allow: () => ({ revision: 0, identity: { kind: "node" } }),
       forbids: () => undefined,
@@ -99,7 +99,7 @@ export class StoreSide {
   }
 
   #tick(): void {
-    this.#options.life.after(LEASE_TICK_MS, () => {
+    this.#options.incarnation.after(LEASE_TICK_MS, () => {
       void this.#leases.tick();
       this.#tick();
     });

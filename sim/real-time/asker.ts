@@ -5,13 +5,13 @@ import type { KvResult } from "../../host/kv/machine.js";
 import { NotLeaderError, RaftError } from "../../host/node/errors.js";
 import type { NodeId } from "../../host/traits/transport.js";
 import type { Random } from "../base/random.js";
-import type { JudgedMachine } from "../host-world/kv/checked-kv-machine.js";
+import type { CheckedKvMachine } from "../host-world/kv/checked-kv-machine.js";
 import type { Life, RealTimeCluster } from "./cluster.js";
 import type { SessionCounts } from "./counts.js";
 import { pause, within } from "./waiting.js";
 
-export type KvCluster = RealTimeCluster<KvResult, JudgedMachine>;
-export type KvLife = Life<KvResult, JudgedMachine>;
+export type KvCluster = RealTimeCluster<KvResult, CheckedKvMachine>;
+export type KvLife = Life<KvResult, CheckedKvMachine>;
 
 /** How long a client keeps proposing the same command, in ms: through an election or two. */
 export const MAX_INSISTENCE = 4000;

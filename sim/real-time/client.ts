@@ -11,7 +11,7 @@ import type { KvStoreResult } from "../../host/kv/store.js";
 import type { ReadConsistency } from "../../host/node/raft-node.js";
 import type { Random } from "../base/random.js";
 import type { Call, History, Result, Value } from "../checkers/history.js";
-import type { Applications, Judge, JudgedMachine } from "../host-world/kv/checked-kv-machine.js";
+import type { Applications, CheckedKvMachine, Judge } from "../host-world/kv/checked-kv-machine.js";
 import { textOf } from "../host-world/kv/values.js";
 import { Asker, type KvCluster, type KvLife, type Outcome } from "./asker.js";
 import { commandOf, toldOf, type WriteCall } from "./calls.js";
@@ -98,7 +98,7 @@ export class KvClient {
     });
   }
 
-  #draw(key: string, machine: JudgedMachine): WriteCall {
+  #draw(key: string, machine: CheckedKvMachine): WriteCall {
     const value = `${this.#id}.${++this.#writes}`;
     const draw = this.#crowd.random.below(6);
     if (draw < 3) return { kind: "write", argument: value };
@@ -152,6 +152,6 @@ export class KvClient {
   }
 }
 
-function valueAt(machine: JudgedMachine, key: string): Value {
+function valueAt(machine: CheckedKvMachine, key: string): Value {
   return textOf(machine.inner.get(key)?.value);
 }

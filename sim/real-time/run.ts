@@ -13,7 +13,7 @@ import { NO_SESSIONS } from "../../host/session/limits.js";
 import type { FaultMix } from "../base/fault-list.js";
 import { Random } from "../base/random.js";
 import { checkLinearizable } from "../checkers/linearizability/linearizability.js";
-import { Applications, type HostMachine, JudgedMachine } from "../host-world/kv/checked-kv-machine.js";
+import { Applications, CheckedKvMachine, type HostMachine } from "../host-world/kv/checked-kv-machine.js";
 import type { KvCluster } from "./asker.js";
 import { KvClients, REAL_TIME_SESSIONS } from "./clients.js";
 import { PatienceError, RealTimeCluster } from "./cluster.js";
@@ -138,12 +138,12 @@ function partsOf(settings: Settings): Parts {
   const judge = (rule: string, detail: string) => cluster.watch.breaks(`${rule}: ${detail}`);
   const applications = new Applications(judge);
   const keys: string[] = [];
-  const cluster: KvCluster = new RealTimeCluster<KvResult, JudgedMachine>({
+  const cluster: KvCluster = new RealTimeCluster<KvResult, CheckedKvMachine>({
     members: nodes,
     transport,
     machine: (id) => {
       const machine = new KvMachine(keepsSessions ? REAL_TIME_SESSIONS : NO_SESSIONS);
-      return new JudgedMachine(id, settings.sabotage?.(machine) ?? machine, applications, keys, () => true);
+      return new CheckedKvMachine(id, settings.sabotage?.(machine) ?? machine, applications, keys, () => true);
     },
     capacity: { leaseDrift: LEASE_DRIFT, nodes: nodes + NEWCOMERS },
     node: {

@@ -8,7 +8,7 @@ import { decodeEnvelope, encodePlain, isEnvelope } from "../../host/session/enve
 import { snapshotIndex } from "../../host/storage/snapshot/format.js";
 import { MemorySnapshotStore } from "../../host/storage/snapshot/memory.js";
 import { encodeEntries, encodeVoteRequest } from "../../sim/base/messages.js";
-import { JudgedSnapshots, SnapshotRecord } from "../../sim/host-world/disk/checked-snapshots.js";
+import { CheckedSnapshots, SnapshotRecord } from "../../sim/host-world/disk/checked-snapshots.js";
 import { Inode } from "../../sim/host-world/disk/inode.js";
 import { LogRecord } from "../../sim/host-world/disk/log-record.js";
 import { Volume } from "../../sim/host-world/disk/volume.js";
@@ -16,7 +16,7 @@ import { Votes } from "../../sim/host-world/disk/votes.js";
 import { runHostWorld } from "../../sim/host-world/index.js";
 import { EventQueue } from "../../sim/host-world/kernel/event-queue.js";
 import { Faults, parseHostFaults } from "../../sim/host-world/kernel/faults.js";
-import { Stream } from "../../sim/host-world/kernel/rng.js";
+import { Rng } from "../../sim/host-world/kernel/rng.js";
 import { Applications } from "../../sim/host-world/kv/checked-kv-machine.js";
 import { HOST_CAPACITY, type HostSettings, type Sabotage } from "../../sim/host-world/settings.js";
 import { brokenBy, withFiles, withMachine } from "./host-sabotage.js";
@@ -68,7 +68,7 @@ describe("a snapshot's configuration", () => {
     expect(record.configurationAt(1)).toBe(text(members(1)));
     expect(record.configurationAt(3)).toBe(text(members(1, 2)));
     const broken: string[] = [];
-    const store = new JudgedSnapshots(new MemorySnapshotStore(), {
+    const store = new CheckedSnapshots(new MemorySnapshotStore(), {
       ...{ record, takes: () => true, isAlive: () => true, committed: () => undefined },
       broken: (detail) => broken.push(detail),
     });
@@ -118,8 +118,8 @@ describe("disks", () => {
   const queue = new EventQueue();
 
   it("rot once there is something on them", () => {
-    const faults = new Faults(new Map(), new Stream(1), queue);
-    const volume = new Volume({ node: 1, queue, random: new Stream(2), faults, mayDamage: () => true });
+    const faults = new Faults(new Map(), new Rng(1), queue);
+    const volume = new Volume({ node: 1, queue, random: new Rng(2), faults, mayDamage: () => true });
     const inode = new Inode();
     volume.changeName({ name: "/node/wal-1.log", inode });
     inode.finish(inode.start({ at: 0, bytes: new Uint8Array(100), stray: undefined }), 100);
@@ -133,12 +133,12 @@ describe("disks", () => {
 
   it("tear what is longer than a sector, and lose or keep the rest", () => {
     const countsOf = (length: number) => {
-      const faults = new Faults(parseHostFaults("lost,torn-sector:10"), new Stream(3), queue);
+      const faults = new Faults(parseHostFaults("lost,torn-sector:10"), new Rng(3), queue);
       for (let seed = 0; seed < 40; seed++) {
         const inode = new Inode();
         inode.start({ at: 0, bytes: new Uint8Array(length).fill(7), stray: undefined });
         expect(inode.isTearable).toBe(length > 512);
-        inode.powerLoss({ faults, random: new Stream(seed), place: { node: 1, outage: 1 } });
+        inode.powerLoss({ faults, random: new Rng(seed), place: { node: 1, outage: 1 } });
       }
       return faults.counts;
     };

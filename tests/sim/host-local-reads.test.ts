@@ -5,8 +5,8 @@ import { Node } from "../../host/core/abi.js";
 import type { CoreInstance } from "../../host/core/instance.js";
 import { shippedCore } from "../../host/core/module.js";
 import { parseHostFaults } from "../../sim/host-world/kernel/faults.js";
-import { judgeAge } from "../../sim/host-world/kv/local-reads.js";
-import type { HostWorld } from "../../sim/host-world/nodes/node-world.js";
+import { checkAge } from "../../sim/host-world/kv/local-reads.js";
+import type { NodeWorld } from "../../sim/host-world/nodes/node-world.js";
 import { runScript } from "../../sim/host-world/run.js";
 import { HOST_CAPACITY, type HostSettings, hostSettings, type Sabotage } from "../../sim/host-world/settings.js";
 
@@ -34,11 +34,11 @@ function sleepwalking(instance: CoreInstance): void {
 
 /** Runs a world in which the age of every node is judged after every event. @returns which rule is broken, and how often a
  * node was judged in its rest */
-async function judged(settings: Partial<HostSettings>, sabotage: Sabotage = {}) {
+async function checked(settings: Partial<HostSettings>, sabotage: Sabotage = {}) {
   const rested = { LEADER: 0, FOLLOWER: 0 };
-  const look = (world: HostWorld) => {
+  const look = (world: NodeWorld) => {
     for (const host of world.hosts) {
-      judgeAge(world, host);
+      checkAge(world, host);
       const status = host.up?.node.status;
       if (status?.quiet === true) rested[status.role === "LEADER" ? "LEADER" : "FOLLOWER"]++;
     }
@@ -52,7 +52,7 @@ async function judged(settings: Partial<HostSettings>, sabotage: Sabotage = {}) 
 async function seedThatTells(settings: Partial<HostSettings>): Promise<number> {
   const { seed: first = 1 } = settings;
   for (let seed = first; seed < first + MAX_SEEDS; seed++) {
-    const { rule } = await judged({ ...settings, seed }, { instance: sleepwalking });
+    const { rule } = await checked({ ...settings, seed }, { instance: sleepwalking });
     if (rule === "staleness") return seed;
   }
   throw new Error(`none of ${MAX_SEEDS} seeds tells`);
@@ -65,7 +65,7 @@ describe("the age of a state, where groups rest", () => {
     ["nodes on which everything goes wrong", { faults: parseHostFaults("all"), nodes: 5 }],
   ] satisfies [string, Partial<HostSettings>][])("is not understated, woken by %s", async (_, settings) => {
     const seed = await seedThatTells(settings);
-    const { rested, rule } = await judged({ ...settings, seed });
+    const { rested, rule } = await checked({ ...settings, seed });
     expect(rule).toBeNull();
     expect(Math.min(rested.LEADER, rested.FOLLOWER)).toBeGreaterThan(50);
   });

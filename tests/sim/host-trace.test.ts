@@ -20,7 +20,7 @@ import {
 } from "../../sim/host-world/index.js";
 import { EventQueue } from "../../sim/host-world/kernel/event-queue.js";
 import { Faults, parseHostFaults } from "../../sim/host-world/kernel/faults.js";
-import { Stream } from "../../sim/host-world/kernel/rng.js";
+import { Rng } from "../../sim/host-world/kernel/rng.js";
 import { Script } from "../../sim/host-world/kernel/script.js";
 import type { HostSettings, Sabotage } from "../../sim/host-world/settings.js";
 import { parseTrace, TraceError } from "../../sim/trace/index.js";
@@ -89,10 +89,10 @@ describe("a trace", () => {
     const place = { node: 1, outage: 1 };
     const lost = { fault: "lost", at: 0, ...place, nth: 1, draw: 0 } as const;
     const script = new Script({ end: { steps: 0, at: 0 }, injections: [lost] });
-    const faults = new Faults(parseHostFaults("lost"), new Stream(1), new EventQueue(), script);
+    const faults = new Faults(parseHostFaults("lost"), new Rng(1), new EventQueue(), script);
     const inode = new Inode();
     for (const at of [0, 1, 2, 3]) inode.finish(inode.start({ at, bytes: Uint8Array.of(7), stray: undefined }), 1);
-    inode.powerLoss({ faults, random: new Stream(2), place });
+    inode.powerLoss({ faults, random: new Rng(2), place });
     // Zeros are what a size leaves that was durable without the bytes.
     expect([...inode.durable.bytes].filter((byte) => byte !== 0)).toEqual([7]);
     expect(faults.counts.lost).toBe(3);
@@ -186,10 +186,10 @@ describe("a run of broken hosts is shrunk", () => {
 });
 
 describe("a stream", () => {
-  const next = (stream: Stream) => [stream.next(), stream.below(1000), stream.oneIn(2)];
+  const next = (stream: Rng) => [stream.next(), stream.below(1000), stream.oneIn(2)];
 
   it("is taken to any place of its row", () => {
-    const stream = new Stream(7);
+    const stream = new Rng(7);
     const first = next(stream);
     const second = next(stream);
     expect(stream.drawn).toBe(6);
@@ -201,7 +201,7 @@ describe("a stream", () => {
   });
 
   it("of identities gives no number twice", () => {
-    const stream = new Stream(7, false);
+    const stream = new Rng(7, false);
     const numbers = [stream.next(), stream.next()];
     stream.moveTo(0);
     expect(numbers).not.toContain(stream.next());

@@ -12,7 +12,7 @@ import { FaultListError } from "../../sim/base/fault-list.js";
 import { drawHostSwarm, type HostRunResult, runHostWorld } from "../../sim/host-world/index.js";
 import { DISK_FAULTS, formatHostFaults, HOST_FAULTS, parseHostFaults } from "../../sim/host-world/kernel/faults.js";
 import type { HostMachine } from "../../sim/host-world/kv/checked-kv-machine.js";
-import { HostWorld } from "../../sim/host-world/nodes/node-world.js";
+import { NodeWorld } from "../../sim/host-world/nodes/node-world.js";
 import type { HostSettings, Sabotage } from "../../sim/host-world/settings.js";
 import { hostSettings } from "../../sim/host-world/settings.js";
 import { withFiles, withMachine } from "./host-sabotage.js";
@@ -211,13 +211,13 @@ describe("the checkers notice", () => {
 
 describe("a world judges", () => {
   const text = (command: string) => new TextEncoder().encode(command);
-  const broken = (act: (world: HostWorld) => void) => {
-    const world = new HostWorld(hostSettings());
+  const broken = (act: (world: NodeWorld) => void) => {
+    const world = new NodeWorld(hostSettings());
     act(world);
     return world.violation?.rule;
   };
   /** Node 1 applies "a" at index 1 and "b" at index 3. */
-  const applied = (then: (world: HostWorld) => void) => (world: HostWorld) => {
+  const applied = (then: (world: NodeWorld) => void) => (world: NodeWorld) => {
     world.applications.apply(1, { index: 1, term: 1 }, new Set([0]), text("a"));
     world.applications.apply(1, { index: 3, term: 1 }, new Set([1]), text("b"));
     then(world);
@@ -249,7 +249,7 @@ describe("a world judges", () => {
   });
 
   it("answers to what was never applied, values set twice, and snapshots that nobody made", () => {
-    const judged = (act: (applications: HostWorld["applications"]) => void) =>
+    const judged = (act: (applications: NodeWorld["applications"]) => void) =>
       broken(applied((world) => act(world.applications)));
     expect(judged((all) => all.acknowledged(3, text("b")))).toBeUndefined();
     expect(judged((all) => all.acknowledged(3, text("a")))).toBe("answers");
@@ -289,7 +289,7 @@ describe("settings", () => {
 
 describe("damage", () => {
   it("is brought to a minority of the voters only, and never while members change", () => {
-    const world = new HostWorld(hostSettings({ nodes: 5 }));
+    const world = new NodeWorld(hostSettings({ nodes: 5 }));
     const [first, second, third] = world.hosts;
     if (first === undefined || second === undefined || third === undefined) throw new Error("there are five");
     expect(world.mayDamage(first)).toBe(true);

@@ -36,7 +36,7 @@ export class SnapshotRecord {
   }
 }
 
-export interface SnapshotJudge {
+export interface SnapshotChecks {
   readonly record: SnapshotRecord;
   /** Whether the node is taking a snapshot of its own; asked when it begins. */
   readonly takes: () => boolean;
@@ -46,10 +46,10 @@ export interface SnapshotJudge {
   readonly broken: (detail: string) => void;
 }
 
-export class JudgedSnapshots implements SnapshotStore {
+export class CheckedSnapshots implements SnapshotStore {
   constructor(
     private readonly inner: SnapshotStore,
-    private readonly judge: SnapshotJudge,
+    private readonly judge: SnapshotChecks,
   ) {}
 
   get place(): string {

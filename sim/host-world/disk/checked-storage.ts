@@ -5,7 +5,7 @@ import type { Process } from "../kernel/process.js";
 import type { Finding, LogRecord } from "./log-record.js";
 import type { Votes } from "./votes.js";
 
-export interface StorageJudge {
+export interface StorageChecks {
   readonly record: LogRecord;
   readonly votes: Votes;
   readonly process: Process;
@@ -19,10 +19,10 @@ export interface StorageJudge {
   readonly voted: (detail: string) => void;
 }
 
-export class JudgedStorage implements Storage {
+export class CheckedStorage implements Storage {
   constructor(
     private readonly inner: Storage,
-    private readonly judge: StorageJudge,
+    private readonly judge: StorageChecks,
   ) {}
 
   get written(): number {

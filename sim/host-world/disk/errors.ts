@@ -15,7 +15,7 @@ export function isSimulated(error: unknown): boolean {
 }
 
 /** What is wrong with a storage error: it must name the file or folder, and say what to do. */
-export function objectionToMessage(error: unknown, folder: string): string | undefined {
+export function checkErrorMessage(error: unknown, folder: string): string | undefined {
   if (!(error instanceof StorageError)) return `not a StorageError: ${describeError(error)}`;
   if (error.message.includes(folder) && /\. [A-Z].*\.$/s.test(error.message)) return undefined;
   return `names no file, or no way out: ${error.message}`;

@@ -4,7 +4,7 @@
  */
 
 import type { Faults } from "../kernel/faults.js";
-import type { Stream } from "../kernel/rng.js";
+import type { Rng } from "../kernel/rng.js";
 import type { Place } from "../kernel/script.js";
 import { Content } from "./content.js";
 
@@ -31,7 +31,7 @@ type Change = (Write | { readonly size: number }) & {
 
 /** The random effects of a power failure on the changes to one file. */
 interface Fates {
-  readonly random: Stream;
+  readonly random: Rng;
   readonly faults: Faults;
   /** The node, and the number of the power failure. */
   readonly place: Place;
@@ -148,7 +148,7 @@ export class Inode {
   }
 
   /** Bits flip at rest. @returns whether there was anything to damage */
-  rot(random: Stream): boolean {
+  rot(random: Rng): boolean {
     if (this.durable.length === 0) return false;
     const at = random.below(this.durable.length);
     if (random.oneIn(4)) {
@@ -222,7 +222,7 @@ export class Inode {
 
   /** Rewriting a sector with the same bytes keeps them: every log that continues in a half-full sector relies on
    * that. */
-  #garble({ at, bytes }: Part, random: Stream): void {
+  #garble({ at, bytes }: Part, random: Rng): void {
     const before = this.durable.bytes.subarray(at, at + bytes.length);
     if (before.length === bytes.length && Buffer.compare(before, bytes) === 0) return;
     this.durable.write(

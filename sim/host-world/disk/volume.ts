@@ -8,7 +8,7 @@ import { snapshotIndex } from "../../../host/storage/snapshot/format.js";
 import { EventLabel, type EventQueue } from "../kernel/event-queue.js";
 import type { Faults } from "../kernel/faults.js";
 import type { Process } from "../kernel/process.js";
-import type { Stream } from "../kernel/rng.js";
+import type { Rng } from "../kernel/rng.js";
 import type { Place } from "../kernel/script.js";
 import type { Inode } from "./inode.js";
 import { applyName, type NameChange } from "./names.js";
@@ -29,7 +29,7 @@ export interface VolumeOptions {
   /** The node's id. */
   readonly node: number;
   readonly queue: EventQueue;
-  readonly random: Stream;
+  readonly random: Rng;
   readonly faults: Faults;
   /** Whether durable data on this disk may be destroyed now, because the others do not need it. */
   readonly mayDamage: () => boolean;

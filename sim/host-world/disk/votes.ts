@@ -53,12 +53,12 @@ export class Votes {
 
   /** Writes up to this one are durable. @returns what is wrong with them */
   durable(sequence: number): string | undefined {
-    let objection: string | undefined;
+    let problem: string | undefined;
     while (this.#waiting[0] !== undefined && this.#waiting[0].sequence <= sequence) {
       const state = this.#waiting.shift();
-      if (state !== undefined) objection ??= this.#keep(state);
+      if (state !== undefined) problem ??= this.#keep(state);
     }
-    return objection;
+    return problem;
   }
 
   #keep({ term, vote }: HardState): string | undefined {

@@ -1,10 +1,10 @@
 /** Injects the faults that come at a certain moment: power failures, kills, pauses, partitions, rot, full disks, and
  * what operators do. */
 
-import type { SimulatedHost, Surroundings } from "../nodes/context.js";
+import type { NodeContext, SimulatedHost } from "../nodes/context.js";
 import { EventLabel } from "./event-queue.js";
 import { type ChaosFault, isChaos } from "./faults.js";
-import { Stream } from "./rng.js";
+import { Rng } from "./rng.js";
 import type { Injection } from "./script.js";
 
 const MICROSECONDS = 1000;
@@ -27,10 +27,10 @@ const OF_A_NODE: readonly ChaosFault[] = ["power", "kill", "pause", "bit-rot", "
 
 export class Chaos {
   /** Decides who hears a new leader; undefined while all do. */
-  #hearing: Stream | undefined;
+  #hearing: Rng | undefined;
   #lastLeader = 0;
 
-  constructor(private readonly world: Surroundings) {}
+  constructor(private readonly world: NodeContext) {}
 
   begin(): void {
     const { faults, queue, random, settings } = this.world;
@@ -172,10 +172,10 @@ export class Chaos {
     const { faults, network, queue, random } = this.world;
     if (!network.isWhole) return;
     const pause = MIN_UNHEARD + random.below(MAX_UNHEARD - MIN_UNHEARD);
-    this.#hearing = new Stream(random.next());
+    this.#hearing = new Rng(random.next());
     faults.count("unheard", () => `hardly any member hears a new leader for ${Math.round(pause / MICROSECONDS)} ms`);
     const leader = this.world.leader();
-    if (leader !== undefined) this.elected(leader.life.id);
+    if (leader !== undefined) this.elected(leader.incarnation.id);
     queue.at(queue.now + pause, EventLabel.CHAOS, 0, () => {
       this.#hearing = undefined;
       network.heal();

@@ -6,7 +6,7 @@
 import { type FaultMix, type FaultWords, formatFaultList, parseFaultList } from "../../base/fault-list.js";
 import type { EventQueue } from "./event-queue.js";
 import { CHAOS, type ChaosFault, HOST_FAULTS, type HostFault } from "./fault-kinds.js";
-import type { Stream } from "./rng.js";
+import type { Rng } from "./rng.js";
 import type { Place, Script } from "./script.js";
 
 /** How often each comes: out of a million calls, messages or writes; those of CHAOS, among what chaos brings. */
@@ -73,7 +73,7 @@ export class Faults {
 
   constructor(
     private readonly mix: HostFaultMix,
-    private readonly random: Stream,
+    private readonly random: Rng,
     private readonly queue: EventQueue,
     /** Where faults are noted, or come from; undefined if they are drawn and forgotten. */
     readonly script?: Script,
@@ -92,15 +92,15 @@ export class Faults {
     return this.random.below(MILLION) < RATES[fault] * factor;
   }
 
-  /** Whether it happens now, drawn or planned. @param stream the source from which it draws its details */
-  befalls(fault: HostFault, drawn: boolean, stream: Stream, place: Place): boolean {
+  /** Whether it happens now, drawn or planned. @param rng the source from which it draws its details */
+  befalls(fault: HostFault, drawn: boolean, rng: Rng, place: Place): boolean {
     if (!this.has(fault)) return false;
-    return this.script === undefined ? drawn : this.script.decide(fault, drawn, stream, place, this.queue.now);
+    return this.script === undefined ? drawn : this.script.decide(fault, drawn, rng, place, this.queue.now);
   }
 
   /** Whether it happens now, drawn or planned. The caller counts it once it has happened. */
-  draws(fault: HostFault, stream: Stream, place: Place): boolean {
-    return this.befalls(fault, this.chance(fault), stream, place);
+  draws(fault: HostFault, rng: Rng, place: Place): boolean {
+    return this.befalls(fault, this.chance(fault), rng, place);
   }
 
   /** @param what describes what it did, where faults are recorded */

@@ -7,7 +7,7 @@ import type { Runtime } from "../../../host/node/runtime.js";
 import type { Timers } from "../../../host/traits/timer.js";
 import { EventLabel, type EventQueue, type SimEvent } from "./event-queue.js";
 import type { Process } from "./process.js";
-import type { Stream } from "./rng.js";
+import type { Rng } from "./rng.js";
 
 /** Longest time between requesting a turn and that turn, in microseconds. */
 const TURN_TIME = 60;
@@ -15,34 +15,34 @@ const TURN_TIME = 60;
 const LATENESS = 500;
 const MICROSECONDS = 1000;
 
-export interface LifeOptions {
+export interface IncarnationOptions {
   readonly id: number;
   readonly queue: EventQueue;
-  readonly random: Stream;
+  readonly random: Rng;
   /** The rate of its clock. */
   readonly rate: number;
   /** Whether its disk has a long unsynced write. */
   readonly isTearable: () => boolean;
   /** Called before each of its events. */
-  readonly onEvent: (life: Life) => void;
+  readonly onEvent: (incarnation: Incarnation) => void;
   /** Ends it, according to the plan. */
-  readonly onEnd: (life: Life) => void;
+  readonly onEnd: (incarnation: Incarnation) => void;
 }
 
-export class Life implements Process, Runtime {
+export class Incarnation implements Process, Runtime {
   readonly id: number;
   alive = true;
   /** It is suspended until then, in microseconds. */
   pausedUntil = 0;
   readonly timers: Timers;
-  readonly #options: LifeOptions;
+  readonly #options: IncarnationOptions;
   #lastTurn = 0;
   /** Disk calls until it ends; Infinity if no end is planned. */
   #callsLeft = Number.POSITIVE_INFINITY;
   /** Whether only calls made while a long write is unsynced count. */
   #countsTearable = false;
 
-  constructor(options: LifeOptions) {
+  constructor(options: IncarnationOptions) {
     this.#options = options;
     this.id = options.id;
     this.timers = new SimTimers(this, options);
@@ -113,8 +113,8 @@ class SimTimers implements Timers {
   #fired: ((kind: number) => void) | undefined;
 
   constructor(
-    private readonly life: Life,
-    private readonly options: LifeOptions,
+    private readonly incarnation: Incarnation,
+    private readonly options: IncarnationOptions,
   ) {
     this.#origin = options.random.below(1_000_000);
   }
@@ -132,7 +132,7 @@ class SimTimers implements Timers {
     if (this.#fired === undefined) return;
     const { queue, random, rate } = this.options;
     const wait = ((delay + random.below(jitter + 1)) * MICROSECONDS) / rate;
-    const event = this.life.at(queue.now + Math.ceil(wait) + random.below(LATENESS), EventLabel.TIMER, () => {
+    const event = this.incarnation.at(queue.now + Math.ceil(wait) + random.below(LATENESS), EventLabel.TIMER, () => {
       if (this.#armed.get(kind) !== event) return;
       this.#armed.delete(kind);
       this.#fired?.(kind);

@@ -5,8 +5,8 @@ import type { Digest } from "../../base/digest.js";
 import { describeMessage } from "../../base/messages.js";
 import { EventLabel, type EventQueue } from "./event-queue.js";
 import type { Faults } from "./faults.js";
-import type { Life } from "./incarnation.js";
-import type { Stream } from "./rng.js";
+import type { Incarnation } from "./incarnation.js";
+import type { Rng } from "./rng.js";
 import type { Place } from "./script.js";
 
 /** Duration of a message, in microseconds: at least, usually at most, and at most if it is delayed. */
@@ -18,7 +18,7 @@ const HINTS = 3;
 const MICROSECONDS = 1000;
 
 interface Station {
-  readonly life: Life;
+  readonly incarnation: Incarnation;
   readonly events: TransportEvents;
   /** The nodes that sent it something. */
   readonly met: Set<NodeId>;
@@ -31,23 +31,23 @@ export class Network {
 
   constructor(
     private readonly queue: EventQueue,
-    private readonly random: Stream,
+    private readonly random: Rng,
     private readonly faults: Faults,
     private readonly digest: Digest,
   ) {}
 
-  attach(life: Life, events: TransportEvents): void {
-    this.#stations.set(life.id, { life, events, met: new Set() });
+  attach(incarnation: Incarnation, events: TransportEvents): void {
+    this.#stations.set(incarnation.id, { incarnation, events, met: new Set() });
   }
 
   /** Whether a process has received a message from a node. */
-  hasMet(life: Life, node: NodeId): boolean {
-    const station = this.#stations.get(life.id);
-    return station?.life === life && station.met.has(node);
+  hasMet(incarnation: Incarnation, node: NodeId): boolean {
+    const station = this.#stations.get(incarnation.id);
+    return station?.incarnation === incarnation && station.met.has(node);
   }
 
-  detach(life: Life): void {
-    if (this.#stations.get(life.id)?.life === life) this.#stations.delete(life.id);
+  detach(incarnation: Incarnation): void {
+    if (this.#stations.get(incarnation.id)?.incarnation === incarnation) this.#stations.delete(incarnation.id);
   }
 
   cut(from: NodeId, to: NodeId): void {
@@ -62,7 +62,7 @@ export class Network {
     return this.#cut.size === 0;
   }
 
-  carry(from: Life, to: NodeId, bytes: Uint8Array): void {
+  carry(from: Incarnation, to: NodeId, bytes: Uint8Array): void {
     const { digest, faults, random } = this;
     digest.word(from.id);
     digest.word(to);
@@ -84,7 +84,7 @@ export class Network {
     this.#post(from, place, copy, more);
   }
 
-  #post(from: Life, place: Place & { readonly to: NodeId }, bytes: Uint8Array, more = 0): void {
+  #post(from: Incarnation, place: Place & { readonly to: NodeId }, bytes: Uint8Array, more = 0): void {
     const { faults, queue, random } = this;
     const { to } = place;
     let time = MIN_TIME + random.below(USUAL_TIME) + more;
@@ -95,9 +95,9 @@ export class Network {
     }
     queue.at(queue.now + time, EventLabel.MESSAGE, to, () => {
       const station = this.#stations.get(to);
-      if (station?.life.alive !== true) this.#hint(from, to);
+      if (station?.incarnation.alive !== true) this.#hint(from, to);
       else
-        station.life.enter(EventLabel.MESSAGE, () => {
+        station.incarnation.enter(EventLabel.MESSAGE, () => {
           // The transport may have stopped while the process was suspended.
           if (this.#stations.get(to) !== station) return;
           station.met.add(from.id);
@@ -106,7 +106,7 @@ export class Network {
     });
   }
 
-  #hint(from: Life, to: NodeId): void {
+  #hint(from: Incarnation, to: NodeId): void {
     const station = this.#stations.get(from.id);
     if (!from.alive || station === undefined || !this.random.oneIn(HINTS)) return;
     from.at(this.queue.now + MIN_TIME, EventLabel.HINT, () => {
@@ -129,7 +129,7 @@ export class SimTransport implements Transport {
 
   constructor(
     private readonly network: Network,
-    private readonly life: Life,
+    private readonly incarnation: Incarnation,
     /** Receives every message that is delivered to the node. */
     private readonly onMessage: (bytes: Uint8Array) => void,
   ) {}
@@ -139,7 +139,7 @@ export class SimTransport implements Transport {
       this.onMessage(bytes);
       events.message(bytes);
     };
-    this.network.attach(this.life, { ...events, message });
+    this.network.attach(this.incarnation, { ...events, message });
   }
 
   addPeer(peer: NodeId, address: string): void {
@@ -151,13 +151,13 @@ export class SimTransport implements Transport {
   }
 
   send(to: NodeId, bytes: Uint8Array): void {
-    if (!this.life.alive) return;
-    const isKnown = this.#peers.get(to) === addressOf(to) || this.network.hasMet(this.life, to);
-    if (isKnown) this.network.carry(this.life, to, bytes);
+    if (!this.incarnation.alive) return;
+    const isKnown = this.#peers.get(to) === addressOf(to) || this.network.hasMet(this.incarnation, to);
+    if (isKnown) this.network.carry(this.incarnation, to, bytes);
   }
 
   async stop(): Promise<void> {
-    this.network.detach(this.life);
+    this.network.detach(this.incarnation);
   }
 }
 

@@ -5,7 +5,7 @@
 
 import { Random } from "../../base/random.js";
 
-export class Stream {
+export class Rng {
   #random: Random;
   #drawn = 0;
 

@@ -5,11 +5,11 @@
  * A fault in a call, a message or a write is identified by its place, and by its number among the chances there: the
  * 7th sync of node 2, the 12th message from 1 to 3, the 2nd write that a certain power failure finds. A fault that
  * chaos injects is identified by its time. So each fault keeps its meaning when others are removed, as long as the run
- * stays the same up to there. It draws its details (which bytes, how long) again, see stream.ts.
+ * stays the same up to there. It draws its details (which bytes, how long) again, see rng.ts.
  */
 
 import { type HostFault, isChaos } from "./fault-kinds.js";
-import type { Stream } from "./rng.js";
+import type { Rng } from "./rng.js";
 
 /** Where a fault can happen. */
 export interface Place {
@@ -29,7 +29,7 @@ export interface Injection extends Place {
   /** The number of this chance for its kind at its place, from 0 on; for chaos, the number among all its faults, from 1
    * on. */
   readonly nth: number;
-  /** Numbers that had been drawn from its stream before. */
+  /** Numbers that had been drawn from its rng before. */
   readonly draw: number;
   /** For people. */
   readonly what?: string;
@@ -67,17 +67,17 @@ export class Script {
   }
 
   /** Whether a fault happens at this chance, planned or drawn. */
-  decide(fault: HostFault, drawn: boolean, stream: Stream, place: Place, now: number): boolean {
+  decide(fault: HostFault, drawn: boolean, rng: Rng, place: Place, now: number): boolean {
     const key = keyOf(fault, place);
     const nth = this.#chances.get(key) ?? 0;
     this.#chances.set(key, nth + 1);
     if (this.plan === undefined) {
-      if (drawn) this.taken.push({ fault, at: now, ...place, nth, draw: stream.drawn });
+      if (drawn) this.taken.push({ fault, at: now, ...place, nth, draw: rng.drawn });
       return drawn;
     }
     const planned = this.#planned.get(`${key} ${nth}`);
     if (planned === undefined) return false;
-    stream.moveTo(planned.draw);
+    rng.moveTo(planned.draw);
     this.taken.push({ fault, at: now, ...place, nth, draw: planned.draw });
     return true;
   }
@@ -88,10 +88,10 @@ export class Script {
   }
 
   /** Chaos injects a fault. @returns its record, planned or not */
-  bring(fault: HostFault, node: number, stream: Stream, now: number, planned: Injection | undefined): Injection {
-    if (planned !== undefined) stream.moveTo(planned.draw);
+  bring(fault: HostFault, node: number, rng: Rng, now: number, planned: Injection | undefined): Injection {
+    if (planned !== undefined) rng.moveTo(planned.draw);
     const nth = planned?.nth ?? ++this.#brought;
-    const noted = { fault, at: now, node, nth, draw: planned?.draw ?? stream.drawn };
+    const noted = { fault, at: now, node, nth, draw: planned?.draw ?? rng.drawn };
     this.taken.push(noted);
     return noted;
   }

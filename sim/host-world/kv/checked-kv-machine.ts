@@ -155,7 +155,7 @@ export class Applications {
 export type HostMachine = Pick<KvMachine, "apply" | "digest" | "get" | "restore" | "snapshot"> &
   Partial<AppliesInSteps<KvResult> & Pick<MakesRoom, "isLarge" | "vacate">>;
 
-export class JudgedMachine implements StateMachine<KvResult>, AppliesInSteps<KvResult> {
+export class CheckedKvMachine implements StateMachine<KvResult>, AppliesInSteps<KvResult> {
   /** Indexes, one of which is that of the last command applied. */
   #behind: ReadonlySet<number> = new Set([0]);
   /** The command that is not complete. */
@@ -244,7 +244,7 @@ export class JudgedMachine implements StateMachine<KvResult>, AppliesInSteps<KvR
 }
 
 /** For a machine that says that it is large: the node has it give up its state before it loads a snapshot from the leader. */
-export class LargeJudgedMachine extends JudgedMachine implements MakesRoom {
+export class LargeCheckedKvMachine extends CheckedKvMachine implements MakesRoom {
   readonly isLarge = true;
 
   vacate(): void {

@@ -13,10 +13,10 @@ import type { SessionRefusal } from "../../../host/session/answers.js";
 import { ClientSession } from "../../../host/session/client.js";
 import { encodeEnvelope } from "../../../host/session/envelope.js";
 import type { Result, Value } from "../../checkers/history.js";
-import type { Stream } from "../kernel/rng.js";
-import type { SimulatedHost, Surroundings } from "../nodes/context.js";
-import { judgeLoss } from "../nodes/definite-answers.js";
-import type { Era } from "../nodes/generation.js";
+import type { Rng } from "../kernel/rng.js";
+import type { NodeContext, SimulatedHost } from "../nodes/context.js";
+import { checkLoss } from "../nodes/definite-answers.js";
+import type { Generation } from "../nodes/generation.js";
 import { readLocally } from "./local-reads.js";
 import { bytesOf, drawValue, textOf } from "./values.js";
 
@@ -53,7 +53,7 @@ type Outcome<T> =
 export class Client {
   /** What the client is doing, for reports; undefined if it waits for nothing. */
   doing: string | undefined;
-  readonly #random: Stream;
+  readonly #random: Rng;
   #session: ClientSession | undefined;
   /** The node that was named as the leader. */
   #hint = 0;
@@ -62,7 +62,7 @@ export class Client {
   #answered: Answered[] = [];
 
   constructor(
-    private readonly world: Surroundings,
+    private readonly world: NodeContext,
     readonly id: number,
   ) {
     this.#random = world.fork();
@@ -80,7 +80,7 @@ export class Client {
 
   /** The cluster was replaced by another one. As the manual says, the client no longer uses its old session, and
    * abandons its pending request. It may repeat only commands that the new cluster contains. */
-  meets({ beginning }: Era): void {
+  meets({ beginning }: Generation): void {
     this.#session = undefined;
     this.#answered = this.#answered.filter(({ result }) => result.index <= beginning.kept);
   }
@@ -141,7 +141,7 @@ export class Client {
   ): Promise<void> {
     if (manner === "session" && !(await this.#register())) return;
     this.doing = `${call.kind} of ${key}, ${manner}`;
-    const { history } = this.world.era;
+    const { history } = this.world.generation;
     const handle = history.begin(this.id, { key, ...call });
     const outcome = await this.#once(encodeCommand(command), manner);
     if (outcome.kind === "failed") history.failed(handle);
@@ -153,7 +153,7 @@ export class Client {
   #resultOf(result: KvStoreResult): Result {
     if (result.kind === "txn") return result.succeeded;
     if (result.kind === "put" || result.kind === "delete") return null;
-    this.world.judge("answers", `client ${this.id} was answered "${result.kind}" to a write`);
+    this.world.violate("answers", `client ${this.id} was answered "${result.kind}" to a write`);
     return null;
   }
 
@@ -196,7 +196,7 @@ export class Client {
     if (isRefused) this.world.probe(`repeated: ${answer.refusal}`);
     else if (!isSame) {
       const what = `client ${this.id} had its command of index ${result.index} answered again, at index ${value.index}`;
-      this.world.judge("exactly once", `${what}: ${JSON.stringify(answer)}`);
+      this.world.violate("exactly once", `${what}: ${JSON.stringify(answer)}`);
     }
   }
 
@@ -214,13 +214,13 @@ export class Client {
     this.world.probe(`refused: ${answer.refusal}`);
     if (answer.refusal === "unknown session") this.#session = undefined;
     else if (answer.refusal !== "too many keys") {
-      this.world.judge("sessions", `client ${this.id}: ${answer.refusal}: ${answer.reason}`);
+      this.world.violate("sessions", `client ${this.id}: ${answer.refusal}: ${answer.reason}`);
     }
     return { kind: outcome.uncertain === true ? "unknown" : "failed" };
   }
 
   #contradicted(result: KvResult): Outcome<never> {
-    this.world.judge("answers", `client ${this.id} was answered as somebody else: ${result.kind}`);
+    this.world.violate("answers", `client ${this.id} was answered as somebody else: ${result.kind}`);
     return { kind: "unknown" };
   }
 
@@ -238,7 +238,7 @@ export class Client {
 
   async #read(key: string, kind: Exclude<ReadKind, "local">, attempts: number): Promise<Value | undefined> {
     this.doing = `a read of ${key}, ${kind}`;
-    const { history } = this.world.era;
+    const { history } = this.world.generation;
     const handle = history.begin(this.id, { key, kind: "read" });
     const outcome = kind === "log" ? await this.#readLog(key, attempts) : await this.#readBeside(key, kind, attempts);
     this.world.probe(`${kind} reads ${outcome.kind}`);
@@ -276,7 +276,7 @@ export class Client {
     return this.#attempt(repeatable, attempts, async (host) => {
       const node = host.up?.node;
       if (node === undefined) throw new NotLeaderError(0);
-      return judgeLoss(this.world, host, () => node.propose(command));
+      return checkLoss(this.world, host, () => node.propose(command));
     });
   }
 
@@ -287,7 +287,7 @@ export class Client {
     ask: (host: SimulatedHost) => Promise<T>,
   ): Promise<Outcome<T> & { readonly uncertain?: boolean }> {
     let uncertain = false;
-    const { era } = this.world;
+    const { generation } = this.world;
     for (let attempt = 0; attempt < attempts || this.world.isPatient; attempt++) {
       const host = this.#target();
       if (host !== undefined) {
@@ -295,7 +295,7 @@ export class Client {
         const patience = isHasty ? 1 + this.#random.below(MAX_HASTE) : PATIENCE;
         const outcome = await this.world.within(patience, () => ask(host));
         if (outcome.kind === "ok") return { ...outcome, uncertain };
-        if (this.world.era !== era) return { kind: "unknown" };
+        if (this.world.generation !== generation) return { kind: "unknown" };
         this.#hint = 0;
         if (outcome.kind === "error" && outcome.error instanceof NotLeaderError) this.#hint = outcome.error.leader;
         const isKnown = outcome.kind === "error" && outcome.error instanceof RaftError && outcome.error.definite;
@@ -303,14 +303,14 @@ export class Client {
         if (uncertain && !repeatable) break;
       }
       await this.world.sleep(1 + this.#random.below(BACKOFF));
-      if (this.world.era !== era) return { kind: "unknown" };
+      if (this.world.generation !== generation) return { kind: "unknown" };
     }
     return { kind: uncertain ? "unknown" : "failed" };
   }
 
   #target(): SimulatedHost | undefined {
-    const { era, hosts } = this.world;
-    const up = hosts.filter((host) => host.up !== undefined && host.era === era);
+    const { generation, hosts } = this.world;
+    const up = hosts.filter((host) => host.up !== undefined && host.generation === generation);
     const hinted = up.find(({ id }) => id === this.#hint);
     if (hinted !== undefined) return hinted;
     return up[this.#random.below(Math.max(1, up.length))];

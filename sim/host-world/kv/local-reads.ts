@@ -3,14 +3,14 @@
  * node reports, never older than an earlier read in the same process, and no older than the node says.
  */
 
-import type { SimulatedHost, Surroundings } from "../nodes/context.js";
+import type { NodeContext, SimulatedHost } from "../nodes/context.js";
 import { textOf } from "./values.js";
 
 /** The reported age may be too low by this many ms, because clocks count whole ones. */
 const ROUNDING = 2;
 
 /** Reads a key, and checks the result. */
-export function readLocally(world: Surroundings, host: SimulatedHost, key: string): void {
+export function readLocally(world: NodeContext, host: SimulatedHost, key: string): void {
   const { up } = host;
   if (up === undefined || up.machine.isVacant) return;
   const { machine, node } = up;
@@ -19,18 +19,21 @@ export function readLocally(world: Surroundings, host: SimulatedHost, key: strin
   const expected = world.applications.valueAt(key, applied);
   world.probe("local reads");
   if (value !== expected) {
-    world.judge("local reads", `node ${host.id} has ${value} for ${key} at index ${applied}, where it is ${expected}`);
+    world.violate(
+      "local reads",
+      `node ${host.id} has ${value} for ${key} at index ${applied}, where it is ${expected}`,
+    );
   }
-  if (applied < up.seen) world.judge("local reads", `node ${host.id} went back from index ${up.seen} to ${applied}`);
+  if (applied < up.seen) world.violate("local reads", `node ${host.id} went back from index ${up.seen} to ${applied}`);
   up.seen = applied;
-  judgeAge(world, host);
+  checkAge(world, host);
 }
 
 /**
  * The reported age is never below the time for which the node has really heard from nobody, even while its group rests,
  * and when nodes other than its leader wake it.
  */
-export function judgeAge(world: Surroundings, { id, rate, up }: SimulatedHost): void {
+export function checkAge(world: NodeContext, { id, rate, up }: SimulatedHost): void {
   if (up === undefined) return;
   const { contacts, node } = up;
   const { now } = world.queue;
@@ -38,5 +41,5 @@ export function judgeAge(world: Surroundings, { id, rate, up }: SimulatedHost): 
   const isLeader = node.status.role === "LEADER";
   const silence = isLeader ? contacts.sinceMajority(now, node.configuration()) : contacts.sinceLeader(now);
   if (said + ROUNDING >= silence * rate) return;
-  world.judge("staleness", `node ${id} says its state is ${said} ms old, and has heard of nobody for ${silence} ms`);
+  world.violate("staleness", `node ${id} says its state is ${said} ms old, and has heard of nobody for ${silence} ms`);
 }

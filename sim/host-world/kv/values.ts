@@ -1,7 +1,7 @@
 /** The values that clients write: each is unique, and says who wrote it. */
 
 import type { Value } from "../../checkers/history.js";
-import type { Stream } from "../kernel/rng.js";
+import type { Rng } from "../kernel/rng.js";
 
 /** One value in this many is long, so that log writes span several sectors and pages of a disk. */
 const LONG = 8;
@@ -9,7 +9,7 @@ const LONG = 8;
 const MAX_LENGTH = 1700;
 
 /** @param name unique to this value */
-export function drawValue(name: string, random: Stream): string {
+export function drawValue(name: string, random: Rng): string {
   return random.oneIn(LONG) ? name.padEnd(1 + random.below(MAX_LENGTH), "-") : name;
 }
 

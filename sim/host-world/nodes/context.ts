@@ -10,14 +10,14 @@ import type { Volume } from "../disk/volume.js";
 import type { Votes } from "../disk/votes.js";
 import type { EventQueue } from "../kernel/event-queue.js";
 import type { Faults } from "../kernel/faults.js";
-import type { Life } from "../kernel/incarnation.js";
+import type { Incarnation } from "../kernel/incarnation.js";
 import type { Network } from "../kernel/network.js";
-import type { Stream } from "../kernel/rng.js";
-import type { Applications, JudgedMachine } from "../kv/checked-kv-machine.js";
+import type { Rng } from "../kernel/rng.js";
+import type { Applications, CheckedKvMachine } from "../kv/checked-kv-machine.js";
 import type { HostSettings } from "../settings.js";
 import type { StoreSide } from "../store-side.js";
 import type { Contacts } from "./contacts.js";
-import type { Era } from "./generation.js";
+import type { Generation } from "./generation.js";
 
 /** The result of a request to a node. */
 export type Within<T> =
@@ -27,9 +27,9 @@ export type Within<T> =
 
 /** The parts of a node while its process runs. */
 export interface Running {
-  readonly life: Life;
+  readonly incarnation: Incarnation;
   readonly node: RaftNode<KvResult>;
-  readonly machine: JudgedMachine;
+  readonly machine: CheckedKvMachine;
   readonly instance: CoreInstance & { readonly handle: number };
   readonly contacts: Contacts;
   /** Its watches and leases, if there are clients for them. */
@@ -43,7 +43,7 @@ export interface Running {
 export interface Place {
   readonly id: number;
   readonly joins: boolean;
-  readonly era: Era;
+  readonly generation: Generation;
   /** The rate of its clock. */
   readonly rate: number;
   readonly volume: Volume;
@@ -69,23 +69,23 @@ export interface SimulatedHost extends Place {
   end(ending: Ending, calls?: number, outage?: number): void;
   stop(): void;
   halt(ending: Ending, outage: number): void;
-  release(era: Era): void;
+  release(generation: Generation): void;
   pause(until: number): void;
   retire(): void;
 }
 
 /** The world. */
-export interface Surroundings {
+export interface NodeContext {
   readonly settings: HostSettings;
   readonly module: CoreModule;
   readonly queue: EventQueue;
-  readonly random: Stream;
+  readonly random: Rng;
   readonly faults: Faults;
   readonly network: Network;
   readonly hosts: readonly SimulatedHost[];
   readonly keys: readonly string[];
   /** The cluster that clients know. */
-  readonly era: Era;
+  readonly generation: Generation;
   readonly applications: Applications;
   readonly members: readonly number[];
   readonly milliseconds: number;
@@ -105,9 +105,9 @@ export interface Surroundings {
     transfer(): void;
   };
   /** Another source of randomness, derived from the seed. */
-  fork(): Stream;
+  fork(): Rng;
   /** A rule is broken; the first one is the result of the run. */
-  judge(rule: string, detail: string): void;
+  violate(rule: string, detail: string): void;
   /** A rare path was reached. */
   probe(name: string): void;
   /** The core reported an event. */
@@ -115,7 +115,7 @@ export interface Surroundings {
   /** Something is about to happen to a node, which is checked after the event. */
   touched(host: SimulatedHost): void;
   /** A node is the leader of a term of its cluster. */
-  leads(id: number, term: number, era?: Era): void;
+  leads(id: number, term: number, generation?: Generation): void;
   /** A node that believes it leads: the one with the latest term. */
   leader(): Running | undefined;
   /** Whether durable data on a host's disk may be destroyed: only if a quorum of the voters does not need it. */
@@ -125,7 +125,7 @@ export interface Surroundings {
   /** A new member has joined, and may have replaced another one. */
   replaced(old: SimulatedHost | undefined, by: SimulatedHost): void;
   /** Another cluster replaces the current one. */
-  begins(era: Era): void;
+  begins(generation: Generation): void;
   /** Resolves after this many ms. */
   sleep(ms: number): Promise<void>;
   /** Sends a request and waits this many ms for the result; never rejects. */

@@ -6,10 +6,10 @@
 
 import { Node as NodeLayout } from "../../../host/core/abi.js";
 import { LostError } from "../../../host/node/errors.js";
-import type { SimulatedHost, Surroundings } from "./context.js";
+import type { NodeContext, SimulatedHost } from "./context.js";
 
 /** Sends a request to a running node for one entry of its log, and checks the answer. */
-export async function judgeLoss<T>(world: Surroundings, host: SimulatedHost, ask: () => Promise<T>): Promise<T> {
+export async function checkLoss<T>(world: NodeContext, host: SimulatedHost, ask: () => Promise<T>): Promise<T> {
   const running = host.up;
   if (running === undefined) return ask();
   const { handle } = running.instance;
@@ -23,12 +23,12 @@ export async function judgeLoss<T>(world: Surroundings, host: SimulatedHost, ask
   try {
     return await outcome;
   } catch (error) {
-    if (error instanceof LostError && running.life.alive) {
+    if (error instanceof LostError && running.incarnation.alive) {
       world.probe("answers that something is lost");
       const commit = read(NodeLayout.commit);
       if (!isProven(host, index, term, commit)) {
         const what = `node ${host.id} says that the entry of index ${index} and term ${term} is lost`;
-        world.judge("definite answers", `${what}, and has committed nothing beyond index ${commit} that proves it`);
+        world.violate("definite answers", `${what}, and has committed nothing beyond index ${commit} that proves it`);
       }
     }
     throw error;

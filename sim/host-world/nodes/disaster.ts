@@ -11,16 +11,16 @@ import { StoppedNode, type StoppedState } from "../../../host/node/stopped-node.
 import type { FileSystem, FolderLock } from "../../../host/storage/wal/file-system.js";
 import { WalStorage } from "../../../host/storage/wal/wal.js";
 import { shuffled } from "../../base/random.js";
-import { JudgedStorage } from "../disk/checked-storage.js";
-import { describeError, isSimulated, objectionToMessage } from "../disk/errors.js";
+import { CheckedStorage } from "../disk/checked-storage.js";
+import { checkErrorMessage, describeError, isSimulated } from "../disk/errors.js";
 import { FOLDER } from "../disk/folder.js";
 import { Mount } from "../disk/mount.js";
 import { EventLabel } from "../kernel/event-queue.js";
-import { Life } from "../kernel/incarnation.js";
+import { Incarnation } from "../kernel/incarnation.js";
 import { addressOf } from "../kernel/network.js";
-import type { Stream } from "../kernel/rng.js";
-import type { SimulatedHost, Surroundings } from "./context.js";
-import { Era } from "./generation.js";
+import type { Rng } from "../kernel/rng.js";
+import type { NodeContext, SimulatedHost } from "./context.js";
+import { Generation } from "./generation.js";
 
 /** ms between two attempts of the operator. */
 const PAUSE = 200;
@@ -40,7 +40,7 @@ interface Survivor {
 }
 
 export class Disaster {
-  readonly #random: Stream;
+  readonly #random: Rng;
   #lost: readonly SimulatedHost[] = [];
   /** The log that the tool found before it wrote, and its last index. */
   #found: { readonly last: number; readonly termAt: (index: number) => number | "snapshot" | undefined } | undefined;
@@ -48,7 +48,7 @@ export class Disaster {
 
   /** @param outage the number of the power failure that comes with it */
   constructor(
-    private readonly world: Surroundings,
+    private readonly world: NodeContext,
     private readonly outage: number,
   ) {
     this.#random = world.fork();
@@ -71,7 +71,8 @@ export class Disaster {
     const ids = (hosts: readonly SimulatedHost[]) => hosts.map(({ id }) => id).join(" ");
     world.faults.count("disaster", () => `${ids(this.#lost)} are lost for good, ${ids(this.#left)} left`);
     for (const host of world.hosts) {
-      if (host.state === "member" && host.era === world.era) host.halt(random.oneIn(2) ? "power" : "kill", outage);
+      if (host.state === "member" && host.generation === world.generation)
+        host.halt(random.oneIn(2) ? "power" : "kill", outage);
     }
   }
 
@@ -84,7 +85,7 @@ export class Disaster {
     const infos = members.map((id) => ({ id, address: addressOf(id) }));
     await this.#write(host, state, infos);
     this.#begin(host, members);
-    for (const one of others) one.release(world.era);
+    for (const one of others) one.release(world.generation);
     if (others.length > 0) world.probe("recoveries of several members");
     const gone = [...this.#lost, ...this.#left].filter((one) => one !== host);
     // Together, the lost nodes may well elect a leader.
@@ -115,53 +116,53 @@ export class Disaster {
       await node.write(members);
       return read;
     });
-    this.#judgeRead(host, now);
-    if (!now.isLogSuperseded) this.#judgeWritten(host);
+    this.#checkRead(host, now);
+    if (!now.isLogSuperseded) this.#checkWritten(host);
   }
 
   /** The tool's report must match the actual contents of the folder. */
-  #judgeRead({ id }: SimulatedHost, { isLogSuperseded, lastIndex, lastTerm }: StoppedState): void {
+  #checkRead({ id }: SimulatedHost, { isLogSuperseded, lastIndex, lastTerm }: StoppedState): void {
     const found = this.#found;
     if (found === undefined || isLogSuperseded) return;
     const term = found.termAt(lastIndex);
     if (found.last === lastIndex && (term === lastTerm || term === "snapshot" || lastIndex === 0)) return;
     const said = `node ${id} is said to end with entry ${lastIndex} of term ${lastTerm}`;
-    this.world.judge("recovery", `${said}, and ends with ${found.last} of term ${found.termAt(found.last)}`);
+    this.world.violate("recovery", `${said}, and ends with ${found.last} of term ${found.termAt(found.last)}`);
   }
 
   /** Every entry that the tool found must still be there, directly followed by the one that it wrote. */
-  #judgeWritten({ id, log }: SimulatedHost): void {
+  #checkWritten({ id, log }: SimulatedHost): void {
     const found = this.#found;
     if (found === undefined) return;
     const termAt = log.terms();
     for (let index = 1; index <= found.last; index++) {
       if (termAt(index) === found.termAt(index)) continue;
-      this.world.judge("recovery", `the recovery of node ${id} changes entry ${index}`);
+      this.world.violate("recovery", `the recovery of node ${id} changes entry ${index}`);
     }
     if (log.last !== found.last + 1) {
-      this.world.judge("recovery", `the recovery of node ${id} takes its log from ${found.last} to ${log.last}`);
+      this.world.violate("recovery", `the recovery of node ${id} takes its log from ${found.last} to ${log.last}`);
     }
   }
 
   /** Another cluster replaces the previous one. */
   #begin(host: SimulatedHost, members: readonly number[]): void {
     const { world } = this;
-    const { applications, number } = world.era;
+    const { applications, number } = world.generation;
     const next = world.settings.sabotage.keepsName === true ? number : number + 1;
     const termAt = host.log.terms();
     const lost = applications.firstLost(termAt);
     // A node applies nothing before it is durable there.
     if (lost !== undefined && host.applied >= lost) {
-      world.judge("recovery", `node ${host.id} had applied index ${host.applied}, and is recovered without ${lost}`);
+      world.violate("recovery", `node ${host.id} had applied index ${host.applied}, and is recovered without ${lost}`);
     }
     if (lost !== undefined) world.probe("recoveries that lost writes");
     let last = host.applied;
     while (termAt(last + 1) !== undefined) last++;
     const end = lost ?? applications.last + 1;
     if (last > host.applied + 1) world.probe("recoveries that committed more");
-    world.begins(new Era(next, members, applications.upTo(end), { kept: end - 1, last }));
+    world.begins(new Generation(next, members, applications.upTo(end), { kept: end - 1, last }));
     world.probe("clusters recovered");
-    host.release(world.era);
+    host.release(world.generation);
   }
 
   /** Nodes that should not run any more are started anyway, for a while. */
@@ -170,8 +171,8 @@ export class Disaster {
     const from = queue.now + this.#random.below(MAX_ABSENCE);
     const to = from + this.#random.below(MAX_PRESENCE);
     for (const host of hosts) {
-      const { era } = host;
-      queue.at(from, EventLabel.OPERATOR, host.id, () => host.release(era));
+      const { generation } = host;
+      queue.at(from, EventLabel.OPERATOR, host.id, () => host.release(generation));
       queue.at(to, EventLabel.OPERATOR, host.id, () => host.retire());
     }
   }
@@ -184,39 +185,39 @@ export class Disaster {
         return await this.#once(host, act);
       } catch (error) {
         if (error instanceof Interrupted) this.world.probe("recoveries interrupted");
-        else this.#judgeError(host, error);
+        else this.#checkError(host, error);
       }
     }
   }
 
   /** The tool may fail because of an injected disk error, and must say what to do. */
-  #judgeError({ id }: SimulatedHost, error: unknown): void {
-    const objection = objectionToMessage(error, FOLDER);
-    if (!isSimulated(error)) this.world.judge("recovery", `node ${id} is refused: ${describeError(error)}`);
-    else if (objection !== undefined) this.world.judge("errors", `recovery of node ${id}: ${objection}`);
+  #checkError({ id }: SimulatedHost, error: unknown): void {
+    const problem = checkErrorMessage(error, FOLDER);
+    if (!isSimulated(error)) this.world.violate("recovery", `node ${id} is refused: ${describeError(error)}`);
+    else if (problem !== undefined) this.world.violate("errors", `recovery of node ${id}: ${problem}`);
     else this.world.probe("recoveries that met an error of the disk");
   }
 
   /** Runs an operation of the tool on a folder. @throws {Interrupted} if power fails meanwhile */
   #once<T>(host: SimulatedHost, act: (node: StoppedNode) => Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
-      const life = this.#process(host, () => {
-        life.alive = false;
+      const incarnation = this.#process(host, () => {
+        incarnation.alive = false;
         host.volume.powerLoss(this.outage);
         reject(new Interrupted());
       });
       const ends = () => {
-        life.alive = false;
+        incarnation.alive = false;
         host.volume.kill();
       };
-      this.#use(host, life, act).then(
+      this.#use(host, incarnation, act).then(
         (value) => {
           ends();
           resolve(value);
         },
         (error: unknown) => {
           // Nothing more is heard from a process that lost power.
-          if (!life.alive) return;
+          if (!incarnation.alive) return;
           ends();
           reject(error);
         },
@@ -224,34 +225,34 @@ export class Disaster {
     });
   }
 
-  #process({ id, rate, volume }: SimulatedHost, onEnd: () => void): Life {
+  #process({ id, rate, volume }: SimulatedHost, onEnd: () => void): Incarnation {
     const { faults, queue } = this.world;
     const random = this.world.fork();
     const isTearable = () => volume.isTearable;
-    const life = new Life({ id, queue, random, rate, isTearable, onEvent: () => undefined, onEnd });
-    if (faults.on && this.#random.oneIn(2)) life.endAfter(1 + this.#random.below(MAX_CALLS));
-    return life;
+    const incarnation = new Incarnation({ id, queue, random, rate, isTearable, onEvent: () => undefined, onEnd });
+    if (faults.on && this.#random.oneIn(2)) incarnation.endAfter(1 + this.#random.below(MAX_CALLS));
+    return incarnation;
   }
 
-  async #use<T>(host: SimulatedHost, life: Life, act: (node: StoppedNode) => Promise<T>): Promise<T> {
+  async #use<T>(host: SimulatedHost, incarnation: Incarnation, act: (node: StoppedNode) => Promise<T>): Promise<T> {
     const { id, volume } = host;
     const { sabotage } = this.world.settings;
-    const mounted = new Mount(volume, life);
+    const mounted = new Mount(volume, incarnation);
     const fileSystem = sabotage.fileSystem?.(mounted) ?? mounted;
-    const storage = (lock: FolderLock) => this.#storage(host, life, fileSystem, lock);
+    const storage = (lock: FolderLock) => this.#storage(host, incarnation, fileSystem, lock);
     const node = new StoppedNode({ id, folder: FOLDER, fileSystem, storage });
     try {
       return await act(node);
     } finally {
       node.release();
-      if (life.alive && volume.openFiles > 0) {
-        this.world.judge("leaks", `the recovery of node ${id} leaves ${volume.openFiles} files open`);
+      if (incarnation.alive && volume.openFiles > 0) {
+        this.world.violate("leaks", `the recovery of node ${id} leaves ${volume.openFiles} files open`);
       }
     }
   }
 
   /** The storage that the tool writes to, with the same checks as the node's. */
-  #storage(host: SimulatedHost, life: Life, fileSystem: FileSystem, lock: FolderLock): JudgedStorage {
+  #storage(host: SimulatedHost, incarnation: Incarnation, fileSystem: FileSystem, lock: FolderLock): CheckedStorage {
     const { world } = this;
     const { id, log, votes } = host;
     const random = this.#random;
@@ -264,15 +265,15 @@ export class Disaster {
       segmentBytes,
       random: () => random.next(),
     });
-    return new JudgedStorage(wal, {
-      ...{ record: log, votes, process: life, starts: () => true },
+    return new CheckedStorage(wal, {
+      ...{ record: log, votes, process: incarnation, starts: () => true },
       found: ({ detail, kind }) => {
-        if (kind !== "whole") world.judge("durability", `recovery of node ${id}: ${detail}`);
+        if (kind !== "whole") world.violate("durability", `recovery of node ${id}: ${detail}`);
       },
       adopted: () => {
         this.#found = { last: log.last, termAt: log.terms() };
       },
-      voted: (detail) => world.judge("votes", `node ${id} ${detail}`),
+      voted: (detail) => world.violate("votes", `node ${id} ${detail}`),
     });
   }
 }

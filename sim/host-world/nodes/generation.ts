@@ -24,7 +24,7 @@ export interface Beginning {
 
 const NOTHING: Beginning = { kept: 0, last: 0 };
 
-export class Era {
+export class Generation {
   readonly cluster: bigint;
   /** The members with which it was created. */
   readonly founders: readonly MemberInfo[];

@@ -8,16 +8,16 @@ import { Node as NodeLayout, Role } from "../../../host/core/abi.js";
 import { NodeFailedError } from "../../../host/node/errors.js";
 import { StorageError } from "../../../host/traits/storage.js";
 import { SnapshotRecord } from "../disk/checked-snapshots.js";
-import { describeError, isSimulated, objectionToMessage } from "../disk/errors.js";
+import { checkErrorMessage, describeError, isSimulated } from "../disk/errors.js";
 import { FOLDER } from "../disk/folder.js";
 import { type Finding, LogRecord } from "../disk/log-record.js";
 import { Volume } from "../disk/volume.js";
 import { Votes } from "../disk/votes.js";
 import { EventLabel } from "../kernel/event-queue.js";
-import type { Life } from "../kernel/incarnation.js";
+import type { Incarnation } from "../kernel/incarnation.js";
 import { mostDrift } from "../settings.js";
-import type { Ending, Running, SimulatedHost, Surroundings } from "./context.js";
-import type { Era } from "./generation.js";
+import type { Ending, NodeContext, Running, SimulatedHost } from "./context.js";
+import type { Generation } from "./generation.js";
 import { makeRunning } from "./running.js";
 
 /** Longest time until a process is started again, in microseconds. */
@@ -39,7 +39,7 @@ export class Host implements SimulatedHost {
    * `halted`: the operator keeps it from running. */
   state: "member" | "lost" | "retired" | "halted" = "member";
   /** The cluster that it belongs to. */
-  era: Era;
+  generation: Generation;
   /** Highest index that it has ever applied. */
   applied = 0;
   #running: Running | undefined;
@@ -51,14 +51,14 @@ export class Host implements SimulatedHost {
   #wasEndDamaged = false;
 
   constructor(
-    private readonly world: Surroundings,
+    private readonly world: NodeContext,
     readonly id: number,
     readonly joins: boolean,
   ) {
-    const { era, faults, queue, settings } = world;
+    const { generation, faults, queue, settings } = world;
     const random = world.fork();
-    this.era = era;
-    this.snapshots = new SnapshotRecord(this.log, joins ? undefined : era.bootstrap);
+    this.generation = generation;
+    this.snapshots = new SnapshotRecord(this.log, joins ? undefined : generation.bootstrap);
     this.votes = new Votes(id);
     this.volume = new Volume({ node: id, queue, random, faults, mayDamage: () => world.mayDamage(this) });
     this.rate = 1 + mostDrift(settings) * (2 * (random.next() / 2 ** 32) - 1);
@@ -66,26 +66,26 @@ export class Host implements SimulatedHost {
 
   /** The node, while it is up. */
   get up(): Running | undefined {
-    return this.#running?.isUp === true && this.#running.life.alive ? this.#running : undefined;
+    return this.#running?.isUp === true && this.#running.incarnation.alive ? this.#running : undefined;
   }
 
   /** Starts a process, unless one runs or none should. */
   boot(): void {
-    if (this.#running?.life.alive === true || this.state !== "member") return;
+    if (this.#running?.incarnation.alive === true || this.state !== "member") return;
     const running = this.#make();
     this.#running = running;
     this.#wasDamaged = this.volume.isDamaged;
     this.#wasEndDamaged = this.volume.isEndDamaged;
-    const { life, node } = running;
+    const { incarnation, node } = running;
     node.start().then(
       () => {
-        if (!life.alive) return;
+        if (!incarnation.alive) return;
         running.isUp = true;
         this.volume.brokeWord = false;
         this.world.probe("starts");
       },
       (error: unknown) => {
-        if (life.alive) this.#refused(error);
+        if (incarnation.alive) this.#refused(error);
       },
     );
   }
@@ -96,26 +96,26 @@ export class Host implements SimulatedHost {
    * @param outage the number of the power failure
    */
   end(ending: Ending, calls = 0, outage = 0): void {
-    const life = this.#running?.life;
-    if (life?.alive !== true) {
+    const incarnation = this.#running?.incarnation;
+    if (incarnation?.alive !== true) {
       if (ending === "power") this.volume.powerLoss(outage);
       return;
     }
     this.#ending = ending;
     this.#outage = outage;
     if (calls === 0) this.#end();
-    else life.endAfter(calls);
+    else incarnation.endAfter(calls);
   }
 
   /** Stops the process cleanly, like an operator, and starts it again later. */
   stop(): void {
     const running = this.#running;
-    if (running?.isUp !== true || !running.life.alive) return;
+    if (running?.isUp !== true || !running.incarnation.alive) return;
     running.isUp = false;
     running.node.stop().then(
-      () => this.#stopped(running.life),
+      () => this.#stopped(running.incarnation),
       (error: unknown) => {
-        if (running.life.alive) this.#failed(new Error("the node did not stop", { cause: error }));
+        if (running.incarnation.alive) this.#failed(new Error("the node did not stop", { cause: error }));
       },
     );
   }
@@ -127,20 +127,20 @@ export class Host implements SimulatedHost {
   }
 
   /** Lets it run again, as a member of a cluster. */
-  release(era: Era): void {
+  release(generation: Generation): void {
     this.state = "member";
-    this.era = era;
+    this.generation = generation;
     this.boot();
   }
 
   pause(until: number): void {
-    if (this.#running?.life.alive === true) this.#running.life.pausedUntil = until;
+    if (this.#running?.incarnation.alive === true) this.#running.incarnation.pausedUntil = until;
   }
 
   /** Faults stop: planned ends of the process are cancelled, and the disk is repaired. */
   spare(): void {
-    const life = this.#running?.life;
-    life?.endAfter(Number.POSITIVE_INFINITY);
+    const incarnation = this.#running?.incarnation;
+    incarnation?.endAfter(Number.POSITIVE_INFINITY);
     this.volume.room = Number.POSITIVE_INFINITY;
     this.volume.settle();
   }
@@ -154,19 +154,19 @@ export class Host implements SimulatedHost {
   /** Checks the node after an event. */
   look(): void {
     const running = this.#running;
-    if (running?.life.alive !== true) return;
+    if (running?.incarnation.alive !== true) return;
     const { handle, exports } = running.instance;
     const broken = exports.invariants(handle);
-    if (broken !== 0) this.world.judge("core invariant", `node ${this.id} breaks invariant ${broken} of the core`);
+    if (broken !== 0) this.world.violate("core invariant", `node ${this.id} breaks invariant ${broken} of the core`);
     this.applied = Math.max(this.applied, running.instance.u64(handle + NodeLayout.applied));
     if (running.isUp && running.instance.u32(handle + NodeLayout.role) === Role.LEADER) {
       const term = running.instance.u64(handle + NodeLayout.term);
-      this.world.leads(this.id, term, this.era);
+      this.world.leads(this.id, term, this.generation);
       const configuration = running.instance.u64(handle + NodeLayout.configurationIndex);
       running.contacts.leads(term, configuration, this.world.queue.now);
     }
     if (this.volume.openFiles > MAX_OPEN_FILES) {
-      this.world.judge("leaks", `node ${this.id} has ${this.volume.openFiles} open files`);
+      this.world.violate("leaks", `node ${this.id} has ${this.volume.openFiles} open files`);
     }
   }
 
@@ -180,10 +180,10 @@ export class Host implements SimulatedHost {
   }
 
   /** The node was stopped cleanly. */
-  #stopped(life: Life): void {
-    if (!life.alive) return;
+  #stopped(incarnation: Incarnation): void {
+    if (!incarnation.alive) return;
     if (this.volume.openFiles > 0 || this.volume.owner !== undefined) {
-      this.world.judge("leaks", `node ${this.id} was stopped and holds ${this.volume.openFiles} files or the lock`);
+      this.world.violate("leaks", `node ${this.id} was stopped and holds ${this.volume.openFiles} files or the lock`);
     }
     this.world.probe("stops");
     this.end("kill");
@@ -192,8 +192,8 @@ export class Host implements SimulatedHost {
   #end(): void {
     const running = this.#running;
     if (running === undefined) return;
-    running.life.alive = false;
-    this.world.network.detach(running.life);
+    running.incarnation.alive = false;
+    this.world.network.detach(running.incarnation);
     if (this.#ending === "power") {
       if (this.volume.isTearable) this.world.probe("power failed over long writes");
       this.volume.powerLoss(this.#outage);
@@ -213,13 +213,13 @@ export class Host implements SimulatedHost {
     const { world, volume } = this;
     const what = `node ${this.id}: ${detail}`;
     if (!this.#isDamaged) {
-      world.judge("durability", `${what}, and its disk kept all that was synced`);
+      world.violate("durability", `${what}, and its disk kept all that was synced`);
       return;
     }
     // If the mark after the last sync is gone too, damage to what that sync covered looks like a torn tail (R11). The
     // same holds for the sector in which the log ends.
     if (!volume.brokeWord && kind !== "short" && !(kind === "old" && this.#wasEndDamaged)) {
-      world.judge("damage goes unnoticed", what);
+      world.violate("damage goes unnoticed", what);
       return;
     }
     world.probe(volume.brokeWord ? "silent losses by lying syncs" : "silent losses at the tail");
@@ -234,17 +234,17 @@ export class Host implements SimulatedHost {
     } else if (isSimulated(error)) {
       this.world.probe("starts that met an error of the disk");
       // The log may fail by itself, while the start waits for something else.
-      this.#judgeMessage(error instanceof NodeFailedError ? error.cause : error);
+      this.#checkMessage(error instanceof NodeFailedError ? error.cause : error);
       this.end("kill");
     } else if (error instanceof StorageError && this.#isDamaged) {
       if (this.#couldFallBack()) {
-        this.world.judge("fallback", `node ${this.id} has an older snapshot, and refuses: ${describeError(error)}`);
+        this.world.violate("fallback", `node ${this.id} has an older snapshot, and refuses: ${describeError(error)}`);
       }
       this.world.probe("damaged disks refused");
-      this.#judgeMessage(error);
+      this.#checkMessage(error);
       this.#lose();
     } else {
-      this.world.judge("start", `node ${this.id} does not start: ${describeError(error)}`);
+      this.world.violate("start", `node ${this.id} does not start: ${describeError(error)}`);
     }
   }
 
@@ -263,14 +263,14 @@ export class Host implements SimulatedHost {
     const { cause } = error;
     if (isSimulated(cause)) this.world.probe("nodes stopped by an error of the disk");
     else if (cause instanceof StorageError && this.#isDamaged) this.world.probe("damage met while running");
-    else this.world.judge("node failure", `node ${this.id}: ${describeError(error)}`);
-    this.#judgeMessage(cause);
+    else this.world.violate("node failure", `node ${this.id}: ${describeError(error)}`);
+    this.#checkMessage(cause);
     this.end("kill");
   }
 
-  #judgeMessage(error: unknown): void {
-    const objection = objectionToMessage(error, FOLDER);
-    if (objection !== undefined) this.world.judge("errors", `node ${this.id}: ${objection}`);
+  #checkMessage(error: unknown): void {
+    const problem = checkErrorMessage(error, FOLDER);
+    if (problem !== undefined) this.world.violate("errors", `node ${this.id}: ${problem}`);
   }
 
   get #isDamaged(): boolean {

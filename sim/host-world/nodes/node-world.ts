@@ -7,7 +7,7 @@
  * Fault model: see faults.ts. Synced data may be destroyed at a minority of the voters at a time, and a new member
  * replaces each of them before the next may be hit. As long as that holds, nothing acknowledged may be lost. A disaster
  * destroys a quorum for good. What is recovered then is another cluster, with its own nodes, clients and promises
- * (era.ts).
+ * (generation.ts).
  */
 
 import { EventKind, EventKindName } from "../../../host/core/abi.js";
@@ -17,15 +17,15 @@ import { Chaos } from "../kernel/chaos.js";
 import { EventLabel, EventQueue, type SimEvent } from "../kernel/event-queue.js";
 import { Faults } from "../kernel/faults.js";
 import { Network } from "../kernel/network.js";
-import { Stream } from "../kernel/rng.js";
+import { Rng } from "../kernel/rng.js";
 import type { Script } from "../kernel/script.js";
 import { Applications } from "../kv/checked-kv-machine.js";
 import { Client } from "../kv/clients.js";
 import type { HostSettings } from "../settings.js";
 import { StoreClient } from "../store-client.js";
 import { StoreRecord } from "../store-record.js";
-import type { Surroundings, Within } from "./context.js";
-import { Era } from "./generation.js";
+import type { NodeContext, Within } from "./context.js";
+import { Generation } from "./generation.js";
 import { Host } from "./host.js";
 import { Operator } from "./operator.js";
 
@@ -43,14 +43,14 @@ export interface HostViolation {
   readonly events: readonly string[];
 }
 
-export class HostWorld implements Surroundings {
+export class NodeWorld implements NodeContext {
   readonly queue = new EventQueue();
-  readonly random: Stream;
+  readonly random: Rng;
   readonly faults: Faults;
   readonly network: Network;
   readonly digest = new Digest();
   /** All clusters so far; the current one is last. */
-  readonly eras: Era[];
+  readonly generations: Generation[];
   readonly operator: Operator;
   readonly clients: readonly Client[];
   readonly hosts: Host[] = [];
@@ -79,37 +79,37 @@ export class HostWorld implements Surroundings {
     readonly module: CoreModule = shippedCore(),
     script?: Script,
     /** Called after every event. */
-    private readonly onStep: (world: HostWorld) => void = () => undefined,
+    private readonly onStep: (world: NodeWorld) => void = () => undefined,
   ) {
     // Logs derive identities from what is forked from it.
-    this.random = new Stream(settings.seed, false);
+    this.random = new Rng(settings.seed, false);
     this.faults = new Faults(settings.faults, this.fork(), this.queue, script);
     this.network = new Network(this.queue, this.fork(), this.faults, this.digest);
     const members = Array.from({ length: settings.nodes }, (_, i) => i + 1);
-    this.eras = [new Era(0, members, new Applications((rule, detail) => this.judge(rule, detail)))];
+    this.generations = [new Generation(0, members, new Applications((rule, detail) => this.violate(rule, detail)))];
     this.operator = new Operator(this);
     this.keys = Array.from({ length: settings.keys }, (_, i) => `k${i}`);
     for (const id of members) this.hosts.push(new Host(this, id, false));
     this.clients = Array.from({ length: settings.clients }, (_, i) => new Client(this, i + 1));
-    this.storeClient = this.#storeClientOf(this.era);
+    this.storeClient = this.#storeClientOf(this.generation);
   }
 
   /** The cluster that clients know. */
-  get era(): Era {
-    return this.eras.at(-1) as Era;
+  get generation(): Generation {
+    return this.generations.at(-1) as Generation;
   }
 
   get applications(): Applications {
-    return this.era.applications;
+    return this.generation.applications;
   }
 
   get members(): readonly number[] {
-    return this.era.members;
+    return this.generation.members;
   }
 
   /** Another source of randomness, derived from the seed. */
-  fork(): Stream {
-    return new Stream(this.random.next());
+  fork(): Rng {
+    return new Rng(this.random.next());
   }
 
   get milliseconds(): number {
@@ -121,7 +121,7 @@ export class HostWorld implements Surroundings {
     for (const client of this.clients) {
       client
         .run()
-        .catch((error: unknown) => this.judge("client", error instanceof Error ? `${error.stack}` : `${error}`));
+        .catch((error: unknown) => this.violate("client", error instanceof Error ? `${error.stack}` : `${error}`));
     }
     this.storeClient?.begin();
     this.#chaos.begin();
@@ -136,7 +136,7 @@ export class HostWorld implements Surroundings {
     const calls = this.#calls();
     event.task();
     await settled();
-    if (this.#calls() - calls > MAX_CALLS) this.judge("progress", `more than ${MAX_CALLS} calls of the disk at once`);
+    if (this.#calls() - calls > MAX_CALLS) this.violate("progress", `more than ${MAX_CALLS} calls of the disk at once`);
     for (const host of this.#touched) host.look();
     this.#touched.clear();
     this.onStep(this);
@@ -144,7 +144,7 @@ export class HostWorld implements Surroundings {
   }
 
   /** A rule is broken; the first one is the result of the run. */
-  judge(rule: string, detail: string): void {
+  violate(rule: string, detail: string): void {
     if (this.violation !== undefined) return;
     this.violation = { rule, detail, events: this.#told.map(describeEvent) };
   }
@@ -169,19 +169,19 @@ export class HostWorld implements Surroundings {
   }
 
   /** A node is the leader of a term of its cluster. */
-  leads(id: number, term: number, era = this.era): void {
-    const leader = era.leads(id, term);
+  leads(id: number, term: number, generation = this.generation): void {
+    const leader = generation.leads(id, term);
     if (leader === "first") {
       this.elections++;
       this.#chaos.elected(id);
-    } else if (leader !== id) this.judge("election safety", `nodes ${leader} and ${id} both lead in term ${term}`);
+    } else if (leader !== id) this.violate("election safety", `nodes ${leader} and ${id} both lead in term ${term}`);
   }
 
   /** A node that believes it leads: the one with the latest term. */
   leader() {
     let newest: NonNullable<Host["up"]> | undefined;
-    for (const { era, up } of this.hosts) {
-      if (up?.node.isLeader !== true || era !== this.era) continue;
+    for (const { generation, up } of this.hosts) {
+      if (up?.node.isLeader !== true || generation !== this.generation) continue;
       if (newest === undefined || up.node.status.term > newest.node.status.term) newest = up;
     }
     return newest;
@@ -205,23 +205,23 @@ export class HostWorld implements Surroundings {
 
   /** A new member has joined, and may have replaced another one. */
   replaced(old: Host | undefined, by: Host): void {
-    this.era.members = [...this.members.filter((id) => id !== old?.id), by.id];
+    this.generation.members = [...this.members.filter((id) => id !== old?.id), by.id];
   }
 
   /** Another cluster replaces the current one. */
-  begins(era: Era): void {
-    this.eras.push(era);
-    for (const client of this.clients) client.meets(era);
-    this.storeClient = this.#storeClientOf(era);
+  begins(generation: Generation): void {
+    this.generations.push(generation);
+    for (const client of this.clients) client.meets(generation);
+    this.storeClient = this.#storeClientOf(generation);
     this.storeClient?.begin();
   }
 
   /** Each cluster has its own: one that was recovered may give the same revisions to other changes. */
-  #storeClientOf(era: Era): StoreClient | undefined {
+  #storeClientOf(generation: Generation): StoreClient | undefined {
     if (!this.settings.watches) return undefined;
-    const judge = (rule: string, detail: string) => this.judge(rule, detail);
-    era.store = new StoreRecord(() => this.milliseconds, judge);
-    return new StoreClient(this, era.store);
+    const judge = (rule: string, detail: string) => this.violate(rule, detail);
+    generation.store = new StoreRecord(() => this.milliseconds, judge);
+    return new StoreClient(this, generation.store);
   }
 
   /** Resolves after this many ms. */

@@ -7,8 +7,8 @@
 import { MemberRole } from "../../../host/core/abi.js";
 import { EventLabel } from "../kernel/event-queue.js";
 import { addressOf } from "../kernel/network.js";
-import type { Running, SimulatedHost, Surroundings } from "./context.js";
-import { judgeLoss } from "./definite-answers.js";
+import type { NodeContext, Running, SimulatedHost } from "./context.js";
+import { checkLoss } from "./definite-answers.js";
 import { Disaster } from "./disaster.js";
 
 /** ms between two checks of a change in progress. */
@@ -26,7 +26,7 @@ export class Operator {
   #busy = false;
   #awaitsDisaster = false;
 
-  constructor(private readonly world: Surroundings) {}
+  constructor(private readonly world: NodeContext) {}
 
   /** Whether members are changing, or must change. */
   get isBusy(): boolean {
@@ -103,7 +103,8 @@ export class Operator {
   /** After a disaster: waits until all recovered data is on every member, and adds as many members as before. */
   async #grow(members: number): Promise<void> {
     const { world } = this;
-    const lacks = ({ applied, id }: SimulatedHost) => world.members.includes(id) && applied < world.era.beginning.last;
+    const lacks = ({ applied, id }: SimulatedHost) =>
+      world.members.includes(id) && applied < world.generation.beginning.last;
     while (world.isRunning && world.hosts.some(lacks)) await world.sleep(PAUSE);
     while (world.isRunning && world.members.length < members) await this.#bring(undefined);
     await this.#work();
@@ -152,18 +153,18 @@ export class Operator {
 
   /** The next change towards the goal. @param old the member to be removed, if it still exists @param roles those of
    * the new one */
-  #step({ life, node }: Running, old: number | undefined, by: number, roles: number | undefined): Promise<void> {
+  #step({ incarnation, node }: Running, old: number | undefined, by: number, roles: number | undefined): Promise<void> {
     const { random } = this.world;
     const member = { id: by, address: addressOf(by) };
-    const judged = (change: () => Promise<void>) => {
-      const host = this.world.hosts.find(({ id }) => id === life.id);
-      return host === undefined ? change() : judgeLoss(this.world, host, change);
+    const checked = (change: () => Promise<void>) => {
+      const host = this.world.hosts.find(({ id }) => id === incarnation.id);
+      return host === undefined ? change() : checkLoss(this.world, host, change);
     };
-    if (roles === MemberRole.VOTER && old !== undefined) return judged(() => node.removeMember(old));
-    if (roles !== undefined) return judged(() => node.promoteMember(by, { wait: true }));
-    if (old === undefined) return judged(() => node.addMember(member, { promote: true }));
-    if (random.oneIn(3)) return judged(() => node.addMember(member, { promote: true }));
-    if (random.oneIn(3) && node.members().length > 1) return judged(() => node.removeMember(old));
+    if (roles === MemberRole.VOTER && old !== undefined) return checked(() => node.removeMember(old));
+    if (roles !== undefined) return checked(() => node.promoteMember(by, { wait: true }));
+    if (old === undefined) return checked(() => node.addMember(member, { promote: true }));
+    if (random.oneIn(3)) return checked(() => node.addMember(member, { promote: true }));
+    if (random.oneIn(3) && node.members().length > 1) return checked(() => node.removeMember(old));
     // Several entries, one after the other.
     return node.replaceMember(old, member, { catchUp: PATIENCE });
   }

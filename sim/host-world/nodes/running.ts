@@ -7,17 +7,17 @@ import { KvMachine, type KvResult } from "../../../host/kv/machine.js";
 import { RaftNode } from "../../../host/node/raft-node.js";
 import { DiskSnapshotStore } from "../../../host/storage/snapshot/disk.js";
 import { WalStorage } from "../../../host/storage/wal/wal.js";
-import { JudgedSnapshots } from "../disk/checked-snapshots.js";
-import { JudgedStorage } from "../disk/checked-storage.js";
+import { CheckedSnapshots } from "../disk/checked-snapshots.js";
+import { CheckedStorage } from "../disk/checked-storage.js";
 import { FOLDER } from "../disk/folder.js";
 import type { Finding } from "../disk/log-record.js";
 import { Mount } from "../disk/mount.js";
-import { Life } from "../kernel/incarnation.js";
+import { Incarnation } from "../kernel/incarnation.js";
 import { SimTransport } from "../kernel/network.js";
-import { JudgedMachine, LargeJudgedMachine } from "../kv/checked-kv-machine.js";
+import { CheckedKvMachine, LargeCheckedKvMachine } from "../kv/checked-kv-machine.js";
 import { StoreSide } from "../store-side.js";
 import { Contacts } from "./contacts.js";
-import type { Place, Running, Surroundings } from "./context.js";
+import type { NodeContext, Place, Running } from "./context.js";
 
 const ALL_EVENTS = 2 ** EventKind.COUNT - 1;
 
@@ -48,9 +48,9 @@ function clusterOf(message: Uint8Array): bigint {
 }
 
 /** Delivers messages to a process, and tells its checkers. */
-function makeTransport(world: Surroundings, { era, votes }: Place, life: Life, contacts: Contacts) {
-  return new SimTransport(world.network, life, (message) => {
-    if (clusterOf(message) !== era.cluster) {
+function makeTransport(world: NodeContext, { generation, votes }: Place, incarnation: Incarnation, contacts: Contacts) {
+  return new SimTransport(world.network, incarnation, (message) => {
+    if (clusterOf(message) !== generation.cluster) {
       world.probe("messages of another cluster");
       return;
     }
@@ -60,16 +60,16 @@ function makeTransport(world: Surroundings, { era, votes }: Place, life: Life, c
 }
 
 /** Makes a process, which begins when its node is started. */
-export function makeRunning(world: Surroundings, place: Place, events: RunningEvents): Running {
+export function makeRunning(world: NodeContext, place: Place, events: RunningEvents): Running {
   const { keys, module, queue, settings } = world;
-  const { era, id, joins, log, rate, snapshots, volume, votes } = place;
-  const { applications, cluster, founders } = era;
+  const { generation, id, joins, log, rate, snapshots, volume, votes } = place;
+  const { applications, cluster, founders } = generation;
   const { capacity, sabotage, segmentBytes, sessions, snapshotEntries } = settings;
   const random = world.fork();
   const { onEnd, onEvent } = events;
   const isTearable = () => volume.isTearable;
-  const life = new Life({ id, queue, random, rate, isTearable, onEvent, onEnd });
-  const mounted = new Mount(volume, life);
+  const incarnation = new Incarnation({ id, queue, random, rate, isTearable, onEvent, onEnd });
+  const mounted = new Mount(volume, incarnation);
   const fileSystem = sabotage.fileSystem?.(mounted) ?? mounted;
   const onNotice = () => world.probe("torn tails cut off");
   const wal = new WalStorage({
@@ -82,8 +82,8 @@ export function makeRunning(world: Surroundings, place: Place, events: RunningEv
   });
   const kv = new KvMachine(sessions);
   const inner = sabotage.machine?.(kv) ?? kv;
-  const Machine = inner.isLarge === true ? LargeJudgedMachine : JudgedMachine;
-  const machine = new Machine(id, inner, applications, keys, () => life.alive);
+  const Machine = inner.isLarge === true ? LargeCheckedKvMachine : CheckedKvMachine;
+  const machine = new Machine(id, inner, applications, keys, () => incarnation.alive);
   const instance = new OwnInstance(module);
   sabotage.instance?.(instance);
   const contacts = new Contacts(id);
@@ -92,41 +92,41 @@ export function makeRunning(world: Surroundings, place: Place, events: RunningEv
     id,
     members: founders,
     joins,
-    transport: makeTransport(world, place, life, contacts),
-    storage: new JudgedStorage(wal, {
-      ...{ record: log, votes, process: life, found: events.onFound },
+    transport: makeTransport(world, place, incarnation, contacts),
+    storage: new CheckedStorage(wal, {
+      ...{ record: log, votes, process: incarnation, found: events.onFound },
       starts: () => !running.isUp,
-      voted: (detail) => world.judge("votes", `node ${id} ${detail}`),
+      voted: (detail) => world.violate("votes", `node ${id} ${detail}`),
     }),
-    snapshots: new JudgedSnapshots(new DiskSnapshotStore({ folder: FOLDER, fileSystem }), {
-      ...{ record: snapshots, takes: () => machine.takes(), isAlive: () => life.alive },
+    snapshots: new CheckedSnapshots(new DiskSnapshotStore({ folder: FOLDER, fileSystem }), {
+      ...{ record: snapshots, takes: () => machine.takes(), isAlive: () => incarnation.alive },
       committed: (index, configuration) => applications.configured(id, index, configuration),
-      broken: (detail) => world.judge("snapshots", `node ${id} ${detail}`),
+      broken: (detail) => world.violate("snapshots", `node ${id} ${detail}`),
     }),
     snapshot: { entries: snapshotEntries, bytes: 0 },
-    timers: life.timers,
+    timers: incarnation.timers,
     machine,
     capacity,
     core: module,
     instance,
-    runtime: life,
+    runtime: incarnation,
     observer: { mask: ALL_EVENTS, event: (kind) => world.observed(kind) },
     onNotice: ({ kind }) => {
-      if (life.alive) world.probe(`notice: ${kind}`);
+      if (incarnation.alive) world.probe(`notice: ${kind}`);
     },
     onFailure: (error) => {
-      if (life.alive) events.onFailure(error);
+      if (incarnation.alive) events.onFailure(error);
     },
   });
   const store =
-    era.store === undefined
+    generation.store === undefined
       ? undefined
       : new StoreSide({
-          ...{ life, kv, record: era.store },
+          ...{ incarnation, kv, record: generation.store },
           time: () => world.milliseconds,
           leads: () => node.isLeader,
           propose: (command) => node.propose(command),
         });
-  const running: Running = { life, node, machine, instance, contacts, store, isUp: false, seen: 0 };
+  const running: Running = { incarnation, node, machine, instance, contacts, store, isUp: false, seen: 0 };
   return running;
 }
