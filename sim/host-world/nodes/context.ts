@@ -15,7 +15,7 @@ import type { Network } from "../kernel/network.js";
 import type { Rng } from "../kernel/rng.js";
 import type { Applications, CheckedKvMachine } from "../kv/checked-kv-machine.js";
 import type { HostSettings } from "../settings.js";
-import type { StoreSide } from "../store-side.js";
+import type { StoreSide } from "../kv/store-side.js";
 import type { Contacts } from "./contacts.js";
 import type { Generation } from "./generation.js";
 

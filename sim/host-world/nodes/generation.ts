@@ -8,7 +8,7 @@ import { encodeConfiguration, type MemberInfo } from "../../../host/core/configu
 import { History } from "../../checkers/history.js";
 import { addressOf } from "../kernel/network.js";
 import type { Applications } from "../kv/checked-kv-machine.js";
-import type { StoreRecord } from "../store-record.js";
+import type { StoreRecord } from "../kv/store-record.js";
 
 /** The id of the first cluster. */
 const FIRST_CLUSTER = 0x4d52n;

@@ -15,7 +15,7 @@ import { Mount } from "../disk/mount.js";
 import { Incarnation } from "../kernel/incarnation.js";
 import { SimTransport } from "../kernel/network.js";
 import { CheckedKvMachine, LargeCheckedKvMachine } from "../kv/checked-kv-machine.js";
-import { StoreSide } from "../store-side.js";
+import { StoreSide } from "../kv/store-side.js";
 import { Contacts } from "./contacts.js";
 import type { NodeContext, Place, Running } from "./context.js";
 

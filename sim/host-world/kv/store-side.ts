@@ -3,14 +3,14 @@
  * together with its usual state machine.
  */
 
-import { TimeSlicer } from "../../host/base/time-slicer.js";
-import type { KvMachine, KvResult } from "../../host/kv/machine.js";
-import { encodeRequest, type StoreRequest } from "../../host/kv/request.js";
-import { LEASE_TICK_MS, Lessor } from "../../host/server/service/lease/lessor.js";
-import { WatchHub } from "../../host/server/service/watch/watch-hub.js";
-import { KeyWatchStream } from "../../host/server/service/watch/watch-stream.js";
-import { encodeEnvelope } from "../../host/session/envelope.js";
-import type { Incarnation } from "./kernel/incarnation.js";
+import { TimeSlicer } from "../../../host/base/time-slicer.js";
+import type { KvMachine, KvResult } from "../../../host/kv/machine.js";
+import { encodeRequest, type StoreRequest } from "../../../host/kv/request.js";
+import { LEASE_TICK_MS, Lessor } from "../../../host/server/service/lease/lessor.js";
+import { WatchHub } from "../../../host/server/service/watch/watch-hub.js";
+import { KeyWatchStream } from "../../../host/server/service/watch/watch-stream.js";
+import { encodeEnvelope } from "../../../host/session/envelope.js";
+import type { Incarnation } from "../kernel/incarnation.js";
 import type { StoreRecord } from "./store-record.js";
 
 export interface StoreSideOptions {

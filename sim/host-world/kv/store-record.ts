@@ -3,9 +3,9 @@
  * first node applied them, and when leases end. Watches and leases are checked against it.
  */
 
-import type { KeySpace } from "../../host/kv/key-space.js";
-import { FIRST_REVISION } from "../../host/kv/mvcc/revisions.js";
-import type { Judge } from "./kv/checked-kv-machine.js";
+import type { KeySpace } from "../../../host/kv/key-space.js";
+import { FIRST_REVISION } from "../../../host/kv/mvcc/revisions.js";
+import type { Judge } from "./checked-kv-machine.js";
 
 export class StoreRecord {
   /** The changes of each revision, by its number. */

@@ -3,14 +3,14 @@
  * and watches, on one node after the other. What it receives is compared with the record of all nodes.
  */
 
-import { NO_END } from "../../host/kv/key-range.js";
-import type { KvResult } from "../../host/kv/machine.js";
-import { REQUEST_LEVEL, type StoreRequest } from "../../host/kv/request.js";
-import type { WatchMessage } from "../../host/kv/types.js";
-import type { Rng } from "./kernel/rng.js";
-import { bytesOf } from "./kv/values.js";
-import type { NodeContext } from "./nodes/context.js";
-import { mostDrift } from "./settings.js";
+import { NO_END } from "../../../host/kv/key-range.js";
+import type { KvResult } from "../../../host/kv/machine.js";
+import { REQUEST_LEVEL, type StoreRequest } from "../../../host/kv/request.js";
+import type { WatchMessage } from "../../../host/kv/types.js";
+import type { Rng } from "../kernel/rng.js";
+import { bytesOf } from "./values.js";
+import type { NodeContext } from "../nodes/context.js";
+import { mostDrift } from "../settings.js";
 import { changeText, type StoreRecord } from "./store-record.js";
 import type { StoreSide } from "./store-side.js";
 
