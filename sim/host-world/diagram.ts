@@ -10,10 +10,11 @@
  */
 
 import { type CoreModule, shippedCore } from "../../host/core/module.js";
+import type { ChaosTarget } from "./kernel/chaos.js";
 import type { Injection, Script } from "./kernel/script.js";
-import type { Host } from "./nodes/host.js";
-import type { NodeWorld } from "./nodes/node-world.js";
-import { type HostReplayOptions, replayHostTrace } from "./replay.js";
+import type { World } from "./kernel/world.js";
+import { replayHostTrace } from "./replay.js";
+import type { HostCode } from "./settings.js";
 import type { HostTrace } from "./trace.js";
 
 /** Characters of a column, and of the time. */
@@ -28,7 +29,7 @@ const MAX_LINES = 20_000;
 
 /** What the diagram shows of a node. */
 interface Seen {
-  readonly state: Host["state"];
+  readonly state: string;
   /** Undefined while it is down. */
   readonly role: keyof typeof LANES | undefined;
   readonly term: number;
@@ -39,10 +40,10 @@ interface Seen {
 export async function drawHostTrace(
   trace: HostTrace,
   core: CoreModule = shippedCore(),
-  options: Pick<HostReplayOptions, "sabotage"> = {},
+  options: HostCode = {},
 ): Promise<string[]> {
   const drawing = new Drawing();
-  const onStep = (world: NodeWorld, script: Script) => drawing.step(world, script);
+  const onStep = (world: World, script: Script) => drawing.step(world, script);
   const { result } = await replayHostTrace(trace, core, { ...options, onStep });
   const { commits, detail, recovery, rule } = result;
   const recovered = recovery === null ? "" : `, recovered within ${recovery.toFixed(1)} election timeouts`;
@@ -65,7 +66,7 @@ class Drawing {
   }
 
   /** Draws the changes of an event. */
-  step({ hosts, queue }: NodeWorld, { taken }: Script): void {
+  step({ hosts, queue }: World, { taken }: Script): void {
     this.#time = queue.now;
     const now = hosts.map(see);
     // The initial state is not a change.
@@ -101,7 +102,7 @@ class Drawing {
   }
 }
 
-function see({ state, up }: Host): Seen {
+function see({ state, up }: ChaosTarget): Seen {
   if (up === undefined) return { state, ...GONE };
   const { commit, role, term } = up.node.status;
   return { state, role, term, commit };

@@ -2,9 +2,9 @@
 
 import { type CoreModule, shippedCore } from "../../host/core/module.js";
 import { Script } from "./kernel/script.js";
-import type { NodeWorld } from "./nodes/node-world.js";
+import type { World } from "./kernel/world.js";
 import { type HostRunResult, runScript } from "./run.js";
-import { type HostSettings, hostSettings, type Sabotage } from "./settings.js";
+import { type HostCode, type HostSettings, hostSettings } from "./settings.js";
 import type { HostTrace } from "./trace.js";
 
 export interface Recorded {
@@ -13,11 +13,9 @@ export interface Recorded {
   readonly trace: HostTrace;
 }
 
-export interface HostReplayOptions {
-  /** Replacements for parts of the hosts. */
-  readonly sabotage?: Sabotage;
+export interface HostReplayOptions extends HostCode {
   /** Receives the world after each of its events, with the faults so far. */
-  readonly onStep?: (world: NodeWorld, script: Script) => void;
+  readonly onStep?: (world: World, script: Script) => void;
 }
 
 /** Runs a seed like `runHostWorld`, and records every fault. */
@@ -32,19 +30,19 @@ export async function recordHostRun(given: Partial<HostSettings>, core: CoreModu
 export async function replayHostTrace(
   trace: HostTrace,
   core: CoreModule = shippedCore(),
-  { onStep, sabotage = {} }: HostReplayOptions = {},
+  { application, onStep, sabotage = {} }: HostReplayOptions = {},
 ): Promise<Recorded> {
-  return record({ ...trace.settings, sabotage }, core, new Script(trace), onStep);
+  return record({ ...trace.settings, application, sabotage }, core, new Script(trace), onStep);
 }
 
 async function record(
   settings: HostSettings,
   core: CoreModule,
   script: Script,
-  onStep?: (world: NodeWorld, script: Script) => void,
+  onStep?: (world: World, script: Script) => void,
 ): Promise<Recorded> {
   const result = await runScript(settings, core, script, onStep && ((world) => onStep(world, script)));
-  const { sabotage: _, ...others } = settings;
+  const { application: _application, sabotage: _sabotage, ...others } = settings;
   const { digest, rule } = result;
   const { end, taken: injections } = script;
   return { result, trace: { settings: others, core: core.sha256, exact: true, digest, rule, end, injections } };

@@ -3,8 +3,10 @@
 import { type CoreModule, shippedCore } from "../../host/core/module.js";
 import { formatHostFaults, type HostFault } from "./kernel/faults.js";
 import type { Script } from "./kernel/script.js";
+import type { World } from "./kernel/world.js";
+import { KvApplication } from "./kv/application.js";
+import { KvAppliedLog } from "./kv/checked-kv-machine.js";
 import { NodeWorld } from "./nodes/node-world.js";
-import { checkHistory, checkRoom, recover } from "./nodes/recovery.js";
 import { type HostSettings, hostSettings } from "./settings.js";
 
 export interface HostRunResult {
@@ -42,31 +44,29 @@ export interface HostRunResult {
 const MAX_GROWTH = 4;
 const MAX_GROWN = 40_000;
 
-/** Runs a world to its end. @returns how long it took to recover, like `recover` */
-async function live(world: NodeWorld, script: Script | undefined): Promise<number | undefined> {
+/** Runs a world to its end. @returns how long it took to recover, in election timeouts */
+async function live(world: World, steps: number, script: Script | undefined): Promise<number | undefined> {
   // From here on this is a microtask, as `step` requires.
   await Promise.resolve();
   world.begin();
-  while (!isOver(world, script) && (await world.step()));
+  while (!isOver(world, steps, script) && (await world.step()));
   if (script !== undefined) script.end = { steps: world.steps, at: world.queue.now };
-  const recovery = world.violation === undefined ? await recover(world) : undefined;
-  if (world.violation === undefined) await checkRoom(world);
-  if (world.violation === undefined) await checkHistory(world);
+  const recovery = world.violation === undefined ? await world.finish() : undefined;
   world.isRunning = false;
   return recovery;
 }
 
 /** Whether faults stop now. A run with fewer faults has more events in the same time, but each fault still comes at its
  * time. */
-function isOver({ queue, settings, steps }: NodeWorld, script: Script | undefined): boolean {
+function isOver({ queue, steps }: World, planned: number, script: Script | undefined): boolean {
   const end = script?.plan?.end;
-  if (end === undefined) return steps >= settings.steps;
-  return (steps >= end.steps && queue.now >= end.at) || steps >= Math.max(MAX_GROWN, MAX_GROWTH * settings.steps);
+  if (end === undefined) return steps >= planned;
+  return (steps >= end.steps && queue.now >= end.at) || steps >= Math.max(MAX_GROWN, MAX_GROWTH * planned);
 }
 
 /** Does something, and checks that no promise was rejected meanwhile without a handler, because that would end a
  * process in production. */
-async function watched<T>(world: NodeWorld, run: () => Promise<T>): Promise<T> {
+async function watched<T>(world: World, run: () => Promise<T>): Promise<T> {
   const onRejection = (error: unknown) => {
     const what = error instanceof Error ? error.stack : String(error);
     world.violate("unhandled rejection", `${what}`);
@@ -80,6 +80,15 @@ async function watched<T>(world: NodeWorld, run: () => Promise<T>): Promise<T> {
   } finally {
     process.off("unhandledRejection", onRejection);
   }
+}
+
+/** A world that has not begun. */
+export function createWorld(settings: HostSettings, core: CoreModule = shippedCore(), script?: Script): NodeWorld {
+  const application = settings.application ?? {
+    createLog: (violate) => new KvAppliedLog(violate),
+    create: (world) => new KvApplication(world, settings),
+  };
+  return new NodeWorld(settings, application, core, script);
 }
 
 export async function runHostWorld(
@@ -97,14 +106,13 @@ export async function runScript(
   settings: HostSettings,
   core: CoreModule,
   script?: Script,
-  onStep?: (world: NodeWorld) => void,
+  onStep?: (world: World) => void,
 ): Promise<HostRunResult> {
   const start = performance.now();
-  const world = new NodeWorld(settings, core, script, onStep);
-  const recovery = await watched(world, () => live(world, script));
+  const world = createWorld(settings, core, script);
+  if (onStep !== undefined) world.afterStep = () => onStep(world);
+  const recovery = await watched(world, () => live(world, settings.steps, script));
   const { violation } = world;
-  const operations = world.generations.flatMap(({ history }) => history.operations);
-  const probes = { ...world.events(), ...Object.fromEntries(world.probes) };
   return {
     seed: settings.seed,
     nodes: settings.nodes,
@@ -114,11 +122,9 @@ export async function runScript(
     virtualMs: world.milliseconds,
     wallMs: Math.round(performance.now() - start),
     faults: world.faults.counts,
-    probes,
+    probes: world.reached(),
     elections: world.elections,
-    commits: world.applications.last,
-    operations: operations.length,
-    answered: operations.filter(({ outcome }) => outcome === "ok").length,
+    ...world.totals(),
     recovery: recovery ?? null,
     rule: violation?.rule ?? null,
     detail: violation?.detail ?? null,

@@ -9,7 +9,7 @@ import { answerLater, DeltaDebugging, type Search, type Shrunk } from "../base/d
 import { TraceError } from "../trace/json-lines.js";
 import type { Injection } from "./kernel/script.js";
 import { replayHostTrace } from "./replay.js";
-import type { Sabotage } from "./settings.js";
+import type { HostCode } from "./settings.js";
 import type { HostTrace } from "./trace.js";
 
 /** Events of all replays together, unless the caller says otherwise: some minutes. */
@@ -25,9 +25,7 @@ const MIN_TIME = 100_000;
 /** Longest trace of which all pairs of faults are tried. */
 const MAX_PAIRED = 24;
 
-export interface HostShrinkOptions {
-  /** Replacements for parts of the hosts. */
-  readonly sabotage?: Sabotage;
+export interface HostShrinkOptions extends HostCode {
   /** Events that all replays together may use. */
   readonly mostEvents?: number;
   /** Receives the number of remaining faults. */
@@ -41,9 +39,9 @@ export interface HostShrinkOptions {
 export async function shrinkHostTrace(
   trace: HostTrace,
   core: CoreModule = shippedCore(),
-  { mostEvents = MAX_EVENTS, onProgress, sabotage = {} }: HostShrinkOptions = {},
+  { mostEvents = MAX_EVENTS, onProgress, ...code }: HostShrinkOptions = {},
 ): Promise<Shrunk<HostTrace>> {
-  const replay = (candidate: HostTrace) => replayHostTrace(candidate, core, { sabotage });
+  const replay = (candidate: HostTrace) => replayHostTrace(candidate, core, code);
   // From now on, a run ends with the violation.
   const { trace: start } = await replay(trace);
   if (start.rule === null) throw new TraceError("the trace breaks no rule with this core: there is nothing to shrink");

@@ -31,12 +31,12 @@ export function hostSimulator(
     },
     record: async (seed) => (await recordHostRun(settingsOf(seed), core)).trace,
     shrink: async (trace) => {
-      const { sabotage = {} } = settingsOf(trace.settings.seed);
-      return (await shrinkHostTrace(trace, core, { sabotage, mostEvents: SHRINKING })).trace;
+      const { application, sabotage = {} } = settingsOf(trace.settings.seed);
+      return (await shrinkHostTrace(trace, core, { application, sabotage, mostEvents: SHRINKING })).trace;
     },
     draw: (trace) => {
-      const { sabotage = {} } = settingsOf(trace.settings.seed);
-      return drawHostTrace(trace, core, { sabotage });
+      const { application, sabotage = {} } = settingsOf(trace.settings.seed);
+      return drawHostTrace(trace, core, { application, sabotage });
     },
     lengthOf: ({ injections }) => injections.length,
     format: formatHostTrace,

@@ -21,7 +21,7 @@ import {
 import { readTraceFile } from "../trace/text-file.js";
 import { formatHostFaults, HOST_FAULTS, parseHostFaults } from "./kernel/faults.js";
 import type { Plan } from "./kernel/script.js";
-import { type HostSettings, MAX_HOSTS } from "./settings.js";
+import { type HostCode, type HostSettings, MAX_HOSTS } from "./settings.js";
 
 /** The version of the format that this code writes and reads. */
 const FORMAT = 1;
@@ -34,7 +34,7 @@ const MAX_DRAWN = 1_000_000_000;
 
 export interface HostTrace extends Plan {
   /** Replacements for parts of the hosts are code, and not in any file. */
-  readonly settings: Omit<HostSettings, "sabotage">;
+  readonly settings: Omit<HostSettings, keyof HostCode>;
   /** sha256 of the core that was run. */
   readonly core: string;
   /** Whether it contains everything that the run did; then the digest must match its header. Otherwise faults were

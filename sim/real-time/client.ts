@@ -11,8 +11,9 @@ import type { KvStoreResult } from "../../host/kv/store.js";
 import type { ReadConsistency } from "../../host/node/raft-node.js";
 import type { Random } from "../base/random.js";
 import type { Call, History, Result, Value } from "../checkers/history.js";
-import type { Applications, CheckedKvMachine, Judge } from "../host-world/kv/checked-kv-machine.js";
+import type { CheckedKvMachine, KvAppliedLog } from "../host-world/kv/checked-kv-machine.js";
 import { textOf } from "../host-world/kv/values.js";
+import type { Violate } from "../host-world/nodes/applied-log.js";
 import { Asker, type KvCluster, type KvLife, type Outcome } from "./asker.js";
 import { commandOf, toldOf, type WriteCall } from "./calls.js";
 import type { ClientCounts, SessionCounts } from "./counts.js";
@@ -23,8 +24,8 @@ export interface Crowd {
   readonly cluster: KvCluster;
   readonly random: Random;
   readonly history: History;
-  readonly applications: Applications;
-  readonly judge: Judge;
+  readonly applications: KvAppliedLog;
+  readonly judge: Violate;
   readonly counts: ClientCounts;
   readonly sessions: SessionCounts;
   /** Whether the machines keep sessions and idempotency keys. */

@@ -6,7 +6,8 @@
 import { SESSION_LIMITS, type SessionLimits } from "../../host/session/limits.js";
 import type { Random } from "../base/random.js";
 import { History } from "../checkers/history.js";
-import type { Applications, Judge } from "../host-world/kv/checked-kv-machine.js";
+import type { KvAppliedLog } from "../host-world/kv/checked-kv-machine.js";
+import type { Violate } from "../host-world/nodes/applied-log.js";
 import { type KvCluster, MAX_INSISTENCE } from "./asker.js";
 import { KvClient } from "./client.js";
 import { PatienceError } from "./cluster.js";
@@ -37,8 +38,8 @@ export interface KvClientsOptions {
   readonly clients: number;
   readonly cluster: KvCluster;
   readonly random: Random;
-  readonly applications: Applications;
-  readonly judge: Judge;
+  readonly applications: KvAppliedLog;
+  readonly judge: Violate;
   /** Whether the machines keep sessions and idempotency keys. */
   readonly isKept: boolean;
   /** Records the keys in use and the previous ones, which may still be written. */

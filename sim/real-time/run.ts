@@ -13,7 +13,7 @@ import { NO_SESSIONS } from "../../host/session/limits.js";
 import type { FaultMix } from "../base/fault-list.js";
 import { Random } from "../base/random.js";
 import { checkLinearizable } from "../checkers/linearizability/linearizability.js";
-import { Applications, CheckedKvMachine, type HostMachine } from "../host-world/kv/checked-kv-machine.js";
+import { CheckedKvMachine, type HostMachine, KvAppliedLog } from "../host-world/kv/checked-kv-machine.js";
 import type { KvCluster } from "./asker.js";
 import { KvClients, REAL_TIME_SESSIONS } from "./clients.js";
 import { PatienceError, RealTimeCluster } from "./cluster.js";
@@ -136,7 +136,7 @@ function partsOf(settings: Settings): Parts {
   const { clients = DEFAULT_CLIENTS, core, folder, keepsSessions, nodes, patience, seed, transport } = settings;
   const random = new Random(seed);
   const judge = (rule: string, detail: string) => cluster.watch.breaks(`${rule}: ${detail}`);
-  const applications = new Applications(judge);
+  const applications = new KvAppliedLog(judge);
   const keys: string[] = [];
   const cluster: KvCluster = new RealTimeCluster<KvResult, CheckedKvMachine>({
     members: nodes,

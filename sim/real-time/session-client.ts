@@ -8,7 +8,7 @@ import type { KvResult } from "../../host/kv/machine.js";
 import type { KvStoreResult } from "../../host/kv/store.js";
 import { ClientSession } from "../../host/session/client.js";
 import { encodeEnvelope } from "../../host/session/envelope.js";
-import type { Judge } from "../host-world/kv/checked-kv-machine.js";
+import type { Violate } from "../host-world/nodes/applied-log.js";
 import type { Asker, Insisted, Outcome } from "./asker.js";
 import type { SessionCounts } from "./counts.js";
 
@@ -19,7 +19,7 @@ export interface SessionClientOptions {
   /** The client's name for reports. */
   readonly id: number;
   readonly asker: Pick<Asker, "insist">;
-  readonly judge: Judge;
+  readonly judge: Violate;
   readonly counts: SessionCounts;
   /** Whether the machines store anything for clients; if not, everything must be refused. */
   readonly isKept: boolean;

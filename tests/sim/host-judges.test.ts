@@ -17,7 +17,7 @@ import { runHostWorld } from "../../sim/host-world/index.js";
 import { EventQueue } from "../../sim/host-world/kernel/event-queue.js";
 import { Faults, parseHostFaults } from "../../sim/host-world/kernel/faults.js";
 import { Rng } from "../../sim/host-world/kernel/rng.js";
-import { Applications } from "../../sim/host-world/kv/checked-kv-machine.js";
+import { KvAppliedLog } from "../../sim/host-world/kv/checked-kv-machine.js";
 import { HOST_CAPACITY, type HostSettings, type Sabotage } from "../../sim/host-world/settings.js";
 import { brokenBy, withFiles, withMachine } from "./host-sabotage.js";
 
@@ -88,7 +88,7 @@ describe("a snapshot's configuration", () => {
 
   it("is the same on all nodes", () => {
     const broken: string[] = [];
-    const all = new Applications((rule) => broken.push(rule));
+    const all = new KvAppliedLog((rule) => broken.push(rule));
     all.configured(1, 5, "a");
     all.configured(2, 5, "a");
     expect(broken).toEqual([]);
@@ -100,7 +100,7 @@ describe("a snapshot's configuration", () => {
 describe("values", () => {
   it("belong to one key, and are there from their index on", () => {
     const broken: string[] = [];
-    const all = new Applications((rule) => broken.push(rule));
+    const all = new KvAppliedLog((rule) => broken.push(rule));
     all.becomes("k", "a", 3);
     all.becomes("k", null, 5);
     all.becomes("k", "b", 9);

@@ -5,8 +5,9 @@ import { Node } from "../../host/core/abi.js";
 import type { CoreInstance } from "../../host/core/instance.js";
 import { shippedCore } from "../../host/core/module.js";
 import { parseHostFaults } from "../../sim/host-world/kernel/faults.js";
+import type { World } from "../../sim/host-world/kernel/world.js";
 import { checkAge } from "../../sim/host-world/kv/local-reads.js";
-import type { NodeWorld } from "../../sim/host-world/nodes/node-world.js";
+import { NodeWorld } from "../../sim/host-world/nodes/node-world.js";
 import { runScript } from "../../sim/host-world/run.js";
 import { HOST_CAPACITY, type HostSettings, hostSettings, type Sabotage } from "../../sim/host-world/settings.js";
 
@@ -36,7 +37,8 @@ function sleepwalking(instance: CoreInstance): void {
  * node was judged in its rest */
 async function checked(settings: Partial<HostSettings>, sabotage: Sabotage = {}) {
   const rested = { LEADER: 0, FOLLOWER: 0 };
-  const look = (world: NodeWorld) => {
+  const look = (world: World) => {
+    if (!(world instanceof NodeWorld)) return;
     for (const host of world.hosts) {
       checkAge(world, host);
       const status = host.up?.node.status;

@@ -11,8 +11,9 @@ import { decodeEnvelope, encodePlain, isEnvelope } from "../../host/session/enve
 import { FaultListError } from "../../sim/base/fault-list.js";
 import { drawHostSwarm, type HostRunResult, runHostWorld } from "../../sim/host-world/index.js";
 import { DISK_FAULTS, formatHostFaults, HOST_FAULTS, parseHostFaults } from "../../sim/host-world/kernel/faults.js";
-import type { HostMachine } from "../../sim/host-world/kv/checked-kv-machine.js";
-import { NodeWorld } from "../../sim/host-world/nodes/node-world.js";
+import type { HostMachine, KvAppliedLog } from "../../sim/host-world/kv/checked-kv-machine.js";
+import type { NodeWorld } from "../../sim/host-world/nodes/node-world.js";
+import { createWorld } from "../../sim/host-world/run.js";
 import type { HostSettings, Sabotage } from "../../sim/host-world/settings.js";
 import { hostSettings } from "../../sim/host-world/settings.js";
 import { withFiles, withMachine } from "./host-sabotage.js";
@@ -212,7 +213,7 @@ describe("the checkers notice", () => {
 describe("a world judges", () => {
   const text = (command: string) => new TextEncoder().encode(command);
   const broken = (act: (world: NodeWorld) => void) => {
-    const world = new NodeWorld(hostSettings());
+    const world = createWorld(hostSettings());
     act(world);
     return world.violation?.rule;
   };
@@ -254,7 +255,8 @@ describe("a world judges", () => {
     expect(judged((all) => all.acknowledged(3, text("b")))).toBeUndefined();
     expect(judged((all) => all.acknowledged(3, text("a")))).toBe("answers");
     expect(judged((all) => all.acknowledged(4, text("a")))).toBe("answers");
-    const set = (...indexes: number[]) => judged((all) => indexes.forEach((index) => void all.set(1, "k", "v", index)));
+    const set = (...indexes: number[]) =>
+      judged((all) => indexes.forEach((index) => void (all as KvAppliedLog).set(1, "k", "v", index)));
     expect(set(3, 3)).toBeUndefined();
     expect(set(3, 4)).toBe("exactly once");
     const restored = (digest: string) =>
@@ -289,7 +291,7 @@ describe("settings", () => {
 
 describe("damage", () => {
   it("is brought to a minority of the voters only, and never while members change", () => {
-    const world = new NodeWorld(hostSettings({ nodes: 5 }));
+    const world = createWorld(hostSettings({ nodes: 5 }));
     const [first, second, third] = world.hosts;
     if (first === undefined || second === undefined || third === undefined) throw new Error("there are five");
     expect(world.mayDamage(first)).toBe(true);

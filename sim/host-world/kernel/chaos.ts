@@ -1,9 +1,10 @@
 /** Injects the faults that come at a certain moment: power failures, kills, pauses, partitions, rot, full disks, and
  * what operators do. */
 
-import type { NodeContext, SimulatedHost } from "../nodes/context.js";
-import { EventLabel } from "./event-queue.js";
-import { type ChaosFault, isChaos } from "./faults.js";
+import type { NodeStatus } from "../../../host/node/raft-node.js";
+import { EventLabel, type EventQueue } from "./event-queue.js";
+import { type ChaosFault, type Faults, isChaos } from "./faults.js";
+import type { Network } from "./network.js";
 import { Rng } from "./rng.js";
 import type { Injection } from "./script.js";
 
@@ -25,16 +26,72 @@ const MAX_TEARABLE_CALLS = 3;
 /** What can happen to one node. */
 const OF_A_NODE: readonly ChaosFault[] = ["power", "kill", "pause", "bit-rot", "enospc", "snapshot"];
 
+/** How a process ends: power fails, or only the process is gone. */
+export type Ending = "power" | "kill";
+
+/** A machine that faults can hit. */
+export interface ChaosTarget {
+  readonly id: number;
+  /** Only a "member" is hit. */
+  readonly state: string;
+  readonly volume: {
+    readonly calls: number;
+    readonly owes: boolean;
+    readonly isDamaged: boolean;
+    room: number;
+    rot(): boolean;
+  };
+  /** The process, while it is up. */
+  readonly up: { readonly node: { readonly status: NodeStatus } } | undefined;
+  /**
+   * Ends the process now, or within a few disk calls.
+   * @param calls until then; negative: only calls made while a long write is unsynced count
+   * @param outage the number of the power failure
+   */
+  end(ending: Ending, calls?: number, outage?: number): void;
+  /** Stops the process cleanly, and starts it again later. */
+  stop(): void;
+  /** Suspends the process until a time, in microseconds. */
+  pause(until: number): void;
+}
+
+/** The actions of an operator that chaos asks for. */
+export interface ChaosOperator {
+  snapshot(host: ChaosTarget): void;
+  transfer(): void;
+  /** Changes the members. */
+  replaceAny(): void;
+  /** A majority is lost for good. @param outage its number */
+  meetDisaster(outage: number): Promise<void>;
+}
+
+export interface ChaosWorld {
+  readonly queue: EventQueue;
+  readonly random: Rng;
+  readonly faults: Faults;
+  readonly network: Network;
+  readonly hosts: readonly ChaosTarget[];
+  readonly operator: ChaosOperator;
+  /** The host that believes it leads; of several, the one with the latest term. */
+  leaderId(): number | undefined;
+  /** Whether durable data on a host's disk may be destroyed: only if a quorum of the voters does not need it. */
+  mayDamage(host: ChaosTarget): boolean;
+}
+
 export class Chaos {
   /** Decides who hears a new leader; undefined while all do. */
   #hearing: Rng | undefined;
   #lastLeader = 0;
 
-  constructor(private readonly world: NodeContext) {}
+  /** @param interval average ms between two faults */
+  constructor(
+    private readonly world: ChaosWorld,
+    private readonly interval: number,
+  ) {}
 
   begin(): void {
-    const { faults, queue, random, settings } = this.world;
-    const pause = 2 * random.below(settings.chaos * MICROSECONDS);
+    const { faults, queue, random } = this.world;
+    const pause = 2 * random.below(this.interval * MICROSECONDS);
     const planned = faults.script?.takeChaos();
     queue.at(planned?.at ?? queue.now + pause, EventLabel.CHAOS, 0, () => {
       if (planned === undefined) this.#draw();
@@ -86,7 +143,7 @@ export class Chaos {
     this.begin();
   }
 
-  #befall(host: SimulatedHost, fault: ChaosFault, nth: number): void {
+  #befall(host: ChaosTarget, fault: ChaosFault, nth: number): void {
     const { faults, operator, queue, random } = this.world;
     switch (fault) {
       case "power":
@@ -134,7 +191,7 @@ export class Chaos {
     }
   }
 
-  #end(host: SimulatedHost, fault: "power" | "kill", nth: number): void {
+  #end(host: ChaosTarget, fault: "power" | "kill", nth: number): void {
     const { faults, random } = this.world;
     if (host.up === undefined && (fault === "kill" || random.oneIn(2))) return;
     if (fault === "kill" && random.oneIn(3)) {
@@ -174,15 +231,15 @@ export class Chaos {
     const pause = MIN_UNHEARD + random.below(MAX_UNHEARD - MIN_UNHEARD);
     this.#hearing = new Rng(random.next());
     faults.count("unheard", () => `hardly any member hears a new leader for ${Math.round(pause / MICROSECONDS)} ms`);
-    const leader = this.world.leader();
-    if (leader !== undefined) this.elected(leader.incarnation.id);
+    const leader = this.world.leaderId();
+    if (leader !== undefined) this.elected(leader);
     queue.at(queue.now + pause, EventLabel.CHAOS, 0, () => {
       this.#hearing = undefined;
       network.heal();
     });
   }
 
-  #fill({ id, volume }: SimulatedHost): void {
+  #fill({ id, volume }: ChaosTarget): void {
     const { faults, queue, random } = this.world;
     volume.room = random.below(LAST_ROOM);
     const pause = random.below(MAX_SHORTAGE);
@@ -194,7 +251,7 @@ export class Chaos {
   }
 }
 
-function membersOf(hosts: readonly SimulatedHost[]): readonly SimulatedHost[] {
+function membersOf(hosts: readonly ChaosTarget[]): readonly ChaosTarget[] {
   return hosts.filter(({ state }) => state === "member");
 }
 

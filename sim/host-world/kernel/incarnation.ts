@@ -14,6 +14,8 @@ const TURN_TIME = 60;
 /** Longest delay of a timer, in microseconds. */
 const LATENESS = 500;
 const MICROSECONDS = 1000;
+/** The time of day at which every run begins, in ms since 1970. */
+const EPOCH = Date.UTC(2030, 0, 1);
 
 export interface IncarnationOptions {
   readonly id: number;
@@ -21,6 +23,8 @@ export interface IncarnationOptions {
   readonly random: Rng;
   /** The rate of its clock. */
   readonly rate: number;
+  /** The error of its machine's time of day at present, in ms; 0 by default. */
+  readonly skew?: () => number;
   /** Whether its disk has a long unsynced write. */
   readonly isTearable: () => boolean;
   /** Called before each of its events. */
@@ -36,6 +40,8 @@ export class Incarnation implements Process, Runtime {
   pausedUntil = 0;
   readonly timers: Timers;
   readonly #options: IncarnationOptions;
+  /** When it began, in microseconds. */
+  readonly #begun: number;
   #lastTurn = 0;
   /** Disk calls until it ends; Infinity if no end is planned. */
   #callsLeft = Number.POSITIVE_INFINITY;
@@ -45,6 +51,7 @@ export class Incarnation implements Process, Runtime {
   constructor(options: IncarnationOptions) {
     this.#options = options;
     this.id = options.id;
+    this.#begun = options.queue.now;
     this.timers = new SimTimers(this, options);
   }
 
@@ -92,13 +99,28 @@ export class Incarnation implements Process, Runtime {
   }
 
   after(ms: number, task: () => void): () => void {
+    const { queue, rate } = this.#options;
     let isOn = true;
-    this.at(this.#options.queue.now + ms * MICROSECONDS, EventLabel.ALARM, () => {
+    const event = this.at(queue.now + Math.ceil((Math.max(0, ms) * MICROSECONDS) / rate), EventLabel.ALARM, () => {
       if (isOn) task();
     });
     return () => {
+      // A suspended process has the alarm as another event.
       isOn = false;
+      event.task = undefined;
     };
+  }
+
+  /** The monotonic clock, in ms. It begins with the process, and runs at the rate of its machine. */
+  now(): number {
+    const { queue, rate } = this.#options;
+    return ((queue.now - this.#begun) * rate) / MICROSECONDS;
+  }
+
+  /** The time of day, in ms since 1970. */
+  timeOfDay(): number {
+    const { queue, skew } = this.#options;
+    return EPOCH + Math.floor(queue.now / MICROSECONDS) + (skew?.() ?? 0);
   }
 
   random(): number {

@@ -17,6 +17,7 @@ import type { Rng } from "../kernel/rng.js";
 import type { NodeContext, SimulatedHost } from "../nodes/context.js";
 import { checkLoss } from "../nodes/definite-answers.js";
 import type { Generation } from "../nodes/generation.js";
+import type { KvContext } from "./context.js";
 import { readLocally } from "./local-reads.js";
 import { bytesOf, drawValue, textOf } from "./values.js";
 
@@ -53,6 +54,7 @@ type Outcome<T> =
 export class Client {
   /** What the client is doing, for reports; undefined if it waits for nothing. */
   doing: string | undefined;
+  private readonly world: NodeContext;
   readonly #random: Rng;
   #session: ClientSession | undefined;
   /** The node that was named as the leader. */
@@ -62,16 +64,17 @@ export class Client {
   #answered: Answered[] = [];
 
   constructor(
-    private readonly world: NodeContext,
+    private readonly kv: KvContext,
     readonly id: number,
   ) {
-    this.#random = world.fork();
+    this.world = kv.world;
+    this.#random = kv.world.fork();
   }
 
   /** Sends requests until told to stop. */
   async run(): Promise<void> {
     while (this.world.isServing) {
-      await this.world.sleep(this.#random.below(2 * this.world.settings.thinking) + 1);
+      await this.world.sleep(this.#random.below(2 * this.kv.settings.thinking) + 1);
       if (!this.world.isServing) break;
       await this.#request();
       this.doing = undefined;
@@ -92,7 +95,7 @@ export class Client {
 
   /** Writes something. */
   async touch(): Promise<void> {
-    const key = this.world.keys[0] ?? "";
+    const key = this.kv.keys[0] ?? "";
     const value = `${this.id}.${++this.#values}`;
     await this.#write(key, { kind: "write", argument: value }, { kind: "put", key, value: bytesOf(value) }, "keyed");
     this.doing = undefined;
@@ -100,14 +103,14 @@ export class Client {
 
   async #request(): Promise<void> {
     const random = this.#random;
-    const { keys } = this.world;
+    const { keys } = this.kv;
     const answered = random.oneIn(REPEATS) ? this.#answered[random.below(this.#answered.length)] : undefined;
     if (answered !== undefined) return this.#repeat(answered);
     const key = keys[random.below(keys.length)] ?? "";
     if (random.oneIn(3)) {
       const kind = READS[random.below(READS.length)] ?? "log";
       const host = kind === "local" ? this.#target() : undefined;
-      if (host !== undefined) readLocally(this.world, host, key);
+      if (host !== undefined) readLocally(this.kv, host, key);
       if (kind !== "local") await this.#read(key, kind, ATTEMPTS);
       return;
     }
@@ -141,7 +144,7 @@ export class Client {
   ): Promise<void> {
     if (manner === "session" && !(await this.#register())) return;
     this.doing = `${call.kind} of ${key}, ${manner}`;
-    const { history } = this.world.generation;
+    const { history } = this.kv.current;
     const handle = history.begin(this.id, { key, ...call });
     const outcome = await this.#once(encodeCommand(command), manner);
     if (outcome.kind === "failed") history.failed(handle);
@@ -238,7 +241,7 @@ export class Client {
 
   async #read(key: string, kind: Exclude<ReadKind, "local">, attempts: number): Promise<Value | undefined> {
     this.doing = `a read of ${key}, ${kind}`;
-    const { history } = this.world.generation;
+    const { history } = this.kv.current;
     const handle = history.begin(this.id, { key, kind: "read" });
     const outcome = kind === "log" ? await this.#readLog(key, attempts) : await this.#readBeside(key, kind, attempts);
     this.world.probe(`${kind} reads ${outcome.kind}`);
@@ -260,7 +263,7 @@ export class Client {
 
   #readBeside(key: string, kind: "index" | "lease", attempts: number): Promise<Outcome<Value>> {
     return this.#attempt(true, attempts, async (host) => {
-      const up = host.up;
+      const up = this.kv.processAt(host);
       if (up === undefined) throw new NotLeaderError(0);
       if (kind === "lease" && up.node.tryRead("lease")) this.world.probe("reads within a lease");
       else await up.node.read(kind);
@@ -274,7 +277,7 @@ export class Client {
     attempts: number,
   ): Promise<Outcome<KvResult> & { readonly uncertain?: boolean }> {
     return this.#attempt(repeatable, attempts, async (host) => {
-      const node = host.up?.node;
+      const node = this.kv.processAt(host)?.node;
       if (node === undefined) throw new NotLeaderError(0);
       return checkLoss(this.world, host, () => node.propose(command));
     });

@@ -4,19 +4,21 @@
  */
 
 import type { NodeContext, SimulatedHost } from "../nodes/context.js";
+import type { KvContext } from "./context.js";
 import { textOf } from "./values.js";
 
 /** The reported age may be too low by this many ms, because clocks count whole ones. */
 const ROUNDING = 2;
 
 /** Reads a key, and checks the result. */
-export function readLocally(world: NodeContext, host: SimulatedHost, key: string): void {
-  const { up } = host;
+export function readLocally(kv: KvContext, host: SimulatedHost, key: string): void {
+  const { world } = kv;
+  const up = kv.processAt(host);
   if (up === undefined || up.machine.isVacant) return;
   const { machine, node } = up;
   const { applied } = node.status;
   const value = textOf(machine.inner.get(key)?.value);
-  const expected = world.applications.valueAt(key, applied);
+  const expected = kv.current.log.valueAt(key, applied);
   world.probe("local reads");
   if (value !== expected) {
     world.violate(

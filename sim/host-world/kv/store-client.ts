@@ -8,11 +8,12 @@ import type { KvResult } from "../../../host/kv/machine.js";
 import { REQUEST_LEVEL, type StoreRequest } from "../../../host/kv/request.js";
 import type { WatchMessage } from "../../../host/kv/types.js";
 import type { Rng } from "../kernel/rng.js";
-import { bytesOf } from "./values.js";
 import type { NodeContext } from "../nodes/context.js";
-import { mostDrift } from "../settings.js";
+import { maxDrift } from "../nodes/settings.js";
+import type { KvContext } from "./context.js";
 import { changeText, type StoreRecord } from "./store-record.js";
 import type { StoreSide } from "./store-side.js";
+import { bytesOf } from "./values.js";
 
 /** Lifetime of a lease in seconds, and average ms between two renewals. */
 const TTL = 3;
@@ -23,6 +24,7 @@ const PATIENCE = 1000;
 const KEPT = 40;
 
 export class StoreClient {
+  private readonly world: NodeContext;
   readonly #random: Rng;
   /** The first revision that the watch has not received yet. */
   #next = 2;
@@ -30,10 +32,11 @@ export class StoreClient {
   #values = 0;
 
   constructor(
-    private readonly world: NodeContext,
+    private readonly kv: KvContext,
     private readonly record: StoreRecord,
   ) {
-    this.#random = world.fork();
+    this.world = kv.world;
+    this.#random = kv.world.fork();
   }
 
   /** What it has not received yet; undefined if it has everything. */
@@ -45,7 +48,7 @@ export class StoreClient {
 
   /** The client ends with its cluster. */
   get #isCurrent(): boolean {
-    return this.world.generation.store === this.record;
+    return this.kv.current.store === this.record;
   }
 
   get #isRunning(): boolean {
@@ -57,7 +60,7 @@ export class StoreClient {
   }
 
   get #leader(): StoreSide | undefined {
-    return this.#isCurrent ? this.world.leader()?.store : undefined;
+    return this.#isCurrent ? this.kv.processAt({ up: this.world.leader() })?.store : undefined;
   }
 
   begin(): void {
@@ -90,7 +93,7 @@ export class StoreClient {
       const store = this.#leader;
       if (renewed === true && store?.hasLease(id) === true) {
         // The leader's clock may be fast.
-        const lifetime = (1000 * TTL) / (1 + mostDrift(this.world.settings));
+        const lifetime = (1000 * TTL) / (1 + maxDrift(this.world.settings));
         // A grant makes no revision, so a node at the leader's revision may not have the lease yet.
         this.record.promise(id, sent + Math.floor(lifetime), store.revision + 1);
         this.world.probe("leases renewed");
@@ -112,12 +115,12 @@ export class StoreClient {
   async #watch(): Promise<void> {
     while (this.#isRunning) {
       const up = this.world.hosts.filter(
-        ({ generation, up }) => generation?.store === this.record && up?.store?.counts === true,
+        (one) => one.generation === this.world.generation && this.kv.processAt(one)?.store?.counts === true,
       );
       const host = up[this.#random.below(Math.max(1, up.length))];
-      const running = host?.up;
+      const running = this.kv.processAt(host);
       if (running?.store === undefined) await this.world.sleep(100);
-      else await this.#watchAt(running.store, () => host?.up === running);
+      else await this.#watchAt(running.store, () => this.kv.processAt(host) === running);
     }
   }
 

@@ -5,7 +5,7 @@
 
 import type { KeySpace } from "../../../host/kv/key-space.js";
 import { FIRST_REVISION } from "../../../host/kv/mvcc/revisions.js";
-import type { Judge } from "./checked-kv-machine.js";
+import type { Violate } from "../nodes/applied-log.js";
 
 export class StoreRecord {
   /** The changes of each revision, by its number. */
@@ -17,7 +17,7 @@ export class StoreRecord {
 
   constructor(
     private readonly now: () => number,
-    private readonly judge: Judge,
+    private readonly judge: Violate,
   ) {}
 
   /** The latest known revision. */

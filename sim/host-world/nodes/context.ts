@@ -1,42 +1,77 @@
-/** What the parts of the host world see of it: nodes, clients, the operator and the faults. */
+/** The interfaces between the parts of a world of nodes: the world, its hosts, and the application that runs on them. */
 
 import type { CoreInstance } from "../../../host/core/instance.js";
 import type { CoreModule } from "../../../host/core/module.js";
-import type { KvResult } from "../../../host/kv/machine.js";
-import type { RaftNode } from "../../../host/node/raft-node.js";
+import type { RaftNode, RaftNodeOptions } from "../../../host/node/raft-node.js";
+import type { FileSystem } from "../../../host/storage/wal/file-system.js";
 import type { SnapshotRecord } from "../disk/checked-snapshots.js";
 import type { LogRecord } from "../disk/log-record.js";
 import type { Volume } from "../disk/volume.js";
 import type { Votes } from "../disk/votes.js";
-import type { EventQueue } from "../kernel/event-queue.js";
-import type { Faults } from "../kernel/faults.js";
+import type { ChaosOperator, ChaosTarget, Ending } from "../kernel/chaos.js";
 import type { Incarnation } from "../kernel/incarnation.js";
-import type { Network } from "../kernel/network.js";
-import type { Rng } from "../kernel/rng.js";
-import type { Applications, CheckedKvMachine } from "../kv/checked-kv-machine.js";
-import type { HostSettings } from "../settings.js";
-import type { StoreSide } from "../kv/store-side.js";
+import type { World, WorldTotals } from "../kernel/world.js";
+import type { AppliedLog, Violate } from "./applied-log.js";
 import type { Contacts } from "./contacts.js";
 import type { Generation } from "./generation.js";
+import type { NodeSettings } from "./settings.js";
 
-/** The result of a request to a node. */
-export type Within<T> =
-  | { readonly kind: "ok"; readonly value: T }
-  | { readonly kind: "error"; readonly error: unknown }
-  | { readonly kind: "late" };
+/** A state machine with its clients and its own checks. The key-value store is one (kv/application.ts). */
+export interface Application {
+  /** Makes the machine and the node of a process. Called at each start of a host. */
+  createProcess(parts: ProcessParts): ApplicationProcess;
+  /** Starts the clients. They send requests while `world.isServing`. */
+  begin(): void;
+  /** After a disaster, a recovered cluster has replaced the previous one. */
+  generationBegins(generation: Generation): void;
+  /** What a client still waits for; undefined if none waits. After faults stop, this must become undefined. */
+  pending(): string | undefined;
+  /** Commits one more command, so that a further snapshot can be taken. */
+  write(): Promise<void>;
+  /** The final checks, on a cluster that has recovered. They may send requests. */
+  checkResults(): Promise<void>;
+  totals(): Omit<WorldTotals, "commits">;
+}
 
-/** The parts of a node while its process runs. */
-export interface Running {
+export interface ApplicationFactory {
+  /** The applied log of the first generation: an {@link AppliedLog}, or a subclass that records more. */
+  createLog(violate: Violate): AppliedLog;
+  create(world: NodeContext): Application;
+}
+
+/** What the world gives a process. */
+export interface ProcessParts {
+  /** Everything for a node but its machine: checked storage and snapshots, transport, timers and runtime. */
+  readonly options: Omit<RaftNodeOptions<unknown>, "machine">;
+  /** The process's clocks, timers and randomness. */
   readonly incarnation: Incarnation;
-  readonly node: RaftNode<KvResult>;
-  readonly machine: CheckedKvMachine;
+  /** The host's disk, for files of the application. */
+  readonly fileSystem: FileSystem;
+  readonly generation: Generation;
+}
+
+export interface ApplicationProcess {
+  /** Any `RaftNode`. The world operates it, and leaves commands to the application. */
+  readonly node: Omit<RaftNode<unknown>, "propose">;
+  /** Usually a `CheckedMachine`. */
+  readonly machine: {
+    /** Index of the last command applied, at the most. */
+    readonly last: number;
+    /** Whether the node has just received the state for a snapshot. Asked once for each snapshot. */
+    takes(): boolean;
+  };
+  start(): Promise<void>;
+  stop(): Promise<void>;
+  /** Equal on two members exactly if their states are equal. */
+  stateDigest(): string;
+}
+
+/** A node's process while it runs. */
+export interface Running extends ApplicationProcess {
+  readonly incarnation: Incarnation;
   readonly instance: CoreInstance & { readonly handle: number };
   readonly contacts: Contacts;
-  /** Its watches and leases, if there are clients for them. */
-  readonly store: StoreSide | undefined;
   isUp: boolean;
-  /** The highest index of its state that a client has seen. */
-  seen: number;
 }
 
 /** What belongs to a node's disk, and outlives its processes. */
@@ -52,11 +87,8 @@ export interface Place {
   readonly votes: Votes;
 }
 
-/** How a process ends: power fails, or only the process is gone. */
-export type Ending = "power" | "kill";
-
-/** A node's place, and what can be done to its process. */
-export interface SimulatedHost extends Place {
+/** A node's disk, and what can be done to its process. */
+export interface SimulatedHost extends Place, Omit<ChaosTarget, "volume"> {
   /** `lost`: its disk cannot be trusted, and another node must replace it. `retired`: it is no longer a member.
    * `halted`: the operator keeps it from running. */
   readonly state: "member" | "lost" | "retired" | "halted";
@@ -66,50 +98,49 @@ export interface SimulatedHost extends Place {
   readonly up: Running | undefined;
   /** Starts a process, unless one runs or none should. */
   boot(): void;
-  end(ending: Ending, calls?: number, outage?: number): void;
-  stop(): void;
   halt(ending: Ending, outage: number): void;
   release(generation: Generation): void;
-  pause(until: number): void;
   retire(): void;
+  /** Faults stop: planned ends of the process are cancelled, and the disk is repaired. */
+  spare(): void;
 }
 
-/** The world. */
-export interface NodeContext {
-  readonly settings: HostSettings;
+type Kernel = Pick<
+  World,
+  | "queue"
+  | "random"
+  | "faults"
+  | "network"
+  | "milliseconds"
+  | "isServing"
+  | "isPatient"
+  | "isRunning"
+  | "fork"
+  | "violate"
+  | "probe"
+  | "spawn"
+  | "sleep"
+  | "within"
+  | "calm"
+  | "stepUntil"
+  | "violation"
+>;
+
+/** The world of nodes. */
+export interface NodeContext extends Kernel {
+  readonly settings: NodeSettings;
   readonly module: CoreModule;
-  readonly queue: EventQueue;
-  readonly random: Rng;
-  readonly faults: Faults;
-  readonly network: Network;
   readonly hosts: readonly SimulatedHost[];
-  readonly keys: readonly string[];
+  readonly application: Application;
   /** The cluster that clients know. */
   readonly generation: Generation;
-  readonly applications: Applications;
+  readonly applications: AppliedLog;
   readonly members: readonly number[];
-  readonly milliseconds: number;
-  /** Whether clients send new requests. */
-  readonly isServing: boolean;
-  /** Whether they wait without a time limit. */
-  readonly isPatient: boolean;
-  /** Whether the run continues. */
-  readonly isRunning: boolean;
-  readonly operator: {
+  readonly operator: ChaosOperator & {
     /** Whether members are changing, or must change. */
     readonly isBusy: boolean;
     replaceLost(host: SimulatedHost): void;
-    replaceAny(): boolean;
-    meetDisaster(outage: number): Promise<void>;
-    snapshot(host: SimulatedHost): void;
-    transfer(): void;
   };
-  /** Another source of randomness, derived from the seed. */
-  fork(): Rng;
-  /** A rule is broken; the first one is the result of the run. */
-  violate(rule: string, detail: string): void;
-  /** A rare path was reached. */
-  probe(name: string): void;
   /** The core reported an event. */
   observed(kind: number): void;
   /** Something is about to happen to a node, which is checked after the event. */
@@ -126,8 +157,4 @@ export interface NodeContext {
   replaced(old: SimulatedHost | undefined, by: SimulatedHost): void;
   /** Another cluster replaces the current one. */
   begins(generation: Generation): void;
-  /** Resolves after this many ms. */
-  sleep(ms: number): Promise<void>;
-  /** Sends a request and waits this many ms for the result; never rejects. */
-  within<T>(ms: number, ask: () => Promise<T>): Promise<Within<T>>;
 }

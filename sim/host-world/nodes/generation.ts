@@ -5,10 +5,8 @@
  */
 
 import { encodeConfiguration, type MemberInfo } from "../../../host/core/configuration.js";
-import { History } from "../../checkers/history.js";
 import { addressOf } from "../kernel/network.js";
-import type { Applications } from "../kv/checked-kv-machine.js";
-import type { StoreRecord } from "../kv/store-record.js";
+import type { AppliedLog } from "./applied-log.js";
 
 /** The id of the first cluster. */
 const FIRST_CLUSTER = 0x4d52n;
@@ -28,12 +26,8 @@ export class Generation {
   readonly cluster: bigint;
   /** The members with which it was created. */
   readonly founders: readonly MemberInfo[];
-  /** The clients' requests in this cluster, and the answers. */
-  readonly history = new History();
   /** The voters once all membership changes are complete. */
   members: readonly number[];
-  /** What is known about its watches and leases, if there is a client for them. */
-  store: StoreRecord | undefined;
   readonly #leaders = new Map<number, number>();
 
   /**
@@ -43,7 +37,7 @@ export class Generation {
   constructor(
     readonly number: number,
     members: readonly number[],
-    readonly applications: Applications,
+    readonly applications: AppliedLog,
     readonly beginning = NOTHING,
   ) {
     this.cluster = FIRST_CLUSTER + BigInt(number);
@@ -54,11 +48,6 @@ export class Generation {
   /** The first configuration in the form that snapshots contain, in base64. */
   get bootstrap(): string {
     return Buffer.from(encodeConfiguration(this.founders)).toString("base64");
-  }
-
-  /** The initial value of a key. */
-  valueAtFirst(key: string): string | null {
-    return this.applications.valueAt(key, this.beginning.last);
   }
 
   /** A node is the leader of a term. @returns whether it is the first one, or which node was */

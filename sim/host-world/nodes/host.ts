@@ -13,12 +13,13 @@ import { FOLDER } from "../disk/folder.js";
 import { type Finding, LogRecord } from "../disk/log-record.js";
 import { Volume } from "../disk/volume.js";
 import { Votes } from "../disk/votes.js";
+import type { Ending } from "../kernel/chaos.js";
 import { EventLabel } from "../kernel/event-queue.js";
 import type { Incarnation } from "../kernel/incarnation.js";
-import { mostDrift } from "../settings.js";
-import type { Ending, NodeContext, Running, SimulatedHost } from "./context.js";
+import type { NodeContext, Running, SimulatedHost } from "./context.js";
 import type { Generation } from "./generation.js";
 import { makeRunning } from "./running.js";
+import { maxDrift } from "./settings.js";
 
 /** Longest time until a process is started again, in microseconds. */
 const RESTART_TIME = 1_500_000;
@@ -61,7 +62,7 @@ export class Host implements SimulatedHost {
     this.snapshots = new SnapshotRecord(this.log, joins ? undefined : generation.bootstrap);
     this.votes = new Votes(id);
     this.volume = new Volume({ node: id, queue, random, faults, mayDamage: () => world.mayDamage(this) });
-    this.rate = 1 + mostDrift(settings) * (2 * (random.next() / 2 ** 32) - 1);
+    this.rate = 1 + maxDrift(settings) * (2 * (random.next() / 2 ** 32) - 1);
   }
 
   /** The node, while it is up. */
@@ -76,8 +77,8 @@ export class Host implements SimulatedHost {
     this.#running = running;
     this.#wasDamaged = this.volume.isDamaged;
     this.#wasEndDamaged = this.volume.isEndDamaged;
-    const { incarnation, node } = running;
-    node.start().then(
+    const { incarnation } = running;
+    running.start().then(
       () => {
         if (!incarnation.alive) return;
         running.isUp = true;
@@ -112,7 +113,7 @@ export class Host implements SimulatedHost {
     const running = this.#running;
     if (running?.isUp !== true || !running.incarnation.alive) return;
     running.isUp = false;
-    running.node.stop().then(
+    running.stop().then(
       () => this.#stopped(running.incarnation),
       (error: unknown) => {
         if (running.incarnation.alive) this.#failed(new Error("the node did not stop", { cause: error }));

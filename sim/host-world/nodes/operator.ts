@@ -39,15 +39,14 @@ export class Operator {
   }
 
   /** Replaces a healthy node, if nothing else needs to be done and no disk is in doubt. */
-  replaceAny(): boolean {
+  replaceAny(): void {
     const { world } = this;
     const { faults, random } = world;
-    if (!this.#isCalm) return false;
+    if (!this.#isCalm) return;
     const host = world.hosts[random.below(world.hosts.length)];
-    if (host?.state !== "member" || !world.members.includes(host.id)) return false;
+    if (host?.state !== "member" || !world.members.includes(host.id)) return;
     faults.count("membership");
     this.replaceLost(host);
-    return true;
   }
 
   /** Loses a quorum for good, as soon as that is allowed. @param outage its number */

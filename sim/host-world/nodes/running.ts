@@ -3,8 +3,6 @@
 
 import { EventKind, Header } from "../../../host/core/abi.js";
 import { CoreInstance } from "../../../host/core/instance.js";
-import { KvMachine, type KvResult } from "../../../host/kv/machine.js";
-import { RaftNode } from "../../../host/node/raft-node.js";
 import { DiskSnapshotStore } from "../../../host/storage/snapshot/disk.js";
 import { WalStorage } from "../../../host/storage/wal/wal.js";
 import { CheckedSnapshots } from "../disk/checked-snapshots.js";
@@ -14,10 +12,8 @@ import type { Finding } from "../disk/log-record.js";
 import { Mount } from "../disk/mount.js";
 import { Incarnation } from "../kernel/incarnation.js";
 import { SimTransport } from "../kernel/network.js";
-import { CheckedKvMachine, LargeCheckedKvMachine } from "../kv/checked-kv-machine.js";
-import { StoreSide } from "../kv/store-side.js";
 import { Contacts } from "./contacts.js";
-import type { NodeContext, Place, Running } from "./context.js";
+import type { NodeContext, Place, ProcessParts, Running } from "./context.js";
 
 const ALL_EVENTS = 2 ** EventKind.COUNT - 1;
 
@@ -61,10 +57,10 @@ function makeTransport(world: NodeContext, { generation, votes }: Place, incarna
 
 /** Makes a process, which begins when its node is started. */
 export function makeRunning(world: NodeContext, place: Place, events: RunningEvents): Running {
-  const { keys, module, queue, settings } = world;
+  const { module, queue, settings } = world;
   const { generation, id, joins, log, rate, snapshots, volume, votes } = place;
   const { applications, cluster, founders } = generation;
-  const { capacity, sabotage, segmentBytes, sessions, snapshotEntries } = settings;
+  const { capacity, sabotage, segmentBytes, snapshotEntries } = settings;
   const random = world.fork();
   const { onEnd, onEvent } = events;
   const isTearable = () => volume.isTearable;
@@ -80,32 +76,32 @@ export function makeRunning(world: NodeContext, place: Place, events: RunningEve
     random: () => random.next(),
     onNotice,
   });
-  const kv = new KvMachine(sessions);
-  const inner = sabotage.machine?.(kv) ?? kv;
-  const Machine = inner.isLarge === true ? LargeCheckedKvMachine : CheckedKvMachine;
-  const machine = new Machine(id, inner, applications, keys, () => incarnation.alive);
   const instance = new OwnInstance(module);
   sabotage.instance?.(instance);
   const contacts = new Contacts(id);
-  const node = new RaftNode<KvResult>({
+  const options: ProcessParts["options"] = {
     cluster,
     id,
     members: founders,
     joins,
     transport: makeTransport(world, place, incarnation, contacts),
     storage: new CheckedStorage(wal, {
-      ...{ record: log, votes, process: incarnation, found: events.onFound },
+      record: log,
+      votes,
+      process: incarnation,
+      found: events.onFound,
       starts: () => !running.isUp,
       voted: (detail) => world.violate("votes", `node ${id} ${detail}`),
     }),
     snapshots: new CheckedSnapshots(new DiskSnapshotStore({ folder: FOLDER, fileSystem }), {
-      ...{ record: snapshots, takes: () => machine.takes(), isAlive: () => incarnation.alive },
+      record: snapshots,
+      takes: () => running.machine.takes(),
+      isAlive: () => incarnation.alive,
       committed: (index, configuration) => applications.configured(id, index, configuration),
       broken: (detail) => world.violate("snapshots", `node ${id} ${detail}`),
     }),
     snapshot: { entries: snapshotEntries, bytes: 0 },
     timers: incarnation.timers,
-    machine,
     capacity,
     core: module,
     instance,
@@ -117,16 +113,8 @@ export function makeRunning(world: NodeContext, place: Place, events: RunningEve
     onFailure: (error) => {
       if (incarnation.alive) events.onFailure(error);
     },
-  });
-  const store =
-    generation.store === undefined
-      ? undefined
-      : new StoreSide({
-          ...{ incarnation, kv, record: generation.store },
-          time: () => world.milliseconds,
-          leads: () => node.isLeader,
-          propose: (command) => node.propose(command),
-        });
-  const running: Running = { incarnation, node, machine, instance, contacts, store, isUp: false, seen: 0 };
+  };
+  const process = world.application.createProcess({ options, incarnation, fileSystem, generation });
+  const running: Running = { ...process, incarnation, instance, contacts, isUp: false };
   return running;
 }

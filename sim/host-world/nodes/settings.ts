@@ -1,0 +1,33 @@
+/** The settings of a world of nodes, whatever application runs on them. */
+
+import type { CoreInstance } from "../../../host/core/instance.js";
+import type { Capacity } from "../../../host/core/plan.js";
+import type { FileSystem } from "../../../host/storage/wal/file-system.js";
+import type { WorldSettings } from "../kernel/world.js";
+
+const PERMILLE = 1000;
+
+/** Replaces parts of the nodes with worse ones, to show that the checkers notice. */
+export interface NodeSabotage {
+  readonly fileSystem?: (fileSystem: FileSystem) => FileSystem;
+  readonly instance?: (instance: CoreInstance) => void;
+  /** Nodes whose disk lost durable data are started again as if nothing had happened. */
+  readonly trustsLiars?: boolean;
+  /** The recovered cluster keeps the name of the lost one. */
+  readonly keepsName?: boolean;
+}
+
+export interface NodeSettings extends WorldSettings {
+  /** Voters at the beginning, 1 to MAX_HOSTS. */
+  readonly nodes: number;
+  readonly segmentBytes: number;
+  /** Applied entries after which a snapshot is taken; 0: only on request. */
+  readonly snapshotEntries: number;
+  readonly capacity: Capacity;
+  readonly sabotage: NodeSabotage;
+}
+
+/** How much faster or slower than time a clock runs at most: two of them drift apart by no more than leases rely on. */
+export function maxDrift({ capacity }: Pick<NodeSettings, "capacity">): number {
+  return capacity.leaseDrift / 2 / PERMILLE;
+}
