@@ -21,10 +21,11 @@ export class MemoryBudget {
   /**
    * Reserves bytes if there is room. One reservation counts for at most half of the total: a larger result would otherwise be refused
    * for ever, and two of them never fit together.
+   * @param isLasting the client decides how long it is held, so it counts as large
    */
-  tryTake(bytes: number): boolean {
+  tryTake(bytes: number, isLasting = false): boolean {
     const charged = this.#charge(bytes);
-    const limit = bytes > SMALL_BYTES ? this.limit * LARGE_SHARE : this.limit;
+    const limit = isLasting || bytes > SMALL_BYTES ? this.limit * LARGE_SHARE : this.limit;
     if (this.#held + charged > limit) return false;
     this.#held += charged;
     return true;
@@ -37,5 +38,25 @@ export class MemoryBudget {
 
   #charge(bytes: number): number {
     return Math.min(bytes, this.limit / 2);
+  }
+}
+
+/** One holder's share of a budget, for a result that grows while it is made. */
+export class Reservation {
+  #bytes = 0;
+
+  constructor(private readonly budget: MemoryBudget) {}
+
+  /** @returns false if there is no room; then nothing is reserved any more */
+  resize(bytes: number): boolean {
+    this.release();
+    if (!this.budget.tryTake(bytes)) return false;
+    this.#bytes = bytes;
+    return true;
+  }
+
+  release(): void {
+    this.budget.give(this.#bytes);
+    this.#bytes = 0;
   }
 }

@@ -8,8 +8,6 @@ import { StoreError } from "./errors.js";
 import { eachExisting } from "./existing-keys.js";
 import type { KeySpace } from "./key-space.js";
 import { ENDED, type Leases } from "./leases.js";
-import { FoundList, FoundRecords } from "./mvcc/found-keys.js";
-import type { Hold } from "./mvcc/key-history.js";
 import { copyOf } from "./mvcc/pooled-bytes.js";
 import type { StoredKeyValue } from "./mvcc/stored-key-value.js";
 import { RangeRead } from "./range-read.js";
@@ -37,15 +35,9 @@ const MS_PER_SECOND = 1000;
 /** Above every log time, by which lower cluster versions have numbered renewals. */
 const FIRST_RENEWAL = 2 ** 52;
 
-/** A range in a transaction: complete, or as far as it could be read at once. */
-export interface PendingRange {
-  readonly read: RangeRead;
-  /** Call this when it has been read to the end. */
-  readonly hold: Hold | undefined;
-}
-
 export type PendingOperation =
-  | { readonly kind: "range"; readonly range: PendingRange }
+  /** Complete, or as far as it could be read at once. To finish it, pin the history at its change before the next entry is applied. */
+  | { readonly kind: "range"; readonly range: RangeRead }
   | { readonly kind: "put"; readonly result: PutResult }
   | { readonly kind: "deleteRange"; readonly result: DeleteRangeResult }
   | { readonly kind: "txn"; readonly result: PendingTxn };
@@ -193,15 +185,15 @@ export class Executor {
   *#deleteRange(request: DeleteRangeRequest, moment: Moment): Steps<DeleteRangeResult> {
     const { history } = this.#space;
     const wantsOld = moment.wanted && request.prevKv === true;
-    const [records, old] = [new FoundRecords(), new FoundList()];
+    const prevKvs: StoredKeyValue[] = [];
     let deleted = 0;
     yield* eachExisting(history, request, (found) => {
-      if (wantsOld) for (const address of found) old.push(records.note(history, address));
+      if (wantsOld) for (const address of found) prevKvs.push(this.#space.keyValue(address));
       for (const address of found) this.#space.delete({ ...moment, key: history.log.peekKey(address) });
       deleted += found.length;
       return true;
     });
-    return { deleted, prevKvs: records.listed(old) };
+    return { deleted, prevKvs };
   }
 
   /** All comparisons are made before anything changes. */
@@ -249,7 +241,7 @@ export class Executor {
   }
 
   /** Sees what the transaction has written before, but not what it writes later. */
-  *#range(asked: RangeRequest, moment: Moment): Steps<PendingRange> {
+  *#range(asked: RangeRequest, moment: Moment): Steps<RangeRead> {
     const { history } = this.#space;
     const { end, key, revision = 0 } = asked;
     // The bytes of a request are released once it has been carried out.
@@ -259,7 +251,7 @@ export class Executor {
     // The rest of a long one is read after the transaction, unless that could have changed it.
     const mayWait = change < moment.revision;
     while (read.step() && !mayWait) yield;
-    return { read, hold: read.done ? undefined : history.hold(change) };
+    return read;
   }
 
   *#holds(compare: Compare): Steps<boolean> {

@@ -3,9 +3,7 @@
  * (server/service/lease/lessor.ts) measures the time, and ends a lease by a log entry.
  */
 
-import { arrayOf, mapped } from "../base/lazy-array.js";
 import type { Allocator } from "./mvcc/allocator.js";
-import { FoundList, FoundRecords } from "./mvcc/found-keys.js";
 import type { Hold } from "./mvcc/key-history.js";
 import { bigintIn, FIELD_BYTES, numberIn, packed } from "./mvcc/packed.js";
 import { copyOf } from "./mvcc/pooled-bytes.js";
@@ -24,6 +22,8 @@ export interface LeaseRecord {
 }
 
 export const ENDED = 0;
+/** Two records here, and two for its timer. */
+const LEASE_BYTES = 288;
 const NOTHING: readonly bigint[] = [];
 
 export class Leases {
@@ -44,6 +44,11 @@ export class Leases {
 
   get size(): number {
     return this.#records.size;
+  }
+
+  /** Bytes of memory that the leases take, with their timers and the lists of their keys. */
+  get bytes(): number {
+    return this.size * LEASE_BYTES + this.#keys.history.newestBytes;
   }
 
   /** The lease, even if it has ended and still has keys. */
@@ -74,15 +79,14 @@ export class Leases {
 
   /** Lists the ids of the leases that live at its first step. It pauses in between. */
   *livingIds(): Generator<undefined, readonly bigint[]> {
-    const ids = new BigInt64Array(this.size);
+    const ids: bigint[] = [];
     const hold = this.hold();
-    let count = 0;
     for (const some of this.steps(hold)) {
-      for (const { renewal, id } of some) if (renewal !== ENDED) ids[count++] = id;
+      for (const { renewal, id } of some) if (renewal !== ENDED) ids.push(id);
       yield;
     }
     hold.end();
-    return arrayOf(count, (at) => ids[at] ?? 0n);
+    return ids;
   }
 
   /** The ids of the leases that were granted, renewed or ended since the last call. */
@@ -139,12 +143,13 @@ export class Leases {
 
   /** Lists the keys of a lease in the order of their bytes. It pauses in between, and they may change meanwhile. */
   *keys(id: bigint): Generator<undefined, readonly Uint8Array[]> {
-    const [records, list] = [new FoundRecords(), new FoundList()];
+    const { log } = this.#keys.history;
+    const keys: Uint8Array[] = [];
     for (const found of this.#keys.steps(keysOf(id))) {
-      for (const address of found) list.push(records.note(this.#keys.history, address));
+      for (const address of found) keys.push(copyOf(log.peekKey(address).subarray(FIELD_BYTES)));
       yield;
     }
-    return mapped(records.listed(list), ({ key }) => key.subarray(FIELD_BYTES));
+    return keys;
   }
 
   /** Takes its first keys from a lease. @returns them without a copy, only for this turn of the event loop */

@@ -2,7 +2,6 @@
 
 import { endOf } from "./key-range.js";
 import type { KeySpace } from "./key-space.js";
-import { type Found, FoundList, FoundRecords } from "./mvcc/found-keys.js";
 import { compareBytes } from "./mvcc/key-order.js";
 import type { Address } from "./mvcc/record-log.js";
 import { Sorter } from "./mvcc/sorter.js";
@@ -24,19 +23,16 @@ export class RangeRead {
   readonly change: number;
   readonly #end: Uint8Array | undefined;
   /** How many keys to read at most, before some are left out and they are sorted and cut. */
-  readonly #most: number;
+  readonly #maxKeys: number;
   readonly #countsAll: boolean;
   /** Whether the limit applies after everything has been read. */
   readonly #needsAll: boolean;
-  readonly #sorter: Sorter | undefined;
-  readonly #records: FoundRecords;
+  readonly #sorter: Sorter<StoredKeyValue> | undefined;
   /** Whether one step is enough, and takes next to no time. */
   readonly isShort: boolean;
-  /** Of a short result, whose keys are not sorted and cut: to have them at once is faster. */
-  #short: KeyValue[] | undefined;
   #from: Uint8Array;
   #count = 0;
-  #found = new FoundList();
+  #found: KeyValue[] = [];
   #taken = 0;
   /** How many of them are part of the result, before it is cut. */
   #wanted = 0;
@@ -52,19 +48,22 @@ export class RangeRead {
     this.#end = endOf(request);
     const { countOnly = false, limit = 0 } = request;
     this.#needsAll = needsAll(request);
-    this.#most = countOnly ? 0 : limit > 0 && !this.#needsAll ? limit : Number.POSITIVE_INFINITY;
-    this.#records = new FoundRecords();
-    this.#sorter = sorterOf(request, this.#records);
+    this.#maxKeys = countOnly ? 0 : limit > 0 && !this.#needsAll ? limit : Number.POSITIVE_INFINITY;
+    this.#sorter = sorterOf(request);
     // The index knows the number only for the latest change.
     this.#countsAll = change < space.history.revision || space.history.isOpen;
     if (!this.#countsAll && request.end !== undefined) this.#count = space.history.count(this.#from, this.#end);
-    const hasFew = !this.#countsAll && Math.min(this.#count, this.#most) <= SHORT_KEYS;
+    const hasFew = !this.#countsAll && Math.min(this.#count, this.#maxKeys) <= SHORT_KEYS;
     this.isShort = request.end === undefined || hasFew;
-    if (this.isShort && !this.#needsAll) this.#short = [];
   }
 
   get done(): boolean {
     return this.#done;
+  }
+
+  /** How many keys it holds in memory. */
+  get size(): number {
+    return this.#sorter?.size ?? this.#found.length;
   }
 
   /** Continues for a short time. @returns whether there is more to do */
@@ -82,7 +81,7 @@ export class RangeRead {
     let next: Uint8Array | undefined;
     const { history } = this.#space;
     /** What has to be sorted. */
-    const unsorted: Found[] = [];
+    const unsorted: StoredKeyValue[] = [];
     history.scan(this.#from, this.change, (address, newest) => {
       if (this.#end !== undefined && history.log.compareKey(this.#end, newest) <= 0) return false;
       if (keys-- === 0 || bytes <= 0) {
@@ -91,7 +90,7 @@ export class RangeRead {
       }
       if (address === 0) return true;
       if (this.#countsAll) this.#count++;
-      if (this.#taken < this.#most) {
+      if (this.#taken < this.#maxKeys) {
         this.#taken++;
         const length = history.log.dataBytes(address);
         bytes -= length;
@@ -99,7 +98,7 @@ export class RangeRead {
         const found = this.#take(address);
         if (found !== undefined) unsorted.push(found);
       }
-      return this.#countsAll || this.#taken < this.#most;
+      return this.#countsAll || this.#taken < this.#maxKeys;
     });
     this.#sorter?.add(unsorted);
     this.#isRead = next === undefined;
@@ -107,12 +106,8 @@ export class RangeRead {
   }
 
   /** @returns what has to be sorted */
-  #take(address: Address): Found | undefined {
-    if (this.#short !== undefined) {
-      this.#short.push(this.#space.keyValue(address, this.#request.keysOnly));
-      return undefined;
-    }
-    const found = this.#records.note(this.#space.history, address);
+  #take(address: Address): StoredKeyValue | undefined {
+    const found = this.#space.keyValue(address, this.#request.keysOnly);
     if (!this.#isWanted(found)) return undefined;
     if (this.#sorter !== undefined) return found;
     this.#found.push(found);
@@ -120,8 +115,8 @@ export class RangeRead {
   }
 
   /** Whether a key is part of the result, as far as that is known before the result is sorted. */
-  #isWanted(found: Found): boolean {
-    if (this.#needsAll && !isWithin(this.#records.keyValue(found, true), this.#request)) return false;
+  #isWanted(found: KeyValue): boolean {
+    if (this.#needsAll && !isWithin(found, this.#request)) return false;
     this.#wanted++;
     const { limit = 0 } = this.#request;
     return this.#sorter !== undefined || limit === 0 || this.#wanted <= limit;
@@ -131,7 +126,7 @@ export class RangeRead {
     this.#done = true;
     const address = this.#space.history.findAt(this.#request.key, this.change);
     this.#count = Number(address !== 0);
-    if (address === 0 || this.#most === 0) return false;
+    if (address === 0 || this.#maxKeys === 0) return false;
     this.#taken = 1;
     this.#take(address);
     return false;
@@ -140,14 +135,9 @@ export class RangeRead {
   /** The keys found since the last call, for a result in pieces; none while they may still be sorted or cut. */
   take(): readonly KeyValue[] {
     if (this.#needsAll) return [];
-    if (this.#short !== undefined) {
-      const kvs = this.#short;
-      this.#short = [];
-      return kvs;
-    }
     const found = this.#found;
-    this.#found = new FoundList();
-    return this.#records.listed(found, this.#request.keysOnly);
+    this.#found = [];
+    return found;
   }
 
   get count(): number {
@@ -156,16 +146,14 @@ export class RangeRead {
 
   /** Whether keys were omitted because of the limit, if nothing is sorted and cut. */
   get more(): boolean {
-    return this.#most > 0 && this.#count > this.#taken;
+    return this.#maxKeys > 0 && this.#count > this.#taken;
   }
 
   /** The result, once everything is read. */
   result(): RangeResult {
     if (!this.#needsAll) return { kvs: this.take(), count: this.#count, more: this.more };
-    const { keysOnly, limit = 0 } = this.#request;
-    const sorted = this.#sorter?.sorted;
-    const found = sorted === undefined ? this.#found : { length: sorted.length, at: (at: number) => sorted[at] ?? 0 };
-    const kvs = this.#records.listed(found, keysOnly);
+    const { limit = 0 } = this.#request;
+    const kvs = this.#sorter?.sorted ?? this.#found;
     return { kvs, count: this.#count, more: limit > 0 && this.#wanted > limit };
   }
 }
@@ -190,12 +178,11 @@ function isWithin({ createRevision, modRevision }: KeyValue, request: RangeReque
 }
 
 /** Undefined if the keys are needed in their own order. */
-function sorterOf({ end, limit = 0, sort }: RangeRequest, records: FoundRecords): Sorter | undefined {
+function sorterOf({ end, limit = 0, sort }: RangeRequest): Sorter<StoredKeyValue> | undefined {
   if (end === undefined || sort === undefined || (sort.target === "key" && !sort.descending)) return undefined;
-  const orderOf = ORDERS[sort.target];
-  const order = (left: Found, right: Found) => orderOf(records.keyValue(left, false), records.keyValue(right, false));
-  const most = limit > 0 ? limit : Number.POSITIVE_INFINITY;
-  return new Sorter(sort.descending ? (left, right) => order(right, left) : order, most);
+  const order = ORDERS[sort.target];
+  const maxKeys = limit > 0 ? limit : Number.POSITIVE_INFINITY;
+  return new Sorter<StoredKeyValue>(sort.descending ? (left, right) => order(right, left) : order, maxKeys);
 }
 
 type Order = (left: StoredKeyValue, right: StoredKeyValue) => number;

@@ -55,15 +55,34 @@ export function snapshotPieces(space: KeySpace): Iterable<Uint8Array> {
   const leases = space.counts ? space.leases.hold() : undefined;
   const rest = leases === undefined ? plain(space, hold) : withRevisions(space, hold, leases);
   // The head is made at once: it says how much follows, and what will not be there any more.
-  const pieces = after(rest.next(), rest);
+  const pieces = pinned(rest.next(), rest, leases === undefined ? [hold] : [hold, leases]);
   unread.register(pieces, hold);
   if (leases !== undefined) unread.register(pieces, leases);
   return pieces;
 }
 
-function* after(first: IteratorResult<Uint8Array, void>, rest: Iterable<Uint8Array>): Generator<Uint8Array> {
-  if (first.done !== true) yield first.value;
-  yield* rest;
+/** The pieces. Their pins end with the last piece, and when the reader gives up, also before the first. */
+function pinned(
+  head: IteratorResult<Uint8Array>,
+  rest: Generator<Uint8Array>,
+  pins: readonly Hold[],
+): IterableIterator<Uint8Array> {
+  let first: IteratorResult<Uint8Array> | undefined = head;
+  const end = () => {
+    for (const pin of pins) pin.end();
+    first = undefined;
+    return rest.return(undefined);
+  };
+  const pieces: IterableIterator<Uint8Array> = {
+    [Symbol.iterator]: () => pieces,
+    next: () => {
+      const piece = first ?? rest.next();
+      first = undefined;
+      return piece.done === true ? end() : piece;
+    },
+    return: end,
+  };
+  return pieces;
 }
 
 /** From this revision on, every change is stored; what a key was before is one record. */
@@ -84,7 +103,6 @@ function* plain(space: KeySpace, hold: Hold): Generator<Uint8Array> {
     writer.value(log.peekValue(address));
     writer.u64(log.index(address));
   });
-  hold.end();
 }
 
 function formatOf(level: number): number {
@@ -120,7 +138,6 @@ function* withRevisions(space: KeySpace, hold: Hold, leasesHold: Hold): Generato
   leasesHold.end();
   yield* records(space, hold.revision, position, latest);
   yield Uint8Array.of(Tag.END);
-  hold.end();
 }
 
 /** Only the records up to a revision, without the header and the end, in pieces; they must be read to the end. */

@@ -9,7 +9,10 @@
  * Leases are bigint, because clients choose their ids from all 63 bits.
  */
 
+import type { MemoryBudget } from "../base/memory-budget.js";
+import type { ServerRuntime } from "../server/environment/runtime.js";
 import type { Caller } from "../server/net/caller.js";
+import type { Submitter } from "../server/service/submitter.js";
 import type { PasswordlessChange, Rules } from "./auth/auth-store.js";
 import type { Identity, Need } from "./auth/authorize.js";
 import type { StoreError } from "./errors.js";
@@ -45,7 +48,7 @@ export interface Header {
 export interface CallOptions {
   /** Who asks. Where the cluster has users, nobody is served without it. */
   readonly caller?: Caller | undefined;
-  /** The deadline for the answer, by `performance.now()`. By default, the service's own limit. */
+  /** The deadline for the answer, by the runtime's `now()`. By default, the service's own limit. */
   readonly deadline?: number | undefined;
   /** Aborted when the answer is no longer needed. A proposed write may still take effect. */
   readonly signal?: AbortSignal | undefined;
@@ -174,14 +177,14 @@ export interface LeaseTimeToLive {
 export interface WatchEvent {
   readonly kind: "put" | "delete";
   readonly kv: KeyValue;
-  /** The previous entry of the key, if it was requested and existed, and its revision is not compacted. */
+  /** The previous entry of the key, if it was requested and existed, and the event is after the compacted revision. */
   readonly prevKv?: KeyValue | undefined;
 }
 
 export interface WatchRequest extends KeyRange {
   /** The watch's id, not yet used on its stream; by default, the stream chooses one. */
   readonly id?: number | undefined;
-  /** The first revision whose events are sent; 0 or omitted for future events only. */
+  /** The first revision whose events are sent; 0 or omitted for future events only. A negative one is refused. */
   readonly startRevision?: number | undefined;
   readonly prevKv?: boolean | undefined;
   /** Events that are not sent. */
@@ -194,7 +197,7 @@ export interface WatchRequest extends KeyRange {
 }
 
 /** Why a watch cannot be created, for programs. */
-export type WatchProblem = "duplicate id" | "empty range" | "not capable" | "not allowed";
+export type WatchProblem = "duplicate id" | "empty range" | "negative revision" | "not capable" | "not allowed";
 
 export type WatchMessage = { readonly header: Header } & (
   | { readonly kind: "created"; readonly id: number }
@@ -229,7 +232,7 @@ export interface WatchStream {
   create(request: WatchRequest): void;
   /** Ends a watch; a "canceled" message confirms it. Does nothing if there is no watch with this id. */
   cancel(id: number): void;
-  /** Requests a "progress" message with id -1 for the moment when all watches are synced. */
+  /** Requests a "progress" message with id -1 for the moment when all watches are synced. None comes if a watch starts later. */
   requestProgress(): void;
   /** The next message, as soon as there is one; undefined once the stream is closed. Only one call at a time. */
   next(): Promise<WatchMessage | undefined>;
@@ -302,6 +305,12 @@ export interface UserService {
 export interface StoreService {
   readonly access: AccessControl;
   readonly users: UserService;
+  /** The clock of all deadlines, and the timers. */
+  readonly runtime: ServerRuntime;
+  /** The one total for the memory that is held for clients. */
+  readonly budget: MemoryBudget;
+  /** The one write path. */
+  readonly submitter: Submitter;
 
   /** Whether this node serves clients: not in the first moment after its start, and never if it is a witness or was removed. */
   readonly isReady: boolean;

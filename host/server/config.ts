@@ -1,6 +1,7 @@
 /** The settings of a server. `serve` and `pod` make them from flags, `startServer` from its options. */
 
 import type { Logger } from "#included/pino";
+import { UsageError } from "../base/usage-error.js";
 import { type Capacity, SERVER_CAPACITY } from "../core/plan.js";
 import { DEFAULT_SNAPSHOT_BYTES, DEFAULT_SNAPSHOT_ENTRIES } from "../node/options.js";
 import type { SocketAddress } from "../transport/address.js";
@@ -10,7 +11,7 @@ import type { BoardPlan } from "./cluster/boards.js";
 import type { MemberSpec } from "./lifecycle/cluster-spec.js";
 import type { NodeIdentity } from "./lifecycle/data-dir.js";
 import { DEFAULT_CLIENT_RATE } from "./net/rate-limiter.js";
-import { DEFAULT_HISTORY_BYTES, DEFAULT_QUOTA_BYTES } from "./service/limits.js";
+import { checkQuota, DEFAULT_HISTORY_BYTES, DEFAULT_QUOTA_BYTES } from "./service/limits.js";
 import type { NodeTracing } from "./tracer.js";
 import type { ServerTuning } from "./tuning.js";
 
@@ -75,9 +76,11 @@ export const DEFAULT_TUNING: ServerTuning = {
   quiesceRounds: SERVER_CAPACITY.quiesceRounds,
 };
 
-/** The given tuning, with a default for each missing value. Other fields are dropped. */
+/** The given tuning, with a default for each missing value. Other fields are dropped. @throws {UsageError} */
 export function tuningOf(given: { readonly [Name in keyof ServerTuning]?: number | undefined }): ServerTuning {
   const tuning = { ...DEFAULT_TUNING };
   for (const name of Object.keys(tuning) as (keyof ServerTuning)[]) tuning[name] = given[name] ?? tuning[name];
+  const problem = checkQuota(tuning.quotaBytes);
+  if (problem !== undefined) throw new UsageError(problem);
   return tuning;
 }

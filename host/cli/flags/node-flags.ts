@@ -55,7 +55,7 @@ export function addNodeFlags(command: Command): Command {
     )
     .option(
       "--quota-bytes <n>",
-      "memory that the store may take: beyond it, nothing is added until keys are deleted",
+      "memory that the store may take: beyond it, nothing is added until keys are deleted. The default follows from the memory of the container or machine",
       wholeNumber(1, Number.MAX_SAFE_INTEGER),
       DEFAULT_TUNING.quotaBytes,
     )

@@ -1,29 +1,31 @@
 /**
- * Sorts any number of values in short steps: a merge sort. Each value is a number that stands for something. Those that are equal stay
- * in their order.
+ * Sorts any number of values in short steps: a merge sort. Equal values keep their order.
  */
 
 /** How many values are merged in one step, and how many bytes may be compared for it. */
 const STEP_VALUES = 1000;
 const STEP_BYTES = 4 << 20;
 
-export class Sorter {
-  readonly #order: (left: number, right: number) => number;
-  readonly #most: number;
+export class Sorter<Value> {
+  readonly #order: (left: Value, right: Value) => number;
+  readonly #limit: number;
   /** Each is sorted. */
-  #runs: ArrayLike<number>[] = [];
+  #runs: Value[][] = [];
   #merging: Generator<undefined, void> | undefined;
   #stepValues = STEP_VALUES;
+  /** How many values it holds, at most. */
+  size = 0;
 
-  /** @param most how many values are needed: those that come first */
-  constructor(order: (left: number, right: number) => number, most: number) {
+  /** @param limit how many values are needed: those that come first */
+  constructor(order: (left: Value, right: Value) => number, limit: number) {
     this.#order = order;
-    this.#most = most;
+    this.#limit = limit;
   }
 
   /** Adds values, few enough to be sorted at once. */
-  add(values: readonly number[]): void {
-    if (values.length > 0) this.#runs.push([...values].sort(this.#order).slice(0, this.#most));
+  add(values: readonly Value[]): void {
+    if (values.length > 0) this.#runs.push([...values].sort(this.#order).slice(0, this.#limit));
+    this.size += Math.min(values.length, this.#limit);
   }
 
   /** Shortens the steps, if a comparison may read this many bytes. */
@@ -38,21 +40,22 @@ export class Sorter {
   }
 
   /** The values that come first, once there is nothing more to do. */
-  get sorted(): ArrayLike<number> {
+  get sorted(): readonly Value[] {
     return this.#runs[0] ?? [];
   }
 
   *#merge(): Generator<undefined, void> {
     let values = 0;
     while (this.#runs.length > 1) {
-      const merged: ArrayLike<number>[] = [];
+      const merged: Value[][] = [];
       for (let at = 0; at < this.#runs.length; at += 2) {
         const [left = [], right = []] = this.#runs.slice(at, at + 2);
-        const both = new Float64Array(Math.min(this.#most, left.length + right.length));
-        for (let i = 0, l = 0, r = 0; i < both.length; i++) {
+        const length = Math.min(this.#limit, left.length + right.length);
+        const both: Value[] = [];
+        for (let l = 0, r = 0; both.length < length; ) {
           const [one, other] = [left[l], right[r]];
           const isLeft = other === undefined || (one !== undefined && this.#order(one, other) <= 0);
-          both[i] = (isLeft ? one : other) ?? 0;
+          both.push((isLeft ? one : other) as Value);
           if (isLeft) l++;
           else r++;
           if (++values % this.#stepValues === 0) yield;

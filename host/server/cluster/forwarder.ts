@@ -13,6 +13,7 @@ import {
   type MemberResponse,
 } from "../environment/member-client.js";
 import { type Caller, callerHeaders, FORWARDED_HEADER } from "../net/caller.js";
+import { HttpError, type HttpErrorName } from "../net/http/http-error.js";
 import type { Tracer } from "../tracer.js";
 import { clusterHeaders, MISDIRECTED } from "./cluster-check.js";
 
@@ -115,7 +116,7 @@ export class Forwarder {
     if (outcome.kind !== "answer") return outcome;
     if (outcome.response.status === MISDIRECTED) {
       onMisdirected?.();
-      return { kind: "unreachable", reason: `${to.host}:${to.port}: ${messageOf(outcome.response)}` };
+      return { kind: "unreachable", reason: `${to.host}:${to.port}: ${errorOf(outcome.response).message}` };
     }
     return { kind: "answer", response: { ...outcome.response, headers: passedOn(outcome.response) } };
   }
@@ -126,8 +127,21 @@ export class Forwarder {
   }
 }
 
-function messageOf({ body }: MemberResponse): string {
-  return /"message":"([^"]*)"/.exec(body.toString())?.[1] ?? "another cluster responds there";
+/** The error that another node has responded with, as that node threw it. */
+export function errorOf({ body, status }: MemberResponse): HttpError {
+  try {
+    const { definite, error, message } = JSON.parse(body.toString()) as Record<string, unknown>;
+    return new HttpError(status, error as HttpErrorName, String(message), definite === true);
+  } catch {
+    const message = `another node's response (${status}) cannot be read: run the same release on all nodes`;
+    return new HttpError(status, "internal error", message, false);
+  }
+}
+
+/** The JSON result of a forwarded request. @throws {HttpError} the other node's error */
+export function resultIn<Result>(response: ForwardedResponse): Result {
+  if (response.status !== 200) throw errorOf(response);
+  return JSON.parse(response.body.toString()) as Result;
 }
 
 function passedOn({ headers }: MemberResponse): Record<string, string> {

@@ -6,6 +6,7 @@
 
 import { TIME_SLICER } from "../../base/time-slicer.js";
 import type { TxnOperation } from "../../kv/types.js";
+import { SYSTEM_RUNTIME } from "../environment/runtime.js";
 import { memoryStore } from "../service/memory-store.js";
 
 const TRANSACTIONS = 50;
@@ -17,7 +18,10 @@ const VALUE = new Uint8Array(64);
 const LEASE_S = 60;
 
 /** @param make returns a store that is not needed otherwise, and is closed at the end */
-export async function warmUp(make = () => memoryStore({ turns: TIME_SLICER }), turns = TIME_SLICER): Promise<void> {
+export async function warmUp(
+  make = () => memoryStore({ runtime: { ...SYSTEM_RUNTIME, turns: TIME_SLICER } }),
+  turns = TIME_SLICER,
+): Promise<void> {
   // None of this is fast yet: it is divided from the first step on.
   await turns.next();
   const store = make();

@@ -3,20 +3,24 @@
 import { IdMap } from "../../base/id-map.js";
 import { StoreError } from "../../kv/errors.js";
 import type { StoreOutcome } from "../../kv/executor.js";
+import type { Hold } from "../../kv/mvcc/key-history.js";
 import type { Asker } from "../../kv/request.js";
+import type { ServerRuntime } from "../environment/runtime.js";
 import type { CallLimits } from "./backend.js";
 
 export interface Answered {
   readonly outcome: Exclude<StoreOutcome, { readonly kind: "error" }>;
   /** The store's revision after it. */
   readonly revision: number;
+  /** Keeps the history for the ranges of a transaction that are still to be read. The receiver must end it. */
+  readonly pin?: Hold | undefined;
 }
 
 interface Waiting {
   readonly resolve: (answered: Answered) => void;
   readonly reject: (error: StoreError) => void;
-  /** Runs only once the proposal has ended without an answer. */
-  timer: NodeJS.Timeout | undefined;
+  /** The timer runs only once the proposal has ended without an answer. */
+  cancelTimer: (() => void) | undefined;
 }
 
 export class Answers {
@@ -28,7 +32,11 @@ export class Answers {
    * @param first the number of the first request. Each start of a node draws a new one, so that old requests are not
    *   confused with new ones.
    */
-  constructor(node: number, first: number) {
+  constructor(
+    node: number,
+    first: number,
+    private readonly runtime: Pick<ServerRuntime, "after" | "now">,
+  ) {
     this.#node = node;
     this.#last = first;
   }
@@ -37,10 +45,11 @@ export class Answers {
     return node === this.#node && this.#waiting.get(number) !== undefined;
   }
 
-  answer({ number }: Asker, outcome: StoreOutcome, revision: number): void {
+  /** @param pin is called only if the client still waits: nobody else would end the pin */
+  answer({ number }: Asker, outcome: StoreOutcome, revision: number, pin: () => Hold | undefined): void {
     const waiting = this.#end(number);
     if (outcome.kind === "error") waiting?.reject(outcome.error);
-    else waiting?.resolve({ outcome, revision });
+    else waiting?.resolve({ outcome, revision, pin: pin() });
   }
 
   /**
@@ -58,7 +67,7 @@ export class Answers {
     const number = ++this.#last;
     return new Promise((resolve, reject) => {
       // It may be applied before `propose` returns.
-      this.#waiting.set(number, { resolve, reject, timer: undefined });
+      this.#waiting.set(number, { resolve, reject, cancelTimer: undefined });
       propose({ node: this.#node, number }).then(
         () => this.#giveUpAt(deadline, number, noOutcome),
         (error: unknown) => {
@@ -84,7 +93,7 @@ export class Answers {
     const waiting = this.#waiting.get(number);
     if (waiting === undefined) return;
     const giveUp = () => this.#end(number)?.reject(reason());
-    waiting.timer = setTimeout(giveUp, Math.max(0, deadline - performance.now()));
+    waiting.cancelTimer = this.runtime.after(Math.max(0, deadline - this.runtime.now()), giveUp);
   }
 
   /** The request waits no longer. */
@@ -92,7 +101,7 @@ export class Answers {
     const waiting = this.#waiting.get(number);
     if (waiting === undefined) return undefined;
     this.#waiting.delete(number);
-    if (waiting.timer !== undefined) clearTimeout(waiting.timer);
+    waiting.cancelTimer?.();
     return waiting;
   }
 }

@@ -13,6 +13,10 @@ export interface StoreBackend {
   propose(request: Uint8Array, limits: CallLimits): Promise<void>;
   /** Appends a request to this node's own log, and resolves once it is applied. Rejects if this node does not lead. */
   take(request: Uint8Array): Promise<unknown>;
+  /** The log time for an entry that this node appends now. A node has one such clock. */
+  stamp(): number;
+  /** The seconds that a lease has left on the leader's clock; undefined if it has no timer there. @param own the same on this node */
+  leaseLeft(id: bigint, own: () => number | undefined, limits: CallLimits): Promise<number | undefined>;
   /** Resolves when this node has applied everything that was written before. Rejects like {@link propose}. */
   read(kind: "linearizable" | "lease", limits: CallLimits): Promise<void>;
   /**
@@ -36,7 +40,7 @@ export interface BackendProgress {
 }
 
 export interface CallLimits {
-  /** By `performance.now()`. */
+  /** By the runtime's clock. */
   readonly deadline: number;
   readonly signal: AbortSignal | undefined;
   /** See `CallOptions.givesUp`. */

@@ -4,8 +4,10 @@ import { StoreError } from "../../kv/errors.js";
 import { compareBytes } from "../../kv/mvcc/key-order.js";
 import type { DeleteRangeRequest, PutRequest, TxnOperation, TxnRequest } from "../../kv/types.js";
 
-/** The maximum number of comparisons, and of operations in a branch, of a transaction. */
+/** The maximum number of comparisons, and of operations in a branch. A nested transaction has what the ones around it leave. */
 export const MAX_TXN_OPERATIONS = 128;
+/** The maximum number of all of them together. */
+const MAX_TXN_PARTS = 32_768;
 /** The longest time to live, in seconds. */
 export const MAX_TTL = 9_000_000_000;
 
@@ -28,21 +30,28 @@ export function checkPut({ ignoreLease, ignoreValue, key, lease = 0n, value }: P
  * @throws {StoreError} also if two operations would write the same key
  */
 export function* checkTxn(txn: TxnRequest): Generator<undefined, void> {
-  checkParts(txn);
+  if (checkParts(txn, MAX_TXN_OPERATIONS) > MAX_TXN_PARTS) {
+    throw new StoreError("ErrTooManyOps", `a transaction has more than ${MAX_TXN_PARTS} parts in all: divide it`);
+  }
   for (const branch of [txn.success, txn.failure]) yield* checkWrites(branch);
 }
 
-function checkParts({ compare, failure, success }: TxnRequest): void {
-  if (Math.max(compare.length, success.length, failure.length) > MAX_TXN_OPERATIONS) {
-    const problem = `a transaction has more than ${MAX_TXN_OPERATIONS} comparisons, or operations of a branch`;
+/** @returns the number of comparisons and operations, with those of nested transactions */
+function checkParts({ compare, failure, success }: TxnRequest, allowed: number): number {
+  const length = Math.max(compare.length, success.length, failure.length);
+  if (length > allowed) {
+    const nested = allowed < MAX_TXN_OPERATIONS ? ", together with those of the transactions around it" : "";
+    const problem = `a transaction has more than ${MAX_TXN_OPERATIONS} comparisons, or operations of a branch${nested}`;
     throw new StoreError("ErrTooManyOps", problem);
   }
+  let parts = compare.length + success.length + failure.length;
   for (const { key } of compare) checkKey(key);
   for (const operation of [...success, ...failure]) {
-    if (operation.kind === "txn") checkParts(operation.request);
+    if (operation.kind === "txn") parts += checkParts(operation.request, allowed - length);
     else if (operation.kind === "put") checkPut(operation.request);
     else checkKey(operation.request.key);
   }
+  return parts;
 }
 
 /** The keys that a branch writes, including nested transactions. */
@@ -64,12 +73,15 @@ function* checkWrites(operations: readonly TxnOperation[]): Generator<undefined,
     if (operation.kind !== "txn") continue;
     const { failure, success } = operation.request;
     const branches = [yield* checkWrites(success), yield* checkWrites(failure)];
-    for (const { puts } of branches) for (const [name, key] of puts) refuseWritten(all, name, key);
+    for (const [name, key] of branches.flatMap(({ puts }) => [...puts])) {
+      refuseWritten(all, name, key);
+      if (all.deletions.length > MAX_TXN_OPERATIONS) yield;
+    }
+    yield;
     for (const { deletions, puts } of branches) {
       for (const [name, key] of puts) all.puts.set(name, key);
       all.deletions.push(...deletions);
     }
-    yield;
   }
   for (const operation of operations) {
     if (operation.kind !== "put") continue;
@@ -77,6 +89,7 @@ function* checkWrites(operations: readonly TxnOperation[]): Generator<undefined,
     const name = nameOf(key);
     refuseWritten(all, name, key);
     all.puts.set(name, key);
+    if (all.deletions.length > MAX_TXN_OPERATIONS) yield;
   }
   return all;
 }

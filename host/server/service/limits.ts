@@ -1,9 +1,60 @@
-/** Limits that can be set on the command line. */
+/**
+ * How a server divides the memory that its process may use:
+ *
+ *   | the program, sessions, the log's window | clients | keys and leases: the quota | history, gaps in segments, snapshots |
+ *   |<------------- 256 MiB ----------------->|         |<--- a third of the rest -->|
+ */
+
+import { totalmem } from "node:os";
+import { StoreError } from "../../kv/errors.js";
+
+const MIB = 2 ** 20;
+const GIB = 2 ** 30;
+/** What a server takes without any keys, under load. */
+const PROGRAM_BYTES = 256 * MIB;
+/** However little memory there is, the quota may be this large. */
+const MIN_QUOTA_BYTES = 16 * MIB;
+/** The most that etcd recommends for its own store. */
+const MAX_DEFAULT_QUOTA_BYTES = 8 * GIB;
+/** Records have addresses for 32 GiB, of which history and gaps may take half. */
+const MAX_QUOTA_BYTES = 16 * GIB;
+/**
+ * Bytes of memory for each byte of the quota. A full store has a quarter more as history, segments may be a third empty, and a snapshot
+ * pins history while it is written. The default allows for all of that at once; a chosen quota at least for history and the index.
+ */
+const DEFAULT_MEMORY_PER_BYTE = 3;
+const MIN_MEMORY_PER_BYTE = 1.5;
+
+/** Bytes of memory that this process may use: the limit of its container, or the machine's memory. */
+export const PROCESS_MEMORY_BYTES = Math.min(totalmem(), process.constrainedMemory?.() || Number.POSITIVE_INFINITY);
 
 /** Bytes of memory that history may take. */
-export const DEFAULT_HISTORY_BYTES = 128 << 20;
-/**
- * How many bytes of memory the store may take before it refuses to grow: the most that etcd recommends for its own
- * store.
- */
-export const DEFAULT_QUOTA_BYTES = 8 * 2 ** 30;
+export const DEFAULT_HISTORY_BYTES = 128 * MIB;
+/** Bytes that keys and leases may take before the store refuses to grow. */
+export const DEFAULT_QUOTA_BYTES = defaultQuota(PROCESS_MEMORY_BYTES);
+/** Bytes that may be held for all clients together. */
+export const DEFAULT_CLIENT_BYTES = Math.floor(Math.min(GIB, Math.max(64 * MIB, PROCESS_MEMORY_BYTES / 16)));
+
+/** The quota of a process that may use this many bytes of memory. */
+export function defaultQuota(memory: number): number {
+  return Math.min(MAX_DEFAULT_QUOTA_BYTES, quotaIn(memory, DEFAULT_MEMORY_PER_BYTE));
+}
+
+/** @returns why a store cannot hold this quota; undefined if it can */
+export function checkQuota(quota: number, memory = PROCESS_MEMORY_BYTES): string | undefined {
+  const max = Math.min(MAX_QUOTA_BYTES, quotaIn(memory, MIN_MEMORY_PER_BYTE));
+  if (quota <= max) return undefined;
+  const reason = max === MAX_QUOTA_BYTES ? "" : ` in the ${Math.floor(memory / MIB)} MiB that this process may use`;
+  return `a quota of ${quota} bytes is more than the store can hold${reason}: give at most ${max}, or none`;
+}
+
+function quotaIn(memory: number, memoryPerByte: number): number {
+  return Math.max(MIN_QUOTA_BYTES, Math.floor((memory - PROGRAM_BYTES) / memoryPerByte));
+}
+
+/** The error when the budget for clients has no room. @param isUnchanged false if the request has written something already */
+export function memoryBusy(isUnchanged = true): StoreError {
+  const reason = "this node holds as much memory for clients as it may";
+  if (isUnchanged) return new StoreError("ErrTooManyRequests", `${reason}: try again later`);
+  return new StoreError("ErrTimeout", `${reason}, and has none for the response`, false);
+}

@@ -1,27 +1,29 @@
 /** The store in memory, without a cluster: for tests, and for programs that need nothing else. */
 
-import { TIME_SLICER } from "../../base/time-slicer.js";
 import { KvMachine } from "../../kv/machine.js";
-import { encodeRequest, REQUEST_LEVEL } from "../../kv/request.js";
+import { encodeRequest, NOBODY, REQUEST_LEVEL } from "../../kv/request.js";
 import { encodeEnvelope } from "../../session/envelope.js";
+import { SYSTEM_RUNTIME } from "../environment/runtime.js";
 import { KeyService, type KeyServiceOptions } from "./store-service.js";
 
 const MEMBER = 1;
 const TERM = 1;
 
 /** A store that answers at once, and loses its content when it is closed. */
-export function memoryStore(options: Pick<KeyServiceOptions, "quotaBytes" | "turns"> = {}): KeyService {
+export function memoryStore(options: Pick<KeyServiceOptions, "budget" | "quotaBytes" | "runtime"> = {}): KeyService {
   const machine = new KvMachine();
-  const { turns = TIME_SLICER } = options;
+  const { runtime = SYSTEM_RUNTIME } = options;
+  const { turns } = runtime;
+  const stamp = () => Math.floor(runtime.now());
   let index = 0;
   const apply = (command: Uint8Array) => {
     index++;
-    machine.apply(encodeEnvelope({ kind: "plain", time: Math.floor(performance.now()), command }), {
+    machine.apply(encodeEnvelope({ kind: "plain", time: stamp(), command }), {
       index,
       term: TERM,
     });
   };
-  apply(encodeRequest({ kind: "level", level: REQUEST_LEVEL }, { node: 0, number: 0 }));
+  apply(encodeRequest({ kind: "level", level: REQUEST_LEVEL }, NOBODY));
   const propose = async (request: Uint8Array) => {
     apply(request);
     while (machine.isBusy) {
@@ -38,6 +40,8 @@ export function memoryStore(options: Pick<KeyServiceOptions, "quotaBytes" | "tur
       progress: () => ({ leader: MEMBER, applied: index, committed: index, isLearner: false }),
       propose,
       take: propose,
+      stamp,
+      leaseLeft: async (_, own) => own(),
       read: () => Promise.resolve(),
       absence: () => undefined,
       objection: () => undefined,

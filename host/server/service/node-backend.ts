@@ -10,11 +10,12 @@ import type { RaftNode } from "../../node/raft-node.js";
 import { encodeEnvelope } from "../../session/envelope.js";
 import { LogClock } from "../../session/log-clock.js";
 import { nodeCaller } from "../auth/tokens.js";
-import type { ForwardedRequest } from "../cluster/forwarder.js";
+import { errorOf, type ForwardedRequest, question, resultIn } from "../cluster/forwarder.js";
 import type { LeaderRouter, Origin, Outcome, Work } from "../cluster/leader-router.js";
 import { isLearner, isWitness } from "../cluster/served-node.js";
+import { type ServerRuntime, SYSTEM_RUNTIME } from "../environment/runtime.js";
 import type { Caller } from "../net/caller.js";
-import { REQUESTS_PATH } from "../net/http/forwarded-paths.js";
+import { LEASE_PATH, REQUESTS_PATH } from "../net/http/forwarded-paths.js";
 import { HttpError, type HttpErrorName, WRITE_HINT } from "../net/http/http-error.js";
 import type { BackendProgress, CallLimits, StoreBackend } from "./backend.js";
 
@@ -27,6 +28,7 @@ export interface NodeBackendOptions {
   readonly node: BackendNode;
   readonly machine: KvMachine;
   readonly gateway: LeaderRouter;
+  readonly runtime?: ServerRuntime | undefined;
   /** Whether this node was removed from the cluster. */
   readonly isRemoved: () => boolean;
   /** Why requests of a level cannot be carried out; undefined if they can. */
@@ -35,7 +37,7 @@ export interface NodeBackendOptions {
   readonly isOpen: (level: number) => boolean;
 }
 
-const NO_BYTES = new Uint8Array(0);
+const NOT_FORWARDED = question("");
 
 export class NodeBackend implements StoreBackend {
   readonly member: number;
@@ -47,7 +49,7 @@ export class NodeBackend implements StoreBackend {
     this.#options = options;
     this.#clock = new LogClock(
       () => options.machine.logTime,
-      () => performance.now(),
+      () => (options.runtime ?? SYSTEM_RUNTIME).now(),
       () => options.node.term,
     );
   }
@@ -78,14 +80,28 @@ export class NodeBackend implements StoreBackend {
   }
 
   async propose(request: Uint8Array, limits: CallLimits): Promise<void> {
-    const outcome = await this.#run("again", request, limits, () => this.take(request));
+    const forwarded = { method: "POST", target: REQUESTS_PATH, body: request, idempotencyKey: undefined };
+    const outcome = await this.#run("write", forwarded, limits, () => this.take(request));
+    if (outcome.kind !== "forwarded") return;
+    if (outcome.response.status !== 200) refuse(errorOf(outcome.response));
     // The leader has applied it; this node learns of it with the leader's next message.
-    if (outcome.kind === "forwarded") await this.read("linearizable", limits).catch(() => undefined);
+    await this.read("linearizable", limits).catch(() => undefined);
+  }
+
+  stamp(): number {
+    return this.#clock.now();
+  }
+
+  async leaseLeft(id: bigint, own: () => number | undefined, limits: CallLimits): Promise<number | undefined> {
+    const outcome = await this.#run("question", question(`${LEASE_PATH}?id=${id}`), limits, async () => own());
+    if (outcome.kind === "applied") return outcome.result;
+    // A leader of an older release lacks the route.
+    return outcome.response.status === 200 ? resultIn<{ left?: number }>(outcome.response).left : own();
   }
 
   /** Puts a request, with its guard if it has one, into the log, on the leader. */
   take(request: Uint8Array): Promise<KvResult> {
-    const time = this.#clock.now();
+    const time = this.stamp();
     const { entry: command, revision } = unguarded(request);
     return this.#options.node.propose(guarded(encodeEnvelope({ kind: "plain", time, command }), revision));
   }
@@ -94,39 +110,48 @@ export class NodeBackend implements StoreBackend {
     const { node } = this.#options;
     const consistency = kind === "lease" ? "lease" : "index";
     if (node.tryRead(consistency)) return;
-    await this.#run("none", NO_BYTES, limits, () => node.read(consistency));
+    await this.#run("read", NOT_FORWARDED, limits, () => node.read(consistency));
   }
 
-  /** @throws {StoreError} also if another node refused it */
-  #run(
-    effect: OwnWork["effect"],
-    body: Uint8Array,
+  /** @throws {StoreError} */
+  #run<Result>(
+    kind: WorkKind,
+    request: ForwardedRequest,
     limits: CallLimits,
-    act: OwnWork["act"],
-  ): Promise<Outcome<unknown>> {
-    const { gateway, machine } = this.#options;
-    return gateway.run(new OwnWork(effect, body, limits, act, machine)).then(expectDone, refuse);
+    act: () => Promise<Result>,
+  ): Promise<Outcome<Result>> {
+    return this.#options.gateway.run(new OwnWork(kind, request, limits, act, this.#caller)).catch(refuse);
   }
+
+  readonly #caller = (): Caller => {
+    const { machine, runtime = SYSTEM_RUNTIME } = this.#options;
+    return nodeCaller(machine.space.rules, Math.floor(runtime.timeOfDay() / 1000));
+  };
 }
 
+/** A write and a question are for the leader. Any node does a read itself. */
+type WorkKind = "write" | "question" | "read";
+
 /** A request of this node itself, which has decided that it may be done. */
-class OwnWork implements Work<unknown>, Origin {
+class OwnWork<Result> implements Work<Result>, Origin {
   readonly hint = WRITE_HINT;
   readonly forwardedBy = undefined;
   readonly deadline: number;
+  readonly effect: "none" | "again";
 
   constructor(
-    readonly effect: "none" | "again",
-    private readonly body: Uint8Array,
+    private readonly kind: WorkKind,
+    readonly request: ForwardedRequest,
     private readonly limits: CallLimits,
-    readonly act: () => Promise<unknown>,
-    private readonly machine: KvMachine,
+    readonly act: () => Promise<Result>,
+    private readonly sign: () => Caller,
   ) {
     this.deadline = limits.deadline;
+    this.effect = kind === "write" ? "again" : "none";
   }
 
   isDoneHere(): boolean {
-    return this.effect === "none";
+    return this.kind === "read";
   }
 
   get origin(): Origin {
@@ -140,36 +165,13 @@ class OwnWork implements Work<unknown>, Origin {
 
   /** Only another node asks for a signature, which takes long to make. */
   get caller(): Caller {
-    return nodeCaller(this.machine.space.rules);
+    return this.sign();
   }
-
-  get request(): ForwardedRequest {
-    return { method: "POST", target: REQUESTS_PATH, body: this.body, idempotencyKey: undefined };
-  }
-}
-
-function expectDone(outcome: Outcome<unknown>): Outcome<unknown> {
-  if (outcome.kind === "forwarded" && outcome.response.status !== 200) throw forwardedError(outcome.response.body);
-  return outcome;
 }
 
 function refuse(error: unknown): never {
   if (error instanceof HttpError) throw new StoreError(codeOf(error.error), error.message, error.definite);
   throw error;
-}
-
-/** The refusal that another node answered with. */
-function forwardedError(body: Buffer): StoreError {
-  try {
-    const { definite, error, message } = JSON.parse(body.toString()) as Record<string, unknown>;
-    return new StoreError(codeOf(error as HttpErrorName), String(message), definite === true);
-  } catch {
-    return new StoreError(
-      "ErrInternal",
-      "the leader's answer cannot be read: run the same release on all nodes",
-      false,
-    );
-  }
 }
 
 function codeOf(name: HttpErrorName): StoreErrorName {

@@ -1,4 +1,4 @@
-/** How much memory the store may take. */
+/** The quota: whether the store may grow. */
 
 import { StoreError } from "../../kv/errors.js";
 import type { KeySpace } from "../../kv/key-space.js";
@@ -7,10 +7,14 @@ import type { KeySpace } from "../../kv/key-space.js";
 const HISTORY_SHARE = 1.25;
 
 /** Why nothing more may be added to a store with this quota in bytes. */
-export function spaceProblemOf({ compacted, history, revision }: KeySpace, quota: number): StoreError | undefined {
+export function spaceProblemOf(
+  { compacted, history, leases, revision }: KeySpace,
+  quota: number,
+): StoreError | undefined {
   const { live } = history.log;
-  if (history.newestBytes >= quota) {
-    const message = `the keys take ${history.newestBytes} bytes, and may take ${quota}: delete some`;
+  const used = history.newestBytes + leases.bytes;
+  if (used >= quota) {
+    const message = `the keys take ${used} bytes, and may take ${quota}: delete some`;
     return new StoreError("ErrNoSpace", message);
   }
   // Compaction frees what the latest revision has replaced only once there is another one.

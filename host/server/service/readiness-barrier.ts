@@ -3,9 +3,8 @@
  * then, and knows which requests all members understand. Clients take an earlier refusal for final, and a watch that ends so is lost.
  */
 
-import { setTimeout as sleep } from "node:timers/promises";
+import { type ServerRuntime, sleep } from "../environment/runtime.js";
 import type { StoreBackend } from "./backend.js";
-import { within } from "./within.js";
 
 /** ms that this node may take to catch up before it is asked again. */
 const LONG_PATIENCE_MS = 30_000;
@@ -16,15 +15,16 @@ const DECISION_MS = 1000;
 
 export class ReadinessBarrier {
   readonly #backend: StoreBackend;
+  readonly #runtime: ServerRuntime;
   #isOpen = false;
   #isStopped = false;
   #isOpening = false;
-  #whenOpen: Promise<boolean>;
-  #open: (isOpen: boolean) => void = () => undefined;
+  /** Each ends one wait for the barrier to open. */
+  readonly #waiters = new Set<() => void>();
 
-  constructor(backend: StoreBackend) {
+  constructor(backend: StoreBackend, runtime: ServerRuntime) {
     this.#backend = backend;
-    this.#whenOpen = this.#next();
+    this.#runtime = runtime;
   }
 
   get isOpen(): boolean {
@@ -40,10 +40,19 @@ export class ReadinessBarrier {
     });
   }
 
-  /** Whether it is open by `until`, by `performance.now()`. */
+  /** Whether it is open by `until`, by the runtime's clock. */
   async opens(until: number): Promise<boolean> {
     this.leaderChanged();
-    return this.#isOpen || (await within(this.#whenOpen, Math.max(0, until - performance.now())));
+    if (this.#isOpen || this.#isStopped) return this.#isOpen;
+    return new Promise((resolve) => {
+      const wake = () => {
+        cancel();
+        this.#waiters.delete(wake);
+        resolve(this.#isOpen);
+      };
+      const cancel = this.#runtime.after(Math.max(0, until - this.#runtime.now()), wake);
+      this.#waiters.add(wake);
+    });
   }
 
   /**
@@ -56,44 +65,40 @@ export class ReadinessBarrier {
   }
 
   async #decision(): Promise<boolean> {
-    if (await this.opens(performance.now() + DECISION_MS)) return true;
+    if (await this.opens(this.#runtime.now() + DECISION_MS)) return true;
     const { applied, committed, leader } = this.#backend.progress();
     return leader === 0 || leader === this.#backend.member || applied >= committed;
   }
 
-  /** The node no longer belongs to the cluster, or has no state. It has to catch up again. */
+  /** The node no longer belongs to the cluster, has no state, or is stalled. It has to catch up again. */
   shut(): void {
-    if (!this.#isOpen) return;
     this.#isOpen = false;
-    this.#whenOpen = this.#next();
   }
 
   /** Nobody waits any longer: the node stops. */
   stop(): void {
     this.#isStopped = true;
-    this.#open(false);
+    this.#wakeAll();
   }
 
-  #next(): Promise<boolean> {
-    return new Promise((resolve) => {
-      this.#open = resolve;
-    });
+  #wakeAll(): void {
+    for (const wake of this.#waiters) wake();
   }
 
   async #catchUp(): Promise<void> {
     while (!this.#isStopped && this.#backend.progress().leader !== 0 && this.#backend.absence(true) === undefined) {
       if (await this.#hasCaughtUp()) {
         this.#isOpen = true;
-        this.#open(true);
+        this.#wakeAll();
         return;
       }
-      await sleep(LOOK_MS);
+      await sleep(this.#runtime, LOOK_MS);
     }
   }
 
   async #hasCaughtUp(): Promise<boolean> {
     try {
-      await this.#backend.read("linearizable", { deadline: performance.now() + LONG_PATIENCE_MS, signal: undefined });
+      await this.#backend.read("linearizable", { deadline: this.#runtime.now() + LONG_PATIENCE_MS, signal: undefined });
       return !this.#backend.isOpen(1);
     } catch {
       // Whatever the reason is, it is tried again while there is a leader.

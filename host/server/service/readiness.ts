@@ -3,9 +3,9 @@
  * likely to come true in a moment, a request waits for it.
  */
 
-import { setTimeout as sleep } from "node:timers/promises";
 import { StoreError } from "../../kv/errors.js";
 import type { StoreService } from "../../kv/types.js";
+import { type ServerRuntime, sleep } from "../environment/runtime.js";
 import type { StoreBackend } from "./backend.js";
 import { ReadinessBarrier } from "./readiness-barrier.js";
 
@@ -16,53 +16,64 @@ const AGREEMENT_MS = 3000;
 const AGREEMENT_LOOK_MS = 10;
 /** ms without a leader after which this node is probably cut off from the others: an election is over sooner. */
 const CUT_OFF_MS = 3000;
+/** The apply loop is stalled when committed entries wait, and none is completed for so many checks. */
+const STALL_CHECKS = 5;
+const STALL_CHECK_MS = 1000;
 
 export class Readiness {
   readonly #backend: StoreBackend;
-  readonly #gate: ReadinessBarrier;
-  /** Since when there has been no leader, by `performance.now()`. */
+  readonly #barrier: ReadinessBarrier;
+  readonly #runtime: ServerRuntime;
+  readonly #stopChecks: () => void;
+  /** The entry after which others were waiting at the last check, and at how many checks in a row. */
+  #waitingAfter: number | undefined;
+  #stalledChecks = 0;
+  /** Since when there has been no leader, by the runtime's clock. */
   #leaderlessSince = Number.POSITIVE_INFINITY;
 
-  constructor(backend: StoreBackend) {
+  constructor(backend: StoreBackend, runtime: ServerRuntime) {
     this.#backend = backend;
-    this.#gate = new ReadinessBarrier(backend);
+    this.#runtime = runtime;
+    this.#barrier = new ReadinessBarrier(backend, runtime);
+    this.#stopChecks = runtime.every(STALL_CHECK_MS, () => this.#checkStalled());
   }
 
   get isReady(): boolean {
-    return this.#gate.isOpen;
+    return this.#barrier.isOpen;
   }
 
   /** Whether a client that has just connected is let in: see {@link ReadinessBarrier.admits}. */
   admits(): true | Promise<boolean> {
-    return this.#gate.admits();
+    return this.#barrier.admits();
   }
 
   /** See {@link StoreService.isCutOff}. */
   get isCutOff(): boolean {
-    return this.isReady && performance.now() - this.#leaderlessSince >= CUT_OFF_MS;
+    return this.isReady && this.#runtime.now() - this.#leaderlessSince >= CUT_OFF_MS;
   }
 
   /** Call this when the node follows another leader, or leads, or knows of none any more. */
   leaderChanged(): void {
     const isLed = this.#backend.progress().leader !== 0;
-    this.#leaderlessSince = isLed ? Number.POSITIVE_INFINITY : Math.min(this.#leaderlessSince, performance.now());
-    this.#gate.leaderChanged();
+    this.#leaderlessSince = isLed ? Number.POSITIVE_INFINITY : Math.min(this.#leaderlessSince, this.#runtime.now());
+    this.#barrier.leaderChanged();
   }
 
   /** The node was removed from the cluster. */
   removed(): void {
-    this.#gate.shut();
+    this.#barrier.shut();
   }
 
   /** The node gave up its state for a snapshot: it has to catch up again, as after its start. */
   lostState(): void {
-    this.#gate.shut();
-    this.#gate.leaderChanged();
+    this.#barrier.shut();
+    this.#barrier.leaderChanged();
   }
 
   /** Nobody waits any longer: the node stops. */
   stop(): void {
-    this.#gate.stop();
+    this.#stopChecks();
+    this.#barrier.stop();
   }
 
   /** Resolves when this node can serve clients. @throws {StoreError} if only another node can, or if that is not so by the deadline */
@@ -70,7 +81,7 @@ export class Readiness {
     this.#expectHere(needsState);
     // A witness has nothing to catch up with.
     const isWitness = this.#backend.absence(true) !== undefined;
-    if (isWitness || this.isReady || (await this.#gate.opens(patience(deadline)))) return;
+    if (isWitness || this.isReady || (await this.#barrier.opens(this.#patience(deadline)))) return;
     throw new StoreError("ErrUnhealthy", `node ${this.#backend.member} has not caught up with a leader: ask another`);
   }
 
@@ -80,13 +91,13 @@ export class Readiness {
     if (objection === undefined) return undefined;
     this.#expectHere(true);
     // Before this node has caught up, it does not know what the members have agreed.
-    if (!this.isReady || this.#backend.isOpen(level)) return this.#agreement(level, patience(deadline));
+    if (!this.isReady || this.#backend.isOpen(level)) return this.#agreement(level, this.#patience(deadline));
     throw new StoreError("ErrNotCapable", objection);
   }
 
   async #agreement(level: number, until: number): Promise<void> {
-    await this.#gate.opens(until);
-    while (this.#backend.isOpen(level) && performance.now() < until) await sleep(AGREEMENT_LOOK_MS);
+    await this.#barrier.opens(until);
+    while (this.#backend.isOpen(level) && this.#runtime.now() < until) await sleep(this.#runtime, AGREEMENT_LOOK_MS);
     const objection = this.#backend.objection(level);
     if (objection === undefined) return;
     // Without a leader nobody could ask the members. Clients try that again.
@@ -94,14 +105,22 @@ export class Readiness {
     throw isLed ? new StoreError("ErrNotCapable", objection) : new StoreError("ErrNoLeader", "there is no leader yet");
   }
 
+  /** Until when a request waits. */
+  #patience(deadline: number): number {
+    return Math.min(deadline, this.#runtime.now() + AGREEMENT_MS);
+  }
+
+  /** A node that is stuck on one entry is not ready until it has caught up again. */
+  #checkStalled(): void {
+    const { applied, committed } = this.#backend.progress();
+    this.#stalledChecks = applied === this.#waitingAfter ? this.#stalledChecks + 1 : 0;
+    this.#waitingAfter = applied < committed ? applied : undefined;
+    if (this.#stalledChecks >= STALL_CHECKS) this.lostState();
+  }
+
   /** @throws {StoreError} if only another node can do it */
   #expectHere(needsState: boolean): void {
     const absence = this.#backend.absence(needsState);
     if (absence !== undefined) throw new StoreError("ErrNotSupportedForLearner", absence);
   }
-}
-
-/** Until when a request waits, by `performance.now()`. */
-function patience(deadline: number): number {
-  return Math.min(deadline, performance.now() + AGREEMENT_MS);
 }

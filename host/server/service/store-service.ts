@@ -1,12 +1,14 @@
 /** The service over a key-value machine: see {@link StoreService}. */
 
-import { TIME_SLICER, type TimeSlicer } from "../../base/time-slicer.js";
+import { MemoryBudget, Reservation } from "../../base/memory-budget.js";
+import type { TimeSlicer } from "../../base/time-slicer.js";
 import type { Rules } from "../../kv/auth/auth-store.js";
 import type { Need } from "../../kv/auth/authorize.js";
 import { StoreError } from "../../kv/errors.js";
 import { checkRevision, type StoreOutcome } from "../../kv/executor.js";
 import { guarded, guardOf } from "../../kv/guard.js";
 import type { KeySpace } from "../../kv/key-space.js";
+import { ENDED } from "../../kv/leases.js";
 import type { KvMachine } from "../../kv/machine.js";
 import { RangeRead } from "../../kv/range-read.js";
 import { encodeRequest, NOBODY, type StoreRequest } from "../../kv/request.js";
@@ -31,6 +33,7 @@ import { Passwords } from "../auth/passwords.js";
 import { LOGIN, needOfKeys, needsOf } from "../auth/required-permissions.js";
 import type { UnknownRules } from "../auth/unknown-rules.js";
 import { Users } from "../auth/users.js";
+import { type ServerRuntime, SYSTEM_RUNTIME, sleep } from "../environment/runtime.js";
 import { THIS_NODE } from "../net/caller.js";
 import { type Answered, Answers } from "./answers.js";
 import type { CallLimits, StoreBackend } from "./backend.js";
@@ -39,11 +42,12 @@ import { Compactor } from "./compactor.js";
 import { hashOf } from "./hash.js";
 import { LEASE_TICK_MS, Lessor } from "./lease/lessor.js";
 import { Renewals } from "./lease/renewals.js";
-import { DEFAULT_HISTORY_BYTES, DEFAULT_QUOTA_BYTES } from "./limits.js";
+import { DEFAULT_CLIENT_BYTES, DEFAULT_HISTORY_BYTES, DEFAULT_QUOTA_BYTES, memoryBusy } from "./limits.js";
 import { spaceProblemOf } from "./quota.js";
-import { RangeReader } from "./range-reader.js";
+import { pinRanges, RangeReader, RESULT_KEY_BYTES } from "./range-reader.js";
 import { Readiness } from "./readiness.js";
-import { Requests } from "./requests.js";
+import { RequestWriter } from "./request-writer.js";
+import { Submitter } from "./submitter.js";
 import { Watches } from "./watch/watches.js";
 
 /** The default time limit for a call, in ms. */
@@ -56,6 +60,8 @@ const PROGRESS_MS = 600_000;
 const MIN_TTL = 2;
 /** How many records are looked at to free memory before the time is checked. */
 const CLEANING_STEPS = 100;
+/** Bytes of memory for an id or a key in a list. */
+const LIST_ITEM_BYTES = 128;
 
 export interface KeyServiceOptions {
   readonly machine: KvMachine;
@@ -67,14 +73,14 @@ export interface KeyServiceOptions {
    * that is more.
    */
   readonly historyBytes?: number;
-  /** How many bytes the keys and their history may take before nothing more is added; 8 GiB by default. */
+  /** How many bytes the keys and their history may take before nothing more is added; by default, see limits.ts. */
   readonly quotaBytes?: number;
-  /** Draws from [0, 1). */
-  readonly random?: () => number;
+  /** The total for the memory that is held for clients; by default, see limits.ts. */
+  readonly budget?: MemoryBudget | undefined;
   /** By default, they cost much to hash. */
   readonly passwords?: Passwords | undefined;
-  /** For work that takes several turns of the event loop; those of this process by default. */
-  readonly turns?: TimeSlicer;
+  /** That of this process by default. */
+  readonly runtime?: ServerRuntime | undefined;
   /** For a node that may not know the users of its cluster. */
   readonly unknownRules?: UnknownRules | undefined;
 }
@@ -84,18 +90,20 @@ export class KeyService implements StoreService {
   readonly #backend: StoreBackend;
   readonly #timeout: number;
   readonly #quota: number;
-  readonly #random: () => number;
   readonly #turns: TimeSlicer;
   readonly #answers: Answers;
   readonly #watches: Watches;
   readonly #leases: Lessor;
   readonly #readiness: Readiness;
-  readonly #requests: Requests;
+  readonly #writer: RequestWriter;
   readonly #reader: RangeReader;
   readonly #removalListeners: (() => void)[] = [];
-  readonly #renewals = new Renewals((ids, options) => this.#renew(ids, options));
-  readonly #timers: readonly NodeJS.Timeout[];
+  readonly #renewals: Renewals;
+  readonly #stopTimers: readonly (() => void)[];
   readonly #unknownRules: UnknownRules | undefined;
+  readonly runtime: ServerRuntime;
+  readonly budget: MemoryBudget;
+  readonly submitter: Submitter;
   readonly access: Access;
   readonly users: Users;
   /** Those by which all watches were allowed. */
@@ -103,20 +111,22 @@ export class KeyService implements StoreService {
   #isCleaning = false;
 
   constructor(options: KeyServiceOptions) {
-    const { backend, machine, random = Math.random, timeout = DEFAULT_TIMEOUT_MS } = options;
+    const { backend, machine, runtime = SYSTEM_RUNTIME, timeout = DEFAULT_TIMEOUT_MS } = options;
     this.#machine = machine;
     this.#backend = backend;
-    this.#readiness = new Readiness(backend);
+    this.#readiness = new Readiness(backend, runtime);
     this.#timeout = timeout;
     this.#quota = options.quotaBytes ?? DEFAULT_QUOTA_BYTES;
-    this.#random = random;
-    this.#turns = options.turns ?? TIME_SLICER;
-    this.#reader = new RangeReader(this.#turns);
-    this.#answers = new Answers(backend.member, Math.floor(random() * 2 ** 52));
+    this.runtime = runtime;
+    this.budget = options.budget ?? new MemoryBudget(DEFAULT_CLIENT_BYTES);
+    this.#turns = runtime.turns;
+    this.#reader = new RangeReader(this.#turns, this.budget);
+    this.#answers = new Answers(backend.member, Math.floor(runtime.random() * 2 ** 52), runtime);
+    this.#renewals = new Renewals(runtime, (ids, options) => this.#renew(ids, options));
     const space = () => machine.space;
     this.#rules = machine.space.rules;
     const { passwords = new Passwords() } = options;
-    const identities = new Authenticator(passwords);
+    const identities = new Authenticator(passwords, runtime);
     const knowing = {
       identities,
       refresh: (options: CallOptions) => backend.read("linearizable", this.#limits(options)),
@@ -124,18 +134,29 @@ export class KeyService implements StoreService {
     const { unknownRules } = options;
     this.#unknownRules = unknownRules;
     this.access = new Access({ ...knowing, unknownRules, rules: () => machine.space.rules });
-    this.#requests = new Requests({
-      ...{ machine, backend, access: this.access, answers: this.#answers, readiness: this.#readiness },
-      spaceProblem: () => this.spaceProblem(),
+    const submitter = new Submitter({
+      checkVersion: (version, deadline) => this.#readiness.capable(version, deadline),
+      checkSpace: () => this.spaceProblem(),
+      access: this.access,
+      catchUp: (limits) => backend.read("linearizable", limits),
+      now: () => runtime.now(),
+      stamp: () => backend.stamp(),
     });
+    this.submitter = submitter;
+    this.#writer = new RequestWriter({ machine, backend, submitter, answers: this.#answers, turns: this.#turns });
     this.users = new Users({
       ...{ ...knowing, access: this.access, passwords },
+      runtime,
       present: () => machine.space.rules,
       submit: (request, limits) => this.#submit(request, limits),
       header: () => this.#header(machine.space.revision),
     });
     this.#watches = new Watches({
-      ...{ space, turns: this.#turns, access: this.access, header: (revision) => this.#header(revision) },
+      space,
+      runtime,
+      budget: this.budget,
+      access: this.access,
+      header: (revision) => this.#header(revision),
       objection: () => backend.absence(true) ?? backend.objection(1),
     });
     const keeping = {
@@ -148,7 +169,7 @@ export class KeyService implements StoreService {
       hasLeader: () => backend.progress().leader !== 0,
       leaderTerm: () => (keeping.leads() ? backend.term : 0),
       propose: (request) => backend.take(guarded(encodeRequest(request, NOBODY), guardOf(machine.space.rules))),
-      now: () => performance.now(),
+      now: () => runtime.now(),
       turns: this.#turns,
     });
     const history = new Compactor({
@@ -158,7 +179,10 @@ export class KeyService implements StoreService {
     });
     machine.listen({
       awaits: (asker) => this.#answers.awaits(asker),
-      answer: (asker, outcome, revision) => this.#answers.answer(asker, outcome, revision),
+      answer: (asker, outcome, revision) => {
+        const pin = () => (outcome.kind === "txn" ? pinRanges(machine.space, outcome.result) : undefined);
+        this.#answers.answer(asker, outcome, revision, pin);
+      },
       changed: () => this.#changed(),
       restored: () => {
         if (machine.space.isVacant) this.#readiness.lostState();
@@ -168,11 +192,11 @@ export class KeyService implements StoreService {
       },
     });
     this.#leases.restored();
-    this.#timers = [
-      setInterval(() => void this.#leases.tick(), LEASE_TICK_MS).unref(),
-      setInterval(() => void history.tick(), HISTORY_TICK_MS).unref(),
-      setInterval(() => void this.#clean(), HISTORY_TICK_MS).unref(),
-      setInterval(() => void this.#watches.notifyProgress(), PROGRESS_MS).unref(),
+    this.#stopTimers = [
+      runtime.every(LEASE_TICK_MS, () => void this.#leases.tick()),
+      runtime.every(HISTORY_TICK_MS, () => void history.tick()),
+      runtime.every(HISTORY_TICK_MS, () => void this.#clean()),
+      runtime.every(PROGRESS_MS, () => void this.#watches.notifyProgress()),
     ];
   }
 
@@ -217,7 +241,7 @@ export class KeyService implements StoreService {
   /** Ends all watches. */
   close(): void {
     this.#readiness.stop();
-    for (const timer of this.#timers) clearInterval(timer);
+    for (const stop of this.#stopTimers) stop();
     this.#watches.close();
   }
 
@@ -238,11 +262,17 @@ export class KeyService implements StoreService {
     const header = this.#header(space.revision);
     const revision = request.revision === undefined || request.revision === 0 ? space.revision : request.revision;
     const read = new RangeRead(space, request, space.change(revision));
-    while (read.step()) {
-      const kvs = read.take();
-      if (kvs.length > 0) yield { kvs, count: read.count, more: true, header };
-      if (!this.#turns.hasTime()) await this.#turns.next();
-      checkRevision(space, { ...request, revision });
+    const memory = new Reservation(this.budget);
+    try {
+      while (read.step()) {
+        const kvs = read.take();
+        if (kvs.length > 0) yield { kvs, count: read.count, more: true, header };
+        if (!memory.resize(read.size * RESULT_KEY_BYTES)) throw memoryBusy();
+        if (!this.#turns.hasTime()) await this.#turns.next();
+        checkRevision(space, { ...request, revision });
+      }
+    } finally {
+      memory.release();
     }
     yield { ...read.result(), header };
   }
@@ -264,7 +294,7 @@ export class KeyService implements StoreService {
     for (const _ of checkTxn(request)) if (!this.#turns.hasTime()) await this.#turns.next();
     const answered = await this.#submit({ kind: "txn", request }, options);
     const header = this.#header(answered.revision);
-    return { ...(await this.#reader.complete(expect(answered.outcome, "txn").result)), header };
+    return { ...(await this.#reader.complete(expect(answered.outcome, "txn").result, answered.pin)), header };
   }
 
   async compact(revision: number, options: CallOptions & { readonly physical?: boolean } = {}) {
@@ -293,9 +323,19 @@ export class KeyService implements StoreService {
   }
 
   async leaseRevoke(id: bigint, options: CallOptions = {}) {
-    const answered = await this.#submit({ kind: "revoke", id }, options);
+    const limits = this.#limits(options);
+    const answered = await this.#submit({ kind: "revoke", id }, limits);
     expect(answered.outcome, "revoke");
-    return { header: this.#header(answered.revision) };
+    // Below cluster version 4, later entries delete the rest of a lease's keys.
+    const hasKeys = () => this.#machine.space.leases.get(id)?.renewal === ENDED;
+    if (!hasKeys()) return { header: this.#header(answered.revision) };
+    while (hasKeys()) {
+      if (this.runtime.now() >= limits.deadline) {
+        throw new StoreError("ErrTimeout", "the lease has ended, and its keys are still being deleted", false);
+      }
+      await sleep(this.runtime, LEASE_TICK_MS);
+    }
+    return { header: this.#header(this.#machine.space.revision) };
   }
 
   async leaseKeepAlive(id: bigint, options: CallOptions = {}) {
@@ -313,14 +353,21 @@ export class KeyService implements StoreService {
     const header = this.#header(revision);
     const lease = leases.living(id);
     if (lease === undefined) return { id, ttl: -1, grantedTtl: 0, keys: [], header };
-    const keys = options.keys === true ? await this.#turns.finish(leases.keys(id)) : [];
-    return { id, ttl: this.#leases.left(id) ?? lease.ttl, grantedTtl: lease.ttl, keys, header };
+    const keys = options.keys === true ? await this.#list(leases.countKeys(id), leases.keys(id)) : [];
+    // The leader's clock decides. This node's may show more: it began anew when the node loaded its state.
+    const left = await this.#backend.leaseLeft(id, () => this.leaseLeft(id), this.#limits(options));
+    return { id, ttl: left ?? this.leaseLeft(id) ?? lease.ttl, grantedTtl: lease.ttl, keys, header };
+  }
+
+  /** The seconds that a lease has left on this node's clock; undefined if it has no timer. */
+  leaseLeft(id: bigint): number | undefined {
+    return this.#leases.left(id);
   }
 
   async leases(options: CallOptions = {}) {
     const { leases, revision } = await this.#fresh(options, () => [LOGIN]);
     const header = this.#header(revision);
-    return { leases: await this.#turns.finish(leases.livingIds()), header };
+    return { leases: await this.#list(leases.size, leases.livingIds()), header };
   }
 
   status(): StoreStatus {
@@ -376,13 +423,20 @@ export class KeyService implements StoreService {
     return this.#machine.space.whole();
   }
 
+  /** Makes a list of about `count` items, in time slices. @throws {StoreError} if there is no memory for it */
+  async #list<Item>(count: number, steps: Iterator<undefined, readonly Item[]>): Promise<readonly Item[]> {
+    const memory = new Reservation(this.budget);
+    if (!memory.resize(count * LIST_ITEM_BYTES)) throw memoryBusy();
+    return this.#turns.finish(steps).finally(() => memory.release());
+  }
+
   #submit(request: StoreRequest, options: CallOptions): Promise<Answered> {
-    return this.#requests.submit(request, this.#limits(options));
+    return this.#writer.write(request, this.#limits(options));
   }
 
   /** Until when, and for whom. */
   #limits({ caller, deadline, givesUp, signal }: CallOptions): CallLimits & CallOptions {
-    return { caller, deadline: deadline ?? performance.now() + this.#timeout, givesUp, signal };
+    return { caller, deadline: deadline ?? this.runtime.now() + this.#timeout, givesUp, signal };
   }
 
   async #renew(ids: readonly bigint[], options: CallOptions) {
@@ -396,8 +450,8 @@ export class KeyService implements StoreService {
 
   /** 63 bits, and not 0. */
   #drawLease(): bigint {
-    const high = BigInt(Math.floor(this.#random() * 2 ** 31));
-    const low = BigInt(Math.floor(this.#random() * 2 ** 32));
+    const high = BigInt(Math.floor(this.runtime.random() * 2 ** 31));
+    const low = BigInt(Math.floor(this.runtime.random() * 2 ** 32));
     return (high << 32n) | low || 1n;
   }
 

@@ -3,6 +3,7 @@
  * together with its usual state machine.
  */
 
+import { MemoryBudget } from "../../../host/base/memory-budget.js";
 import { TimeSlicer } from "../../../host/base/time-slicer.js";
 import type { KvMachine, KvResult } from "../../../host/kv/machine.js";
 import { encodeRequest, type StoreRequest } from "../../../host/kv/request.js";
@@ -88,7 +89,8 @@ export class StoreSide {
   watch(): KeyWatchStream {
     return new KeyWatchStream({
       hub: this.#hub,
-      turns: this.#turns,
+      runtime: { turns: this.#turns, after: () => () => undefined },
+      budget: new MemoryBudget(),
       space: () => this.#options.kv.space,
       header: (revision) => ({ member: this.#options.incarnation.id, revision, term: 0 }),
       objection: () => undefined,

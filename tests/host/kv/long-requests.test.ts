@@ -2,7 +2,6 @@
 
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import type { PendingRange } from "../../../host/kv/executor.js";
 import { KvMachine } from "../../../host/kv/machine.js";
 import { RangeRead } from "../../../host/kv/range-read.js";
 import { encodeRequest, type StoreRequest } from "../../../host/kv/request.js";
@@ -94,15 +93,14 @@ class Subject {
 
 function textOf(value: unknown): string {
   return JSON.stringify(value, (name, part: unknown) => {
-    if (name === "range") return resultOf(part as PendingRange);
+    if (name === "range") return resultOf(part as RangeRead);
     return typeof part === "bigint" ? String(part) : part;
   });
 }
 
 /** What a client gets, which may be read after the transaction. */
-function resultOf({ hold, read }: PendingRange): string {
+function resultOf(read: RangeRead): string {
   while (read.step());
-  hold?.end();
   const { count, kvs } = read.result();
   return `${count}: ${kvs.map(({ key, value }) => `${Buffer.from(key)}=${value.length}`).join()}`;
 }

@@ -7,12 +7,13 @@ import { LOGIN, ROOT_ROLE } from "../../auth/required-permissions.js";
 import type { UnknownRules } from "../../auth/unknown-rules.js";
 import type { LeaderRouter } from "../../cluster/leader-router.js";
 import type { AdministeredNode } from "../../cluster/served-node.js";
-import { ACCESS_PATH, LEVEL_PATH, MEMBER_PATH, REQUESTS_PATH } from "../../net/http/forwarded-paths.js";
+import { ACCESS_PATH, LEASE_PATH, LEVEL_PATH, MEMBER_PATH, REQUESTS_PATH } from "../../net/http/forwarded-paths.js";
 import { badRequest, unavailable, WRITE_HINT } from "../../net/http/http-error.js";
 import { expectParameters, memberId } from "../../net/http/request-target.js";
 import { type Answer, jsonAnswer } from "../../net/http/response.js";
 import type { RequestContext, Route } from "../../net/http/route.js";
 import type { NodeBackend } from "../../service/node-backend.js";
+import { leaseIdOf } from "../v1/lease-routes.js";
 import { permit } from "../v1/store-refusal.js";
 
 interface StoreRoutesOptions {
@@ -21,6 +22,8 @@ interface StoreRoutesOptions {
   readonly gateway: LeaderRouter;
   readonly maxCommandBytes: number;
   readonly access: AccessControl;
+  /** The seconds that a lease has left on this node's clock. */
+  readonly leaseLeft: (id: bigint) => number | undefined;
   readonly unknownRules?: Pick<UnknownRules, "isDoubtful"> | undefined;
 }
 
@@ -44,6 +47,7 @@ export function storeRoutes(options: StoreRoutesOptions): Route[] {
       access: "everybody",
       methods: { GET: (exchange) => membership(options, exchange) },
     },
+    { name: "lease-left", path: LEASE_PATH, methods: { GET: (exchange) => leaseLeft(options, exchange) } },
     { name: "requests", path: REQUESTS_PATH, methods: { POST: (exchange) => take(options, exchange) } },
   ];
 }
@@ -66,6 +70,11 @@ function membership({ node }: StoreRoutesOptions, { target }: RequestContext): A
   if (node.status.leader === 0) throw unavailable("no leader", "this node hears from nobody, either");
   if (pending) throw unavailable("change pending", "the members are changing");
   return jsonAnswer(200, { member: members.some((member) => member.id === id), index });
+}
+
+function leaseLeft(options: StoreRoutesOptions, { target }: RequestContext): Answer {
+  expectParameters(target.query, ["id"]);
+  return jsonAnswer(200, { left: options.leaseLeft(leaseIdOf(target.query.get("id") ?? "")) });
 }
 
 /** Puts a request into the log, if this node leads. */

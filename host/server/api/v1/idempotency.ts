@@ -5,7 +5,7 @@
 
 import type { KvResult } from "../../../kv/machine.js";
 import type { KvStoreResult } from "../../../kv/store.js";
-import { encodeEnvelope, idempotencyKeyProblem } from "../../../session/envelope.js";
+import { idempotencyKeyProblem } from "../../../session/envelope.js";
 import { IDEMPOTENCY_HEADER } from "../../cluster/forwarder.js";
 import { badRequest, HttpError, KEYED_HINT, outcomeUnknown } from "../../net/http/http-error.js";
 import type { Answer } from "../../net/http/response.js";
@@ -33,11 +33,6 @@ export function refuseIdempotencyKey(exchange: Pick<RequestContext, "request">):
     "Idempotency-Key is for single keys without a lease, and for transactions of puts and deletes only: in a transaction, compare " +
       "what must not be done twice",
   );
-}
-
-/** A command in an envelope that has it applied once; `time` is log time in ms. */
-export function wrapOnce(command: Uint8Array, key: string, time: number): Uint8Array {
-  return encodeEnvelope({ kind: "keyed", time, key, command });
 }
 
 /**

@@ -1,36 +1,22 @@
 /**
- * Writes of single keys, and transactions of puts and deletes. All take the same way (#run): the request becomes a
- * command (put, delete, transact), the leader proposes it, and its result becomes the answer.
+ * Writes of single keys, and transactions of puts and deletes. The request becomes a command, the service writes it, and its result
+ * becomes the response.
  */
 
-import type { Need } from "../../../kv/auth/authorize.js";
-import {
-  encodeCommand,
-  encodeLimited,
-  isLater,
-  type KvCommand,
-  KvCommandError,
-  type KvCompare,
-  type KvOperation,
-} from "../../../kv/command.js";
-import { guarded } from "../../../kv/guard.js";
-import type { KvMachine, KvResult } from "../../../kv/machine.js";
+import { type KvCommand, KvCommandError, type KvCompare, type KvOperation } from "../../../kv/command.js";
 import type { KvStoreResult } from "../../../kv/store.js";
 import type { StoreService, TxnRequest } from "../../../kv/types.js";
-import { LogClock } from "../../../session/log-clock.js";
-import type { Boards } from "../../cluster/boards.js";
 import type { ForwardedRequest } from "../../cluster/forwarder.js";
-import type { LeaderRouter } from "../../cluster/leader-router.js";
-import { keepsState, type ServedNode } from "../../cluster/served-node.js";
-import { badRequest, HttpError, KEYED_HINT, storeFull, tooLarge, WRITE_HINT } from "../../net/http/http-error.js";
+import { badRequest, HttpError, storeFull } from "../../net/http/http-error.js";
 import { longJsonAnswer } from "../../net/http/long-answer.js";
 import type { RequestContext } from "../../net/http/request-context.js";
 import { expectParameters, keyOf } from "../../net/http/request-target.js";
 import { type Answer, jsonAnswer, refusalAnswer } from "../../net/http/response.js";
-import { idempotencyKeyOf, onceAnswer, refuseIdempotencyKey, wrapOnce } from "./idempotency.js";
+import { CommandWriter, type CommandWriterOptions } from "../../service/command-writer.js";
+import { idempotencyKeyOf, onceAnswer, refuseIdempotencyKey } from "./idempotency.js";
 import { comparisonsOf, entityTag, preconditionFailed } from "./preconditions.js";
 import { requestIn, resultJson, richTransaction } from "./rich-transaction.js";
-import { permit, toRefusal, withStore } from "./store-refusal.js";
+import { refuse, withStore } from "./store-refusal.js";
 import { formatTransaction, hasLongKey, parseTransaction } from "./txn-json.js";
 
 export const TRANSACTION_PATH = "/v1/txn";
@@ -41,26 +27,16 @@ export const TRANSACTION_PATH = "/v1/txn";
 const JSON_BYTES_PER_COMMAND_BYTE = 2;
 const NO_BYTES = new Uint8Array(0);
 
-export interface KeyWritesOptions {
-  readonly node: ServedNode<KvResult>;
-  readonly machine: Pick<KvMachine, "logTime" | "space">;
-  readonly gateway: LeaderRouter;
-  /** Boards among the members. */
-  readonly boards: Boards | undefined;
+export interface KeyWritesOptions extends CommandWriterOptions {
   /** For transactions that do more than put and delete; undefined if only those are possible. */
   readonly store: StoreService | undefined;
-  /** The maximum size of the store in bytes: what the smallest member can hold. Undefined for no limit. */
-  readonly storeBytes: number | undefined;
 }
 
 export class KeyWrites {
-  readonly #clock: LogClock;
+  readonly #writer: CommandWriter;
 
   constructor(private readonly options: KeyWritesOptions) {
-    this.#clock = new LogClock(
-      () => options.machine.logTime,
-      () => performance.now(),
-    );
+    this.#writer = new CommandWriter(options);
   }
 
   async put(exchange: RequestContext): Promise<Answer> {
@@ -118,42 +94,16 @@ export class KeyWrites {
     return done.status === 200 ? conditionalAnswer(operation, compare, done) : done;
   }
 
-  /** Lets the leader propose the command, on whichever node that is, and answers with the result. */
   async #run(exchange: RequestContext, asked: KvCommand, request: ForwardedRequest): Promise<Answer> {
-    const { boards, gateway, node, storeBytes } = this.options;
-    const { idempotencyKey } = request;
-    this.#checkUnderstood(asked);
-    const problem = adds(asked) ? this.options.store?.spaceProblem() : undefined;
-    if (problem !== undefined) throw toRefusal(problem);
-    const command = this.#encode(asked, idempotencyKey);
-    const { maxCommandBytes } = node;
-    if (command.length > maxCommandBytes) throw tooLarge(`the command, of ${command.length} bytes,`, maxCommandBytes);
-    const isKeyed = idempotencyKey !== undefined;
-    const outcome = await gateway.run<KvResult>({
-      act: () => this.#propose(exchange, asked, command),
-      ask: boards === undefined ? undefined : (remaining) => boards.propose(command, asked, remaining),
-      isDoneHere: () => false,
-      effect: isKeyed ? "once" : "again",
-      hint: isKeyed ? KEYED_HINT : WRITE_HINT,
-      request,
-      origin: exchange,
-    });
-    if (outcome.kind === "forwarded") return outcome.response;
-    const { result, uncertain } = outcome;
-    if (result.kind !== "session") return resultAnswer(result, storeBytes);
-    return onceAnswer(result, uncertain, (first) => resultAnswer(first, storeBytes));
-  }
-
-  /** Puts a command into the log, on the leader, if the client may ask for it. */
-  async #propose({ caller, deadline }: RequestContext, asked: KvCommand, command: Uint8Array): Promise<KvResult> {
-    const { node, store } = this.options;
-    if (store === undefined) return node.propose(command);
-    for (;;) {
-      const permitted = permit(store.access, () => needsOfCommand(asked), { caller, deadline });
-      const { revision } = permitted instanceof Promise ? await permitted : permitted;
-      const result = await node.propose(guarded(command, revision));
-      // Other rules apply by now: it is decided anew.
-      if (result.kind !== "outdated") return result;
+    const { storeBytes } = this.options;
+    try {
+      const outcome = await this.#writer.write(asked, request, exchange);
+      if (outcome.kind === "forwarded") return outcome.response;
+      const { result, uncertain } = outcome;
+      if (result.kind !== "session") return resultAnswer(result, storeBytes);
+      return onceAnswer(result, uncertain, (first) => resultAnswer(first, storeBytes));
+    } catch (error) {
+      return refuseCommand(error);
     }
   }
 
@@ -165,34 +115,18 @@ export class KeyWrites {
     if (Number(exchange.header("content-length") ?? Number.NaN) <= sure) return sure;
     const empty = { kind: "put", key, value: NO_BYTES } as const;
     const asked = compare.length === 0 ? empty : conditional(empty, compare);
-    return maxCommandBytes - this.#encode(asked, idempotencyKeyOf(exchange)).length;
-  }
-
-  /**
-   * The command to propose. @throws {HttpError} if it breaks a limit of its own, such as that of a transaction's
-   * operations
-   */
-  #encode(asked: KvCommand, idempotencyKey: string | undefined): Uint8Array {
-    const { boards, storeBytes } = this.options;
-    if (boards !== undefined && idempotencyKey !== undefined) throw unkept();
     try {
-      const command = storeBytes === undefined ? encodeCommand(asked) : encodeLimited(asked, storeBytes);
-      return idempotencyKey === undefined ? command : wrapOnce(command, idempotencyKey, this.#clock.now());
+      return maxCommandBytes - this.#writer.lengthOf(asked, idempotencyKeyOf(exchange));
     } catch (error) {
-      throw error instanceof KvCommandError ? badRequest(error.message) : error;
+      return refuseCommand(error);
     }
   }
+}
 
-  /** Members of the first release, and boards, would reject it. */
-  #checkUnderstood(asked: KvCommand): void {
-    if (!isLater(asked)) return;
-    const { boards, machine, node } = this.options;
-    const hint = "name one entity tag, or If-None-Match: *";
-    if (boards !== undefined) throw notUnderstood(`the boards of this cluster do not know this condition: ${hint}`);
-    if (keepsState(node) && !machine.space.counts) {
-      throw notUnderstood(`not all members understand this condition yet: upgrade those that lag, or ${hint}`);
-    }
-  }
+/** Throws an error of the service again, as an {@link HttpError}. */
+function refuseCommand(error: unknown): never {
+  if (error instanceof KvCommandError) throw badRequest(error.message);
+  return refuse(error);
 }
 
 async function transactRichly(store: StoreService, request: TxnRequest, exchange: RequestContext): Promise<Answer> {
@@ -209,27 +143,6 @@ function requestOf(exchange: RequestContext, body: Uint8Array): ForwardedRequest
 
 function conditional(operation: KvOperation, compare: readonly KvCompare[]) {
   return { kind: "txn", compare, then: [operation] } as const;
-}
-
-function needsOfCommand(asked: KvCommand): Need[] {
-  if (asked.kind !== "txn") return [{ kind: asked.kind === "get" ? "read" : "write", key: Buffer.from(asked.key) }];
-  return [
-    ...asked.compare.map(({ key }): Need => ({ kind: "read", key: Buffer.from(key) })),
-    ...asked.then.flatMap(needsOfCommand),
-  ];
-}
-
-function adds(asked: KvCommand): boolean {
-  return asked.kind === "put" || (asked.kind === "txn" && asked.then.some(({ kind }) => kind === "put"));
-}
-
-/** Boards would have to store the answers, and have no room for them. */
-function unkept(): HttpError {
-  return notUnderstood("the boards of this cluster keep no idempotency keys: send the write without Idempotency-Key");
-}
-
-function notUnderstood(message: string): HttpError {
-  return new HttpError(501, "not implemented", message, true);
 }
 
 /** The answer to a command that was applied. */

@@ -6,7 +6,6 @@
 
 import * as v from "#included/valibot";
 import { reasonOf } from "../../../base/fs-errors.js";
-import { mapped } from "../../../base/lazy-array.js";
 import type { StoreService } from "../../../kv/types.js";
 import { badRequest, HttpError } from "../../net/http/http-error.js";
 import { problemIn } from "../../net/http/json-problem.js";
@@ -53,7 +52,7 @@ async function list({ store }: LeaseRoutesOptions, exchange: RequestContext): Pr
   const { caller, deadline, signal, target } = exchange;
   expectParameters(target.query, []);
   const { leases } = await withStore(() => store.leases({ caller, deadline, signal }));
-  return jsonWithList({}, "leases", mapped(leases, String), exchange);
+  return jsonWithList({}, "leases", leases, String, exchange);
 }
 
 async function grant({ store }: LeaseRoutesOptions, exchange: RequestContext): Promise<Answer> {
@@ -83,22 +82,23 @@ async function show({ store }: LeaseRoutesOptions, exchange: RequestContext): Pr
   const id = leaseOf(target.path);
   const lease = await withStore(() => store.leaseTimeToLive(id, { caller, deadline, signal, keys: true }));
   if (lease.ttl < 0) throw noLease(id);
-  const keys = mapped(lease.keys, (key) => Buffer.from(key).toString());
-  return jsonWithList({ id: String(id), ttl: Math.ceil(lease.ttl), granted: lease.grantedTtl }, "keys", keys, exchange);
+  const fields = { id: String(id), ttl: Math.ceil(lease.ttl), granted: lease.grantedTtl };
+  return jsonWithList(fields, "keys", lease.keys, (key) => Buffer.from(key).toString(), exchange);
 }
 
 /** An answer with some fields, and a list of any length after them. */
-function jsonWithList(
+function jsonWithList<Item>(
   fields: object,
   name: string,
-  list: readonly string[],
+  list: readonly Item[],
+  textOf: (item: Item) => string,
   { response }: RequestContext,
 ): Promise<Answer> {
   function* texts(): Generator<string> {
     yield JSON.stringify({ ...fields, [name]: [] }).slice(0, -"]}".length);
     let before = "";
     for (const item of list) {
-      yield before + JSON.stringify(item);
+      yield before + JSON.stringify(textOf(item));
       before = ",";
     }
     yield "]}";
@@ -141,8 +141,13 @@ async function put({ maxCommandBytes, store }: LeaseRoutesOptions, exchange: Req
 }
 
 function leaseOf(path: string): bigint {
-  const digits = path.slice(PREFIX.length);
-  if (/^-?\d{1,19}$/.test(digits)) return BigInt.asIntN(64, BigInt(digits));
+  return leaseIdOf(path.slice(PREFIX.length));
+}
+
+/** @throws {HttpError} unless the digits are a signed 64-bit integer */
+export function leaseIdOf(digits: string): bigint {
+  const id = /^-?\d{1,19}$/.test(digits) ? BigInt(digits) : undefined;
+  if (id !== undefined && id === BigInt.asIntN(64, id)) return id;
   throw badRequest(`${JSON.stringify(digits)} is not the id of a lease: POST /v1/leases gives one`);
 }
 

@@ -26,7 +26,12 @@ const CHECK_MS = 5000;
 const CHECKS_PER_SIGN = 3;
 /** After this many checks in a row without a leader, a stream ends, so that the client asks another node. */
 const CHECKS_WITHOUT_LEADER = 2;
-const STREAM_HEADERS = { "content-type": "text/event-stream; charset=utf-8", "cache-control": "no-store" };
+const STREAM_HEADERS = {
+  "content-type": "text/event-stream; charset=utf-8",
+  "cache-control": "no-store",
+  // Otherwise nginx holds events back until its buffer is full.
+  "x-accel-buffering": "no",
+};
 /** The parameters that select keys. */
 const RANGE = ["key", "prefix"];
 const FRESHNESS = { linearizable: "linearizable", lease: "lease", local: "serializable" } as const;
@@ -127,7 +132,7 @@ async function follow(store: StoreService, range: KeyRange, since: number, excha
   response.write(`: from revision ${revision}\nid: ${since === 0 ? revision : since}\n\n`);
   const latest = since <= revision ? since : await latestRevision(store, range, exchange);
   if (latest !== undefined && since <= latest) {
-    await tellAll(stream, response, () => store.status().leader !== 0);
+    await tellAll(store, stream, response);
   } else {
     stream.close();
     response.end(latest === undefined ? "" : compacted(latest));
@@ -167,14 +172,14 @@ function unwatched(message: WatchMessage | undefined): HttpError {
   return message.problem === "not capable" ? new HttpError(501, "not implemented", reason, true) : badRequest(reason);
 }
 
-async function tellAll(stream: WatchStream, response: HttpResponse, hasLeader: () => boolean): Promise<void> {
+async function tellAll(store: StoreService, stream: WatchStream, response: HttpResponse): Promise<void> {
   let checks = 0;
   let missed = 0;
-  const timer = setInterval(() => {
-    missed = hasLeader() ? 0 : missed + 1;
+  const stopChecks = store.runtime.every(CHECK_MS, () => {
+    missed = store.status().leader !== 0 ? 0 : missed + 1;
     if (missed === CHECKS_WITHOUT_LEADER) stream.close();
     else if (++checks % CHECKS_PER_SIGN === 0) stream.requestProgress();
-  }, CHECK_MS);
+  });
   try {
     for (let message = await stream.next(); message !== undefined; message = await stream.next()) {
       // For a slow reader, the store keeps the events until a compaction.
@@ -182,7 +187,7 @@ async function tellAll(stream: WatchStream, response: HttpResponse, hasLeader: (
       if (message.kind === "canceled") break;
     }
   } finally {
-    clearInterval(timer);
+    stopChecks();
     stream.close();
     response.end();
   }

@@ -4,6 +4,8 @@
 export const REQUESTS_PATH = "/v1/store/requests";
 /** Whether somebody may look, or, with `role=root`, administer: for nodes that do not know the users. */
 export const ACCESS_PATH = "/v1/store/access";
+/** The seconds that the lease with the `id` has left on the leader's clock. */
+export const LEASE_PATH = "/v1/store/lease";
 /** Which requests a node understands. */
 export const LEVEL_PATH = "/v1/store/level";
 /** Whether the node with the `id` belongs to the cluster: for nodes that hear from nobody. */

@@ -1,6 +1,7 @@
 /** Renewals of leases that arrive at about the same time share a log entry, because clients renew often. */
 
 import type { CallOptions, Lease } from "../../../kv/types.js";
+import type { ServerRuntime } from "../../environment/runtime.js";
 
 interface Renewed {
   readonly renewed: readonly Lease[];
@@ -18,7 +19,10 @@ const LEASES_PER_ENTRY = 200;
 export class Renewals {
   #batch: Batch | undefined;
 
-  constructor(private readonly submit: (ids: readonly bigint[], options: CallOptions) => Promise<Renewed>) {}
+  constructor(
+    private readonly runtime: Pick<ServerRuntime, "nextTurn">,
+    private readonly submit: (ids: readonly bigint[], options: CallOptions) => Promise<Renewed>,
+  ) {}
 
   /** @returns the time to live in seconds, 0 if there is no such lease */
   async renew(id: bigint, options: CallOptions): Promise<{ readonly ttl: number; readonly revision: number }> {
@@ -31,7 +35,7 @@ export class Renewals {
 
   #open(options: CallOptions): Batch {
     const ids = new Set<bigint>();
-    const done = new Promise<void>((resolve) => setImmediate(resolve)).then(() => {
+    const done = new Promise<void>((resolve) => this.runtime.nextTurn(resolve)).then(() => {
       if (this.#batch === batch) this.#batch = undefined;
       return this.submit([...ids], options);
     });

@@ -1,13 +1,12 @@
-/** The events of one message to a watch. Watches of one range that continue at the same place share them. */
+/** A batch: the events of whole revisions for one watch. Watches of one range that continue at the same revision share it. */
 
 import type { KeySpace } from "../../../kv/key-space.js";
 import type { Position } from "../../../kv/mvcc/key-history.js";
 import type { Address } from "../../../kv/mvcc/record-log.js";
 import type { Header, WatchEvent } from "../../../kv/types.js";
 import { goTo, type Watch } from "./watch.js";
-import { FoundEvents } from "./watch-events.js";
 
-/** With this many events, or bytes of them, a message ends at the end of the revision; a fragment ends at once. */
+/** With this many events, or bytes of them, a batch ends at the end of the revision; a fragment ends at once. */
 const MESSAGE_EVENTS = 1000;
 const MESSAGE_BYTES = 1 << 20;
 /** How many changes are read in one step. */
@@ -22,10 +21,7 @@ export interface EventSource {
 }
 
 export class Batch {
-  /** Empty until the message is complete. */
-  events: readonly WatchEvent[] = [];
-  /** Whether more events of the last revision follow. */
-  isFragment = false;
+  readonly events: WatchEvent[] = [];
   /** The store's revision up to which it has read. */
   revision = 0;
   /** Made by the first watch that sends the events. */
@@ -33,10 +29,8 @@ export class Batch {
   /** Where the watch was, and where it is now. */
   readonly #begin: Pick<Watch, "from" | "taken">;
   #next: Pick<Watch, "from" | "taken" | "position">;
-  /** The first events are objects. The further events of a long revision are kept as numbers. */
-  readonly #first: WatchEvent[] = [];
-  #rest: FoundEvents | undefined;
   #space: KeySpace | undefined;
+  #compacted = 0;
   #bytes = 0;
   #last = 0;
 
@@ -78,10 +72,19 @@ export class Batch {
       this.source.rest(watch);
     }
     this.#space = space;
+    this.#compacted = space.compacted;
     this.#next = { from: watch.from, taken: watch.taken, position: end };
-    if (!isAtEnd && !isComplete) return false;
-    this.events = this.#rest?.after(this.#first) ?? this.#first;
-    return true;
+    return isAtEnd || isComplete;
+  }
+
+  /** Whether one revision has made it much longer than a usual batch. */
+  get isLong(): boolean {
+    return this.events.length > 2 * MESSAGE_EVENTS;
+  }
+
+  /** Gives up an incomplete batch: the watch reads its events again later. */
+  abandon(): void {
+    goTo(this.watch, this.#begin.from);
   }
 
   /** Whether a watch is further on after this batch than before it. */
@@ -92,7 +95,7 @@ export class Batch {
   /** Whether a watch would read the same. */
   suits({ from, group, taken, wishes }: Watch, space: KeySpace): boolean {
     const isThere = from === this.#begin.from && taken === this.#begin.taken && space === this.#space;
-    return isThere && group === this.watch.group && wishes === this.watch.wishes;
+    return isThere && space.compacted === this.#compacted && group === this.watch.group && wishes === this.watch.wishes;
   }
 
   /** The watch continues after these events, as if it had read them itself. */
@@ -106,12 +109,8 @@ export class Batch {
 
   /** Whether the message ends before a change of this revision. */
   #isFull(revision: number): boolean {
-    if (this.#first.length < MESSAGE_EVENTS && this.#bytes < MESSAGE_BYTES) return false;
-    this.isFragment = revision === this.#last;
-    if (this.isFragment && this.watch.request.fragment !== true) {
-      this.isFragment = false;
-      return false;
-    }
+    if (this.events.length < MESSAGE_EVENTS && this.#bytes < MESSAGE_BYTES) return false;
+    if (revision === this.#last) return false;
     this.revision = this.#last;
     return true;
   }
@@ -123,15 +122,23 @@ export class Batch {
     if (end !== undefined && log.compareKey(end, address) <= 0) return;
     const isDeletion = log.version(address) === 0;
     if (isDeletion ? request.noDelete : request.noPut) return;
-    const previous = request.prevKv === true ? space.history.before(address) : 0;
-    if (this.#first.length < MESSAGE_EVENTS) this.#first.push(this.source.event(space, address, previous));
-    else {
-      this.#rest ??= new FoundEvents();
-      this.#rest.add(space, address, previous);
-    }
+    // The state before the compacted revision cannot be read. Kubernetes takes a missing previous value as the sign to list again.
+    const previous = request.prevKv === true && revision > space.compacted ? space.history.before(address) : 0;
+    this.events.push(this.source.event(space, address, previous));
     this.#bytes += log.dataBytes(address) + (previous === 0 ? 0 : log.dataBytes(previous));
     this.#last = revision;
   }
+}
+
+/** Where the fragment ends that begins with the event at `from`. */
+export function fragmentEnd(events: readonly WatchEvent[], from: number): number {
+  const last = Math.min(events.length, from + MESSAGE_EVENTS);
+  let end = from;
+  for (let bytes = 0; end < last && bytes < MESSAGE_BYTES; end++) {
+    const { kv, prevKv } = events[end] as WatchEvent;
+    bytes += kv.dataBytes + (prevKv?.dataBytes ?? 0);
+  }
+  return end;
 }
 
 /** The position at which a watch continues; undefined if nothing was ever written. */

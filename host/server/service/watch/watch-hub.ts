@@ -10,7 +10,6 @@ import type { Address } from "../../../kv/mvcc/record-log.js";
 import type { WatchEvent } from "../../../kv/types.js";
 import { type Group, goTo, type Watch } from "./watch.js";
 import type { Batch, EventSource } from "./watch-batch.js";
-import { eventOf } from "./watch-events.js";
 import { Queue } from "./watch-queue.js";
 
 /** How many times a change is compared with a range in one step. */
@@ -105,6 +104,8 @@ export class WatchHub implements EventSource {
   share(batch: Batch): void {
     if (!batch.advances) return;
     if (batch.watch.group?.watches.size === 1) return;
+    // The budget does not count these, so they are at most one long batch.
+    if (batch.isLong) this.#batches.length = 0;
     if (this.#batches.length === SHARED_BATCHES) this.#batches.pop();
     this.#batches.unshift(batch);
   }
@@ -147,7 +148,9 @@ export class WatchHub implements EventSource {
     const name = `${previous === 0 ? "-" : "+"}${address} ${log.revision(address)}`;
     const known = this.#events.get(name);
     if (known !== undefined) return known;
-    const event = eventOf(space.keyValue(address), previous === 0 ? undefined : space.keyValue(previous));
+    const kv = space.keyValue(address);
+    const prevKv = previous === 0 ? undefined : space.keyValue(previous);
+    const event: WatchEvent = { kind: kv.version === 0 ? "delete" : "put", kv, prevKv };
     if (this.#events.size >= SHARED_EVENTS) this.#events.clear();
     this.#events.set(name, event);
     return event;

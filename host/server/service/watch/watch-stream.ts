@@ -1,6 +1,9 @@
-/** The watches of one client: see {@link WatchStream}. */
+/**
+ * The watches of one client, as one sequence of messages: see {@link WatchStream}. A message is, in this order of precedence, the next
+ * fragment of a batch, a control message, the next batch of a watch that has events, or progress.
+ */
 
-import type { TimeSlicer } from "../../../base/time-slicer.js";
+import { type MemoryBudget, Reservation } from "../../../base/memory-budget.js";
 import type { StoreError } from "../../../kv/errors.js";
 import type { KeySpace } from "../../../kv/key-space.js";
 import type {
@@ -12,8 +15,10 @@ import type {
   WatchRequest,
   WatchStream,
 } from "../../../kv/types.js";
+import { type ServerRuntime, sleep } from "../../environment/runtime.js";
+import { memoryBusy } from "../limits.js";
 import { isEmptyRange, Watch } from "./watch.js";
-import { Batch } from "./watch-batch.js";
+import { Batch, fragmentEnd } from "./watch-batch.js";
 import type { WatchHub } from "./watch-hub.js";
 import { Queue } from "./watch-queue.js";
 
@@ -25,10 +30,19 @@ const WATCHES_PER_STEP = 50;
 const MAX_ALIKE = 256;
 /** The id in a message for all watches. */
 const ALL = -1;
+/** Bytes of memory for a watch without its keys, for a control message, and for an event without its key and values. */
+const WATCH_BYTES = 400;
+const CONTROL_BYTES = 200;
+const EVENT_BYTES = 128;
+/** ms after which a long batch is read again, for which there was no memory. */
+const MEMORY_RETRY_MS = 200;
+
+type EventsMessage = WatchMessage & { readonly kind: "events" };
 
 export interface WatchStreamOptions {
   readonly hub: WatchHub;
-  readonly turns: TimeSlicer;
+  readonly runtime: Pick<ServerRuntime, "after" | "turns">;
+  readonly budget: MemoryBudget;
   readonly space: () => KeySpace;
   readonly header: (revision: number) => Header;
   /** Why nothing can be watched; undefined if it can. */
@@ -51,6 +65,11 @@ export class KeyWatchStream implements WatchStream {
   readonly #behind = new Queue<Watch>();
   /** What the first of them has read so far, if it needs several turns. */
   #batch: Batch | undefined;
+  /** The batch whose fragments are being sent, and how many of its events are. */
+  #fragments: { readonly message: EventsMessage; sent: number } | undefined;
+  /** The memory of a long batch, until its last message is handed out. */
+  readonly #reservation: Reservation;
+  #lacksMemory = false;
   /** Whether the last message had many events: a client that catches up gets one after the other. */
   #wasLong = false;
   #nextId = 0;
@@ -61,6 +80,7 @@ export class KeyWatchStream implements WatchStream {
 
   constructor(options: WatchStreamOptions) {
     this.#options = options;
+    this.#reservation = new Reservation(options.budget);
   }
 
   create(request: WatchRequest): void {
@@ -113,7 +133,8 @@ export class KeyWatchStream implements WatchStream {
 
   /** Reports the progress of all watches that request it and have nothing to read. */
   async notifyProgress(): Promise<void> {
-    const { header, hub, space, turns } = this.#options;
+    const { header, hub, space } = this.#options;
+    const { turns } = this.#options.runtime;
     if (!hub.catchUp()) return;
     let count = 0;
     for (const watch of this.#watches.values()) {
@@ -130,22 +151,27 @@ export class KeyWatchStream implements WatchStream {
   }
 
   async next(): Promise<WatchMessage | undefined> {
+    const { runtime, space } = this.#options;
+    const { turns } = runtime;
     while (!this.#isClosed) {
       if (this.#wasLong) {
         this.#wasLong = false;
-        if (!this.#options.turns.hasTime()) {
-          await this.#options.turns.next();
+        if (!turns.hasTime()) {
+          await turns.next();
           continue;
         }
       }
       // Without keys, a watch would find no events, and pass over them. It is woken when they are back.
-      const waits = this.#behind.first !== undefined && this.#options.space().isVacant;
-      const message = this.#ready.shift() ?? (waits ? undefined : this.#read());
+      const waits = this.#behind.first !== undefined && space().isVacant;
+      const message = this.#nextFragment() ?? this.#nextControl() ?? (waits ? undefined : this.#read());
       if (message !== undefined) return message;
       if (waits) {
         await this.#woken();
+      } else if (this.#lacksMemory) {
+        this.#lacksMemory = false;
+        await sleep(runtime, MEMORY_RETRY_MS);
       } else if (this.#batch !== undefined) {
-        if (!this.#options.turns.hasTime()) await this.#options.turns.next();
+        if (!turns.hasTime()) await turns.next();
       } else if (this.#wantsProgress) {
         const progress = await this.#progress();
         if (progress !== undefined) return progress;
@@ -159,7 +185,7 @@ export class KeyWatchStream implements WatchStream {
   alike(message: WatchMessage): number[] {
     const ids = [message.id];
     // A watch must not get events before the message that it was created.
-    if (message.kind !== "events" || this.#ready.length > 0 || this.#isClosed) return ids;
+    if (message.kind !== "events" || message.fragment || this.#ready.length > 0 || this.#isClosed) return ids;
     const space = this.#options.space();
     for (let watch = this.#behind.first; watch !== undefined && ids.length < MAX_ALIKE; watch = this.#behind.first) {
       const batch = this.#options.hub.shared(watch);
@@ -174,6 +200,9 @@ export class KeyWatchStream implements WatchStream {
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
+    this.#fragments = undefined;
+    this.#reservation.release();
+    while (this.#nextControl() !== undefined);
     void this.#endWatches();
     this.#options.onClose(this);
     this.#wake();
@@ -181,7 +210,7 @@ export class KeyWatchStream implements WatchStream {
 
   /** A stream may have thousands, and many streams may end together. */
   async #endWatches(): Promise<void> {
-    const { turns } = this.#options;
+    const { turns } = this.#options.runtime;
     let count = 0;
     for (const watch of this.#watches.values()) {
       if (count++ % WATCHES_PER_STEP === 0 && !turns.hasTime()) await turns.next();
@@ -194,15 +223,19 @@ export class KeyWatchStream implements WatchStream {
   }
 
   #begin(id: number, request: WatchRequest, permit: Permit): void {
-    const { hub, space } = this.#options;
+    const { budget, hub, space } = this.#options;
+    if (!budget.tryTake(bytesOf(request), true)) {
+      this.#refuse(id, memoryBusy());
+      return;
+    }
     const { startRevision = 0 } = request;
     const from = startRevision > 0 ? startRevision : space().revision + 1;
     const watch = new Watch(id, request, from, this.#isBehind);
     this.#watches.set(id, watch);
     watch.permit = permit;
     hub.add(watch);
-    this.#say({ kind: "created", id, header: this.#header() });
     this.#isBehind(watch);
+    this.#say({ kind: "created", id, header: this.#header() });
   }
 
   #refuse(id: number, error: StoreError): void {
@@ -213,6 +246,7 @@ export class KeyWatchStream implements WatchStream {
     if (this.#watches.has(id) || this.#asking.has(id)) {
       return { problem: "duplicate id", reason: `there is a watch ${id} on this stream already` };
     }
+    if ((request.startRevision ?? 0) < 0) return { problem: "negative revision", reason: "no revision is below 1" };
     if (isEmptyRange(request)) return { problem: "empty range", reason: "the range ends before it begins" };
     const objection = this.#options.objection();
     return objection === undefined ? undefined : { problem: "not capable", reason: objection };
@@ -235,9 +269,34 @@ export class KeyWatchStream implements WatchStream {
     this.#resume = undefined;
   }
 
+  /** Queues a control message. A client that asks for more of them than there is memory for, and reads none, loses its stream. */
   #say(message: WatchMessage): void {
-    this.#ready.push(message);
+    if (this.#isClosed) return;
+    if (this.#options.budget.tryTake(CONTROL_BYTES, this.#ready.length > 0)) this.#ready.push(message);
+    else this.close();
     this.#wake();
+  }
+
+  #nextControl(): WatchMessage | undefined {
+    const message = this.#ready.shift();
+    if (message !== undefined) this.#options.budget.give(CONTROL_BYTES);
+    return message;
+  }
+
+  /** Nothing comes between the fragments of a batch, and nothing keeps back the last one: a client assembles one response at a time. */
+  #nextFragment(): WatchMessage | undefined {
+    const fragments = this.#fragments;
+    if (fragments === undefined) return undefined;
+    const { message, sent } = fragments;
+    fragments.sent = fragmentEnd(message.events, sent);
+    const isLast = fragments.sent === message.events.length;
+    if (isLast) {
+      this.#fragments = undefined;
+      this.#reservation.release();
+    }
+    this.#wasLong = fragments.sent - sent >= MANY_EVENTS;
+    if (isLast && sent === 0) return message;
+    return { ...message, events: message.events.slice(sent, fragments.sent), fragment: !isLast };
   }
 
   readonly #isBehind = (watch: Watch): void => {
@@ -246,17 +305,23 @@ export class KeyWatchStream implements WatchStream {
   };
 
   #drop(watch: Watch): void {
-    this.#watches.delete(watch.id);
+    if (this.#watches.delete(watch.id)) this.#options.budget.give(bytesOf(watch.request));
     watch.inStream.leave();
-    if (this.#batch?.watch === watch) this.#batch = undefined;
+    if (this.#batch?.watch === watch) {
+      this.#batch = undefined;
+      this.#reservation.release();
+    }
     this.#options.hub.remove(watch);
   }
 
   async #progress(): Promise<WatchMessage | undefined> {
-    while (!this.#options.hub.catchUp()) await this.#options.turns.next();
+    while (!this.#options.hub.catchUp()) await this.#options.runtime.turns.next();
     if (this.#behind.first !== undefined) return undefined;
     this.#wantsProgress = false;
-    return { kind: "progress", id: ALL, header: this.#options.header(this.#options.space().revision) };
+    const header = this.#header();
+    // A client resumes after this revision. On a member that lags, it may be before the start of a watch: as in etcd, nothing is said.
+    for (const { from } of this.#watches.values()) if (from > header.revision + 1) return undefined;
+    return { kind: "progress", id: ALL, header };
   }
 
   /** Reads for the watches that lag, until there is a message. If a batch remains, it continues in another turn. */
@@ -265,7 +330,7 @@ export class KeyWatchStream implements WatchStream {
       const message = this.#readFor(watch);
       if (this.#batch !== undefined) return undefined;
       this.#endTurn(watch);
-      if (message !== undefined) return message;
+      if (message !== undefined || this.#lacksMemory) return message;
     }
     return undefined;
   }
@@ -289,19 +354,47 @@ export class KeyWatchStream implements WatchStream {
     const shared = this.#batch === undefined ? hub.shared(watch) : undefined;
     const batch = shared ?? this.#batch ?? new Batch(watch, hub);
     if (shared !== undefined) {
+      if (!this.#reserve(batch)) return undefined;
       shared.pass(watch, space);
-    } else {
-      // Other work gets its turn; a compaction may happen meanwhile.
-      this.#batch = batch.read(space) ? undefined : batch;
-      if (this.#batch !== undefined) return undefined;
-      hub.share(batch);
+    } else if (!this.#fill(batch, space)) {
+      return undefined;
     }
-    const { events, isFragment } = batch;
+    const { events } = batch;
     if (events.length === 0) return undefined;
-    this.#wasLong = events.length >= MANY_EVENTS;
     batch.header ??= header(batch.revision);
-    return { kind: "events", id: watch.id, events, fragment: isFragment, header: batch.header };
+    const message = { kind: "events", id: watch.id, events, fragment: false, header: batch.header } as const;
+    if (watch.request.fragment === true) {
+      this.#fragments = { message, sent: 0 };
+      return this.#nextFragment();
+    }
+    // From here on, the protocol accounts for the message.
+    this.#reservation.release();
+    this.#wasLong = events.length >= MANY_EVENTS;
+    return message;
   }
+
+  /** Reads one step of a batch. Other work runs between two steps, a compaction too. @returns whether the batch is complete */
+  #fill(batch: Batch, space: KeySpace): boolean {
+    this.#batch = undefined;
+    if (!this.#reserve(batch)) {
+      batch.abandon();
+      return false;
+    }
+    const isComplete = batch.read(space);
+    if (isComplete) this.#options.hub.share(batch);
+    else this.#batch = batch;
+    return isComplete;
+  }
+
+  /** @returns whether there is memory for the events of a batch */
+  #reserve({ events, isLong }: Batch): boolean {
+    this.#lacksMemory = isLong && !this.#reservation.resize(events.length * EVENT_BYTES);
+    return !this.#lacksMemory;
+  }
+}
+
+function bytesOf({ end, key }: WatchRequest): number {
+  return WATCH_BYTES + 2 * (key.length + (end?.length ?? 0));
 }
 
 function copyOf(request: WatchRequest): WatchRequest {

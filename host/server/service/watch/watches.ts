@@ -1,9 +1,10 @@
 /** The watches of this node's clients. */
 
-import type { TimeSlicer } from "../../../base/time-slicer.js";
+import type { MemoryBudget } from "../../../base/memory-budget.js";
 import type { KeySpace } from "../../../kv/key-space.js";
 import type { CallOptions, Header, WatchStream } from "../../../kv/types.js";
 import type { Access } from "../../auth/access.js";
+import type { ServerRuntime } from "../../environment/runtime.js";
 import { WatchHub } from "./watch-hub.js";
 import { KeyWatchStream } from "./watch-stream.js";
 import { withinTurns } from "./within-turns.js";
@@ -13,7 +14,8 @@ const TELLING_MS = 1;
 
 export interface WatchesOptions {
   readonly space: () => KeySpace;
-  readonly turns: TimeSlicer;
+  readonly runtime: ServerRuntime;
+  readonly budget: MemoryBudget;
   readonly access: Access;
   readonly header: (revision: number) => Header;
   /** Why this node cannot serve a watch; undefined if it can. */
@@ -27,7 +29,9 @@ export class Watches {
 
   constructor(options: WatchesOptions) {
     this.#options = options;
-    this.#hub = new WatchHub({ space: options.space, later: setImmediate, next: withinTurns(TELLING_MS) });
+    const { runtime, space } = options;
+    const later = (action: () => void) => runtime.nextTurn(action);
+    this.#hub = new WatchHub({ space, later, next: withinTurns(runtime, TELLING_MS) });
   }
 
   get size(): number {
@@ -35,9 +39,14 @@ export class Watches {
   }
 
   open(caller: CallOptions["caller"]): WatchStream {
-    const { access, header, objection, space, turns } = this.#options;
+    const { access, budget, header, objection, runtime, space } = this.#options;
     const stream = new KeyWatchStream({
-      ...{ hub: this.#hub, turns, space, header, objection },
+      hub: this.#hub,
+      runtime,
+      budget,
+      space,
+      header,
+      objection,
       allow: ({ end, key }) => access.allow(() => [{ kind: "read", key, end }], { caller }),
       forbids: (permit, { end, key }) => access.objection(permit, { kind: "read", key, end }),
       onClose: (closed) => this.#streams.delete(closed),

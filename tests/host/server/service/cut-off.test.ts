@@ -3,6 +3,7 @@
 import { expect, onTestFinished, test, vi } from "vitest";
 import type { StoreService } from "../../../../host/kv/types.js";
 import { Context } from "../../../../host/server/api/etcd/services/context.js";
+import { SYSTEM_RUNTIME } from "../../../../host/server/environment/runtime.js";
 import type { Call } from "../../../../host/server/net/grpc/call.js";
 import type { StoreBackend } from "../../../../host/server/service/backend.js";
 import { Readiness } from "../../../../host/server/service/readiness.js";
@@ -38,11 +39,13 @@ test("a node counts as cut off after 3 s without a leader, until it has one agai
   let leader = 2;
   const backend: StoreBackend = {
     take: () => Promise.resolve(),
+    stamp: () => 0,
+    leaseLeft: async (_, own) => own(),
     ...{ member: 1, term: 1, progress: () => ({ leader, applied: 1, committed: 1, isLearner: false }) },
     ...{ propose: () => Promise.resolve(), read: () => Promise.resolve() },
     ...{ absence: () => undefined, objection: () => undefined, isOpen: () => false },
   };
-  const readiness = new Readiness(backend);
+  const readiness = new Readiness(backend, SYSTEM_RUNTIME);
   await readiness.ready(true, AN_HOUR);
   const isCutOffAfter = (ms: number, following: number) => {
     leader = following;
@@ -57,7 +60,7 @@ test("a node counts as cut off after 3 s without a leader, until it has one agai
 test("a call waits for a leader until the node is cut off, and for 0.3 s in any case", () => {
   vi.useFakeTimers({ toFake: ["performance"] });
   onTestFinished(() => void vi.useRealTimers());
-  const store = { isCutOff: false };
+  const store = { isCutOff: false, runtime: SYSTEM_RUNTIME };
   const context = new Context({ store: store as StoreService, cluster: 1n, requestTimeout: AN_HOUR });
   const early = context.limits({} as Call);
   const { origin } = context.asked({} as Call, "GET", "/");

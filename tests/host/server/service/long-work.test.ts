@@ -3,6 +3,7 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { TimeSlicer } from "../../../../host/base/time-slicer.js";
 import { prefixEnd } from "../../../../host/kv/key-range.js";
+import { SYSTEM_RUNTIME } from "../../../../host/server/environment/runtime.js";
 import { memoryStore } from "../../../../host/server/service/memory-store.js";
 import type { KeyService } from "../../../../host/server/service/store-service.js";
 
@@ -19,7 +20,7 @@ let turns = 0;
 let isOver = false;
 
 beforeEach(async () => {
-  store = memoryStore({ turns: new TimeSlicer(setImmediate, () => looks++ / 2) });
+  store = memoryStore({ runtime: { ...SYSTEM_RUNTIME, turns: new TimeSlicer(setImmediate, () => looks++ / 2) } });
   for (let revision = 0; revision < 3; revision++) {
     for (let at = 0; at < KEYS; at += 100) {
       const success = Array.from({ length: 100 }, (_, number) => {

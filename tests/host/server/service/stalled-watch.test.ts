@@ -2,6 +2,7 @@
 
 import { expect, test } from "vitest";
 import { TimeSlicer } from "../../../../host/base/time-slicer.js";
+import { SYSTEM_RUNTIME } from "../../../../host/server/environment/runtime.js";
 import { memoryStore } from "../../../../host/server/service/memory-store.js";
 import { bufferBytes } from "../../../garbage.js";
 
@@ -30,7 +31,7 @@ test("does not keep compacted changes in memory", async () => {
 
 test("sends nothing of what a compaction interrupts: the header would say that the client has seen all", async () => {
   // Without a clock, a turn has time for a single step.
-  const store = memoryStore({ turns: new TimeSlicer() });
+  const store = memoryStore({ runtime: { ...SYSTEM_RUNTIME, turns: new TimeSlicer() } });
   const put = (key: string) => store.put({ key: Buffer.from(key), value: new Uint8Array(1) });
   await put("a");
   for (let i = 0; i < 5000; i++) await put("b");

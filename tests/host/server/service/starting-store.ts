@@ -23,6 +23,8 @@ export function startingStore(options: Partial<StoreBackend> = {}) {
     ...{ member: 1, term: 1, propose, take: propose },
     progress: () => ({ leader, applied: index, committed: index, isLearner: false }),
     read: () => catchingUp,
+    stamp: () => 0,
+    leaseLeft: async (_, own) => own(),
     absence: () => undefined,
     objection: () => (machine.space.level === 0 ? "a member did not answer in time" : undefined),
     isOpen: () => false,

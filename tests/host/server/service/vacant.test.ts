@@ -31,6 +31,8 @@ async function following(allocator?: Allocator) {
   ask({ kind: "level", level: REQUEST_LEVEL });
   const backend: StoreBackend = {
     take: () => Promise.resolve(),
+    stamp: () => 0,
+    leaseLeft: async (_, own) => own(),
     ...{ member: 1, term: 1, propose: async (command) => apply(command) },
     progress: () => ({ leader: 2, applied: index, committed: index, isLearner: false }),
     read: () => eventually("the state", () => !machine.space.isVacant || undefined).then(() => undefined),

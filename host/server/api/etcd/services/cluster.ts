@@ -23,7 +23,7 @@ export function clusterMethods(context: Context, administration: Administration)
   return implement(ClusterService, {
     MemberList: async (_, call) => cluster.answer(call),
     MemberAdd: async ({ isLearner, peerURLs }, call) => {
-      const id = FIRST_ID + Math.floor(Math.random() * (MAX_ID - FIRST_ID));
+      const id = FIRST_ID + Math.floor(context.store.runtime.random() * (MAX_ID - FIRST_ID));
       const wanted = { id, ...addressesOf(peerURLs), role: isLearner ? "learner" : "voter" } as const;
       const member: NewMember = { ...wanted, witness: false, priority: 0 };
       await cluster.change(call, "POST", MEMBERS_PATH, member, (members) => withMember(members, member));

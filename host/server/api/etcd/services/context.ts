@@ -49,8 +49,8 @@ export class Context {
 
   /** Who asks, and until when. The node may be cut off at any time while a call waits. */
   limits({ caller, deadline = Number.POSITIVE_INFINITY }: Call): Limits {
-    const begun = performance.now();
-    const givesUp = () => this.store.isCutOff && performance.now() - begun >= CUT_OFF_PAUSE_MS;
+    const begun = this.store.runtime.now();
+    const givesUp = () => this.store.isCutOff && this.store.runtime.now() - begun >= CUT_OFF_PAUSE_MS;
     return { caller, deadline: Math.min(deadline, begun + this.#requestTimeout), givesUp };
   }
 

@@ -1,7 +1,7 @@
 /** gRPC's health check. Load balancers and probes do not log in, and want an answer at once: nothing guards it. */
 
-import { setTimeout as sleep } from "node:timers/promises";
 import type { StoreService } from "../../../../kv/types.js";
+import { sleep } from "../../../environment/runtime.js";
 import { implement, type Method } from "../../../net/grpc/method.js";
 import { Code, RpcError } from "../../../net/grpc/status.js";
 import { HealthService, ServingStatus } from "../messages.js";
@@ -24,7 +24,7 @@ export function healthMethods(store: StoreService): Method[] {
         const present = service === "" ? status() : ServingStatus.SERVICE_UNKNOWN;
         if (present !== told) yield { status: present };
         told = present;
-        await sleep(LOOK_MS, undefined, { ref: false, signal }).catch(() => undefined);
+        await sleep(store.runtime, LOOK_MS, signal);
       }
     },
   });

@@ -1,25 +1,17 @@
-/** What the administration came to, and its refusals as etcd's errors. */
+/** The results of the administration, and its errors as etcd's. */
 
-import * as v from "#included/valibot";
-import { refusalSchema } from "../../../cluster/admin-body.js";
+import { resultIn } from "../../../cluster/forwarder.js";
 import type { Outcome } from "../../../cluster/leader-router.js";
 import { Code, type RpcError } from "../../../net/grpc/status.js";
 import { HttpError } from "../../../net/http/http-error.js";
 import { etcdError, NO_LEADER } from "../errors.js";
 
 /** @throws {RpcError} */
-export async function resultOf<Result>(outcome: Promise<Outcome<Result>>): Promise<Result> {
-  const done = await refusedAs(outcome);
-  if (done.kind === "applied") return done.result;
-  const { body, status } = done.response;
-  const answer: unknown = JSON.parse(body.toString());
-  // The leader's answer is what it would have returned here.
-  if (status === 200) return answer as Result;
-  const { error, message } = v.parse(refusalSchema, answer);
-  throw errorOf(error, message);
+export function resultOf<Result>(outcome: Promise<Outcome<Result>>): Promise<Result> {
+  return refusedAs(outcome.then((done) => (done.kind === "applied" ? done.result : resultIn<Result>(done.response))));
 }
 
-/** @throws {RpcError} in place of a Refusal */
+/** @throws {RpcError} in place of an HttpError */
 export async function refusedAs<Result>(done: Promise<Result>): Promise<Result> {
   try {
     return await done;

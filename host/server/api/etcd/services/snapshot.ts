@@ -1,6 +1,5 @@
 /** etcd's `Snapshot`: a backup in the format of `metalraft backup`, which `metalraft restore` reads. */
 
-import { TIME_SLICER } from "../../../../base/time-slicer.js";
 import { sealedBytes } from "../../../../storage/snapshot/format.js";
 import { sealedFile } from "../../../../storage/snapshot/stream.js";
 import type { BackupSource } from "../../../cluster/backup-source.js";
@@ -18,13 +17,14 @@ export async function* snapshot(
 ): AsyncGenerator<Draft<SnapshotResponse>> {
   await refusedAs(source.ready(context.limits(call).deadline));
   const { signal } = call;
+  const { turns } = context.store.runtime;
   // The length comes first in the file, so the image is read twice. Both are of this moment.
   const { image: counted } = source.take();
   const { image, index, term } = source.take();
   let bytes = 0;
   for (const piece of counted) {
     bytes += piece.length;
-    if (!TIME_SLICER.hasTime()) await TIME_SLICER.next();
+    if (!turns.hasTime()) await turns.next();
     if (signal.aborted) return;
   }
   let remainingBytes = sealedBytes(bytes);
@@ -33,7 +33,7 @@ export async function* snapshot(
     for (const blob of sealedFile({ index, term, bytes }, image)) {
       remainingBytes -= blob.length;
       yield { header, remainingBytes, blob, version: ETCD_CLUSTER_VERSION };
-      if (!TIME_SLICER.hasTime()) await TIME_SLICER.next();
+      if (!turns.hasTime()) await turns.next();
       if (signal.aborted) return;
     }
   } catch (error) {

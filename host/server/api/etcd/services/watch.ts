@@ -16,7 +16,7 @@ import {
   WatchService,
 } from "../messages.js";
 import type { Context } from "./context.js";
-import { keyRange, nonNegative } from "./requests.js";
+import { keyRange, saturate } from "./requests.js";
 
 const FIRST_KEY = Uint8Array.of(0);
 /** The id of a watch that was not begun. */
@@ -24,6 +24,7 @@ const NO_WATCH = -1n;
 const PROBLEMS: Readonly<Record<Exclude<WatchProblem, "not capable">, string>> = {
   "not allowed": "etcdserver: permission denied",
   "duplicate id": "mvcc: duplicate watch ID provided on the WatchStream",
+  "negative revision": "etcdserver: mvcc: required revision has been compacted",
   "empty range": "mvcc: watcher range is empty",
 };
 
@@ -73,7 +74,7 @@ function create(request: WatchCreateRequest, stream: WatchStream): void {
   stream.create({
     ...keyRange(key.length === 0 ? FIRST_KEY : key, rangeEnd),
     id: watchId === 0n ? undefined : Number(watchId),
-    startRevision: nonNegative(startRevision),
+    startRevision: saturate(startRevision),
     noPut: filters.includes(FilterType.NOPUT),
     noDelete: filters.includes(FilterType.NODELETE),
     prevKv,

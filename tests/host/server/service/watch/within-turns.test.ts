@@ -1,13 +1,14 @@
 /** Urgent work continues in the same turn of the event loop while there is time. */
 
 import { expect, test } from "vitest";
+import { SYSTEM_RUNTIME } from "../../../../../host/server/environment/runtime.js";
 import { withinTurns } from "../../../../../host/server/service/watch/within-turns.js";
 
 /** Does three steps of which each takes `ms`, and wakes somebody. @returns in which turns they were, and what happened in which order */
 async function threeSteps(
   ms: number,
 ): Promise<{ readonly turns: readonly number[]; readonly events: readonly string[] }> {
-  const next = withinTurns(ms);
+  const next = withinTurns(SYSTEM_RUNTIME, ms);
   const turns: number[] = [];
   const events: string[] = [];
   let turn = 0;

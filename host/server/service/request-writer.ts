@@ -1,49 +1,44 @@
-/** The way of a request through the log: it is allowed, proposed, and answered once this node has applied it. */
+/** Writes in the request format (kv/request.ts): this node encodes the entry, and answers once it has applied it. */
 
+import type { TimeSlicer } from "../../base/time-slicer.js";
 import { StoreError } from "../../kv/errors.js";
 import { guarded } from "../../kv/guard.js";
 import type { KvMachine } from "../../kv/machine.js";
 import { type Asker, encodeRequest, levelOf, type StoreRequest, StoreRequestError } from "../../kv/request.js";
 import type { CallOptions, TxnRequest } from "../../kv/types.js";
-import type { Access } from "../auth/access.js";
 import { needsOf } from "../auth/required-permissions.js";
 import type { Answered, Answers } from "./answers.js";
 import type { CallLimits, StoreBackend } from "./backend.js";
-import type { Readiness } from "./readiness.js";
+import type { Submitter, Write } from "./submitter.js";
+import { checkCost } from "./txn-cost.js";
 
-export interface RequestsOptions {
+export interface RequestWriterOptions {
   readonly machine: Pick<KvMachine, "space">;
   readonly backend: StoreBackend;
-  readonly access: Access;
+  readonly submitter: Submitter;
   readonly answers: Answers;
-  readonly readiness: Readiness;
-  /** Why the store may not grow. */
-  readonly spaceProblem: () => StoreError | undefined;
+  readonly turns: TimeSlicer;
 }
 
-export class Requests {
-  constructor(private readonly options: RequestsOptions) {}
+export class RequestWriter {
+  constructor(private readonly options: RequestWriterOptions) {}
 
-  /** Has a request applied, if the caller may ask for it. */
-  async submit(request: StoreRequest, limits: CallLimits & CallOptions): Promise<Answered> {
-    const { access, backend, machine, readiness, spaceProblem } = this.options;
-    const agreed = readiness.capable(levelOf(request), limits.deadline);
-    if (agreed !== undefined) await agreed;
-    const problem = grows(request) ? spaceProblem() : undefined;
-    if (problem !== undefined) throw problem;
-    for (;;) {
-      const allowed = access.allow(() => needsOf(request, machine.space.whole()), limits);
-      const { revision } = allowed instanceof Promise ? await allowed : allowed;
-      try {
-        return await this.#ask(request, revision, limits);
-      } catch (error) {
-        if (!(error instanceof StoreError) || performance.now() >= limits.deadline) throw error;
-        // Other rules apply by now: it is decided anew. To renew a lease twice does no harm.
-        const isRepeated = error.code === "ErrAuthOldRevision" || (request.kind === "renew" && !error.definite);
-        if (!isRepeated) throw error;
-        await backend.read("linearizable", limits);
-      }
-    }
+  write(request: StoreRequest, limits: CallLimits & CallOptions): Promise<Answered> {
+    const { machine, submitter, turns } = this.options;
+    const write: Write<Answered> = {
+      version: levelOf(request),
+      grows: grows(request),
+      isIdempotent: request.kind === "renew",
+      permissions: () => needsOf(request, machine.space.whole()),
+      attempt: async (authorize) => {
+        const permit = authorize();
+        const { revision } = permit instanceof Promise ? await permit : permit;
+        // After the permission: the estimate takes time, and its error tells how many keys there are.
+        if (request.kind === "txn") await turns.finish(checkCost(request.request, machine.space.whole().history));
+        return this.#ask(request, revision, limits);
+      },
+    };
+    return submitter.submit(write, limits);
   }
 
   #ask(request: StoreRequest, revision: number, limits: CallLimits): Promise<Answered> {

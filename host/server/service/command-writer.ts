@@ -1,0 +1,161 @@
+/**
+ * Writes in the command format (kv/command.ts), which the first release and boards understand, and which can carry an idempotency key.
+ * The client's request is forwarded as it is. The leader authorizes and encodes it, so a witness and a leader of any release can take part.
+ */
+
+import type { Need } from "../../kv/auth/authorize.js";
+import { encodeCommand, encodeLimited, isLater, type KvCommand } from "../../kv/command.js";
+import { StoreError } from "../../kv/errors.js";
+import { guarded } from "../../kv/guard.js";
+import type { KvMachine, KvResult } from "../../kv/machine.js";
+import type { Permit } from "../../kv/types.js";
+import { encodeEnvelope } from "../../session/envelope.js";
+import { LogClock } from "../../session/log-clock.js";
+import type { Boards } from "../cluster/boards.js";
+import type { ForwardedRequest } from "../cluster/forwarder.js";
+import type { LeaderRouter, Origin, Outcome } from "../cluster/leader-router.js";
+import { keepsState, type ServedNode } from "../cluster/served-node.js";
+import { SYSTEM_RUNTIME } from "../environment/runtime.js";
+import { KEYED_HINT, outcomeUnknown, tooLarge, WRITE_HINT } from "../net/http/http-error.js";
+import { Submitter, type Write } from "./submitter.js";
+
+const CONDITION_HINT = "name one entity tag, or If-None-Match: *";
+const BOARDS_LACK_CONDITION = `the boards of this cluster do not know this condition: ${CONDITION_HINT}`;
+const MEMBERS_LACK_CONDITION = `not all members understand this condition yet: upgrade those that lag, or ${CONDITION_HINT}`;
+const BOARDS_LACK_KEYS = "the boards of this cluster keep no idempotency keys: send the write without Idempotency-Key";
+
+export interface CommandWriterOptions {
+  readonly node: ServedNode<KvResult>;
+  readonly machine: Pick<KvMachine, "logTime" | "space">;
+  readonly gateway: LeaderRouter;
+  /** Boards among the members. */
+  readonly boards: Boards | undefined;
+  /** Undefined for a server of single keys alone, which has neither users nor a quota. */
+  readonly store: { readonly submitter: Submitter } | undefined;
+  /** The maximum size of the store in bytes: what the smallest member can hold. Undefined for no limit. */
+  readonly storeBytes: number | undefined;
+}
+
+export class CommandWriter {
+  readonly #submitter: Submitter;
+
+  constructor(private readonly options: CommandWriterOptions) {
+    this.#submitter = options.store?.submitter ?? openSubmitter(options);
+  }
+
+  /**
+   * @param request the same write, as another node takes it
+   * @throws {StoreError | HttpError | KvCommandError} the last if the command breaks a limit of its format
+   */
+  write(command: KvCommand, request: ForwardedRequest, origin: Origin): Promise<Outcome<KvResult>> {
+    const { boards, node } = this.options;
+    const needsVersion = isLater(command);
+    if (needsVersion && boards !== undefined) throw new StoreError("ErrNotCapable", BOARDS_LACK_CONDITION);
+    const write: Write<Outcome<KvResult>> = {
+      // A witness does not know the version: the leader decides.
+      version: needsVersion && keepsState(node) ? 1 : 0,
+      versionHint: MEMBERS_LACK_CONDITION,
+      grows: grows(command),
+      // The router repeats a write that has an idempotency key.
+      isIdempotent: false,
+      permissions: () => permissionsOf(command),
+      attempt: (authorize) => this.#attempt(command, request, origin, authorize),
+    };
+    return this.#submitter.submit(write, { caller: origin.caller, deadline: origin.deadline, signal: undefined });
+  }
+
+  /** The length of a command's entry. @throws like {@link write} */
+  lengthOf(command: KvCommand, idempotencyKey: string | undefined): number {
+    return this.#lengthWith(this.#encode(command), idempotencyKey);
+  }
+
+  async #attempt(
+    command: KvCommand,
+    request: ForwardedRequest,
+    origin: Origin,
+    authorize: () => Permit | Promise<Permit>,
+  ): Promise<Outcome<KvResult>> {
+    const { boards, gateway, node } = this.options;
+    const { idempotencyKey: key } = request;
+    const bytes = this.#encode(command);
+    const length = this.#lengthWith(bytes, key);
+    if (length > node.maxCommandBytes) throw tooLarge(`the command, of ${length} bytes,`, node.maxCommandBytes);
+    const hint = key === undefined ? WRITE_HINT : KEYED_HINT;
+    let denial: StoreError | undefined;
+    const outcome = await gateway.run<KvResult | undefined>({
+      act: async () => {
+        try {
+          const permit = authorize();
+          const { revision } = permit instanceof Promise ? await permit : permit;
+          const entry = key === undefined ? bytes : keyed(bytes, key, this.#submitter.stamp());
+          return node.propose(guarded(entry, revision));
+        } catch (error) {
+          if (!(error instanceof StoreError)) throw error;
+          denial = error;
+          return undefined;
+        }
+      },
+      ask: boards === undefined ? undefined : (remaining) => boards.propose(bytes, command, remaining),
+      isDoneHere: () => false,
+      effect: key === undefined ? "again" : "once",
+      hint,
+      request,
+      origin,
+    });
+    if (outcome.kind === "forwarded") return outcome;
+    const { result, uncertain } = outcome;
+    if (result !== undefined && result.kind !== "outdated") return { kind: "applied", result, uncertain };
+    const error =
+      denial ?? new StoreError("ErrAuthOldRevision", "the users or their permissions have changed meanwhile");
+    throw uncertain ? outcomeUnknown(`an earlier attempt was not answered, and now ${error.message}`, hint) : error;
+  }
+
+  #encode(command: KvCommand): Uint8Array {
+    const { storeBytes } = this.options;
+    return storeBytes === undefined ? encodeCommand(command) : encodeLimited(command, storeBytes);
+  }
+
+  #lengthWith(bytes: Uint8Array, key: string | undefined): number {
+    if (key === undefined) return bytes.length;
+    // Boards would have to store the responses, and have no room for them.
+    if (this.options.boards !== undefined) throw new StoreError("ErrNotCapable", BOARDS_LACK_KEYS);
+    return keyed(bytes.subarray(0, 1), key, 0).length - 1 + bytes.length;
+  }
+}
+
+/** A command in an envelope that has it applied once. */
+function keyed(command: Uint8Array, key: string, time: number): Uint8Array {
+  return encodeEnvelope({ kind: "keyed", time, key, command });
+}
+
+function permissionsOf(command: KvCommand): Need[] {
+  if (command.kind === "txn") {
+    const compared = command.compare.map(({ key }): Need => ({ kind: "read", key: Buffer.from(key) }));
+    return [...compared, ...command.then.flatMap(permissionsOf)];
+  }
+  return [{ kind: command.kind === "get" ? "read" : "write", key: Buffer.from(command.key) }];
+}
+
+function grows(command: KvCommand): boolean {
+  return command.kind === "put" || (command.kind === "txn" && command.then.some(({ kind }) => kind === "put"));
+}
+
+function openSubmitter({ machine, node }: CommandWriterOptions): Submitter {
+  const now = () => SYSTEM_RUNTIME.now();
+  const clock = new LogClock(
+    () => machine.logTime,
+    now,
+    () => node.status.term,
+  );
+  return new Submitter({
+    checkVersion: (version) => {
+      if (machine.space.level >= version) return undefined;
+      throw new StoreError("ErrNotCapable", "not all members understand this request yet");
+    },
+    checkSpace: () => undefined,
+    access: { allow: () => ({ revision: 0, identity: { kind: "node" } }) },
+    catchUp: () => Promise.resolve(),
+    now,
+    stamp: () => clock.now(),
+  });
+}

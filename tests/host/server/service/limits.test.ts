@@ -1,0 +1,135 @@
+/** No request takes unbounded time or memory. */
+
+import { expect, onTestFinished, test, vi } from "vitest";
+import { MemoryBudget } from "../../../../host/base/memory-budget.js";
+import { TimeSlicer } from "../../../../host/base/time-slicer.js";
+import { KeySpace } from "../../../../host/kv/key-space.js";
+import type { Compare, TxnOperation, TxnRequest } from "../../../../host/kv/types.js";
+import { tuningOf } from "../../../../host/server/config.js";
+import { SYSTEM_RUNTIME } from "../../../../host/server/environment/runtime.js";
+import { checkTxn } from "../../../../host/server/service/checks.js";
+import { checkQuota, defaultQuota } from "../../../../host/server/service/limits.js";
+import { memoryStore } from "../../../../host/server/service/memory-store.js";
+import { checkCost } from "../../../../host/server/service/txn-cost.js";
+import { startingStore } from "./starting-store.js";
+
+const [MIB, GIB] = [2 ** 20, 2 ** 30];
+const ALL = { key: Buffer.from("k"), end: Buffer.from("l") };
+const EXISTS: Compare = { ...ALL, target: "version", result: "greater", operand: 0 };
+const keyAt = (at: number) => Buffer.from(`k${String(at).padStart(6, "0")}`);
+
+function txnOf(success: readonly TxnOperation[], compare: readonly Compare[] = []): TxnRequest {
+  return { compare, success, failure: [] };
+}
+
+function nested(outer: number, inner: TxnRequest): TxnRequest {
+  return txnOf(Array(outer).fill({ kind: "txn", request: inner }));
+}
+
+function comparisons(outer: number, inner: number): TxnRequest {
+  return nested(outer, txnOf([], Array(inner).fill(EXISTS)));
+}
+
+function spaceOf(keys: number): KeySpace {
+  const space = new KeySpace();
+  for (let at = 0; at < keys; at++) space.put({ key: keyAt(at), value: ALL.key, lease: 0n, index: 1, revision: 1 });
+  return space;
+}
+
+test("a nested transaction has the operations that the ones around it leave", () => {
+  expect(() => [...checkTxn(comparisons(100, 28))]).not.toThrow();
+  expect(() => [...checkTxn(comparisons(100, 29))]).toThrow("together with those");
+  expect(() => [...checkTxn(nested(40, comparisons(40, 40)))]).toThrow("parts in all");
+});
+
+test("a transaction is refused by the keys that it would visit or return, tombstones included", () => {
+  const space = spaceOf(20_000);
+  const check = (txn: TxnRequest) => () => [...checkCost(txn, space.history)];
+  expect(check(comparisons(1, 127))).not.toThrow();
+  expect(check(comparisons(64, 64))).toThrow("would visit more than");
+  expect(check(txnOf(Array(128).fill({ kind: "range", request: ALL })))).toThrow("would return more than");
+  expect(check(txnOf(Array(128).fill({ kind: "range", request: { ...ALL, limit: 10 } })))).not.toThrow();
+  for (let at = 0; at < 20_000; at++) space.delete({ key: keyAt(at), index: 2, revision: 2 });
+  expect(check(comparisons(64, 64))).toThrow("with deleted ones");
+  const elsewhere = { ...EXISTS, key: Buffer.from("m"), end: Buffer.from("n") };
+  expect(check(nested(64, txnOf([], Array(64).fill(elsewhere))))).not.toThrow();
+});
+
+test("a transaction whose client has timed out pins no history", async () => {
+  const { backend, catchUp, findLeader, store } = startingStore();
+  findLeader();
+  await catchUp();
+  for (let at = 0; at < 2000; at++) await store.put({ key: keyAt(at), value: ALL.key });
+  const { propose } = backend;
+  let apply = () => Promise.resolve();
+  backend.propose = async (request, limits) => {
+    apply = () => propose(request, limits);
+  };
+  const answer = store.txn(txnOf([{ kind: "range", request: ALL }], [EXISTS]), { deadline: performance.now() + 50 });
+  // The deadline passes between two steps of the entry.
+  await new Promise((resolve) => setTimeout(resolve, 5));
+  await apply();
+  await expect(answer).rejects.toMatchObject({ code: "ErrTimeout" });
+  backend.propose = propose;
+  for (let at = 0; at < 20; at++) await store.put({ key: ALL.key, value: new Uint8Array(MIB) });
+  await store.compact(store.status().header.revision, { physical: true });
+  expect(store.status().sizeInUseBytes).toBeLessThan(3 * MIB);
+});
+
+test("long reads share the memory budget, and give it back", async () => {
+  const budget = new MemoryBudget(MIB);
+  const store = memoryStore({ budget, runtime: { ...SYSTEM_RUNTIME, turns: new TimeSlicer(setImmediate, clock()) } });
+  onTestFinished(() => store.close());
+  for (let at = 0; at < 8000; at++) await store.put({ key: keyAt(at), value: ALL.key });
+  const reads = await Promise.allSettled(Array.from({ length: 20 }, () => store.range(ALL)));
+  const outcomes = reads.map((read) => (read.status === "fulfilled" ? read.value.kvs.length : read.reason.code));
+  expect(new Set(outcomes)).toEqual(new Set([8000, "ErrTooManyRequests"]));
+  expect(budget.held).toBe(0);
+});
+
+/** A clock by which a time slice has one step. */
+function clock(): () => number {
+  let looks = 0;
+  return () => looks++ / 2;
+}
+
+test("leases count against the quota", async () => {
+  const store = memoryStore({ quotaBytes: 10_000 });
+  onTestFinished(() => store.close());
+  const grantMany = async () => {
+    for (let at = 0; at < 100; at++) await store.leaseGrant({ ttl: 60 });
+  };
+  await expect(grantMany()).rejects.toMatchObject({ code: "ErrNoSpace" });
+});
+
+test("the quota follows from the memory, and one that does not fit is refused", () => {
+  expect([512 * MIB, 2 * GIB, 64 * GIB].map((memory) => Math.floor(defaultQuota(memory) / MIB))).toEqual([
+    85, 597, 8192,
+  ]);
+  expect(checkQuota(GIB, 2 * GIB)).toBeUndefined();
+  expect(checkQuota(8 * GIB, 2 * GIB)).toMatch(/in the 2048 MiB that this process may use: give at most 1252698794/);
+  expect(() => tuningOf({ quotaBytes: 40 * GIB })).toThrow("more than the store can hold");
+});
+
+test("a node whose apply loop is stuck is not ready, until it has caught up", async () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const { backend, catchUp, findLeader, store } = startingStore();
+  findLeader();
+  await catchUp();
+  const progress = { leader: 2, applied: 10, committed: 500, isLearner: false };
+  let resume: () => void = () => undefined;
+  backend.progress = () => progress;
+  backend.read = () =>
+    new Promise((resolve) => {
+      resume = resolve;
+    });
+  for (; progress.applied < 30; progress.applied++) await vi.advanceTimersByTimeAsync(1000);
+  expect(store.isReady).toBe(true);
+  await vi.advanceTimersByTimeAsync(6000);
+  expect(store.isReady).toBe(false);
+  progress.applied = 500;
+  resume();
+  await vi.advanceTimersByTimeAsync(1000);
+  expect(store.isReady).toBe(true);
+});
