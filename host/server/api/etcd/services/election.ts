@@ -7,20 +7,17 @@ import { Code, RpcError } from "../../../net/grpc/status.js";
 import { ElectionService, type LeaderKey } from "../messages.js";
 import type { Context } from "./context.js";
 import { saturate } from "./requests.js";
-import { Line } from "./wait-queue.js";
+import { WaitQueue } from "./wait-queue.js";
 
 type Candidate = Pick<LeaderKey, "name" | "key" | "lease"> & { readonly rev: number };
 
 export function electionMethods(context: Context): Method[] {
   return implement(ElectionService, {
     Campaign: async ({ lease, name, value }, call) => {
-      const line = new Line(context, name);
-      const place = await line.join(lease, value, call);
-      const { before, key, revision } = place;
-      const leader = { name, key, rev: revision, lease: place.lease };
-      if (before !== undefined && Buffer.compare(before.value, value) !== 0)
-        await proclaim(context, leader, value, call);
-      return { header: context.header(await line.wait(place, call)), leader };
+      const queue = new WaitQueue(context, name);
+      const entry = await queue.join(lease, value, call);
+      const leader = { name, key: entry.key, rev: entry.revision, lease: entry.lease };
+      return { header: context.header(await queue.wait(entry, call)), leader };
     },
     Proclaim: async ({ leader, value }, call) => {
       return { header: context.header(await proclaim(context, expectLeader(leader), value, call)) };
@@ -35,7 +32,7 @@ export function electionMethods(context: Context): Method[] {
     },
     Resign: async ({ leader }, call) => {
       const { key, name, rev } = expectLeader(leader);
-      return { header: context.header(await new Line(context, name).leave(key, rev, call)) };
+      return { header: context.header(await new WaitQueue(context, name).leave(key, rev, call)) };
     },
   });
 }
@@ -56,7 +53,7 @@ async function proclaim(context: Context, leader: Candidate, value: Uint8Array, 
 
 /** Who is elected, as of a revision if one is named. */
 async function leaderOf(context: Context, name: Uint8Array, call: Call, revision = 0) {
-  const { range } = new Line(context, name);
+  const { range } = new WaitQueue(context, name);
   const sort = { target: "create", descending: false } as const;
   const { header, kvs } = await context.store.range({ ...range, sort, limit: 1, revision }, context.limits(call));
   return { header, kv: kvs[0] };
@@ -71,7 +68,7 @@ async function* observe(context: Context, name: Uint8Array, call: Call) {
     const first = await leaderOf(context, name, call);
     if (first.kv !== undefined) yield { header: first.header, kv: first.kv };
     last = first.kv;
-    stream.create({ ...new Line(context, name).range, startRevision: first.header.revision + 1 });
+    stream.create({ ...new WaitQueue(context, name).range, startRevision: first.header.revision + 1 });
     for (let message = await stream.next(); message !== undefined; message = await stream.next()) {
       if (message.kind === "canceled") throw new RpcError(Code.UNAVAILABLE, "etcdserver: watch canceled");
       if (message.kind !== "events") continue;

@@ -1,6 +1,7 @@
 /**
- * Watches end when this node knows no leader for a while, so that they go on at another node, which may be on the side of the majority.
- * Clients may ask for answers only from a node that knows a leader: then it is a shorter while, and they are told the reason.
+ * Calls that wait (watches, locks, elections) end when this node knows no leader for a while, so that they go on at another node, which may
+ * be on the side of the majority. Clients may ask for responses only from a node that knows a leader: then it is a shorter while, and they
+ * are told the reason.
  */
 
 import type { StoreService } from "../../../../kv/types.js";
@@ -11,14 +12,19 @@ import { ELSEWHERE, NO_LEADER } from "../errors.js";
 /** ms between two looks, and how many of them in a row may find no leader: an election is over sooner. */
 const LOOK_MS = 1000;
 const LOOKS = 3;
-/** The same for watches that do not ask for that. Some clients open no other by themselves. */
+/** The same for calls that do not ask for that. Some clients open no other by themselves. */
 const PATIENT_LOOKS = 10;
-const WATCH = "/etcdserverpb.Watch/Watch";
+const WAITING = new Set([
+  "/etcdserverpb.Watch/Watch",
+  "/v3lockpb.Lock/Lock",
+  "/v3electionpb.Election/Campaign",
+  "/v3electionpb.Election/Observe",
+]);
 
 export class LeaderGuard {
   readonly #store: StoreService;
   readonly #calls = new Set<Call>();
-  #timer: NodeJS.Timeout | undefined;
+  #stopChecks: (() => void) | undefined;
   #missed = 0;
 
   constructor(store: StoreService) {
@@ -26,37 +32,48 @@ export class LeaderGuard {
   }
 
   guard(method: Method): Method {
-    if (method.kind === "unary") return { ...method, run: this.#unary(method.run) };
-    return { ...method, run: this.#streaming(method.run, method.path === WATCH) };
+    const waits = WAITING.has(method.path);
+    if (method.kind === "unary") return { ...method, run: this.#unary(method.run, waits) };
+    return { ...method, run: this.#streaming(method.run, waits) };
   }
 
-  #unary(run: Unary): Unary {
+  #unary(run: Unary, waits: boolean): Unary {
     return (request, call) => {
       if (call.requiresLeader && !this.#hasLeader()) return Promise.reject(NO_LEADER);
-      return run(request, call);
+      if (!waits) return run(request, call);
+      this.#add(call);
+      return run(request, call).finally(() => this.#remove(call));
     };
   }
 
-  #streaming(run: Streaming, isWatch: boolean): Streaming {
+  #streaming(run: Streaming, waits: boolean): Streaming {
     return (requests, call) => {
       const responses = run(requests, call);
-      return call.requiresLeader || isWatch ? this.#watched(responses, call) : responses;
+      return call.requiresLeader || waits ? this.#guarded(responses, call) : responses;
     };
   }
 
-  async *#watched<Response>(responses: AsyncIterable<Response>, call: Call): AsyncGenerator<Response> {
+  async *#guarded<Response>(responses: AsyncIterable<Response>, call: Call): AsyncGenerator<Response> {
     if (call.requiresLeader && !this.#hasLeader()) throw NO_LEADER;
-    this.#calls.add(call);
-    this.#timer ??= setInterval(() => this.#look(), LOOK_MS).unref();
+    this.#add(call);
     try {
       yield* responses;
     } finally {
-      this.#calls.delete(call);
-      if (this.#calls.size === 0) {
-        clearInterval(this.#timer);
-        this.#timer = undefined;
-      }
+      this.#remove(call);
     }
+  }
+
+  #add(call: Call): void {
+    this.#calls.add(call);
+    this.#stopChecks ??= this.#store.runtime.every(LOOK_MS, () => this.#look());
+  }
+
+  #remove(call: Call): void {
+    this.#calls.delete(call);
+    if (this.#calls.size > 0) return;
+    this.#stopChecks?.();
+    this.#stopChecks = undefined;
+    this.#missed = 0;
   }
 
   #hasLeader(): boolean {

@@ -1,113 +1,117 @@
 /**
- * A line of keys under a common prefix, as locks and elections use it, here and in clients that make them by themselves: it
- * is the turn of the key that was created first, and a key that goes, perhaps with its lease, leaves the line.
+ * The wait queue of a lock or an election: keys under a common prefix, one for each lease, as etcd's clients make them too. The key that
+ * was created first holds the lock. A key that is deleted, perhaps with its lease, leaves the queue.
+ *
+ * A client may give up a call at one node and repeat it at another, with the same lease and so the same key. The first call may fail
+ * much later. So each call writes the key when it joins, and a call that fails removes the key only if no other call can rely on it.
  */
 
 import { prefixEnd } from "../../../../kv/key-range.js";
-import type { Header, KeyRange, KeyValue } from "../../../../kv/types.js";
+import type { Compare, Header, KeyRange, TxnOperation, TxnRequest } from "../../../../kv/types.js";
 import type { Call } from "../../../net/grpc/call.js";
 import { Code, RpcError } from "../../../net/grpc/status.js";
 import { STOPPED } from "../errors.js";
 import type { Context } from "./context.js";
 
-/** Seconds of a lease that is granted to who brings none. */
+/** Seconds of the lease that is granted to a caller who brings none. */
 const DEFAULT_TTL = 60;
 
-export interface Place {
+export interface QueueEntry {
   readonly key: Uint8Array;
   readonly lease: bigint;
-  /** The revision that created the key: the lower, the sooner is its turn. */
+  /** The revision that created the key: its position in the queue. */
   readonly revision: number;
-  readonly header: Header;
-  /** What the key had already, if it was there. */
-  readonly before: KeyValue | undefined;
+  /** The revision at which this call wrote the key. */
+  readonly joined: number;
 }
 
-export class Line {
+export class WaitQueue {
   readonly #context: Context;
-  readonly #range: KeyRange & { readonly end: Uint8Array };
+  /** All keys of the queue. */
+  readonly range: KeyRange & { readonly end: Uint8Array };
 
   constructor(context: Context, name: Uint8Array) {
     this.#context = context;
     const key = Buffer.concat([name, Buffer.from("/")]);
-    this.#range = { key, end: prefixEnd(key) };
+    this.range = { key, end: prefixEnd(key) };
   }
 
-  /** Everything in the line. */
-  get range(): KeyRange {
-    return this.#range;
-  }
-
-  /** Stands in line with a key of the lease's name; whoever does already keeps its place. */
-  async join(asked: bigint, value: Uint8Array, call: Call): Promise<Place> {
+  /** Joins the queue under the lease's key. A caller that is already queued keeps its position. */
+  async join(asked: bigint, value: Uint8Array, call: Call): Promise<QueueEntry> {
     const { store } = this.#context;
     const lease = asked !== 0n ? asked : (await store.leaseGrant({ ttl: DEFAULT_TTL }, this.#context.limits(call))).id;
-    const key = Buffer.concat([this.#range.key, Buffer.from(lease.toString(16))]);
-    const done = await store.txn(
-      {
-        compare: [{ key, target: "create", result: "equal", operand: 0 }],
-        success: [{ kind: "put", request: { key, value, lease } }],
-        failure: [{ kind: "range", request: { key } }],
-      },
-      this.#context.limits(call),
-    );
-    const [first] = done.results;
-    const before = first?.kind === "range" ? first.result.kvs[0] : undefined;
-    return { key, lease, revision: before?.createRevision ?? done.header.revision, header: done.header, before };
+    const key = Buffer.concat([this.range.key, Buffer.from(lease.toString(16))]);
+    const { header, prevKv } = await store.put({ key, value, lease, prevKv: true }, this.#context.limits(call));
+    return { key, lease, revision: prevKv?.createRevision ?? header.revision, joined: header.revision };
   }
 
-  /** Resolves when it is the turn of a place. A client that goes before leaves the line. */
-  async wait({ header, key, revision }: Place, call: Call): Promise<Header> {
-    const { store } = this.#context;
-    let isFirst = true;
+  /** Resolves when an entry is the first. If the call fails or its client goes, the entry leaves the queue. */
+  async wait(entry: QueueEntry, call: Call): Promise<Header> {
     try {
       for (;;) {
-        const before = await this.#lastBefore(revision, call);
-        if (before.kvs[0] === undefined) break;
-        isFirst = false;
-        await this.#gone(before.kvs[0].key, before.header.revision, call);
+        // One read shows both that the key is still there, and which one is before it.
+        const { header, kvs } = await this.#lastTwo(entry.revision, call);
         if (call.signal.aborted) throw call.reason ?? new RpcError(Code.CANCELLED, "context canceled");
+        const [own, before] = kvs;
+        if (own?.createRevision !== entry.revision) throw new RpcError(Code.UNKNOWN, "mutex: session is expired");
+        if (before === undefined) return header;
+        await this.#deleted(before.key, header.revision, call);
       }
-      if (isFirst) return header;
-      const own = await store.range({ key }, this.#context.limits(call));
-      if (own.kvs[0]?.createRevision === revision) return own.header;
     } catch (error) {
-      // If that cannot be done now, the lease does it.
-      await this.leave(key, revision, call).catch(() => undefined);
+      // If that cannot be done now, the lease does it. The client does not wait for it: this node may be cut off.
+      this.#withdraw(entry, call).catch(() => undefined);
       throw error;
     }
-    throw new RpcError(Code.UNKNOWN, "mutex: session is expired");
   }
 
-  /** Deletes a key, unless it has another place by now. */
+  /** Deletes a key, unless it has another position by now. */
   async leave(key: Uint8Array, revision: number, { caller }: Call): Promise<Header> {
-    const request = {
-      compare: [{ key, target: "create", result: "equal", operand: revision }],
-      success: [{ kind: "deleteRange", request: { key } }],
-      failure: [],
-    } as const;
-    const { header } = await this.#context.store.txn(request, { caller });
-    return header;
+    const request = when({ key, target: "create", result: "equal", operand: revision }, deletion(key));
+    return (await this.#context.store.txn(request, { caller })).header;
   }
 
-  #lastBefore(revision: number, call: Call) {
+  /**
+   * Removes the entry of a failed call, unless a later call has joined with the same key. If an earlier call created the key, that one
+   * may have been told that it holds the lock: then the key goes only while another one is still before it.
+   */
+  async #withdraw({ joined, key, revision }: QueueEntry, { caller }: Call): Promise<void> {
+    const isFirst: Compare = { ...this.range, target: "create", result: "greater", operand: revision - 1 };
+    const unlessFirst: TxnOperation = {
+      kind: "txn",
+      request: { compare: [isFirst], success: [], failure: [deletion(key)] },
+    };
+    const isUntouched: Compare = { key, target: "mod", result: "equal", operand: joined };
+    await this.#context.store.txn(when(isUntouched, joined === revision ? deletion(key) : unlessFirst), { caller });
+  }
+
+  /** The two latest keys that were created up to a revision. */
+  #lastTwo(revision: number, call: Call) {
     const sort = { target: "create", descending: true } as const;
-    const request = { ...this.#range, sort, limit: 1, maxCreateRevision: revision - 1 };
+    const request = { ...this.range, sort, limit: 2, keysOnly: true, maxCreateRevision: revision };
     return this.#context.store.range(request, this.#context.limits(call));
   }
 
-  /** Resolves when a key was deleted after a revision, or the client has gone. */
-  async #gone(key: Uint8Array, revision: number, call: Call): Promise<void> {
+  /** Resolves when a key was deleted after a revision, or a compaction has overtaken the watch. */
+  async #deleted(key: Uint8Array, revision: number, call: Call): Promise<void> {
     const stream = this.#context.store.watch(call);
     const close = () => stream.close();
     call.signal.addEventListener("abort", close, { once: true });
     if (call.signal.aborted) close();
     stream.create({ key, startRevision: revision + 1, noPut: true });
-    // A watch that ends otherwise was overtaken by a compaction: whoever waits looks again.
     let message = await stream.next();
     if (message?.kind === "created") message = await stream.next();
     call.signal.removeEventListener("abort", close);
     stream.close();
-    if (message === undefined && !call.signal.aborted) throw STOPPED;
+    if (call.signal.aborted) throw call.reason ?? new RpcError(Code.CANCELLED, "context canceled");
+    if (message === undefined) throw STOPPED;
+    if (message.kind === "canceled" && message.compactRevision === undefined) throw message.error ?? STOPPED;
   }
+}
+
+function when(compare: Compare, operation: TxnOperation): TxnRequest {
+  return { compare: [compare], success: [operation], failure: [] };
+}
+
+function deletion(key: Uint8Array): TxnOperation {
+  return { kind: "deleteRange", request: { key } };
 }

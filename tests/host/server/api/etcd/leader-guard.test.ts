@@ -1,8 +1,9 @@
-/** Watches on a node that has lost the leader. */
+/** Calls that wait, on a node that has lost the leader. */
 
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import type { StoreService } from "../../../../../host/kv/types.js";
 import { LeaderGuard } from "../../../../../host/server/api/etcd/services/leader-guard.js";
+import { SYSTEM_RUNTIME } from "../../../../../host/server/environment/runtime.js";
 import type { Call } from "../../../../../host/server/net/grpc/call.js";
 import type { Method } from "../../../../../host/server/net/grpc/method.js";
 
@@ -16,7 +17,7 @@ test.each([
 ])("a watch ends $seconds s after the leader was lost if hasleader is $requiresLeader", async (expected) => {
   const { message, requiresLeader, seconds } = expected;
   const status = { leader: 2 };
-  const guard = new LeaderGuard({ status: () => status } as unknown as StoreService);
+  const guard = new LeaderGuard({ status: () => status, runtime: SYSTEM_RUNTIME } as unknown as StoreService);
   const end = vi.fn();
   const run = async function* () {
     yield "created";
@@ -33,4 +34,14 @@ test.each([
   expect(end).not.toHaveBeenCalled();
   await vi.advanceTimersByTimeAsync(1000);
   expect(end).toHaveBeenCalledWith(expect.objectContaining({ message }));
+});
+
+test.each(["/v3lockpb.Lock/Lock", "/v3electionpb.Election/Campaign"])("%s ends like a watch", async (path) => {
+  const guard = new LeaderGuard({ status: () => ({ leader: 0 }), runtime: SYSTEM_RUNTIME } as unknown as StoreService);
+  const method = guard.guard({ path, kind: "unary", run: () => new Promise(() => undefined) } as unknown as Method);
+  if (method.kind !== "unary") throw new Error("it has one response");
+  const end = vi.fn();
+  void method.run({} as never, { requiresLeader: false, end } as unknown as Call);
+  await vi.advanceTimersByTimeAsync(10_500);
+  expect(end).toHaveBeenCalledWith(expect.objectContaining({ message: "there is no address available" }));
 });
