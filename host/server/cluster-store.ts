@@ -104,16 +104,17 @@ export class ClusterStore {
     this.administration = new Administration({ node, gateway, boards: undefined, expectCapable });
     const objection = (level: number) => (hasBoards ? BOARDS_OBJECTION : this.#levels?.objection(level));
     const isOpen = (level: number) => this.#levels?.isOpen(level) ?? false;
-    const backend = new NodeBackend({ node, machine, gateway, isRemoved, objection, isOpen });
+    const backend = new NodeBackend({ node, machine, gateway, runtime, isRemoved, objection, isOpen });
     if (!hasBoards) {
       const level = () => machine.space.level;
       const take = (request: Uint8Array) => backend.take(guarded(request, guardOf(machine.space.rules)));
+      const isUnwritten = () => machine.space.history.revision === 0 && machine.size === 0;
       const onRaised = () => {
         this.#identity?.check();
         // Versions before 4 do not close the data directory. An older release stops at the snapshot instead.
         void node.snapshot().catch(() => undefined);
       };
-      this.#levels = new VersionMonitor({ node, forwarder, record, runtime, level, onRaised, take });
+      this.#levels = new VersionMonitor({ node, forwarder, record, runtime, level, isUnwritten, onRaised, take });
       this.#identity = new IdentityMonitor({
         node,
         runtime,
@@ -136,7 +137,7 @@ export class ClusterStore {
       });
     }
     const unknownRules = this.#unknownRules;
-    this.service = new KeyService({ machine, backend, timeout, unknownRules, ...limits });
+    this.service = new KeyService({ machine, backend, runtime, timeout, unknownRules, ...limits });
     if (!hasBoards) {
       this.#removal = new RemovalMonitor({
         node,
@@ -153,7 +154,15 @@ export class ClusterStore {
     const { maxCommandBytes } = node;
     this.routes = hasBoards
       ? []
-      : storeRoutes({ node, backend, gateway, maxCommandBytes, access: this.service.access, unknownRules });
+      : storeRoutes({
+          node,
+          backend,
+          gateway,
+          maxCommandBytes,
+          access: this.service.access,
+          leaseLeft: (id) => this.service.leaseLeft(id),
+          unknownRules,
+        });
   }
 
   /** Call this when the node follows another leader, or leads. */

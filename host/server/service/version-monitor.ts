@@ -6,6 +6,9 @@
  *
  * Before the leader proposes that entry, every member closes its data directory to older releases. So an older release never finds an
  * entry in its log that it cannot apply, whenever a node goes back to it.
+ *
+ * A new cluster does not wait for members that have not started: it serves with a majority, as etcd does. If such a member turns out to
+ * be of an older release, the others refuse its connections.
  */
 
 import type { MemberInfo } from "../../core/configuration.js";
@@ -28,19 +31,35 @@ const ANSWER_MS = 900;
 /** The same if the member has to write to its disk. */
 const PREPARE_MS = 2000;
 
+/** A log that is no longer than this, and has written no key, is that of a new cluster. */
+const FOUNDING_ENTRIES = 16;
+/** In a new cluster, the leader goes on without silent members from this round on, and clients wait for that until the other. */
+const MAJORITY_ROUND = 3;
+const LAST_FOUNDING_ROUND = 6;
+
 const UNASKED = "the members have not agreed yet that all of them understand this request: try again in a moment";
 
 export interface VersionMonitorOptions {
-  readonly node: BackendNode & Pick<RaftNode<unknown>, "requests">;
+  readonly node: BackendNode & Pick<RaftNode<unknown>, "report" | "requests">;
   readonly record: Pick<ClusterRecord, "keepVersion">;
   readonly runtime: Pick<ServerRuntime, "after">;
   readonly forwarder: Forwarder;
   /** The level that the log records; 0 for none. */
   readonly level: () => number;
+  /** Whether no key was ever written, as far as this node has applied. */
+  readonly isUnwritten: () => boolean;
   /** Called when it has risen. */
   readonly onRaised: () => void;
   /** Puts a request into the log. */
   readonly take: (request: Uint8Array) => Promise<unknown>;
+}
+
+interface MemberVersion {
+  readonly level: number;
+  /** Why it is not the latest. */
+  readonly problem?: string;
+  /** The member did not respond. */
+  readonly isSilent?: true;
 }
 
 export class VersionMonitor {
@@ -53,6 +72,9 @@ export class VersionMonitor {
   #hasAsked = false;
   /** The level after the last round. */
   #known = 0;
+  #rounds = 0;
+  /** Whether the cluster was new in the first round, and no member has shown an older release since. */
+  #isNew: boolean | undefined;
 
   constructor(options: VersionMonitorOptions) {
     this.#options = options;
@@ -121,14 +143,29 @@ export class VersionMonitor {
     if (this.#isSettled()) return;
     const { index, members } = node.configuration();
     if (members.length === 0 || node.status.leader === 0) return;
-    const answers = await Promise.all(members.map(({ id }) => this.#levelOf(id)));
+    this.#isNew ??= level() === 0 && node.status.lastIndex <= FOUNDING_ENTRIES && this.#options.isUnwritten();
+    this.#rounds++;
+    const all = await Promise.all(members.map(async ({ id }) => ({ id, ...(await this.#levelOf(id)) })));
+    const started = all.filter(({ isSilent }) => isSilent !== true);
+    if (started.some(({ level }) => level < REQUEST_LEVEL)) this.#isNew = false;
+    const hasMajority = this.#isNew && this.#rounds >= MAJORITY_ROUND && 2 * started.length > all.length;
+    const answers = hasMajority && node.isLeader && !this.#replicatesToSilent(all) ? started : all;
     const lowest = answers.reduce((one, other) => (other.level < one.level ? other : one));
-    if (lowest.problem !== undefined) this.#reason = lowest.problem;
+    const mayPass = this.#isNew && this.#rounds <= LAST_FOUNDING_ROUND;
+    if (lowest.problem !== undefined && !mayPass) this.#reason = lowest.problem;
     if (lowest.level <= level() || !node.isLeader) return;
-    await this.#prepare(lowest.level, members);
+    await this.#prepare(lowest.level, answers);
     // A member that was added meanwhile has not been asked.
     if (node.configuration().index !== index) return;
     await take(encodeRequest({ kind: "level", level: lowest.level }, { node: 0, number: 0 }));
+  }
+
+  /** A silent member that takes entries has started, and would get the new version whatever its release. */
+  #replicatesToSilent(versions: readonly (MemberVersion & { readonly id: number })[]): boolean {
+    const { members } = this.#options.node.report();
+    return versions.some(
+      ({ id, isSilent }) => isSilent && members.some((one) => one.id === id && (one.progress?.match ?? 0) > 0),
+    );
   }
 
   /** Closes the members' data directories to older releases. Rejects unless all confirm it. Earlier versions have no such step. */
@@ -145,7 +182,7 @@ export class VersionMonitor {
   }
 
   /** What a member understands, and why that is not all. */
-  async #levelOf(id: number): Promise<{ readonly level: number; readonly problem?: string }> {
+  async #levelOf(id: number): Promise<MemberVersion> {
     const { node } = this.#options;
     if (id === node.status.id) return { level: REQUEST_LEVEL };
     const address = httpAddressOf(node, id);
@@ -157,6 +194,7 @@ export class VersionMonitor {
     if (level === undefined) {
       return {
         level: 0,
+        isSilent: true,
         problem: `node ${id} does not say which requests it understands: this one waits until it is up`,
       };
     }

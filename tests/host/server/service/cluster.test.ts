@@ -31,6 +31,33 @@ test("the first requests to a new cluster wait until its members have agreed tha
   await Promise.all(started.map(({ store }) => store.put(put)));
 });
 
+test("a new cluster serves with a majority as soon as it says that it is ready, and the last member joins later", async () => {
+  const nodes = new Nodes(await places(3));
+  const started = [await nodes.start(1), await nodes.start(2)];
+  const put = { key: bytes("k"), value: bytes("v") };
+  for (const { store } of started) {
+    await eventually("a ready node", () => store.isReady || undefined);
+    await store.put(put);
+  }
+  const { store } = await nodes.start(3);
+  await eventually("a ready node", () => store.isReady || undefined);
+  expect((await store.range({ key: put.key })).kvs).toMatchObject([{ version: 2 }]);
+});
+
+test("a restarted follower reports the time that a lease has left on the leader", async () => {
+  const nodes = new Nodes(await places(3));
+  const [{ store }] = [await nodes.start(1), await nodes.start(2), await nodes.start(3)];
+  await capable(store);
+  const { id } = await store.leaseGrant({ ttl: 600 });
+  const leader = await nodes.leader();
+  const follower = (leader % 3) + 1;
+  await nodes.stop(follower);
+  const restarted = (await nodes.start(follower)).store;
+  await eventually("a ready node", () => restarted.isReady || undefined);
+  const atLeader = nodes.running.get(await nodes.leader())?.store.leaseLeft(id) ?? 0;
+  expect((await restarted.leaseTimeToLive(id)).ttl).toBeLessThanOrEqual(atLeader);
+});
+
 test("a node that finds no leader says so: clients try that again, and take other refusals for final", async () => {
   const nodes = new Nodes(await places(3));
   const { store } = await nodes.start(1);
@@ -88,21 +115,21 @@ describe("as long as one member does not understand requests", () => {
   test("they are refused, and say which one that is", async () => {
     const nodes = new Nodes(await places(3));
     const [, , older] = nodes.members;
+    // What a node of the first release answers.
+    const server = createServer((_, response) => response.writeHead(404).end("{}")).listen(older?.http, "127.0.0.1");
     const first = await nodes.start(1);
     await nodes.start(2);
     const ask = () => first.store.put({ key: bytes("a"), value: bytes("1") }).then(() => "done", String);
-    await eventually(
-      "the missing one to be named",
-      async () => (await ask()).includes("node 3 does not say") || undefined,
-    );
-    // What a node of the first release answers.
-    const server = createServer((_, response) => response.writeHead(404).end("{}")).listen(older?.http, "127.0.0.1");
     await eventually(
       "the older one to be named",
       async () => (await ask()).includes("node 3 runs an older") || undefined,
     );
     server.closeAllConnections();
     await new Promise((resolve) => server.close(resolve));
+    await eventually(
+      "the missing one to be named",
+      async () => (await ask()).includes("node 3 does not say") || undefined,
+    );
     await nodes.start(3);
     await capable(first.store);
     expect(await ask()).toBe("done");
