@@ -4,6 +4,7 @@
  * trusted networks.
  */
 
+import { MemoryBudget } from "../base/memory-budget.js";
 import type { KvResult } from "../kv/machine.js";
 import type { StoreService } from "../kv/types.js";
 import type { SocketAddress } from "../transport/address.js";
@@ -24,11 +25,12 @@ import { expectOwnCluster } from "./cluster/cluster-check.js";
 import { LeaderHistory } from "./cluster/leader-history.js";
 import type { LeaderRouter } from "./cluster/leader-router.js";
 import type { AdministeredNode, ServedNode } from "./cluster/served-node.js";
+import { type ServerRuntime, SYSTEM_RUNTIME } from "./environment/runtime.js";
 import { ConnectionLimiter } from "./net/connection-limiter.js";
 import { refuseForeignPage, withoutDialog } from "./net/http/browsers.js";
 import { HttpError, type HttpErrorName } from "./net/http/http-error.js";
-import type { AnyRequest, AnyResponse } from "./net/http/message.js";
-import { BodyBudget } from "./net/http/request-body.js";
+import { type LocalRequest, type LocalResponse, requestInProcess } from "./net/http/in-process.js";
+import type { HttpRequest, HttpResponse, RequestHandler } from "./net/http/message.js";
 import { RequestContext } from "./net/http/request-context.js";
 import { type Answer, jsonAnswer, refusalAnswer, sendAnswer } from "./net/http/response.js";
 import { findHandler, findRoute, type Route, type RouteAccess } from "./net/http/route.js";
@@ -63,8 +65,9 @@ export interface KvServiceOptions extends Omit<NodeSources, "status"> {
   readonly requestTimeout?: number;
   /** Omit it if neither this port nor those of the other nodes use TLS. */
   readonly security?: ClientSecurity | undefined;
-  /** Who takes the calls of gRPC that come over a connection. */
-  readonly callsOf?: ClientListenerOptions["callsOf"];
+  readonly runtime?: ServerRuntime;
+  /** Handles gRPC calls. */
+  readonly onCall?: ClientListenerOptions["onCall"];
   readonly admits?: ClientListenerOptions["admits"];
   /** Called when a request failed because of a bug in this program. */
   readonly onError?: (error: unknown) => void;
@@ -94,7 +97,8 @@ export class KvService {
   readonly #boards: Boards | undefined;
   readonly #store: StoreService | undefined;
   readonly #cluster: () => ClusterIds;
-  readonly #budget = new BodyBudget();
+  readonly #budget: MemoryBudget;
+  readonly #runtime: ServerRuntime;
   readonly #routes: readonly Route[];
   readonly #listener: ClientListener;
   /** For metrics and health alone. */
@@ -107,6 +111,8 @@ export class KvService {
   constructor(options: KvServiceOptions) {
     const { administration, boards, cluster, machine, node, storage, store, storeBytes, tracer, transport } = options;
     const { maxCommandBytes } = node;
+    this.#budget = store?.budget ?? new MemoryBudget();
+    this.#runtime = options.runtime ?? SYSTEM_RUNTIME;
     this.#boards = boards;
     this.#store = store;
     this.#node = node;
@@ -150,15 +156,12 @@ export class KvService {
       places: new ConnectionLimiter(PROBE_PLACES),
       onError: this.#onError,
     });
-    const serve = (request: AnyRequest, response: AnyResponse) => {
-      this.#serve(request, response, this.#routes).catch(this.#onError);
-    };
     this.#listener = new ClientListener({
-      onRequest: serve,
-      onWholeRequest: serve,
+      onRequest: this.#onRequest,
+      budget: this.#budget,
       rates: options.rates,
       onRefused: (reason) => this.refused(reason),
-      callsOf: options.callsOf,
+      onCall: options.onCall,
       admits: options.admits,
       security: options.security,
       onError: this.#onError,
@@ -179,6 +182,14 @@ export class KvService {
       await this.#listener.close(0);
       throw error;
     }
+  }
+
+  /**
+   * Serves a request without a socket.
+   * @example await server.handle({ method: "PUT", url: "/v1/kv/greeting", body: "hello" })
+   */
+  handle(request: LocalRequest): Promise<LocalResponse> {
+    return requestInProcess(this.#onRequest, request, this.#runtime.turns);
   }
 
   /** The port listened on. */
@@ -216,8 +227,16 @@ export class KvService {
     this.#boards?.close();
   }
 
-  async #serve(request: AnyRequest, response: AnyResponse, routes: readonly Route[]): Promise<void> {
-    const exchange = new RequestContext(request, response, { budget: this.#budget, timeout: this.#requestTimeout });
+  readonly #onRequest: RequestHandler = (request, response) => {
+    this.#serve(request, response, this.#routes).catch(this.#onError);
+  };
+
+  async #serve(request: HttpRequest, response: HttpResponse, routes: readonly Route[]): Promise<void> {
+    const exchange = new RequestContext(request, response, {
+      budget: this.#budget,
+      runtime: this.#runtime,
+      timeout: this.#requestTimeout,
+    });
     const route = findRoute(routes, exchange.target.path);
     const span = route === undefined ? undefined : this.#tracer?.http(request, route.path);
     const answering = () => this.#answer(exchange, route, routes);
@@ -225,9 +244,9 @@ export class KvService {
     exchange.end();
     await sendAnswer(request, response, answer, this.#closing, exchange.hasUnreadBody);
     span?.end(answer.status);
-    const { method = "" } = request;
+    const { method } = request;
     const known = route !== undefined && Object.hasOwn(route.methods, exchange.method) ? method : "other";
-    const seconds = (performance.now() - exchange.started) / 1000;
+    const seconds = (this.#runtime.now() - exchange.started) / 1000;
     // The node that sent it has counted it under its own name.
     const name = exchange.forwardedBy === undefined ? (route?.name ?? "other") : "forwarded";
     this.#metrics.observeRequest(known, name, answer.status, seconds);

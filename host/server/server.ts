@@ -27,6 +27,7 @@ import { createMonitors, type Monitor } from "./lifecycle/monitors.js";
 import { MovedMembers } from "./lifecycle/moved.js";
 import { successor } from "./lifecycle/successor.js";
 import { SYSTEM_ENVIRONMENT } from "./lifecycle/system-environment.js";
+import type { LocalRequest, LocalResponse } from "./net/http/in-process.js";
 import { RateLimiter } from "./net/rate-limiter.js";
 import { NodeEvents } from "./observe/monitors/node-events.js";
 import { openPersistence, type Persistence } from "./persistence.js";
@@ -136,6 +137,14 @@ export class Server {
   /** The port on which the API listens. */
   get port(): number {
     return this.#http.port;
+  }
+
+  /**
+   * Serves a request of `/v1`, or of etcd's JSON gateway, without a socket.
+   * @example await server.handle({ method: "PUT", url: "/v1/kv/greeting", body: "hello" })
+   */
+  handle(request: LocalRequest): Promise<LocalResponse> {
+    return this.#http.handle(request);
   }
 
   /** Rejects, with everything closed again, if an address or the data directory cannot be used. */
@@ -277,6 +286,7 @@ export class Server {
       maxCommandBytes: this.node.maxCommandBytes,
       rates,
       tracer: this.#config.tracing?.tracer,
+      runtime: this.#environment.runtime,
       isSecure: this.credentials !== undefined,
       onError: (error) => this.#requestFailed(error),
       onCall: (path, status, seconds) => this.#http.observeRequest("POST", path, status, seconds),
@@ -314,7 +324,8 @@ export class Server {
       security: credentials && { credentials, anonymous: tls?.anonymousClients === true },
       transport: () => this.#network.stats(),
       storage: () => this.#persistence.stats(),
-      callsOf: (socket) => this.#etcd.callsOf(socket),
+      onCall: this.#etcd.handleCall,
+      runtime: this.#environment.runtime,
       onError: (error) => this.#requestFailed(error),
     });
   }

@@ -8,13 +8,13 @@ import type { KvResult } from "../kv/machine.js";
 import type { RaftNode, RaftNodeOptions } from "../node/raft-node.js";
 import type { NodeId } from "../traits/transport.js";
 import type { SocketAddress } from "../transport/address.js";
-import type { AnyRequest } from "./net/http/message.js";
+import type { HttpRequest } from "./net/http/message.js";
 
 /** Follows requests. Each method returns undefined for a request that is not part of a recorded trace. */
 export interface Tracer {
   readonly stats: TracerStats;
   /** A request has arrived that is no call of gRPC. @param route the path of its route, without anything that a client chooses */
-  http(request: AnyRequest, route: string): ServedSpan | undefined;
+  http(request: HttpRequest, route: string): ServedSpan | undefined;
   /** A call has arrived over gRPC. @param method "/package.Service/Method" */
   rpc(method: string, headers: IncomingHttpHeaders): ServedSpan | undefined;
   /** This node sends the request that it serves on to another node. */

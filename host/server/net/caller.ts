@@ -58,12 +58,6 @@ export function callerOf(socket: Socket | undefined, headers: IncomingHttpHeader
   };
 }
 
-/** Whether a request says more of who asks than the connection does over which it came. */
-export function saysWhoAsks(headers: IncomingHttpHeaders): boolean {
-  const { authorization, token, [FORWARDED_HEADER]: forwarded } = headers;
-  return authorization !== undefined || token !== undefined || forwarded !== undefined;
-}
-
 /** Whether another node passes a request on. Without TLS, anyone can say so. */
 export function isFromNode(socket: Socket | undefined, headers: IncomingHttpHeaders): boolean {
   if (headers[FORWARDED_HEADER] === undefined) return false;

@@ -7,8 +7,6 @@
 import { readFileSync } from "node:fs";
 import type { Socket } from "node:net";
 import { isLoopback, neighbourhood } from "./client-subnet.js";
-import type { AnyResponse } from "./http/message.js";
-import type { Http2Connection } from "./http2/connection.js";
 
 /** The maximum number of places, whatever the process may open: a connection costs memory, too. */
 const MAX_PLACES = 8192;
@@ -36,8 +34,11 @@ export function descriptorLimit(): number {
   }
 }
 
-/** What a connection is used for: its latest request over HTTP/1.1, or all those over HTTP/2. */
-type Use = Pick<AnyResponse, "closed"> | Pick<Http2Connection, "isIdle">;
+/** The protocol's side of a connection. */
+interface Use {
+  /** Whether no request is in flight. */
+  readonly isIdle: boolean;
+}
 
 /** A connection that has a place. */
 interface Place {
@@ -75,11 +76,9 @@ export class ConnectionLimiter {
   }
 
   /** A request came over it. */
-  asks(socket: Socket, response: AnyResponse): void {
+  touch(socket: Socket): void {
     const place = this.#places.get(socket);
-    if (place === undefined) return;
-    if (place.use === undefined || !("isIdle" in place.use)) place.use = response;
-    place.used = ++this.#used;
+    if (place !== undefined) place.used = ++this.#used;
   }
 
   /** It continues as another socket, which will close it. */
@@ -90,8 +89,8 @@ export class ConnectionLimiter {
     this.#enter(other, place.address);
   }
 
-  /** It uses HTTP/2. */
-  speaksHttp2(socket: Socket, connection: Pick<Http2Connection, "isIdle">): void {
+  /** Its protocol is known. */
+  attach(socket: Socket, connection: Use): void {
     const place = this.#places.get(socket);
     if (place !== undefined) place.use = connection;
   }
@@ -126,7 +125,7 @@ export class ConnectionLimiter {
     let idle: Socket | undefined;
     let since = Number.POSITIVE_INFINITY;
     for (const [socket, { address: from, hasGrpc, use, used }] of this.#places) {
-      if (used >= since || hasGrpc || isBusy(use)) continue;
+      if (used >= since || hasGrpc || use?.isIdle === false) continue;
       if (address !== undefined && from !== address) continue;
       idle = socket;
       since = used;
@@ -146,9 +145,4 @@ export class ConnectionLimiter {
     if (left > 0) this.#taken.set(place.address, left);
     else this.#taken.delete(place.address);
   }
-}
-
-function isBusy(use: Use | undefined): boolean {
-  if (use === undefined) return false;
-  return "isIdle" in use ? !use.isIdle : !use.closed;
 }

@@ -4,8 +4,9 @@ import type { Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import type { CredentialSource } from "../../transport/tls/credentials.js";
 import { isTrustedPeer, verifyPeer } from "../../transport/tls/trust.js";
-import { HttpError } from "./http/http-error.js";
-import type { AnyRequest } from "./http/message.js";
+import { badRequest, HttpError } from "./http/http-error.js";
+import type { HttpRequest } from "./http/message.js";
+import { rawResponse } from "./http1/server.js";
 
 export interface ClientSecurity {
   readonly credentials: CredentialSource;
@@ -17,13 +18,9 @@ export interface ClientSecurity {
 const OPEN_PATHS = ["/healthz", "/livez", "/readyz"];
 /** A fatal alert: no handshake is possible here (RFC 8446, 6). */
 const NO_TLS_HERE = Buffer.of(21, 3, 3, 0, 2, 2, 40);
-const TLS_ONLY = `${JSON.stringify({
-  error: "bad request",
-  message: "this port speaks TLS only: use https, and with metalraft --certs or --ca",
-  definite: true,
-})}\n`;
+const TLS_ONLY = "this port speaks TLS only: use https, and with metalraft --certs or --ca";
 
-export function isHealthCheck({ url = "" }: AnyRequest): boolean {
+export function isHealthCheck({ url }: HttpRequest): boolean {
   return OPEN_PATHS.includes(url.split("?", 1)[0] ?? "");
 }
 
@@ -33,9 +30,9 @@ export function isTrusted(security: ClientSecurity | undefined, socket: Socket):
 }
 
 /** Why a request is refused; undefined if it is not. */
-export function refusalOf(security: ClientSecurity | undefined, request: AnyRequest): HttpError | undefined {
+export function refusalOf(security: ClientSecurity | undefined, request: HttpRequest): HttpError | undefined {
   const { socket } = request;
-  if (isTrusted(security, socket) || isHealthCheck(request)) return undefined;
+  if (socket === undefined || isTrusted(security, socket) || isHealthCheck(request)) return undefined;
   const reason = verifyPeer(socket as TLSSocket);
   const message = `this port serves clients with a certificate that its authority has signed (${reason}): see metalraft certs`;
   return new HttpError(401, "no certificate", message, true);
@@ -43,8 +40,7 @@ export function refusalOf(security: ClientSecurity | undefined, request: AnyRequ
 
 /** Tells an HTTP client that this port uses TLS. */
 export function refusePlain(socket: Socket): void {
-  const head = ["HTTP/1.1 400 Bad Request", "content-type: application/json; charset=utf-8", "connection: close"];
-  socket.resume().end(`${[...head, `content-length: ${TLS_ONLY.length}`].join("\r\n")}\r\n\r\n${TLS_ONLY}`);
+  socket.resume().end(rawResponse(badRequest(TLS_ONLY)));
   socket.destroySoon();
 }
 

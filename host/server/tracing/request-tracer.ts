@@ -6,7 +6,7 @@ import type { TLSSocket } from "node:tls";
 import { formatAddress, type SocketAddress } from "../../transport/address.js";
 import { FORWARDED_HEADER } from "../cluster/forwarder.js";
 import { Code } from "../net/grpc/status.js";
-import type { AnyRequest } from "../net/http/message.js";
+import type { HttpRequest } from "../net/http/message.js";
 import type { Change, ForwardedSpan, ServedSpan, Tracer, TracerStats } from "../tracer.js";
 import { methodName, redactedPath, routeName } from "./request-names.js";
 import { type Attributes, type EndedSpan, Span, SpanKind } from "./span.js";
@@ -70,8 +70,8 @@ export class RequestTracer implements Tracer {
     return this.#serving.getStore() === undefined ? act() : this.#serving.run(undefined, act);
   }
 
-  http(request: AnyRequest, route: string): ServedSpan | undefined {
-    const { headers, socket, url = "" } = request;
+  http(request: HttpRequest, route: string): ServedSpan | undefined {
+    const { headers, socket, url } = request;
     // Most requests are not wanted, so that is found out first.
     const context = this.#contextOf(headers);
     const name = context === undefined ? undefined : routeName(route, url);
@@ -81,8 +81,8 @@ export class RequestTracer implements Tracer {
       "http.request.method": method,
       "http.route": name,
       "url.path": redactedPath(url),
-      "url.scheme": (socket as Partial<TLSSocket>).encrypted === true ? "https" : "http",
-      ...(socket.remoteAddress === undefined ? {} : { "client.address": socket.remoteAddress }),
+      "url.scheme": (socket as Partial<TLSSocket> | undefined)?.encrypted === true ? "https" : "http",
+      ...(socket?.remoteAddress === undefined ? {} : { "client.address": socket.remoteAddress }),
     };
     return this.#serve(context, `${method === "_OTHER" ? "HTTP" : method} ${name}`, attributes, (status) =>
       // What is the client's mistake is no failure here.

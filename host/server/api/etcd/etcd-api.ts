@@ -1,7 +1,7 @@
 /** etcd's v3 API on the store: its services over gRPC, as JSON, and what else clients ask of a member. */
 
-import type { Socket } from "node:net";
 import { StoreError } from "../../../kv/errors.js";
+import type { ServerRuntime } from "../../environment/runtime.js";
 import { GrpcServer } from "../../net/grpc/grpc-server.js";
 import { HTTP_STATUS } from "../../net/grpc/status.js";
 import type { HttpErrorName } from "../../net/http/http-error.js";
@@ -34,6 +34,7 @@ const JSON_BYTES_PER_BYTE = 2;
 
 export interface EtcdApiOptions extends ContextOptions, MaintenanceOptions {
   readonly maxCommandBytes: number;
+  readonly runtime?: ServerRuntime | undefined;
   /** Follows calls. */
   readonly tracer?: Tracer | undefined;
   /** Limits the calls that one address may make over gRPC. */
@@ -72,19 +73,23 @@ export class EtcdApi {
     };
     const maxMessageBytes = options.maxCommandBytes + OVERHEAD_BYTES;
     this.#grpc = new GrpcServer({
-      ...{ methods: [...methods, ...healthMethods(store)], maxMessageBytes, errorOf, rates, tracer },
+      methods: [...methods, ...healthMethods(store)],
+      maxMessageBytes,
+      errorOf,
+      rates,
+      tracer,
+      budget: store.budget,
+      runtime: options.runtime,
       onTooMany: () => onRefused?.("busy"),
       onAnswered: (path, code, seconds) => onCall?.(path, HTTP_STATUS[code], seconds),
     });
     this.#json = new JsonGateway({ methods, maxBytes: maxMessageBytes * JSON_BYTES_PER_BYTE, errorOf });
     store.whenRemoved(() => this.close());
-    this.routes = [this.#json.route, ...systemRoutes(store)];
+    this.routes = [...this.#json.routes, ...systemRoutes(store)];
   }
 
-  /** What takes the calls of gRPC that come over a connection. */
-  callsOf(socket: Socket): CallHandler {
-    return this.#grpc.callsOf(socket);
-  }
+  /** Serves a call over gRPC. */
+  readonly handleCall: CallHandler = (request, response) => this.#grpc.handle(request, response);
 
   /** Ends all watches. Other calls under way end by themselves. */
   close(): void {

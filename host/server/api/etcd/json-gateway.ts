@@ -5,13 +5,13 @@
 
 import type { DescMessage } from "#included/protobuf";
 import { reasonOf } from "../../../base/fs-errors.js";
-import { drained, writePieces } from "../../net/backpressure.js";
+import { writePieces } from "../../net/backpressure.js";
 import { Call } from "../../net/grpc/call.js";
 import { FanOut, type Method } from "../../net/grpc/method.js";
 import { Code, HTTP_STATUS, RpcError } from "../../net/grpc/status.js";
 import { HttpError } from "../../net/http/http-error.js";
 import { longJsonAnswer } from "../../net/http/long-answer.js";
-import { type HttpResponse, isSentWhole } from "../../net/http/message.js";
+import type { HttpResponse } from "../../net/http/message.js";
 import { type Answer, jsonAnswer } from "../../net/http/response.js";
 import type { RequestContext, Route } from "../../net/http/route.js";
 import type { Fields } from "../../net/protobuf/codec.js";
@@ -20,7 +20,8 @@ import { longJson } from "../../net/protobuf/long-json.js";
 import { isLong } from "../../net/protobuf/parts.js";
 import { JSON_PATHS } from "./json-paths.js";
 
-const PREFIX = "/v3/";
+/** etcd has its gateway under both. */
+const PREFIXES = ["/v3/", "/v3beta/"];
 /** A streamed message up to this length is sent as one HTTP chunk: some clients take each chunk for a whole message. */
 const CHUNK_BYTES = 2 << 20;
 
@@ -32,7 +33,7 @@ export interface JsonGatewayOptions {
 }
 
 export class JsonGateway {
-  readonly route: Route;
+  readonly routes: readonly Route[];
   readonly #options: JsonGatewayOptions;
   readonly #methods: ReadonlyMap<string, Method>;
   /** Calls that may last. */
@@ -46,7 +47,12 @@ export class JsonGateway {
       return method === undefined ? [] : [[path, method] as const];
     });
     this.#methods = new Map(found);
-    this.route = { name: "v3", path: PREFIX, access: "store", methods: { POST: (exchange) => this.#serve(exchange) } };
+    this.routes = PREFIXES.map((path) => ({
+      name: "v3",
+      path,
+      access: "store",
+      methods: { POST: (exchange) => this.#serve(exchange, path) },
+    }));
   }
 
   /** Ends the calls that last. */
@@ -54,24 +60,24 @@ export class JsonGateway {
     for (const call of this.#streaming) call.end(reason);
   }
 
-  async #serve(exchange: RequestContext): Promise<Answer> {
-    const { caller, deadline, recipient, target } = exchange;
-    const method = this.#methods.get(target.path.slice(PREFIX.length));
+  async #serve(exchange: RequestContext, prefix: string): Promise<Answer> {
+    const { caller, deadline, response, target } = exchange;
+    const method = this.#methods.get(target.path.slice(prefix.length));
     if (method === undefined) return errorAnswer(new RpcError(Code.NOT_FOUND, "Not Found"));
     const patience = method.kind === "unary" ? deadline : undefined;
-    const call = new Call({ caller, deadline: patience, requiresLeader: false, answerTo: recipient });
+    const call = new Call({ caller, deadline: patience, requiresLeader: false, response });
     try {
       const body = await exchange.readBody({ what: "the JSON", maxBytes: this.#options.maxBytes });
       const request = requestOf(method, body.toString("utf8"));
       if (method.kind === "unary") {
         const result = await method.run(request, call);
-        if (isLong(method.response, result) && !isSentWhole(recipient)) {
-          return await longJsonAnswer(longJson(method.response, result), recipient);
+        if (isLong(method.response, result)) {
+          return await longJsonAnswer(longJson(method.response, result), response);
         }
         return jsonAnswer(200, encodeJson(method.response, result));
       }
       this.#streaming.add(call);
-      return await this.#stream(method, request, call, exchange.response);
+      return await this.#stream(method, request, call, response);
     } catch (error) {
       // The body could not be read: that is answered as on all paths.
       if (error instanceof HttpError) throw error;
@@ -95,7 +101,7 @@ export class JsonGateway {
         if (one instanceof FanOut) throw new TypeError("a call with one request has no fan-out");
         if (!response.headersSent) response.writeHead(200, { "content-type": "application/json" });
         if (isLong(method.response, one)) await writePieces(response, longLine(method.response, one));
-        else if (!write({ result: encodeJson(method.response, one) })) await drained(response);
+        else if (!write({ result: encodeJson(method.response, one) })) await response.drained();
       }
     } catch (error) {
       failure = this.#options.errorOf(error);

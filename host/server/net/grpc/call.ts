@@ -1,65 +1,57 @@
-/** A call while it is carried out, whatever it came by. */
+/** A call in flight, whether it came over gRPC or as JSON. */
 
 import type { Caller } from "../caller.js";
 import type { RpcError } from "./status.js";
 
 /** The reason of every signal. Otherwise each would make an error with a stack trace, and many calls may end at once. */
-const OVER = new DOMException("the call is over", "AbortError");
+const ENDED = new DOMException("the call is over", "AbortError");
 
 export interface CallOptions {
-  /** When the client gives up, by `performance.now()`; undefined if it waits for as long as it takes. */
+  /** When the client gives up, by the runtime's `now()`; undefined if it never does. */
   readonly deadline: number | undefined;
-  /** The client wants no answer from a node that knows no leader. */
+  /** The client wants no response from a node that knows no leader. */
   readonly requiresLeader: boolean;
-  /** What the client says of who it is. */
   readonly caller: Caller;
-  /** Where the answer goes: it is closed when the client has gone. */
-  readonly answerTo: Recipient;
-}
-
-export interface Recipient {
-  readonly destroyed: boolean;
-  once(event: "close", listener: () => void): unknown;
+  /** It closes when the client disconnects. */
+  readonly response: { readonly closed: boolean; once(event: "close", listener: () => void): unknown };
 }
 
 export class Call {
-  readonly begun = performance.now();
   readonly deadline: number | undefined;
   readonly requiresLeader: boolean;
   readonly caller: Caller;
-  readonly #recipient: Recipient;
+  readonly #response: CallOptions["response"];
   #controller: AbortController | undefined;
-  #isOver = false;
+  #hasEnded = false;
   #reason: RpcError | undefined;
 
-  constructor({ answerTo, caller, deadline, requiresLeader }: CallOptions) {
+  constructor({ caller, deadline, requiresLeader, response }: CallOptions) {
     this.caller = caller;
     this.deadline = deadline;
     this.requiresLeader = requiresLeader;
-    this.#recipient = answerTo;
+    this.#response = response;
   }
 
-  /** Aborted when nobody waits for the answer any more, or the call was ended. Made when it is asked for: most calls are over
-   * before anybody does. */
+  /** Aborted when the client disconnects, or the call is ended. It is made on demand: most calls never need one. */
   get signal(): AbortSignal {
     if (this.#controller === undefined) {
       this.#controller = new AbortController();
-      if (this.#isOver || this.#recipient.destroyed) this.#controller.abort(OVER);
-      else this.#recipient.once("close", () => this.end());
+      if (this.#hasEnded || this.#response.closed) this.#controller.abort(ENDED);
+      else this.#response.once("close", () => this.end());
     }
     return this.#controller.signal;
   }
 
-  /** Why it was ended before its time; undefined if the client went away. */
+  /** Why it was ended early; undefined if the client disconnected. */
   get reason(): RpcError | undefined {
     return this.#reason;
   }
 
-  /** Ends the call: because the client has gone, or with an error that it is told. */
+  /** Ends the call: because the client has disconnected, or with an error for the client. */
   end(reason?: RpcError): void {
-    if (this.#isOver) return;
-    this.#isOver = true;
+    if (this.#hasEnded) return;
+    this.#hasEnded = true;
     this.#reason = reason;
-    this.#controller?.abort(OVER);
+    this.#controller?.abort(ENDED);
   }
 }

@@ -1,13 +1,19 @@
-/** Messages on a stream of gRPC: a byte that says whether the message is compressed, its length in four more, and then it. */
+/**
+ * gRPC's framing of the messages on a stream:
+ *
+ *     | compressed: 1 byte, 0 or 1 | length: 4 bytes, big-endian | message ...
+ */
 
+import { gunzipSync } from "node:zlib";
 import type { DescMessage } from "#included/protobuf";
-import { TIME_SLICER, type TimeSlicer } from "../../../base/time-slicer.js";
+import { codeOf, reasonOf } from "../../../base/fs-errors.js";
 import { type DraftOf, encode, type Fields } from "../protobuf/codec.js";
-import { type LongBinary, longBinary } from "../protobuf/long-binary.js";
+import { type LongBinary, type LongBinaryOptions, longBinary } from "../protobuf/long-binary.js";
 import type { FanOut } from "./method.js";
 import { Code, RpcError } from "./status.js";
 
 const HEAD_BYTES = 5;
+const NO_BYTES = new Uint8Array(0);
 const MAX_LENGTH = 2 ** 32 - 1;
 /** Short copies are written in pieces of about this length. */
 const PIECE_BYTES = 12 << 10;
@@ -17,21 +23,22 @@ export function frameOf<Type extends DescMessage>(type: Type, message: DraftOf<T
   return Buffer.concat([headOf(bytes.length), bytes]);
 }
 
-/** The same for a long message, in pieces that are made over several turns. @throws {RpcError} if it is too long for a frame */
+/** The same for a long message, in pieces that are made in several time slices. @throws {RpcError} if it is too long for a frame */
 export async function piecesOfFrame(
   type: DescMessage,
   message: Fields,
-  turns: TimeSlicer = TIME_SLICER,
+  options: LongBinaryOptions,
 ): Promise<Iterable<Uint8Array>> {
-  return framed(await longBinary(type, message, turns));
+  return framed(await longBinary(type, message, options));
 }
 
 /** The frames of all copies of a long message, like {@link piecesOfFrame}. */
-export async function piecesOfCopies(
+export async function piecesOfFanOut(
   type: DescMessage,
   { common, field, values }: FanOut<Fields>,
+  options: LongBinaryOptions,
 ): Promise<Iterable<Uint8Array>> {
-  const binary = await longBinary(type, common, TIME_SLICER);
+  const binary = await longBinary(type, common, options);
   function* all(): Generator<Uint8Array> {
     for (const value of values.splice(0)) yield* framed(binary, encode(type, { [field]: value }));
   }
@@ -39,7 +46,7 @@ export async function piecesOfCopies(
 }
 
 /** @param first encoded fields that go before the others. @throws {RpcError} */
-function framed(binary: LongBinary, first: Uint8Array = new Uint8Array(0)): Iterable<Uint8Array> {
+function framed(binary: LongBinary, first: Uint8Array = NO_BYTES): Iterable<Uint8Array> {
   const length = first.length + binary.length;
   if (length > MAX_LENGTH) {
     const reason = `grpc: trying to send message larger than max (${length} vs. ${MAX_LENGTH}): ask for less at a time`;
@@ -54,12 +61,12 @@ function framed(binary: LongBinary, first: Uint8Array = new Uint8Array(0)): Iter
 }
 
 /** The frames of all copies, several in each piece. A piece is made when it is asked for, so that a slow client costs little memory. */
-export function* framesOf(type: DescMessage, copies: FanOut<Fields>): Generator<Uint8Array> {
-  const common = encode(type, copies.common);
+export function* framesOf(type: DescMessage, fanOut: FanOut<Fields>): Generator<Uint8Array> {
+  const common = encode(type, fanOut.common);
   const count = Math.ceil(PIECE_BYTES / (HEAD_BYTES + common.length));
-  while (copies.values.length > 0) {
-    const frames = copies.values.splice(0, count).flatMap((value) => {
-      const own = encode(type, { [copies.field]: value });
+  while (fanOut.values.length > 0) {
+    const frames = fanOut.values.splice(0, count).flatMap((value) => {
+      const own = encode(type, { [fanOut.field]: value });
       return [headOf(own.length + common.length), own, common];
     });
     yield Buffer.concat(frames);
@@ -70,75 +77,77 @@ function headOf(length: number): Uint8Array {
   return Uint8Array.of(0, length >>> 24, length >>> 16, length >>> 8, length);
 }
 
-/** The message that a piece consists of, which is how most arrive; undefined if it is anything else. */
-export function wholeMessage(piece: Uint8Array, maxBytes: number): Uint8Array | undefined {
-  const size = piece.length - HEAD_BYTES;
-  return size <= maxBytes && piece[0] === 0 && size === sizeIn(piece) ? piece.subarray(HEAD_BYTES) : undefined;
-}
-
-/** The length of the message that follows a head. */
-function sizeIn(head: Uint8Array): number {
-  let size = 0;
-  for (let i = 1; i < HEAD_BYTES; i++) size = size * 256 + (head[i] ?? 0);
-  return size;
-}
-
-/** Puts messages together from the pieces in which they arrive. */
+/** Puts messages together from the chunks in which they arrive. */
 export class FrameReader {
-  #pieces: Uint8Array[] = [];
-  #length = 0;
-  /** Bytes of the message whose head has arrived. */
-  #size: number | undefined;
+  /** The bytes from `#start` to `#end` are unread. Those before belong to messages that were handed out. */
+  #buffer: Uint8Array = NO_BYTES;
+  #start = 0;
+  #end = 0;
 
-  /** @param maxBytes the longest message that is taken */
-  constructor(private readonly maxBytes: number) {}
+  /**
+   * @param maxBytes the longest message, before and after decompression
+   * @param isGzip whether the call has announced that encoding
+   */
+  constructor(
+    private readonly maxBytes: number,
+    private readonly isGzip = false,
+  ) {}
 
-  /** Bytes that wait for the rest of their message. */
+  /** Bytes that have arrived and not been handed out. */
   get held(): number {
-    return this.#length;
+    return this.#end - this.#start;
   }
 
-  /** Whether a message has begun and not ended. */
-  get isInside(): boolean {
-    return this.#length > 0 || this.#size !== undefined;
-  }
-
-  /** @returns the messages that are complete with this piece. @throws {RpcError} as soon as one is known to be too long */
-  push(piece: Uint8Array): Uint8Array[] {
-    this.#pieces.push(piece);
-    this.#length += piece.length;
-    const messages: Uint8Array[] = [];
-    for (;;) {
-      const wanted = this.#size ?? HEAD_BYTES;
-      if (this.#length < wanted) return messages;
-      const bytes = this.#take(wanted);
-      if (this.#size === undefined) this.#size = this.#accepted(bytes);
-      else {
-        messages.push(bytes);
-        this.#size = undefined;
-      }
+  push(chunk: Uint8Array): void {
+    const { held } = this;
+    if (held === 0) {
+      [this.#buffer, this.#start, this.#end] = [chunk, 0, chunk.length];
+      return;
     }
-  }
-
-  /** The next bytes, which have arrived. */
-  #take(length: number): Uint8Array {
-    const [first] = this.#pieces;
-    const all = this.#pieces.length === 1 && first !== undefined ? first : Buffer.concat(this.#pieces, this.#length);
-    this.#pieces = all.length === length ? [] : [all.subarray(length)];
-    this.#length -= length;
-    return all.subarray(0, length);
-  }
-
-  /** @returns the length of the message that follows */
-  #accepted(head: Uint8Array): number {
-    if (head[0] !== 0) {
-      throw new RpcError(Code.UNIMPLEMENTED, "grpc: this server takes no compressed messages: send them as they are");
+    if (this.#end + chunk.length > this.#buffer.length) {
+      const larger = Buffer.allocUnsafe(2 * held + chunk.length);
+      larger.set(this.#buffer.subarray(this.#start, this.#end));
+      [this.#buffer, this.#start, this.#end] = [larger, 0, held];
     }
-    const size = sizeIn(head);
-    if (size <= this.maxBytes) return size;
-    throw new RpcError(
-      Code.RESOURCE_EXHAUSTED,
-      `grpc: received message larger than max (${size} vs. ${this.maxBytes})`,
-    );
+    this.#buffer.set(chunk, this.#end);
+    this.#end += chunk.length;
+  }
+
+  /** The next message, if all of it has arrived. @throws {RpcError} as soon as it is known to be too long or malformed */
+  next(): Uint8Array | undefined {
+    if (this.held < HEAD_BYTES) return undefined;
+    const [flag = 0, ...digits] = this.#buffer.subarray(this.#start, this.#start + HEAD_BYTES);
+    const length = digits.reduce((sum, byte) => sum * 256 + byte);
+    if (flag > 1) throw new RpcError(Code.INTERNAL, `grpc: received unexpected payload format ${flag}`);
+    if (flag === 1 && !this.isGzip) {
+      throw new RpcError(
+        Code.INTERNAL,
+        "grpc: a message is marked as compressed, but grpc-encoding names no compression",
+      );
+    }
+    if (length > this.maxBytes) {
+      throw new RpcError(
+        Code.RESOURCE_EXHAUSTED,
+        `grpc: received message larger than max (${length} vs. ${this.maxBytes})`,
+      );
+    }
+    if (this.held < HEAD_BYTES + length) return undefined;
+    this.#start += HEAD_BYTES + length;
+    const message = this.#buffer.subarray(this.#start - length, this.#start);
+    if (this.held === 0) this.push(NO_BYTES);
+    return flag === 1 ? this.#gunzip(message) : message;
+  }
+
+  #gunzip(message: Uint8Array): Uint8Array {
+    try {
+      return gunzipSync(message, { maxOutputLength: this.maxBytes });
+    } catch (error) {
+      throw codeOf(error) === "ERR_BUFFER_TOO_LARGE"
+        ? new RpcError(
+            Code.RESOURCE_EXHAUSTED,
+            `grpc: received message after decompression larger than max ${this.maxBytes}`,
+          )
+        : new RpcError(Code.INTERNAL, `grpc: failed to decompress the received message: ${reasonOf(error)}`);
+    }
   }
 }

@@ -134,7 +134,8 @@ async function* responsesOf(
   let problem = CLOSED;
   try {
     for await (const piece of stream as AsyncIterable<Uint8Array>) {
-      for (const message of reader.push(piece)) yield decode(type, message);
+      reader.push(piece);
+      for (let message = reader.next(); message !== undefined; message = reader.next()) yield decode(type, message);
     }
   } catch (error) {
     problem = reasonOf(error);

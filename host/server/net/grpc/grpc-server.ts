@@ -1,200 +1,170 @@
-/**
- * gRPC on streams of HTTP/2. Nearly all calls have one request and one answer: each costs little
- * more than a few objects.
- */
+/** gRPC on `node:http2`: checks a call, finds its method, enforces its deadline and reports its outcome. */
 
-import type { IncomingHttpHeaders } from "node:http2";
-import type { Socket } from "node:net";
-import type { DescMessage } from "#included/protobuf";
-import { TIME_SLICER } from "../../../base/time-slicer.js";
-import type { ServedSpan, Tracer } from "../../tracer.js";
-import { type Caller, callerOf, saysWhoAsks } from "../caller.js";
-import { ErrorCode } from "../http2/protocol.js";
-import type { CallHandler } from "../http2/server.js";
-import type { Http2Stream } from "../http2/stream.js";
-import { decode, type Fields } from "../protobuf/codec.js";
-import { isLong } from "../protobuf/parts.js";
+import { MemoryBudget } from "../../../base/memory-budget.js";
+import { type ServerRuntime, SYSTEM_RUNTIME } from "../../environment/runtime.js";
+import type { Tracer } from "../../tracer.js";
+import { callerOf } from "../caller.js";
+import type { Http2Request, Http2Response } from "../http2/stream.js";
+import { decode } from "../protobuf/codec.js";
 import type { RateLimiter } from "../rate-limiter.js";
+import { DEFAULT_TIMEOUTS } from "../timeouts.js";
 import { Call } from "./call.js";
-import { frameOf, framesOf, piecesOfCopies, piecesOfFrame, wholeMessage } from "./frames.js";
-import { FanOut, type Method } from "./method.js";
-import { type MessageReader, PartialRequests } from "./partial-requests.js";
-import { piecesOf } from "./requests.js";
-import { answer, answerLong, end, respond, writeAll, writeLong } from "./response.js";
+import { GrpcStream, OK } from "./grpc-stream.js";
+import type { Method } from "./method.js";
 import { Code, RpcError } from "./status.js";
 
+const CONTENT_TYPE = /^application\/grpc(\+proto)?\s*(;|$)/;
+const ENCODINGS: readonly unknown[] = [undefined, "identity", "gzip"];
+const TIMEOUT = /^(\d{1,8})([HMSmun])$/;
 const TIMEOUT_UNITS: Readonly<Record<string, number>> = { H: 3_600_000, M: 60_000, S: 1000, m: 1, u: 1e-3, n: 1e-6 };
-const OK = { code: Code.OK, message: "" } as const;
+/** The longest delay of a timer, in ms: 24 days. A later deadline counts as none. */
+const MAX_TIMER_MS = 2 ** 31 - 1;
+const DEADLINE_EXCEEDED = new RpcError(Code.DEADLINE_EXCEEDED, "context deadline exceeded");
 
 export interface GrpcServerOptions {
   readonly methods: readonly Method[];
-  /** The longest request. */
+  /** The longest request, before and after decompression. */
   readonly maxMessageBytes: number;
-  /** What a call ends with that failed. */
+  /** The status for an error of a handler. */
   readonly errorOf: (error: unknown) => RpcError;
+  /** The total for all that is held for clients. */
+  readonly budget?: MemoryBudget | undefined;
+  readonly runtime?: ServerRuntime | undefined;
   /** Limits the calls that one address may make. */
   readonly rates?: RateLimiter | undefined;
-  /** A call was refused because of them. */
+  /** The rate limiter refused a call. */
   readonly onTooMany?: (() => void) | undefined;
-  /** Follows calls with one answer. */
+  /** Traces unary calls. */
   readonly tracer?: Tracer | undefined;
-  /** Such a call has ended. */
+  /** A unary call has ended. */
   readonly onAnswered?: ((path: string, code: Code, seconds: number) => void) | undefined;
 }
 
-type UnaryMethod = Method & { readonly kind: "unary" };
+type Unary = Method & { readonly kind: "unary" };
+type Streaming = Method & { readonly kind: "streaming" };
 
 export class GrpcServer {
   readonly #options: GrpcServerOptions;
   readonly #methods: ReadonlyMap<string, Method>;
-  readonly #partial: PartialRequests;
-  /** Calls that may last. */
+  readonly #budget: MemoryBudget;
+  readonly #runtime: ServerRuntime;
   readonly #streaming = new Set<Call>();
 
   constructor(options: GrpcServerOptions) {
     this.#options = options;
     this.#methods = new Map(options.methods.map((method) => [method.path, method]));
-    this.#partial = new PartialRequests(options.maxMessageBytes);
+    this.#budget = options.budget ?? new MemoryBudget();
+    this.#runtime = options.runtime ?? SYSTEM_RUNTIME;
   }
 
-  /** What takes the calls that come over a connection. */
-  callsOf(socket: Socket): CallHandler {
-    // Who calls, unless a call says more about it.
-    const caller = callerOf(socket, {});
-    return (stream) => this.#begin(stream, socket, caller);
-  }
-
-  /** Tells those who wait for more to ask another node. */
+  /** Ends the streaming calls, so that their clients turn to another node. */
   close(reason: RpcError): void {
     for (const call of this.#streaming) call.end(reason);
   }
 
-  #begin(stream: Http2Stream, socket: Socket, caller: Caller): void {
-    const { headers } = stream;
-    const method = this.#methods.get(headers[":path"] ?? "");
-    if (method === undefined) {
-      end(stream, new RpcError(Code.UNIMPLEMENTED, `unknown method ${headers[":path"]}`));
-      return;
-    }
-    if (this.#options.rates?.admits(socket, headers) === false) {
+  /** Serves a call. */
+  handle(request: Http2Request, response: Http2Response): void {
+    const { headers, socket, url } = request;
+    const stream = new GrpcStream(request, response, this.#budget);
+    const method = this.#methods.get(url);
+    const invalid = checkCall(request);
+    if (invalid !== undefined) stream.reject(...invalid);
+    else if (method === undefined) stream.end(new RpcError(Code.UNIMPLEMENTED, `unknown method ${url}`));
+    else if (this.#options.rates?.admits(socket, headers) === false) {
       this.#options.onTooMany?.();
-      end(stream, new RpcError(Code.RESOURCE_EXHAUSTED, "etcdserver: too many requests"));
+      stream.end(new RpcError(Code.RESOURCE_EXHAUSTED, "etcdserver: too many requests"));
+    } else this.#serve(method, request, response, stream).catch(() => response.destroy());
+  }
+
+  async #serve(method: Method, request: Http2Request, response: Http2Response, stream: GrpcStream): Promise<void> {
+    const { headers, socket } = request;
+    const { onAnswered, tracer } = this.#options;
+    const begun = this.#runtime.now();
+    const timeout = timeoutOf(request);
+    const call = new Call({
+      caller: callerOf(socket, headers),
+      deadline: timeout === undefined ? undefined : begun + timeout,
+      requiresLeader: headers["hasleader"] === "true",
+      response,
+    });
+    const expire = () => {
+      call.end(DEADLINE_EXCEEDED);
+      stream.end(DEADLINE_EXCEEDED);
+    };
+    const cancelTimer = timeout === undefined ? undefined : this.#runtime.after(Math.ceil(timeout), expire);
+    if (method.kind === "streaming") {
+      await this.#serveStreaming(method, request, stream, call).finally(cancelTimer);
       return;
     }
-    const call = new Call({
-      caller: saysWhoAsks(headers) ? callerOf(socket, headers) : caller,
-      deadline: deadlineOf(headers),
-      requiresLeader: headers["hasleader"] === "true",
-      answerTo: stream,
-    });
-    if (method.kind === "unary") this.#takeOne(stream, method, call, this.#options.tracer?.rpc(method.path, headers));
-    else this.#stream(stream, method, call).catch(() => stream.reset(ErrorCode.INTERNAL_ERROR));
+    request.body.limit(DEFAULT_TIMEOUTS.request);
+    const span = tracer?.rpc(method.path, headers);
+    const serve = () => this.#serveUnary(method, stream, call);
+    await (span?.run(serve) ?? serve()).finally(cancelTimer);
+    span?.end(stream.code);
+    onAnswered?.(method.path, stream.code, (this.#runtime.now() - begun) / 1000);
   }
 
-  /** Carries a call out as soon as its request is there. */
-  #takeOne(stream: Http2Stream, method: UnaryMethod, call: Call, span: ServedSpan | undefined): void {
-    const { errorOf, maxMessageBytes } = this.#options;
-    let reader: MessageReader | undefined;
-    let isTaken = false;
-    const messageIn = (piece: Uint8Array) => {
-      // Nearly all come in one piece.
-      const whole = reader === undefined ? wholeMessage(piece, maxMessageBytes) : undefined;
-      if (whole !== undefined) return whole;
-      reader ??= this.#partial.reader(stream);
-      return reader(piece)[0];
-    };
-    stream.receive((piece, isLast) => {
-      stream.used(piece.length);
-      if (isTaken) return;
-      try {
-        const message = messageIn(piece);
-        isTaken = message !== undefined;
-        if (message !== undefined) this.#carryOut(stream, method, message, call, span);
-        else if (isLast) throw new RpcError(Code.INTERNAL, "grpc: the request ended before its message did");
-      } catch (error) {
-        isTaken = true;
-        this.#refuse(stream, method, call, errorOf(error));
-      }
-    });
-  }
-
-  #carryOut(stream: Http2Stream, method: UnaryMethod, message: Uint8Array, call: Call, span?: ServedSpan): void {
-    const answering = () => this.#answer(stream, method, message, call);
-    const answered = span === undefined ? answering() : span.run(answering).then((code) => span.end(code));
-    answered.catch(() => stream.reset(ErrorCode.INTERNAL_ERROR));
-  }
-
-  /** @returns what the client was told */
-  async #answer(stream: Http2Stream, method: UnaryMethod, message: Uint8Array, call: Call): Promise<Code> {
-    const { request, response, run } = method;
-    let frame: Uint8Array | Iterable<Uint8Array>;
+  async #serveUnary({ request, response, run }: Unary, stream: GrpcStream, call: Call): Promise<void> {
     try {
-      const result = await run(decode(request, message), call);
-      frame = isLong(response, result) ? await piecesOfFrame(response, result) : frameOf(response, result);
+      const message = decode(request, await stream.onlyMessage(this.#options.maxMessageBytes));
+      this.#checkDeadline(call);
+      await stream.respond(response, await run(message, call));
     } catch (error) {
-      return this.#refuse(stream, method, call, this.#options.errorOf(error));
+      stream.end(this.#options.errorOf(error));
     }
-    const code = frame instanceof Uint8Array ? answer(stream, frame) : await answerLong(stream, frame);
-    this.#answered(method, call, code);
-    return code;
   }
 
-  #refuse(stream: Http2Stream, method: Method, call: Call, reason: RpcError): Code {
-    end(stream, reason);
-    this.#answered(method, call, reason.code);
-    return reason.code;
-  }
-
-  #answered({ path }: Method, { begun }: Call, code: Code): void {
-    this.#options.onAnswered?.(path, code, (performance.now() - begun) / 1000);
-  }
-
-  async #stream(stream: Http2Stream, method: Method & { kind: "streaming" }, call: Call): Promise<void> {
+  async #serveStreaming(method: Streaming, { body }: Http2Request, stream: GrpcStream, call: Call): Promise<void> {
     this.#streaming.add(call);
-    const requests = this.#requests(stream, piecesOf(stream, call.signal), method);
-    let failure: RpcError | undefined;
+    // A handler that waits for the next request wakes up.
+    call.signal.addEventListener("abort", () => void body.discard(), { once: true });
     try {
-      for await (const response of method.run(requests, call)) {
-        if (stream.destroyed) return;
-        if (!stream.hasResponded) respond(stream);
-        const type = method.response;
-        if (response instanceof FanOut) await writeCopies(stream, type, response);
-        else if (isLong(type, response)) await writeLong(stream, await piecesOfFrame(type, response));
-        else if (!stream.write(frameOf(type, response))) await stream.drained();
+      for await (const response of method.run(this.#requests(method, stream, call), call)) {
+        await stream.send(method.response, response);
+        if (stream.hasEnded) return;
       }
+      stream.end(call.reason ?? OK);
     } catch (error) {
-      // That the client has gone is no failure.
-      if (stream.destroyed) return;
-      failure = this.#options.errorOf(error);
+      if (!stream.hasEnded) stream.end(call.reason ?? this.#options.errorOf(error));
     } finally {
       this.#streaming.delete(call);
     }
-    end(stream, call.reason ?? failure ?? OK);
   }
 
-  async *#requests(
-    stream: Http2Stream,
-    pieces: AsyncIterable<Uint8Array>,
-    { request }: Method,
-  ): AsyncGenerator<unknown> {
-    const read = this.#partial.reader(stream);
-    for await (const piece of pieces) {
-      for (const message of read(piece)) {
-        yield decode(request, message);
-        // A client that connects again asks for all its watches at once.
-        if (!TIME_SLICER.hasTime()) await TIME_SLICER.next();
-      }
+  async *#requests({ request }: Method, stream: GrpcStream, call: Call): AsyncGenerator<unknown> {
+    const { turns } = this.#runtime;
+    for await (const message of stream.messages(this.#options.maxMessageBytes)) {
+      this.#checkDeadline(call);
+      if (call.signal.aborted) return;
+      yield decode(request, message);
+      // A client that reconnects creates all its watches at once.
+      if (!turns.hasTime()) await turns.next();
     }
   }
+
+  /** The timer may not have fired yet. @throws {RpcError} */
+  #checkDeadline({ deadline }: Call): void {
+    if (deadline !== undefined && this.#runtime.now() >= deadline) throw DEADLINE_EXCEEDED;
+  }
 }
 
-async function writeCopies(stream: Http2Stream, type: DescMessage, copies: FanOut<Fields>): Promise<void> {
-  if (isLong(type, copies.common)) await writeLong(stream, await piecesOfCopies(type, copies));
-  else await writeAll(stream, framesOf(type, copies));
+/** The HTTP status and the error for a request that is no valid call; undefined for a valid one. */
+function checkCall({ headers, method }: Http2Request): [number, RpcError] | undefined {
+  const { "content-type": type = "", "grpc-encoding": encoding, "grpc-timeout": timeout } = headers;
+  if (!CONTENT_TYPE.test(type)) {
+    return [415, new RpcError(Code.INVALID_ARGUMENT, `grpc: the content-type is ${type}: use application/grpc`)];
+  }
+  if (method !== "POST") return [405, new RpcError(Code.INTERNAL, `grpc: the method is ${method}: use POST`)];
+  if (timeout !== undefined && !TIMEOUT.test(String(timeout))) {
+    return [400, new RpcError(Code.INTERNAL, `grpc: malformed grpc-timeout: ${timeout}`)];
+  }
+  if (ENCODINGS.includes(encoding)) return undefined;
+  return [200, new RpcError(Code.UNIMPLEMENTED, `grpc: the encoding ${encoding} is not supported: use gzip, or none`)];
 }
 
-function deadlineOf(headers: IncomingHttpHeaders): number | undefined {
-  const timeout = headers["grpc-timeout"];
-  const [, digits, unit = ""] = typeof timeout === "string" ? (/^(\d{1,8})([HMSmun])$/.exec(timeout) ?? []) : [];
-  return digits === undefined ? undefined : performance.now() + Number(digits) * (TIMEOUT_UNITS[unit] ?? 0);
+/** In ms. */
+function timeoutOf({ headers }: Http2Request): number | undefined {
+  const [, digits, unit = ""] = TIMEOUT.exec(String(headers["grpc-timeout"])) ?? [];
+  const timeout = Number(digits) * (TIMEOUT_UNITS[unit] ?? 0);
+  return digits === undefined || timeout > MAX_TIMER_MS ? undefined : timeout;
 }

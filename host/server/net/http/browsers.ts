@@ -1,10 +1,10 @@
 /** What browsers do by themselves, and what keeps that from harming anyone. */
 
 import { HttpError } from "./http-error.js";
-import type { AnyRequest } from "./message.js";
+import type { HttpRequest } from "./message.js";
 import type { Answer } from "./response.js";
 
-type Asked = Pick<AnyRequest, "headers">;
+type Asked = Pick<HttpRequest, "headers">;
 
 /** "none": a person typed the address. */
 const OWN_SITES = ["same-origin", "none"];

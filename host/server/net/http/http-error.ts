@@ -75,6 +75,16 @@ export function tooSlow(): HttpError {
   return new HttpError(408, "too slow", "the request took too long to arrive: send it again", true);
 }
 
+/** 400: the body ended early, or was malformed. */
+export function cutShort(): HttpError {
+  return badRequest("the body was cut short");
+}
+
+/** 503: the memory for clients is used up. @param held its size in bytes */
+export function noRoom(held: number): HttpError {
+  return unavailable("busy", `requests under way hold ${held} bytes already, as much as is allowed`);
+}
+
 /** 413: more bytes than a log entry has room for. 431: the same of a header. */
 export function tooLarge(what: string, limit: number, status: 413 | 431 = 413): HttpError {
   const message = `${what} is longer than the limit of ${limit} bytes`;

@@ -1,6 +1,7 @@
 /** Answers in JSON that may take too long to be made at once. */
 
 import { joined, sendPieces } from "../backpressure.js";
+import { LONG_MESSAGE_BYTES } from "../protobuf/parts.js";
 import type { HttpResponse } from "./message.js";
 import { type Answer, jsonAnswer } from "./response.js";
 
@@ -21,6 +22,7 @@ export async function longJsonAnswer(
     yield* taken;
     yield* pieces;
   }
+  response.retain(LONG_MESSAGE_BYTES);
   response.writeHead(status, { "cache-control": "no-store", ...headers });
   await sendPieces(response, all(first.value, second.value), "\n");
   return { status, headers, body: "" };

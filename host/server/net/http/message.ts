@@ -1,57 +1,48 @@
-/** What this server uses of a request and of its answer, whatever version of HTTP carries them. */
+/** A request and its response as handlers see them, whether they come over HTTP/1.1, over HTTP/2 or without a socket. */
 
-import type { IncomingMessage } from "node:http";
-import type { Readable, Writable } from "node:stream";
+import type { IncomingHttpHeaders } from "node:http";
+import type { Socket } from "node:net";
+import type { TimeSlicer } from "../../../base/time-slicer.js";
 
-type Head = Pick<IncomingMessage, "headers" | "method" | "socket" | "url">;
-
-/** A request whose body is read bit by bit. Those of `node:http` fit. */
-export type HttpRequest = Readable & Head;
-
-/** An answer that is written bit by bit. Those of `node:http` fit. */
-export interface HttpResponse extends Writable {
-  readonly headersSent: boolean;
-  /** @param headers by name, or names and values in turn */
-  writeHead(status: number, headers?: Readonly<Record<string, string>> | string[]): unknown;
-  /** The client may send its body. */
-  writeContinue(): void;
+export interface HttpRequest {
+  readonly method: string;
+  /** Path and query. */
+  readonly url: string;
+  /** Names are in lower case. `host` is there over HTTP/2, too. */
+  readonly headers: IncomingHttpHeaders;
+  /** Undefined for a request from this process. */
+  readonly socket: Socket | undefined;
+  /** Undefined if there is none. */
+  readonly body: BodyReader | undefined;
 }
 
-/** A request that has arrived whole. Others may share its headers, so nobody changes them. */
-export interface WholeRequest extends Readonly<Head> {
-  readonly body: Buffer;
-}
-
-/** The body of an answer. Text is joined with the header; long bytes are not copied. */
-export interface Payload {
-  readonly data: Uint8Array | string;
-  /** Of text. */
-  readonly encoding: "latin1" | "utf8";
-}
-
-/** An answer that is sent at once. */
-export interface WholeResponse {
-  /** Whether it has been sent, or the client has disconnected. */
-  readonly closed: boolean;
-  /** Whether nobody can be answered any more. */
-  readonly destroyed: boolean;
-  readonly headersSent: boolean;
-  /** It has been sent, or the client has disconnected. */
-  once(event: "close", listener: () => void): unknown;
+export interface BodyReader {
   /**
-   * @param headers names and values in turn
-   * @param last whether the connection ends with this answer, as the headers then say
+   * @returns the next chunk; undefined after the last one
+   * @throws {HttpError} if the body is malformed, cut short or too slow
    */
-  send(status: number, headers: readonly string[], payload: Payload, last: boolean): void;
+  read(): Promise<Uint8Array | undefined>;
+  /** Drops the rest. Resolves when the response may end. */
+  discard(): Promise<void>;
 }
 
-export type AnyRequest = HttpRequest | WholeRequest;
-export type AnyResponse = HttpResponse | WholeResponse;
-
-export function isWhole(request: AnyRequest): request is WholeRequest {
-  return "body" in request;
+export interface HttpResponse {
+  /** Whether it has been sent completely, or the client has disconnected. */
+  readonly closed: boolean;
+  readonly headersSent: boolean;
+  /** Divides the writing of a long response into time slices. */
+  readonly slicer: TimeSlicer;
+  once(event: "close", listener: () => void): unknown;
+  writeHead(status: number, headers?: Readonly<Record<string, string>>): void;
+  /** @returns false if the writer should wait for {@link drained} */
+  write(chunk: Uint8Array | string): boolean;
+  /** Resolves when the client has read on, or has disconnected. */
+  drained(): Promise<void>;
+  /** States how many bytes the writer keeps in memory for this response. A stalled client is charged for them. */
+  retain(bytes: number): void;
+  end(chunk?: Uint8Array | string): void;
+  /** Breaks it off, so that the client does not take a part for the whole. */
+  destroy(): void;
 }
 
-export function isSentWhole(response: AnyResponse): response is WholeResponse {
-  return "send" in response;
-}
+export type RequestHandler = (request: HttpRequest, response: HttpResponse) => void;

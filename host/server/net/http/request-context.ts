@@ -1,19 +1,23 @@
 /** A request until it is answered: its target, its time limit, its client, and the memory for its body. */
 
+import type { MemoryBudget } from "../../../base/memory-budget.js";
 import { FORWARDED_HEADER, TIMEOUT_HEADER } from "../../cluster/forwarder.js";
+import { type ServerRuntime, SYSTEM_RUNTIME } from "../../environment/runtime.js";
 import { type Caller, callerOf } from "../caller.js";
-import { type AnyRequest, type AnyResponse, type HttpResponse, isSentWhole } from "./message.js";
-import { type BodyBudget, type BodyLimits, RequestBody } from "./request-body.js";
+import type { HttpRequest, HttpResponse } from "./message.js";
+import { type BodyLimits, RequestBody } from "./request-body.js";
 import { splitTarget, type Target } from "./request-target.js";
 
 export interface RequestContextOptions {
-  readonly budget: BodyBudget;
+  readonly budget: MemoryBudget;
+  /** The monotonic clock; by default the process's. */
+  readonly runtime?: Pick<ServerRuntime, "now"> | undefined;
   /** The time limit, in ms. */
   readonly timeout: number;
 }
 
 export class RequestContext {
-  readonly started = performance.now();
+  readonly started: number;
   /** The request's method, but GET for HEAD, which gets the same answer without the body. */
   readonly method: string;
   /** Path and query as received. */
@@ -21,7 +25,7 @@ export class RequestContext {
   readonly target: Target;
   /** Id of the node that forwarded it; undefined if it came from a client. */
   readonly forwardedBy: string | undefined;
-  /** The deadline for the answer, by `performance.now()`. */
+  /** The deadline for the answer, by the runtime's `now()`. */
   readonly deadline: number;
   /** What the client says of who it is. */
   readonly caller: Caller;
@@ -29,26 +33,20 @@ export class RequestContext {
   #gone: AbortController | undefined;
 
   constructor(
-    readonly request: AnyRequest,
+    readonly request: HttpRequest,
     /** Closed when the client disconnects. */
-    readonly recipient: AnyResponse,
-    { budget, timeout }: RequestContextOptions,
+    readonly response: HttpResponse,
+    { budget, runtime = SYSTEM_RUNTIME, timeout }: RequestContextOptions,
   ) {
-    const { method = "", url = "" } = request;
+    const { method, url } = request;
+    this.started = runtime.now();
     this.method = method === "HEAD" ? "GET" : method;
     this.url = url;
     this.target = splitTarget(url);
     this.forwardedBy = this.header(FORWARDED_HEADER);
     this.deadline = this.started + Math.min(timeout, statedTimeout(this.header(TIMEOUT_HEADER)));
     this.caller = callerOf(request.socket, request.headers);
-    this.#body = new RequestBody(request, recipient, budget);
-  }
-
-  /** For an answer that is written bit by bit. */
-  get response(): HttpResponse {
-    const { recipient } = this;
-    if (isSentWhole(recipient)) throw new TypeError(`the answer to ${this.target.path} is sent at once`);
-    return recipient;
+    this.#body = new RequestBody(request, budget);
   }
 
   /** Begins an answer whose length is not known. @returns whether its body may follow: HEAD wants none */
@@ -70,7 +68,7 @@ export class RequestContext {
 
   /** Whether the client has disconnected, so that the answer is no longer needed. */
   get isGone(): boolean {
-    return this.recipient.closed;
+    return this.response.closed;
   }
 
   /** Aborted when the client disconnects. Costs more than {@link isGone}. */
@@ -78,7 +76,7 @@ export class RequestContext {
     if (this.#gone === undefined) {
       const gone = new AbortController();
       if (this.isGone) gone.abort();
-      else this.recipient.once("close", () => gone.abort());
+      else this.response.once("close", () => gone.abort());
       this.#gone = gone;
     }
     return this.#gone.signal;

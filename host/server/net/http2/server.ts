@@ -1,86 +1,190 @@
-/**
- * Serves connections over HTTP/2. A stream is a call of gRPC, or a request like one over HTTP/1.1: that is decided here, and others serve
- * both.
- */
+/** HTTP/2 by `node:http2`, on connections that the listener has accepted. A stream is a gRPC call or a plain request. */
 
+import {
+  constants,
+  createServer,
+  type IncomingHttpHeaders,
+  type ServerHttp2Session,
+  type ServerHttp2Stream,
+} from "node:http2";
 import type { Socket } from "node:net";
-import { Http2Connection } from "./connection.js";
-import { Http2Requests, type RequestHandlers } from "./requests.js";
-import type { Http2Stream } from "./stream.js";
+import type { ClientResources } from "../backpressure.js";
+import type { RequestHandler } from "../http/message.js";
+import { LINGER_MS, type Timeouts } from "../timeouts.js";
+import { NEEDS_RESET_FILTER, withoutResets } from "./reset-filter.js";
+import { type Http2Request, Http2Response, requestOf, STREAM_WINDOW } from "./stream.js";
 
-const GRPC = "application/grpc";
+/** Requests in flight on one connection. A program may have one for each lock that it waits for. */
+export const MAX_STREAMS = 10_000;
+/** Streams that may close before their response begins, within {@link CANCELLED_MS}: each was work for nothing. */
+export const MAX_CANCELLED = 10_000;
+const CANCELLED_MS = 10_000;
+/** Bytes that a client may send ahead on all streams. */
+const CONNECTION_WINDOW = 4 << 20;
+const UNLIMITED = 2 ** 31 - 1;
 
-/** Takes calls of gRPC. */
-export type CallHandler = (stream: Http2Stream) => void;
+const SESSION_OPTIONS = {
+  // Tokens may be long.
+  settings: { maxConcurrentStreams: MAX_STREAMS, initialWindowSize: STREAM_WINDOW, maxHeaderListSize: 64 << 10 },
+  /** MB, mostly of responses that the client does not read. Beyond it, further requests are refused. */
+  maxSessionMemory: 256,
+  // Node's own limit also counts streams that have been answered, and Go's client cancels one for each renewal of a lease.
+  streamResetBurst: UNLIMITED,
+  streamResetRate: UNLIMITED,
+};
 
-export interface Http2ServerOptions extends RequestHandlers {
-  /** Who takes the calls of a connection. If nobody does, they are requests like all others. */
+/** Takes gRPC calls. */
+export type CallHandler = (request: Http2Request, response: Http2Response) => void;
+
+export interface Http2ServerOptions extends ClientResources {
+  readonly timeouts: Timeouts;
+  readonly onRequest: RequestHandler;
+  /** The handler of a connection's calls. Without one, they are plain requests. */
   readonly callsOf: (socket: Socket) => CallHandler | undefined;
-  /** Strangers are answered before they have sent everything, so that they cannot make this node hold much. */
-  readonly isStranger: (socket: Socket) => boolean;
-  /** ms after which a connection is closed that is no longer used. Clients of gRPC keep theirs. */
-  readonly keepAlive: number;
-  /** ms for receiving a whole request. */
-  readonly receiveTimeout: number;
-  /** There was a fault in this program. */
+  /** A handler has thrown. */
   readonly onError: (error: unknown) => void;
 }
 
 export class Http2Server {
-  readonly #options: Http2ServerOptions;
-  readonly #requests: Http2Requests;
   readonly #connections = new Set<Http2Connection>();
   #isClosing = false;
 
-  constructor(options: Http2ServerOptions) {
-    this.#options = options;
-    this.#requests = new Http2Requests(options, options.receiveTimeout);
-  }
+  constructor(private readonly options: Http2ServerOptions) {}
 
-  /** Serves a connection from its first byte on, also if that has been read and put back. */
+  /** Serves a paused connection from its first byte on. */
   accept(socket: Socket): Http2Connection {
-    const { isStranger, keepAlive, onError } = this.#options;
-    const requests = this.#requests;
-    const atOnce = isStranger(socket);
-    let calls: CallHandler | undefined;
-    let hasServed = false;
-    const connection = new Http2Connection(socket, {
-      request: (stream, isWhole) => {
-        if (isCall(stream)) {
-          calls ??= this.#callsOf(socket);
-          if (calls !== undefined) {
-            calls(stream);
-            return;
-          }
-        }
-        hasServed = true;
-        if (isWhole) requests.serve(stream, socket);
-        else requests.receive(stream, socket, atOnce || stream.headers.expect !== undefined);
-      },
-      failed: onError,
-      closed: () => void this.#connections.delete(connection),
-    });
-    socket.setTimeout(keepAlive, () => {
-      if (hasServed && connection.isIdle) connection.end();
-    });
+    const connection = new Http2Connection(socket, this.options);
     this.#connections.add(connection);
-    if (this.#isClosing) connection.end();
+    socket.once("close", () => this.#connections.delete(connection));
+    if (this.#isClosing) connection.close();
     return connection;
   }
 
-  /** Takes no more requests, and closes each connection when those under way are answered. */
+  /** Takes no more requests, and closes each connection once those in flight are answered. */
   close(): void {
     this.#isClosing = true;
-    for (const connection of this.#connections) connection.end();
-  }
-
-  #callsOf(socket: Socket): CallHandler | undefined {
-    const calls = this.#options.callsOf(socket);
-    if (calls !== undefined) socket.setTimeout(0);
-    return calls;
+    for (const connection of this.#connections) connection.close();
   }
 }
 
-function isCall({ headers }: Http2Stream): boolean {
-  return headers["content-type"]?.startsWith(GRPC) === true;
+class Http2Connection {
+  readonly #streams = new Map<number, ServerHttp2Stream>();
+  /** Streams whose reset was filtered out before Node had announced them. */
+  readonly #resetEarly = new Set<number>();
+  #lastId = 0;
+  #session: ServerHttp2Session | undefined;
+  #calls: CallHandler | undefined;
+  #cancelled = { count: 0, since: 0 };
+  #idleTimer: NodeJS.Timeout | undefined;
+  #isClosing = false;
+
+  constructor(
+    private readonly socket: Socket,
+    private readonly options: Http2ServerOptions,
+  ) {
+    socket.allowHalfOpen = false;
+    // A server for each connection ties the session to its socket.
+    createServer(SESSION_OPTIONS)
+      .on("session", (session) => this.#start(session))
+      .emit("connection", NEEDS_RESET_FILTER ? withoutResets(socket, (id) => this.#reset(id)) : socket);
+  }
+
+  get isIdle(): boolean {
+    return this.#streams.size === 0;
+  }
+
+  close(): void {
+    this.#isClosing = true;
+    this.#session?.close();
+    if (this.isIdle) this.#linger();
+  }
+
+  #start(session: ServerHttp2Session): void {
+    const { socket } = this;
+    this.#session = session;
+    const greeting = setTimeout(() => socket.destroy(), this.options.timeouts.headers).unref();
+    socket.once("close", () => {
+      clearTimeout(greeting);
+      clearTimeout(this.#idleTimer);
+    });
+    session.once("remoteSettings", () => {
+      clearTimeout(greeting);
+      if (!session.destroyed) session.setLocalWindowSize(CONNECTION_WINDOW);
+    });
+    // The client has been told, and "close" follows.
+    session.on("error", ignore).once("close", () => this.#linger());
+    session.on("stream", (stream, fields) => this.#begin(stream, fields));
+  }
+
+  #begin(stream: ServerHttp2Stream, fields: IncomingHttpHeaders): void {
+    const { id = 0 } = stream;
+    const wasReset = this.#resetEarly.delete(id);
+    this.#lastId = id;
+    this.#streams.set(id, stream);
+    stream.on("error", ignore).once("close", () => this.#ended(id, stream));
+    if (wasReset) stream.destroy();
+    if (stream.closed || stream.destroyed) return;
+    try {
+      this.#serve(stream, fields);
+    } catch (error) {
+      stream.destroy(new Error("the handler failed"));
+      this.options.onError(error);
+    }
+  }
+
+  #serve(stream: ServerHttp2Stream, fields: IncomingHttpHeaders): void {
+    const { options, socket } = this;
+    const request = requestOf(stream, fields, socket, options);
+    const response = new Http2Response(stream, request, options);
+    if (fields["content-type"]?.startsWith("application/grpc") === true) {
+      this.#calls ??= options.callsOf(socket);
+      if (this.#calls !== undefined) {
+        this.#calls(request, response);
+        return;
+      }
+    }
+    if (stream.endAfterHeaders) {
+      options.onRequest({ ...request, body: undefined }, response);
+      return;
+    }
+    request.body.limit(options.timeouts.request);
+    options.onRequest(request, response);
+  }
+
+  #reset(id: number): void {
+    if (id <= this.#lastId) this.#streams.get(id)?.destroy();
+    else if (this.#resetEarly.add(id).size > MAX_STREAMS) this.socket.destroy();
+  }
+
+  #ended(id: number, stream: ServerHttp2Stream): void {
+    this.#streams.delete(id);
+    if (this.isIdle) this.#becameIdle();
+    if (stream.headersSent) return;
+    const now = performance.now();
+    if (now - this.#cancelled.since >= CANCELLED_MS) this.#cancelled = { count: 0, since: now };
+    if (++this.#cancelled.count === MAX_CANCELLED + 1) this.#calmDown();
+  }
+
+  /** gRPC clients keep their connections, also before their first call. */
+  #becameIdle(): void {
+    if (this.#isClosing) this.#linger();
+    else if (this.#calls === undefined && !this.socket.destroyed) {
+      const closeIfIdle = () => this.#calls === undefined && this.isIdle && this.close();
+      this.#idleTimer = this.#idleTimer?.refresh() ?? setTimeout(closeIfIdle, this.options.timeouts.idle).unref();
+    }
+  }
+
+  #calmDown(): void {
+    if (this.#session?.destroyed === false) this.#session.goaway(constants.NGHTTP2_ENHANCE_YOUR_CALM);
+    this.#linger();
+  }
+
+  /** Node waits for the client to close its side, which it may never do. */
+  #linger(): void {
+    if (!this.socket.destroyed) setTimeout(() => this.socket.destroy(), LINGER_MS).unref();
+  }
+}
+
+function ignore(): void {
+  // The "close" event follows.
 }

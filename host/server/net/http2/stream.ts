@@ -1,207 +1,209 @@
-/** A request over HTTP/2, and its answer. */
+/** A stream of `node:http2` as a request and its response, with limits on the memory that either direction holds. */
 
-import type { IncomingHttpHeaders } from "node:http2";
-import { ReceiveWindow, type Sender, type SendingStream } from "./flow-control.js";
-import type { FrameOutput } from "./frame-output.js";
-import { STREAM_WINDOW } from "./limits.js";
-import { ErrorCode } from "./protocol.js";
+import { constants, type IncomingHttpHeaders, type OutgoingHttpHeaders, type ServerHttp2Stream } from "node:http2";
+import type { Socket } from "node:net";
+import { TIME_SLICER } from "../../../base/time-slicer.js";
+import { type ClientResources, Outbox } from "../backpressure.js";
+import { cutShort, type HttpError, noRoom, tooSlow } from "../http/http-error.js";
+import type { BodyReader, HttpRequest, HttpResponse } from "../http/message.js";
+import { Reservation } from "../reservation.js";
+import { LINGER_MS } from "../timeouts.js";
 
-const NOTHING = new Uint8Array();
+/** Bytes that a client may send ahead on one stream. */
+export const STREAM_WINDOW = 1 << 20;
+/** Unread bytes of a request that are not charged: short requests are served even when the budget is used up. */
+export const FREE_REQUEST_BYTES = 1 << 10;
 
-/** What a stream needs of its connection. */
-export interface StreamOwner {
-  readonly output: FrameOutput;
-  readonly sender: Sender;
-  /** Bytes that a client has sent are used. */
-  used(bytes: number): void;
-  /** Ends a stream before its time. */
-  reset(stream: number, code: ErrorCode): void;
-  /** A stream is over. */
-  closed(stream: Http2Stream): void;
+export function requestOf(
+  stream: ServerHttp2Stream,
+  received: IncomingHttpHeaders,
+  socket: Socket,
+  resources: ClientResources,
+): Http2Request {
+  const { ":authority": host = received.host, ":method": method = "", ":path": url = "" } = received;
+  const body = new Http2Body(stream, resources, received.expect !== undefined);
+  return { method, url, headers: { ...received, host }, socket, body };
 }
 
-/** Takes a piece of a request, of which the last may be empty. Once a piece is used, {@link Http2Stream.used} has to be told. */
-export type Receiver = (piece: Uint8Array, isLast: boolean) => void;
+export interface Http2Request extends HttpRequest {
+  readonly socket: Socket;
+  readonly body: Http2Body;
+}
 
-export class Http2Stream implements SendingStream {
-  readonly waiting: Uint8Array[] = [];
-  isInLine = false;
-  readonly #received = new ReceiveWindow(STREAM_WINDOW);
-  #receiver: Receiver | undefined;
-  /** Bytes of the request so far, and of these, those that are not used. */
-  #length = 0;
-  #unused = 0;
-  #isRequestOver = false;
-  #hasResponded = false;
-  /** Ends the answer once nothing waits any more. */
-  #end: (() => void) | undefined;
-  #isAnswered = false;
-  #isClosed = false;
+/**
+ * The data of a request. It is taken from Node at once, so that the budget sees it. The stream is paused only behind a
+ * full window, so the bytes that wait in Node are never more than those charged here.
+ */
+export class Http2Body implements BodyReader {
+  readonly #chunks: Uint8Array[] = [];
+  readonly #reservation: Reservation;
+  #bytes = 0;
+  #hasEnded = false;
+  /** The client waits for "100 Continue", which it gets once the body is needed. */
+  #isWithheld: boolean;
+  #failure: HttpError | undefined;
   #wake: (() => void) | undefined;
-  #closing: (() => void)[] | undefined;
+  #cancelTimer: (() => void) | undefined;
 
   constructor(
-    readonly id: number,
-    readonly headers: IncomingHttpHeaders,
-    public window: number,
-    private readonly owner: StreamOwner,
-  ) {}
-
-  /** Whether it is over, for whatever reason; named as in Node's streams. */
-  get destroyed(): boolean {
-    return this.#isClosed;
+    private readonly stream: ServerHttp2Stream,
+    private readonly resources: ClientResources,
+    isWithheld: boolean,
+  ) {
+    this.#isWithheld = isWithheld;
+    this.#reservation = new Reservation(resources.budget);
+    stream.on("data", (chunk: Buffer) => this.#add(chunk));
+    stream.on("end", () => {
+      // Node also ends the data of a stream that was reset.
+      if (stream.closed || stream.destroyed) return;
+      this.#hasEnded = true;
+      this.#cancelTimer?.();
+      this.#wake?.();
+    });
+    const drop = () => this.#drop(CLOSED);
+    stream.on("aborted", drop).on("close", drop);
   }
 
-  /** Whether the headers of the answer are on their way. */
-  get hasResponded(): boolean {
-    return this.#hasResponded;
+  /** Whether the client has sent all of it. */
+  get hasEnded(): boolean {
+    return this.#hasEnded;
   }
 
-  get isRequestOver(): boolean {
-    return this.#isRequestOver;
+  /** Reading fails unless the end arrives within `ms` ms. */
+  limit(ms: number): void {
+    this.#cancelTimer = this.resources.runtime.after(ms, () => this.#drop(tooSlow()));
   }
 
-  /** Calls somebody when the stream is over, which it must not be yet. */
-  once(_event: "close", listener: () => void): void {
-    this.#closing ??= [];
-    this.#closing.push(listener);
+  async read(): Promise<Uint8Array | undefined> {
+    const { stream } = this;
+    if (this.#isWithheld && !(stream.headersSent || stream.closed || stream.destroyed))
+      stream.additionalHeaders({ ":status": 100 });
+    this.#isWithheld = false;
+    while (this.#failure === undefined && this.#chunks.length === 0 && !this.#hasEnded) {
+      await new Promise<void>((resolve) => {
+        this.#wake = resolve;
+      });
+    }
+    if (this.#failure !== undefined) throw this.#failure;
+    const chunks = this.#chunks.splice(0);
+    this.#empty();
+    return chunks.length > 1 ? Buffer.concat(chunks) : chunks[0];
   }
 
-  /** Says who takes the request, as soon as it has begun. Without anybody, it is thrown away. */
-  receive(receiver: Receiver): void {
-    this.#receiver = receiver;
+  async discard(): Promise<void> {
+    this.#drop(CLOSED);
   }
 
-  /** The client may send as many bytes more. */
-  used(bytes: number): void {
-    if (this.#isClosed) return;
-    // Once the answer has ended, all are used, whoever still looks at them.
-    const count = Math.min(bytes, this.#unused);
-    this.#unused -= count;
-    this.owner.used(count);
-    if (this.#isRequestOver) return;
-    const more = this.#received.use(count);
-    if (more > 0) this.owner.output.windowUpdate(this.id, more);
-  }
-
-  /** @param block encoded headers */
-  respond(block: Uint8Array): void {
-    if (this.#isClosed || this.#isAnswered) return;
-    this.#hasResponded = true;
-    this.owner.output.headers(this.id, block, false);
-  }
-
-  /** Says something before the answer. @param block encoded headers */
-  inform(block: Uint8Array): void {
-    if (!this.#isClosed && !this.#hasResponded) this.owner.output.headers(this.id, block, false);
-  }
-
-  /** Sends a whole answer. @param block encoded headers */
-  answer(block: Uint8Array, body: Uint8Array): void {
-    if (body.length === 0) {
-      this.end(block);
+  #add(chunk: Buffer): void {
+    if (this.#failure !== undefined) return;
+    this.#bytes += chunk.length;
+    if (this.#bytes > FREE_REQUEST_BYTES && !this.#reservation.resize(this.#bytes)) {
+      this.#drop(noRoom(this.resources.budget.held));
       return;
     }
-    this.respond(block);
-    if (this.#isClosed || this.#isAnswered) return;
-    if (this.owner.sender.sendLast(this, body)) {
-      this.#release();
-      this.#answered();
-    } else {
-      this.write(body);
-      this.end();
-    }
+    this.#chunks.push(chunk);
+    if (this.#bytes >= STREAM_WINDOW) this.stream.pause();
+    this.#wake?.();
   }
 
-  /** @returns false if the client reads more slowly than that: then {@link drained} says when to go on */
-  write(bytes: Uint8Array): boolean {
-    return this.#isClosed || this.owner.sender.send(this, bytes);
+  #drop(reason: HttpError): void {
+    this.#failure ??= reason;
+    this.#chunks.length = 0;
+    this.#empty();
+    this.#cancelTimer?.();
+    this.#wake?.();
   }
 
-  /** Resolves when nothing waits any more, or the client has gone. */
-  drained(): Promise<void> {
-    if (this.#isClosed || this.waiting.length === 0) return Promise.resolve();
-    return new Promise((resolve) => {
-      this.#wake = resolve;
+  #empty(): void {
+    if (this.#bytes >= STREAM_WINDOW) this.stream.resume();
+    this.#bytes = 0;
+    this.#reservation.release();
+  }
+}
+
+/** Shared, because every stream closes, and an error with a stack trace is expensive. */
+const CLOSED = cutShort();
+
+/** After the client has disconnected, all methods do nothing. */
+export class Http2Response extends Outbox implements HttpResponse {
+  readonly slicer = TIME_SLICER;
+  readonly #stream: ServerHttp2Stream;
+  readonly #body: Http2Body;
+  #hasEnded = false;
+
+  constructor(stream: ServerHttp2Stream, { body }: Http2Request, resources: ClientResources) {
+    super(stream, resources, () => stream.destroy(new Error("the client reads too slowly")));
+    this.#stream = stream;
+    this.#body = body;
+  }
+
+  get closed(): boolean {
+    return this.#stream.closed || this.#stream.destroyed;
+  }
+
+  get headersSent(): boolean {
+    return this.#stream.headersSent;
+  }
+
+  once(event: "close", listener: () => void): void {
+    this.#stream.once(event, listener);
+  }
+
+  writeHead(status: number, headers: Readonly<Record<string, string>> = {}): void {
+    // HTTP/2 forbids this field (RFC 9113, 8.2.2).
+    const { connection: _, ...fields } = headers;
+    if (!this.closed) this.#stream.respond({ ":status": status, ...fields });
+  }
+
+  /** Begins a response that ends with {@link endWithTrailers}. */
+  writeHeadBeforeTrailers(headers: OutgoingHttpHeaders): void {
+    if (!this.closed) this.#stream.respond(headers, { waitForTrailers: true });
+  }
+
+  override write(chunk: Uint8Array | string): boolean {
+    if (!this.headersSent) this.writeHead(200);
+    return !this.#isWritable || super.write(chunk);
+  }
+
+  override end(chunk?: Uint8Array | string): void {
+    if (!this.headersSent) this.writeHead(200);
+    if (this.#isWritable) super.end(chunk);
+    this.#finish();
+  }
+
+  endWithTrailers(trailers: OutgoingHttpHeaders, chunk?: Uint8Array): void {
+    if (!this.#isWritable) return;
+    this.#stream.once("wantTrailers", () => {
+      if (!this.closed) this.#stream.sendTrailers(trailers);
     });
+    this.end(chunk);
   }
 
-  /** Ends the answer. What the client still sends is thrown away. @param block encoded headers that come last */
-  end(block?: Uint8Array): void {
-    if (this.#isClosed || this.#isAnswered || this.#end !== undefined) return;
-    this.#hasResponded = true;
-    this.#release();
-    if (this.waiting.length === 0) this.#finish(block);
-    else this.#end = () => this.#finish(block);
+  /** Sends a response that consists of headers alone. */
+  endWithHead(headers: OutgoingHttpHeaders): void {
+    if (!this.closed) this.#stream.respond(headers, { endStream: true });
+    this.#finish();
   }
 
-  /** Ends the stream at once. */
-  reset(code: ErrorCode): void {
-    if (this.#isClosed) return;
-    this.owner.reset(this.id, code);
-    this.close();
+  destroy(): void {
+    this.#stream.destroy(new Error("the response was broken off"));
   }
 
-  /** For the connection: a piece of the request has come. @param size what it counts, with its padding @returns how it breaks a rule */
-  arrived(piece: Uint8Array, size: number, isLast: boolean): ErrorCode | undefined {
-    if (this.#isRequestOver) return ErrorCode.STREAM_CLOSED;
-    if (!this.#received.take(size)) return ErrorCode.FLOW_CONTROL_ERROR;
-    this.#length += piece.length;
-    this.#unused += size;
-    if (isLast) {
-      const { "content-length": length } = this.headers;
-      if (length !== undefined && Number(length) !== this.#length) return ErrorCode.PROTOCOL_ERROR;
-      this.#isRequestOver = true;
-    }
-    if (this.#receiver === undefined) this.used(size);
-    else {
-      if (size > piece.length) this.used(size - piece.length);
-      this.#receiver(piece, isLast);
-    }
-    if (isLast && this.#isAnswered) this.close();
-    return undefined;
+  /** Node ends the response to HEAD, and a 304, by itself. */
+  get #isWritable(): boolean {
+    return !this.closed && !this.#stream.writableEnded;
   }
 
-  /** For flow control: nothing waits any more. */
-  sent(): void {
-    this.#wake?.();
-    this.#wake = undefined;
-    this.#end?.();
-  }
-
-  /** For the connection: the stream is over. */
-  close(): void {
-    if (this.#isClosed) return;
-    // What was not used will not be.
-    this.owner.used(this.#unused);
-    this.#isClosed = true;
-    this.#receiver = undefined;
-    this.#end = undefined;
-    this.owner.sender.forget(this);
-    this.owner.closed(this);
-    this.#wake?.();
-    for (const listener of this.#closing ?? []) listener();
-    this.#closing = undefined;
-  }
-
-  /** Nobody takes the rest of the request. */
-  #release(): void {
-    this.#receiver = undefined;
-    this.used(this.#unused);
-  }
-
-  #finish(block: Uint8Array | undefined): void {
-    const { output } = this.owner;
-    if (block === undefined) output.data(this.id, NOTHING, true);
-    else output.headers(this.id, block, true);
-    this.#answered();
-  }
-
-  #answered(): void {
-    this.#isAnswered = true;
-    this.#end = undefined;
-    if (this.#isRequestOver) this.close();
-    // The client does not have to send the rest. Perhaps it is here already.
-    else setImmediate(() => this.reset(ErrorCode.NO_ERROR));
+  /** A client that has its response need not send the rest of its request (RFC 9113, 8.1). */
+  #finish(): void {
+    if (this.#hasEnded) return;
+    this.#hasEnded = true;
+    void this.#body.discard();
+    if (this.#body.hasEnded || this.closed) return;
+    const stream = this.#stream;
+    const timer = setInterval(() => {
+      if (stream.writableFinished) stream.close(constants.NGHTTP2_NO_ERROR);
+    }, LINGER_MS).unref();
+    stream.once("close", () => clearInterval(timer));
   }
 }

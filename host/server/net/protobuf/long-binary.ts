@@ -22,7 +22,19 @@ interface Head {
 
 type Piece = Uint8Array | Head;
 
-export async function longBinary(type: DescMessage, message: Fields, slicer: TimeSlicer): Promise<LongBinary> {
+export interface LongBinaryOptions {
+  readonly slicer: TimeSlicer;
+  /** Whether this many encoded bytes may be kept until they are sent; by default, yes. */
+  readonly mayKeep?: (bytes: number) => boolean;
+  /** They are not kept after all. */
+  readonly onDropped?: () => void;
+}
+
+export async function longBinary(
+  type: DescMessage,
+  message: Fields,
+  { mayKeep, onDropped, slicer }: LongBinaryOptions,
+): Promise<LongBinary> {
   const heads: Head[] = [];
   let kept: Piece[] | undefined = [];
   let bytes = 0;
@@ -31,7 +43,10 @@ export async function longBinary(type: DescMessage, message: Fields, slicer: Tim
   for (; next.done !== true; next = all.next()) {
     if (next.value instanceof Uint8Array) bytes += next.value.length;
     else heads.push(next.value);
-    if (bytes > KEPT_BYTES) kept = undefined;
+    if (kept !== undefined && (bytes > KEPT_BYTES || mayKeep?.(bytes) === false)) {
+      kept = undefined;
+      onDropped?.();
+    }
     kept?.push(next.value);
     if (!slicer.hasTime()) await slicer.next();
   }

@@ -11,6 +11,8 @@ import { type Fields, isDelimited } from "./codec.js";
 const ITEM_WEIGHT = 512;
 /** A message that weighs more is long. */
 const SHORT_WEIGHT = 200 * ITEM_WEIGHT;
+/** What a stalled reader of a long message is charged. Its values stay in the store, so only a list of them is held. */
+export const LONG_MESSAGE_BYTES = 1 << 20;
 /** A part ends with the item that brings it to this weight: a fraction of a millisecond. */
 const PART_WEIGHT = 32 << 10;
 

@@ -4,13 +4,11 @@ import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { request } from "node:http";
 import { connect as connectHttp2 } from "node:http2";
-import { type AddressInfo, connect as connectPlainly, createServer } from "node:net";
+import { connect as connectPlainly } from "node:net";
 import { type ConnectionOptions, connect } from "node:tls";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { makeCertificates } from "../../../../host/cli/certs/certs-folder.js";
-import { MANY_ANSWERS, MAX_LONG_BYTES, outgrowsRecords } from "../../../../host/server/net/http/record-size.js";
 import { sendAnswer, textAnswer } from "../../../../host/server/net/http/response.js";
-import { encodeFields } from "../../../../host/server/net/http2/hpack/encoder.js";
 import { ClientListener, type ClientListenerOptions } from "../../../../host/server/net/listener.js";
 import { TestAuthority } from "../../transport/certificates.js";
 import { HOST, raw } from "../api/v1/http-fixture.js";
@@ -128,7 +126,7 @@ test("tells those that speak no TLS, and is told where nobody speaks it", async 
 
 test("over HTTP/2, too, clients without a certificate may look whether the node lives, and no more", async () => {
   const own = authority();
-  const port = await startSecure(own, { callsOf: () => (stream) => stream.end(encodeFields({ ":status": "299" })) });
+  const port = await startSecure(own, { onCall: (_, response) => response.endWithHead({ ":status": 299 }) });
   const { ca, cert, key } = own.files("client");
   const trusted = { ca: readFileSync(ca), cert: readFileSync(cert), key: readFileSync(key) };
   const statuses = [];
@@ -182,66 +180,12 @@ test("speaks HTTP/2 with clients that offer it, and HTTP/1.1 with all others", a
   expect(await Promise.all(offers.map(chosen))).toEqual(["h2", "h2", "http/1.1"]);
 });
 
-/** A way to a port on which the records can be counted that come back. */
-async function startTap(port: number): Promise<{ port: number; records: () => number[] }> {
-  let received = Buffer.alloc(0);
-  const tap = createServer((client) => {
-    const server = connectPlainly(port, HOST).on("error", () => undefined);
-    server.on("data", (part) => {
-      received = Buffer.concat([received, part]);
-    });
-    client.on("error", () => undefined).pipe(server);
-    server.pipe(client);
-  });
-  await new Promise<void>((resolve) => tap.listen(0, HOST, resolve));
-  onTestFinished(() => void tap.close());
-  const records = () => {
-    const lengths: number[] = [];
-    for (let at = 0; at < received.length; at += 5 + (lengths.at(-1) ?? 0)) lengths.push(received.readUInt16BE(at + 3));
-    return lengths;
-  };
-  return { port: (tap.address() as AddressInfo).port, records };
-}
-
-test("a connection with short answers gets short records, and ends when it sends much in them", async () => {
-  const own = authority();
-  const long = "l".repeat(MAX_LONG_BYTES / 4);
-  const port = await startSecure(own, {
-    onRequest: (request, response) => {
-      const body = request.url === "/long" ? long : "short";
-      sendAnswer(request, response, textAnswer(200, `${body}$`), false).catch(() => undefined);
-    },
-  });
-  const tap = await startTap(port);
-  const { ca, cert, key } = own.files("client");
-  const files = { ca: readFileSync(ca), cert: readFileSync(cert), key: readFileSync(key) };
-  const socket = connect({ host: HOST, port: tap.port, ...files }).setEncoding("latin1");
-  onTestFinished(() => void socket.destroy());
-  /** The longest record of an answer, and what the answer says of the connection. */
-  const answerTo = async (path: string) => {
-    const before = tap.records().length;
-    socket.write(`GET ${path} HTTP/1.1\r\nhost: x\r\n\r\n`);
-    let text = "";
-    while (!text.endsWith("$")) text += await new Promise<string>((resolve) => socket.once("data", resolve));
-    return { longest: Math.max(...tap.records().slice(before)), connection: /^connection: (.*)\r$/im.exec(text)?.[1] };
-  };
-  for (let i = 1; i < MANY_ANSWERS; i++) await answerTo("/short");
-  expect((await answerTo("/long")).longest).toBeGreaterThan(16_384);
-  for (let i = 0; i < MANY_ANSWERS; i++) await answerTo("/short");
-  const answers = [];
-  for (let i = 0; i < 4; i++) answers.push(await answerTo("/long"));
-  for (const { longest } of answers) expect(longest).toBeLessThan(1032);
-  expect(answers.map(({ connection }) => connection)).toEqual(["keep-alive", "keep-alive", "keep-alive", "close"]);
-});
-
 test("an answer to a client that has just gone does no harm", async () => {
   const own = authority();
   let sent: Promise<void> | undefined;
   const port = await startSecure(own, {
     onRequest: (request, response) => {
-      // The last of these answers shortens the records, of which a closed connection has none.
-      for (let i = 1; i < MANY_ANSWERS; i++) outgrowsRecords(request.socket, 0);
-      request.socket.destroy();
+      request.socket?.destroy();
       sent = sendAnswer(request, response, textAnswer(200, "too late"), false);
     },
   });

@@ -4,7 +4,6 @@ import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { connect as connectHttp2 } from "node:http2";
 import { connect, Socket } from "node:net";
-import { createSecureContext } from "node:tls";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { ConnectionLimiter, placesFor } from "../../../../host/server/net/connection-limiter.js";
 import type { HttpResponse } from "../../../../host/server/net/http/message.js";
@@ -89,19 +88,6 @@ test("HTTP/1.1 and HTTP/2 are served on one port", async () => {
   client.close();
 });
 
-test("in Bun, whose server reads its connections itself, nobody else reads them", async () => {
-  Object.defineProperty(process.versions, "bun", { value: "1.0.0", configurable: true });
-  onTestFinished(() => void Reflect.deleteProperty(process.versions, "bun"));
-  const others: string[] = [];
-  const { port } = await startListener({ onWholeRequest: ({ url }) => void others.push(`${url}`) });
-  const client = new Client(port);
-  await client.asks("GET /v1/kv/key HTTP/1.1\r\nhost: x\r\n\r\n");
-  await client.hears("GET for x");
-  expect(others).toEqual([]);
-  const credentials = { current: { options: {}, context: createSecureContext() } };
-  await expect(startListener({ security: { credentials, anonymous: true } })).rejects.toThrow("needs Node.js");
-});
-
 test("a request that comes letter by letter is served", async () => {
   const { port } = await startListener();
   const client = new Client(port);
@@ -110,7 +96,7 @@ test("a request that comes letter by letter is served", async () => {
 });
 
 test("a header that does not come to its end is given up on", async () => {
-  const { port } = await startListener({ headersTimeout: 100 });
+  const { port } = await startListener({ timeouts: { headers: 500 } });
   expect(await raw(port, "GET / HTTP/1.1\r\nhost:")).toMatch(/^HTTP\/1\.1 408 .*"error":"too slow"/s);
 });
 

@@ -16,7 +16,10 @@ test("copies of a message read like the messages one by one, and come in short p
   const readAlike = fc.property(ids, fc.constantFrom(0, 100, 5000, 20_000), (values, length) => {
     const common = { header: { revision: 7 }, events: [{ kv: { value: Buffer.alloc(length, "ab") } }] };
     const pieces = [...framesOf(type, new FanOut<Fields>(common, "watchId", [...values]))];
-    const read = new FrameReader(1 << 20).push(Buffer.concat(pieces)).map((one) => decode(type, one));
+    const reader = new FrameReader(1 << 20);
+    reader.push(Buffer.concat(pieces));
+    const read = values.map(() => decode(type, reader.next() ?? expect.unreachable()));
+    expect(reader.held).toBe(0);
     const hex = (message: DraftOf<typeof type>) => Buffer.from(encode(type, message)).toString("hex");
     expect(read.map(hex)).toEqual(values.map((watchId) => hex({ ...common, watchId })));
     for (const piece of pieces) expect(piece.length).toBeLessThan(32 << 10);

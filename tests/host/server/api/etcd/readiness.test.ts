@@ -38,10 +38,11 @@ describe("a node that has just started", () => {
   );
 
   test("sends clients to another one if that takes too long", async () => {
-    const { client } = await serveEtcd({ store: startingStore().store });
-    const headers = { "grpc-timeout": "20m", hasleader: "true" };
+    const { client } = await serveEtcd({ store: startingStore().store, requestTimeout: 20 });
+    const headers = { hasleader: "true" };
     const put = client.open(KVService, "Put", headers);
     put.send({ key });
+    put.end();
     const watch = client.open(WatchService, "Watch", headers);
     const answers = [put, watch].map((call) => call[Symbol.asyncIterator]().next());
     await Promise.all(answers.map((answer) => expect(answer).rejects.toMatchObject(ASK_ANOTHER)));

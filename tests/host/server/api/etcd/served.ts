@@ -21,7 +21,7 @@ export async function serveEtcd(options: Partial<EtcdApiOptions> = {}) {
   });
   const listener = new ClientListener({
     onRequest: (request, response) => response.end(`${request.method} ${request.url}`),
-    callsOf: (socket) => api.callsOf(socket),
+    onCall: api.handleCall,
     onError: (error) => errors.push(error),
   });
   await listener.listen({ host: "127.0.0.1", port: 0 });

@@ -64,6 +64,7 @@ describe("locks", () => {
     const held = await client.call(LockService, "Lock", { name });
     const impatient = client.open(LockService, "Lock");
     impatient.send({ name, lease: await lease() });
+    impatient.end();
     const count = async () => (await client.call(KVService, "Range", { key: name, rangeEnd: bytes("m") })).count;
     while ((await count()) < 2);
     impatient.cancel();

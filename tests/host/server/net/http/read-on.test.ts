@@ -1,8 +1,6 @@
 /** Backups for clients that stop reading. */
 
-import { PassThrough } from "node:stream";
 import { afterEach, expect, test, vi } from "vitest";
-import { sendPieces } from "../../../../../host/server/net/backpressure.js";
 import { ReadOn } from "../../../../../host/server/net/http/read-on.js";
 import { collectGarbage } from "../../../../garbage.js";
 
@@ -49,14 +47,4 @@ test("a client that leaves ends the reading", () => {
   const { image, state } = pieces();
   for (const _ of image) break;
   expect(state.ended).toBe(true);
-});
-
-test("a client whose answer cannot go on is disconnected", async () => {
-  function* broken() {
-    yield "begin";
-    throw new Error("lost");
-  }
-  const response = new PassThrough();
-  await expect(sendPieces(response, broken())).rejects.toThrow("lost");
-  expect(response.destroyed).toBe(true);
 });

@@ -1,16 +1,9 @@
 /** Requests that cannot be read are answered like all others that are refused: with a reason, and a promise. */
 
-import { once } from "node:events";
-import { createServer } from "node:http";
-import type { AddressInfo } from "node:net";
-import { expect, onTestFinished, test } from "vitest";
-import type { HttpError } from "../../../../../host/server/net/http/http-error.js";
-import { BodyBudget } from "../../../../../host/server/net/http/request-body.js";
-import { RequestContext } from "../../../../../host/server/net/http/request-context.js";
-import { refusalAnswer, sendAnswer } from "../../../../../host/server/net/http/response.js";
-import { BrokenRequests } from "../../../../../host/server/net/http1/broken-requests.js";
-import { HOST, raw, startService } from "../../api/v1/http-fixture.js";
-import { Client, startListener } from "./connections.js";
+import { expect, test } from "vitest";
+import { raw, startService } from "../../api/v1/http-fixture.js";
+import { startListener } from "../listeners.js";
+import { Client } from "./connections.js";
 
 const PUT = "PUT /v1/kv/a HTTP/1.1\r\nhost: x\r\n";
 
@@ -26,6 +19,7 @@ test.each([
   ["an unknown method", "FOO / HTTP/1.1\r\nhost: x\r\n\r\n", 400, "Invalid method"],
   ["a path that is not percent-encoded", "GET /v1/kv/\xfc HTTP/1.1\r\nhost: x\r\n\r\n", 400, "url"],
   ["no Host", "GET /healthz HTTP/1.1\r\n\r\n", 400, "Host"],
+  ["two Hosts", "GET /healthz HTTP/1.1\r\nHost: a\r\nhost: b\r\n\r\n", 400, "more than once"],
   ["a bad chunk", `${PUT}transfer-encoding: chunked\r\n\r\nzz\r\n`, 400, "chunk size"],
   ["an expectation that nobody meets", `${PUT}expect: foo\r\ncontent-length: 1\r\n\r\n`, 417, "Expect: foo"],
   ["a long query", `GET /v1/keys?prefix=${"a".repeat(20_000)} HTTP/1.1\r\nhost: x\r\n\r\n`, 431, "16384 bytes"],
@@ -42,7 +36,7 @@ test("a request before a broken one gets its own answer", async () => {
   const answering = new Promise<void>((resolve) => {
     answer = resolve;
   });
-  const { port } = await startListener(false, () => answering);
+  const { port } = await startListener({}, () => answering);
   const client = new Client(port);
   await client.says(`${PUT}content-length: 1\r\n\r\n1`);
   await client.says("what?\r\n\r\n");
@@ -56,20 +50,26 @@ test("a request before a broken one gets its own answer", async () => {
 });
 
 test("a body that does not come is given up on", async () => {
-  const server = createServer({ requestTimeout: 50, headersTimeout: 50, connectionsCheckingInterval: 10 });
-  const fail = (error: unknown) => {
-    throw error;
-  };
-  new BrokenRequests({ onRefused: fail, onError: fail }).watch(server);
-  server.on("request", (request, response) => {
-    const exchange = new RequestContext(request, response, { budget: new BodyBudget(), timeout: 20_000 });
-    exchange.readBody({ what: "the body", maxBytes: 10 }).catch((refusal: HttpError) => {
-      void sendAnswer(request, response, refusalAnswer(refusal), false, exchange.hasUnreadBody);
-    });
-  });
-  server.listen(0, HOST);
-  await once(server, "listening");
-  onTestFinished(() => void server.close());
-  const { port } = server.address() as AddressInfo;
+  const { port } = await startListener({ timeouts: { headers: 500, request: 50 } });
   expect(read(await raw(port, `${PUT}content-length: 2\r\n\r\n1`))).toMatchObject({ status: 408, error: "too slow" });
 });
+
+test("a later header that does not come to its end is given up on", async () => {
+  const client = new Client((await startListener({ timeouts: { headers: 500 } })).port);
+  await client.says(`${PUT}\r\n`);
+  await client.answer();
+  await client.says(PUT);
+  expect(read(await client.answer())).toMatchObject({ status: 408 });
+});
+
+test.each([`content-length: 4\r\n\r\nabc`, "transfer-encoding: chunked\r\n\r\n3\r\nabc\r\n"])(
+  "a client that leaves inside of its body changes nothing: %j",
+  async (rest) => {
+    const { node, port, url } = await startService();
+    const client = new Client(port);
+    await client.says(PUT + rest);
+    client.leave();
+    await client.closed;
+    expect([(await fetch(`${url}/v1/kv/a`)).status, node.proposed]).toEqual([404, 0]);
+  },
+);

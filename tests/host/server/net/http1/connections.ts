@@ -1,77 +1,10 @@
-/** Two listeners that answer alike: one may take the short way, the other has only `node:http`. */
+/** A client that sends HTTP/1.1 byte by byte. */
 
 import { connect, type Socket } from "node:net";
 import { onTestFinished } from "vitest";
-import { HttpError } from "../../../../../host/server/net/http/http-error.js";
-import type { AnyRequest, AnyResponse } from "../../../../../host/server/net/http/message.js";
-import { BodyBudget } from "../../../../../host/server/net/http/request-body.js";
-import { RequestContext } from "../../../../../host/server/net/http/request-context.js";
-import { jsonAnswer, refusalAnswer, sendAnswer } from "../../../../../host/server/net/http/response.js";
-import { ClientListener, type ClientListenerOptions } from "../../../../../host/server/net/listener.js";
 import { HOST } from "../../api/v1/http-fixture.js";
 
-const MAX_BODY_BYTES = 1000;
 const HEAD_END = "\r\n\r\n";
-
-export interface Served {
-  readonly port: number;
-  readonly listener: ClientListener;
-  /** How many requests took the short way. */
-  whole: number;
-  /** Exchanges, the newest last. */
-  readonly exchanges: RequestContext[];
-  /** Whether each answer is the last one on its connection. */
-  isClosing: boolean;
-}
-
-/**
- * Answers with what a route would see of the request.
- * @param answering awaited before each answer
- */
-export async function startListener(
-  hasShortWay: boolean,
-  answering: () => Promise<unknown> | undefined = () => undefined,
-  options: Partial<ClientListenerOptions> = {},
-): Promise<Served> {
-  const budget = new BodyBudget();
-  const exchanges: RequestContext[] = [];
-  const serve = async (request: AnyRequest, response: AnyResponse) => {
-    const exchange = new RequestContext(request, response, { budget, timeout: 20_000 });
-    exchanges.push(exchange);
-    const answer = await echo(exchange).catch((error: unknown) => {
-      if (error instanceof HttpError) return refusalAnswer(error);
-      throw error;
-    });
-    const waits = answering();
-    if (waits !== undefined) await waits;
-    exchange.end();
-    await sendAnswer(request, response, answer, served.isClosing, exchange.hasUnreadBody);
-  };
-  const fail = (error: unknown) => {
-    throw error;
-  };
-  const listener = new ClientListener({
-    onRequest: (request, response) => void serve(request, response).catch(fail),
-    onError: fail,
-    ...options,
-    ...(hasShortWay && {
-      onWholeRequest: (request, response) => {
-        served.whole += 1;
-        serve(request, response).catch(fail);
-      },
-    }),
-  });
-  await listener.listen({ host: HOST, port: 0 });
-  const served: Served = { port: listener.port, listener, whole: 0, exchanges, isClosing: false };
-  onTestFinished(() => listener.close(0));
-  return served;
-}
-
-async function echo(exchange: RequestContext) {
-  const { method, request, url } = exchange;
-  const body = await exchange.readBody({ what: "the body", maxBytes: MAX_BODY_BYTES });
-  return jsonAnswer(200, { method, url, headers: request.headers, body: body.toString("latin1") });
-}
 
 /** Lets all that has been sent on this machine be read. */
 export async function delivered(): Promise<void> {
@@ -110,7 +43,7 @@ export class Client {
     while (this.heard.length < end) await this.#more();
     const answer = this.heard.slice(0, end);
     this.heard = this.heard.slice(end);
-    return undated(answer);
+    return answer;
   }
 
   #more(): Promise<void> {
@@ -126,8 +59,4 @@ export class Client {
   leave(): void {
     this.#socket.destroy();
   }
-}
-
-export function undated(answers: string): string {
-  return answers.replaceAll(/^Date: \w{3}, \d\d \w{3} \d{4} \d\d:\d\d:\d\d GMT\r$/gm, "Date: now\r");
 }

@@ -1,143 +1,135 @@
-/** Each limit on what one connection may take of a node. */
+/** The limits on one HTTP/2 connection, and requests that are malformed or cut off. */
 
+import { once } from "node:events";
+import { connect, constants } from "node:http2";
 import { expect, onTestFinished, test, vi } from "vitest";
-import * as limits from "../../../../../host/server/net/http2/limits.js";
-import { ErrorCode, Flag, FrameType, Setting } from "../../../../../host/server/net/http2/protocol.js";
-import { answering, data, frame, headers, number, OK, RawClient, REQUEST, settings, widen } from "./raw-client.js";
+import { MemoryBudget } from "../../../../../host/base/memory-budget.js";
+import type { HttpResponse } from "../../../../../host/server/net/http/message.js";
+import { MAX_CANCELLED, MAX_STREAMS } from "../../../../../host/server/net/http2/server.js";
+import { STREAM_WINDOW } from "../../../../../host/server/net/http2/stream.js";
+import { HOST, startService } from "../../api/v1/http-fixture.js";
+import { startListener } from "../listeners.js";
+import {
+  CONTINUATION,
+  DATA,
+  END_STREAM,
+  frame,
+  HEADERS,
+  headers,
+  PING,
+  PREFACE,
+  RawClient,
+  reset,
+} from "./raw-client.js";
 
-const { ENHANCE_YOUR_CALM, REFUSED_STREAM } = ErrorCode;
-const FULL = Buffer.alloc(16_384);
+const put = (flags: number, ...fields: string[]) => headers(1, flags, "PUT", "/v1/kv/a", ...fields);
+const LENGTH = "content-length";
 
-/** A clock that stands still until it is set. */
-function stopClock(): (ms: number) => void {
-  const clock = vi.spyOn(performance, "now").mockReturnValue(0);
-  onTestFinished(() => clock.mockRestore());
-  return (ms) => void clock.mockReturnValue(ms);
+function connect2(port: number) {
+  const client = connect(`http://${HOST}:${port}`, { maxSessionMemory: 100 }).on("error", () => undefined);
+  onTestFinished(() => void client.destroy());
+  return client;
 }
 
-test("headers that are too long end the connection", async () => {
-  const client = await RawClient.greeted();
-  client.say(frame(FrameType.HEADERS, 0, 1, FULL));
-  for (let i = 0; i < limits.MAX_HEADERS_BYTES / FULL.length; i++)
-    client.say(frame(FrameType.CONTINUATION, 0, 1, FULL));
-  expect(await client.hear()).toEqual([]);
-  client.say(frame(FrameType.CONTINUATION, Flag.END_HEADERS, 1));
-  expect(await client.goodbye()).toBe(ENHANCE_YOUR_CALM);
-});
-
-test("too many CONTINUATIONs end the connection, even if they are empty", async () => {
-  const client = await RawClient.greeted();
-  client.say(frame(FrameType.HEADERS, 0, 1));
-  for (let i = 0; i < limits.MAX_CONTINUATIONS; i++) client.say(frame(FrameType.CONTINUATION, 0, 1));
-  expect(await client.hear()).toEqual([]);
-  client.say(frame(FrameType.CONTINUATION, 0, 1));
-  expect(await client.goodbye()).toBe(ENHANCE_YOUR_CALM);
-});
-
-test("a few bytes that stand for long headers cost their stream", async () => {
-  const client = await RawClient.greeted(answering(1));
-  const long = Buffer.concat([Buffer.of(0x40, 1, 0x61, 0x7f, 0xa1, 0x1e), Buffer.alloc(4000, "x")]);
-  const start = Buffer.of(0x83, 0x86, 0x84);
-  const again = Buffer.alloc(Math.ceil(limits.MAX_HEADERS_BYTES / 4033), 0xbe);
-  client.say(frame(FrameType.HEADERS, 5, 1, Buffer.concat([start, long])));
-  client.say(frame(FrameType.HEADERS, 5, 3, Buffer.concat([start, again])));
-  client.say(frame(FrameType.HEADERS, 5, 5, Buffer.concat([start, again.subarray(1)])));
-  expect(client.streams.map(({ id }) => id)).toEqual([1, 5]);
-  expect(await client.resets()).toEqual([[3, ENHANCE_YOUR_CALM]]);
-});
-
-test("too many requests at a time are refused, until others are answered", async () => {
-  const client = await RawClient.greeted();
-  for (let i = 0; i < limits.MAX_STREAMS; i++) client.say(headers(2 * i + 1));
-  expect(await client.hear()).toEqual([]);
-  const next = 2 * limits.MAX_STREAMS + 1;
-  client.say(headers(next));
-  expect(await client.resets()).toEqual([[next, REFUSED_STREAM]]);
-  client.streams[0]?.end(OK);
-  client.say(headers(next + 2));
-  expect(await client.resets()).toEqual([]);
-  expect(client.streams).toHaveLength(limits.MAX_STREAMS + 1);
-});
-
 test.each([
-  ["reset by their client", REQUEST, (id: number) => number(FrameType.RST_STREAM, id, ErrorCode.CANCEL)],
-  ["reset because of their client", { ...REQUEST, te: "x" }, () => Buffer.alloc(0)],
-])("too many streams that are %s end the connection", async (_, fields, reset) => {
-  const setClock = stopClock();
-  const client = await RawClient.greeted();
-  let id = 1;
-  const begin = (times: number) => {
-    for (let i = 0; i < times; i++, id += 2) client.say(headers(id, fields), reset(id));
-  };
-  begin(limits.MAX_RESETS);
-  setClock(limits.RESETS_MS);
-  begin(limits.MAX_RESETS);
-  expect(await client.goodbye()).toBeUndefined();
-  begin(1);
-  expect(await client.goodbye()).toBe(ENHANCE_YOUR_CALM);
+  ["a length and no data", [[put(END_STREAM, LENGTH, "5")]]],
+  ["more data than its length", [[put(0, LENGTH, "3"), frame(DATA, 0, 1, "abc")], [frame(DATA, END_STREAM, 1, "d")]]],
+  ["less data than its length", [[put(0, LENGTH, "4"), frame(DATA, END_STREAM, 1, "abc")]]],
+  ["two lengths", [[put(0, LENGTH, "3", LENGTH, "7"), frame(DATA, END_STREAM, 1, "abc")]]],
+  ["a field of HTTP/1.1", [[put(0, "transfer-encoding", "chunked"), frame(DATA, END_STREAM, 1, "abc")]]],
+  ["a reset in place of its end", [[put(0), frame(DATA, 0, 1, "abc")], [reset(1)]]],
+  ["a reset without an error in place of its end", [[put(0), frame(DATA, 0, 1, "abc")], [reset(1, 0)]]],
+  ["a reset right behind its data", [[put(0, LENGTH, "3"), frame(DATA, 0, 1, "abc"), reset(1, 0)]]],
+  ["a connection that closes before its end", [[put(0), frame(DATA, 0, 1, "abc")]]],
+])("a request with %s changes nothing", async (_, steps) => {
+  const { node, port, url } = await startService();
+  const client = new RawClient(port);
+  for (const frames of steps) await client.send(...frames);
+  client.socket.end();
+  await client.closed;
+  expect((await fetch(`${url}/v1/kv/a`)).status).toBe(404);
+  expect(node.proposed).toBe(0);
 });
 
-test.each([
-  ["PINGs", frame(FrameType.PING, 0, 0, Buffer.alloc(8)), limits.MAX_IDLE_FRAMES],
-  ["empty DATA", data(1, Buffer.alloc(0)), limits.MAX_IDLE_FRAMES],
-  ["priorities", frame(FrameType.PRIORITY, 0, 1, Buffer.alloc(5)), limits.MAX_IDLE_FRAMES],
-  ["unknown frames", frame(99, 0, 0), limits.MAX_IDLE_FRAMES],
-  ["SETTINGS", settings([Setting.INITIAL_WINDOW_SIZE, 1]), limits.MAX_SETTINGS],
-])("too many %s in a second end the connection", async (_, sent, most) => {
-  const setClock = stopClock();
-  const client = new RawClient();
-  client.say(Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"), settings(), headers(1, REQUEST, 0));
-  setClock(limits.SECOND_MS);
-  const flood = (times: number) => {
-    for (let i = 0; i < times; i++) client.say(sent);
-  };
-  flood(most - 1);
-  expect(await client.goodbye()).toBeUndefined();
-  setClock(2 * limits.SECOND_MS);
-  flood(most);
-  expect(await client.goodbye()).toBeUndefined();
-  flood(2);
-  expect(await client.goodbye()).toBe(ENHANCE_YOUR_CALM);
+test("a client is told the limits on streams and headers, and longer headers cost only their stream", async () => {
+  const { port } = await startListener({ onRequest: (_, response) => response.end() });
+  const client = connect2(port);
+  const [settings] = await once(client, "remoteSettings");
+  expect(settings).toMatchObject({ maxConcurrentStreams: MAX_STREAMS, maxHeaderListSize: 64 << 10 });
+  const many = Object.fromEntries(Array.from({ length: 200 }, (_, at) => [`x-${at}`, "1"]));
+  await expect(once(client.request(many), "response")).rejects.toThrow("ENHANCE_YOUR_CALM");
+  expect((await once(client.request({ token: "t".repeat(40_000) }), "response"))[0][":status"]).toBe(200);
 });
 
-test("a client that reads none of its answers loses the connection", async () => {
-  const block = Buffer.alloc(16_000);
-  const client = await RawClient.greeted((stream) => stream.end(block));
-  client.reads = false;
-  let id = 1;
-  for (; id * block.length < limits.MAX_UNREAD_BYTES; id += 2) client.say(headers(id));
-  await client.hear();
-  expect(client.isClosed).toBe(false);
-  for (; !client.isClosed && id * block.length < 4 * limits.MAX_UNREAD_BYTES; id += 2) {
-    client.say(headers(id));
-    await client.hear();
-  }
-  expect(client.isClosed).toBe(true);
+test("endless continuations of a header end the connection", async () => {
+  const client = new RawClient((await startListener()).port);
+  client.socket.write(Buffer.concat([frame(HEADERS, 0, 1), ...Array(100).fill(frame(CONTINUATION, 0, 1))]));
+  await client.closed;
 });
 
-test("requests are refused while too much waits for their client, and served again once it has read", async () => {
-  const answer = Buffer.alloc(limits.MAX_WAITING_BYTES / 4);
-  const client = await RawClient.greeted(
-    (stream) => {
-      stream.respond(OK);
-      stream.write(answer);
-      stream.end(OK);
-    },
-    [Setting.INITIAL_WINDOW_SIZE, 0],
-  );
-  client.say(headers(1), headers(3), headers(5), headers(7), headers(9), headers(11));
-  expect(await client.resets()).toEqual([[11, ENHANCE_YOUR_CALM]]);
-  client.say(number(FrameType.RST_STREAM, 1, ErrorCode.CANCEL), headers(13), widen(13, 1));
-  expect(await client.resets()).toEqual([]);
-  expect(client.streams.at(-1)?.id).toBe(13);
+test("a flood of pings ends the connection", async () => {
+  const client = new RawClient((await startListener()).port);
+  client.socket.write(Buffer.concat(Array(50_000).fill(frame(PING, 0, 0, Buffer.alloc(8)))));
+  await client.closed;
 });
 
 test("a client that sends no settings loses the connection, and one that has sent them does not", async () => {
-  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
-  onTestFinished(() => void vi.useRealTimers());
-  const [silent, greeted] = [new RawClient(), await RawClient.greeted()];
-  silent.say(Buffer.from("PRI * HTTP/2.0"));
-  vi.advanceTimersByTime(limits.GREETING_MS);
-  expect([await silent.goodbye(), await greeted.goodbye()]).toEqual([ErrorCode.PROTOCOL_ERROR, undefined]);
-  expect([silent.isClosed, greeted.isClosed]).toEqual([true, false]);
+  const { port } = await startListener({ timeouts: { headers: 500 } });
+  const greeted = new RawClient(port);
+  await greeted.send();
+  await new RawClient(port, PREFACE).closed;
+  await greeted.send();
+  expect(greeted.socket.destroyed).toBe(false);
+});
+
+/** Opens and cancels streams, in batches. @param isAnswered whether each is cancelled only after its response began */
+async function cancel(client: RawClient, first: number, count: number, isAnswered: boolean): Promise<void> {
+  for (let done = 0; done < count; done += 1000) {
+    const ids = Array.from({ length: Math.min(1000, count - done) }, (_, at) => 2 * (first + done + at) + 1);
+    const open = (id: number) => headers(id, END_STREAM, "GET", isAnswered ? "/answered" : "/");
+    if (isAnswered) await client.send(...ids.map(open));
+    await client.send(...ids.flatMap((id) => (isAnswered ? [reset(id)] : [open(id), reset(id)])));
+  }
+}
+
+test("too many streams that are cancelled before their response end the connection; answered ones do not count", async () => {
+  const clock = vi.spyOn(performance, "now").mockReturnValue(0);
+  onTestFinished(() => clock.mockRestore());
+  const open = new Set<HttpResponse>();
+  const { port } = await startListener({
+    onRequest: ({ url }, response) => {
+      open.add(response);
+      response.once("close", () => open.delete(response));
+      if (url === "/answered") response.writeHead(200);
+    },
+  });
+  const client = new RawClient(port);
+  await cancel(client, 0, 2000, true);
+  await cancel(client, 2000, MAX_CANCELLED, false);
+  expect([client.goaway, open.size]).toEqual([undefined, 0]);
+  await cancel(client, 2000 + MAX_CANCELLED, 1, false);
+  await client.closed;
+  expect(client.goaway).toBe(constants.NGHTTP2_ENHANCE_YOUR_CALM);
+});
+
+test("streams that nobody reads stall no others, and what they hold is charged until they close", async () => {
+  const budget = new MemoryBudget();
+  const { port } = await startListener({
+    budget,
+    onRequest: async ({ body, url }, response) => {
+      if (url === "/unread") return;
+      let length = 0;
+      for (let chunk = await body?.read(); chunk !== undefined; chunk = await body?.read()) length += chunk.length;
+      response.end(String(length));
+    },
+  });
+  const client = connect2(port);
+  const post = (path: string) =>
+    client.request({ ":method": "POST", ":path": path }).end(Buffer.alloc(4 * STREAM_WINDOW));
+  const unread = Array.from({ length: 6 }, () => post("/unread"));
+  await vi.waitFor(() => expect(budget.held).toBeGreaterThanOrEqual(6 * STREAM_WINDOW), 20_000);
+  expect(String((await once(post("/"), "data"))[0])).toBe(String(4 * STREAM_WINDOW));
+  expect(budget.held).toBeLessThan(7 * STREAM_WINDOW);
+  for (const stream of unread) stream.close(constants.NGHTTP2_CANCEL);
+  await vi.waitFor(() => expect(budget.held).toBe(0), 20_000);
 });

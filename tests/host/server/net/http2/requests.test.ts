@@ -3,17 +3,15 @@
 import { once } from "node:events";
 import { request as request1 } from "node:http";
 import { type ClientHttp2Session, connect } from "node:http2";
-import { type AddressInfo, createServer, type Socket } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
 import { EtcdApi } from "../../../../../host/server/api/etcd/etcd-api.js";
 import { backupRoute } from "../../../../../host/server/api/v1/backup-routes.js";
 import { pageRoutes } from "../../../../../host/server/api/v1/page-routes.js";
 import { BackupSource } from "../../../../../host/server/cluster/backup-source.js";
-import { encodeFields } from "../../../../../host/server/net/http2/hpack/encoder.js";
-import { Http2Server } from "../../../../../host/server/net/http2/server.js";
 import { ClientListener } from "../../../../../host/server/net/listener.js";
 import { memoryStore } from "../../../../../host/server/service/memory-store.js";
 import { FakeNode, HOST, MAX_COMMAND_BYTES, startService } from "../../api/v1/http-fixture.js";
+import { startListener } from "../listeners.js";
 
 interface Asked {
   readonly method: string;
@@ -127,6 +125,7 @@ const REQUESTS: readonly Asked[] = [
   post("/v3/kv/put", { key: base64("c"), value: base64("3") }),
   post("/v3/kv/range", { key: base64("c") }),
   post("/v3/kv/range", { key: 1 }),
+  post("/v3beta/kv/range", { key: base64("c") }),
   post("/v3/nothing", {}),
   get("/version"),
 ];
@@ -143,6 +142,15 @@ test("requests over HTTP/2 get the answers that they get over HTTP/1.1", async (
       ...{ asked, ...answer },
       headers: { ...Object.fromEntries(expected), date: expect.stringMatching(/GMT$/) },
     });
+  }
+});
+
+test("requests without a socket get the same answers", async () => {
+  const [one, two] = [await serveAll(), await serveAll()];
+  for (const { path: url, ...asked } of REQUESTS) {
+    const { body, status } = await over1(one.port)({ path: url, ...asked });
+    const local = await two.service.handle({ url, ...asked });
+    expect({ url, status: local.status, body: local.body.toString("latin1") }).toEqual({ url, status, body });
   }
 });
 
@@ -218,29 +226,16 @@ test("a long answer waits for its client, and nobody waits for it", async () => 
 });
 
 test("a body that does not come is given up on, and so is an unused connection, unless it has calls", async () => {
-  const http2 = new Http2Server({
-    onRequest: (_, response) => response.end(),
-    onWholeRequest: undefined,
-    callsOf: () => (stream) => stream.end(encodeFields({ ":status": "200" })),
-    isStranger: () => false,
-    keepAlive: 200,
-    receiveTimeout: 50,
-    onError: console.error,
+  const { port } = await startListener({
+    onCall: (_, response) => response.end(),
+    timeouts: { idle: 200, request: 50 },
   });
-  const accepted: Socket[] = [];
-  const server = createServer((socket) => {
-    accepted.push(socket);
-    http2.accept(socket);
-  }).listen(0, HOST);
-  await once(server, "listening");
-  onTestFinished(() => void server.close());
-  const { port } = server.address() as AddressInfo;
   const caller = connect2(port);
-  await once(caller.request({ "content-type": "application/grpc" }), "response");
+  await once(caller.request({ "content-type": "application/grpc" }).resume(), "close");
   const client = connect2(port);
   const stream = client.request({ ":method": "PUT", ":path": "/", "content-length": 1 }).setEncoding("utf8");
   expect((await once(stream, "response"))[0][":status"]).toBe(408);
   expect((await once(stream, "data"))[0]).toContain('"error":"too slow"');
   const [code] = await once(client, "goaway");
-  expect([code, accepted.map(({ timeout }) => timeout)]).toEqual([0, [0, 200]]);
+  expect([code, caller.closed]).toEqual([0, false]);
 });

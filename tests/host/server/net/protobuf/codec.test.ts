@@ -97,7 +97,7 @@ describe("encoding", () => {
     await fc.assert(
       fc.asyncProperty(long, async ([[type, short], times, depth]) => {
         const draft = stretched(type, short, times, depth);
-        const made = [...(await piecesOfFrame(type, draft, new TimeSlicer()))];
+        const made = [...(await piecesOfFrame(type, draft, { slicer: new TimeSlicer() }))];
         pieces = Math.max(pieces, made.length);
         expect(Buffer.compare(Buffer.concat(made), frameOf(type, draft))).toBe(0);
         expect([...longJson(type, draft)].join("")).toBe(JSON.stringify(encodeJson(type, draft)));
@@ -119,7 +119,7 @@ describe("encoding", () => {
     };
     const range = (length: number) => ({ responseRange: { kvs: Array.from({ length }, () => kv), count: length } });
     const draft = { succeeded: true, responses: [range(3), { responseTxn: { responses: [range(20), range(0)] } }] };
-    const pieces = await piecesOfFrame(TxnResponseSchema, draft, new TimeSlicer());
+    const pieces = await piecesOfFrame(TxnResponseSchema, draft, { slicer: new TimeSlicer() });
     const measuring = reads;
     const frame = Buffer.concat([...pieces]);
     expect(reads).toBe(2 * measuring);

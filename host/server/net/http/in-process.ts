@@ -1,0 +1,101 @@
+/** Requests without a socket, for the simulator and for tests. They use no streams, timers or ticks of Node. */
+
+import { EventEmitter } from "node:events";
+import type { TimeSlicer } from "../../../base/time-slicer.js";
+import type { BodyReader, HttpResponse, RequestHandler } from "./message.js";
+
+export interface LocalRequest {
+  readonly method: string;
+  /** Path and query. */
+  readonly url: string;
+  readonly headers?: Readonly<Record<string, string>> | undefined;
+  readonly body?: Uint8Array | string | undefined;
+  /** Aborting it disconnects the client. */
+  readonly signal?: AbortSignal | undefined;
+  /** Gets each chunk of the response at once, as a watch needs it. */
+  readonly onChunk?: ((chunk: Uint8Array) => void) | undefined;
+}
+
+export interface LocalResponse {
+  readonly status: number;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly body: Buffer;
+}
+
+/** Resolves when the response has ended. Rejects if either side breaks it off. */
+export function requestInProcess(
+  handler: RequestHandler,
+  request: LocalRequest,
+  slicer: TimeSlicer,
+): Promise<LocalResponse> {
+  const { body = "", method, signal, url } = request;
+  const named = Object.entries(request.headers ?? {}).map(([name, value]) => [name.toLowerCase(), value]);
+  return new Promise((resolve, reject) => {
+    signal?.throwIfAborted();
+    const response = new CollectedResponse(request, slicer);
+    const disconnect = () => response.destroy();
+    signal?.addEventListener("abort", disconnect);
+    response.once("close", (whole?: LocalResponse) => {
+      signal?.removeEventListener("abort", disconnect);
+      if (whole === undefined) reject(signal?.reason ?? new Error("the response was broken off"));
+      else resolve(whole);
+    });
+    handler({ method, url, headers: Object.fromEntries(named), socket: undefined, body: readerOf(body) }, response);
+  });
+}
+
+function readerOf(body: Uint8Array | string): BodyReader | undefined {
+  if (body.length === 0) return undefined;
+  const chunks = [Buffer.from(body)];
+  return { read: async () => chunks.pop(), discard: async () => undefined };
+}
+
+class CollectedResponse extends EventEmitter implements HttpResponse {
+  closed = false;
+  headersSent = false;
+  #head: Omit<LocalResponse, "body"> = { status: 200, headers: {} };
+  readonly #chunks: Buffer[] = [];
+
+  constructor(
+    private readonly request: LocalRequest,
+    readonly slicer: TimeSlicer,
+  ) {
+    super();
+  }
+
+  writeHead(status: number, headers: LocalResponse["headers"] = {}): void {
+    this.headersSent = true;
+    this.#head = { status, headers };
+  }
+
+  write(chunk: Uint8Array | string): boolean {
+    if (this.closed || this.request.method === "HEAD") return true;
+    const bytes = Buffer.from(chunk);
+    this.#chunks.push(bytes);
+    this.request.onChunk?.(bytes);
+    return true;
+  }
+
+  async drained(): Promise<void> {
+    // Writes never wait.
+  }
+
+  retain(): void {
+    // The client never stalls.
+  }
+
+  end(chunk?: Uint8Array | string): void {
+    if (chunk !== undefined) this.write(chunk);
+    this.#close({ ...this.#head, body: Buffer.concat(this.#chunks) });
+  }
+
+  destroy(): void {
+    this.#close(undefined);
+  }
+
+  #close(whole: LocalResponse | undefined): void {
+    if (this.closed) return;
+    this.closed = true;
+    this.emit("close", whole);
+  }
+}

@@ -1,0 +1,129 @@
+/** The requests and responses of `node:http` in the form that handlers use. */
+
+import type { IncomingMessage, ServerResponse } from "node:http";
+import { TIME_SLICER } from "../../../base/time-slicer.js";
+import { type ClientResources, Outbox } from "../backpressure.js";
+import { badRequest, cutShort, type HttpError } from "../http/http-error.js";
+import type { BodyReader, HttpRequest, HttpResponse } from "../http/message.js";
+
+/**
+ * How many bytes of a refused body are read and discarded, and for how many ms. A client may read the response only after
+ * it has sent everything. So it gets the error instead of a connection reset.
+ */
+const MAX_DISCARDED_BYTES = 16 << 20;
+const MAX_DISCARD_MS = 2000;
+/** A target as proxies send it (RFC 9112, 3.2.2): the authority, and the rest. */
+const ABSOLUTE_FORM = /^https?:\/\/([^/?#]*)\/?(.*)$/is;
+
+export class Http1Request implements HttpRequest {
+  readonly method: string;
+  readonly url: string;
+  readonly headers: HttpRequest["headers"];
+  readonly socket: IncomingMessage["socket"];
+  readonly body: Http1Body | undefined;
+
+  constructor(message: IncomingMessage, response: ServerResponse) {
+    const { headers, method = "", socket, url = "" } = message;
+    const [, host, rest] = url.startsWith("/") ? [] : (ABSOLUTE_FORM.exec(url) ?? []);
+    this.method = method;
+    this.url = host === undefined ? url : `/${rest}`;
+    this.headers = host === undefined ? headers : { ...headers, host };
+    this.socket = socket;
+    const hasBody = headers["transfer-encoding"] !== undefined || Number(headers["content-length"]) > 0;
+    this.body = hasBody ? new Http1Body(message, response) : undefined;
+  }
+}
+
+/** A request has exactly one `Host` (RFC 9112, 3.2); `node:http` keeps the first of several. @returns the error, if any */
+export function checkHost({ httpVersion, rawHeaders }: IncomingMessage): HttpError | undefined {
+  const count = rawHeaders.filter((text, at) => at % 2 === 0 && text.toLowerCase() === "host").length;
+  if (count > 1) return badRequest("the header Host is there more than once: give it once");
+  return count === 0 && httpVersion === "1.1" ? badRequest("the header Host is missing") : undefined;
+}
+
+class Http1Body implements BodyReader {
+  /** The client waits for "100 Continue", which it gets once the body is needed. */
+  #isWithheld: boolean;
+  #failure: HttpError | undefined;
+  #isListening = false;
+  #wake: (() => void) | undefined;
+
+  constructor(
+    private readonly message: IncomingMessage,
+    private readonly response: ServerResponse,
+  ) {
+    this.#isWithheld = message.headers.expect !== undefined;
+  }
+
+  /** The rest will not come: its reader gets this error. */
+  fail(error: HttpError): void {
+    this.#failure ??= error;
+    this.#wake?.();
+  }
+
+  async read(): Promise<Uint8Array | undefined> {
+    const { message } = this;
+    if (this.#isWithheld) this.response.writeContinue();
+    this.#isWithheld = false;
+    for (;;) {
+      if (this.#failure !== undefined) throw this.#failure;
+      const chunk: Buffer | null = message.read();
+      if (chunk !== null) return chunk;
+      // A message that is destroyed before its end has lost what it had buffered.
+      if (message.destroyed && !message.readableEnded) throw cutShort();
+      if (message.complete) return undefined;
+      await this.#change();
+    }
+  }
+
+  async discard(): Promise<void> {
+    if (this.#isWithheld) return;
+    const timer = setTimeout(() => this.fail(cutShort()), MAX_DISCARD_MS);
+    try {
+      for (let left = MAX_DISCARDED_BYTES; left > 0; ) left -= (await this.read())?.length ?? left;
+    } catch {
+      // The response has been written, and the connection ends with it.
+    }
+    clearTimeout(timer);
+  }
+
+  #change(): Promise<void> {
+    const wake = () => this.#wake?.();
+    if (!this.#isListening) this.message.on("readable", wake).on("close", wake).on("error", wake);
+    this.#isListening = true;
+    return new Promise((resolve) => {
+      this.#wake = resolve;
+    });
+  }
+}
+
+export class Http1Response extends Outbox implements HttpResponse {
+  readonly slicer = TIME_SLICER;
+  closed = false;
+
+  constructor(
+    private readonly response: ServerResponse,
+    resources: ClientResources,
+  ) {
+    super(response, resources, () => response.destroy());
+    response.once("close", () => {
+      this.closed = true;
+    });
+  }
+
+  get headersSent(): boolean {
+    return this.response.headersSent;
+  }
+
+  once(event: "close", listener: () => void): void {
+    this.response.once(event, listener);
+  }
+
+  writeHead(status: number, headers: Readonly<Record<string, string>> = {}): void {
+    this.response.writeHead(status, headers);
+  }
+
+  destroy(): void {
+    this.response.destroy();
+  }
+}
