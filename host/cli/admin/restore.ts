@@ -4,7 +4,7 @@ import { randomBytes } from "node:crypto";
 import { readdirSync, rmSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { Command } from "#included/commander";
-import { withNewSecret } from "../../kv/new-secret.js";
+import { withNewSecret } from "../../kv/restored-image.js";
 import { type FoundingState, foundFolder } from "../../node/founded-folder.js";
 import { markUnfinished, type NodeStart, writeIdentity } from "../../server/lifecycle/data-dir.js";
 import { SnapshotFile } from "../../storage/snapshot/file.js";

@@ -9,7 +9,7 @@ import { StoreError } from "../../../../host/kv/errors.js";
 import { guarded } from "../../../../host/kv/guard.js";
 import { NO_END, prefixEnd } from "../../../../host/kv/key-range.js";
 import { KvMachine } from "../../../../host/kv/machine.js";
-import { withNewSecret } from "../../../../host/kv/new-secret.js";
+import { withNewSecret } from "../../../../host/kv/restored-image.js";
 import { encodeRequest, type StoreRequest } from "../../../../host/kv/request.js";
 import { encodeEnvelope } from "../../../../host/session/envelope.js";
 import { bytes } from "../../server/auth/served-users.js";
