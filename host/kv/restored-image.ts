@@ -1,15 +1,42 @@
-/** Gives the state of a backup another key for tokens: those of the cluster that it comes from are worth nothing in a new one. */
+/**
+ * Prepares the state of a backup for a new cluster. The old cluster has gone on since the backup, and its clients remember that:
+ *
+ * - Its tokens must be worth nothing, so the secret that signs them is drawn anew.
+ * - Its revisions must not be given out again, because they serve as fencing tokens. So the revision jumps above all of them, and all
+ *   history counts as compacted: a watch that resumes is told to list again.
+ *
+ * Both are in the head of the state (snapshot.ts), which is changed in place.
+ */
 
-import { randomFillSync } from "node:crypto";
 import { FieldReader } from "../base/bytes.js";
 import { SessionMachine, SessionSnapshotError } from "../session/machine.js";
 import { splitImage } from "../storage/snapshot/image.js";
-import { RULES_FORMAT } from "./snapshot.js";
+import { REVISION_FORMAT, RULES_FORMAT } from "./snapshot.js";
 
 /** Nothing is asked of the machine. */
 const NO_RESULTS = { encode: () => new Uint8Array(0), decode: () => undefined };
 
-export interface RenewedImage {
+/**
+ * The new revision follows from the time of day. No cluster makes so many revisions per ms in the long run, so it is also above those of
+ * a cluster that was itself restored, even from the same backup. A record's 48 bits last until the year 2114.
+ */
+const REVISIONS_PER_MS = 100;
+const EPOCH = Date.UTC(2025, 0, 1);
+const MAX_RESTORED_REVISION = 2 ** 47;
+/** The jump if the time of day is of no use. */
+const FALLBACK_JUMP = 1_000_000_000;
+
+export interface RestoreOptions {
+  /** The time of day, in ms since 1970. */
+  readonly timeOfDay: number;
+  readonly randomBytes: (length: number) => Uint8Array;
+  /** Leaves revisions and history as they are in the backup. */
+  readonly keepsRevisions?: boolean | undefined;
+}
+
+export interface RestoredImage {
+  /** That of the new cluster; undefined for a state without revisions. */
+  readonly revision: number | undefined;
   /** Users have to log in. */
   readonly hasUsers: boolean;
   /** As long as before. */
@@ -17,18 +44,18 @@ export interface RenewedImage {
 }
 
 /** @param image of a snapshot, in pieces that need not be good for longer than until the next one */
-export function withNewSecret(image: Iterable<Uint8Array>): RenewedImage {
+export function restoredImage(image: Iterable<Uint8Array>, options: RestoreOptions): RestoredImage {
   const pieces = image[Symbol.iterator]();
   let head = new Uint8Array(0);
   // Hardly ever does the first piece end before the secret. If it does, there are few attempts.
   for (let needed = 1, next = pieces.next(); next.done !== true; next = pieces.next()) {
     head = Buffer.concat([head, next.value]);
     if (head.length < needed) continue;
-    const hasUsers = renewSecret(head);
-    if (hasUsers !== undefined) return { hasUsers, pieces: joined(head, pieces) };
+    const changed = changeHead(head, options);
+    if (changed !== undefined) return { ...changed, pieces: joined(head, pieces) };
     needed = 2 * head.length;
   }
-  return { hasUsers: renewSecret(head) === true, pieces: [head] };
+  return { ...(changeHead(head, options) ?? UNCHANGED), pieces: [head] };
 }
 
 function* joined(head: Uint8Array, rest: Iterator<Uint8Array>): Generator<Uint8Array> {
@@ -36,21 +63,42 @@ function* joined(head: Uint8Array, rest: Iterator<Uint8Array>): Generator<Uint8A
   for (let next = rest.next(); next.done !== true; next = rest.next()) yield next.value;
 }
 
-/** Changes the secret in place, if there is one. @returns whether users have to log in; undefined if the bytes end too early */
-function renewSecret(image: Uint8Array): boolean | undefined {
+type Changed = Omit<RestoredImage, "pieces">;
+
+const UNCHANGED: Changed = { revision: undefined, hasUsers: false };
+
+/** @returns undefined, and changes nothing, if the bytes end too early */
+function changeHead(image: Uint8Array, options: RestoreOptions): Changed | undefined {
   const store = storeIn(image);
   if (store === undefined) return undefined;
   const reader = new FieldReader(store);
   const format = reader.u8();
-  if (reader.fault === undefined && format < RULES_FORMAT) return false;
-  // Revision, compacted revision, and level.
-  reader.view(8 + 8 + 4);
+  if (reader.fault === undefined && format < REVISION_FORMAT) return UNCHANGED;
+  // The revision, and the compacted revision.
+  const revisions = reader.view(16);
+  const rules = format >= RULES_FORMAT ? rulesIn(reader) : undefined;
+  if (reader.fault !== undefined) return undefined;
+  rules?.secret.set(options.randomBytes(rules.secret.length));
+  const view = new DataView(revisions.buffer, revisions.byteOffset, revisions.length);
+  let revision = Number(view.getBigUint64(0, true));
+  if (options.keepsRevisions !== true) {
+    revision = revisionAfter(revision, options.timeOfDay);
+    for (const at of [0, 8]) view.setBigUint64(at, BigInt(revision), true);
+  }
+  return { revision, hasUsers: rules?.isEnabled ?? false };
+}
+
+/** Reads the cluster version and the beginning of the rules. The secret shares the reader's memory. */
+function rulesIn(reader: FieldReader): { readonly isEnabled: boolean; readonly secret: Uint8Array } {
+  reader.u32();
   const isEnabled = reader.u8() === 1;
   reader.u64();
-  const secret = reader.part();
-  if (reader.fault !== undefined) return undefined;
-  randomFillSync(secret);
-  return isEnabled;
+  return { isEnabled, secret: reader.part() };
+}
+
+function revisionAfter(backup: number, timeOfDay: number): number {
+  const byTime = Math.floor(timeOfDay - EPOCH) * REVISIONS_PER_MS;
+  return byTime > backup && byTime <= MAX_RESTORED_REVISION ? byTime : backup + FALLBACK_JUMP;
 }
 
 /** The part of the store, without a copy; undefined if it has not begun. */

@@ -10,6 +10,7 @@
 
 import { FieldReader, FieldWriter } from "../base/bytes.js";
 import { expectObject, isBytes } from "../base/checks.js";
+import { concatenated } from "../base/concatenated.js";
 import type { EntryPosition, RestoresInPieces, SnapshotSink, StateMachine } from "../traits/machine.js";
 import { refused, type SessionAnswer } from "./answers.js";
 import { decodeEnvelope, type Envelope, EnvelopeError, isEnvelope } from "./envelope.js";
@@ -94,7 +95,7 @@ export class SessionMachine<Result> implements Required<StateMachine<SessionAnsw
     head.u64(this.#logTime);
     const inner = this.#inner.snapshot();
     const innerPieces = inner instanceof Uint8Array ? [inner] : inner;
-    return joined([head.finish()], this.#sessions.pieces(), this.#keys.pieces(), innerPieces);
+    return concatenated([head.finish()], this.#sessions.pieces(), this.#keys.pieces(), innerPieces);
   }
 
   /**
@@ -193,8 +194,4 @@ export class SessionMachine<Result> implements Required<StateMachine<SessionAnsw
       return answerNotKept();
     }
   }
-}
-
-function* joined(...parts: readonly Iterable<Uint8Array>[]): Generator<Uint8Array> {
-  for (const part of parts) yield* part;
 }

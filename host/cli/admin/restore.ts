@@ -4,7 +4,7 @@ import { randomBytes } from "node:crypto";
 import { readdirSync, rmSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { Command } from "#included/commander";
-import { withNewSecret } from "../../kv/restored-image.js";
+import { restoredImage } from "../../kv/restored-image.js";
 import { type FoundingState, foundFolder } from "../../node/founded-folder.js";
 import { markUnfinished, type NodeStart, writeIdentity } from "../../server/lifecycle/data-dir.js";
 import { SnapshotFile } from "../../storage/snapshot/file.js";
@@ -38,11 +38,12 @@ interface RestoreFlags extends TlsFlags {
   readonly members: readonly MemberFlag[];
   readonly cluster: bigint;
   readonly id?: number;
+  readonly keepRevisions?: boolean;
   readonly json?: boolean;
 }
 
 /** What the new folder is to say. */
-interface Target extends Pick<RestoreFlags, "cluster" | "data" | "members"> {
+interface Target extends Pick<RestoreFlags, "cluster" | "data" | "keepRevisions" | "members"> {
   /** The node's files, if it is to speak TLS. */
   readonly tls?: NodeStart["tls"];
 }
@@ -50,6 +51,8 @@ interface Target extends Pick<RestoreFlags, "cluster" | "data" | "members"> {
 interface Restored extends SnapshotInfo {
   /** Users have to log in there. */
   readonly hasUsers: boolean;
+  /** Undefined for a backup of the first release, which has no revisions. */
+  readonly revision: number | undefined;
 }
 
 export function restoreCommand(): Command {
@@ -59,6 +62,10 @@ export function restoreCommand(): Command {
     .requiredOption("--cluster <name>", "the new cluster's name", clusterId)
     .requiredOption("--members <ID=host:port,http=host:port,...>", "its members, mostly this node alone", memberList)
     .option("--id <n>", "this node's id (default: that of the only member)", nodeId)
+    .option(
+      "--keep-revisions",
+      "keep the backup's revisions and history: only if no client of the old cluster will connect",
+    )
     .option("--json", "end with one JSON object on standard output");
   return addTlsFlags(command).addHelpText("after", EXAMPLES).action(runRestore);
 }
@@ -66,10 +73,12 @@ export function restoreCommand(): Command {
 async function runRestore(file: string, flags: RestoreFlags): Promise<void> {
   const own = ownMember(flags);
   const tls = tlsOf(flags, own.id);
-  const { bytes, hasUsers, index } = await restoreFolder(file, { ...flags, tls }, own);
+  const { bytes, hasUsers, index, revision } = await restoreFolder(file, { ...flags, tls }, own);
   if (flags.json === true) sayJson({ id: own.id, index, bytes });
   else {
     say(`node ${own.id} has the state up to index ${index}, ${bytes} bytes`);
+    if (revision !== undefined && flags.keepRevisions !== true)
+      say(`revisions go on from ${revision}, above all of the old cluster: its watchers are told to list again`);
     say(`start it now: metalraft serve --data ${shellWord(flags.data)}`);
   }
   const others = flags.members.flatMap(({ id }) => (id === own.id ? [] : [id]));
@@ -99,10 +108,10 @@ export async function restoreFolder(file: string, target: Target, own: MemberFla
     const folder = resolve(target.data);
     expectEmpty(folder);
     const { info } = backup;
-    // The old cluster signs tokens with the same secret.
-    const { hasUsers, pieces } = withNewSecret(backup.pieces());
+    const options = { timeOfDay: Date.now(), randomBytes, keepsRevisions: target.keepRevisions };
+    const { hasUsers, pieces, revision } = restoredImage(backup.pieces(), options);
     await write({ info, pieces: () => pieces }, folder, target, own);
-    return { ...info, hasUsers };
+    return { ...info, hasUsers, revision };
   } finally {
     backup.close();
   }

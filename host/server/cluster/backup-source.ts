@@ -1,9 +1,11 @@
 /** The whole state of a node at one moment, for backups in every protocol. */
 
+import { concatenated } from "../../base/concatenated.js";
 import { reasonOf } from "../../base/fs-errors.js";
 import { encodeConfiguration } from "../../core/configuration.js";
 import type { KvMachine } from "../../kv/machine.js";
 import type { EntryPosition } from "../../traits/machine.js";
+import { type ServerRuntime, SYSTEM_RUNTIME } from "../environment/runtime.js";
 import { HttpError } from "../net/http/http-error.js";
 import { ReadOn } from "../net/http/read-on.js";
 import { type AdministeredNode, isWitness } from "./served-node.js";
@@ -11,29 +13,35 @@ import { type AdministeredNode, isWitness } from "./served-node.js";
 export interface BackupSourceOptions {
   readonly node: Pick<AdministeredNode, "configuration" | "read" | "roles" | "status">;
   readonly machine: Pick<KvMachine, "snapshot">;
+  readonly runtime?: ServerRuntime | undefined;
 }
 
 /** The image of a snapshot. Its pieces may be read later, while the node continues to work, but not much later. */
 export interface Backup extends EntryPosition {
-  readonly image: Iterable<Uint8Array>;
+  /** The store keeps its history until this is read to its end, or `return` is called. */
+  readonly image: ReadOn;
 }
 
 export class BackupSource {
-  constructor(private readonly options: BackupSourceOptions) {}
+  readonly #runtime: ServerRuntime;
+
+  constructor(private readonly options: BackupSourceOptions) {
+    this.#runtime = options.runtime ?? SYSTEM_RUNTIME;
+  }
 
   /**
    * Waits until the node has applied everything that was acknowledged before the request.
-   * @param deadline by `performance.now()`
+   * @param deadline by the runtime's clock
    * @throws {HttpError} if there is no leader, or the node has no state
    */
   async ready(deadline: number): Promise<void> {
     const { node } = this.options;
     if (isWitness(node))
       throw new HttpError(503, "no state", "this node is a witness, which has no state: ask another", true);
-    let timer: NodeJS.Timeout | undefined;
+    let cancel: (() => void) | undefined;
     const late = new Promise<never>((_, reject) => {
       const reason = "no leader says what is committed: try again, or ask another node";
-      timer = setTimeout(reject, Math.max(0, deadline - performance.now()), noLeader(reason));
+      cancel = this.#runtime.after(Math.max(0, deadline - this.#runtime.now()), () => reject(noLeader(reason)));
     });
     try {
       await Promise.race([node.read("index"), late]);
@@ -42,7 +50,7 @@ export class BackupSource {
       const reason = reasonOf(error);
       throw noLeader(`${reason}: try again, or ask another node`);
     } finally {
-      clearTimeout(timer);
+      cancel?.();
     }
   }
 
@@ -51,13 +59,8 @@ export class BackupSource {
     const { machine, node } = this.options;
     const { applied, term } = node.status;
     const head = encodeConfiguration(node.configuration().members);
-    return { index: applied, term, image: new ReadOn(following(head, machine.snapshot())) };
+    return { index: applied, term, image: new ReadOn(concatenated([head], machine.snapshot()), this.#runtime) };
   }
-}
-
-function* following(head: Uint8Array, pieces: Iterable<Uint8Array>): Generator<Uint8Array> {
-  yield head;
-  yield* pieces;
 }
 
 function noLeader(message: string): HttpError {

@@ -24,9 +24,14 @@ async function backup(exchange: RequestContext, source: BackupSource): Promise<A
   const { image, index, term } = source.take();
   const headers = {
     "content-type": "application/octet-stream",
-    ...{ [INDEX_HEADER]: String(index), [TERM_HEADER]: String(term) },
+    [INDEX_HEADER]: String(index),
+    [TERM_HEADER]: String(term),
   };
-  const isWanted = exchange.begin({ ...headers, "cache-control": "no-store" });
-  if (isWanted) await sendPieces(exchange.response, image);
+  try {
+    const isWanted = exchange.begin({ ...headers, "cache-control": "no-store" });
+    if (isWanted) await sendPieces(exchange.response, image);
+  } finally {
+    image.return();
+  }
   return { status: 200, headers, body: "" };
 }

@@ -1,17 +1,23 @@
-/** Pieces for a client that may stop reading. */
+/** The pieces of a backup, for a client that may stop reading. */
 
+import { type ServerRuntime, SYSTEM_RUNTIME } from "../../environment/runtime.js";
 import { HttpError } from "./http-error.js";
 
-/** A client that takes longer for one piece, in ms, has stopped. */
-const PATIENCE_MS = 300_000;
+/** A client that takes longer for one piece has stopped. */
+const MAX_IDLE_MINUTES = 5;
+const MINUTE_MS = 60_000;
 
-/** Passes pieces on while their reader keeps asking for them. Afterwards they are let go: the store keeps its history for them. */
+/** Passes pieces on while their reader keeps asking for them. Then it closes their source, for which the store keeps its history. */
 export class ReadOn implements IterableIterator<Uint8Array, undefined> {
   #pieces: Iterator<Uint8Array> | undefined;
-  #timer: NodeJS.Timeout | undefined;
+  #idleMinutes = 0;
+  readonly #stopChecks: () => void;
 
-  constructor(pieces: Iterable<Uint8Array>) {
+  constructor(pieces: Iterable<Uint8Array>, runtime: Pick<ServerRuntime, "every"> = SYSTEM_RUNTIME) {
     this.#pieces = pieces[Symbol.iterator]();
+    this.#stopChecks = runtime.every(MINUTE_MS, () => {
+      if (++this.#idleMinutes > MAX_IDLE_MINUTES) this.return();
+    });
   }
 
   [Symbol.iterator](): this {
@@ -20,22 +26,18 @@ export class ReadOn implements IterableIterator<Uint8Array, undefined> {
 
   /** @throws {HttpError} if the reader comes back too late */
   next(): IteratorResult<Uint8Array, undefined> {
-    if (this.#pieces === undefined) {
-      const minutes = PATIENCE_MS / 60_000;
-      throw new HttpError(408, "too slow", `nothing was read for ${minutes} minutes: begin again`, true);
+    if (this.#idleMinutes > MAX_IDLE_MINUTES) {
+      throw new HttpError(408, "too slow", `nothing was read for ${MAX_IDLE_MINUTES} minutes: begin again`, true);
     }
-    const result = this.#pieces.next();
-    if (result.done === true) return this.return();
-    this.#timer ??= setTimeout(() => {
-      this.#pieces = undefined;
-    }, PATIENCE_MS).unref();
-    this.#timer.refresh();
-    return result;
+    this.#idleMinutes = 0;
+    const result = this.#pieces?.next();
+    return result === undefined || result.done === true ? this.return() : result;
   }
 
   return(): IteratorReturnResult<undefined> {
-    clearTimeout(this.#timer);
+    this.#stopChecks();
     this.#pieces?.return?.();
+    this.#pieces = undefined;
     return { done: true, value: undefined };
   }
 }

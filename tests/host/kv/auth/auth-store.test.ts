@@ -1,5 +1,6 @@
 /** The rules of a cluster: how they change, what they allow, and that every member keeps the same. */
 
+import { randomBytes } from "node:crypto";
 import { describe, expect, test } from "vitest";
 import { encodeConfiguration } from "../../../../host/core/configuration.js";
 import { changedRules, NO_RULES, type Rules, type RulesChange } from "../../../../host/kv/auth/auth-store.js";
@@ -9,8 +10,8 @@ import { StoreError } from "../../../../host/kv/errors.js";
 import { guarded } from "../../../../host/kv/guard.js";
 import { NO_END, prefixEnd } from "../../../../host/kv/key-range.js";
 import { KvMachine } from "../../../../host/kv/machine.js";
-import { withNewSecret } from "../../../../host/kv/restored-image.js";
 import { encodeRequest, type StoreRequest } from "../../../../host/kv/request.js";
+import { restoredImage } from "../../../../host/kv/restored-image.js";
 import { encodeEnvelope } from "../../../../host/session/envelope.js";
 import { bytes } from "../../server/auth/served-users.js";
 import { snapshotOf } from "../../session/session-tape.js";
@@ -202,7 +203,7 @@ describe("members", () => {
       const parts = Array.from({ length: Math.ceil(image.length / size) }, (_, i) => {
         return Uint8Array.from(image.subarray(i * size, (i + 1) * size));
       });
-      const { hasUsers, pieces } = withNewSecret(parts);
+      const { hasUsers, pieces } = restoredImage(parts, { timeOfDay: 0, randomBytes, keepsRevisions: true });
       expect(hasUsers).toBe(true);
       const renewed = Buffer.concat([...pieces]);
       expect(renewed).toHaveLength(image.length);
@@ -217,7 +218,7 @@ describe("members", () => {
   test("keep a backup without users as it is", () => {
     for (const machine of [new KvMachine(), machineWith().machine, machineWith(...all.slice(0, 1)).machine]) {
       const image = Buffer.concat([encodeConfiguration([{ id: 1 }]), snapshotOf(machine)]);
-      const { hasUsers, pieces } = withNewSecret([image]);
+      const { hasUsers, pieces } = restoredImage([image], { timeOfDay: 0, randomBytes, keepsRevisions: true });
       expect(hasUsers).toBe(false);
       expect(Buffer.concat([...pieces])).toEqual(image);
     }

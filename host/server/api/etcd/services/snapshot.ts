@@ -21,15 +21,15 @@ export async function* snapshot(
   // The length comes first in the file, so the image is read twice. Both are of this moment.
   const { image: counted } = source.take();
   const { image, index, term } = source.take();
-  let bytes = 0;
-  for (const piece of counted) {
-    bytes += piece.length;
-    if (!turns.hasTime()) await turns.next();
-    if (signal.aborted) return;
-  }
-  let remainingBytes = sealedBytes(bytes);
-  const header = context.header(context.store.status().header);
   try {
+    let bytes = 0;
+    for (const piece of counted) {
+      bytes += piece.length;
+      if (!turns.hasTime()) await turns.next();
+      if (signal.aborted) return;
+    }
+    let remainingBytes = sealedBytes(bytes);
+    const header = context.header(context.store.status().header);
     for (const blob of sealedFile({ index, term, bytes }, image)) {
       remainingBytes -= blob.length;
       yield { header, remainingBytes, blob, version: ETCD_CLUSTER_VERSION };
@@ -39,5 +39,7 @@ export async function* snapshot(
   } catch (error) {
     // The client has read on too late.
     await refusedAs(Promise.reject(error));
+  } finally {
+    image.return();
   }
 }
