@@ -11,8 +11,8 @@ import {
 } from "../../server/cluster/admin-body.js";
 import { nodeId } from "../flags/flags.js";
 import { say, sayJson, tell, UsageError } from "../process/output.js";
-import { Attempts, obstacleOf, see } from "./desired-state.js";
-import { expectLeader } from "./desired-states.js";
+import { Attempts, obstacleOf, see } from "../../server/desired-state/pursue.js";
+import { expectLeader } from "../../server/desired-state/goals.js";
 import { type AdminFlags, addAdminFlags, nodesOf } from "./flags.js";
 
 const TRANSFER_EXAMPLES = `

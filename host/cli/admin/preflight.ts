@@ -7,8 +7,8 @@ import * as v from "#included/valibot";
 import { type AdminClient, askNode, failureOf, parseBody } from "../../client/admin-client.js";
 import { parseAddress } from "../../transport/address.js";
 import { tell, UsageError } from "../process/output.js";
-import { see } from "./desired-state.js";
-import type { Wanted } from "./desired-states.js";
+import { see } from "../../server/desired-state/pursue.js";
+import type { Wanted } from "../../server/desired-state/goals.js";
 
 /** ms in which a node must start to answer: it may just have been started. */
 const START_MS = 10_000;

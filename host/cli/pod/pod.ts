@@ -20,12 +20,12 @@ import { addUserFlags, loginOf, type UserFlags } from "../flags/user-flags.js";
 import { variable } from "../process/environment.js";
 import { UsageError } from "../process/output.js";
 import { liveAsProcess, type ProcessLife, type ServedOptions, serveUntilStopped } from "../serve/run-node.js";
-import { decideFounding } from "./bootstrap.js";
+import { decideFounding } from "../../server/pod/discovery.js";
 import { answerProbes } from "./early-probes.js";
 import { askReplicas, findKubernetes, type KubernetesAccess } from "./kubernetes.js";
-import { PodFolder, type PodNode } from "./pod-folder.js";
-import { PodMembership } from "./pod-membership.js";
-import { NUMBER, StatefulSet } from "./stateful-set.js";
+import { PodFolder, type PodNode } from "../../server/pod/volume.js";
+import { PodMembership } from "../../server/pod/membership.js";
+import { NUMBER, StatefulSet } from "../../server/pod/stateful-set.js";
 
 const EXAMPLES = `
 The chart in host/deploy/chart runs this command; docs/kubernetes.md describes it. The first pod creates the cluster once all others

@@ -2,8 +2,8 @@
 
 import type { AdminRequest } from "../../client/admin-client.js";
 import { MEMBERS_PATH, type MemberBody, type MembersBody, type NewMember } from "../../server/cluster/admin-body.js";
-import { UsageError } from "../process/output.js";
-import type { Goal, Step } from "./desired-state.js";
+import { UsageError } from "../../cli/process/output.js";
+import type { Goal, Step } from "./pursue.js";
 
 const DONE: Step = { kind: "done" };
 /** Entries that a node which keeps up may lack at the moment of the check. */

@@ -4,8 +4,8 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { PodFolder } from "../../../host/cli/pod/pod-folder.js";
-import { markUnfinished, writeIdentity } from "../../../host/server/lifecycle/data-dir.js";
+import { PodFolder } from "../../../../host/server/pod/volume.js";
+import { markUnfinished, writeIdentity } from "../../../../host/server/lifecycle/data-dir.js";
 
 test("a pod that ended while it restored a backup begins again, and removes what was left", async () => {
   const volume = mkdtempSync(join(tmpdir(), "metalraft-pod-"));

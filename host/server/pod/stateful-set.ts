@@ -2,7 +2,7 @@
 
 import { formatMemberAddress, MAX_ADDRESS_BYTES } from "../../server/cluster/member-address.js";
 import { formatAddress, parseAddress, type SocketAddress } from "../../transport/address.js";
-import { UsageError } from "../process/output.js";
+import { UsageError } from "../../cli/process/output.js";
 
 const POD_NAME = /^(.+)-(\d{1,5})$/;
 /** Stands for the number of a pod in what names all of them. */

@@ -11,9 +11,9 @@ import { SERVER_CAPACITY } from "../../core/plan.js";
 import type { MembersBody, NewMember } from "../../server/cluster/admin-body.js";
 import type { Server } from "../../server/server.js";
 import type { SocketAddress } from "../../transport/address.js";
-import { type Goal, pursue, type Step } from "../admin/desired-state.js";
-import { absent, present, replaced } from "../admin/desired-states.js";
-import type { Companion } from "../serve/run-node.js";
+import { type Goal, pursue, type Step } from "../desired-state/pursue.js";
+import { absent, present, replaced } from "../desired-state/goals.js";
+import type { Companion } from "../../cli/serve/run-node.js";
 import type { StatefulSet } from "./stateful-set.js";
 
 /** ms between two looks. */

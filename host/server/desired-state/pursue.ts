@@ -14,7 +14,7 @@ import {
   usable,
 } from "../../client/admin-client.js";
 import type { MembersBody } from "../../server/cluster/admin-body.js";
-import { sentence, tell, UsageError } from "../process/output.js";
+import { sentence, tell, UsageError } from "../../cli/process/output.js";
 
 /** ms between two checks: doubles from the first to the second. */
 const PAUSE_MIN_MS = 10;

@@ -3,12 +3,12 @@
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
-import { Attempts, pursue, see } from "../../../host/cli/admin/desired-state.js";
-import { absent, present } from "../../../host/cli/admin/desired-states.js";
-import { AdminClient } from "../../../host/client/admin-client.js";
-import { BusyError, ChangePendingError, NotCaughtUpError, NoVoterError } from "../../../host/node/errors.js";
-import type { SocketAddress } from "../../../host/transport/address.js";
-import { HOST, startService } from "../server/api/v1/http-fixture.js";
+import { Attempts, pursue, see } from "../../../../host/server/desired-state/pursue.js";
+import { absent, present } from "../../../../host/server/desired-state/goals.js";
+import { AdminClient } from "../../../../host/client/admin-client.js";
+import { BusyError, ChangePendingError, NotCaughtUpError, NoVoterError } from "../../../../host/node/errors.js";
+import type { SocketAddress } from "../../../../host/transport/address.js";
+import { HOST, startService } from "../api/v1/http-fixture.js";
 
 const THREE = [1, 2, 3].map((id) => ({ id, raft: `h${id}:1`, http: `h${id}:2` }));
 const FOURTH = { id: 4, raft: "h4:1", http: "h4:2", role: "learner", witness: false, priority: 0 } as const;
