@@ -10,3 +10,8 @@ export class UsageError extends Error {
     super(message);
   }
 }
+
+/** A message that another one follows. */
+export function sentence(message: string): string {
+  return /[.?!]$/.test(message) ? message : `${message}.`;
+}

@@ -12,6 +12,7 @@ import { Credentials } from "../transport/tls/credentials.js";
 import { EtcdApi } from "./api/etcd/etcd-api.js";
 import { backupRoute } from "./api/v1/backup-routes.js";
 import { pageRoutes } from "./api/v1/page-routes.js";
+import { nodeCaller } from "./auth/tokens.js";
 import { BackupSource } from "./cluster/backup-source.js";
 import { Boards } from "./cluster/boards.js";
 import { MAX_ADDRESS_BYTES } from "./cluster/member-address.js";
@@ -28,6 +29,7 @@ import { MovedMembers } from "./lifecycle/moved.js";
 import { successor } from "./lifecycle/successor.js";
 import { SYSTEM_ENVIRONMENT } from "./lifecycle/system-environment.js";
 import type { LocalRequest, LocalResponse } from "./net/http/in-process.js";
+import { callerHeaders } from "./net/caller.js";
 import { RateLimiter } from "./net/rate-limiter.js";
 import { NodeEvents } from "./observe/monitors/node-events.js";
 import { openPersistence, type Persistence } from "./persistence.js";
@@ -132,6 +134,13 @@ export class Server {
   /** The store's service, which both APIs translate to. */
   get store(): KeyService {
     return this.#store.service;
+  }
+
+  /** The headers with which this node proves to other members that it is one; undefined until it has the rules of a cluster with users. */
+  nodeLogin(): Readonly<Record<string, string>> | undefined {
+    const { rules } = this.#machine.space;
+    if (!rules.isEnabled || !this.store.isReady) return undefined;
+    return callerHeaders(nodeCaller(rules, Math.floor(this.#environment.runtime.timeOfDay() / 1000)));
   }
 
   /** The port on which the API listens. */

@@ -1,6 +1,6 @@
 /** `metalraft pod`: the members of a cluster follow the pods of a StatefulSet. The test plays Kubernetes. */
 
-import { rmSync } from "node:fs";
+import { readdirSync, rmSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
@@ -59,6 +59,24 @@ class Pods {
     for (let ordinal = this.#replicas; ordinal < replicas; ordinal++) this.start(ordinal);
     this.#replicas = replicas;
     await Promise.all(ending);
+  }
+
+  /** Changes the number of pods that Kubernetes gives, and starts or ends none. */
+  want(replicas: number): void {
+    this.asked.replicas = replicas;
+    this.#replicas = replicas;
+  }
+
+  /** Resolves with the exit code of a pod that ends by itself. */
+  async exited(ordinal: number): Promise<number | null | undefined> {
+    const ended = await this.#running.get(ordinal)?.ended;
+    this.#running.delete(ordinal);
+    return ended?.code;
+  }
+
+  /** The Raft and HTTP addresses of a pod, as `--members` takes them. */
+  addresses(ordinal: number): string {
+    return `${this.host(ordinal)}:${this.ports[0]},http=${this.http(ordinal)}`;
   }
 
   /** From now on, Kubernetes does not say how many pods there should be. */
@@ -188,4 +206,60 @@ test("a new cluster begins with the state of a backup", async () => {
   after.start(0, "--replicas", "1", "--restore", file);
   await after.voters(1);
   expect(await after.get(0, "kept")).toBe("in the backup");
+});
+
+/** Three pods with the key "kept". */
+async function threePods(): Promise<Pods> {
+  const pods = await Pods.create();
+  await pods.scale(3);
+  await pods.voters(3);
+  await pods.put(0, "kept", "all along");
+  for (const ordinal of [1, 2]) await pods.get(ordinal, "kept");
+  return pods;
+}
+
+test("a first pod that founded a cluster on a lost volume yields to the pods with the data", async () => {
+  const pods = await threePods();
+  await pods.scale(0);
+  const before = [1, 2].map((ordinal) => readdirSync(pods.volume(ordinal)));
+  rmSync(pods.volume(0), { recursive: true });
+  await pods.scale(1);
+  await pods.voters(1);
+  await pods.scale(3);
+  expect(await pods.exited(0)).toBe(1);
+  expect([1, 2].map((ordinal) => readdirSync(pods.volume(ordinal)))).toEqual(before);
+  // As the error says.
+  rmSync(pods.volume(0), { recursive: true });
+  pods.start(0);
+  await eventually("the data", async () => (await pods.get(0, "kept")) === "all along" || undefined);
+});
+
+test("a scale-down keeps the majority when all pods end at once, and when the first one is down", async () => {
+  const pods = await threePods();
+  pods.want(1);
+  await Promise.all([0, 1, 2].map((ordinal) => pods.end(ordinal)));
+  pods.start(0);
+  await pods.voters(1);
+
+  await pods.scale(3);
+  await pods.voters(3);
+  await pods.end(0);
+  const surplus = pods.scale(1);
+  await new Promise((resolve) => setTimeout(resolve, 4000));
+  pods.start(0);
+  await surplus;
+  await pods.voters(1);
+  expect(await pods.get(0, "kept")).toBe("all along");
+});
+
+test("after two lost volumes, the third is recovered and the other pods join it", async () => {
+  const pods = await threePods();
+  await pods.scale(0);
+  for (const ordinal of [0, 1]) rmSync(pods.volume(ordinal), { recursive: true });
+  const [id = ""] = readdirSync(pods.volume(2));
+  const recover = ["recover", "--data", join(pods.volume(2), id), "--members", `${id}=${pods.addresses(2)}`, "--yes"];
+  expect((await runCli(recover)).code).toBe(0);
+  await pods.scale(3);
+  await pods.voters(3);
+  expect(await pods.get(0, "kept")).toBe("all along");
 });

@@ -3,10 +3,10 @@
 import { Command } from "#included/commander";
 import { AdminClient } from "../../client/admin-client.js";
 import type { MembersBody } from "../../server/cluster/admin-body.js";
+import { absent, expectMembers, present, promoted, replaced, type Wanted } from "../../server/desired-state/goals.js";
+import { Attempts, type Goal, pursue, see } from "../../server/desired-state/pursue.js";
 import { type MemberFlag, member, nodeId, priority } from "../flags/flags.js";
 import { say, sayJson, tell, UsageError } from "../process/output.js";
-import { type Goal, pursue, see } from "../../server/desired-state/pursue.js";
-import { absent, expectMembers, present, promoted, replaced, type Wanted } from "../../server/desired-state/goals.js";
 import { type AdminFlags, addAdminFlags, nodesOf } from "./flags.js";
 import { membersTable } from "./member-text.js";
 import { expectNewcomers } from "./preflight.js";
@@ -47,7 +47,7 @@ export function memberCommands(): Command[] {
 function membersCommand(): Command {
   const command = new Command("members");
   return addAdminFlags(command).action(async (flags: AdminFlags) => {
-    show(await see(new AdminClient(nodesOf(flags)), flags.timeout), flags);
+    show(await see(new AdminClient(nodesOf(flags)), new Attempts(flags.timeout, { report: tell })), flags);
   });
 }
 
@@ -82,7 +82,7 @@ function removeCommand(): Command {
     .option("--force", "even if no majority of the remaining voters responds: nothing can be written until it does");
   return addAdminFlags(command).action(async (ids: readonly number[], flags: RemoveFlags) => {
     const client = new AdminClient(nodesOf(flags));
-    expectMembers(await see(client, flags.timeout), ids);
+    expectMembers(await see(client, new Attempts(flags.timeout, { report: tell })), ids);
     await reach(
       flags,
       client,
@@ -125,7 +125,7 @@ function promoteCommand(): Command {
 
 async function reach(flags: AdminFlags, client: AdminClient, goal: Goal, done: string): Promise<void> {
   const begun = performance.now();
-  const { changes, members } = await pursue(client, flags.timeout, goal);
+  const { changes, members } = await pursue(client, goal, new Attempts(flags.timeout, { report: tell }));
   const ms = Math.round(performance.now() - begun);
   tell(changes === 0 ? "nothing to change" : `${done} (${ms} ms)`);
   show(members, flags);

@@ -5,10 +5,10 @@
 
 import * as v from "#included/valibot";
 import { type AdminClient, askNode, failureOf, parseBody } from "../../client/admin-client.js";
+import type { Wanted } from "../../server/desired-state/goals.js";
+import { Attempts, see } from "../../server/desired-state/pursue.js";
 import { parseAddress } from "../../transport/address.js";
 import { tell, UsageError } from "../process/output.js";
-import { see } from "../../server/desired-state/pursue.js";
-import type { Wanted } from "../../server/desired-state/goals.js";
 
 /** ms in which a node must start to answer: it may just have been started. */
 const START_MS = 10_000;
@@ -27,7 +27,7 @@ type Status = v.InferOutput<typeof statusSchema>;
 /** @throws {UsageError} if one of these is not a member yet and cannot become one, or is to be where another node is; `timeout` is in
  * seconds */
 export async function expectNewcomers(client: AdminClient, timeout: number, wanted: readonly Wanted[]) {
-  const { members } = await see(client, timeout);
+  const { members } = await see(client, new Attempts(timeout, { report: tell }));
   const movers = wanted.filter(({ http, id }) => members.some((member) => member.id === id && member.http !== http));
   await Promise.all(movers.map(expectPlace));
   const newcomers = wanted.filter(({ id }) => members.every((member) => member.id !== id));

@@ -2,14 +2,9 @@
 
 import { readFileSync } from "node:fs";
 import { codeOf, reasonOf, uncaughtFileProblem } from "../../base/fs-errors.js";
-import { UsageError } from "../../base/usage-error.js";
+import { sentence, UsageError } from "../../base/usage-error.js";
 
-export { UsageError };
-
-/** A message that another one follows. */
-export function sentence(message: string): string {
-  return /[.?!]$/.test(message) ? message : `${message}.`;
-}
+export { sentence, UsageError };
 
 /** Writes a line of results. */
 export function say(line: string): void {

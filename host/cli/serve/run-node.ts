@@ -71,7 +71,7 @@ export interface ServedOptions
   extends NodeFlags,
     TlsFlags,
     MetricsFlags,
-    Pick<ServerConfig, "id" | "cluster" | "origin" | "members" | "moved" | "http" | "boards"> {
+    Pick<ServerConfig, "id" | "cluster" | "identity" | "origin" | "members" | "moved" | "http" | "boards"> {
   readonly data: string;
   readonly listen: SocketAddress;
   readonly join: readonly SocketAddress[];
@@ -86,6 +86,7 @@ function configOf(options: ServedOptions, log: Logger): ServerConfig {
     ...tuningOf(options),
     id,
     cluster,
+    identity: options.identity,
     data,
     origin,
     members,

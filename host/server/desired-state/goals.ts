@@ -1,8 +1,8 @@
 /** What the commands want the members to be, and which change comes next. */
 
+import { UsageError } from "../../base/usage-error.js";
 import type { AdminRequest } from "../../client/admin-client.js";
 import { MEMBERS_PATH, type MemberBody, type MembersBody, type NewMember } from "../../server/cluster/admin-body.js";
-import { UsageError } from "../../cli/process/output.js";
 import type { Goal, Step } from "./pursue.js";
 
 const DONE: Step = { kind: "done" };

@@ -4,7 +4,7 @@
  * interrupted command that is repeated does no harm.
  */
 
-import { setTimeout as sleep } from "node:timers/promises";
+import { sentence, UsageError } from "../../base/usage-error.js";
 import {
   type AdminClient,
   type AdminReply,
@@ -14,7 +14,7 @@ import {
   usable,
 } from "../../client/admin-client.js";
 import type { MembersBody } from "../../server/cluster/admin-body.js";
-import { sentence, tell, UsageError } from "../../cli/process/output.js";
+import { type ServerRuntime, SYSTEM_RUNTIME, sleep } from "../environment/runtime.js";
 
 /** ms between two checks: doubles from the first to the second. */
 const PAUSE_MIN_MS = 10;
@@ -43,12 +43,8 @@ export interface Pursued {
   readonly changes: number;
 }
 
-/** The current members. @throws {UsageError} if no leader lists them within `timeout` seconds, or as long as the attempts last. */
-export async function see(
-  client: AdminClient,
-  timeout: number,
-  attempts = new Attempts(timeout),
-): Promise<MembersBody> {
+/** The current members. @throws {UsageError} if no leader lists them while the attempts last. */
+export async function see(client: AdminClient, attempts: Attempts): Promise<MembersBody> {
   for (;;) {
     const found = await look(client, attempts.remaining());
     if (typeof found !== "string") return found;
@@ -56,16 +52,8 @@ export async function see(
   }
 }
 
-/** @param report gets progress messages. @param signal ends the attempts. @throws {UsageError} if the goal cannot be
- * reached, or was not within `timeout` seconds. */
-export async function pursue(
-  client: AdminClient,
-  timeout: number,
-  goal: Goal,
-  report = tell,
-  signal?: AbortSignal,
-): Promise<Pursued> {
-  const attempts = new Attempts(timeout, report, signal);
+/** Requests changes until the goal is reached. @throws {UsageError} if it cannot be reached, or was not while the attempts lasted */
+export async function pursue(client: AdminClient, goal: Goal, attempts: Attempts): Promise<Pursued> {
   for (let changes = 0; ; ) {
     const found = await look(client, attempts.remaining());
     if (typeof found === "string") {
@@ -85,8 +73,17 @@ export async function pursue(
   }
 }
 
+export interface AttemptsOptions {
+  /** Receives progress messages. */
+  readonly report?: (what: string) => void;
+  /** Ends the attempts early, with a rejection. */
+  readonly signal?: AbortSignal | undefined;
+  readonly runtime?: Pick<ServerRuntime, "after" | "now">;
+}
+
 /** Reports progress, waits between attempts, and ends them when their time is over. */
 export class Attempts {
+  readonly #runtime: Pick<ServerRuntime, "after" | "now">;
   readonly #deadline: number;
   #obstacle = "no node was asked";
   #begun = "";
@@ -94,19 +91,19 @@ export class Attempts {
   readonly #told = new Map<string, { readonly what: string; readonly at: number }>();
   #pause = PAUSE_MIN_MS;
 
-  /** @param timeout in seconds. @param signal ends them earlier: then what goes on here rejects. */
+  /** @param timeout in seconds */
   constructor(
     private readonly timeout: number,
-    private readonly report = tell,
-    private readonly signal?: AbortSignal,
+    private readonly options: AttemptsOptions = {},
   ) {
-    this.#deadline = performance.now() + timeout * 1000;
+    this.#runtime = options.runtime ?? SYSTEM_RUNTIME;
+    this.#deadline = this.#runtime.now() + timeout * 1000;
   }
 
   /** ms that are left. @throws {UsageError} if there are no more than `least`. */
   remaining(least = 0): number {
-    this.signal?.throwIfAborted();
-    const left = this.#deadline - performance.now();
+    this.options.signal?.throwIfAborted();
+    const left = this.#deadline - this.#runtime.now();
     if (left > least) return left;
     const obstacle = `not done after ${this.timeout} s: ${this.#obstacle}`;
     const next = "What was started may still happen: check `metalraft members`, and repeat the command to continue";
@@ -130,17 +127,17 @@ export class Attempts {
   async wait(obstacle: string, told = obstacle): Promise<void> {
     this.#obstacle = obstacle;
     this.#tell(told, told.replace(/\d+/g, "0"));
-    await sleep(this.#pause, undefined, this.signal && { signal: this.signal });
+    await sleep(this.#runtime, this.#pause, this.options.signal);
     this.#pause = Math.min(2 * this.#pause, PAUSE_MAX_MS);
   }
 
   /** Reports the same thing only once, and another one of its kind only after a while. */
   #tell(what: string, kind = what): void {
-    const now = performance.now();
+    const now = this.#runtime.now();
     const last = this.#told.get(kind);
     if (last?.what === what || (last !== undefined && now - last.at < NEWS_MS)) return;
     this.#told.set(kind, { what, at: now });
-    this.report(what);
+    this.options.report?.(what);
   }
 }
 

@@ -1,57 +1,122 @@
 /**
- * Whether a pod with an empty volume founds the cluster or joins it. Only the first pod may found one, and only once every
- * other pod has said that it knows of none: the volume may also be empty because it was lost, and a second cluster in
- * place of the first would lose all that was written.
+ * The discovery of a pod's cluster among the other pods. A pod's name may lead to a node of any cluster, even of one with the same name.
+ * So each pod is asked for its status first, and is believed only if that shows the pod's own cluster.
  */
 
-import type { Logger } from "#included/pino";
 import * as v from "#included/valibot";
-import { askNode } from "../../client/admin-client.js";
+import { AdminClient, type Exchange, UnsentError } from "../../client/admin-client.js";
 import { formatAddress, type SocketAddress } from "../../transport/address.js";
+import { NO_IDENTITY } from "../../transport/cluster-identity.js";
+import { clusterHeaders } from "../cluster/cluster-check.js";
+import { viaMemberClient } from "../environment/admin-exchange.js";
+import type { MemberClient } from "../environment/member-client.js";
+import type { StatefulSet } from "./stateful-set.js";
 
-const PAUSE_MS = 500;
-const PATIENCE_MS = 2000;
+/** The time limit for a pod's status, in ms. */
+const STATUS_MS = 2000;
 
-/** What is read of a node's status. Earlier releases do not say whether the node runs: it may still be reading its log. */
-const statusSchema = v.object({ running: v.optional(v.boolean(), false), members: v.array(v.unknown()) });
+const id = v.pipe(
+  v.string(),
+  v.regex(/^0x[0-9a-f]{16}$/),
+  v.transform((text) => BigInt(text)),
+);
+/** Earlier releases have no identity, and do not say whether the node runs: it may still be reading its log. */
+const statusSchema = v.object({
+  cluster: id,
+  identity: v.optional(id, "0x0000000000000000"),
+  running: v.optional(v.boolean(), false),
+  leader: v.number(),
+  members: v.array(v.object({ id: v.number(), raft: v.string() })),
+});
 
-/** What another pod knows of a cluster. */
-export type Finding = "a cluster" | "none" | "no answer";
-
-export async function findCluster(pod: SocketAddress): Promise<Finding> {
-  const reply = await askNode(pod, { method: "GET", path: "/v1/status" }, PATIENCE_MS);
-  const status = reply.kind === "done" ? v.safeParse(statusSchema, reply.body) : undefined;
-  if (status === undefined || !status.success) return "no answer";
-  if (status.output.members.length > 0) return "a cluster";
-  return status.output.running ? "none" : "no answer";
+/** The status of a node with this pod's cluster name. */
+export interface PodStatus extends v.InferOutput<typeof statusSchema> {
+  readonly address: SocketAddress;
 }
 
-export interface FoundingOptions {
-  /** The other pods, read anew each time: there may be more or fewer by now. Undefined if the process was asked to stop. */
-  readonly others: () => Promise<readonly SocketAddress[] | undefined>;
-  readonly log: Logger;
-  readonly stopRequested: Promise<string>;
+/** What a pod's node knows of its cluster. */
+export interface OwnView {
+  readonly identity: bigint;
+  /** The members in its log; none before it is added, or before the log is read. */
+  readonly members: readonly { readonly id: number }[];
 }
 
-/** For the first pod. @returns undefined if the process was asked to stop meanwhile. */
-export async function decideFounding(options: FoundingOptions): Promise<"found" | "join" | undefined> {
-  const { log, others, stopRequested } = options;
-  const stopped = stopRequested.then(() => undefined);
-  let told = "";
-  for (;;) {
-    const pods = await others();
-    if (pods === undefined) return undefined;
-    const findings = await Promise.race([Promise.all(pods.map(findCluster)), stopped]);
-    if (findings === undefined) return undefined;
-    if (findings.includes("a cluster")) return "join";
-    const silent = pods
-      .filter((_, at) => findings[at] === "no answer")
-      .map(({ host, port }) => formatAddress(host, port));
-    if (silent.length === 0) return "found";
-    if (told !== silent.join())
-      log.info({ pods: silent }, "waiting to create the cluster until these pods answer that they know of none");
-    told = silent.join();
-    const pause = new Promise<"on">((resolve) => setTimeout(resolve, PAUSE_MS, "on"));
-    if ((await Promise.race([pause, stopped])) === undefined) return undefined;
+export interface DiscoveryOptions {
+  readonly set: StatefulSet;
+  /** The id made from the cluster's name. */
+  readonly cluster: bigint;
+  readonly client: MemberClient;
+  /** The headers with which the pod logs in. */
+  readonly login: () => Readonly<Record<string, string>>;
+}
+
+export class Discovery {
+  constructor(private readonly options: DiscoveryOptions) {}
+
+  /** The statuses of those pods that respond, have this cluster's name, and are new or have a member in this StatefulSet. */
+  async survey(pods: readonly SocketAddress[], timeout = STATUS_MS): Promise<PodStatus[]> {
+    const { cluster, set } = this.options;
+    const statuses = pods.map(async (address) => {
+      const client = new AdminClient([address], this.#exchange(NO_IDENTITY));
+      const reply = await client.send({ method: "GET", path: "/v1/status" }, timeout);
+      const status = v.safeParse(statusSchema, reply.kind === "done" ? reply.body : undefined);
+      if (!status.success || status.output.cluster !== cluster) return [];
+      const { members } = status.output;
+      const isOfSet = members.length === 0 || members.some(({ raft }) => set.ordinalOf(raft) !== undefined);
+      return isOfSet ? [{ ...status.output, address }] : [];
+    });
+    return (await Promise.all(statuses)).flat();
   }
+
+  /** The pods of the node's own cluster. A new node takes the only cluster there is, or the only one that counts on its pod. */
+  ownPods(own: OwnView, statuses: readonly PodStatus[]): PodStatus[] {
+    const members = statuses.filter((status) => status.members.length > 0);
+    if (own.identity !== NO_IDENTITY || own.members.length > 0) return members.filter((one) => isSameCluster(own, one));
+    for (const candidates of [members, members.filter((status) => this.#countsOnThisPod(status))]) {
+      const [first] = candidates;
+      if (first !== undefined && candidates.every((other) => isSameCluster(first, other))) return candidates;
+    }
+    return [];
+  }
+
+  /**
+   * A pod of another cluster of this StatefulSet that has a leader, and that has another node at this pod's address. So the node on this
+   * volume was founded in place of a lost one, and must not serve beside the cluster that still has the data.
+   */
+  rival(own: OwnView, statuses: readonly PodStatus[]): PodStatus | undefined {
+    return statuses.find((status) => {
+      const isComparable = own.members.length > 0 || (own.identity !== NO_IDENTITY && status.identity !== NO_IDENTITY);
+      return isComparable && !isSameCluster(own, status) && status.leader !== 0 && this.#countsOnThisPod(status);
+    });
+  }
+
+  /** A client that sends only to these addresses, and whose requests a node of another cluster refuses. */
+  clientFor(addresses: readonly SocketAddress[], identity: bigint): AdminClient {
+    const exchange = this.#exchange(identity);
+    const allowed = addresses.map(nameOf);
+    return new AdminClient([...addresses], async (node, request, timeout) => {
+      if (!allowed.includes(nameOf(node))) throw new UnsentError("it has not shown that it belongs to this cluster");
+      return await exchange(node, request, timeout);
+    });
+  }
+
+  #countsOnThisPod({ members }: PodStatus): boolean {
+    const { set } = this.options;
+    return members.some(({ raft }) => set.ordinalOf(raft) === set.ordinal);
+  }
+
+  #exchange(identity: bigint): Exchange {
+    const { client, cluster, login } = this.options;
+    return viaMemberClient(client, () => ({ ...login(), ...clusterHeaders({ cluster, identity }) }));
+  }
+}
+
+export function nameOf({ host, port }: SocketAddress): string {
+  return formatAddress(host, port);
+}
+
+/** Until both have an identity, a common member is the proof: pods draw their ids at random. */
+function isSameCluster(one: OwnView, other: OwnView): boolean {
+  if (one.identity !== NO_IDENTITY && other.identity !== NO_IDENTITY) return one.identity === other.identity;
+  return one.members.some((member) => other.members.some((theirs) => theirs.id === member.id));
 }

@@ -1,134 +1,285 @@
 /**
- * Keeps the cluster's members in step with the pods of the StatefulSet. Each pod sees to it that its own node is a member,
- * in the place of an earlier one that lost its volume. Pods that are no longer wanted leave before they stop; if one
- * could not, the leader removes it.
+ * Keeps the cluster's members in step with the pods of the StatefulSet. Each pod makes its own node a voter, in place of an earlier one
+ * that lost its volume. Surplus members are removed by the leader, and by every pod before it stops.
  */
 
 import type { Logger } from "#included/pino";
 import { reasonOf } from "../../base/fs-errors.js";
-import { AdminClient } from "../../client/admin-client.js";
+import { UsageError } from "../../base/usage-error.js";
+import { MemberRole } from "../../core/abi.js";
 import { SERVER_CAPACITY } from "../../core/plan.js";
-import type { MembersBody, NewMember } from "../../server/cluster/admin-body.js";
-import type { Server } from "../../server/server.js";
 import type { SocketAddress } from "../../transport/address.js";
-import { type Goal, pursue, type Step } from "../desired-state/pursue.js";
+import { NO_IDENTITY } from "../../transport/cluster-identity.js";
+import type { MembersBody, NewMember } from "../cluster/admin-body.js";
+import { parseMemberAddress } from "../cluster/member-address.js";
+import { httpAddressIn } from "../cluster/served-node.js";
 import { absent, present, replaced } from "../desired-state/goals.js";
-import type { Companion } from "../../cli/serve/run-node.js";
-import type { StatefulSet } from "./stateful-set.js";
+import { Attempts, type Goal, pursue } from "../desired-state/pursue.js";
+import { type ServerRuntime, sleep } from "../environment/runtime.js";
+import type { Server } from "../server.js";
+import { Discovery, type DiscoveryOptions, nameOf, type OwnView, type PodStatus } from "./discovery.js";
+import type { PodVolume } from "./volume.js";
 
-/** ms between two looks. */
-const PAUSE_MS = 1000;
-const SETTLED_PAUSE_MS = 10_000;
-/** Seconds for one change. A new member may have much to receive: what is not done then goes on at the next look. */
-const CHANGE_TIMEOUT_S = 60;
-/** Seconds in which a pod leaves before it stops: less than Kubernetes gives it. */
-const LEAVE_TIMEOUT_S = 30;
+/** ms between two rounds, before and after the node has become a voter. */
+const POLL_MS = 1000;
+const SETTLED_POLL_MS = 10_000;
+/** Seconds for one round's changes. A new member may have much to receive: the next round continues. */
+const ROUND_S = 10;
+/** The same before a stop, and the ms between two of those rounds. */
+const STOP_ROUND_S = 3;
+const STOP_POLL_MS = 200;
+/** ms after which a pod stops although surplus members remain, unless the cluster would lose its majority. */
+const STOP_MS = 30_000;
+/** ms for which a pod stays after that, so that the surplus pods can learn of their removal from it. */
+const LINGER_MS = 10_000;
+/** How often Kubernetes is asked before a stop. Without a response, a pod cannot know that it is scaled away. */
+const STOP_QUESTIONS = 3;
 
-export interface PodMembershipOptions {
-  readonly id: number;
-  readonly set: StatefulSet;
-  readonly node: Pick<Server, "isMember" | "status">;
-  /** HTTP addresses of the other pods, and of this one: a node that is no member yet knows no leader. */
-  readonly pods: readonly SocketAddress[];
-  /** How many pods there are to be; undefined while nobody knows. */
+export type PodServer = Pick<Server, "identity" | "node" | "nodeLogin" | "status" | "store">;
+
+export interface PodMembershipOptions extends DiscoveryOptions {
+  readonly server: PodServer;
+  readonly volume: PodVolume;
+  /** The address of this pod's API, and those of the other pods at its start. */
+  readonly self: SocketAddress;
+  readonly join: readonly SocketAddress[];
+  /** How many pods there are to be; undefined while Kubernetes does not say. */
   readonly replicas: () => Promise<number | undefined>;
+  readonly runtime: ServerRuntime;
   readonly log: Logger;
-  /** The node is a voter: the pod needs nothing of what it was before. */
-  readonly onSettled: () => Promise<void>;
 }
 
-export class PodMembership implements Companion {
+export class PodMembership {
+  /** Resolves when the node has to stop. The reason has been logged. */
   readonly failed: Promise<void>;
   readonly #options: PodMembershipOptions;
+  readonly #discovery: Discovery;
   readonly #end = new AbortController();
   #fail: () => void = () => undefined;
   #isSettled = false;
+  #isRemoved = false;
+  /** The last number of pods that Kubernetes gave. */
+  #replicas: number | undefined;
+  #foreignPods = "";
 
   constructor(options: PodMembershipOptions) {
     this.#options = options;
+    // A member proves itself with the cluster's secret, which a changed password does not affect.
+    this.#discovery = new Discovery({ ...options, login: () => options.server.nodeLogin() ?? options.login() });
     this.failed = new Promise((resolve) => {
       this.#fail = resolve;
     });
   }
 
-  /** Looks again and again, until the node stops. */
+  /** Whether the node has failed because its cluster removed it. The pod then continues as a new node. */
+  get isRemoved(): boolean {
+    return this.#isRemoved;
+  }
+
+  /** Runs rounds until the node stops. */
   async run(): Promise<void> {
-    while (!this.#end.signal.aborted) {
+    const { log, runtime, server } = this.#options;
+    const { signal } = this.#end;
+    while (!signal.aborted) {
       try {
-        await this.#look();
+        await this.#round();
       } catch (error) {
         // No leader at present, or a change that takes longer.
-        if (!this.#end.signal.aborted) this.#options.log.info({ reason: reasonOf(error) }, "members: looking again");
+        if (!signal.aborted) log.info({ reason: reasonOf(error) }, "members: looking again");
       }
-      await this.#pause(this.#isSettled ? SETTLED_PAUSE_MS : PAUSE_MS);
+      // A cluster of one may have been founded in place of a lost one, which can come back at any time.
+      const isQuiet = this.#isSettled && server.node.members().length > 1;
+      await sleep(runtime, isQuiet ? SETTLED_POLL_MS : POLL_MS, signal);
     }
   }
 
-  async beforeStop(): Promise<void> {
+  /** Ends the rounds. */
+  stop(): void {
     this.#end.abort();
-    const { id, log, replicas, set } = this.#options;
-    const wanted = await replicas();
-    if (wanted === undefined || !set.isSurplus(set.ordinal, wanted)) return;
-    log.info({ replicas: wanted }, "this pod is no longer wanted: leaving the cluster");
-    try {
-      await this.#pursue(LEAVE_TIMEOUT_S, absent([id]));
-      log.info("left the cluster");
-    } catch (error) {
-      log.warn({ err: error }, "could not leave the cluster: the leader removes this node later");
-    }
   }
 
-  async #look(): Promise<void> {
-    const { id, log, node, onSettled, replicas, set } = this.#options;
-    const wasMember = node.isMember;
-    const { members } = await this.#pursue(
-      CHANGE_TIMEOUT_S,
-      (found) => {
-        if (!wasMember || found.members.some((member) => member.id === id)) return this.#join(found);
-        return { kind: "done" };
-      },
-      this.#end.signal,
-    );
-    if (!members.members.some((member) => member.id === id)) {
-      log.warn("this node was removed from the cluster: the pod has to start again, as a new one");
-      this.#end.abort();
-      this.#fail();
-      return;
+  /**
+   * Removes the surplus members while this node still counts towards the majority. A rollback can end all pods at once, so the pods that
+   * stay do it, too. A surplus pod waits for as long as the others would have no majority without it: Kubernetes sets the limit.
+   */
+  async beforeStop(): Promise<void> {
+    this.stop();
+    const { log, runtime, server, set } = this.#options;
+    if (server.node.members().length === 0) return;
+    for (let left = STOP_QUESTIONS; !(await this.#askReplicas()) && left > 1; left--)
+      await sleep(runtime, STOP_POLL_MS);
+    const isLeaving = () => set.isSurplus(set.ordinal, this.#replicas ?? 0) && !server.store.isRemoved;
+    const wasLeaving = isLeaving();
+    if (!wasLeaving && this.#surplus().length === 0) return;
+    if (wasLeaving) log.info({ replicas: this.#replicas }, "this pod is no longer wanted: leaving the cluster");
+    const surplusPods = this.#surplus().flatMap(({ address }) => httpAddressIn(address) ?? []);
+    const deadline = runtime.now() + STOP_MS;
+    for (let hasWarned = false; wasLeaving ? isLeaving() : this.#surplus().length > 0; await this.#askReplicas()) {
+      const problem = await this.#removeSurplus().then(() => undefined, reasonOf);
+      if (problem === undefined) break;
+      if (runtime.now() >= deadline) {
+        if (!wasLeaving || this.#hasMajorityWithoutSurplus()) {
+          log.warn({ reason: problem }, "could not leave the cluster: the leader removes this node later");
+          return;
+        }
+        if (!hasWarned) log.warn({ reason: problem }, "staying until the remaining pods are up: they need this one");
+        hasWarned = true;
+      }
+      await sleep(runtime, STOP_POLL_MS);
     }
-    if (!this.#isSettled) await onSettled();
+    if (!wasLeaving) await this.#linger(surplusPods);
+    else if (set.isSurplus(set.ordinal, this.#replicas ?? 0)) log.info("left the cluster");
+  }
+
+  async #round(): Promise<void> {
+    const { log, server, set } = this.#options;
+    await this.#askReplicas();
+    const { id, lastIndex } = server.status;
+    const statuses = await this.#survey();
+    const rival = this.#discovery.rival(this.#ownView(), statuses);
+    if (rival !== undefined) {
+      log.error({ event: "other-cluster" }, rivalError(rival).message);
+      return this.#endNode();
+    }
+    const isMember = (found: MembersBody) => found.members.some((member) => member.id === id);
+    // A node with entries has been a member: its id is never added again.
+    const mayJoin = lastIndex === 0 && !set.isSurplus(set.ordinal, this.#replicas ?? 0);
+    const goal: Goal = (found) => (isMember(found) || mayJoin ? joined(this.#ownMember())(found) : { kind: "done" });
+    const { identity, members } = await this.#pursue(statuses, goal, ROUND_S, this.#end.signal);
+    if (!isMember(members)) return lastIndex === 0 ? undefined : await this.#removed(identity);
+    await this.#settle();
+    const surplus = this.#surplus().map((member) => member.id);
+    if (!server.node.isLeader || surplus.length === 0) return;
+    log.info({ surplus, replicas: this.#replicas }, "removing the members whose pods are no longer wanted");
+    await this.#pursue(statuses, absent(surplus), ROUND_S, this.#end.signal);
+  }
+
+  async #removed(identity: bigint): Promise<void> {
+    const { log, server, volume } = this.#options;
+    if (this.#end.signal.aborted) return;
+    await volume.markRemoved(server.status.id, identity);
+    log.warn("this node was removed from the cluster: the pod has to start again, as a new one");
+    this.#isRemoved = true;
+    this.#endNode();
+  }
+
+  #endNode(): void {
+    this.stop();
+    this.#fail();
+  }
+
+  /** The node is a voter. Once it has caught up, the pod needs nothing of the nodes that its cluster removed. */
+  async #settle(): Promise<void> {
+    const { log, server, volume } = this.#options;
+    if (this.#isSettled || !server.store.isReady) return;
+    const { deleted, kept } = await volume.deleteObsolete(server.status.id, server.identity);
     this.#isSettled = true;
-    if (node.status.leader !== id) return;
-    const wanted = await replicas();
-    const surplus = wanted === undefined ? [] : surplusOf(members, set, wanted);
-    if (surplus.length === 0) return;
-    log.info({ surplus, replicas: wanted }, "removing the members whose pods are no longer wanted");
-    await this.#pursue(CHANGE_TIMEOUT_S, absent(surplus), this.#end.signal);
+    if (deleted.length > 0) log.info({ nodes: deleted }, "removed what is left of nodes that this pod was before");
+    if (kept.length === 0) return;
+    log.warn(
+      { nodes: kept },
+      "this volume also has the folders of these nodes: delete them if you do not need their data",
+    );
   }
 
-  #join(found: MembersBody): Step {
-    const { id, set } = this.#options;
-    const priority = set.priorityOf(set.ordinal);
-    return joined({ id, ...set.addressOf(set.ordinal), role: "voter", witness: false, priority })(found);
+  async #removeSurplus(): Promise<void> {
+    const { set } = this.#options;
+    const goal: Goal = (found) => {
+      const surplus = found.members.filter(({ raft }) => set.hasSurplus(raft, this.#replicas ?? 0));
+      return absent(surplus.map(({ id }) => id))(found);
+    };
+    await this.#pursue(await this.#survey(), goal, STOP_ROUND_S);
   }
 
-  #pursue(timeout: number, goal: Goal, signal?: AbortSignal) {
-    const { log, pods } = this.#options;
-    return pursue(new AdminClient([...pods]), timeout, goal, (what) => log.info({ what }, "members"), signal);
+  async #linger(pods: readonly SocketAddress[]): Promise<void> {
+    const { runtime } = this.#options;
+    const deadline = runtime.now() + LINGER_MS;
+    while (runtime.now() < deadline && (await this.#discovery.survey(pods)).length > 0)
+      await sleep(runtime, STOP_POLL_MS);
   }
 
-  #pause(ms: number): Promise<void> {
-    const { signal } = this.#end;
-    return new Promise((resolve) => {
-      const done = () => {
-        clearTimeout(timer);
-        signal.removeEventListener("abort", done);
-        resolve();
-      };
-      const timer = setTimeout(done, ms);
-      signal.addEventListener("abort", done);
-      if (signal.aborted) done();
-    });
+  /** Pursues a goal among the pods of this node's own cluster. @returns the members then, and the identity of that cluster */
+  async #pursue(statuses: readonly PodStatus[], goal: Goal, timeout: number, signal?: AbortSignal) {
+    const { log, runtime, self, server } = this.#options;
+    const own = this.#ownView();
+    const pods = this.#discovery.ownPods(own, statuses);
+    this.#warnOfForeignPods(statuses.filter((status) => status.members.length > 0 && !pods.includes(status)));
+    const identities = [server.identity, ...pods.map((pod) => pod.identity)];
+    const identity = identities.find((one) => one !== NO_IDENTITY) ?? NO_IDENTITY;
+    // A node refuses requests that name an identity until it has learned that.
+    const usable = [...pods, ...(own.members.length > 0 ? [{ address: self, identity: own.identity }] : [])];
+    const addresses = usable.filter((pod) => pod.identity === identity).map(({ address }) => address);
+    if (addresses.length === 0) throw new UsageError("no pod of this cluster answers");
+    const attempts = new Attempts(timeout, { report: (what) => log.info({ what }, "members"), runtime, signal });
+    const { members } = await pursue(this.#discovery.clientFor(addresses, identity), goal, attempts);
+    return { members, identity };
   }
+
+  #warnOfForeignPods(statuses: readonly PodStatus[]): void {
+    const pods = statuses.map(({ address }) => nameOf(address));
+    if (pods.length > 0 && pods.join() !== this.#foreignPods) {
+      const hint = "If this pod is to join that one and give up its own data, delete its volume";
+      this.#options.log.warn(
+        { pods },
+        `these pods belong to another cluster of the same name, and are ignored. ${hint}`,
+      );
+    }
+    this.#foreignPods = pods.join();
+  }
+
+  /** Asks the wanted pods, and those that this node knows as members. */
+  #survey(): Promise<PodStatus[]> {
+    const { join, server, set } = this.#options;
+    const others = server.node
+      .members()
+      .filter(({ address }) => set.ordinalOf(parseMemberAddress(address).raft) !== set.ordinal);
+    const pods = [
+      ...join,
+      ...set.others(this.#replicas ?? 0),
+      ...others.flatMap(({ address }) => httpAddressIn(address) ?? []),
+    ];
+    return this.#discovery.survey([...new Map(pods.map((pod) => [nameOf(pod), pod])).values()]);
+  }
+
+  /** @returns whether Kubernetes has responded */
+  async #askReplicas(): Promise<boolean> {
+    const replicas = await this.#options.replicas();
+    this.#replicas = replicas ?? this.#replicas;
+    return replicas !== undefined;
+  }
+
+  /** The members in this node's log whose pods are no longer wanted. */
+  #surplus() {
+    const { server, set } = this.#options;
+    return server.node
+      .members()
+      .filter(({ address }) => set.hasSurplus(parseMemberAddress(address).raft, this.#replicas ?? 0));
+  }
+
+  #hasMajorityWithoutSurplus(): boolean {
+    const { node } = this.#options.server;
+    const { joint, members, pending } = node.configuration();
+    const voters = (some: typeof members) => some.filter(({ id }) => (node.roles(id) & MemberRole.VOTER) !== 0).length;
+    return !joint && !pending && 2 * voters(this.#surplus()) < voters(members);
+  }
+
+  #ownView(): OwnView {
+    const { identity, node } = this.#options.server;
+    return { identity, members: node.members() };
+  }
+
+  #ownMember(): NewMember {
+    const { server, set } = this.#options;
+    return { ...set.member(server.status.id), role: "voter" };
+  }
+}
+
+/** The error of a pod that must not serve beside the cluster of the other pods. */
+export function rivalError({ address }: PodStatus): UsageError {
+  return new UsageError(
+    `${nameOf(address)} belongs to another cluster of the same name, which counts on this pod. The node on this volume is not part of it, ` +
+      "and does not serve. Nothing was deleted. To keep that cluster, delete this pod's volume. To keep this node's data, delete the volumes of the other pods",
+  );
 }
 
 /** The pod's node is a voter, in the place of what the pod was before. */
@@ -142,14 +293,4 @@ export function joined(own: NewMember): Goal {
     const isFull = found.members.length >= SERVER_CAPACITY.nodes && found.members.every(({ id }) => id !== own.id);
     return isFull ? absent([before.id])(found) : replaced(before.id, own)(found);
   };
-}
-
-/** Members whose pods are no longer wanted. */
-export function surplusOf({ members }: MembersBody, set: StatefulSet, replicas: number): number[] {
-  return members
-    .filter(({ raft, role }) => {
-      const ordinal = set.ordinalOf(raft);
-      return role !== "outgoing" && ordinal !== undefined && set.isSurplus(ordinal, replicas);
-    })
-    .map(({ id }) => id);
 }

@@ -1,8 +1,9 @@
 /** The pods of a StatefulSet: what they are called, where they listen, and how many there are to be. */
 
+import { UsageError } from "../../base/usage-error.js";
 import { formatMemberAddress, MAX_ADDRESS_BYTES } from "../../server/cluster/member-address.js";
 import { formatAddress, parseAddress, type SocketAddress } from "../../transport/address.js";
-import { UsageError } from "../../cli/process/output.js";
+import type { MemberSpec } from "../lifecycle/cluster-spec.js";
 
 const POD_NAME = /^(.+)-(\d{1,5})$/;
 /** Stands for the number of a pod in what names all of them. */
@@ -67,18 +68,25 @@ export class StatefulSet {
     return /^\d{1,5}$/.test(number) ? Number(number) : undefined;
   }
 
-  priorityOf(ordinal: number): number {
-    return Math.max(0, HIGHEST_PRIORITY - ordinal);
+  /** This pod as the member with an id. */
+  member(id: number): MemberSpec & PodAddress {
+    const priority = Math.max(0, HIGHEST_PRIORITY - this.ordinal);
+    return { id, ...this.addressOf(this.ordinal), witness: false, priority };
   }
 
-  /** Where the other ones of so many pods serve HTTP. */
+  /** Where the other ones of so many pods serve HTTP. A pod that runs is wanted, even if there are to be fewer by now. */
   others(replicas: number): SocketAddress[] {
-    const ordinals = Array.from({ length: replicas }, (_, ordinal) => ordinal);
+    const ordinals = Array.from({ length: Math.max(replicas, this.ordinal + 1) }, (_, ordinal) => ordinal);
     return ordinals.filter((one) => one !== this.ordinal).map((one) => parseAddress(this.addressOf(one).http));
   }
 
   /** Whether a pod has to leave the cluster for good. With no replicas at all the cluster pauses, and keeps its members. */
   isSurplus(ordinal: number, replicas: number): boolean {
     return replicas > 0 && ordinal >= replicas;
+  }
+
+  /** The same for the member with this Raft address. Members that are no pods never are. */
+  hasSurplus(raft: string, replicas: number): boolean {
+    return this.isSurplus(this.ordinalOf(raft) ?? -1, replicas);
   }
 }

@@ -1,71 +1,124 @@
 /**
- * A pod's volume. Each node that the pod was has a folder of its own in it, named by the node's id: a pod whose node was
- * removed from the cluster comes back as a new node, under a new id, and the old folder goes once that one has caught up.
+ * A pod's volume. Each node that the pod has been has a directory in it, named by the node's id:
+ *
+ *   3141592653/   node.json, log and snapshots of the present node
+ *   2718281828/   a former node; its file `removed` names the cluster that removed it
+ *
+ * A former node's directory is deleted only once a voter of that very cluster runs on this volume. Everything else stays.
  */
 
-import { randomInt } from "node:crypto";
-import { readdirSync, statSync } from "node:fs";
-import { mkdir, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { type NodeIdentity, readIdentity, UnfinishedFolderError } from "../../server/lifecycle/data-dir.js";
+import { replaceFile } from "../../storage/replace-file.js";
+import type { FileSystem } from "../../storage/wal/file-system.js";
 import { parseAddress, type SocketAddress } from "../../transport/address.js";
+import { formatCluster, NO_IDENTITY } from "../../transport/cluster-identity.js";
+import { type NodeIdentity, readIdentity, readIfThere, UnfinishedFolderError } from "../lifecycle/data-dir.js";
 
 /** Ids above those that people give by hand. Drawn at random, none is ever used twice: so no record of them has to survive. */
-const FIRST_DRAWN_ID = 1_000_000;
-const LAST_ID = 0xffffffff;
+const MIN_DRAWN_ID = 1_000_000;
+const MAX_ID = 0xffffffff;
 const ID = /^[1-9]\d{0,9}$/;
+const REMOVED_FILE = "removed";
 
-export interface PodNode {
+export interface PodVolumeOptions {
+  readonly path: string;
+  readonly fileSystem: FileSystem;
+  /** Deletes a file, or a directory with its contents. */
+  readonly deleteTree: (path: string) => Promise<void>;
+  /** When a directory was created. Earlier releases marked no former nodes, and ran the newest one. */
+  readonly createdAt?: (directory: string) => number;
+}
+
+export interface StoredNode {
   readonly id: number;
   readonly data: string;
-  /** Undefined for a node that has never started. */
-  readonly origin: NodeIdentity["origin"] | undefined;
-  /** Where the other pods served HTTP when it started last. */
+  readonly origin: NodeIdentity["origin"];
+  /** The identity of its cluster, if it has learned one. */
+  readonly identity: bigint;
+  /** The HTTP addresses of the other pods at its last start. */
   readonly others: readonly SocketAddress[];
 }
 
-/** Undefined also where a backup was being restored when the pod ended: no node has run there, and the pod begins again. */
-function identityOf(folder: string): NodeIdentity | undefined {
-  try {
-    return readIdentity(folder);
-  } catch (error) {
-    if (error instanceof UnfinishedFolderError) return undefined;
-    throw error;
-  }
-}
+export class PodVolume {
+  constructor(private readonly options: PodVolumeOptions) {}
 
-export class PodFolder {
-  constructor(private readonly volume: string) {}
-
-  /** The newest node that the pod was; undefined on an empty volume. */
-  async newest(): Promise<PodNode | undefined> {
-    await mkdir(this.volume, { recursive: true });
-    const found = this.#ids().flatMap((id) => {
-      const data = join(this.volume, String(id));
-      const identity = identityOf(data);
-      if (identity === undefined) return [];
-      const others = identity.start?.join.map(parseAddress) ?? [];
-      return [{ id, data, origin: identity.origin, others, since: statSync(data).birthtimeMs }];
-    });
-    return found.sort((a, b) => b.since - a.since)[0];
+  /** The node that the pod is; undefined if it has none, or only former ones. */
+  async present(): Promise<StoredNode | undefined> {
+    const { createdAt = () => 0, fileSystem, path } = this.options;
+    await fileSystem.makeFolder(path);
+    const nodes = this.#ids().flatMap((id) => (this.#removedBy(id) === undefined ? (this.#read(id) ?? []) : []));
+    return nodes.filter((node) => node !== "unfinished").sort((a, b) => createdAt(b.data) - createdAt(a.data))[0];
   }
 
-  /** A node that never was. */
-  draw(): PodNode {
-    const id = randomInt(FIRST_DRAWN_ID, LAST_ID);
-    return { id, data: join(this.volume, String(id)), origin: undefined, others: [] };
+  /** The identity of the cluster that removed a former node, which may be unknown; undefined if there is no former node. */
+  formerCluster(): bigint | undefined {
+    const identities = this.#ids().flatMap((id) => this.#removedBy(id) ?? []);
+    return identities.find((identity) => identity !== NO_IDENTITY) ?? identities[0];
   }
 
-  /** Removes what is left of the nodes that the pod was before. */
-  async keepOnly(node: PodNode): Promise<number[]> {
-    const others = this.#ids().filter((id) => id !== node.id);
-    for (const id of others) await rm(join(this.volume, String(id)), { recursive: true, force: true });
-    return others;
+  /** The id and directory of a new node. */
+  draw(randomBytes: (length: number) => Uint8Array): Pick<StoredNode, "id" | "data"> {
+    const id = MIN_DRAWN_ID + (Buffer.from(randomBytes(4)).readUInt32LE() % (MAX_ID - MIN_DRAWN_ID));
+    return { id, data: this.#directory(id) };
+  }
+
+  /** Records that the cluster with this identity has committed the removal of a node. Its data stays. */
+  markRemoved(id: number, identity: bigint): Promise<void> {
+    const file = join(this.#directory(id), REMOVED_FILE);
+    return replaceFile(file, `${formatCluster(identity)}\n`, this.options.fileSystem);
+  }
+
+  /**
+   * Deletes the nodes that a cluster has removed, and what an interrupted restore left. Call it when `own` is a voter of that cluster.
+   * @returns the ids of the deleted nodes, and of the other nodes that stay
+   */
+  async deleteObsolete(own: number, identity: bigint): Promise<{ deleted: number[]; kept: number[] }> {
+    const result = { deleted: [] as number[], kept: [] as number[] };
+    for (const id of this.#ids().filter((other) => other !== own)) {
+      const node = this.#read(id);
+      const isObsolete = node === "unfinished" || (identity !== NO_IDENTITY && this.#removedBy(id) === identity);
+      if (isObsolete) await this.#delete(id, node === "unfinished" ? "node.json" : REMOVED_FILE);
+      if (isObsolete || node !== undefined) result[isObsolete ? "deleted" : "kept"].push(id);
+    }
+    return result;
+  }
+
+  /** @param proof goes last: after a crash, the rest must not pass for a node */
+  async #delete(id: number, proof: string): Promise<void> {
+    const { deleteTree, fileSystem } = this.options;
+    const directory = this.#directory(id);
+    for (const name of fileSystem.list(directory)) if (name !== proof) await deleteTree(join(directory, name));
+    await fileSystem.syncFolder(directory);
+    await deleteTree(directory);
+  }
+
+  /** @returns "unfinished" where a restore was interrupted, and undefined for a directory that is no node's */
+  #read(id: number): StoredNode | "unfinished" | undefined {
+    const data = this.#directory(id);
+    try {
+      const found = readIdentity(data, this.options.fileSystem);
+      if (found?.id !== id) return undefined;
+      const others = found.start?.join.map(parseAddress) ?? [];
+      return { id, data, origin: found.origin, identity: BigInt(found.identity ?? NO_IDENTITY), others };
+    } catch (error) {
+      if (error instanceof UnfinishedFolderError) return id < MIN_DRAWN_ID ? undefined : "unfinished";
+      throw error;
+    }
+  }
+
+  #removedBy(id: number): bigint | undefined {
+    const bytes = readIfThere(join(this.#directory(id), REMOVED_FILE), this.options.fileSystem);
+    const [identity] = /^0x[0-9a-f]{16}$/m.exec(Buffer.from(bytes ?? []).toString()) ?? [];
+    return identity === undefined ? undefined : BigInt(identity);
+  }
+
+  #directory(id: number): string {
+    return join(this.options.path, String(id));
   }
 
   #ids(): number[] {
-    return readdirSync(this.volume)
-      .filter((name) => ID.test(name))
-      .map(Number);
+    // A file system without directories lists whole paths.
+    const names = this.options.fileSystem.list(this.options.path).map((name) => name.split("/")[0] ?? "");
+    return [...new Set(names)].filter((name) => ID.test(name)).map(Number);
   }
 }

@@ -1,9 +1,9 @@
 /** How the members of a cluster follow the pods of a StatefulSet. */
 
 import { expect, test } from "vitest";
+import type { MemberBody } from "../../../../host/server/cluster/admin-body.js";
 import { joined } from "../../../../host/server/pod/membership.js";
 import { StatefulSet } from "../../../../host/server/pod/stateful-set.js";
-import type { MemberBody } from "../../../../host/server/cluster/admin-body.js";
 
 const PORTS = { raftPort: 8201, httpPort: 8101 };
 

@@ -1,24 +1,55 @@
-/** A pod's volume, with what the pod was before. */
+/** A pod's volume: which node it holds, and what may be deleted from it. */
 
-import { mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { randomBytes } from "node:crypto";
+import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
+import { rm } from "node:fs/promises";
 import { join } from "node:path";
-import { expect, onTestFinished, test } from "vitest";
-import { PodFolder } from "../../../../host/server/pod/volume.js";
+import { expect, test } from "vitest";
 import { markUnfinished, writeIdentity } from "../../../../host/server/lifecycle/data-dir.js";
+import { PodVolume } from "../../../../host/server/pod/volume.js";
+import { NodeFileSystem } from "../../../../host/storage/wal/node-file-system.js";
+import { temporaryFolder } from "../../../integration/harness.js";
+
+function newVolume() {
+  const path = temporaryFolder();
+  const deleteTree = (tree: string) => rm(tree, { recursive: true });
+  const volume = new PodVolume({ path, fileSystem: new NodeFileSystem(), deleteTree });
+  const addNode = async () => {
+    const { data, id } = volume.draw(randomBytes);
+    mkdirSync(data);
+    await writeIdentity(data, { cluster: "0x1", id, origin: "first", transport: "tcp" });
+    return id;
+  };
+  return { path, volume, addNode };
+}
 
 test("a pod that ended while it restored a backup begins again, and removes what was left", async () => {
-  const volume = mkdtempSync(join(tmpdir(), "metalraft-pod-"));
-  onTestFinished(() => rmSync(volume, { recursive: true }));
-  const pod = new PodFolder(volume);
-  const [interrupted, again] = [pod.draw(), pod.draw()];
+  const { addNode, path, volume } = newVolume();
+  const interrupted = volume.draw(randomBytes);
   mkdirSync(interrupted.data);
   await markUnfinished(interrupted.data, "metalraft restore");
-  expect(await pod.newest()).toBeUndefined();
+  expect(await volume.present()).toBeUndefined();
 
-  mkdirSync(again.data);
-  await writeIdentity(again.data, { cluster: "0x1", id: again.id, origin: "first", transport: "tcp" });
-  expect(await pod.newest()).toMatchObject({ id: again.id, origin: "first" });
-  expect(await pod.keepOnly(again)).toEqual([interrupted.id]);
-  expect(readdirSync(volume)).toEqual([`${again.id}`]);
+  const id = await addNode();
+  expect(await volume.present()).toMatchObject({ id, origin: "first" });
+  expect(await volume.deleteObsolete(id, 7n)).toEqual({ deleted: [interrupted.id], kept: [] });
+  expect(readdirSync(path)).toEqual([`${id}`]);
+});
+
+test("only a node that this very cluster has removed is deleted", async () => {
+  const { addNode, path, volume } = newVolume();
+  const [removed, foreign, unidentified] = [await addNode(), await addNode(), await addNode()];
+  await volume.markRemoved(unidentified, 0n);
+  await volume.markRemoved(removed, 7n);
+  expect(volume.formerCluster()).toBe(7n);
+  await volume.markRemoved(foreign, 8n);
+  expect(await volume.present()).toBeUndefined();
+  const [unmarked, own] = [await addNode(), await addNode()];
+  mkdirSync(join(path, "20240101"));
+  writeFileSync(join(path, "20240101", "notes"), "an operator's");
+  writeFileSync(join(path, "42"), "a file");
+
+  expect((await volume.deleteObsolete(own, 0n)).deleted).toEqual([]);
+  expect((await volume.deleteObsolete(own, 7n)).deleted).toEqual([removed]);
+  expect(readdirSync(path).sort()).toEqual([foreign, unidentified, unmarked, own, 20240101, 42].map(String).sort());
 });

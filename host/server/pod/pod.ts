@@ -1,0 +1,147 @@
+/**
+ * A pod of a StatefulSet: the decision which node it is. It continues as the node on its volume, joins as a new node, or founds the cluster.
+ *
+ * Only the first pod founds, and only once every other pod has said that it knows no cluster. An empty volume may also be a lost one.
+ */
+
+import type { Logger } from "#included/pino";
+import { SERVER_CAPACITY } from "../../core/plan.js";
+import type { SocketAddress } from "../../transport/address.js";
+import { NO_IDENTITY } from "../../transport/cluster-identity.js";
+import type { ServerConfig } from "../config.js";
+import { type ServerRuntime, sleep } from "../environment/runtime.js";
+import type { MemberSpec } from "../lifecycle/cluster-spec.js";
+import { Discovery, type DiscoveryOptions, nameOf } from "./discovery.js";
+import { PodMembership, type PodServer, rivalError } from "./membership.js";
+import type { PodVolume, StoredNode } from "./volume.js";
+
+/** The time limit for each question before a pod with data starts, in ms. When all pods start at once, none has a leader. */
+const START_QUESTION_MS = 1000;
+/** ms between two rounds of questions of a pod without data. */
+const POLL_MS = 500;
+
+export interface PodOptions extends DiscoveryOptions {
+  readonly volume: PodVolume;
+  /** The address at which the pod reaches its own API. */
+  readonly self: SocketAddress;
+  /** Asks Kubernetes how many pods there are to be, within so many ms. Undefined if it does not say. Never rejects. */
+  readonly replicas: (timeout?: number) => Promise<number | undefined>;
+  /** The number of pods to start with if Kubernetes does not say. */
+  readonly defaultReplicas?: number | undefined;
+  /** Fills the directory of a new cluster's first node from a backup. */
+  readonly restore?: ((data: string, member: MemberSpec) => Promise<void>) | undefined;
+  readonly runtime: ServerRuntime;
+  readonly log: Logger;
+}
+
+/** The part of a server's configuration that the pod decides. */
+export interface PodNode extends Pick<ServerConfig, "id" | "origin" | "members" | "identity"> {
+  readonly data: string;
+  readonly join: readonly SocketAddress[];
+}
+
+export class Pod {
+  readonly #discovery: Discovery;
+
+  constructor(private readonly options: PodOptions) {
+    this.#discovery = new Discovery(options);
+  }
+
+  /**
+   * The node to start.
+   * @returns undefined if the signal was aborted first
+   * @throws {UsageError} if the other pods run another cluster, which counts on this pod
+   */
+  async chooseNode(signal: AbortSignal): Promise<PodNode | undefined> {
+    const { volume } = this.options;
+    for (let stored = await volume.present(); stored !== undefined; stored = await volume.present()) {
+      const join = await this.#othersOf(stored);
+      if (!(await this.#wasRemoved(stored, join))) return this.#node(stored, join);
+      await volume.markRemoved(stored.id, stored.identity);
+    }
+    return await this.#newNode(signal);
+  }
+
+  /** Starts to keep the members in step with the pods, once the node's server runs. */
+  accompany(server: PodServer, { join }: PodNode, log = this.options.log): PodMembership {
+    const membership = new PodMembership({ ...this.options, server, join, log });
+    void membership.run();
+    return membership;
+  }
+
+  /** The other pods, for one with data. Its log names the members, so it starts even if Kubernetes does not respond. */
+  async #othersOf({ others }: StoredNode): Promise<readonly SocketAddress[]> {
+    const { defaultReplicas, replicas, set } = this.options;
+    const wanted = (await replicas(START_QUESTION_MS)) ?? defaultReplicas;
+    return wanted === undefined && others.length > 0 ? others : set.others(wanted ?? 0);
+  }
+
+  /** Whether the node's own cluster goes on without it. Without an identity, that shows only once the node has read its log. */
+  async #wasRemoved({ id, identity }: StoredNode, others: readonly SocketAddress[]): Promise<boolean> {
+    if (identity === NO_IDENTITY) return false;
+    const own = { identity, members: [] };
+    const statuses = await this.#discovery.survey(others, START_QUESTION_MS);
+    const rival = this.#discovery.rival(own, statuses);
+    if (rival !== undefined) throw rivalError(rival);
+    const led = this.#discovery
+      .ownPods(own, statuses)
+      .flatMap(({ address, leader }) => (leader === 0 ? [] : [address]));
+    if (led.length === 0) return false;
+    const found = await this.#discovery.clientFor(led, identity).members(START_QUESTION_MS);
+    return !("kind" in found) && found.committed && found.members.every((member) => member.id !== id);
+  }
+
+  async #newNode(signal: AbortSignal): Promise<PodNode | undefined> {
+    const { defaultReplicas, log, replicas, restore, runtime, set, volume } = this.options;
+    // A pod that has been a member returns to that cluster, and to no other.
+    const former = volume.formerCluster();
+    let waitingFor = "";
+    for (; !signal.aborted; await sleep(runtime, POLL_MS, signal)) {
+      const wanted = (await replicas()) ?? defaultReplicas;
+      if (wanted === undefined) {
+        if (waitingFor !== "Kubernetes") {
+          log.warn("waiting until that is known, as this pod has no data: let Kubernetes answer, or give --replicas");
+        }
+        waitingFor = "Kubernetes";
+        continue;
+      }
+      const others = set.others(wanted);
+      const plan = set.ordinal > 0 || former !== undefined ? { join: others } : await this.#planOfFirstPod(others);
+      if ("silent" in plan) {
+        if (waitingFor !== plan.silent.join()) {
+          log.info(
+            { pods: plan.silent },
+            "waiting to create the cluster until these pods answer that they know of none",
+          );
+        }
+        waitingFor = plan.silent.join();
+        continue;
+      }
+      const { data, id } = volume.draw(runtime.randomBytes);
+      const origin = "join" in plan ? "joined" : "first";
+      if (origin === "first") await restore?.(data, set.member(id));
+      log.info({ node: id }, origin === "first" ? "creating a cluster" : "joining the cluster as a new node");
+      return this.#node({ id, data, origin, identity: former ?? NO_IDENTITY }, "join" in plan ? plan.join : others);
+    }
+    return undefined;
+  }
+
+  /** Pods that are being scaled away may hold the only data, so all possible pods are asked. Only the wanted ones must respond. */
+  async #planOfFirstPod(
+    wanted: readonly SocketAddress[],
+  ): Promise<{ readonly join: readonly SocketAddress[] } | { readonly silent: string[] } | { readonly found: true }> {
+    const statuses = await this.#discovery.survey(this.options.set.others(SERVER_CAPACITY.nodes));
+    const members = statuses.filter((status) => status.members.length > 0 || status.identity !== NO_IDENTITY);
+    const names = wanted.map(nameOf);
+    const surplus = members.map(({ address }) => address).filter((address) => !names.includes(nameOf(address)));
+    if (members.length > 0) return { join: [...wanted, ...surplus] };
+    const silent = names.filter(
+      (name) => !statuses.some(({ address, running }) => running && nameOf(address) === name),
+    );
+    return silent.length > 0 ? { silent } : { found: true };
+  }
+
+  #node({ data, id, identity, origin }: Omit<StoredNode, "others">, join: readonly SocketAddress[]): PodNode {
+    return { id, data, origin, identity, join, members: origin === "first" ? [this.options.set.member(id)] : [] };
+  }
+}
