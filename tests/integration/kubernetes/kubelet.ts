@@ -134,12 +134,13 @@ export class Kubelet {
     await this.#report(pod, false);
   }
 
-  /** Runs a pod that ends by itself, once there is a node that it can ask. */
+  /** Runs a pod that ends by itself, once there is a node if it asks one. */
   async #runOnce(pod: Pod): Promise<void> {
     const { metadata, spec } = pod;
-    if (this.#clients.has(metadata.uid) || this.ready.length === 0) return;
-    this.#clients.add(metadata.uid);
     const containers = [...(spec.initContainers ?? []), ...spec.containers];
+    const needsNode = containers.some(({ args = [] }) => args.join().includes("--node"));
+    if (this.#clients.has(metadata.uid) || (needsNode && this.ready.length === 0)) return;
+    this.#clients.add(metadata.uid);
     const phase = (await this.#runAll(pod, containers, await this.#foldersOf(pod))) ? "Succeeded" : "Failed";
     await this.plane.ask("PATCH", `${PODS}/${metadata.name}/status`, { status: { phase } });
   }
@@ -169,7 +170,7 @@ export class Kubelet {
       const volume = await this.plane.ask<KubeObject>("GET", path);
       if (volume === undefined) continue;
       this.#claims.add(volume.metadata.uid);
-      folders.set(name, this.#folder(volume.metadata.uid));
+      folders.set(name, this.folder(volume.metadata.uid));
     }
     return folders;
   }
@@ -199,11 +200,12 @@ export class Kubelet {
     for (const uid of this.#claims) {
       if (there.has(uid)) continue;
       this.#claims.delete(uid);
-      rmSync(this.#folder(uid), { recursive: true, force: true });
+      rmSync(this.folder(uid), { recursive: true, force: true });
     }
   }
 
-  #folder(claim: string): string {
+  /** The folder of the claim with this uid. */
+  folder(claim: string): string {
     return join(this.plane.folder, "volumes", claim);
   }
 }

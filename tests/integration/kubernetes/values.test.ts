@@ -24,6 +24,16 @@ const SETS: Readonly<Record<string, object>> = {
       { maxSkew: 1, topologyKey: "topology.kubernetes.io/zone", whenUnsatisfiable: "ScheduleAnyway" },
     ],
   },
+  "on OpenShift, with passwords over TLS and a state from a claim": {
+    podSecurityContext: { runAsUser: null, runAsGroup: null, fsGroup: null },
+    tls: { issuer: { name: "authority" }, dnsNames: ["store.example.org"], anonymousClients: true },
+    env: [{ name: "OTEL_EXPORTER_OTLP_HEADERS", valueFrom: { secretKeyRef: { name: "otel", key: "headers" } } }],
+    envFrom: [{ configMapRef: { name: "settings" } }],
+    monitoring: { serviceMonitor: true, alerts: true, labels: { release: "prometheus" } },
+    podLabels: { floor: 2 },
+    zoneSpread: "none",
+    restore: { claim: "backups", file: "first.backup" },
+  },
   "an image of one's own, on chosen machines, reachable from outside": {
     image: { repository: "registry.test/metalraft", tag: "1", pullPolicy: "Always" },
     ...{
@@ -68,8 +78,18 @@ test("an API server takes the chart with every set of values, and Helm refuses v
   const names = FOREIGN.map(({ group, plural }) => `crd/${plural}.${group}`);
   await plane.kubectl("wait", "--for=condition=Established", ...names);
 
-  for (const [set, values] of Object.entries(SETS)) {
-    const file = write("values.json", JSON.stringify(values));
+  await plane.kubectl(
+    "create",
+    "--dry-run=server",
+    "--validate=strict",
+    "-f",
+    join(CHART, "../eks/storage-class.yaml"),
+  );
+  const files = Object.entries(SETS).map(([set, values], at) => [
+    set,
+    write(`values-${at}.json`, JSON.stringify(values)),
+  ]);
+  for (const [set, file = ""] of [...files, ["on EKS", join(CHART, "../eks/values.yaml")]]) {
     await plane.helm("lint", "--strict", CHART, "--values", file);
     const { stdout } = await plane.helm("template", "demo", CHART, "--values", file);
     const rendered = write("rendered.yaml", stdout);

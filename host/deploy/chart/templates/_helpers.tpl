@@ -88,12 +88,60 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{- if not (or .place.claim .place.bucket) }}{{ fail (printf "the place of the backups is missing: give %s.claim or %s.bucket" .name .name) }}{{ end -}}
 {{- end }}
 
-{{/* A container that makes a backup in /backups. */}}
+{{/* The part of a pod's spec that all pods of the release share. */}}
+{{- define "metalraft.podSettings" -}}
+securityContext: {{ .Values.podSecurityContext | default dict | toJson }}
+{{- with .Values.imagePullSecrets }}
+imagePullSecrets: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- with .Values.nodeSelector }}
+nodeSelector: {{- include "metalraft.texts" . | trim | nindent 2 }}
+{{- end }}
+{{- with .Values.tolerations }}
+tolerations: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- end }}
+
+{{/* The spec of a pod's volume claim. */}}
+{{- define "metalraft.claimSpec" -}}
+accessModes: [ReadWriteOnce]
+{{- with .Values.storage.className }}
+storageClassName: {{ . }}
+{{- end }}
+resources: { requests: { storage: {{ .Values.storage.size }} } }
+{{- end }}
+
+{{/* The store's quota in bytes: the node's own default for this memory limit, made visible. Empty without a limit. */}}
+{{- define "metalraft.quota" -}}
+{{- $limit := dig "limits" "memory" "" (.Values.resources | default dict) | toString -}}
+{{- $units := dict "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 -}}
+{{- $unit := regexFind "[kKMGT]i?$" $limit -}}
+{{- $bytes := mulf (trimSuffix $unit $limit | float64) (get $units $unit | default 1) | int64 -}}
+{{- $quota := min 8589934592 (div (sub $bytes 268435456) 3) -}}
+{{- if gt $quota 16777216 }}{{ $quota }}{{ end -}}
+{{- end }}
+
+{{/* Where the first pod finds the backup that a new cluster begins with. */}}
+{{- define "metalraft.restoreFile" -}}
+{{- if .Values.restore.bucket }}/restore/{{ .Values.restore.file }}{{ else }}/data/restore/{{ base .Values.restore.file }}{{ end -}}
+{{- end }}
+
+{{/* Matches the time with which the name of a scheduled backup begins. */}}
+{{- define "metalraft.backupTime" -}}
+[0-9][0-9][0-9][0-9]-[0-9][0-9]-[0-9][0-9]T[0-9][0-9]-[0-9][0-9]-[0-9][0-9]Z
+{{- end }}
+
+{{/*
+A container that makes a backup in /backups, named TIME.OWNER.backup. The owner is the namespace, the release and the cluster's identity.
+So a rotation never deletes a file of yours, of another release, or of an earlier cluster of this release.
+*/}}
 {{- define "metalraft.backupContainer" -}}
+{{- $node := printf "--node %s:%v %s" (include "metalraft.name" .) .Values.service.port (include "metalraft.tlsFlags" . | fromYamlArray | join " ") -}}
 name: backup
 image: {{ include "metalraft.image" . | quote }}
 imagePullPolicy: {{ .Values.image.pullPolicy }}
 securityContext: {{ include "metalraft.confined" . }}
+resources: {{ .Values.backup.resources | default dict | toJson }}
 {{- with include "metalraft.userEnv" . }}
 env: {{- . | nindent 2 }}
 {{- end }}
@@ -101,10 +149,13 @@ command: [sh, -c]
 # The older ones go only once the new one is there. Names sort by time. A backup that was killed leaves a file that is no use.
 args:
   - >-
-    find /backups -maxdepth 1 -name '*.part' -mmin +60 -delete;
-    metalraft backup "/backups/$(date -u +%Y-%m-%dT%H-%M-%SZ).backup"
-    --node {{ include "metalraft.name" . }}:{{ .Values.service.port }} {{ include "metalraft.tlsFlags" . | fromYamlArray | join " " }}
-    && ls /backups/*.backup | head -n -{{ .Values.backup.keep }} | xargs -r rm --
+    identity=$(metalraft status --json {{ $node }} | sed -n 's/.*"identity": *"0x\([0-9a-f]*\)".*/.\1/p' | head -n 1);
+    owner="{{ .Release.Namespace }}.{{ include "metalraft.name" . }}$identity";
+    file="/backups/$(date -u +%Y-%m-%dT%H-%M-%SZ).$owner.backup";
+    find /backups -maxdepth 1 -name "{{ include "metalraft.backupTime" . }}.$owner.backup.*.part" -mmin +60 -delete;
+    metalraft backup "$file" {{ $node }}
+    && find /backups -maxdepth 1 -name "{{ include "metalraft.backupTime" . }}.$owner.backup" ! -path "$file"
+    | sort -r | tail -n +{{ .Values.backup.keep }} | xargs -r rm --
 volumeMounts:
   - { name: backups, mountPath: /backups }
   {{- include "metalraft.secretMounts" . | trim | nindent 2 }}
@@ -112,9 +163,10 @@ volumeMounts:
 
 {{/* The beginning of a container that copies files from and to buckets. rclone knows them as "s3:", from its environment alone. */}}
 {{- define "metalraft.bucketContainer" -}}
-{{- $secret := required "s3.secret is missing: it names the secret with the keys for the bucket" .Values.s3.secret -}}
+{{- if and .Values.s3.endpoint (not .Values.s3.secret) }}{{ fail "s3.secret is missing: it names the secret with the keys for the bucket" }}{{ end -}}
 image: {{ .Values.s3.image | quote }}
 securityContext: {{ include "metalraft.confined" . }}
+resources: {{ .Values.backup.resources | default dict | toJson }}
 env:
   - { name: RCLONE_CONFIG, value: /notfound }
   - { name: RCLONE_CONFIG_S3_TYPE, value: s3 }
@@ -124,7 +176,9 @@ env:
   - { name: RCLONE_CONFIG_S3_ENV_AUTH, value: "true" }
   # The key may write files, and need not be able to make buckets.
   - { name: RCLONE_CONFIG_S3_NO_CHECK_BUCKET, value: "true" }
+  {{- with $secret := .Values.s3.secret }}
   {{- range list "AWS_ACCESS_KEY_ID" "AWS_SECRET_ACCESS_KEY" }}
   - { name: {{ . }}, valueFrom: { secretKeyRef: { name: {{ $secret }}, key: {{ . }} } } }
+  {{- end }}
   {{- end }}
 {{- end }}

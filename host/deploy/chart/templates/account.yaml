@@ -4,6 +4,9 @@ kind: ServiceAccount
 metadata:
   name: {{ include "metalraft.name" . }}
   labels: {{- include "metalraft.labels" . | nindent 4 }}
+  {{- if and .Values.restore.bucket .Values.s3.serviceAccountAnnotations }}
+  annotations: {{- include "metalraft.texts" .Values.s3.serviceAccountAnnotations | trim | nindent 4 }}
+  {{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role

@@ -1,5 +1,17 @@
 {{- if .Values.backup.schedule }}
 {{- include "metalraft.checkPlace" (dict "name" "backup" "place" .Values.backup) }}
+{{- if .Values.backup.bucket }}
+# An identity for the bucket. It may do nothing in Kubernetes.
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: {{ include "metalraft.name" . }}-backup
+  labels: {{- include "metalraft.labels" . | nindent 4 }}
+  {{- with .Values.s3.serviceAccountAnnotations }}
+  annotations: {{- include "metalraft.texts" . | trim | nindent 4 }}
+  {{- end }}
+---
+{{- end }}
 apiVersion: batch/v1
 kind: CronJob
 metadata:
@@ -17,14 +29,10 @@ spec:
         spec:
           restartPolicy: Never
           automountServiceAccountToken: false
-          {{- with .Values.imagePullSecrets }}
-          imagePullSecrets: {{- toYaml . | nindent 12 }}
+          {{- if .Values.backup.bucket }}
+          serviceAccountName: {{ include "metalraft.name" . }}-backup
           {{- end }}
-          securityContext:
-            runAsNonRoot: true
-            runAsUser: 1000
-            fsGroup: 1000
-            seccompProfile: { type: RuntimeDefault }
+          {{- include "metalraft.podSettings" . | nindent 10 }}
           {{- if .Values.backup.bucket }}
           initContainers:
             - {{ include "metalraft.backupContainer" . | nindent 14 | trim }}
@@ -35,8 +43,9 @@ spec:
               command: [sh, -c]
               args:
                 - >-
-                  rclone copy /backups "$BUCKET"
-                  && rclone lsf --files-only --include "*.backup" "$BUCKET" | sort -r | tail -n +{{ add1 .Values.backup.keep }}
+                  file=$(ls /backups); rclone copy /backups "$BUCKET"
+                  && rclone lsf --files-only --include "{{ include "metalraft.backupTime" . }}.${file#*.}" "$BUCKET"
+                  | grep -vxF "$file" | sort -r | tail -n +{{ .Values.backup.keep }}
                   | while read -r name; do rclone deletefile "$BUCKET/$name" || exit 1; done
               volumeMounts:
                 - { name: backups, mountPath: /backups, readOnly: true }

@@ -1,4 +1,5 @@
 {{- if and .Values.tls.issuer (not .Values.tls.secret) }}
+{{- $domain := .Values.clusterDomain | default "cluster.local" }}
 # One for all nodes: pods draw the ids of their nodes themselves.
 apiVersion: cert-manager.io/v1
 kind: Certificate
@@ -14,5 +15,10 @@ spec:
     - {{ include "metalraft.name" . }}
     - {{ include "metalraft.name" . }}.{{ .Release.Namespace }}
     - {{ include "metalraft.name" . }}.{{ .Release.Namespace }}.svc
+    - {{ include "metalraft.name" . }}.{{ .Release.Namespace }}.svc.{{ $domain }}
     - "*.{{ include "metalraft.name" . }}-peers.{{ .Release.Namespace }}.svc"
+    - "*.{{ include "metalraft.name" . }}-peers.{{ .Release.Namespace }}.svc.{{ $domain }}"
+    {{- range .Values.tls.dnsNames }}
+    - {{ . | quote }}
+    {{- end }}
 {{- end }}

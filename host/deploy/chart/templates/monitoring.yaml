@@ -3,7 +3,7 @@ apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
   name: {{ include "metalraft.name" . }}
-  labels: {{- include "metalraft.labels" . | nindent 4 }}
+  labels: {{- merge (include "metalraft.labels" . | fromYaml) (.Values.monitoring.labels | default dict) | include "metalraft.texts" | trim | nindent 4 }}
 spec:
   selector:
     matchLabels:
@@ -18,7 +18,7 @@ apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
   name: {{ include "metalraft.name" . }}
-  labels: {{- include "metalraft.labels" . | nindent 4 }}
+  labels: {{- merge (include "metalraft.labels" . | fromYaml) (.Values.monitoring.labels | default dict) | include "metalraft.texts" | trim | nindent 4 }}
 spec: {{- .Files.Get "files/alerts.yaml" | nindent 2 }}
 {{- end }}
 {{- if .Values.monitoring.dashboard }}

@@ -4,8 +4,14 @@ kind: Service
 metadata:
   name: {{ include "metalraft.name" . }}
   labels: {{- include "metalraft.labels" . | nindent 4 }}
+  {{- with .Values.service.annotations }}
+  annotations: {{- include "metalraft.texts" . | trim | nindent 4 }}
+  {{- end }}
 spec:
   type: {{ .Values.service.type }}
+  {{- with .Values.service.loadBalancerSourceRanges }}
+  loadBalancerSourceRanges: {{ toJson . }}
+  {{- end }}
   selector: {{- include "metalraft.selector" . | nindent 4 }}
   ports:
     - { name: http, port: {{ .Values.service.port }}, targetPort: http }

@@ -24,24 +24,14 @@ spec:
     matchLabels: {{- include "metalraft.selector" . | nindent 6 }}
   template:
     metadata:
-      labels: {{- include "metalraft.labels" . | nindent 8 }}
+      labels: {{- merge (include "metalraft.labels" . | fromYaml) (.Values.podLabels | default dict) | include "metalraft.texts" | trim | nindent 8 }}
       {{- with .Values.podAnnotations }}
       annotations: {{- include "metalraft.texts" . | trim | nindent 8 }}
       {{- end }}
     spec:
       serviceAccountName: {{ include "metalraft.name" . }}
-      # Time to leave the cluster when scaled down, or to hand over leadership.
-      terminationGracePeriodSeconds: 60
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 1000
-        runAsGroup: 1000
-        fsGroup: 1000
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: { type: RuntimeDefault }
-      {{- with .Values.imagePullSecrets }}
-      imagePullSecrets: {{- toYaml . | nindent 8 }}
-      {{- end }}
+      terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds | default 600 }}
+      {{- include "metalraft.podSettings" . | nindent 6 }}
       {{- with .Values.priorityClassName }}
       priorityClassName: {{ . }}
       {{- end }}
@@ -60,16 +50,16 @@ spec:
                 labelSelector:
                   matchLabels: {{- include "metalraft.selector" . | nindent 20 }}
           {{- end }}
-      {{- with .Values.nodeSelector }}
-      nodeSelector: {{- include "metalraft.texts" . | trim | nindent 8 }}
+      {{- $spread := .Values.topologySpreadConstraints | default list }}
+      {{- $zone := "topology.kubernetes.io/zone" }}
+      {{- $strictness := get (dict "soft" "ScheduleAnyway" "hard" "DoNotSchedule") (.Values.zoneSpread | default "soft") }}
+      {{- if and $strictness (not (contains $zone (toJson $spread))) }}
+      {{- $spread = append $spread (dict "maxSkew" 1 "topologyKey" $zone "whenUnsatisfiable" $strictness) }}
       {{- end }}
-      {{- with .Values.tolerations }}
-      tolerations: {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- if .Values.topologySpreadConstraints }}
+      {{- if $spread }}
       topologySpreadConstraints:
         {{- $own := dict "labelSelector" (dict "matchLabels" (include "metalraft.selector" . | fromYaml)) }}
-        {{- range .Values.topologySpreadConstraints }}
+        {{- range $spread }}
         - {{- merge (deepCopy .) $own | toYaml | nindent 10 }}
         {{- end }}
       {{- end }}
@@ -79,14 +69,15 @@ spec:
           {{- include "metalraft.bucketContainer" . | nindent 10 }}
             - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: BACKUP, value: {{ printf "s3:%s/%s" (trimSuffix "/" .Values.restore.bucket) .Values.restore.file | quote }} }
-            - { name: FILE, value: {{ printf "/restore/%s" .Values.restore.file | quote }} }
+            - { name: FILE, value: {{ include "metalraft.restoreFile" . | quote }} }
           command: [sh, -c]
-          # Only the first pod founds a cluster, and only if it has never been a node.
+          # Only the first pod founds a cluster, and only if it has never been a node. A missing file is no failure here: the pod may
+          # only have to rejoin. If it has to found the cluster, it stops with an error.
           args:
             - >-
               case "$POD" in *-0) ;; *) exit 0 ;; esac;
               if grep -qs '"id"' /data/*/node.json; then exit 0; fi;
-              rclone copyto "$BACKUP" "$FILE" && test -f "$FILE" || { echo "$BACKUP cannot be read"; exit 1; }
+              rclone copyto "$BACKUP" "$FILE" && test -f "$FILE" || echo "$BACKUP cannot be read: this pod can join a cluster, but not create one"
           volumeMounts:
             - { name: data, mountPath: /data, readOnly: true }
             - { name: restore, mountPath: /restore }
@@ -109,9 +100,16 @@ spec:
             {{- range include "metalraft.tlsFlags" . | fromYamlArray }}
             - {{ . }}
             {{- end }}
+            {{- if and .Values.tls.anonymousClients (include "metalraft.certificate" .) }}
+            - --anonymous-clients
+            {{- end }}
+            {{- with include "metalraft.quota" . }}
+            - --quota-bytes
+            - {{ . | quote }}
+            {{- end }}
             {{- if .Values.restore.file }}
             - --restore
-            - {{ printf "/restore/%s" .Values.restore.file | quote }}
+            - {{ include "metalraft.restoreFile" . | quote }}
             {{- end }}
             {{- with .Values.tracing.otlp }}
             - --otlp
@@ -122,8 +120,11 @@ spec:
             {{- range .Values.extraArgs }}
             - {{ . | quote }}
             {{- end }}
-          {{- with include "metalraft.userEnv" . }}
-          env: {{- . | nindent 12 }}
+          {{- with concat (include "metalraft.userEnv" . | fromYamlArray) (.Values.env | default list) }}
+          env: {{- toYaml . | nindent 12 }}
+          {{- end }}
+          {{- with .Values.envFrom }}
+          envFrom: {{- toYaml . | nindent 12 }}
           {{- end }}
           ports:
             - { name: http, containerPort: 8101 }
@@ -146,25 +147,16 @@ spec:
           volumeMounts:
             - { name: data, mountPath: /data }
             {{- include "metalraft.secretMounts" . | trim | nindent 12 }}
-            {{- if .Values.restore.file }}
+            {{- if .Values.restore.bucket }}
             - { name: restore, mountPath: /restore, readOnly: true }
             {{- end }}
-      {{- if or (include "metalraft.secretVolumes" . | trim) .Values.restore.file }}
+      {{- if or (include "metalraft.secretVolumes" . | trim) .Values.restore.bucket }}
       volumes:
         {{- include "metalraft.secretVolumes" . | trim | nindent 8 }}
-        {{- if .Values.restore.file }}
         {{- if .Values.restore.bucket }}
         - { name: restore, emptyDir: {} }
-        {{- else }}
-        - { name: restore, persistentVolumeClaim: { claimName: {{ .Values.restore.claim }}, readOnly: true } }
-        {{- end }}
         {{- end }}
       {{- end }}
   volumeClaimTemplates:
     - metadata: { name: data }
-      spec:
-        accessModes: [ReadWriteOnce]
-        {{- with .Values.storage.className }}
-        storageClassName: {{ . }}
-        {{- end }}
-        resources: { requests: { storage: {{ .Values.storage.size }} } }
+      spec: {{- include "metalraft.claimSpec" . | nindent 8 }}

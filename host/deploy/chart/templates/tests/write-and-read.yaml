@@ -10,7 +10,7 @@ metadata:
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
 spec:
   restartPolicy: Never
-  securityContext: { runAsNonRoot: true, runAsUser: 1000, seccompProfile: { type: RuntimeDefault } }
+  {{- include "metalraft.podSettings" . | nindent 2 }}
   containers:
     - name: client
       image: {{ include "metalraft.image" . | quote }}
