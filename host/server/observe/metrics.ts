@@ -32,6 +32,8 @@ export interface StoreStats {
   readonly keys: number;
   /** Total length of keys and values. */
   readonly bytes: number;
+  readonly usedBytes: number;
+  readonly quotaBytes: number;
   readonly revision: number;
   readonly watchers: number;
 }
@@ -67,6 +69,8 @@ const TRANSPORT_COUNTERS = {
 const STORE_GAUGES = {
   keys: "Keys in the store.",
   bytes: "Bytes of the keys and their values.",
+  usedBytes: "Memory of the keys and leases that counts against the quota.",
+  quotaBytes: "The quota: once the store has used this much, nothing is added.",
   revision: "The store's revision.",
   watchers: "Watches that clients have at this node.",
 } as const satisfies Record<keyof StoreStats, string>;
@@ -136,7 +140,7 @@ export class Metrics {
       this.#counter(`metalraft_trace_spans_${field}_total`, help, () => traces?.()[field] ?? 0);
     }
     for (const [field, help] of entries(STORE_GAUGES)) {
-      this.#gauge(`metalraft_store_${field}`, help, () => sources.store()[field]);
+      this.#gauge(`metalraft_store_${snakeCase(field)}`, help, () => sources.store()[field]);
     }
     this.#gauge("metalraft_disk_hangs", "1 while the disk takes writes and makes none durable.", () =>
       Number(sources.status().diskHangs),

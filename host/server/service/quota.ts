@@ -6,13 +6,18 @@ import type { KeySpace } from "../../kv/key-space.js";
 /** Keys and history together may take so many times the quota, for the seconds until history is compacted. */
 const HISTORY_SHARE = 1.25;
 
+/** The bytes that count against the quota. */
+export function usedBytesOf({ history, leases }: Pick<KeySpace, "history" | "leases">): number {
+  return history.newestBytes + leases.bytes;
+}
+
 /** Why nothing more may be added to a store with this quota in bytes. */
 export function spaceProblemOf(
   { compacted, history, leases, revision }: KeySpace,
   quota: number,
 ): StoreError | undefined {
   const { live } = history.log;
-  const used = history.newestBytes + leases.bytes;
+  const used = usedBytesOf({ history, leases });
   if (used >= quota) {
     const message = `the keys take ${used} bytes, and may take ${quota}: delete some`;
     return new StoreError("ErrNoSpace", message);
