@@ -39,6 +39,8 @@ export interface ServerConfig extends Partial<ServerTuning> {
   readonly http: SocketAddress;
   /** A further address for metrics and health, without TLS and users. */
   readonly metrics?: SocketAddress | undefined;
+  /** Further names that a node without TLS and users answers to (auth/host-check.ts). */
+  readonly allowedHosts?: readonly string[] | undefined;
   /** Undefined without TLS. */
   readonly tls?: (CredentialFiles & { readonly anonymousClients: boolean }) | undefined;
   /** For a cluster with boards, over UDP; undefined for a cluster of servers. */

@@ -18,6 +18,7 @@ import { LocalState } from "./api/v1/local-state.js";
 import { type NodeSources, nodeRoutes, statusBody } from "./api/v1/node-routes.js";
 import { refusePreconditions } from "./api/v1/preconditions.js";
 import { permit } from "./api/v1/store-refusal.js";
+import { expectKnownHost, type HostCheckOptions } from "./auth/host-check.js";
 import { LOGIN, ROOT_ROLE } from "./auth/required-permissions.js";
 import type { Administration } from "./cluster/administration.js";
 import type { Boards } from "./cluster/boards.js";
@@ -82,6 +83,8 @@ export interface KvServiceOptions extends Omit<NodeSources, "status"> {
   readonly identity?: () => bigint;
   /** For the metrics. */
   readonly storeStats?: () => StoreStats;
+  /** Which names in the Host header the API answers to; by default all. */
+  readonly hosts?: HostCheckOptions;
 }
 
 export const DEFAULT_REQUEST_TIMEOUT_MS = 5000;
@@ -97,6 +100,7 @@ export class KvService {
   readonly #boards: Boards | undefined;
   readonly #store: StoreService | undefined;
   readonly #cluster: () => ClusterIds;
+  readonly #hosts: HostCheckOptions | undefined;
   readonly #budget: MemoryBudget;
   readonly #runtime: ServerRuntime;
   readonly #routes: readonly Route[];
@@ -113,6 +117,7 @@ export class KvService {
     const { maxCommandBytes } = node;
     this.#budget = store?.budget ?? new MemoryBudget();
     this.#runtime = options.runtime ?? SYSTEM_RUNTIME;
+    this.#hosts = options.hosts;
     this.#boards = boards;
     this.#store = store;
     this.#node = node;
@@ -120,7 +125,10 @@ export class KvService {
     this.#requestTimeout = options.requestTimeout ?? DEFAULT_REQUEST_TIMEOUT_MS;
     this.#onError = options.onError ?? (() => undefined);
     const sources: NodeSources = { status: () => node.status, storage, transport };
-    const { folder, storeStats = () => ({ keys: machine.size, bytes: 0, revision: 0, watchers: 0 }) } = options;
+    const {
+      folder,
+      storeStats = () => ({ keys: machine.size, bytes: 0, usedBytes: 0, quotaBytes: 0, revision: 0, watchers: 0 }),
+    } = options;
     const traces = tracer === undefined ? undefined : () => tracer.stats;
     this.#metrics = new Metrics({ ...sources, folder, report: () => node.report(), store: storeStats, traces });
     const { identity = () => NO_IDENTITY, router: gateway } = options;
@@ -261,6 +269,7 @@ export class KvService {
 
   async #answer(exchange: RequestContext, route: Route | undefined, routes: readonly Route[]): Promise<Answer> {
     try {
+      if (this.#hosts !== undefined && routes === this.#routes) expectKnownHost(this.#hosts, exchange);
       expectOwnCluster(this.#cluster(), exchange);
       const handle = findHandler(routes, route, exchange.method);
       if (exchange.method !== "GET") refuseForeignPage(exchange.request);

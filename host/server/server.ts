@@ -16,6 +16,7 @@ import { nodeCaller } from "./auth/tokens.js";
 import { BackupSource } from "./cluster/backup-source.js";
 import { Boards } from "./cluster/boards.js";
 import { MAX_ADDRESS_BYTES } from "./cluster/member-address.js";
+import { httpAddressIn } from "./cluster/served-node.js";
 import { ClusterStore } from "./cluster-store.js";
 import { type ServerConfig, tuningOf } from "./config.js";
 import { viaMemberClient } from "./environment/admin-exchange.js";
@@ -28,12 +29,13 @@ import { createMonitors, type Monitor } from "./lifecycle/monitors.js";
 import { MovedMembers } from "./lifecycle/moved.js";
 import { successor } from "./lifecycle/successor.js";
 import { SYSTEM_ENVIRONMENT } from "./lifecycle/system-environment.js";
-import type { LocalRequest, LocalResponse } from "./net/http/in-process.js";
 import { callerHeaders } from "./net/caller.js";
+import type { LocalRequest, LocalResponse } from "./net/http/in-process.js";
 import { RateLimiter } from "./net/rate-limiter.js";
 import { NodeEvents } from "./observe/monitors/node-events.js";
 import { openPersistence, type Persistence } from "./persistence.js";
 import { longestMessage, MAX_MESSAGE_BYTES } from "./service/message-length.js";
+import { usedBytesOf } from "./service/quota.js";
 import type { KeyService } from "./service/store-service.js";
 import type { ServerTuning } from "./tuning.js";
 
@@ -324,9 +326,17 @@ export class Server {
       ...(boards === undefined ? {} : { storeBytes: boards.storeBytes }),
       ...(data === undefined ? {} : { folder: data }),
       admits: () => store.admits(),
+      hosts: {
+        listen: this.#config.http.host,
+        allowed: this.#config.allowedHosts,
+        isProtected: () => credentials !== undefined || machine.space.rules.isEnabled,
+        memberHosts: () => node.members().flatMap(({ address }) => httpAddressIn(address)?.host ?? []),
+      },
       storeStats: () => ({
         keys: machine.size,
         bytes: machine.space.history.dataBytes,
+        usedBytes: usedBytesOf(machine.space),
+        quotaBytes: this.#tuning.quotaBytes,
         revision: machine.space.revision,
         watchers: store.watchers,
       }),

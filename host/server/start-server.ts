@@ -4,6 +4,7 @@ import { pino } from "#included/pino";
 import { expectFunction, expectNodeId, expectObject, expectText, expectTime, expectWhole } from "../base/checks.js";
 import { StoreError } from "../kv/errors.js";
 import { formatAddress, parseAddress } from "../transport/address.js";
+import { checkHostPattern } from "./auth/host-check.js";
 import { Passwords } from "./auth/passwords.js";
 import { isWitness } from "./cluster/served-node.js";
 import { type ServerConfig, tuningOf } from "./config.js";
@@ -67,6 +68,8 @@ export interface ServerOptions extends Partial<ServerTuning> {
     readonly key: string;
     readonly anonymousClients?: boolean;
   };
+  /** Further names in the Host header that a server without TLS and users answers to, as `--allowed-hosts` has them. */
+  readonly allowedHosts?: readonly string[];
   /** Receives each line of the log, a JSON object as `metalraft serve` writes it. By default nothing is logged. */
   readonly onLog?: (line: string) => void;
   /**
@@ -172,6 +175,10 @@ function configOf(options: ServerOptions): ServerConfig {
     expectObject("tls", tls);
     for (const name of ["ca", "cert", "key"] as const) expectText(`tls.${name}`, tls[name]);
   }
+  const { allowedHosts = [] } = options;
+  if (!Array.isArray(allowedHosts)) throw new TypeError("allowedHosts is an array of host names");
+  const problem = allowedHosts.map(checkHostPattern).find((one) => one !== undefined);
+  if (problem !== undefined) throw new RangeError(`allowedHosts: ${problem}`);
   const tuning = tuningOf(members === undefined ? { ...SINGLE_TUNING, ...options } : options);
   for (const [name, value] of Object.entries(tuning)) {
     if (name !== "requestTimeout") expectWhole(name, value, 0, Number.MAX_SAFE_INTEGER);
@@ -181,6 +188,7 @@ function configOf(options: ServerOptions): ServerConfig {
     id,
     cluster: parseClusterName(cluster),
     data,
+    allowedHosts,
     tls: tls && { ca: tls.ca, cert: tls.cert, key: tls.key, anonymousClients: tls.anonymousClients === true },
     passwords: data === undefined ? new Passwords(MEMORY_PASSWORD_COST) : undefined,
     log: pino(

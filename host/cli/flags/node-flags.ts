@@ -1,7 +1,8 @@
 /** Flags for the behaviour of a node, which `serve` and `cluster` share. */
 
-import type { Command } from "#included/commander";
+import { type Command, InvalidArgumentError } from "#included/commander";
 import { PlanLimit } from "../../core/abi.js";
+import { checkHostPattern } from "../../server/auth/host-check.js";
 import { DEFAULT_TUNING } from "../../server/config.js";
 import type { ServerTuning } from "../../server/tuning.js";
 import { UsageError } from "../process/output.js";
@@ -17,6 +18,7 @@ export interface NodeFlags extends ServerTuning, TracingFlags {
   readonly logLevel: (typeof LOG_LEVELS)[number];
   /** Whether the explorer's page is served at /. */
   readonly explorer: boolean;
+  readonly allowedHosts?: readonly string[];
 }
 
 /** Adds the flags to a command. */
@@ -72,8 +74,20 @@ export function addNodeFlags(command: Command): Command {
       leaseDrift,
     )
     .option("--quiesce-rounds <n>", "rest after this many idle heartbeats; 0: never", number, quiesceRounds)
+    .option(
+      "--allowed-hosts <name,...>",
+      "without TLS and users: answer to these names in the Host header, too; * for all. On loopback, other names are refused anyway",
+      hostPatterns,
+    )
     .option("--no-explorer", "do not serve the explorer, the page at / that shows the cluster and its keys")
     .option("--log-level <level>", LOG_LEVELS.join(", "), logLevel, "info");
+}
+
+function hostPatterns(text: string, earlier: readonly string[] = []): readonly string[] {
+  const patterns = text.split(",").map((pattern) => pattern.trim());
+  const problem = patterns.map(checkHostPattern).find((one) => one !== undefined);
+  if (problem !== undefined) throw new InvalidArgumentError(`${problem}.`);
+  return [...earlier, ...patterns];
 }
 
 /** @throws {UsageError} if the flags contradict each other. */
@@ -101,6 +115,7 @@ export function nodeFlagArguments(flags: NodeFlags): string[] {
     ...["--quiesce-rounds", String(flags.quiesceRounds)],
     ...["--log-level", flags.logLevel],
     ...(flags.explorer ? [] : ["--no-explorer"]),
+    ...(flags.allowedHosts === undefined ? [] : ["--allowed-hosts", flags.allowedHosts.join()]),
     ...tracingArguments(flags),
   ];
 }

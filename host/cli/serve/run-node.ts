@@ -99,6 +99,7 @@ function configOf(options: ServedOptions, log: Logger): ServerConfig {
     tls: files && { ...files, anonymousClients },
     boards,
     explorer,
+    allowedHosts: options.allowedHosts,
     log,
     otlp: typeof otlp === "string" ? { url: otlp, ...(ratio === undefined ? {} : { ratio }) } : undefined,
   };

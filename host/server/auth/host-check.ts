@@ -1,0 +1,53 @@
+/**
+ * The check of the Host header, against DNS rebinding. A web page whose own name comes to mean 127.0.0.1 reaches a node on loopback as
+ * its own origin. Its requests still carry that name. With TLS or with users, such a page gets nowhere, and nothing is checked.
+ */
+
+import { isIP } from "node:net";
+import { LEVEL_PATH } from "../net/http/forwarded-paths.js";
+import { HttpError } from "../net/http/http-error.js";
+
+/** These tell nothing of the data. A node that joins is asked for its version under a name that it does not know yet. */
+const OPEN_PATHS = ["/healthz", "/livez", "/readyz", LEVEL_PATH];
+const LOOPBACK = /^(127\.[\d.]+|::1|localhost)$/i;
+const PATTERN = /^(\*|(\*\.)?\w[\w.-]*)$/;
+
+export interface HostCheckOptions {
+  /** The host on which the API listens. */
+  readonly listen: string;
+  /** Further names, "*.example.org" for all names of a domain, "*" for all. With any, the check applies on every address. */
+  readonly allowed?: readonly string[] | undefined;
+  /** Whether callers have to prove who they are. */
+  readonly isProtected: () => boolean;
+  /** The hosts of the members' addresses. */
+  readonly memberHosts: () => readonly string[];
+}
+
+interface CheckedRequest {
+  readonly target: { readonly path: string };
+  header(name: string): string | undefined;
+}
+
+/** @returns why a text cannot be among the allowed hosts; undefined if it can */
+export function checkHostPattern(pattern: string): string | undefined {
+  if (PATTERN.test(pattern)) return undefined;
+  return `${JSON.stringify(pattern)} is no host name: give one without a scheme or port, *.example.org, or *`;
+}
+
+/** @throws {HttpError} if a request names a host that a stranger may control */
+export function expectKnownHost(options: HostCheckOptions, request: CheckedRequest): void {
+  const { allowed = [], isProtected, listen, memberHosts } = options;
+  const header = request.header("host");
+  if (header === undefined || (allowed.length === 0 && !LOOPBACK.test(listen))) return;
+  const name = header.toLowerCase().replace(/\.?(:\d*)?$/, "");
+  // Public name servers answer for neither an address, nor a name without a dot, nor one under .localhost.
+  if (isIP(name) !== 0 || name.startsWith("[") || !name.includes(".") || name.endsWith(".localhost")) return;
+  if (isProtected() || OPEN_PATHS.includes(request.target.path)) return;
+  if ([...allowed, listen, ...memberHosts()].some((pattern) => matches(pattern.toLowerCase(), name))) return;
+  const reason = `this node has no users, and does not answer to the name ${JSON.stringify(name)}`;
+  throw new HttpError(403, "no permission", `${reason}: use its address, or start it with --allowed-hosts`, true);
+}
+
+function matches(pattern: string, name: string): boolean {
+  return pattern.startsWith("*") ? name.endsWith(pattern.slice(1)) : name === pattern.replace(/\.$/, "");
+}

@@ -1,0 +1,51 @@
+/** A page of another site cannot reach a node on loopback by having its own name lead there. */
+
+import { get } from "node:http";
+import { expect, onTestFinished, test } from "vitest";
+import { expectKnownHost, type HostCheckOptions } from "../../../../host/server/auth/host-check.js";
+import { startServer } from "../../../../host/server/start-server.js";
+
+function isAllowed(host: string, changes: Partial<HostCheckOptions> = {}, path = "/v1/kv/a"): boolean {
+  const options = { listen: "127.0.0.1", isProtected: () => false, memberHosts: () => ["n1.example.org"], ...changes };
+  try {
+    expectKnownHost(options, { target: { path }, header: () => host });
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+test.each([
+  "127.0.0.1:8101",
+  "[::1]:8101",
+  "localhost",
+  "LOCALHOST.:1",
+  "app.localhost",
+  "upstream",
+  "N1.example.org:1",
+])("%s is a name of the node", (host) => expect(isAllowed(host)).toBe(true));
+
+test.each(["other.example:8101", "other.example.", "localhost.other.example", "127.0.0.1.other.example"])(
+  "%s is refused, unless the node is protected or listens for others",
+  (host) => {
+    expect(isAllowed(host)).toBe(false);
+    expect(isAllowed(host, {}, "/readyz")).toBe(true);
+    expect(isAllowed(host, { isProtected: () => true })).toBe(true);
+    expect(isAllowed(host, { listen: "0.0.0.0" })).toBe(true);
+    expect(isAllowed(host, { listen: "0.0.0.0", allowed: ["store.example"] })).toBe(false);
+    expect(isAllowed(host, { allowed: ["*"] })).toBe(true);
+  },
+);
+
+test("a server refuses reads under a foreign name, and answers under an allowed one", async () => {
+  const server = await startServer({ allowedHosts: ["*.store.example"] });
+  onTestFinished(() => server.stop());
+  const status = (host: string) =>
+    new Promise((resolve) => {
+      get(`${server.url}/v1/status`, { headers: { host }, agent: false }, (response) =>
+        resolve(response.resume().statusCode),
+      );
+    });
+  expect([await status("a.store.example"), await status("otherstore.example")]).toEqual([200, 403]);
+  await expect(startServer({ allowedHosts: ["http://a.example"] })).rejects.toThrow("is no host name");
+});
