@@ -84,14 +84,17 @@ const PICTURES = {
     play: async (page) => {
       for (const [key, value] of Object.entries({
         "config/limit": "100",
-        "config/mode": "careful",
+        "jobs/17": "waiting",
         greeting: "hello",
+        maintenance: "off",
+        version: "2.4.1",
       })) {
         await page.getByLabel("New key", { exact: true }).fill(key);
         await page.getByLabel("Value of the new key").fill(value);
         await press(page, "Add");
-        await page.getByRole("button", { name: new RegExp(`^${key}`) }).waitFor();
+        await page.getByRole("button", { name: new RegExp(`^${key.split("/")[0]}`) }).waitFor();
       }
+      await page.getByRole("button", { name: "version 2.4.1" }).waitFor();
       await page.getByRole("button", { name: /^greeting/ }).click();
       await page.getByLabel("Value of greeting").waitFor();
     },
@@ -104,6 +107,7 @@ export async function takePictures() {
   const cluster = spawn(process.execPath, [join(ROOT, "dist/host/cli/main.js"), "cluster", "--data", data, ...PORTS]);
   const ended = new Promise((resolve) => cluster.once("exit", resolve));
   const executablePath = chromiumPath();
+  let browser;
   try {
     if (executablePath === undefined) throw new Error("there is no chromium: apt-get install -y chromium");
     const url = await new Promise((resolve, reject) => {
@@ -115,7 +119,7 @@ export async function takePictures() {
       });
       void ended.then(() => reject(new Error("the cluster did not start")));
     });
-    const browser = await chromium.launch({ executablePath });
+    browser = await chromium.launch({ executablePath });
     mkdirSync(FOLDER, { recursive: true });
     for (const [name, { hash, play, scheme = "light", size = DESKTOP }] of Object.entries(PICTURES)) {
       const page = await browser.newPage({ viewport: size, colorScheme: scheme, reducedMotion: "reduce" });
@@ -125,8 +129,8 @@ export async function takePictures() {
       await page.screenshot({ path: join(FOLDER, `${name}.png`) });
       await page.close();
     }
-    await browser.close();
   } finally {
+    await browser?.close();
     cluster.kill("SIGINT");
     await ended;
     rmSync(data, { recursive: true, force: true });

@@ -137,19 +137,24 @@ export class Api {
   }
 
   /** Answers where it was done: in a new branch unless the place is the end of one. Null if it makes no sense there. */
-  act({ branch, position, tick }: Place, action: Action): Place | null {
-    const target = this.#session.act(branch, this.#catchUp({ branch, position, tick }), tick, action);
+  act(place: Place, action: Action): Place | null {
+    const { position, tick } = this.#catchUp(place);
+    const target = this.#session.act(place.branch, position, tick, action);
     if (target === null) return null;
     const { history } = this.#session.branch(target).line;
     return { branch: target, position: history.length, tick: history.moment(history.length, Moment.TICK) };
   }
 
-  /** At the end of a branch all happens first that was due by the time that is shown. Answers the position of a place. */
-  #catchUp({ branch, position, tick }: Place): number {
+  /**
+   * At the end of a branch, all happens first that was due by the time that is shown. If that is too much, the action comes
+   * earlier: time must not jump over heartbeats.
+   */
+  #catchUp({ branch, position, tick }: Place): { readonly position: number; readonly tick: number } {
     const { history } = this.#session.branch(branch).line;
-    const isEnd = position === undefined || position >= history.length;
-    if (isEnd && tick > history.moment(history.length, Moment.TICK)) this.#session.run(branch, tick);
-    return isEnd ? history.length : position;
+    if (position !== undefined && position < history.length) return { position, tick };
+    const end = () => history.moment(history.length, Moment.TICK);
+    const isReached = tick <= end() || this.#session.run(branch, tick);
+    return { position: history.length, tick: isReached ? tick : end() };
   }
 
   overview(branch: number, since: number): Overview {

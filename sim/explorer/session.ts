@@ -104,14 +104,14 @@ export class Session {
     return branch;
   }
 
-  /** Lets time pass at the end of a branch, up to a tick. */
-  run(id: number, tick: number): void {
+  /** Lets time pass at the end of a branch, up to a tick. @returns false if more was due than one look may take */
+  run(id: number, tick: number): boolean {
     const { line } = this.branch(id);
     const { history } = line;
     line.steer();
-    if (history.length >= MAX_STEPS) return;
+    if (history.length >= MAX_STEPS) return true;
     const lag = history.moment(history.length, Moment.TICK) - history.moment(history.length, Moment.ELAPSED);
-    new Director(line).run(tick - lag, MAX_STEPS_PER_LOOK);
+    return new Director(line).run(tick - lag, MAX_STEPS_PER_LOOK);
   }
 
   /** Lets the first branch go on until somebody leads, and all know of it. */

@@ -155,3 +155,14 @@ test("members that are wanted while others join are seen to later", () => {
   const { nodes } = api.look({ branch: 0, tick: tick + 20_000, runs: true, entries: 4 });
   expect(nodes.flatMap(({ id, learner, member }) => (member && !learner ? [id] : []))).toEqual([1, 2, 3, 5]);
 });
+
+test("an action far ahead of the run does not make time jump over heartbeats", () => {
+  const api = new Api(shippedCore());
+  api.begin({ nodes: 5, seed: 1 });
+  const led = api.lead();
+  const termsAt = (tick: number) => api.look({ branch: 0, tick, runs: true, entries: 1 }).nodes.map(({ term }) => term);
+  const before = termsAt(led.tick);
+  const written = api.act({ branch: 0, tick: led.tick + 3_600_000 }, { do: "write", node: 1 });
+  expect(written?.branch).toBe(0);
+  expect(termsAt((written?.tick ?? 0) + 5000)).toEqual(before);
+});

@@ -71,6 +71,8 @@ export class Player {
   #asking: Promise<void> | null = null;
   #isStale = false;
   #isHalting = false;
+  /** An action is in flight. Time stands still for it: a frame would move the end of the run past the action. */
+  #isActing = false;
   /** Another run is being opened: until it is there, nothing is asked of the one that gives way. */
   #isOpening = false;
   /** Whether time goes on where the branch ends: a trace stops there until it is asked to go on. */
@@ -192,8 +194,10 @@ export class Player {
     if (!this.state.isPlaying) return;
     const passed = this.#last === 0 ? 0 : Math.min(LONGEST_FRAME, now - this.#last);
     this.#last = now;
-    this.#tick += passed * this.state.speed;
-    void this.look();
+    if (!this.#isActing) {
+      this.#tick += passed * this.state.speed;
+      void this.look();
+    }
     requestAnimationFrame(this.#frame);
   };
 
@@ -201,7 +205,15 @@ export class Player {
 
   /** Does something here and now; where it is not the end of a branch, a new branch begins. */
   act(action: Action): Promise<void> {
-    return this.#inTurn(() => this.#act(action));
+    return this.#inTurn(async () => {
+      this.#isActing = true;
+      try {
+        await this.#asking;
+        await this.#act(action);
+      } finally {
+        this.#isActing = false;
+      }
+    });
   }
 
   async #act(action: Action): Promise<void> {

@@ -63,18 +63,26 @@ export function Timeline({ branch, parting, player, scene }: Props) {
   const canvas = useRef<HTMLCanvasElement>(null);
   const track = useTrack(player, branch, scene.length);
   const { from, to, turn } = useView(scene.tick, Math.max(MIN_SPAN, scene.endTick, scene.tick));
+  const [size, setSize] = useState({ width: 0, height: 0 });
+  useEffect(() => {
+    const element = canvas.current;
+    if (element === null) return undefined;
+    const observer = new ResizeObserver(() => setSize({ width: element.clientWidth, height: element.clientHeight }));
+    observer.observe(element);
+    return () => observer.disconnect();
+  }, []);
   useEffect(() => {
     const element = canvas.current;
     const context = element?.getContext("2d") ?? null;
-    if (element === null || context === null) return;
-    const { clientHeight: height, clientWidth: width } = element;
+    if (element === null || context === null || size.width === 0) return;
+    const { height, width } = size;
     const ratio = window.devicePixelRatio;
     element.width = width * ratio;
     element.height = height * ratio;
     context.scale(ratio, ratio);
     const unit = scene.steered ? { ticks: 1000, name: " s" } : { ticks: STEP_TICKS, name: "" };
     drawTimeline(context, track, scene.endTick, { width, height, from, to, unit, colours: coloursOf(element) });
-  }, [track, from, to, scene.endTick, scene.steered]);
+  }, [track, size, from, to, scene.endTick, scene.steered]);
   useZoomKeys(turn, (scene.tick - from) / (to - from));
   const fingers = useRef(new Fingers());
   const place = useRef<DOMRect | null>(null);

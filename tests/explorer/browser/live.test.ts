@@ -23,13 +23,18 @@ test("a cluster shows its members, its logs and its keys, which can be changed",
   await page.getByLabel("New key", { exact: true }).fill("../a/b");
   await page.getByLabel("Value of the new key").fill(HOSTILE);
   await page.getByRole("button", { name: "Add" }).click();
-  await page.getByRole("button", { name: /^\.\.\/a\/b/ }).click();
+  for (const name of ["../ folder", "../a/ folder"]) await page.getByRole("button", { name }).click();
+  await page.getByRole("button", { name: `../a/b ${HOSTILE}` }).click();
   const value = page.getByLabel("Value of ../a/b");
   await expect.poll(() => value.inputValue()).toBe(HOSTILE);
   await value.fill("2");
   await page.getByRole("button", { name: "Save" }).click();
   await page.getByText("set 2 times").waitFor();
   await page.getByRole("button", { name: "Delete" }).click();
+  await page.getByRole("button", { name: "Keep it" }).click();
+  await page.getByRole("button", { name: "Delete" }).click();
+  await page.getByRole("button", { name: "Yes, delete" }).click();
+  await page.getByRole("button", { name: "All keys" }).click();
   await page.getByText("No key yet.").waitFor();
 
   await page.getByLabel("New key", { exact: true }).fill("lines");
@@ -42,19 +47,28 @@ test("a cluster shows its members, its logs and its keys, which can be changed",
   const { id } = (await (await post("v1/leases", { ttl: 1000 })).json()) as { id: string };
   await fetch(`${url}v1/leases/${id}/windows`, { method: "PUT", body: "a\r\nb\r\n" });
   await page.getByRole("button", { name: /^windows/ }).click();
+  await page.getByText(new RegExp(`lease ${id}: \\d+ of 1000 s left`)).waitFor();
   await page.getByLabel("Value of windows").fill("a\nc\n");
   await page.getByRole("button", { name: "Save" }).click();
   await expect.poll(async () => (await fetch(`${url}v1/kv/windows`)).text()).toBe("a\r\nc\r\n");
   expect(await (await fetch(`${url}v1/leases/${id}`)).json()).toMatchObject({ keys: ["windows"] });
 
+  // A folder with more keys than a page of the list hides none of those after it.
+  const then = Array.from({ length: 120 }, (_, i) => ({ put: { key: `many/${i}`, value: "" } }));
+  await post("v1/txn", { then: [...then, { put: { key: "zebra", value: "" } }] });
+  await page.getByRole("button", { name: /^zebra/ }).waitFor();
+  expect(await page.getByRole("button", { name: /^many/ }).count()).toBe(1);
+
   await keepWhatIsWritten(page, url);
   await keepTheRun(page);
 
-  // Node 1 serves the page: another one fails.
-  const other = leader === 1 ? 2 : leader;
-  const pid = new RegExp(`node ${other} .* pid (\\d+)`).exec(command.stdout)?.[1];
-  process.kill(Number(pid), "SIGKILL");
-  await page.getByText(`Node ${other} of 3 tells nothing.`).waitFor();
+  // Node 1 serves the page: the others fail.
+  const kill = (node: number) =>
+    process.kill(Number(new RegExp(`node ${node} .* pid (\\d+)`).exec(command.stdout)?.[1]), "SIGKILL");
+  kill(2);
+  await page.getByText("Node 2 is unreachable").waitFor();
+  kill(3);
+  await page.getByRole("alert").getByText("Nodes 2 and 3 are unreachable: no quorum").waitFor();
   await page.getByRole("link", { name: "Simulator" }).click();
   await page
     .getByRole("button", { name: "Play" })

@@ -41,6 +41,26 @@ test.each([
   await page.context().close();
 });
 
+test("on a phone, a node's actions come into sight when it is selected", async () => {
+  const page = await explorer().open("#tour=7", { viewport: { width: 390, height: 844 }, hasTouch: true });
+  await page.getByRole("button", { name: /^Node \d: leader/ }).tap();
+  const footer = (await page.locator("footer").boundingBox())?.y ?? 0;
+  const button = page.getByRole("button", { name: "Cut off" });
+  await expect.poll(async () => ((await button.boundingBox())?.y ?? footer) + 30).toBeLessThan(footer);
+  await page.context().close();
+});
+
+test("the paused time line is drawn again when the window changes", async () => {
+  const page = await explorer().open("#simulator");
+  await elect(page);
+  await pause(page);
+  await page.setViewportSize({ width: 390, height: 844 });
+  const stretch =
+    '(({ width, clientWidth }) => width / devicePixelRatio - clientWidth)(document.querySelector(".timeline canvas"))';
+  await expect.poll(() => page.evaluate<number>(stretch)).toBe(0);
+  await page.context().close();
+});
+
 /** Names what has the focus, of the parts that scroll, if something else covers it, in whole or in part; null if it is in sight. */
 const COVERED = `(() => {
   const one = document.activeElement;

@@ -3,7 +3,7 @@
 import { useEffect, useState } from "preact/hooks";
 import { withLineEndsOf } from "../../line-ends.js";
 import { askUntilAnswered, problemOf } from "./node.js";
-import { change, type Entry, readKey } from "./store.js";
+import { change, type Entry, type Lease, readKey, readLease, sizeOf } from "./store.js";
 
 const CHANGED = "It has changed meanwhile. Look at it again first.";
 const EDITED = "It has changed since you opened it. Copy what you need, close the key, and open it again.";
@@ -75,7 +75,7 @@ export function EntryForm({ name, onEdit, revision }: EntryProps) {
       }}
     >
       {entry.value === undefined ? (
-        <p class="hint">{`${Math.floor(((entry.base64?.length ?? 0) * 3) / 4)} bytes that are not text.`}</p>
+        <p class="hint">{`${sizeOf(entry)} bytes that are not text.`}</p>
       ) : (
         <textarea
           aria-label={`Value of ${name}`}
@@ -88,14 +88,49 @@ export function EntryForm({ name, onEdit, revision }: EntryProps) {
         <button type="submit" class="primary" disabled={text === null}>
           Save
         </button>
-        <button type="button" class="do" onClick={() => void remove()}>
-          Delete
-        </button>
+        <Delete name={name} onDelete={() => void remove()} />
         <small>{`revision ${entry.revision}, created at ${entry.created}`}</small>
       </div>
+      {entry.lease !== undefined && <LeaseNote id={entry.lease} />}
       {(remark ?? problem) !== null && <p role="alert">{remark ?? problem}</p>}
     </form>
   );
+}
+
+/** Asks before it deletes. */
+function Delete({ name, onDelete }: { readonly name: string; readonly onDelete: () => void }) {
+  const [isAsking, setAsking] = useState(false);
+  return (
+    <>
+      <button type="button" class="do" onClick={() => setAsking(!isAsking)}>
+        {isAsking ? "Keep it" : "Delete"}
+      </button>
+      {isAsking && (
+        <p class="question" role="alert">
+          Delete <code>{name}</code>? This cannot be undone.{" "}
+          <button type="button" class="primary danger" onClick={onDelete}>
+            Yes, delete
+          </button>
+        </p>
+      )}
+    </>
+  );
+}
+
+/** Time between two looks at a lease, in ms. */
+const LEASE_INTERVAL = 2000;
+
+function LeaseNote({ id }: { readonly id: string }) {
+  const [lease, setLease] = useState<Lease | null>(null);
+  useEffect(() => {
+    // Only a leader knows the time that is left.
+    const look = () => void readLease(id).then(setLease, () => setLease(null));
+    const timer = setInterval(look, LEASE_INTERVAL);
+    look();
+    return () => clearInterval(timer);
+  }, [id]);
+  const left = lease === null ? "" : `: ${lease.ttl} of ${lease.granted} s left`;
+  return <p class="hint">{`The key ends with lease ${id}${left}.`}</p>;
 }
 
 export function NewEntry() {

@@ -1,14 +1,15 @@
 /** The key browser: what the store holds, kept up to date, and changed here if one likes. */
 
 import { useEffect, useState } from "preact/hooks";
-import { EntryForm, NewEntry } from "./entry-form.js";
+import { NewEntry } from "./entry-form.js";
+import { FolderRow, KeyRow, nameOf } from "./key-row.js";
 import { askUntilAnswered, type Login, problemOf, Refused } from "./node.js";
 import { SignIn } from "./sign-in.js";
 import { type Entry, type Listing, listKeys } from "./store.js";
 
 const FIRST = 100;
 /** More than anybody reads: a longer prefix finds more. */
-const MOST = 2000;
+const MAX_ROWS = 2000;
 
 interface Props {
   /** Up to where this node has applied the log: when it grows, keys may have changed. */
@@ -18,20 +19,14 @@ interface Props {
   readonly onSignIn: (login: Login) => void;
 }
 
-export function Keys({ commit, count, onSignIn }: Props) {
-  const [prefix, setPrefix] = useState("");
-  const [limit, setLimit] = useState(FIRST);
+/** The listing of a prefix, read again whenever `commit` grows, unless `isPaused`. */
+function useListing(prefix: string, limit: number, commit: number, isPaused: boolean) {
   const [listing, setListing] = useState<Listing | null>(null);
   const [problem, setProblem] = useState<string | null>(null);
   /** Why this user may not list these keys. */
   const [denial, setDenial] = useState<string | null>(null);
-  const [isLeaving, setLeaving] = useState(false);
-  const [open, setOpen] = useState<string | null>(null);
-  /** The entry for which somebody is writing another value: it stays, whatever the list has. */
-  const [edited, setEdited] = useState<Entry | null>(null);
   useEffect(() => {
-    // Until somebody else signs in.
-    if (isLeaving) return undefined;
+    if (isPaused) return undefined;
     const show = (found: Listing) => {
       setListing(found);
       setProblem(null);
@@ -51,7 +46,18 @@ export function Keys({ commit, count, onSignIn }: Props) {
       },
     );
     return stop;
-  }, [prefix, limit, commit, isLeaving]);
+  }, [prefix, limit, commit, isPaused]);
+  return { denial, listing, problem };
+}
+
+export function Keys({ commit, count, onSignIn }: Props) {
+  const [prefix, setPrefix] = useState("");
+  const [limit, setLimit] = useState(FIRST);
+  const [isLeaving, setLeaving] = useState(false);
+  const [open, setOpen] = useState<string | null>(null);
+  /** The entry for which somebody is writing another value: it stays, whatever the list has. */
+  const [edited, setEdited] = useState<Entry | null>(null);
+  const { denial, listing, problem } = useListing(prefix, limit, commit, isLeaving);
   const turnTo = (name: string | null) => {
     setOpen(name);
     setEdited(null);
@@ -71,6 +77,7 @@ export function Keys({ commit, count, onSignIn }: Props) {
         aria-label="Keys that begin with"
         onInput={(event) => setPrefix(event.currentTarget.value)}
       />
+      <Path prefix={prefix} onOpen={setPrefix} />
       {denial !== null && (
         <>
           <p class="hint">{`${denial}. Enter above how yours begin.`}</p>
@@ -80,10 +87,15 @@ export function Keys({ commit, count, onSignIn }: Props) {
         </>
       )}
       {problem !== null && <p class="hint">{`The keys cannot be read: ${problem}.`}</p>}
-      {listing?.keys.length === 0 && <p class="hint">{prefix === "" ? "No key yet." : "No key begins like that."}</p>}
+      {listing?.keys.length === 0 && listing.folders.length === 0 && (
+        <p class="hint">{prefix === "" ? "No key yet." : "No key begins like that."}</p>
+      )}
       <ul>
+        {listing?.folders.map((path) => (
+          <FolderRow key={path} path={path} onOpen={setPrefix} />
+        ))}
         {(isListed ? listed : [...listed, edited]).map((entry) => (
-          <Row
+          <KeyRow
             key={nameOf(entry)}
             entry={entry}
             isOpen={nameOf(entry) === open}
@@ -92,41 +104,31 @@ export function Keys({ commit, count, onSignIn }: Props) {
           />
         ))}
       </ul>
-      {listing?.more === true && limit < MOST && (
-        <button type="button" class="do" onClick={() => setLimit(Math.min(MOST, limit * 2))}>
+      {listing?.more === true && limit < MAX_ROWS && (
+        <button type="button" class="do" onClick={() => setLimit(Math.min(MAX_ROWS, limit * 2))}>
           More
         </button>
       )}
-      {listing?.more === true && limit >= MOST && <p class="hint">There are more: say how they begin.</p>}
+      {listing?.more === true && limit >= MAX_ROWS && <p class="hint">There are more: say how they begin.</p>}
       <NewEntry />
     </section>
   );
 }
 
-function nameOf({ key, keyBase64 }: Entry): string {
-  return key ?? `base64 ${keyBase64 ?? ""}`;
-}
-
-interface RowProps {
-  readonly entry: Entry;
-  readonly isOpen: boolean;
-  readonly onOpen: (name: string | null) => void;
-  readonly onEdit: (isEdited: boolean) => void;
-}
-
-function Row({ entry, isOpen, onEdit, onOpen }: RowProps) {
-  const { key, lease, version } = entry;
+/** The folders above a prefix, each a way back. */
+function Path({ onOpen, prefix }: { readonly prefix: string; readonly onOpen: (path: string) => void }) {
+  if (!prefix.includes("/")) return null;
+  const folders = [...prefix.matchAll(/[^/]*\//g)].map(({ 0: name, index }) => ({
+    name,
+    path: prefix.slice(0, index) + name,
+  }));
   return (
-    <li class={isOpen ? "open" : ""}>
-      <button type="button" aria-expanded={isOpen} onClick={() => onOpen(isOpen ? null : nameOf(entry))}>
-        <code>{nameOf(entry)}</code>
-        <small>
-          {lease === undefined ? "" : "expires, "}
-          {version === 1 ? "set once" : `set ${version} times`}
-        </small>
-      </button>
-      {isOpen && key !== undefined && <EntryForm name={key} revision={entry.revision} onEdit={onEdit} />}
-      {isOpen && key === undefined && <p class="hint">This key is not text. An etcd client can read it.</p>}
-    </li>
+    <nav class="path" aria-label="Folders">
+      {[{ name: "All keys", path: "" }, ...folders].map(({ name, path }) => (
+        <button key={path} type="button" disabled={path === prefix} onClick={() => onOpen(path)}>
+          {name}
+        </button>
+      ))}
+    </nav>
   );
 }

@@ -52,7 +52,9 @@ function headers(): Record<string, string> {
 /** @param path relative, so that the page works where a proxy puts it
  * @throws {Refused} */
 export async function ask(path: string, request: RequestInit = {}): Promise<unknown> {
-  const response = await fetch(path, { signal: AbortSignal.timeout(PATIENCE), ...request, headers: headers() });
+  const timeout = AbortSignal.timeout(PATIENCE);
+  const signal = request.signal == null ? timeout : AbortSignal.any([timeout, request.signal]);
+  const response = await fetch(path, { ...request, signal, headers: headers() });
   const body: unknown = await response.json().catch(() => undefined);
   if (response.ok) return body;
   const refusal = v.safeParse(refusalSchema, body);

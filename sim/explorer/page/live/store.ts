@@ -1,6 +1,7 @@
 /** The store of the cluster, as the key browser asks for it; docs/http.md has the JSON. */
 
 import * as v from "#included/valibot";
+import { toText } from "../../../base/bytes.js";
 import { ask, Refused } from "./node.js";
 
 const entrySchema = v.object({
@@ -17,13 +18,54 @@ const entrySchema = v.object({
 export type Entry = v.InferOutput<typeof entrySchema>;
 
 const listSchema = v.object({ revision: v.number(), more: v.boolean(), keys: v.array(entrySchema) });
-export type Listing = v.InferOutput<typeof listSchema>;
+type Page = v.InferOutput<typeof listSchema>;
+
+/** The keys with a prefix. Those with a further "/" stand together as a folder. */
+export interface Listing {
+  readonly folders: readonly string[];
+  readonly keys: readonly Entry[];
+  readonly more: boolean;
+}
+
+/** Rows of a listing for each request that it may take: a large folder costs one. */
+const ROWS_PER_REQUEST = 4;
+
+const leaseSchema = v.object({ ttl: v.number(), granted: v.number() });
+export type Lease = v.InferOutput<typeof leaseSchema>;
 
 const outcomeSchema = v.object({ succeeded: v.boolean() });
 
-/** Keys without their values. What this node has will do: it is asked again whenever it has applied more. */
+/** Up to `limit` folders and keys, without values. The rest of a folder is skipped, however large it is. */
 export async function listKeys(prefix: string, limit: number): Promise<Listing> {
-  const options = { limit: `${limit}`, values: "false", consistency: "local" };
+  const folders = new Set<string>();
+  const keys: Entry[] = [];
+  let after = {};
+  for (let requests = 0; requests * ROWS_PER_REQUEST < limit && folders.size + keys.length < limit; requests++) {
+    const page = await listPage(prefix, { ...after, limit: `${limit - folders.size - keys.length}`, values: "false" });
+    for (const entry of page.keys) {
+      const folder = folderOf(entry, prefix);
+      if (folder === undefined) keys.push(entry);
+      else folders.add(folder);
+    }
+    const last = page.keys.at(-1);
+    if (!page.more || last === undefined) return { folders: [...folders], keys, more: false };
+    after = positionAfter(last, folderOf(last, prefix));
+  }
+  return { folders: [...folders], keys, more: true };
+}
+
+function folderOf({ key = "" }: Entry, prefix: string): string | undefined {
+  const slash = key.indexOf("/", prefix.length);
+  return slash < 0 ? undefined : key.slice(0, slash + 1);
+}
+
+/** The parameter with which a list goes on after a key, or after its folder: no text has the byte 0xff. */
+function positionAfter({ key, keyBase64 = "" }: Entry, folder: string | undefined): Readonly<Record<string, string>> {
+  if (folder !== undefined) return { afterBase64: toText(Uint8Array.of(...new TextEncoder().encode(folder), 0xff)) };
+  return key === undefined ? { afterBase64: keyBase64 } : { after: key };
+}
+
+async function listPage(prefix: string, options: Readonly<Record<string, string>>): Promise<Page> {
   try {
     return await list({ ...options, prefix });
   } catch (error) {
@@ -36,12 +78,25 @@ export async function listKeys(prefix: string, limit: number): Promise<Listing> 
 }
 
 /** A key with its value; null if it is gone. */
-export async function readKey(key: string): Promise<Entry | null> {
-  return (await list({ key })).keys[0] ?? null;
+export async function readKey(key: string, signal: AbortSignal | null = null): Promise<Entry | null> {
+  return (await list({ key }, signal)).keys[0] ?? null;
 }
 
-async function list(query: Readonly<Record<string, string>>): Promise<Listing> {
-  return v.parse(listSchema, await ask(`v1/keys?${new URLSearchParams(query)}`));
+/** The length of a value that is not text. */
+export function sizeOf({ base64 = "" }: Entry): number {
+  return Math.floor((base64.replace(/=+$/, "").length * 3) / 4);
+}
+
+export async function readLease(id: string): Promise<Lease> {
+  return v.parse(leaseSchema, await ask(`v1/leases/${id}`));
+}
+
+/** Reads this node's own state, which works without a quorum. The page asks again whenever the node has applied more. */
+async function list(query: Readonly<Record<string, string>>, signal: AbortSignal | null = null): Promise<Page> {
+  return v.parse(
+    listSchema,
+    await ask(`v1/keys?${new URLSearchParams({ ...query, consistency: "local" })}`, { signal }),
+  );
 }
 
 type Change =

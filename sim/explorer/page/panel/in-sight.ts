@@ -3,8 +3,8 @@
 import { useEffect, useRef } from "preact/hooks";
 
 /** @param what another thing is brought into sight anew */
-export function useInSight(what: unknown) {
-  const shown = useRef<HTMLElement>(null);
+export function useInSight<Element extends HTMLElement = HTMLElement>(what: unknown) {
+  const shown = useRef<Element>(null);
   useEffect(() => shown.current?.scrollIntoView({ block: "nearest" }), [what]);
   return shown;
 }

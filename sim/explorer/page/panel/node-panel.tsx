@@ -4,6 +4,7 @@ import type { ComponentChildren } from "preact";
 import type { Action } from "../../actions.js";
 import type { NodeView, Scene } from "../../scene.js";
 import { wordFor } from "../cluster/node.js";
+import { useInSight } from "./in-sight.js";
 import { type Asking, WhyButton } from "./why-button.js";
 
 interface Props extends Asking {
@@ -37,6 +38,7 @@ function Group({ children, name }: { readonly name: string; readonly children: C
 }
 
 export function NodePanel({ node, onAct, onAsk, scene }: Props) {
+  const actions = useInSight<HTMLDivElement>(node.id);
   return (
     <section class="card" aria-label={`Node ${node.id}`}>
       <h2>
@@ -44,8 +46,10 @@ export function NodePanel({ node, onAct, onAsk, scene }: Props) {
       </h2>
       <Facts node={node} onAsk={onAsk} />
       {node.lost && <p class="hint">Its disk is gone for good. Remove it from the members, and add a spare node.</p>}
-      {!node.lost && !node.up && <AtRest id={node.id} onAct={onAct} />}
-      {node.up && <Actions node={node} scene={scene} onAct={onAct} />}
+      <div class="node-actions" ref={actions}>
+        {!node.lost && !node.up && <AtRest id={node.id} onAct={onAct} />}
+        {node.up && <Actions node={node} scene={scene} onAct={onAct} />}
+      </div>
     </section>
   );
 }

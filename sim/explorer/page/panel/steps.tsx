@@ -5,7 +5,8 @@ import type { Told } from "../../api.js";
 import type { Scene } from "../../scene.js";
 import type { Player } from "../player.js";
 
-const LINE = 26;
+/** Height of a row, in px, as in panel.css: two lines of text. */
+const LINE = 36;
 /** Lines that are asked for at a time. */
 const BLOCK = 128;
 /** Lines drawn above and below those in sight. */
@@ -159,7 +160,8 @@ function Line({ here, line, parting, player, scene, told }: LineProps) {
         onClick={() => player.seekPosition(told.position)}
         title={told.text}
       >
-        <span class="number">{scene.steered ? (told.tick / 1000).toFixed(2) : told.position}</span> {told.text}
+        <span class="number">{scene.steered ? (told.tick / 1000).toFixed(2) : told.position}</span>{" "}
+        <span>{told.text}</span>
       </button>
     </li>
   );
