@@ -62,13 +62,16 @@ test("a cluster shows its members, its logs and its keys, which can be changed",
   await keepWhatIsWritten(page, url);
   await keepTheRun(page);
 
-  // Node 1 serves the page: the others fail.
-  const kill = (node: number) =>
-    process.kill(Number(new RegExp(`node ${node} .* pid (\\d+)`).exec(command.stdout)?.[1]), "SIGKILL");
-  kill(2);
-  await page.getByText("Node 2 is unreachable").waitFor();
-  kill(3);
-  await page.getByRole("alert").getByText("Nodes 2 and 3 are unreachable: no quorum").waitFor();
+  // Node 1 serves the page. The others hang: one that ended would be restarted.
+  const pidOf = (node: number) => Number(new RegExp(`node ${node} .* pid (\\d+)`).exec(command.stdout)?.[1]);
+  try {
+    process.kill(pidOf(2), "SIGSTOP");
+    await page.getByText("Node 2 is unreachable").waitFor();
+    process.kill(pidOf(3), "SIGSTOP");
+    await page.getByRole("alert").getByText("Nodes 2 and 3 are unreachable: no quorum").waitFor();
+  } finally {
+    for (const node of [2, 3]) process.kill(pidOf(node), "SIGCONT");
+  }
   await page.getByRole("link", { name: "Simulator" }).click();
   await page
     .getByRole("button", { name: "Play" })
