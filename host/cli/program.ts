@@ -3,6 +3,7 @@
 import { Command, CommanderError, InvalidArgumentError } from "#included/commander";
 import { COMMANDS, calledCommand, loadCommand, unloadedCommand } from "./commands.js";
 import { completionCommand } from "./completion.js";
+import { configure } from "./flags/configuration.js";
 import { acceptUnits } from "./flags/units.js";
 import { forgetEmptyVariables } from "./process/environment.js";
 import { packageVersion, sayFailure, sayJson } from "./process/output.js";
@@ -71,7 +72,9 @@ export async function runCommand(args: readonly string[]): Promise<void> {
   const end = args.indexOf("--");
   const asJson = args.slice(0, end < 0 ? args.length : end).includes("--json");
   try {
-    await (await program(args)).parseAsync(withNestedHelp(args), { from: "user" });
+    const root = await program(args);
+    for (const command of root.commands) await configure(command, args);
+    await root.parseAsync(withNestedHelp(args), { from: "user" });
   } catch (error) {
     process.exitCode = 1;
     if (!(error instanceof CommanderError) || error instanceof InvalidArgumentError) sayFailure(error, asJson);

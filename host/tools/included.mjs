@@ -34,4 +34,5 @@ export const INCLUDED = {
     { from: "@bufbuild/protobuf/wire", types: "@bufbuild/protobuf/dist/esm/wire/index.d.ts" },
   ],
   valibot: [{ from: "valibot", types: "valibot/dist/index.d.mts" }],
+  yaml: [{ from: "yaml", names: ["isMap", "isScalar", "isSeq", "LineCounter", "parseDocument"] }],
 };

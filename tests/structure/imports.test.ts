@@ -27,6 +27,7 @@ describe("imports", () => {
       "host/cli/command.ts",
       "host/cli/commands.ts",
       "host/cli/completion.ts",
+      "host/cli/flags/configuration.ts",
       "host/cli/flags/units.ts",
       "host/cli/process/environment.ts",
       "host/cli/process/output.ts",

@@ -4,6 +4,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, fstatSync, openSync, readSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { serverOptions } from "../process/engine-options.js";
+import { withoutNodeSettings } from "../process/environment.js";
 import { readReport } from "../serve/serve-report.js";
 
 /** How much of a log's end is shown if a node ends unexpectedly, in bytes and in lines. */
@@ -47,6 +48,7 @@ export class ClusterNode {
     // A group of its own, because Ctrl-C is for the cluster, which stops its nodes in order.
     this.#child = spawn(process.execPath, [...serverOptions(), MAIN, ...args], {
       stdio: ["ignore", "ignore", log, "ipc"],
+      env: withoutNodeSettings(),
       detached: true,
       windowsHide: true,
     });

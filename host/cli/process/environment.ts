@@ -9,6 +9,16 @@ export function variable(name: string, environment: NodeJS.ProcessEnv = process.
   return text === "" ? undefined : text;
 }
 
+/** The variables that say who is speaking. All others of this program configure one node. */
+const CREDENTIALS = ["METALRAFT_CERTS", "METALRAFT_USER", "METALRAFT_PASSWORD_FILE"];
+
+/** The environment for nodes whose flags this process decides. */
+export function withoutNodeSettings(): NodeJS.ProcessEnv {
+  return Object.fromEntries(
+    Object.entries(process.env).filter(([name]) => !OWN.test(name) || CREDENTIALS.includes(name)),
+  );
+}
+
 /** Removes the empty variables of this program, for what reads the environment itself, as the parser of the flags does. */
 export function forgetEmptyVariables(environment: NodeJS.ProcessEnv = process.env): void {
   for (const name of Object.keys(environment)) {

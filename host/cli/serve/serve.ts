@@ -5,6 +5,7 @@ import { logInAs } from "../../client/admin-client.js";
 import { readIdentity } from "../../server/lifecycle/data-dir.js";
 import { formatCluster } from "../../transport/tcp/hello.js";
 import { checkPorts } from "../cluster/ports.js";
+import { addConfigFlag } from "../flags/configuration.js";
 import {
   address,
   clusterId,
@@ -107,7 +108,7 @@ export function serveCommand(): Command {
       "with --bootstrap: its election priority; nodes with a higher one start elections sooner",
       priority,
     );
-  return addNodeFlags(addMetricsFlags(addUserFlags(addTlsFlags(addTransportFlags(command)))))
+  return addNodeFlags(addMetricsFlags(addUserFlags(addTlsFlags(addTransportFlags(addConfigFlag(command))))))
     .option("--anonymous-clients", "with TLS: also serve clients without a certificate")
     .option("--no-anonymous-clients", "do not do so any more")
     .option("--json", "end with one JSON object, the last status, on standard output")

@@ -1,0 +1,101 @@
+/**
+ * Flags from the environment and from a configuration file. The command line wins over the environment, and the environment over
+ * the file. `--election-timeout` is `METALRAFT_ELECTION_TIMEOUT` and the key `election-timeout`.
+ */
+
+import { type Command, InvalidArgumentError, type Option } from "#included/commander";
+import { variable } from "../process/environment.js";
+import { UsageError } from "../process/output.js";
+
+/** The values of a flag, one for each time that it is given. */
+interface Setting {
+  readonly values: readonly string[];
+  /** Where they stand, for errors. */
+  readonly source: string;
+}
+
+const CONFIG = "config";
+/** Flags that may be given several times. In the environment, white space separates their values. */
+const REPEATABLE = ["member", "join"];
+/** Its variable belongs to METALRAFT_USER alone (user-flags.ts). */
+const PASSWORD_FILE = "password-file";
+const SWITCH = new Map([
+  ...["true", "yes", "on", "1"].map((text) => [text, true] as const),
+  ...["false", "no", "off", "0"].map((text) => [text, false] as const),
+]);
+
+const HELP = `
+Every flag can also come from the environment or from the file of --config. The command line wins, then the environment:
+  METALRAFT_DATA=data/1 METALRAFT_ELECTION_TIMEOUT=2s METALRAFT_EXPLORER=false metalraft serve
+  metalraft serve --config node-1.yaml       a line for each flag, such as "election-timeout: 2s"`;
+
+export function addConfigFlag(command: Command): Command {
+  return command.option(`--${CONFIG} <file>`, "read flags from this YAML or JSON file").addHelpText("after", HELP);
+}
+
+/** The variable of a flag, which is named without its dashes. */
+function variableOf(name: string): string {
+  return `METALRAFT_${name.toUpperCase().replaceAll("-", "_")}`;
+}
+
+/**
+ * Sets the flags that the arguments lack, if the command has `--config`.
+ * @throws {UsageError} that names the variable, or the file and line, of a bad value
+ */
+export async function configure(command: Command, args: readonly string[]): Promise<void> {
+  const flags = new Map<string, Option[]>();
+  for (const option of command.options) flags.set(nameOf(option), [...(flags.get(nameOf(option)) ?? []), option]);
+  if (!flags.delete(CONFIG) || args.some((word) => ["--help", "-h"].includes(word)) || args[0] === "help") return;
+  const file = valueIn(args, `--${CONFIG}`) ?? variable(variableOf(CONFIG));
+  const inFile = file === undefined ? undefined : await settingsIn(file, [...flags.keys()]);
+  for (const [name, options] of flags) {
+    if (options.some(({ long }) => valueIn(args, long) !== undefined)) continue;
+    const setting = fromEnvironment(name) ?? inFile?.get(name);
+    if (setting !== undefined) apply(command, options[0] as Option, setting);
+  }
+}
+
+async function settingsIn(file: string, names: readonly string[]): Promise<ReadonlyMap<string, Setting>> {
+  const { readConfigFile } = await import("./config-file.js");
+  return readConfigFile(file, names, REPEATABLE);
+}
+
+/** `--explorer` and `--no-explorer` are one setting. */
+function nameOf(option: Option): string {
+  return option.negate ? option.name().replace(/^no-/, "") : option.name();
+}
+
+/** The word after a flag, "" if there is none; undefined if the flag is not given. */
+function valueIn(args: readonly string[], flag: string | undefined): string | undefined {
+  const at = args.findLastIndex((word) => word === flag || word.startsWith(`${flag}=`));
+  const word = args[at];
+  if (word === undefined) return undefined;
+  return word === flag ? (args[at + 1] ?? "") : word.slice(word.indexOf("=") + 1);
+}
+
+function fromEnvironment(name: string): Setting | undefined {
+  const source = variableOf(name);
+  const text = name === PASSWORD_FILE ? undefined : variable(source);
+  if (text === undefined) return undefined;
+  return { source, values: REPEATABLE.includes(name) ? text.trim().split(/\s+/) : [text] };
+}
+
+function apply(command: Command, option: Option, { source, values }: Setting): void {
+  try {
+    const isNegatable = command.options.some((other) => other.negate && nameOf(other) === nameOf(option));
+    const isOff = isNegatable && SWITCH.get(values.join().toLowerCase()) === false;
+    const value = isOff ? false : values.reduce<unknown>((earlier, text) => parse(option, text, earlier), undefined);
+    // `join: false` is like no `--join`.
+    if (value !== false || isOff) command.setOptionValueWithSource(option.attributeName(), value, "config");
+  } catch (error) {
+    if (!(error instanceof InvalidArgumentError)) throw error;
+    throw new UsageError(`${source}: "${values.join(" ")}" is no value for --${nameOf(option)}. ${error.message}`);
+  }
+}
+
+function parse(option: Option, text: string, earlier: unknown): unknown {
+  const state = option.required ? undefined : SWITCH.get(text.toLowerCase());
+  if (state !== undefined) return state;
+  if (!option.required && !option.optional) throw new InvalidArgumentError("Write true or false.");
+  return option.parseArg === undefined ? text : option.parseArg(text, earlier);
+}

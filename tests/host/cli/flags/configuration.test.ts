@@ -1,0 +1,70 @@
+/** The flags of `serve` from the environment and from a file. */
+
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { afterEach, expect, test, vi } from "vitest";
+import { configure } from "../../../../host/cli/flags/configuration.js";
+import { acceptUnits } from "../../../../host/cli/flags/units.js";
+import { serveCommand } from "../../../../host/cli/serve/serve.js";
+import { temporaryFolder } from "../../../integration/harness.js";
+
+afterEach(() => void vi.unstubAllEnvs());
+
+/** The flags that `serve` would run with. */
+async function flagsOf(content: string | Buffer, ...more: string[]) {
+  const file = join(temporaryFolder(), "node.yaml");
+  writeFileSync(file, content);
+  const args = ["--config", file, ...more];
+  const command = serveCommand().action(() => undefined);
+  for (const option of command.options) acceptUnits(option);
+  await configure(command, args);
+  return command.parse(args, { from: "user" }).opts();
+}
+
+test("the command line wins over the environment, and the environment over the file", async () => {
+  vi.stubEnv("METALRAFT_HEARTBEAT", "20");
+  vi.stubEnv("METALRAFT_ID", "2");
+  vi.stubEnv("METALRAFT_JOIN", "a:1 b:2");
+  const flags = await flagsOf("data: 007\nid: 1\nheartbeat: 10\nelection_timeout: 2s\njoin: [c:3]", "--id=3");
+  expect(flags).toMatchObject({ data: "007", id: 3, heartbeat: 20, electionTimeout: 2000 });
+  expect(flags["join"]).toEqual([
+    { host: "a", port: 1 },
+    { host: "b", port: 2 },
+  ]);
+  expect((await flagsOf("data: d", "--join", "d:4"))["join"]).toEqual([{ host: "d", port: 4 }]);
+});
+
+test("switches are true or false, and the variables that Kubernetes sets do no harm", async () => {
+  vi.stubEnv("METALRAFT_PORT", "tcp://10.0.0.1:8101");
+  vi.stubEnv("METALRAFT_HTTP_PORT", "tcp://10.0.0.1:8101");
+  vi.stubEnv("METALRAFT_EXPLORER", "false");
+  const flags = await flagsOf('{ "data": "d", "bootstrap": true, "moved": false, "metrics": "127.0.0.1:9" }');
+  expect(flags).toMatchObject({ explorer: false, bootstrap: true, metrics: { port: 9 } });
+  expect(Object.keys(flags)).not.toContain("moved");
+  expect(await flagsOf("data: d\nmetrics: false")).toMatchObject({ metrics: false });
+});
+
+test("a file that Windows saved is read", async () => {
+  expect(await flagsOf(Buffer.from("\ufeff# a node\r\ndata: dä\r\nid: 4\r\n", "utf16le"))).toMatchObject({
+    data: "dä",
+    id: 4,
+  });
+});
+
+test.each([
+  ["data: d\nhartbeat: 1", "line 2: there is no flag --hartbeat"],
+  ["data: d\ndata: e", "line 2: data is set twice"],
+  ["data: d\nid: one", 'line 2: "one" is no value for --id. Give a whole number'],
+  ["data:", "line 1: give data one value"],
+  ["id: [1, 2]", "line 1: give id one value"],
+  ["bootstrap: maybe", "Write true or false."],
+  ["no-explorer: true", 'write "explorer: false"'],
+  ["data=d", 'line 1: write a line for each flag, such as "data: data/1"'],
+])("%j is refused with its line", async (content, message) => {
+  await expect(flagsOf(content)).rejects.toThrow(message);
+});
+
+test("a bad variable is named", async () => {
+  vi.stubEnv("METALRAFT_QUOTA_BYTES", "lots");
+  await expect(flagsOf("data: d")).rejects.toThrow('METALRAFT_QUOTA_BYTES: "lots" is no value for --quota-bytes');
+});
