@@ -20,7 +20,7 @@ import type { ServerRuntime } from "./environment/runtime.js";
 import type { Route } from "./net/http/route.js";
 import { type BackendNode, NodeBackend } from "./service/node-backend.js";
 import { RemovalMonitor } from "./service/removal-monitor.js";
-import { KeyService, type KeyServiceOptions } from "./service/store-service.js";
+import { StoreService, type StoreServiceOptions } from "./service/store-service.js";
 import { VersionMonitor } from "./service/version-monitor.js";
 import type { Tracer } from "./tracer.js";
 
@@ -46,7 +46,7 @@ export interface ClusterStoreOptions {
   readonly onRemoved?: (() => void) | undefined;
   /** The default time limit for a call, in ms. */
   readonly timeout: number;
-  /** See {@link KeyServiceOptions}. */
+  /** See {@link StoreServiceOptions}. */
   readonly passwords?: Passwords | undefined;
   readonly historyBytes: number;
   readonly quotaBytes: number;
@@ -60,7 +60,7 @@ const BOARDS_OBJECTION =
 
 export class ClusterStore {
   /** The interface for protocols. */
-  readonly service: KeyService;
+  readonly service: StoreService;
   /** The members and the leader, for protocols. */
   readonly administration: Administration;
   /** The routes for the other nodes. */
@@ -137,7 +137,7 @@ export class ClusterStore {
       });
     }
     const unknownRules = this.#unknownRules;
-    this.service = new KeyService({ machine, backend, runtime, timeout, unknownRules, ...limits });
+    this.service = new StoreService({ machine, backend, runtime, timeout, unknownRules, ...limits });
     if (!hasBoards) {
       this.#removal = new RemovalMonitor({
         node,

@@ -6,7 +6,6 @@
 
 import { MemoryBudget } from "../base/memory-budget.js";
 import type { KvResult } from "../kv/machine.js";
-import type { StoreService } from "../kv/types.js";
 import type { SocketAddress } from "../transport/address.js";
 import { type ClusterIds, NO_IDENTITY } from "../transport/cluster-identity.js";
 import { adminRoutes } from "./api/v1/admin-routes.js";
@@ -39,6 +38,7 @@ import { ClientListener, type ClientListenerOptions } from "./net/listener.js";
 import type { RateLimiter } from "./net/rate-limiter.js";
 import type { ClientSecurity } from "./net/security.js";
 import { Metrics, type StoreStats } from "./observe/metrics.js";
+import type { StoreService } from "./service/store-service.js";
 import type { Tracer } from "./tracer.js";
 
 /** How many ms longer than the request timeout closing waits for a pending request. */

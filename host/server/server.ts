@@ -36,7 +36,7 @@ import { NodeEvents } from "./observe/monitors/node-events.js";
 import { openPersistence, type Persistence } from "./persistence.js";
 import { longestMessage, MAX_MESSAGE_BYTES } from "./service/message-length.js";
 import { usedBytesOf } from "./service/quota.js";
-import type { KeyService } from "./service/store-service.js";
+import type { StoreService } from "./service/store-service.js";
 import type { ServerTuning } from "./tuning.js";
 
 export class Server {
@@ -134,7 +134,7 @@ export class Server {
   }
 
   /** The store's service, which both APIs translate to. */
-  get store(): KeyService {
+  get store(): StoreService {
     return this.#store.service;
   }
 

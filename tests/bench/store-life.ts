@@ -13,7 +13,7 @@ import { join } from "node:path";
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
-import type { KeyService } from "../../host/server/service/store-service.js";
+import type { StoreService } from "../../host/server/service/store-service.js";
 import type { Way } from "./range-reader.js";
 import {
   answering,
@@ -103,7 +103,7 @@ async function endOfTurn(): Promise<void> {
 }
 
 /** Grants many leases without keys, of which half soon expire. */
-async function useLeases(store: KeyService): Promise<void> {
+async function useLeases(store: StoreService): Promise<void> {
   const count = Number(values.leases);
   let next = 0;
   const client = async () => {

@@ -8,7 +8,7 @@ import type { PutRequest, TxnOperation } from "../../host/kv/types.js";
 import { DEFAULT_SNAPSHOT_BYTES, DEFAULT_SNAPSHOT_ENTRIES } from "../../host/node/options.js";
 import { Server } from "../../host/server/server.js";
 import { DEFAULT_HISTORY_BYTES, DEFAULT_QUOTA_BYTES } from "../../host/server/service/limits.js";
-import type { KeyService } from "../../host/server/service/store-service.js";
+import type { StoreService } from "../../host/server/service/store-service.js";
 
 export const HOST = "127.0.0.1";
 export const MS_PER_S = 1000;
@@ -64,7 +64,7 @@ export function keyOf(number: number): Uint8Array {
 }
 
 /** Makes `count` puts, some at a time. */
-export async function fill(store: KeyService, count: number, putAt: (number: number) => PutRequest): Promise<void> {
+export async function fill(store: StoreService, count: number, putAt: (number: number) => PutRequest): Promise<void> {
   let next = 0;
   const client = async () => {
     while (next < count) {
@@ -78,7 +78,7 @@ export async function fill(store: KeyService, count: number, putAt: (number: num
 }
 
 /** Resolves when the store answers. @returns the number of its keys */
-export async function answering(store: KeyService): Promise<number> {
+export async function answering(store: StoreService): Promise<number> {
   for (;;) {
     try {
       return (await store.range({ ...PREFIX, countOnly: true })).count;

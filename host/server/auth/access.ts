@@ -6,7 +6,7 @@
 import type { Rules } from "../../kv/auth/auth-store.js";
 import { type Need, problemOf } from "../../kv/auth/authorize.js";
 import { StoreError } from "../../kv/errors.js";
-import type { AccessControl, CallOptions, Permit } from "../../kv/types.js";
+import type { AccessControl, CallOptions, Permit } from "./access-control.js";
 import type { Authenticator } from "./authenticator.js";
 import type { UnknownRules } from "./unknown-rules.js";
 

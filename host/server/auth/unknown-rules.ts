@@ -10,7 +10,6 @@ import { MemberRole } from "../../core/abi.js";
 import type { Rules } from "../../kv/auth/auth-store.js";
 import type { Need } from "../../kv/auth/authorize.js";
 import { StoreError } from "../../kv/errors.js";
-import type { CallOptions } from "../../kv/types.js";
 import type { RaftNode } from "../../node/raft-node.js";
 import type { SocketAddress } from "../../transport/address.js";
 import { type Forwarder, question } from "../cluster/forwarder.js";
@@ -18,6 +17,7 @@ import { httpAddressOf, isWitness, keepsState } from "../cluster/served-node.js"
 import { type ServerRuntime, SYSTEM_RUNTIME } from "../environment/runtime.js";
 import type { Caller } from "../net/caller.js";
 import { ACCESS_PATH } from "../net/http/forwarded-paths.js";
+import type { CallOptions } from "./access-control.js";
 
 /** The fact that a node keeps across restarts. */
 export interface UsersMemory {

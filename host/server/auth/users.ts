@@ -3,8 +3,9 @@
 import { type Rules, type RulesChange, userOf } from "../../kv/auth/auth-store.js";
 import { StoreError } from "../../kv/errors.js";
 import type { StoreRequest } from "../../kv/request.js";
-import type { AccessControl, CallOptions, Header, UserOrder, UserService } from "../../kv/types.js";
+import type { Header } from "../../kv/types.js";
 import { type ServerRuntime, SYSTEM_RUNTIME } from "../environment/runtime.js";
+import type { AccessControl, CallOptions, UserOrder, UserService } from "./access-control.js";
 import type { Authenticator } from "./authenticator.js";
 import type { Passwords } from "./passwords.js";
 import { ROOT_ROLE } from "./required-permissions.js";

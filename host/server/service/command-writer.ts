@@ -8,9 +8,9 @@ import { encodeCommand, encodeLimited, isLater, type KvCommand } from "../../kv/
 import { StoreError } from "../../kv/errors.js";
 import { guarded } from "../../kv/guard.js";
 import type { KvMachine, KvResult } from "../../kv/machine.js";
-import type { Permit } from "../../kv/types.js";
 import { encodeEnvelope } from "../../session/envelope.js";
 import { LogClock } from "../../session/log-clock.js";
+import type { Permit } from "../auth/access-control.js";
 import type { Boards } from "../cluster/boards.js";
 import type { ForwardedRequest } from "../cluster/forwarder.js";
 import type { LeaderRouter, Origin, Outcome } from "../cluster/leader-router.js";

@@ -4,13 +4,15 @@ import { KvMachine } from "../../kv/machine.js";
 import { encodeRequest, NOBODY, REQUEST_LEVEL } from "../../kv/request.js";
 import { encodeEnvelope } from "../../session/envelope.js";
 import { SYSTEM_RUNTIME } from "../environment/runtime.js";
-import { KeyService, type KeyServiceOptions } from "./store-service.js";
+import { StoreService, type StoreServiceOptions } from "./store-service.js";
 
 const MEMBER = 1;
 const TERM = 1;
 
 /** A store that answers at once, and loses its content when it is closed. */
-export function memoryStore(options: Pick<KeyServiceOptions, "budget" | "quotaBytes" | "runtime"> = {}): KeyService {
+export function memoryStore(
+  options: Pick<StoreServiceOptions, "budget" | "quotaBytes" | "runtime"> = {},
+): StoreService {
   const machine = new KvMachine();
   const { runtime = SYSTEM_RUNTIME } = options;
   const { turns } = runtime;
@@ -31,7 +33,7 @@ export function memoryStore(options: Pick<KeyServiceOptions, "budget" | "quotaBy
       machine.proceed();
     }
   };
-  return new KeyService({
+  return new StoreService({
     ...options,
     machine,
     backend: {

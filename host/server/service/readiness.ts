@@ -4,7 +4,6 @@
  */
 
 import { StoreError } from "../../kv/errors.js";
-import type { StoreService } from "../../kv/types.js";
 import { type ServerRuntime, sleep } from "../environment/runtime.js";
 import type { StoreBackend } from "./backend.js";
 import { ReadinessBarrier } from "./readiness-barrier.js";
@@ -47,7 +46,7 @@ export class Readiness {
     return this.#barrier.admits();
   }
 
-  /** See {@link StoreService.isCutOff}. */
+  /** Whether this node has been without a leader for so long that it is probably cut off. */
   get isCutOff(): boolean {
     return this.isReady && this.#runtime.now() - this.#leaderlessSince >= CUT_OFF_MS;
   }

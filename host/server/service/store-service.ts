@@ -1,4 +1,7 @@
-/** The service over a key-value machine: see {@link StoreService}. */
+/**
+ * The store's service: the one interface of every protocol to keys, watches, leases and users. A protocol only translates: it parses,
+ * calls {@link StoreService}, and responds. The service decides what a request means. Every call rejects only with a `StoreError`.
+ */
 
 import { MemoryBudget, Reservation } from "../../base/memory-budget.js";
 import type { TimeSlicer } from "../../base/time-slicer.js";
@@ -13,21 +16,16 @@ import type { KvMachine } from "../../kv/machine.js";
 import { RangeRead } from "../../kv/range-read.js";
 import { encodeRequest, NOBODY, type StoreRequest } from "../../kv/request.js";
 import type {
-  CallOptions,
   DeleteRangeRequest,
   Header,
-  LeaseGrantRequest,
   PutRequest,
-  RangeOptions,
   RangeRequest,
   RangeResult,
-  StoreService,
-  StoreStatus,
   TxnRequest,
   TxnResult,
-  WatchStream,
 } from "../../kv/types.js";
 import { Access } from "../auth/access.js";
+import type { CallOptions } from "../auth/access-control.js";
 import { Authenticator } from "../auth/authenticator.js";
 import { Passwords } from "../auth/passwords.js";
 import { LOGIN, needOfKeys, needsOf } from "../auth/required-permissions.js";
@@ -47,7 +45,9 @@ import { spaceProblemOf } from "./quota.js";
 import { pinRanges, RangeReader, RESULT_KEY_BYTES } from "./range-reader.js";
 import { Readiness } from "./readiness.js";
 import { RequestWriter } from "./request-writer.js";
+import type { LeaseGrantRequest, RangeOptions, StoreStatus } from "./service-types.js";
 import { Submitter } from "./submitter.js";
+import type { WatchStream } from "./watch/watch-types.js";
 import { Watches } from "./watch/watches.js";
 
 /** The default time limit for a call, in ms. */
@@ -63,7 +63,7 @@ const CLEANING_STEPS = 100;
 /** Bytes of memory for an id or a key in a list. */
 const LIST_ITEM_BYTES = 128;
 
-export interface KeyServiceOptions {
+export interface StoreServiceOptions {
   readonly machine: KvMachine;
   readonly backend: StoreBackend;
   /** The time limit for a call that sets none, in ms; 5,000 by default. */
@@ -85,7 +85,7 @@ export interface KeyServiceOptions {
   readonly unknownRules?: UnknownRules | undefined;
 }
 
-export class KeyService implements StoreService {
+export class StoreService {
   readonly #machine: KvMachine;
   readonly #backend: StoreBackend;
   readonly #timeout: number;
@@ -101,8 +101,11 @@ export class KeyService implements StoreService {
   readonly #renewals: Renewals;
   readonly #stopTimers: readonly (() => void)[];
   readonly #unknownRules: UnknownRules | undefined;
+  /** The clock of all deadlines, and the timers. */
   readonly runtime: ServerRuntime;
+  /** The one total for the memory that is held for clients. */
   readonly budget: MemoryBudget;
+  /** The one write path. */
   readonly submitter: Submitter;
   readonly access: Access;
   readonly users: Users;
@@ -110,7 +113,7 @@ export class KeyService implements StoreService {
   #rules: Rules;
   #isCleaning = false;
 
-  constructor(options: KeyServiceOptions) {
+  constructor(options: StoreServiceOptions) {
     const { backend, machine, runtime = SYSTEM_RUNTIME, timeout = DEFAULT_TIMEOUT_MS } = options;
     this.#machine = machine;
     this.#backend = backend;
@@ -213,18 +216,22 @@ export class KeyService implements StoreService {
     this.#watches.close();
   }
 
+  /** Whether this node was removed from the cluster. */
   get isRemoved(): boolean {
     return this.#backend.absence(false) !== undefined;
   }
 
+  /** Calls somebody when this node was removed from the cluster: what lasts has to end. */
   whenRemoved(listener: () => void): void {
     this.#removalListeners.push(listener);
   }
 
+  /** Whether this node serves clients: not in the first moment after its start, and never if it is a witness or was removed. */
   get isReady(): boolean {
     return this.#readiness.isReady;
   }
 
+  /** Whether this node has been without a leader for so long that it is probably cut off, and others have one. */
   get isCutOff(): boolean {
     return this.#readiness.isCutOff;
   }
@@ -234,6 +241,11 @@ export class KeyService implements StoreService {
     return this.#readiness.admits();
   }
 
+  /**
+   * For protocols, before they begin anything: resolves when this node serves clients. Rejects with "ErrUnhealthy" or
+   * "ErrNotSupportedForLearner" if they have to ask another node.
+   * @param needsState whether it is about keys, leases or users
+   */
   async ready(needsState: boolean, options: CallOptions = {}): Promise<void> {
     await this.#readiness.ready(needsState, this.#limits(options).deadline);
   }
@@ -254,6 +266,10 @@ export class KeyService implements StoreService {
     return { kvs, count, more, header };
   }
 
+  /**
+   * Like {@link range}, in pieces, for large results. All pieces are of the same revision, and `more` and `count` of
+   * the last one are for the whole. A sorted result, or one limited by revision, comes in one piece.
+   */
   async *rangeStream(
     request: RangeRequest,
     options: RangeOptions = {},
@@ -297,6 +313,10 @@ export class KeyService implements StoreService {
     return { ...(await this.#reader.complete(expect(answered.outcome, "txn").result, answered.pin)), header };
   }
 
+  /**
+   * Compacts the history below `revision`, which itself stays readable. With `physical` it waits until the memory is
+   * free.
+   */
   async compact(revision: number, options: CallOptions & { readonly physical?: boolean } = {}) {
     const answered = await this.#submit({ kind: "compact", revision }, options);
     expect(answered.outcome, "compact");
@@ -322,6 +342,7 @@ export class KeyService implements StoreService {
     return { ...expect(answered.outcome, "grant").result, header: this.#header(answered.revision) };
   }
 
+  /** Ends a lease and deletes its keys. */
   async leaseRevoke(id: bigint, options: CallOptions = {}) {
     const limits = this.#limits(options);
     const answered = await this.#submit({ kind: "revoke", id }, limits);
@@ -338,6 +359,7 @@ export class KeyService implements StoreService {
     return { header: this.#header(this.#machine.space.revision) };
   }
 
+  /** Renews the lease for its whole time to live. The `ttl` of the result is 0 if there is no such lease. */
   async leaseKeepAlive(id: bigint, options: CallOptions = {}) {
     // Whoever keeps a lease alive keeps its keys: that takes what it takes to end it.
     await this.access.allow(() => needsOf({ kind: "revoke", id }, this.#machine.space.whole()), options);
@@ -387,10 +409,12 @@ export class KeyService implements StoreService {
     };
   }
 
+  /** Why nothing can be added now; undefined if there is room. Deleting and compacting make room. */
   spaceProblem(): StoreError | undefined {
     return spaceProblemOf(this.#machine.space, this.#quota);
   }
 
+  /** A hash of all keys and their history from the last compaction up to `revision`; 0 or omitted for the latest. */
   async hash(revision = 0) {
     const space = this.#machine.space.whole();
     checkRevision(space, { key: new Uint8Array(0), revision });

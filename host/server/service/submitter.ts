@@ -6,7 +6,7 @@
 
 import type { Need } from "../../kv/auth/authorize.js";
 import { StoreError } from "../../kv/errors.js";
-import type { AccessControl, CallOptions, Permit } from "../../kv/types.js";
+import type { AccessControl, CallOptions, Permit } from "../auth/access-control.js";
 import type { CallLimits } from "./backend.js";
 
 export interface Write<Result> {

@@ -6,7 +6,7 @@
 import { NO_END } from "../../../host/kv/key-range.js";
 import type { KvResult } from "../../../host/kv/machine.js";
 import { REQUEST_LEVEL, type StoreRequest } from "../../../host/kv/request.js";
-import type { WatchMessage } from "../../../host/kv/types.js";
+import type { WatchMessage } from "../../../host/server/service/watch/watch-types.js";
 import type { Rng } from "../kernel/rng.js";
 import type { NodeContext } from "../nodes/context.js";
 import { maxDrift } from "../nodes/settings.js";

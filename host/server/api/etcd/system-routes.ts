@@ -1,10 +1,10 @@
 /** What etcd's clients and probes ask of a member over HTTP, beside the API: its version, and whether it is well. */
 
 import { reasonOf } from "../../../base/fs-errors.js";
-import type { StoreService } from "../../../kv/types.js";
 import { THIS_NODE } from "../../net/caller.js";
 import { jsonAnswer } from "../../net/http/response.js";
 import type { RequestContext, Route } from "../../net/http/route.js";
+import type { StoreService } from "../../service/store-service.js";
 import { ETCD_CLUSTER_VERSION, ETCD_VERSION } from "./version.js";
 
 export function systemRoutes(store: StoreService): Route[] {

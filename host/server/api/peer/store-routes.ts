@@ -2,7 +2,7 @@
 
 import { unguarded } from "../../../kv/guard.js";
 import { decodeRequest, REQUEST_LEVEL, StoreRequestError } from "../../../kv/request.js";
-import type { AccessControl } from "../../../kv/types.js";
+import type { AccessControl } from "../../auth/access-control.js";
 import { LOGIN, ROOT_ROLE } from "../../auth/required-permissions.js";
 import type { UnknownRules } from "../../auth/unknown-rules.js";
 import type { LeaderRouter } from "../../cluster/leader-router.js";

@@ -1,7 +1,7 @@
 /** The resources of the store: single keys, and transactions over several. Writes are in key-writes.ts. */
 
 import type { KvEntry, KvMachine } from "../../../kv/machine.js";
-import type { Permit } from "../../../kv/types.js";
+import type { Permit } from "../../auth/access-control.js";
 import { isWitness, keepsState } from "../../cluster/served-node.js";
 import { HttpError } from "../../net/http/http-error.js";
 import type { RequestContext } from "../../net/http/request-context.js";

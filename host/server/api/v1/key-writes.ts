@@ -5,7 +5,7 @@
 
 import { type KvCommand, KvCommandError, type KvCompare, type KvOperation } from "../../../kv/command.js";
 import type { KvStoreResult } from "../../../kv/store.js";
-import type { StoreService, TxnRequest } from "../../../kv/types.js";
+import type { TxnRequest } from "../../../kv/types.js";
 import type { ForwardedRequest } from "../../cluster/forwarder.js";
 import { badRequest, HttpError, storeFull } from "../../net/http/http-error.js";
 import { longJsonAnswer } from "../../net/http/long-answer.js";
@@ -13,6 +13,7 @@ import type { RequestContext } from "../../net/http/request-context.js";
 import { expectParameters, keyOf } from "../../net/http/request-target.js";
 import { type Answer, jsonAnswer, refusalAnswer } from "../../net/http/response.js";
 import { CommandWriter, type CommandWriterOptions } from "../../service/command-writer.js";
+import type { StoreService } from "../../service/store-service.js";
 import { idempotencyKeyOf, onceAnswer, refuseIdempotencyKey } from "./idempotency.js";
 import { comparisonsOf, entityTag, preconditionFailed } from "./preconditions.js";
 import { requestIn, resultJson, richTransaction } from "./rich-transaction.js";

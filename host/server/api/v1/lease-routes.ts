@@ -6,13 +6,13 @@
 
 import * as v from "#included/valibot";
 import { reasonOf } from "../../../base/fs-errors.js";
-import type { StoreService } from "../../../kv/types.js";
 import { badRequest, HttpError } from "../../net/http/http-error.js";
 import { problemIn } from "../../net/http/json-problem.js";
 import { longJsonAnswer } from "../../net/http/long-answer.js";
 import { expectParameters, KEY_PREFIX, keyOf } from "../../net/http/request-target.js";
 import { type Answer, jsonAnswer } from "../../net/http/response.js";
 import type { RequestContext, Route } from "../../net/http/route.js";
+import type { StoreService } from "../../service/store-service.js";
 import { refuseIdempotencyKey } from "./idempotency.js";
 import { withStore } from "./store-refusal.js";
 

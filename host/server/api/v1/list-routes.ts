@@ -4,7 +4,7 @@
  */
 
 import { NO_END, prefixEnd } from "../../../kv/key-range.js";
-import type { KeyRange, RangeResult, StoreService, WatchEvent, WatchMessage, WatchStream } from "../../../kv/types.js";
+import type { KeyRange, RangeResult } from "../../../kv/types.js";
 import { joined, writePieces } from "../../net/backpressure.js";
 import { badRequest, HttpError, unavailable } from "../../net/http/http-error.js";
 import { longJsonAnswer } from "../../net/http/long-answer.js";
@@ -12,6 +12,8 @@ import type { HttpResponse } from "../../net/http/message.js";
 import { ANY_LENGTH, CONSISTENCIES, expectParameters, keyProblem } from "../../net/http/request-target.js";
 import type { Answer } from "../../net/http/response.js";
 import type { RequestContext, Route } from "../../net/http/route.js";
+import type { StoreService } from "../../service/store-service.js";
+import type { WatchEvent, WatchMessage, WatchStream } from "../../service/watch/watch-types.js";
 import { entryTexts } from "./entry-json.js";
 import type { LocalState } from "./local-state.js";
 import { toRefusal, withStore } from "./store-refusal.js";

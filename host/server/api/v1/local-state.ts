@@ -1,9 +1,9 @@
 /** The state of this node, for reads that ask no other one (`consistency=local`). */
 
 import type { KvResult } from "../../../kv/machine.js";
-import type { StoreService } from "../../../kv/types.js";
 import type { Boards } from "../../cluster/boards.js";
 import type { ServedNode } from "../../cluster/served-node.js";
+import type { StoreService } from "../../service/store-service.js";
 
 interface LocalStateOptions {
   readonly node: Pick<ServedNode<KvResult>, "staleness" | "status">;

@@ -2,7 +2,7 @@
 
 import type { Need } from "../../../kv/auth/authorize.js";
 import { StoreError, type StoreErrorName } from "../../../kv/errors.js";
-import type { AccessControl, CallOptions, Permit } from "../../../kv/types.js";
+import type { AccessControl, CallOptions, Permit } from "../../auth/access-control.js";
 import {
   badRequest,
   HttpError,

@@ -1,6 +1,7 @@
 /** Renewals of leases that arrive at about the same time share a log entry, because clients renew often. */
 
-import type { CallOptions, Lease } from "../../../kv/types.js";
+import type { Lease } from "../../../kv/types.js";
+import type { CallOptions } from "../../auth/access-control.js";
 import type { ServerRuntime } from "../../environment/runtime.js";
 
 interface Renewed {

@@ -3,8 +3,9 @@
 import type { KeySpace } from "../../../kv/key-space.js";
 import type { Position } from "../../../kv/mvcc/key-history.js";
 import type { Address } from "../../../kv/mvcc/record-log.js";
-import type { Header, WatchEvent } from "../../../kv/types.js";
+import type { Header } from "../../../kv/types.js";
 import { goTo, type Watch } from "./watch.js";
+import type { WatchEvent } from "./watch-types.js";
 
 /** With this many events, or bytes of them, a batch ends at the end of the revision; a fragment ends at once. */
 const MESSAGE_EVENTS = 1000;

@@ -7,10 +7,10 @@
 import type { KeySpace } from "../../../kv/key-space.js";
 import type { Position } from "../../../kv/mvcc/key-history.js";
 import type { Address } from "../../../kv/mvcc/record-log.js";
-import type { WatchEvent } from "../../../kv/types.js";
 import { type Group, goTo, type Watch } from "./watch.js";
 import type { Batch, EventSource } from "./watch-batch.js";
 import { Queue } from "./watch-queue.js";
+import type { WatchEvent } from "./watch-types.js";
 
 /** How many times a change is compared with a range in one step. */
 const CHECKS_PER_STEP = 2000;

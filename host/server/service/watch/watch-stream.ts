@@ -6,21 +6,15 @@
 import { type MemoryBudget, Reservation } from "../../../base/memory-budget.js";
 import type { StoreError } from "../../../kv/errors.js";
 import type { KeySpace } from "../../../kv/key-space.js";
-import type {
-  Header,
-  KeyRange,
-  Permit,
-  WatchMessage,
-  WatchProblem,
-  WatchRequest,
-  WatchStream,
-} from "../../../kv/types.js";
+import type { Header, KeyRange } from "../../../kv/types.js";
+import type { Permit } from "../../auth/access-control.js";
 import { type ServerRuntime, sleep } from "../../environment/runtime.js";
 import { memoryBusy } from "../limits.js";
 import { isEmptyRange, Watch } from "./watch.js";
 import { Batch, fragmentEnd } from "./watch-batch.js";
 import type { WatchHub } from "./watch-hub.js";
 import { Queue } from "./watch-queue.js";
+import type { WatchMessage, WatchProblem, WatchRequest, WatchStream } from "./watch-types.js";
 
 /** It takes long to write a message with so many events. */
 const MANY_EVENTS = 100;

@@ -3,8 +3,10 @@
 import { endOf } from "../../../kv/key-range.js";
 import type { Position } from "../../../kv/mvcc/key-history.js";
 import { compareBytes } from "../../../kv/mvcc/key-order.js";
-import type { KeyRange, Permit, WatchRequest } from "../../../kv/types.js";
+import type { KeyRange } from "../../../kv/types.js";
+import type { Permit } from "../../auth/access-control.js";
 import { Link, type Queue } from "./watch-queue.js";
+import type { WatchRequest } from "./watch-types.js";
 
 export class Watch {
   /** The first revision whose events it has not received. */

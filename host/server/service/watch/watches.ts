@@ -2,11 +2,13 @@
 
 import type { MemoryBudget } from "../../../base/memory-budget.js";
 import type { KeySpace } from "../../../kv/key-space.js";
-import type { CallOptions, Header, WatchStream } from "../../../kv/types.js";
+import type { Header } from "../../../kv/types.js";
 import type { Access } from "../../auth/access.js";
+import type { CallOptions } from "../../auth/access-control.js";
 import type { ServerRuntime } from "../../environment/runtime.js";
 import { WatchHub } from "./watch-hub.js";
 import { KeyWatchStream } from "./watch-stream.js";
+import type { WatchStream } from "./watch-types.js";
 import { withinTurns } from "./within-turns.js";
 
 /** For how many ms watches are told of events in one turn: they need not wait for long work to end. Their sockets take about as long again. */

@@ -3,7 +3,7 @@
 import { createServer } from "node:http";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { StoreError } from "../../../../host/kv/errors.js";
-import type { KeyService } from "../../../../host/server/service/store-service.js";
+import type { StoreService } from "../../../../host/server/service/store-service.js";
 import { eventually } from "../../../integration/harness.js";
 import { Nodes, places } from "./nodes.js";
 
@@ -11,7 +11,7 @@ const bytes = (text: string) => new TextEncoder().encode(text);
 const text = (bytes: Uint8Array) => new TextDecoder().decode(bytes);
 
 /** Asks until the members have agreed that they can. */
-async function capable(store: KeyService): Promise<void> {
+async function capable(store: StoreService): Promise<void> {
   await eventually("the members to agree", async () => {
     try {
       await store.put({ key: bytes("first"), value: bytes("") });

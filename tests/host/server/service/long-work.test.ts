@@ -5,7 +5,7 @@ import { TimeSlicer } from "../../../../host/base/time-slicer.js";
 import { prefixEnd } from "../../../../host/kv/key-range.js";
 import { SYSTEM_RUNTIME } from "../../../../host/server/environment/runtime.js";
 import { memoryStore } from "../../../../host/server/service/memory-store.js";
-import type { KeyService } from "../../../../host/server/service/store-service.js";
+import type { StoreService } from "../../../../host/server/service/store-service.js";
 
 const KEYS = 5000;
 const ALL = { key: Buffer.from("key/"), end: prefixEnd(Buffer.from("key/")) };
@@ -14,7 +14,7 @@ const COMPARISON = { ...ALL, target: "version", result: "greater", operand: 0 } 
 
 /** Time passes only when somebody looks at it: half a millisecond for each step. So a turn has time for two. */
 let looks = 0;
-let store: KeyService;
+let store: StoreService;
 /** Turns of the event loop so far. */
 let turns = 0;
 let isOver = false;

@@ -3,16 +3,10 @@
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import type { StoreError } from "../../../../host/kv/errors.js";
 import { NO_END, prefixEnd } from "../../../../host/kv/key-range.js";
-import type {
-  Compare,
-  KeyValue,
-  TxnOperation,
-  WatchMessage,
-  WatchRequest,
-  WatchStream,
-} from "../../../../host/kv/types.js";
+import type { Compare, KeyValue, TxnOperation } from "../../../../host/kv/types.js";
 import { memoryStore } from "../../../../host/server/service/memory-store.js";
-import type { KeyService } from "../../../../host/server/service/store-service.js";
+import type { StoreService } from "../../../../host/server/service/store-service.js";
+import type { WatchMessage, WatchRequest, WatchStream } from "../../../../host/server/service/watch/watch-types.js";
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 const text = (bytes: Uint8Array) => new TextDecoder().decode(bytes);
@@ -25,7 +19,7 @@ function show({ createRevision, key, lease, modRevision, value, version }: KeyVa
   return `${text(key)}=${text(value)} ${createRevision}/${modRevision} v${version}${leased}`;
 }
 
-let store: KeyService;
+let store: StoreService;
 beforeEach(() => {
   store = memoryStore();
 });

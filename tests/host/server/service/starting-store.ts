@@ -4,7 +4,7 @@ import { onTestFinished } from "vitest";
 import { KvMachine } from "../../../../host/kv/machine.js";
 import { encodeRequest, REQUEST_LEVEL } from "../../../../host/kv/request.js";
 import type { StoreBackend } from "../../../../host/server/service/backend.js";
-import { KeyService } from "../../../../host/server/service/store-service.js";
+import { StoreService } from "../../../../host/server/service/store-service.js";
 import { encodeEnvelope } from "../../../../host/session/envelope.js";
 
 export function startingStore(options: Partial<StoreBackend> = {}) {
@@ -30,7 +30,7 @@ export function startingStore(options: Partial<StoreBackend> = {}) {
     isOpen: () => false,
     ...options,
   };
-  const store = new KeyService({ machine, backend });
+  const store = new StoreService({ machine, backend });
   onTestFinished(() => store.close());
   return {
     /** May be changed. */

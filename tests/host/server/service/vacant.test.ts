@@ -7,7 +7,7 @@ import type { Allocator } from "../../../../host/kv/mvcc/allocator.js";
 import { Slabs } from "../../../../host/kv/mvcc/slabs.js";
 import { encodeRequest, REQUEST_LEVEL, type StoreRequest } from "../../../../host/kv/request.js";
 import type { StoreBackend } from "../../../../host/server/service/backend.js";
-import { KeyService } from "../../../../host/server/service/store-service.js";
+import { StoreService } from "../../../../host/server/service/store-service.js";
 import { encodeEnvelope } from "../../../../host/session/envelope.js";
 import { SESSION_LIMITS } from "../../../../host/session/limits.js";
 import { untilCollected } from "../../../garbage.js";
@@ -38,7 +38,7 @@ async function following(allocator?: Allocator) {
     read: () => eventually("the state", () => !machine.space.isVacant || undefined).then(() => undefined),
     ...{ absence: () => undefined, objection: () => undefined, isOpen: () => false },
   };
-  const store = new KeyService({ machine, backend });
+  const store = new StoreService({ machine, backend });
   onTestFinished(() => store.close());
   await store.ready(true);
   return {

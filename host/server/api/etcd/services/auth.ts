@@ -2,7 +2,7 @@
 
 import { type Permission, ROOT, roleOf, userOf } from "../../../../kv/auth/auth-store.js";
 import { StoreError } from "../../../../kv/errors.js";
-import type { UserOrder } from "../../../../kv/types.js";
+import type { UserOrder } from "../../../auth/access-control.js";
 import { LOGIN, ROOT_ROLE } from "../../../auth/required-permissions.js";
 import { THIS_NODE } from "../../../net/caller.js";
 import type { Call } from "../../../net/grpc/call.js";

@@ -1,10 +1,12 @@
 /** What every translator needs. */
 
 import { StoreError } from "../../../../kv/errors.js";
-import type { Header, CallOptions as ServiceOptions, StoreService } from "../../../../kv/types.js";
+import type { Header } from "../../../../kv/types.js";
+import type { CallOptions as ServiceOptions } from "../../../auth/access-control.js";
 import type { Asked } from "../../../cluster/administration.js";
 import type { Call } from "../../../net/grpc/call.js";
 import type { Draft } from "../../../net/protobuf/codec.js";
+import type { StoreService } from "../../../service/store-service.js";
 import type { ResponseHeader } from "../messages.js";
 
 /**

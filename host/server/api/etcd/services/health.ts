@@ -1,9 +1,9 @@
 /** gRPC's health check. Load balancers and probes do not log in, and want an answer at once: nothing guards it. */
 
-import type { StoreService } from "../../../../kv/types.js";
 import { sleep } from "../../../environment/runtime.js";
 import { implement, type Method } from "../../../net/grpc/method.js";
 import { Code, RpcError } from "../../../net/grpc/status.js";
+import type { StoreService } from "../../../service/store-service.js";
 import { HealthService, ServingStatus } from "../messages.js";
 
 /** ms between two looks whether the status has changed. */

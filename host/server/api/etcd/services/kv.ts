@@ -1,9 +1,10 @@
 /** etcd's service "KV": keys and transactions. */
 
-import type { Header, RangeOptions, RangeResult, TxnOperationResult, TxnResult } from "../../../../kv/types.js";
+import type { Header, RangeResult, TxnOperationResult, TxnResult } from "../../../../kv/types.js";
 import type { Call } from "../../../net/grpc/call.js";
 import { implement, type Method } from "../../../net/grpc/method.js";
 import type { Draft } from "../../../net/protobuf/codec.js";
+import type { RangeOptions } from "../../../service/service-types.js";
 import { KVService, type RangeRequest, type ResponseOp, type TxnResponse } from "../messages.js";
 import type { Context } from "./context.js";
 import { nonNegative, toDeleteRange, toPut, toRange, toTxn } from "./requests.js";

@@ -4,9 +4,9 @@
  * are told the reason.
  */
 
-import type { StoreService } from "../../../../kv/types.js";
 import type { Call } from "../../../net/grpc/call.js";
 import type { Method, Streaming, Unary } from "../../../net/grpc/method.js";
+import type { StoreService } from "../../../service/store-service.js";
 import { ELSEWHERE, NO_LEADER } from "../errors.js";
 
 /** ms between two looks, and how many of them in a row may find no leader: an election is over sooner. */

@@ -3,8 +3,8 @@
 import { expect, onTestFinished, test } from "vitest";
 import { MemoryBudget } from "../../../../../host/base/memory-budget.js";
 import { prefixEnd } from "../../../../../host/kv/key-range.js";
-import type { WatchStream } from "../../../../../host/kv/types.js";
 import { memoryStore } from "../../../../../host/server/service/memory-store.js";
+import type { WatchStream } from "../../../../../host/server/service/watch/watch-types.js";
 
 const VALUE = Buffer.from("v");
 

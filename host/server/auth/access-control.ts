@@ -1,0 +1,51 @@
+/** The interfaces by which protocols and the store's service reach permissions and users. */
+
+import type { PasswordlessChange, Rules } from "../../kv/auth/auth-store.js";
+import type { Identity, Need } from "../../kv/auth/authorize.js";
+import type { Header } from "../../kv/types.js";
+import type { Caller } from "../net/caller.js";
+
+export interface CallOptions {
+  /** Who asks. Where the cluster has users, nobody is served without it. */
+  readonly caller?: Caller | undefined;
+  /** The deadline for the answer, by the runtime's `now()`. By default, the service's own limit. */
+  readonly deadline?: number | undefined;
+  /** Aborted when the answer is no longer needed. A proposed write may still take effect. */
+  readonly signal?: AbortSignal | undefined;
+  /** Asked between two attempts to reach a leader: whether to refuse the call now, before its deadline. */
+  readonly givesUp?: (() => boolean) | undefined;
+}
+
+/** Somebody was allowed something. */
+export interface Permit {
+  /** That of the rules, 0 where there are no users. What is written to the log says it: see kv/guard.ts. */
+  readonly revision: number;
+  readonly identity: Identity;
+}
+
+/** Who may do what: the one place where that is decided, for requests of the store and for all others. */
+export interface AccessControl {
+  /** Whether the caller may do all of this: there is an answer at once where the cluster has no users, and usually also where it
+   * has. Rejects with a {@link StoreError} if they may not. */
+  allow(needs: () => readonly Need[], options: CallOptions): Permit | Promise<Permit>;
+}
+
+/** A change of users and roles, as it is asked for: passwords are hashed before anything is proposed. */
+export type UserOrder =
+  | PasswordlessChange
+  | { readonly kind: "enable" }
+  /** Without a password the user is known by a certificate alone. */
+  | { readonly kind: "addUser" | "changePassword"; readonly user: string; readonly password: string | undefined };
+
+/** Users, their roles, and what the roles allow. */
+export interface UserService {
+  change(order: UserOrder, options?: CallOptions): Promise<{ readonly header: Header }>;
+  /** The present rules, for who may see them. */
+  rules(need: Need, options?: CallOptions): Promise<{ readonly header: Header; readonly rules: Rules }>;
+  /** A token that says who its bearer is, for a while, to any node. */
+  logIn(
+    name: string,
+    password: string,
+    options?: CallOptions,
+  ): Promise<{ readonly header: Header; readonly token: string }>;
+}

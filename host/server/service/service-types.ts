@@ -1,0 +1,58 @@
+/** The options and results of the store's service that are no part of the state machine. */
+
+import type { Header } from "../../kv/types.js";
+import type { CallOptions } from "../auth/access-control.js";
+
+/**
+ * The freshness of a read. "linearizable": it sees every write that was acknowledged before the read began. "lease":
+ * the same, but relies on clocks if the cluster's plan allows that. "serializable": the state of this node, without
+ * contact to any other.
+ */
+export type ReadFreshness = "linearizable" | "lease" | "serializable";
+
+export interface RangeOptions extends CallOptions {
+  /** "linearizable" by default. */
+  readonly freshness?: ReadFreshness | undefined;
+}
+
+export interface LeaseGrantRequest {
+  /** In seconds, from 1. */
+  readonly ttl: number;
+  /** 0n or omitted: the service chooses one. */
+  readonly id?: bigint | undefined;
+}
+
+export interface LeaseTimeToLive {
+  readonly id: bigint;
+  /** Remaining seconds, and parts of one; -1 if there is no such lease. */
+  readonly ttl: number;
+  /** The `ttl` with which the lease was granted; 0 if there is none. */
+  readonly grantedTtl: number;
+  /** The attached keys, if they were requested. */
+  readonly keys: readonly Uint8Array[];
+}
+
+export interface StoreStatus {
+  readonly header: Header;
+  /** How many bytes of memory the store takes, and how many of them are in use. */
+  readonly sizeBytes: number;
+  readonly sizeInUseBytes: number;
+  /** With this many bytes in use, nothing more is added. */
+  readonly quotaBytes: number;
+  readonly keys: number;
+  readonly compactRevision: number;
+  /** The leader's id; 0 if none is known. */
+  readonly leader: number;
+  /** The last applied and the last committed log entry. */
+  readonly appliedIndex: number;
+  readonly committedIndex: number;
+  readonly isLearner: boolean;
+}
+
+export interface StoreHash {
+  readonly header: Header;
+  /** Equal on all members for the same revision. */
+  readonly hash: number;
+  readonly hashRevision: number;
+  readonly compactRevision: number;
+}
