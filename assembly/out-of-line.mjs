@@ -14,7 +14,7 @@ const OUT_OF_LINE = {
   "raft/dues": ["scheduleHeartbeat"],
   "raft/events": ["note"],
   "raft/outbox": ["shrinkForWitness"],
-  "raft/progress": ["adaptCredit", "forgetFlight"],
+  "raft/progress": ["forgetFlight"],
   "raft/quorum": ["contactLimit"],
   "raft/reads": ["requestRound"],
   "raft/role": ["clearDue", "patience", "setRole"],

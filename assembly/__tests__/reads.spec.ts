@@ -168,7 +168,7 @@ describe("a lease", () => {
       for (let age: u64 = 0; age <= 110; age++) {
         const n = leader(drift);
         n.now = 1000;
-        findPeer(n, 2)!.lastAck = 1000 - age;
+        findPeer(n, 2)!.leaseBase = 1000 - age;
         const lease = <u64>((100 * (1000 - drift)) / 1000) - 1;
         const holds = drift != 0 && age <= lease;
         expect(read(n, ReadKind.LEASE)).toBe(holds ? StatusCode.READY : StatusCode.OK);
@@ -180,7 +180,7 @@ describe("a lease", () => {
 
   it("does not serve before all that is committed is applied, nor once the leader asked another to campaign", () => {
     const n = leader(100);
-    n.now = findPeer(n, 2)!.lastAck = 1000;
+    n.now = findPeer(n, 2)!.leaseBase = 1000;
     expect(read(n, ReadKind.LEASE)).toBe(StatusCode.READY);
     n.commit = 11;
     expect(read(n, ReadKind.LEASE)).toBe(StatusCode.OK);
@@ -213,7 +213,7 @@ describe("a follower's question to its leader", () => {
 
   it("is answered from a lease if that will do", () => {
     const n = leader(100);
-    n.now = findPeer(n, 2)!.lastAck = 1000;
+    n.now = findPeer(n, 2)!.leaseBase = 1000;
     expect(request(n, 3, 4, MessageFlag.LEASE)).toBe(StatusCode.OK);
     expect(findPeer(n, 3)!.due & Due.READ_REPLY).toBe(Due.READ_REPLY);
     expect(n.roundWanted).toBe(0);

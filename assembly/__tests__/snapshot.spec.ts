@@ -185,6 +185,18 @@ describe("a snapshot of what is applied", () => {
     }
   });
 
+  it("applies a lower keepEntries when it is reported again", () => {
+    const n = follower(8);
+    for (let i = 0; i < 10; i++) push(n, 1, EntryKind.NOOP, 0, 0, 0);
+    n.written = n.durable = n.commit = n.applied = 10;
+    expect(take(n, 10, 1)).toBe(StatusCode.OK);
+    expect(flushed(n)).toBe("compact 2");
+    planOf(n).keepEntries = 0;
+    expect(take(n, 10, 1)).toBe(StatusCode.STALE);
+    expect(flushed(n)).toBe("compact 10");
+    freeNode(n);
+  });
+
   it("has the term of the entry there", () => {
     const n = follower();
     push(n, 1, EntryKind.NOOP, 0, 0, 0);

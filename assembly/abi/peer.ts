@@ -15,7 +15,7 @@ export class Peer {
   match: u64;
   /** Leader: index of the next entry to send. `match < next <= last + 1`. */
   next: u64;
-  /** Leader: newest `sent` that the follower echoed. There was contact at that time. */
+  /** Leader: the time of the latest contact: `leaseBase`, or when the leader began to track the follower if that is later. */
   lastAck: u64;
   /** Leader: newest `round` that the follower echoed. */
   ackRound: u64;
@@ -29,25 +29,25 @@ export class Peer {
   chunkIndex: u64;
   /** Sending a snapshot: bytes that the follower has accepted. */
   chunkOffset: u64;
-  /** Leader: when the timed message was sent, in ms. That is the last chunk, or the Append number `timed`. */
+  /** Leader: when the timed message was sent, in ms. */
   timedSince: u64;
-  /** Leader: bytes of that chunk, or the bytes of entries under way with that Append. */
+  /** Leader: bytes in flight with the timed message, its own included. */
   timedBytes: u32;
   /** Election priority. */
   priority: u32;
   /** A PeerState. */
   state: u32;
-  /** 1 after a probe or a chunk was sent, until it is answered or must be repeated. */
+  /** 1 after a probe, or a chunk that no other may follow, until it is answered or must be repeated. */
   paused: u32;
   /** Leader: number of Appends with entries sent so far. */
   sequenceSent: u32;
   /** Leader: newest number acknowledged. `sequenceSent - sequenceAcked` messages are in flight. */
   sequenceAcked: u32;
-  /** Leader: number of the Append whose acknowledgement is timed; 0 if none is. */
+  /** Leader: the message whose acknowledgement is timed: an Append's number, or the low word of a chunk's end; 0 if none is. */
   timed: u32;
-  /** Leader: bytes of entries in flight, as if those messages were equally long; 0 if none are. */
+  /** Leader: bytes of entries or of chunks in flight; 0 if none are. */
   flight: u32;
-  /** Leader: how many bytes may be sent to the follower at once; see progress.ts. */
+  /** Leader: how many bytes may be in flight to the follower now; see credit.ts. */
   credit: u32;
   /** Candidate: a Vote. */
   vote: u32;
@@ -71,6 +71,30 @@ export class Peer {
   replyTerm: u64;
   /** Leader: the heartbeat round in which `match` last rose. A reply to a later round was sent after that. */
   matchRound: u64;
+  /** Leader: newest `sent` that the follower echoed. It votes for nobody else for an election timeout from then. */
+  leaseBase: u64;
+  /** Sending a snapshot: when the newest chunk was sent, in ms. */
+  chunkSent: u64;
+  /** Sending a snapshot: 1 after a chunk was lost. The rest is sent one chunk at a time. */
+  chunkLost: u32;
+  /** Leader: the bytes that the line carries in time. `credit <= capacity`. */
+  capacity: u32;
+  /** Leader: the bytes that an empty line carries in time if they are sent at once. */
+  burst: u32;
+  /** Leader: most bytes of entries, or of a snapshot, in one message. */
+  messageBytes: u32;
+  /** Leader: 1 if nothing was in flight ahead of the timed message. */
+  timedAlone: u32;
+  /** Leader: ms from sending entries or a chunk over an empty line to the acknowledgement. */
+  loneRoundTrip: u32;
+  /** Leader: the part of `loneRoundTrip` that a heartbeat takes, too. */
+  latency: u32;
+  /** Leader: age of the `sent` in the latest reply when it arrived, in ms. */
+  replyDelay: u32;
+  /** Leader: ms of delayed messages until `loneRoundTrip` is measured again. At 0, no message follows another. */
+  untilDrain: u32;
+  /** Leader: for how many more timed messages the credit grows slowly. */
+  caution: u32;
 }
 
 /** A member's reply to a candidate. */
@@ -91,7 +115,7 @@ export namespace PeerState {
   /** The leader sends entries without waiting for acknowledgements, within the in-flight window. */
   // @ts-ignore: decorator
   @inline export const PIPELINE: u32 = 1;
-  /** The entries that the follower needs are compacted. The leader sends its snapshot, one chunk at a time. */
+  /** The entries that the follower needs are compacted. The leader sends its snapshot, in chunks. */
   // @ts-ignore: decorator
   @inline export const SNAPSHOT: u32 = 2;
 }

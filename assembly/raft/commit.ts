@@ -4,8 +4,10 @@
  */
 
 import { EventKind } from "../abi/event";
-import { Node } from "../abi/node";
+import { Node, Role } from "../abi/node";
+import { markAppends } from "./dues";
 import { isObserved, note } from "./events";
+import { quorumMatch } from "./quorum";
 
 /** Raises the commit index. */
 // @ts-ignore: decorator
@@ -15,6 +17,17 @@ export function commitTo(n: Node, index: u64): void {
   assert(index <= n.last);
   n.commit = index;
   if (isObserved(n, EventKind.COMMIT)) note(n, EventKind.COMMIT, index, n.term);
+}
+
+/** Leader: commits the entries that are durable on a quorum. Returns whether the commit index rose. */
+export function advanceCommit(n: Node): bool {
+  assert(n.role == Role.LEADER);
+  const index = quorumMatch(n);
+  // Paper figure 8: counting replicas does not commit an entry of an earlier term.
+  if (index <= n.commit || index < n.termIndex) return false;
+  commitTo(n, index);
+  markAppends(n);
+  return true;
 }
 
 /** Leader: whether an entry of its own term is committed. Only then does it know everything that is committed (thesis 6.4). */

@@ -25,12 +25,13 @@ import { copyWords, low } from "../state/memory";
 import { nextPeer, peerAt, strangerOf } from "../state/peers";
 import { knowsTerm, offsetOf, sizeOf, termAt } from "../state/window";
 import { bodyOf, outboxOf, writeAppend, writeHeader } from "../wire/encode";
+import { expireCredit, hasCredit, messageLimit } from "./credit";
 import { Effects } from "./effects";
 import { note } from "./events";
-import { noteSent, underWay } from "./progress";
+import { meanLength, noteSent, underWay } from "./progress";
 import { durableOn, fullQuorumActive } from "./quorum";
 import { outboxEntries, readBack } from "./read-back";
-import { beginSnapshot, encodeChunk, needsSnapshot } from "./snapshot";
+import { beginSnapshot, encodeChunk, maySendChunk, needsSnapshot, rewindChunks } from "./snapshot";
 
 /** An Append was sent. */
 const SENT: i32 = 1;
@@ -49,6 +50,7 @@ export function flushMessages<Sink extends Effects>(n: Node): i32 {
     if (((due & (Due.APPEND | Due.HEARTBEAT)) == 0) | (n.role != Role.LEADER)) continue;
     const status = sendAppends<Sink>(n, peer, (due & Due.HEARTBEAT) != 0);
     if (status != StatusCode.OK) return status;
+    expireCredit(peer);
   }
   // It is no member, so it gets answers only.
   const stranger = strangerOf(n);
@@ -232,7 +234,7 @@ function hollowOut(entries: usize, bytes: u32): u32 {
 /** Whether the in-flight window has room for another message. */
 function hasPlace(n: Node, peer: Peer): bool {
   if (underWay(peer) == 0) return true;
-  if ((underWay(peer) < planOf(n).inflightMessages) & (peer.flight <= peer.credit)) return true;
+  if ((underWay(peer) < planOf(n).inflightMessages) & hasCredit(n, peer, meanLength(peer))) return true;
   note(n, EventKind.INFLIGHT_FULL, peer.id, underWay(peer));
   return false;
 }
@@ -245,7 +247,7 @@ function sendAppends<Sink extends Effects>(n: Node, peer: Peer, heartbeat: bool)
   let sent = false;
   if (peer.next < n.first && needsSnapshot(n, peer)) {
     if ((peer.state != PeerState.SNAPSHOT) | (peer.chunkIndex != n.snapshotIndex)) beginSnapshot(n, peer);
-    return sendChunk<Sink>(n, peer, heartbeat);
+    return sendChunks<Sink>(n, peer, heartbeat);
   }
   const last = lastFor(n, peer);
   if (peer.state != PeerState.PIPELINE) {
@@ -267,14 +269,20 @@ function sendAppends<Sink extends Effects>(n: Node, peer: Peer, heartbeat: bool)
   return heartbeat | news ? min(sendAppend<Sink>(n, peer, false, last, !heartbeat), StatusCode.OK) : StatusCode.OK;
 }
 
-/** Sends the next chunk of the snapshot. The last one is repeated only after the follower has answered a later message: until
- * then it may still be in flight on a slow line. A heartbeat in between is an Append that fits every log. */
-function sendChunk<Sink extends Effects>(n: Node, peer: Peer, heartbeat: bool): i32 {
-  if ((peer.paused == 0) | (heartbeat & (peer.lastAck > peer.timedSince))) {
+/** Sends chunks of the snapshot, as many as the credit allows. They are repeated only after the follower has answered a later
+ * message: until then they may still be in flight on a slow line. A heartbeat in between is an Append that fits every log. */
+function sendChunks<Sink extends Effects>(n: Node, peer: Peer, heartbeat: bool): i32 {
+  if (heartbeat & (peer.lastAck > peer.chunkSent)) rewindChunks(peer);
+  // Bounded by the in-flight window.
+  while (maySendChunk(n, peer)) {
     const length = encodeChunk<Sink>(n, peer);
-    if (length > 0) sendOutbox<Sink>(n, peer, <u32>length, false);
-    else peer.due |= Due.APPEND;
-    if (length != 0) return min(length, StatusCode.OK);
+    if (length <= 0) {
+      peer.due |= Due.APPEND;
+      if (length == 0) break;
+      return length;
+    }
+    sendOutbox<Sink>(n, peer, <u32>length, false);
+    heartbeat = false;
   }
   if (!heartbeat) return StatusCode.OK;
   writeAppend(n, 0, 0, 0, MessageFormat.APPEND);
@@ -317,7 +325,7 @@ function sendAppend<Sink extends Effects>(n: Node, peer: Peer, withEntries: bool
 /** Whether the Append in the outbox also fits this follower: it has entries or not, as needed, and is not too long. */
 function isShared(n: Node, peer: Peer, withEntries: bool): bool {
   const bytes = n.sharedLength - MessageFormat.APPEND;
-  return (n.sharedNext == peer.next) & ((bytes != 0) == withEntries) & (bytes <= peer.credit) && !isWitness(peer);
+  return (n.sharedNext == peer.next) & ((bytes != 0) == withEntries) & (bytes <= messageLimit(peer)) && !isWitness(peer);
 }
 
 /** Writes an Append for `peer.next` into the outbox. Returns its length, 0 if storage will have the entries later, or a failure. */
@@ -350,7 +358,7 @@ function shrinkForWitness(n: Node, length: u32): u32 {
 // @ts-ignore: decorator
 @inline
 function roomFor(n: Node, peer: Peer): u32 {
-  return min(entryCapacity(planOf(n)), peer.credit);
+  return min(entryCapacity(planOf(n)), messageLimit(peer));
 }
 
 /** Copies entries from `index` to `last` into the outbox: as many as lie in one piece and fit `room`, but at least one. Returns their

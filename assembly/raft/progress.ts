@@ -1,26 +1,19 @@
-/**
- * A leader's view of one follower: its progress, the transitions between probe and pipeline, and its credit.
- *
- * Heartbeats wait behind everything that is under way. If that took an election timeout to arrive, a slow line would cost a
- * healthy leader its office. So the leader sends another message only while no more bytes than the credit are under way, and
- * none that is longer, unless it consists of a single entry. It times one message after the other, and adapts the credit to
- * what the line has carried in time.
- */
+/** A leader's view of one follower: its progress, the transitions between probe and pipeline, and the messages in flight. */
 
+import { MemberRole } from "../abi/configuration";
 import { Node } from "../abi/node";
 import { Peer, PeerState, Vote } from "../abi/peer";
-import { planOf } from "../state/arena";
+import { spanFrom } from "../state/window";
+import { resetCredit, returnCredit, spendCredit } from "./credit";
 
-/** The least credit, in bytes. New followers begin with it. */
-const LEAST_CREDIT: u32 = 1024;
-
-/** Starts when a leader is elected or a member joins: nothing is known about the follower's log. */
+/** Starts when a leader is elected, a member joins, or a follower has lost entries: nothing is known about the follower's log. */
 export function beginProgress(n: Node, peer: Peer): void {
   peer.match = 0;
   peer.matchRound = 0;
   peer.next = n.last + 1;
-  // The follower gets an election timeout to make contact.
+  // The follower gets an election timeout to make contact. That is no promise of the follower's, so no lease rests on it.
   peer.lastAck = n.now;
+  peer.leaseBase = 0;
   peer.ackRound = 0;
   peer.commitSent = 0;
   peer.sequenceSent = 0;
@@ -29,7 +22,7 @@ export function beginProgress(n: Node, peer: Peer): void {
   peer.due = 0;
   peer.state = PeerState.PROBE;
   peer.paused = 0;
-  peer.credit = leastCredit(n);
+  resetCredit(n, peer);
   forgetFlight(peer);
 }
 
@@ -43,6 +36,7 @@ export function becomeProbe(peer: Peer, next: u64): void {
 
 /** The logs agree up to `match`: sends entries before earlier ones are acknowledged. */
 export function becomePipeline(peer: Peer): void {
+  if (peer.state == PeerState.SNAPSHOT) forgetFlight(peer);
   peer.state = PeerState.PIPELINE;
   peer.next = peer.match + 1;
   peer.paused = 0;
@@ -67,41 +61,29 @@ export function forgetFlight(peer: Peer): void {
 @inline
 export function noteSent(n: Node, peer: Peer, bytes: u32): void {
   peer.sequenceSent++;
-  peer.flight += bytes;
-  if (peer.timed != 0) return;
-  peer.timed = peer.sequenceSent;
-  peer.timedSince = n.now;
-  peer.timedBytes = peer.flight;
+  spendCredit(n, peer, bytes, peer.sequenceSent);
 }
 
-/** The follower acknowledged the messages with entries up to this number. */
+/** The mean bytes of the messages with entries in flight. */
+// @ts-ignore: decorator
+@inline
+export function meanLength(peer: Peer): u32 {
+  return peer.flight / max(underWay(peer), 1);
+}
+
+/** The follower acknowledged the messages with entries up to this number, and `match` is up to date. */
 export function noteAcknowledged(n: Node, peer: Peer, sequence: u32): void {
-  const flight = peer.flight;
-  if (<i32>(sequence - peer.sequenceSent) >= 0) {
-    // A member that was removed and added again remembers a higher number than the leader, which continues from there.
-    peer.sequenceSent = sequence;
-    peer.flight = 0;
-  } else {
-    peer.flight = (flight / underWay(peer)) * (peer.sequenceSent - sequence);
-  }
+  const length = meanLength(peer);
+  // A member that was removed and added again remembers a higher number than the leader, which continues from there.
+  if (<i32>(sequence - peer.sequenceSent) > 0) peer.sequenceSent = sequence;
   peer.sequenceAcked = sequence;
-  if ((peer.timed == 0) | (<i32>(sequence - peer.timed) < 0)) return;
-  peer.timed = 0;
-  adaptCredit(n, peer, max(peer.timedBytes, flight - peer.flight));
+  if (peer.state == PeerState.SNAPSHOT) return;
+  returnCredit(n, peer, sequence, underWay(peer) == 0 ? 0 : bytesInFlight(n, peer, length), length);
 }
 
-function leastCredit(n: Node): u32 {
-  return min(LEAST_CREDIT, planOf(n).inflightBytes);
-}
-
-/** The timed message was acknowledged. The line carried so many bytes meanwhile. If that took less than a quarter of the election
- * timeout, they may become the credit, because up to two credits are under way. If it took more than half, it was too much. */
-export function adaptCredit(n: Node, peer: Peer, bytes: u32): void {
-  const plan = planOf(n);
-  const took = n.now - peer.timedSince;
-  if (took < plan.electionTimeout / 4) {
-    if (bytes > peer.credit) peer.credit = min(bytes, plan.inflightBytes);
-  } else if (took > plan.electionTimeout / 2) {
-    peer.credit = max(min(peer.credit, bytes) / 2, leastCredit(n));
-  }
+/** The bytes of the entries that are sent and not acknowledged. The window knows them, unless they have left it or go to a witness.
+ * Then each message counts as `length` bytes. */
+function bytesInFlight(n: Node, peer: Peer, length: u32): u32 {
+  if ((peer.match + 1 < n.first) | ((peer.roles & MemberRole.WITNESS) != 0)) return length * underWay(peer);
+  return min(peer.flight, spanFrom(n, peer.match + 1) - spanFrom(n, peer.next));
 }

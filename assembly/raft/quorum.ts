@@ -29,6 +29,9 @@ namespace Question {
   /** Can the vote still be granted? */
   // @ts-ignore: decorator
   @inline export const NOT_DENIED: u32 = 5;
+  /** Was a message acknowledged that was sent at this time or later? */
+  // @ts-ignore: decorator
+  @inline export const ACKNOWLEDGED: u32 = 6;
 }
 
 export namespace Outcome {
@@ -56,11 +59,23 @@ function answerOf(n: Node, peer: Peer, question: u32, since: u64): u64 {
   if (question == Question.CONFIRMED) return isSelf ? n.round : peer.ackRound;
   if (question == Question.GRANTED) return u64(peer.vote == Vote.GRANTED);
   if (question == Question.NOT_DENIED) return u64(peer.vote != Vote.DENIED);
+  if (question == Question.ACKNOWLEDGED) return u64(isSelf | (peer.leaseBase >= since));
   const full = (question == Question.IN_CONTACT) | ((peer.roles & MemberRole.WITNESS) == 0);
   return u64(full & (isSelf | (peer.lastAck >= since)));
 }
 
-/** The highest answer that a majority of one set has reached, but at least `best`. Each pass leaves a member behind. */
+/**
+ * The highest answer that a majority of one set has reached, but at least `best`.
+ *
+ * Call a value reached if more than half of the set answer it or more. Every value below a reached one is reached too, so the result
+ * is the greater of `best` and the highest reached value. A pass counts the members whose answers are above `best`:
+ *
+ * - They are no majority (`balance <= 0`). Then no value above `best` is reached.
+ * - They are a majority. Then their lowest answer is reached. A higher value loses at least the member with that answer, which
+ *   lowers the balance by 2. So with `balance <= 2`, no higher value is reached.
+ * - Otherwise, `best` rises to the lowest answer, which changes nothing about the result. The next pass counts at least one member
+ *   fewer, so there are at most as many passes as members.
+ */
 // @ts-ignore: decorator
 @inline
 function majorityReached(n: Node, set: u32, question: u32, best: u64, since: u64): u64 {
@@ -143,6 +158,11 @@ export function fullQuorumActive(n: Node): bool {
 /** Whether a quorum was in contact with this leader at `since` or later. */
 export function quorumActive(n: Node, since: u64): bool {
   return quorumAgrees(n, Question.IN_CONTACT, since);
+}
+
+/** Whether a quorum has acknowledged messages that were sent at `since` or later. */
+export function quorumAcknowledged(n: Node, since: u64): bool {
+  return quorumAgrees(n, Question.ACKNOWLEDGED, since);
 }
 
 /** The state of an election: won with a majority of each set, lost once a set can no longer provide one. */

@@ -15,7 +15,7 @@ import { planOf } from "../state/arena";
 import { findPeer, peerAt, peerToAnswer } from "../state/peers";
 import { isReady } from "./commit";
 import { Effects } from "./effects";
-import { ago, quorumActive, quorumRound } from "./quorum";
+import { ago, quorumAcknowledged, quorumRound } from "./quorum";
 
 /** Whether no other leader can have been elected yet. A quorum acknowledged a heartbeat that was sent within the lease. Each of
  * its members stays loyal for an election timeout by its own clock, unless a leader asked it to campaign. */
@@ -23,7 +23,7 @@ function holdsLease(n: Node): bool {
   const plan = planOf(n);
   if ((plan.leaseDrift == 0) | (n.handOver != 0)) return false;
   // One ms less, because times are rounded down.
-  return quorumActive(n, ago(n, (plan.electionTimeout * (1000 - plan.leaseDrift)) / 1000 - 1));
+  return quorumAcknowledged(n, ago(n, (plan.electionTimeout * (1000 - plan.leaseDrift)) / 1000 - 1));
 }
 
 /** Reads that arrive now wait for the round that the next flush starts. */

@@ -11,17 +11,17 @@ import { Node, Rest, Role } from "../abi/node";
 import { Due, Peer, PeerState } from "../abi/peer";
 import { StatusCode } from "../abi/status-code";
 import { planOf } from "../state/arena";
-import { isNumber } from "../state/memory";
+import { isNumber, low } from "../state/memory";
 import { findPeer } from "../state/peers";
 import { entrySize, hasTerm, lastUpToTerm, push, spanFrom } from "../state/window";
 import { bodyOf } from "../wire/encode";
 import { changeByItself } from "./change";
-import { commitTo } from "./commit";
+import { advanceCommit } from "./commit";
 import { markAppends, scheduleHeartbeat } from "./dues";
 import { note } from "./events";
 import { becomePipeline, becomeProbe, beginProgress, noteAcknowledged } from "./progress";
 import { restIfIdle, wakeAtFlush } from "./quiescence";
-import { contactLimit, quorumActive, quorumMatch } from "./quorum";
+import { contactLimit, quorumActive } from "./quorum";
 import { confirmRounds } from "./reads";
 import { becomeFollower } from "./role";
 import { needsSnapshot, receiveSnapshotReply } from "./snapshot";
@@ -61,15 +61,9 @@ export function propose(n: Node, payload: usize, length: u32): i32 {
   return StatusCode.OK;
 }
 
-/** Leader: checks whether more of the log is durable on a quorum. */
-export function advanceCommit(n: Node): void {
-  assert(n.role == Role.LEADER);
-  const index = quorumMatch(n);
-  // Paper figure 8: counting replicas does not commit an entry of an earlier term.
-  if (index <= n.commit || index < n.termIndex) return;
-  commitTo(n, index);
-  markAppends(n);
-  if (n.unsettled != 0) changeByItself(n);
+/** Leader: commits what a quorum holds, and takes the membership step that waited for that. */
+function commitAndSettle(n: Node): void {
+  if (advanceCommit(n) && n.unsettled != 0) changeByItself(n);
 }
 
 /** The log is durable up to `index`, which was written and was not durable before. */
@@ -80,7 +74,7 @@ export function markDurable(n: Node, index: u64): void {
   if (n.role != Role.LEADER) return;
   // A witness may be waiting for these entries.
   markAppends(n);
-  advanceCommit(n);
+  commitAndSettle(n);
 }
 
 /** The host reports that the entry (index, term) and all before it are durable. */
@@ -108,9 +102,9 @@ export function receiveReply(n: Node, header: Header, reply: AppendReply): i32 {
   const peer = findPeer(n, header.from);
   if (peer === null) return StatusCode.STALE;
   peer.lastAck = max(peer.lastAck, reply.sent);
+  peer.leaseBase = max(peer.leaseBase, reply.sent);
   peer.ackRound = max(peer.ackRound, reply.round);
   if (n.roundWanted > n.roundConfirmed) confirmRounds(n);
-  if (<i32>(reply.sequence - peer.sequenceAcked) > 0) noteAcknowledged(n, peer, reply.sequence);
   const match = reply.match;
   const advanced = match > peer.match;
   if (advanced) {
@@ -120,10 +114,13 @@ export function receiveReply(n: Node, header: Header, reply: AppendReply): i32 {
     // While this leader is not a voter, a witness waits until a voter has the entries.
     if (n.unsettled != 0) markAppends(n);
   }
+  if (<i32>(reply.sequence - peer.sequenceAcked) > 0) noteAcknowledged(n, peer, reply.sequence);
   if (header.kind == MessageKind.SNAPSHOT_REPLY) receiveSnapshotReply(n, peer, bodyOf<SnapshotReply>(header));
   else if ((header.flags & MessageFlag.REJECTED) != 0) rejected(n, peer, reply);
   else if (peer.state != PeerState.PIPELINE && agreesUpTo(n, peer, match)) becomePipeline(peer);
-  if (advanced & (match > n.commit)) advanceCommit(n);
+  // After the credit has adapted: it compares the timed message with the reply before it.
+  peer.replyDelay = low(n.now - reply.sent);
+  if (advanced & (match > n.commit)) commitAndSettle(n);
   // The commit may have made this node step down.
   if (n.role != Role.LEADER) return StatusCode.OK;
   if ((peer.roles & MemberRole.PROMOTE) != 0) changeByItself(n);

@@ -1,8 +1,8 @@
 /**
  * Snapshots and compaction (thesis chapter 5). The host takes snapshots, stores them and makes them durable. This file decides
- * what they mean for the log. A follower whose next entries are compacted receives the leader's snapshot, one chunk at a time.
- * The leader sends the next chunk when the last one is acknowledged, and repeats it if the follower answers a later message
- * instead. The follower's own state stays unchanged until its host reports that the whole snapshot is durable.
+ * what they mean for the log. A follower whose next entries are compacted receives the leader's snapshot, in chunks. The
+ * leader keeps as many in flight as its credit allows, and goes back if the follower answers a later message instead. The follower
+ * takes them in order, one per flush. Its own state stays unchanged until its host reports that the whole snapshot is durable.
  */
 
 import { EventKind } from "../abi/event";
@@ -12,7 +12,7 @@ import { Due, Peer, PeerState } from "../abi/peer";
 import { SnapshotAnswer } from "../abi/snapshot-answer";
 import { StatusCode } from "../abi/status-code";
 import { at, planOf } from "../state/arena";
-import { isNumber } from "../state/memory";
+import { isNumber, low } from "../state/memory";
 import { peerToAnswer } from "../state/peers";
 import { beginTerms } from "../state/terms";
 import { hasOtherTerm, knowsTerm, termAt } from "../state/window";
@@ -20,10 +20,11 @@ import { configurationIsValid } from "../wire/configuration";
 import { bodyOf, outboxOf, writeHeader } from "../wire/encode";
 import { MemberRole } from "../abi/configuration";
 import { commitTo } from "./commit";
+import { hasCredit, returnCredit, spendCredit } from "./credit";
 import { Effects } from "./effects";
 import { note } from "./events";
 import { activate } from "./membership";
-import { adaptCredit, forgetFlight } from "./progress";
+import { forgetFlight } from "./progress";
 
 /** Makes the log empty. It continues after (index, term), with this configuration. */
 export function beginLog(n: Node, index: u64, term: u64, configuration: usize, length: u32): void {
@@ -50,15 +51,22 @@ export function beginLog(n: Node, index: u64, term: u64, configuration: usize, l
 export function takeSnapshot(n: Node, index: u64, term: u64, configuration: usize, length: u32): i32 {
   if (!isNumber(index | term) | (index == 0) | (term == 0) | (term > n.term)) return StatusCode.BAD_ARGUMENT;
   if (!configurationIsValid(configuration, length, planOf(n))) return StatusCode.BAD_CONFIGURATION;
+  // A host repeats its newest snapshot to apply a lower `keepEntries`.
+  if (index == n.snapshotIndex) compactBehindSnapshot(n);
   if (index <= n.snapshotIndex) return StatusCode.STALE;
   if (index > n.applied) return install(n, index, term, configuration, length);
   if (hasOtherTerm(n, index, term)) return StatusCode.BAD_ARGUMENT;
   n.snapshotIndex = index;
   n.snapshotTerm = term;
-  const keep = <u64>planOf(n).keepEntries;
-  if (index > keep) n.compacted = max(n.compacted, index - keep);
+  compactBehindSnapshot(n);
   note(n, EventKind.SNAPSHOT, index, 0);
   return StatusCode.OK;
+}
+
+/** Gives up the entries that the snapshot covers, except those that the plan keeps. */
+function compactBehindSnapshot(n: Node): void {
+  const keep = <u64>planOf(n).keepEntries;
+  if (n.snapshotIndex > keep) n.compacted = max(n.compacted, n.snapshotIndex - keep);
 }
 
 /** Whether the log contains everything that a leader's snapshot covers. In a long log, the entry's term may no longer be known. */
@@ -149,21 +157,40 @@ export function needsSnapshot(n: Node, peer: Peer): bool {
 /** Leader: starts to send the newest snapshot. */
 export function beginSnapshot(n: Node, peer: Peer): void {
   peer.state = PeerState.SNAPSHOT;
-  peer.paused = 0;
-  forgetFlight(peer);
   peer.chunkIndex = n.snapshotIndex;
   peer.chunkOffset = 0;
-  peer.timedBytes = 0;
+  rewindChunks(peer);
 }
 
-/** Leader: writes the chunk at the follower's offset into the outbox. Returns its length, 0 if the host will have it later, or a
+/** Leader: forgets the chunks in flight, and continues at the follower's offset. A follower that loses chunks may be unable to take
+ * several at once, so it gets the rest of the snapshot one by one. */
+export function rewindChunks(peer: Peer): void {
+  peer.chunkLost = peer.chunkOffset == 0 ? 0 : peer.chunkLost | u32(peer.flight != 0);
+  peer.paused = 0;
+  forgetFlight(peer);
+}
+
+/** Leader: the bytes of a full chunk. */
+function chunkBytes(n: Node, peer: Peer): u32 {
+  return min(planOf(n).maxMessage - MessageFormat.INSTALL_SNAPSHOT, peer.chunkLost != 0 ? peer.credit : peer.messageBytes);
+}
+
+/** Leader: whether the in-flight window has room for another chunk. */
+export function maySendChunk(n: Node, peer: Peer): bool {
+  const bytes = chunkBytes(n, peer);
+  const hasRoom = (peer.flight / bytes < planOf(n).inflightMessages) & hasCredit(n, peer, bytes);
+  return (peer.paused == 0) & ((peer.flight == 0) | hasRoom);
+}
+
+/** Leader: writes the chunk after those in flight into the outbox. Returns its length, 0 if the host will have it later, or a
  * failure. */
 export function encodeChunk<Sink extends Effects>(n: Node, peer: Peer): i32 {
-  const room = min(planOf(n).maxMessage - MessageFormat.INSTALL_SNAPSHOT, 2 * peer.credit);
+  const room = chunkBytes(n, peer);
+  const offset = peer.chunkOffset + peer.flight;
   const place = changetype<usize>(outboxOf(n)) + MessageFormat.INSTALL_SNAPSHOT;
   const witness = (peer.roles & MemberRole.WITNESS) != 0;
   n.sharedLength = 0;
-  const bytes = changetype<Sink>(0).readSnapshot(n, n.snapshotIndex, peer.chunkOffset, place, room, witness);
+  const bytes = changetype<Sink>(0).readSnapshot(n, n.snapshotIndex, offset, place, room, witness);
   if (bytes < 0) return bytes == SnapshotAnswer.LATER ? 0 : StatusCode.STORAGE_FAILED;
   assert(<u32>bytes <= room);
   const length = MessageFormat.INSTALL_SNAPSHOT + <u32>bytes;
@@ -171,26 +198,28 @@ export function encodeChunk<Sink extends Effects>(n: Node, peer: Peer): i32 {
   const body = bodyOf<InstallSnapshot>(writeHeader(n, MessageKind.INSTALL_SNAPSHOT, flags, peer.id, length, n.term));
   body.index = n.snapshotIndex;
   body.term = n.snapshotTerm;
-  body.offset = peer.chunkOffset;
+  body.offset = offset;
   body.round = n.round;
   body.sent = n.now;
-  peer.timedBytes = <u32>bytes;
-  peer.timedSince = n.now;
-  peer.paused = 1;
+  peer.chunkSent = n.now;
+  spendCredit(n, peer, <u32>bytes, low(offset) + <u32>bytes);
+  // The first chunk shows whether the follower is there. A line without latency is full with one chunk.
+  peer.paused = u32((flags != 0) | (offset == 0) | (peer.chunkLost != 0) | (peer.latency == 0));
   return length;
 }
 
 /**
- * Leader: a follower reports its offset. If that is the end of the last chunk, the follower has accepted it. If it is the start,
- * the follower has not, and the chunk is repeated later. Any other offset, in a reply to that chunk or to a later message, means
- * that the follower has started again.
+ * Leader: a follower reports its offset. If that lies among the chunks in flight, the follower has accepted those before it. If it
+ * has not moved, the chunks are repeated later. Any other offset, in a reply to the newest chunk or to a later message, means that
+ * the follower has started again.
  */
 export function receiveSnapshotReply(n: Node, peer: Peer, reply: SnapshotReply): void {
   if ((peer.state != PeerState.SNAPSHOT) | (reply.index != peer.chunkIndex)) return;
-  if (reply.offset == peer.chunkOffset) return;
-  const accepted = reply.offset == peer.chunkOffset + peer.timedBytes;
-  if (!accepted & (reply.sent < peer.timedSince)) return;
-  if (accepted) adaptCredit(n, peer, peer.timedBytes);
+  const taken = reply.offset - peer.chunkOffset;
+  if (taken == 0) return;
+  const accepted = taken <= <u64>peer.flight;
+  if (!accepted & (reply.sent < peer.chunkSent)) return;
   peer.chunkOffset = reply.offset;
-  peer.paused = 0;
+  if (accepted) returnCredit(n, peer, low(reply.offset), peer.flight - low(taken), low(taken));
+  if (!accepted | (peer.flight == 0)) rewindChunks(peer);
 }

@@ -852,7 +852,10 @@ typedef struct metalraft_peer {
   uint64_t match;
   /* Leader: index of the next entry to send. `match < next <= last + 1`. */
   uint64_t next;
-  /* Leader: newest `sent` that the follower echoed. There was contact at that time. */
+  /*
+   * Leader: the time of the latest contact: `leaseBase`, or when the leader began to track the follower if that is
+   * later.
+   */
   uint64_t last_ack;
   /* Leader: newest `round` that the follower echoed. */
   uint64_t ack_round;
@@ -866,25 +869,28 @@ typedef struct metalraft_peer {
   uint64_t chunk_index;
   /* Sending a snapshot: bytes that the follower has accepted. */
   uint64_t chunk_offset;
-  /* Leader: when the timed message was sent, in ms. That is the last chunk, or the Append number `timed`. */
+  /* Leader: when the timed message was sent, in ms. */
   uint64_t timed_since;
-  /* Leader: bytes of that chunk, or the bytes of entries under way with that Append. */
+  /* Leader: bytes in flight with the timed message, its own included. */
   uint32_t timed_bytes;
   /* Election priority. */
   uint32_t priority;
   /* A PeerState. */
   uint32_t state;
-  /* 1 after a probe or a chunk was sent, until it is answered or must be repeated. */
+  /* 1 after a probe, or a chunk that no other may follow, until it is answered or must be repeated. */
   uint32_t paused;
   /* Leader: number of Appends with entries sent so far. */
   uint32_t sequence_sent;
   /* Leader: newest number acknowledged. `sequenceSent - sequenceAcked` messages are in flight. */
   uint32_t sequence_acked;
-  /* Leader: number of the Append whose acknowledgement is timed; 0 if none is. */
+  /*
+   * Leader: the message whose acknowledgement is timed: an Append's number, or the low word of a chunk's end; 0 if none
+   * is.
+   */
   uint32_t timed;
-  /* Leader: bytes of entries in flight, as if those messages were equally long; 0 if none are. */
+  /* Leader: bytes of entries or of chunks in flight; 0 if none are. */
   uint32_t flight;
-  /* Leader: how many bytes may be sent to the follower at once; see progress.ts. */
+  /* Leader: how many bytes may be in flight to the follower now; see credit.ts. */
   uint32_t credit;
   /* Candidate: a Vote. */
   uint32_t vote;
@@ -908,8 +914,32 @@ typedef struct metalraft_peer {
   uint64_t reply_term;
   /* Leader: the heartbeat round in which `match` last rose. A reply to a later round was sent after that. */
   uint64_t match_round;
+  /* Leader: newest `sent` that the follower echoed. It votes for nobody else for an election timeout from then. */
+  uint64_t lease_base;
+  /* Sending a snapshot: when the newest chunk was sent, in ms. */
+  uint64_t chunk_sent;
+  /* Sending a snapshot: 1 after a chunk was lost. The rest is sent one chunk at a time. */
+  uint32_t chunk_lost;
+  /* Leader: the bytes that the line carries in time. `credit <= capacity`. */
+  uint32_t capacity;
+  /* Leader: the bytes that an empty line carries in time if they are sent at once. */
+  uint32_t burst;
+  /* Leader: most bytes of entries, or of a snapshot, in one message. */
+  uint32_t message_bytes;
+  /* Leader: 1 if nothing was in flight ahead of the timed message. */
+  uint32_t timed_alone;
+  /* Leader: ms from sending entries or a chunk over an empty line to the acknowledgement. */
+  uint32_t lone_round_trip;
+  /* Leader: the part of `loneRoundTrip` that a heartbeat takes, too. */
+  uint32_t latency;
+  /* Leader: age of the `sent` in the latest reply when it arrived, in ms. */
+  uint32_t reply_delay;
+  /* Leader: ms of delayed messages until `loneRoundTrip` is measured again. At 0, no message follows another. */
+  uint32_t until_drain;
+  /* Leader: for how many more timed messages the credit grows slowly. */
+  uint32_t caution;
 } metalraft_peer;
-#define METALRAFT_PEER_SIZE UINT32_C(200)
+#define METALRAFT_PEER_SIZE UINT32_C(256)
 #define METALRAFT_PEER_OFFSET_ID UINT32_C(0)
 #define METALRAFT_PEER_OFFSET_ROLES UINT32_C(4)
 #define METALRAFT_PEER_OFFSET_MATCH UINT32_C(8)
@@ -942,6 +972,18 @@ typedef struct metalraft_peer {
 #define METALRAFT_PEER_OFFSET_REPLY_HINT_TERM UINT32_C(176)
 #define METALRAFT_PEER_OFFSET_REPLY_TERM UINT32_C(184)
 #define METALRAFT_PEER_OFFSET_MATCH_ROUND UINT32_C(192)
+#define METALRAFT_PEER_OFFSET_LEASE_BASE UINT32_C(200)
+#define METALRAFT_PEER_OFFSET_CHUNK_SENT UINT32_C(208)
+#define METALRAFT_PEER_OFFSET_CHUNK_LOST UINT32_C(216)
+#define METALRAFT_PEER_OFFSET_CAPACITY UINT32_C(220)
+#define METALRAFT_PEER_OFFSET_BURST UINT32_C(224)
+#define METALRAFT_PEER_OFFSET_MESSAGE_BYTES UINT32_C(228)
+#define METALRAFT_PEER_OFFSET_TIMED_ALONE UINT32_C(232)
+#define METALRAFT_PEER_OFFSET_LONE_ROUND_TRIP UINT32_C(236)
+#define METALRAFT_PEER_OFFSET_LATENCY UINT32_C(240)
+#define METALRAFT_PEER_OFFSET_REPLY_DELAY UINT32_C(244)
+#define METALRAFT_PEER_OFFSET_UNTIL_DRAIN UINT32_C(248)
+#define METALRAFT_PEER_OFFSET_CAUTION UINT32_C(252)
 METALRAFT_ABI_ASSERT(metalraft_peer_id, offsetof(metalraft_peer, id) == METALRAFT_PEER_OFFSET_ID);
 METALRAFT_ABI_ASSERT(metalraft_peer_roles, offsetof(metalraft_peer, roles) == METALRAFT_PEER_OFFSET_ROLES);
 METALRAFT_ABI_ASSERT(metalraft_peer_match, offsetof(metalraft_peer, match) == METALRAFT_PEER_OFFSET_MATCH);
@@ -974,7 +1016,19 @@ METALRAFT_ABI_ASSERT(metalraft_peer_reply_hint_index, offsetof(metalraft_peer, r
 METALRAFT_ABI_ASSERT(metalraft_peer_reply_hint_term, offsetof(metalraft_peer, reply_hint_term) == METALRAFT_PEER_OFFSET_REPLY_HINT_TERM);
 METALRAFT_ABI_ASSERT(metalraft_peer_reply_term, offsetof(metalraft_peer, reply_term) == METALRAFT_PEER_OFFSET_REPLY_TERM);
 METALRAFT_ABI_ASSERT(metalraft_peer_match_round, offsetof(metalraft_peer, match_round) == METALRAFT_PEER_OFFSET_MATCH_ROUND);
-METALRAFT_ABI_ASSERT(metalraft_peer_size, offsetof(metalraft_peer, match_round) + sizeof(uint64_t) == METALRAFT_PEER_SIZE);
+METALRAFT_ABI_ASSERT(metalraft_peer_lease_base, offsetof(metalraft_peer, lease_base) == METALRAFT_PEER_OFFSET_LEASE_BASE);
+METALRAFT_ABI_ASSERT(metalraft_peer_chunk_sent, offsetof(metalraft_peer, chunk_sent) == METALRAFT_PEER_OFFSET_CHUNK_SENT);
+METALRAFT_ABI_ASSERT(metalraft_peer_chunk_lost, offsetof(metalraft_peer, chunk_lost) == METALRAFT_PEER_OFFSET_CHUNK_LOST);
+METALRAFT_ABI_ASSERT(metalraft_peer_capacity, offsetof(metalraft_peer, capacity) == METALRAFT_PEER_OFFSET_CAPACITY);
+METALRAFT_ABI_ASSERT(metalraft_peer_burst, offsetof(metalraft_peer, burst) == METALRAFT_PEER_OFFSET_BURST);
+METALRAFT_ABI_ASSERT(metalraft_peer_message_bytes, offsetof(metalraft_peer, message_bytes) == METALRAFT_PEER_OFFSET_MESSAGE_BYTES);
+METALRAFT_ABI_ASSERT(metalraft_peer_timed_alone, offsetof(metalraft_peer, timed_alone) == METALRAFT_PEER_OFFSET_TIMED_ALONE);
+METALRAFT_ABI_ASSERT(metalraft_peer_lone_round_trip, offsetof(metalraft_peer, lone_round_trip) == METALRAFT_PEER_OFFSET_LONE_ROUND_TRIP);
+METALRAFT_ABI_ASSERT(metalraft_peer_latency, offsetof(metalraft_peer, latency) == METALRAFT_PEER_OFFSET_LATENCY);
+METALRAFT_ABI_ASSERT(metalraft_peer_reply_delay, offsetof(metalraft_peer, reply_delay) == METALRAFT_PEER_OFFSET_REPLY_DELAY);
+METALRAFT_ABI_ASSERT(metalraft_peer_until_drain, offsetof(metalraft_peer, until_drain) == METALRAFT_PEER_OFFSET_UNTIL_DRAIN);
+METALRAFT_ABI_ASSERT(metalraft_peer_caution, offsetof(metalraft_peer, caution) == METALRAFT_PEER_OFFSET_CAUTION);
+METALRAFT_ABI_ASSERT(metalraft_peer_size, offsetof(metalraft_peer, caution) + sizeof(uint32_t) == METALRAFT_PEER_SIZE);
 
 /* Vote. A member's reply to a candidate. */
 /* No reply yet. */
@@ -987,7 +1041,7 @@ METALRAFT_ABI_ASSERT(metalraft_peer_size, offsetof(metalraft_peer, match_round) 
 #define METALRAFT_PEER_STATE_PROBE UINT32_C(0)
 /* The leader sends entries without waiting for acknowledgements, within the in-flight window. */
 #define METALRAFT_PEER_STATE_PIPELINE UINT32_C(1)
-/* The entries that the follower needs are compacted. The leader sends its snapshot, one chunk at a time. */
+/* The entries that the follower needs are compacted. The leader sends its snapshot, in chunks. */
 #define METALRAFT_PEER_STATE_SNAPSHOT UINT32_C(2)
 
 /*

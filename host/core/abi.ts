@@ -762,7 +762,7 @@ export const TimerKindName: Readonly<Record<number, string>> = {
  * Byte offsets of the fields; `size` is where the last one ends.
  */
 export const Peer = {
-  size: 200,
+  size: 256,
   /** u32. The member's id; 0 in an unused record. */
   id: 0,
   /** u32. Bits of MemberRole; 0 for a node that is not a member. */
@@ -771,7 +771,10 @@ export const Peer = {
   match: 8,
   /** u64. Leader: index of the next entry to send. `match < next <= last + 1`. */
   next: 16,
-  /** u64. Leader: newest `sent` that the follower echoed. There was contact at that time. */
+  /**
+   * u64. Leader: the time of the latest contact: `leaseBase`, or when the leader began to track the follower if that is
+   * later.
+   */
   lastAck: 24,
   /** u64. Leader: newest `round` that the follower echoed. */
   ackRound: 32,
@@ -785,25 +788,28 @@ export const Peer = {
   chunkIndex: 64,
   /** u64. Sending a snapshot: bytes that the follower has accepted. */
   chunkOffset: 72,
-  /** u64. Leader: when the timed message was sent, in ms. That is the last chunk, or the Append number `timed`. */
+  /** u64. Leader: when the timed message was sent, in ms. */
   timedSince: 80,
-  /** u32. Leader: bytes of that chunk, or the bytes of entries under way with that Append. */
+  /** u32. Leader: bytes in flight with the timed message, its own included. */
   timedBytes: 88,
   /** u32. Election priority. */
   priority: 92,
   /** u32. A PeerState. */
   state: 96,
-  /** u32. 1 after a probe or a chunk was sent, until it is answered or must be repeated. */
+  /** u32. 1 after a probe, or a chunk that no other may follow, until it is answered or must be repeated. */
   paused: 100,
   /** u32. Leader: number of Appends with entries sent so far. */
   sequenceSent: 104,
   /** u32. Leader: newest number acknowledged. `sequenceSent - sequenceAcked` messages are in flight. */
   sequenceAcked: 108,
-  /** u32. Leader: number of the Append whose acknowledgement is timed; 0 if none is. */
+  /**
+   * u32. Leader: the message whose acknowledgement is timed: an Append's number, or the low word of a chunk's end; 0 if
+   * none is.
+   */
   timed: 112,
-  /** u32. Leader: bytes of entries in flight, as if those messages were equally long; 0 if none are. */
+  /** u32. Leader: bytes of entries or of chunks in flight; 0 if none are. */
   flight: 116,
-  /** u32. Leader: how many bytes may be sent to the follower at once; see progress.ts. */
+  /** u32. Leader: how many bytes may be in flight to the follower now; see credit.ts. */
   credit: 120,
   /** u32. Candidate: a Vote. */
   vote: 124,
@@ -827,6 +833,32 @@ export const Peer = {
   replyTerm: 184,
   /** u64. Leader: the heartbeat round in which `match` last rose. A reply to a later round was sent after that. */
   matchRound: 192,
+  /**
+   * u64. Leader: newest `sent` that the follower echoed. It votes for nobody else for an election timeout from then.
+   */
+  leaseBase: 200,
+  /** u64. Sending a snapshot: when the newest chunk was sent, in ms. */
+  chunkSent: 208,
+  /** u32. Sending a snapshot: 1 after a chunk was lost. The rest is sent one chunk at a time. */
+  chunkLost: 216,
+  /** u32. Leader: the bytes that the line carries in time. `credit <= capacity`. */
+  capacity: 220,
+  /** u32. Leader: the bytes that an empty line carries in time if they are sent at once. */
+  burst: 224,
+  /** u32. Leader: most bytes of entries, or of a snapshot, in one message. */
+  messageBytes: 228,
+  /** u32. Leader: 1 if nothing was in flight ahead of the timed message. */
+  timedAlone: 232,
+  /** u32. Leader: ms from sending entries or a chunk over an empty line to the acknowledgement. */
+  loneRoundTrip: 236,
+  /** u32. Leader: the part of `loneRoundTrip` that a heartbeat takes, too. */
+  latency: 240,
+  /** u32. Leader: age of the `sent` in the latest reply when it arrived, in ms. */
+  replyDelay: 244,
+  /** u32. Leader: ms of delayed messages until `loneRoundTrip` is measured again. At 0, no message follows another. */
+  untilDrain: 248,
+  /** u32. Leader: for how many more timed messages the credit grows slowly. */
+  caution: 252,
 } as const;
 
 /** A member's reply to a candidate. */
@@ -850,7 +882,7 @@ export const PeerState = {
   PROBE: 0,
   /** The leader sends entries without waiting for acknowledgements, within the in-flight window. */
   PIPELINE: 1,
-  /** The entries that the follower needs are compacted. The leader sends its snapshot, one chunk at a time. */
+  /** The entries that the follower needs are compacted. The leader sends its snapshot, in chunks. */
   SNAPSHOT: 2,
 } as const;
 export type PeerState = (typeof PeerState)[keyof typeof PeerState];

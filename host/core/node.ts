@@ -324,6 +324,10 @@ export class CoreNode {
   get lastHeard(): number {
     return this.#heardBefore ?? this.#electionClock();
   }
+  /** Follower: whether a chunk of a snapshot waits for the next flush. */
+  get holdsChunk(): boolean {
+    return this.instance.u32(this.handle + Layout.chunkLength) !== 0;
+  }
   /** Leader: whether reads wait for followers to answer. */
   get awaitsRound(): boolean {
     return this.instance.u64(this.handle + Layout.roundWanted) > this.instance.u64(this.handle + Layout.roundConfirmed);

@@ -4,8 +4,8 @@
  * Fault model. Writes become durable in their order, when the test says so and not before. A crash keeps some of the
  * oldest writes, as the test decides, and loses the rest. The first lost write may be torn: then the first few
  * entries of an append are kept. (A hard state or a truncation is kept whole or not at all.) A write may fail; then
- * the test also decides whether it was done. What is durable stays as it was written: bytes do not rot, and a lost
- * disk is a lost node. Reads see every write, durable or not, and may be deferred.
+ * the test also decides whether it was done. Bytes do not rot, and a lost disk is a lost node. A stopped node's log
+ * may return to an older state. Reads see every write, durable or not, and may be deferred.
  */
 
 import { EMPTY_LOG, LogPath, type LogTree } from "../base/log-tree.js";
@@ -149,6 +149,12 @@ export class Disk {
     this.pending.length = 0;
     this.done = this.issued;
     this.written.copyFrom(this.durable, touched);
+  }
+
+  /** The disk of a node that is down loses its entries from an index on, as if it were replaced with an older copy. */
+  rollBack(from: number): void {
+    this.durable.truncate(from);
+    this.written.truncate(from);
   }
 
   #issue(kind: number, term: number, vote: number, first: number, tip: number): void {

@@ -29,14 +29,15 @@ const NODE = {
 };
 
 const PEER = {
-  constant: ["due replyRejected priority readTicket readRound chunkIndex chunkOffset"],
+  constant: ["due replyRejected priority readTicket readRound chunkIndex chunkOffset chunkSent chunkLost"],
   // They count only together with a bit of `due`, which is 0 after every flush.
   dead: ["replyGranted replyHintIndex replyHintTerm replyTerm"],
   abstracted: [
     "lastAck ackRound sequenceSent sequenceAcked timed timedSince timedBytes flight",
+    "leaseBase timedAlone loneRoundTrip latency replyDelay caution",
     "replySequence replyRound replySent",
   ],
-  leaders: ["match next commitSent state paused credit"],
+  leaders: ["match next commitSent state paused credit capacity burst messageBytes untilDrain"],
   candidates: ["vote"],
   ids: ["id"],
 };

@@ -10,25 +10,11 @@ const REPLICATION = "assembly/raft/replication.ts";
 
 export const REPLICATION_MUTANTS: readonly Mutant[] = [
   {
-    name: "full-window-on-a-slow-line",
-    rule: "No more is under way to a follower than its line carries in time.",
-    file: OUTBOX,
-    text: "(peer.flight <= peer.credit)",
-    instead: "(peer.flight <= planOf(n).inflightBytes)",
-  },
-  {
-    name: "line-that-became-slow-not-noticed",
-    rule: "Late acknowledgements lower what may be under way.",
-    file: "assembly/raft/progress.ts",
-    text: "peer.credit = max(min(peer.credit, bytes) / 2, leastCredit(n));",
-    instead: "return;",
-  },
-  {
     name: "earlier-term-committed-by-counting",
     rule: "Only entries of the leader's own term are committed by counting (figure 8).",
-    file: REPLICATION,
-    text: "if (index <= n.commit || index < n.termIndex) return;",
-    instead: "if (index <= n.commit) return;",
+    file: COMMIT,
+    text: "if (index <= n.commit || index < n.termIndex) return false;",
+    instead: "if (index <= n.commit) return false;",
   },
   {
     name: "half-is-a-quorum",
@@ -118,7 +104,7 @@ export const REPLICATION_MUTANTS: readonly Mutant[] = [
     name: "sequence-of-a-returning-member-ignored",
     rule: "A member that the same leader removed and added again is taken up where it counts on.",
     file: "assembly/raft/progress.ts",
-    text: "    peer.sequenceSent = sequence;\n",
+    text: "if (<i32>(sequence - peer.sequenceSent) > 0) peer.sequenceSent = sequence;",
     instead: "",
   },
   {
@@ -265,5 +251,12 @@ export const REPLICATION_MUTANTS: readonly Mutant[] = [
     file: REPLICATION,
     text: "if (unknown | (reply.round <= peer.matchRound)) return;",
     instead: "if (unknown) return;",
+  },
+  {
+    name: "unknown-hint-taken-for-a-lost-log",
+    rule: "A follower with a long log that cannot judge an old Append has lost nothing.",
+    file: REPLICATION,
+    text: "if (unknown | (reply.round <= peer.matchRound)) return;",
+    instead: "if (reply.round <= peer.matchRound) return;",
   },
 ];

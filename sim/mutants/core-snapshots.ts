@@ -16,8 +16,8 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     name: "compaction-past-the-snapshot",
     rule: "Only what a durable snapshot covers is removed.",
     file: SNAPSHOT,
-    text: "if (index > keep) n.compacted = max(n.compacted, index - keep);",
-    instead: "if (index > keep) n.compacted = max(n.compacted, n.commit);",
+    text: "n.compacted = max(n.compacted, n.snapshotIndex - keep);",
+    instead: "n.compacted = max(n.compacted, n.commit);",
   },
   {
     name: "kept-entries-compacted",
@@ -90,24 +90,17 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     instead: ") return;",
   },
   {
-    name: "long-chunk-on-a-slow-line",
-    rule: "A chunk is no longer than what the line carries in time.",
-    file: SNAPSHOT,
-    text: "min(planOf(n).maxMessage - MessageFormat.INSTALL_SNAPSHOT, 2 * peer.credit)",
-    instead: "planOf(n).maxMessage - MessageFormat.INSTALL_SNAPSHOT",
-  },
-  {
     name: "late-chunk-reply-believed",
     rule: "A late answer does not move the place from which a snapshot is sent.",
     file: SNAPSHOT,
-    text: "  if (!accepted & (reply.sent < peer.timedSince)) return;\n",
+    text: "  if (!accepted & (reply.sent < peer.chunkSent)) return;\n",
     instead: "",
   },
   {
     name: "chunk-repeated-with-every-heartbeat",
     rule: "A chunk is not sent again before a later message has been answered.",
     file: "assembly/raft/outbox.ts",
-    text: "heartbeat & (peer.lastAck > peer.timedSince)",
+    text: "heartbeat & (peer.lastAck > peer.chunkSent)",
     instead: "heartbeat",
   },
   {

@@ -4,8 +4,9 @@
  */
 
 import { describe, expect, it } from "vitest";
-import { MemberRole } from "../../host/core/abi.js";
+import { MemberRole, MessageKind } from "../../host/core/abi.js";
 import type { Capacity } from "../../host/core/plan.js";
+import { kindOf } from "../../sim/core-world/network.js";
 import { cores } from "./cores.js";
 import { CAPACITY, OK, Scenario } from "./scenario.js";
 
@@ -71,6 +72,64 @@ describe.each(cores)("bandwidth on $name", ({ make }) => {
     expect(w.describe(1)).toBe(`LEADER t1 commit=${COMMANDS + 1}`);
     expect(w.node(3).counts.installs).toBe(1);
     expect(w.applied(3)).toBe(w.applied(1));
+  });
+
+  describe("on a line whose round trip is nearly half the election timeout", () => {
+    const LATENCY = CAPACITY.electionTimeout / 4 - 2;
+
+    /** Commands that commit in so many election timeouts, while more are offered than the window takes. */
+    function commitsIn(w: Scenario, timeouts: number): number {
+      const before = w.state(1).commit;
+      for (let i = 0; i < 10 * timeouts; i++) {
+        w.batch(1, () => {
+          while (w.propose(1, COMMAND) === OK);
+        });
+        w.live(CAPACITY.electionTimeout / 10);
+      }
+      return w.state(1).commit - before;
+    }
+
+    it("a window of entries commits in every round trip", () => {
+      const w = led({ maxMessage: 2048, inflightBytes: 8192, uncommittedBytes: 16384 });
+      w.latency = LATENCY;
+      commitsIn(w, 6);
+      expect(commitsIn(w, 4) * COMMAND.length).toBeGreaterThan(0.8 * 8 * 8192);
+    });
+
+    /** Node 3 has begun to receive a snapshot, and the leader has several chunks in flight. */
+    function sendingChunks(): Scenario {
+      const w = led({ windowEntries: 16, maxMessage: 1024 });
+      w.isolate(3);
+      for (let i = 0; i < COMMANDS; i++) w.commit(1, COMMAND);
+      w.snapshot(1);
+      w.heal();
+      w.latency = LATENCY;
+      for (let ms = 0; ms < LONG && chunksInFlight(w) < 3; ms++) w.live(1);
+      expect(chunksInFlight(w)).toBeGreaterThanOrEqual(3);
+      return w;
+    }
+
+    function chunksInFlight(w: Scenario): number {
+      return w.world.network.link(1, 3).messages.filter((one) => kindOf(one) === MessageKind.INSTALL_SNAPSHOT).length;
+    }
+
+    it("a snapshot arrives with several chunks in flight, each of them once", () => {
+      const w = sendingChunks();
+      w.live(10 * CAPACITY.electionTimeout);
+      expect(w.applied(3)).toBe(w.applied(1));
+      expect(w.node(1).counts.chunksRead).toBeLessThanOrEqual(w.node(3).counts.chunksWritten + 1);
+    });
+
+    it("after chunks were lost, the rest of the snapshot arrives one chunk at a time", () => {
+      const w = sendingChunks();
+      w.drop(1, 3);
+      w.live(2 * CAPACITY.electionTimeout);
+      for (let ms = 0; ms < LONG && w.node(3).counts.installs === 0; ms++) {
+        expect(chunksInFlight(w)).toBeLessThanOrEqual(1);
+        w.live(1);
+      }
+      expect(w.applied(3)).toBe(w.applied(1));
+    });
   });
 
   describe("when an answer takes longer than the time between two heartbeats, and commands keep coming", () => {

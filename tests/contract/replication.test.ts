@@ -4,6 +4,7 @@
  */
 
 import { describe, expect, it } from "vitest";
+import { ReadKind } from "../../host/core/abi.js";
 import { encodeAppend, encodeAppendReply } from "../../sim/base/messages.js";
 import { cores } from "./cores.js";
 import { CAPACITY, entriesOf, from, OK, Scenario, text } from "./scenario.js";
@@ -404,6 +405,22 @@ describe.each(cores)("replication on $name", ({ make }) => {
       w.commit(1, "x");
       w.rounds(1);
       expect(w.applied(3)).toBe(w.applied(1));
+    });
+
+    it("does not extend its lease when the rejection arrives", () => {
+      const w = new Scenario(make(), { nodes: 3, capacity: { leaseDrift: 50 } });
+      w.elect(1);
+      w.commitMany(1, 3);
+      w.rounds(1);
+      w.crash(3);
+      w.loseLog(3, 2);
+      w.restart(3);
+      w.heartbeat(1);
+      w.deliver(1, 3);
+      w.isolate(1);
+      w.world.advanceAll(CAPACITY.electionTimeout);
+      w.deliver(3, 1);
+      expect(w.read(1, ReadKind.LEASE).state).toBe("waiting");
     });
 
     it("does not count what it lost", () => {

@@ -204,9 +204,7 @@ export class Scenario {
   }
   /** A stopped node's disk loses its log from an index on, like a folder that is replaced by an older copy. */
   loseLog(id: number, from: number): void {
-    const { disk } = this.node(id);
-    disk.durable.truncate(from);
-    disk.written.truncate(from);
+    this.node(id).disk.rollBack(from);
   }
   fail(id: number, effect: FailingEffect): void {
     this.world.failNext(this.node(id), effect);
