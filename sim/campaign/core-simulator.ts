@@ -1,15 +1,19 @@
-/** The simulator of the core, as campaigns use it: each seed stands for a swarm of its own. */
+/** The simulator of the core, as campaigns use it: each seed stands for a swarm of its own, and some for a timed run too. */
 
-import { runSimulation, type SimulationResult } from "../core-world/run.js";
+import { runSimulation } from "../core-world/run.js";
+import { runTimed } from "../core-world/timed/run.js";
+import type { Verdict } from "../core-world/verdict.js";
 import type { CoreUnderTest } from "../engines/core-under-test.js";
 import { drawTrace, formatTrace, recordRun, shrinkTrace, type Trace } from "../trace/index.js";
 import type { Broken, Simulator } from "./simulator.js";
 import { drawSwarm } from "./swarm.js";
-import { addRun, addTally, emptyTally, type Tally } from "./tally.js";
+import { addRun, addTally, addTimedRun, emptyTally, type Tally } from "./tally.js";
 
 /** Actions that may be spent on shrinking a failure. There may be more to find, and a failure can be shrunk further
  * later. */
 const SHRINKING = 1_000_000;
+/** One seed in this many has a timed run too. Those take about a fifth of a campaign's time. */
+const SEEDS_PER_TIMED_RUN = 16;
 
 /**
  * @param open opens the core, once, and again after an error, which may have left a node in the middle of a call
@@ -32,7 +36,12 @@ export function coreSimulator(open: () => CoreUnderTest, allowed: readonly strin
     run: (seed, tally) => {
       const result = withCore((core) => runSimulation({ ...drawSwarm(seed), core }));
       addRun(tally, result);
-      return brokenBy(result, allowed, tally);
+      const broken = brokenBy(result, allowed, tally);
+      if (broken !== null || seed % SEEDS_PER_TIMED_RUN !== 0) return broken;
+      const timed = withCore((core) => runTimed(seed / SEEDS_PER_TIMED_RUN, core));
+      addTimedRun(tally, timed);
+      const late = brokenBy({ ...timed, explanation: null }, allowed, tally);
+      return late === null ? null : { ...late, timedSeed: timed.seed };
     },
     record: (seed) => withCore((core) => recordRun({ ...drawSwarm(seed), core }).trace),
     shrink: (trace) => withCore((core) => shrinkTrace(trace, core, { mostActions: SHRINKING }).trace),
@@ -42,7 +51,7 @@ export function coreSimulator(open: () => CoreUnderTest, allowed: readonly strin
   };
 }
 
-function brokenBy(result: SimulationResult, allowed: readonly string[], tally: Tally): Broken | null {
+function brokenBy(result: Omit<Verdict, "recovery">, allowed: readonly string[], tally: Tally): Broken | null {
   const { explanation, rule, violation } = result;
   if (rule === null) return null;
   if (!allowed.includes(rule)) return { rule, detail: violation ?? explanation ?? "" };

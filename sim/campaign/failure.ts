@@ -12,6 +12,8 @@ export interface Failure {
   readonly rule: string;
   /** What contradicts the rule, and what happened last; for an error, its stack. */
   readonly detail: string;
+  /** The seed of the timed run that failed, if it was one. */
+  readonly timedSeed?: number;
   /** Number of steps or faults, as recorded and as in `trace`; 0 without a trace. */
   readonly recorded: number;
   readonly left: number;
@@ -24,6 +26,7 @@ export interface Failure {
 
 /** A run that broke a rule: recorded, shrunk and drawn, as far as possible. */
 export async function brokenRun<Trace>(seed: number, broken: Broken, recorder: Recorder<Trace>): Promise<Failure> {
+  if (broken.timedSeed !== undefined) return failureWithoutTrace(seed, broken);
   const troubles: string[] = [];
   const attempt = async <T>(what: string, act: () => T | Promise<T>): Promise<T | null> => {
     try {

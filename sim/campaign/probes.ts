@@ -2,6 +2,7 @@
  * tested. */
 
 import { MEMBERSHIPS } from "../core-world/settings.js";
+import { EXPERIMENT_NAMES, type ExperimentName } from "../core-world/timed/run.js";
 import { MIX_NAMES, type MixName } from "./mixes.js";
 
 /** Sizes of clusters. */
@@ -26,7 +27,14 @@ export const REQUIRED_PROBES: readonly string[] = [
   ...MEMBERSHIPS,
   ...SIZES.map((nodes) => `nodes ${nodes}`),
   ...[null, ...MIX_NAMES].map(nameOfMix),
+  "REGRESSED",
+  ...EXPERIMENT_NAMES.map(nameOfExperiment),
 ];
+
+/** The name under which the timed runs of an experiment are counted. */
+export function nameOfExperiment(experiment: ExperimentName): string {
+  return `timed: ${experiment}`;
+}
 
 /** The names under which runs of a mix are counted. */
 export function nameOfMix(mix: MixName | null): string {

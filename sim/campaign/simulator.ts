@@ -10,6 +10,8 @@ export interface Broken {
   readonly rule: string;
   /** What contradicts the rule, and what happened last. */
   readonly detail: string;
+  /** The seed of the timed run that broke it, if it was one. Such a run has no trace. */
+  readonly timedSeed?: number;
 }
 
 /** The part of a run that can be repeated: a trace, which is a list of steps or of faults. */

@@ -1,7 +1,8 @@
 /** The combined results of a campaign's runs. */
 
 import type { SimulationResult } from "../core-world/run.js";
-import { nameOfMix } from "./probes.js";
+import type { TimedResult } from "../core-world/timed/run.js";
+import { nameOfExperiment, nameOfMix } from "./probes.js";
 import { mixOf } from "./swarm.js";
 
 /** With fewer entries than this, a run counts as inert. */
@@ -57,6 +58,11 @@ function probesOfRun({ elections, faults, recovery, seed, sessions }: Simulation
     "runs with sessions": sessions ? 1 : 0,
     [nameOfMix(mixOf(seed))]: 1,
   };
+}
+
+/** Adds a timed run. It counts among the rare paths only, because the other sums describe runs with random faults. */
+export function addTimedRun(tally: Tally, { experiment, regressions }: TimedResult): void {
+  addCounts(tally.probes, { [nameOfExperiment(experiment)]: 1, REGRESSED: regressions });
 }
 
 /** Adds all of another tally. */

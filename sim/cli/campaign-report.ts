@@ -85,11 +85,11 @@ export class CampaignReport {
 
   /** Writes a failure as a trace and as a diagram, and reports it. */
   #tellFailure(failure: Failure): void {
-    const { detail, diagram, left, recorded, seed, trace, troubles } = failure;
+    const { detail, diagram, left, recorded, seed, timedSeed, trace, troubles } = failure;
     const { command, parts } = this.wording;
     const on = onCore(this.flags.core);
     const what = broken(failure);
-    const again = `${command} --swarm --seed ${seed}${on}`;
+    const again = `${command} ${timedSeed === undefined ? `--swarm --seed ${seed}` : `--timed --seed ${timedSeed}`}${on}`;
     const size = trace === null ? "" : `, ${recorded} ${parts}${left < recorded ? ` shrunk to ${left}` : ""}`;
     tell(`seed ${seed} ${what}${size}: ${firstLine(detail)}`);
     for (const trouble of troubles) tell(firstLine(trouble));

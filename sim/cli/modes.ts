@@ -52,6 +52,7 @@ const MODES: readonly Mode[] = [
   },
   { name: "--trace --against", chosenBy: ["trace", "against"], takes: ["core", "json"] },
   { name: "--trace", chosenBy: ["trace"], takes: ["diagram", "shrink", "explore", "specTrace", "core", "json"] },
+  { name: "--timed", chosenBy: ["timed"], takes: ["seed", "core", "json"] },
   { name: "--swarm", chosenBy: ["swarm"], takes: ["seed", ...RUN] },
   {
     name: "a single run",

@@ -17,6 +17,7 @@ export interface SimFlags {
   /** Tries the boundaries of every Nth flush only. */
   readonly every: number;
   readonly swarm: boolean;
+  readonly timed: boolean;
   readonly host: boolean;
   readonly record?: string;
   readonly specTrace?: string;

@@ -24,6 +24,7 @@ import { repeatTrace } from "./replay.js";
 import { runOnce } from "./run.js";
 import type { SimFlags } from "./sim-flags.js";
 import { sumReports } from "./sum.js";
+import { runTimedOnce } from "./timed.js";
 
 const EXAMPLES = `
 Examples:
@@ -70,6 +71,11 @@ export function simCommand(): Command {
     .option("--liveness", "check at the end that the cluster recovers when faults stop", false)
     .option("--sessions", "add clients with sessions, which retry until they have an answer", false)
     .option("--swarm", "the run that a campaign does for this seed; it determines nodes, steps and faults", false)
+    .option(
+      "--timed",
+      "an experiment in virtual time, on lines with latency and bandwidth; the seed determines it",
+      false,
+    )
     .option("--host", "simulate complete nodes: log, snapshots and state machine on a simulated file system", false)
     .option("--record <file>", "write the run as a trace")
     .option("--spec-trace <file>", "write the run for host/tools/tlc.mjs --trace, which checks it against docs/spec/")
@@ -105,6 +111,7 @@ async function sim(given: HostFlags, command: Command): Promise<void> {
   const flags: SimFlags = { ...given, faults: faults(given.faults) };
   if (flags.boundaries) boundaries(flags, command.getOptionValueSource("steps") === "cli");
   else if (flags.campaign) await campaign(flags);
+  else if (flags.timed) runTimedOnce(flags);
   else if (flags.realTime) await runInRealTime(flags);
   else if (flags.trace !== undefined) await repeatTrace(flags.trace, flags);
   else await runOnce(flags);

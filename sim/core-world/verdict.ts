@@ -61,7 +61,7 @@ export function judge(
 }
 
 /** Acts; returns the rule that was broken. A trap of the core counts as one. */
-function firstBroken(world: World, act: () => void): InvariantViolation | null {
+export function firstBroken(world: Pick<World, "report">, act: () => void): InvariantViolation | null {
   try {
     act();
     return null;
@@ -72,7 +72,7 @@ function firstBroken(world: World, act: () => void): InvariantViolation | null {
   }
 }
 
-function describeTrap(world: World, trap: WebAssembly.RuntimeError): InvariantViolation {
+function describeTrap(world: Pick<World, "report">, trap: WebAssembly.RuntimeError): InvariantViolation {
   try {
     return world.report(NO_TRAP, `${trap.message}\n${trap.stack ?? ""}`);
   } catch (violation) {

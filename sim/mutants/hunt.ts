@@ -8,6 +8,7 @@ import { readFileSync } from "node:fs";
 import { compileCore } from "../../host/core/module.js";
 import { huntingRuns } from "../campaign/index.js";
 import { runSimulation } from "../core-world/run.js";
+import { runTimed } from "../core-world/timed/run.js";
 import { V8Core } from "../engines/v8-core.js";
 import { AssumptionBroken, type CheckOptions, check } from "../model-check/index.js";
 import type { Finding } from "./finding.js";
@@ -17,13 +18,17 @@ type Judgement = Omit<Finding, "ms">;
 
 const NOTHING: Judgement = { outcome: "nothing", by: "" };
 
-/** Runs simulations until a rule is broken. */
+/** Runs simulations, random and timed ones in turn, until a rule is broken. */
 function simulate(path: string, runs: number): Judgement {
   const core = new V8Core(compileCore(new Uint8Array(readFileSync(path))));
+  let seed = 0;
   for (const { name, options } of huntingRuns(runs)) {
     const result = runSimulation({ ...options, core });
     if (result.violation !== null) return { outcome: "caught", by: `${firstLine(result.violation)} (${name})` };
     if (!result.linearizable) return { outcome: "caught", by: `not linearizable (${name})` };
+    const timed = runTimed(seed++, core);
+    if (timed.violation !== null)
+      return { outcome: "caught", by: `${firstLine(timed.violation)} (${timed.experiment})` };
   }
   return NOTHING;
 }

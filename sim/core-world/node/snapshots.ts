@@ -44,6 +44,19 @@ function split(image: Uint8Array): readonly [configuration: Uint8Array, state: U
   return [image.subarray(0, length), image.subarray(length)];
 }
 
+/** Appends bytes to an image that begins its buffer. The buffer doubles when it is full, so that long snapshots take linear time. */
+function extended(image: Uint8Array, bytes: Uint8Array): Uint8Array {
+  const length = image.length + bytes.length;
+  const longer = new Uint8Array(
+    length <= image.buffer.byteLength ? image.buffer : new ArrayBuffer(2 * length),
+    0,
+    length,
+  );
+  if (longer.buffer !== image.buffer) longer.set(image);
+  longer.set(bytes, image.length);
+  return longer;
+}
+
 export class NodeSnapshots {
   /** Whether chunks are refused for now. */
   busy = false;
@@ -56,6 +69,10 @@ export class NodeSnapshots {
   /** Whether a snapshot has been received completely and must be made durable. */
   get isComplete(): boolean {
     return this.#incoming?.complete === true;
+  }
+  /** The bytes of the incoming snapshot so far; 0 if there is none. */
+  get received(): number {
+    return this.#incoming?.image.length ?? 0;
   }
   /** Whether the core must be told of a durable snapshot. */
   get isUntold(): boolean {
@@ -168,10 +185,7 @@ export class NodeSnapshots {
       return around.report("chunks", `node ${id} is handed a chunk at ${chunk.place} out of order`);
     }
     around.rules.chunks.continues(id, incoming.begun, term);
-    const image = new Uint8Array(chunk.place + bytes.length);
-    image.set(incoming.image);
-    image.set(bytes, chunk.place);
-    incoming.image = image;
+    incoming.image = extended(incoming.image, bytes);
     incoming.complete = chunk.last;
     return 0;
   }

@@ -1,0 +1,107 @@
+/** One timed run: an experiment in virtual time, with everything about it drawn from a seed. */
+
+import { EventKind } from "../../../host/core/abi.js";
+import type { Capacity } from "../../../host/core/plan.js";
+import { Random } from "../../base/random.js";
+import type { CoreUnderTest } from "../../engines/core-under-test.js";
+import { firstBroken } from "../verdict.js";
+import { type Experiment, KIB, OpaqueMachine, pick, type Setup } from "./experiment.js";
+import { entryFlow, snapshotFlow, thinLines } from "./flow.js";
+import { lastingFaults } from "./lasting-faults.js";
+import { longLog, olderLog } from "./restarts.js";
+import { Timeline } from "./timeline.js";
+
+const EXPERIMENTS = {
+  "entry flow": entryFlow,
+  "snapshot flow": snapshotFlow,
+  "thin lines": thinLines,
+  "lasting faults": lastingFaults,
+  "older log": olderLog,
+  "long log": longLog,
+} as const satisfies Record<string, Experiment>;
+
+export type ExperimentName = keyof typeof EXPERIMENTS;
+/** Consecutive seeds take these in turn. */
+export const EXPERIMENT_NAMES = Object.keys(EXPERIMENTS) as readonly ExperimentName[];
+
+/** Election timeouts, in ms. */
+const TIMEOUTS = [200, 500, 1000];
+
+/** The result of a timed run. It follows from the seed and the core. */
+export interface TimedResult {
+  readonly seed: number;
+  readonly experiment: ExperimentName;
+  /** What was drawn and what was measured, for people. */
+  readonly notes: readonly string[];
+  readonly actions: number;
+  /** How often a leader noticed that a follower had lost entries. */
+  readonly regressions: number;
+  readonly digest: string;
+  /** The rule that was broken, and how; null if none was. */
+  readonly rule: string | null;
+  readonly violation: string | null;
+}
+
+function defaultCapacity(timeout: number): Capacity {
+  return {
+    nodes: 7,
+    windowEntries: 4096,
+    windowBytes: 64 * KIB,
+    maxMessage: 4 * KIB,
+    inflightMessages: 64,
+    inflightBytes: 16 * KIB,
+    uncommittedBytes: 32 * KIB,
+    addressBytes: 0,
+    electionTimeout: timeout,
+    electionJitter: timeout,
+    heartbeat: timeout / 10,
+    keepEntries: 0,
+    leaseDrift: 0,
+    quiesceRounds: 0,
+  };
+}
+
+/**
+ * Runs the experiment of a seed. A broken rule ends it and is part of the result.
+ * @example
+ * const { rule, notes } = runTimed(7, new V8Core());
+ */
+export function runTimed(seed: number, core: CoreUnderTest): TimedResult {
+  const experiment = EXPERIMENT_NAMES[seed % EXPERIMENT_NAMES.length] as ExperimentName;
+  // The world draws from the seed itself.
+  const random = new Random(new Random(seed).next());
+  const timeout = pick(random, TIMEOUTS);
+  const notes = [`election timeout ${timeout} ms`];
+  let timeline: Timeline | undefined;
+  const open = ({ capacity, nodes, stateBytes = 0 }: Setup) => {
+    timeline = new Timeline({
+      core,
+      seed,
+      nodes: typeof nodes === "number" ? Array.from({ length: nodes }, () => ({})) : nodes,
+      capacity: { ...defaultCapacity(timeout), ...capacity },
+      machine: () => new OpaqueMachine(stateBytes),
+      batches: random.oneIn(2),
+    });
+    return timeline;
+  };
+  const opened = () => {
+    if (timeline === undefined) throw new Error(`the experiment "${experiment}" has no world`);
+    return timeline.world;
+  };
+  const context = { random, timeout, open, note: (line: string) => void notes.push(line) };
+  const broken = firstBroken({ report: (rule, detail) => opened().report(rule, detail) }, () =>
+    EXPERIMENTS[experiment](context),
+  );
+  const world = opened();
+  world.close();
+  return {
+    seed,
+    experiment,
+    notes,
+    actions: world.steps,
+    regressions: world.events[EventKind.REGRESSED] ?? 0,
+    digest: world.digest.hex(),
+    rule: broken?.rule ?? null,
+    violation: broken?.message ?? null,
+  };
+}
