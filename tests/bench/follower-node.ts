@@ -1,7 +1,6 @@
 /** A node of `npm run bench -- --follower`, in a process of its own. It answers each order with a text, when that is carried out. */
 
 import { setTimeout as sleep } from "node:timers/promises";
-import { shortenPauses } from "../../host/cli/serve/gc-tuning.js";
 import type { Place } from "./store-node.js";
 import { TurnWatch, turnText } from "./turn-watch.js";
 
@@ -21,7 +20,6 @@ export type Order =
   | { readonly kind: "report" };
 
 // Before the server's modules are loaded, as in the bundled command.
-shortenPauses();
 const { answering, fill, keyOf, makeNode, memoryText, PREFIX } = await import("./store-node.js");
 const { SLAB_BYTES, SLABS } = await import("../../host/kv/mvcc/slabs.js");
 

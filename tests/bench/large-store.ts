@@ -4,7 +4,6 @@ import { fork } from "node:child_process";
 import { once } from "node:events";
 import { fileURLToPath } from "node:url";
 import { serverOptions } from "../../host/cli/process/engine-options.js";
-import { shortenPauses } from "../../host/cli/serve/gc-tuning.js";
 
 const missing = serverOptions();
 if (missing.length > 0) {
@@ -12,7 +11,5 @@ if (missing.length > 0) {
   const [code] = await once(fork(fileURLToPath(import.meta.url), process.argv.slice(2), { execArgv }), "exit");
   process.exitCode = Number(code ?? 1);
 } else {
-  // Before the modules are loaded, as in the bundled command: they leave a large space for new objects behind, and long pauses.
-  shortenPauses();
   await import("./store-life.js");
 }

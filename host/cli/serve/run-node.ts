@@ -11,7 +11,6 @@ import type { NodeFlags } from "../flags/node-flags.js";
 import { credentialFiles, type TlsFlags } from "../flags/tls-flags.js";
 import { openTracing } from "../flags/tracing-flags.js";
 import { onStopSignals } from "../process/stop-signals.js";
-import { shortenPauses } from "./gc-tuning.js";
 import { openLog } from "./log.js";
 import { report } from "./serve-report.js";
 
@@ -31,7 +30,6 @@ export async function liveAsProcess(
   about: Readonly<Record<string, unknown>>,
   live: (life: ProcessLife) => Promise<void>,
 ): Promise<void> {
-  shortenPauses();
   let now = (): Record<string, unknown> => ({});
   const { end, log } = openLog(level, about, () => now());
   const stop = onStopSignals(() => {
