@@ -1,4 +1,6 @@
-/** Reads server-sent events, as list-routes.ts writes them. */
+/** Reads the server-sent events of `/v1/watch`, with `eventsource-parser`. */
+
+import { createParser } from "#included/eventsource-parser";
 
 export interface ServerEvent {
   /** Undefined where the event has none of its own. */
@@ -8,19 +10,18 @@ export interface ServerEvent {
   readonly data: string;
 }
 
-const FIELD = /^(id|event|data): ?(.*)$/gm;
-
-export async function* eventsOf(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<ServerEvent> {
+export async function* eventsOf(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<ServerEvent> {
+  const events: ServerEvent[] = [];
+  const parser = createParser({
+    onEvent: ({ data, event = "", id }) => events.push({ id, event, data: data.replace(/\n$/, "") }),
+  });
   const decoder = new TextDecoder();
-  let text = "";
-  for await (const piece of pieces) {
-    text += decoder.decode(piece, { stream: true });
-    const blocks = text.split("\n\n");
-    // The last one is not complete yet.
-    text = blocks.pop() ?? "";
-    for (const block of blocks) {
-      const fields = new Map([...block.matchAll(FIELD)].map(([, name, value]) => [name, value]));
-      yield { id: fields.get("id"), event: fields.get("event") ?? "", data: fields.get("data") ?? "" };
-    }
+  let last = "";
+  for await (const chunk of chunks) {
+    const text = last + decoder.decode(chunk, { stream: true });
+    // The parser skips events without data, and a watch reports progress by an id alone. So each gets an empty line of data.
+    parser.feed(text.replaceAll("\n\n", "\ndata\n\n").slice(last.length));
+    last = text.slice(-1);
+    yield* events.splice(0);
   }
 }

@@ -45,7 +45,8 @@ function declarationsOf(sources) {
   const lines = sources.map(({ from, names, types }) => {
     if (types !== undefined) copyTypes(types, copied);
     const specifier = types === undefined ? from : `./types/${types.replace(/\.d\.(m?)ts$/, ".$1js")}`;
-    return `export ${names === undefined ? "*" : `{ ${names.join(", ")} }`} from "${specifier}";\n`;
+    if (names === undefined) return `export * from "${specifier}";\n`;
+    return `export type * from "${specifier}";\nexport { ${names.join(", ")} } from "${specifier}";\n`;
   });
   return lines.join("");
 }
@@ -82,6 +83,9 @@ for (const [name, sources] of Object.entries(INCLUDED)) {
     bundle: true,
     format: "esm",
     platform: "node",
+    // Unused code can be left out only of ES modules.
+    mainFields: ["module", "main"],
+    conditions: ["module"],
     target: "node20",
     legalComments: "none",
     metafile: true,

@@ -26,6 +26,41 @@ export const INCLUDED_FOLDER = join(ROOT, "build/packages");
 export const INCLUDED = {
   cborg: [{ from: "cborg" }, { from: "cborg/taglib" }],
   commander: [{ from: "commander", types: "commander/typings/index.d.ts" }],
+  "eventsource-parser": [{ from: "eventsource-parser", types: "eventsource-parser/dist/index.d.ts" }],
+  opentelemetry: [
+    {
+      from: "@opentelemetry/api",
+      names: [
+        "DiagLogLevel",
+        "ROOT_CONTEXT",
+        "SpanKind",
+        "SpanStatusCode",
+        "defaultTextMapGetter",
+        "defaultTextMapSetter",
+        "diag",
+        "trace",
+      ],
+    },
+    {
+      from: "@opentelemetry/core",
+      names: [
+        "ExportResultCode",
+        "W3CTraceContextPropagator",
+        "getNumberFromEnv",
+        "getStringFromEnv",
+        "millisToHrTime",
+      ],
+    },
+    { from: "@opentelemetry/exporter-trace-otlp-http", names: ["OTLPTraceExporter"] },
+    {
+      from: "@opentelemetry/resources",
+      names: ["defaultResource", "detectResources", "envDetector", "resourceFromAttributes"],
+    },
+    {
+      from: "@opentelemetry/sdk-trace-base",
+      names: ["BasicTracerProvider", "BatchSpanProcessor", "ParentBasedSampler", "TraceIdRatioBasedSampler"],
+    },
+  ],
   pino: [{ from: "pino", types: "pino/pino.d.ts" }],
   "prom-client": [{ from: "prom-client", types: "prom-client/index.d.ts" }],
   protobuf: [
