@@ -12,7 +12,6 @@ import type { TransportStats } from "../../transport/stats.js";
 import type { TcpStats } from "../../transport/tcp/context.js";
 import type { HttpErrorName } from "../net/http/http-error.js";
 import type { TracerStats } from "../tracer.js";
-import { RequestDurations } from "./request-durations.js";
 
 /** The sources of the numbers. */
 export interface MetricSources {
@@ -94,11 +93,7 @@ function snakeCase(name: string): string {
 
 export class Metrics {
   readonly #registry = new Registry();
-  readonly #requests = new RequestDurations(
-    "metalraft_http_request_duration_seconds",
-    "Time from a request's header to the end of its answer.",
-    DURATION_BUCKETS,
-  );
+  readonly #requests: Histogram<"method" | "route" | "status">;
   readonly #syncs: Histogram;
   readonly #leaderChanges: Counter;
   readonly #refusals: Counter<"reason">;
@@ -164,8 +159,13 @@ export class Metrics {
       labelNames: ["reason"],
       registers,
     });
-    // The registry asks it for nothing but its values.
-    this.#registry.registerMetric(this.#requests as unknown as Histogram);
+    this.#requests = new Histogram({
+      name: "metalraft_http_request_duration_seconds",
+      help: "Time from a request's header to the end of its answer.",
+      labelNames: ["method", "route", "status"],
+      buckets: DURATION_BUCKETS,
+      registers,
+    });
   }
 
   get contentType(): string {
@@ -179,7 +179,7 @@ export class Metrics {
 
   /** A request has been answered; `route` is one of a few names, never a key. */
   observeRequest(method: string, route: string, status: number, seconds: number): void {
-    this.#requests.observe(method, route, status, seconds);
+    this.#requests.observe({ method, route, status }, seconds);
   }
 
   /** Another node leads, or the same one in a new term; 0 for none. */
