@@ -1,10 +1,9 @@
 /** Backpressure: writing to slow readers, and the limits on the memory and time that they may cost. */
 
 import type { Writable } from "node:stream";
-import type { MemoryBudget } from "../../base/memory-budget.js";
+import { type MemoryBudget, Reservation } from "../../base/memory-budget.js";
 import type { Runtime } from "../../node/runtime.js";
 import type { HttpResponse } from "./http/message.js";
-import { Reservation } from "./reservation.js";
 
 /** {@link joined} ends a piece once it has this many characters. */
 const PIECE_LENGTH = 16 << 10;

@@ -1,8 +1,5 @@
 /**
- * What is known of the addresses that were heard of last. Those that have been quiet for longest are forgotten, many at a time.
- *
- * A Map that loses and gains an entry with every request keeps the lost ones in memory for long (see recent-map.ts). So these lose none
- * until they are dropped as a whole.
+ * A bounded map by address. It has two generations: when the newer one is full, the older one is dropped.
  */
 
 /** So many of the latest addresses are surely remembered, and at most twice as many. */

@@ -17,7 +17,7 @@ import type { RequestContext, Route } from "../../net/http/route.js";
 import type { Fields } from "../../net/protobuf/codec.js";
 import { decodeJson, encodeJson } from "../../net/protobuf/json.js";
 import { longJson } from "../../net/protobuf/long-json.js";
-import { isLong } from "../../net/protobuf/parts.js";
+import { isLong, retainedBytes } from "../../net/protobuf/parts.js";
 import { JSON_PATHS } from "./json-paths.js";
 
 /** etcd has its gateway under both. */
@@ -72,7 +72,12 @@ export class JsonGateway {
       if (method.kind === "unary") {
         const result = await method.run(request, call);
         if (isLong(method.response, result)) {
-          return await longJsonAnswer(longJson(method.response, result), response);
+          return await longJsonAnswer(
+            longJson(method.response, result),
+            response,
+            {},
+            retainedBytes(method.response, result),
+          );
         }
         return jsonAnswer(200, encodeJson(method.response, result));
       }
@@ -100,7 +105,9 @@ export class JsonGateway {
         if (response.closed) break;
         if (one instanceof FanOut) throw new TypeError("a call with one request has no fan-out");
         if (!response.headersSent) response.writeHead(200, { "content-type": "application/json" });
-        if (isLong(method.response, one)) await writePieces(response, longLine(method.response, one));
+        const isLongMessage = isLong(method.response, one);
+        response.retain(isLongMessage ? CHUNK_BYTES + retainedBytes(method.response, one) : 0);
+        if (isLongMessage) await writePieces(response, longLine(method.response, one));
         else if (!write({ result: encodeJson(method.response, one) })) await response.drained();
       }
     } catch (error) {

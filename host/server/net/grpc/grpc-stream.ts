@@ -1,13 +1,12 @@
 /** The messages and the status of one gRPC call on its HTTP/2 stream (gRPC's PROTOCOL-HTTP2). */
 
 import type { DescMessage } from "#included/protobuf";
-import type { MemoryBudget } from "../../../base/memory-budget.js";
+import { type MemoryBudget, Reservation } from "../../../base/memory-budget.js";
 import { writePieces } from "../backpressure.js";
 import { HttpError } from "../http/http-error.js";
 import { FREE_REQUEST_BYTES, type Http2Request, type Http2Response } from "../http2/stream.js";
 import type { Fields } from "../protobuf/codec.js";
-import { isLong, LONG_MESSAGE_BYTES } from "../protobuf/parts.js";
-import { Reservation } from "../reservation.js";
+import { isLong, retainedBytes } from "../protobuf/parts.js";
 import { FrameReader, frameOf, framesOf, piecesOfFanOut, piecesOfFrame } from "./frames.js";
 import { FanOut } from "./method.js";
 import { Code, RpcError } from "./status.js";
@@ -92,7 +91,8 @@ export class GrpcStream {
   async send(type: DescMessage, message: Fields | FanOut<Fields>): Promise<void> {
     const { budget, response } = this;
     const isFanOut = message instanceof FanOut;
-    if (!isLong(type, isFanOut ? message.common : message)) {
+    const common = isFanOut ? message.common : message;
+    if (!isLong(type, common)) {
       // Events do not wait for long work.
       for (const frame of isFanOut ? framesOf(type, message) : [frameOf(type, message)]) {
         if (!this.#begin()) return;
@@ -108,7 +108,7 @@ export class GrpcStream {
     try {
       const pieces = await (isFanOut ? piecesOfFanOut(type, message, options) : piecesOfFrame(type, message, options));
       if (!this.#begin()) return;
-      response.retain(LONG_MESSAGE_BYTES);
+      response.retain(retainedBytes(type, common));
       await writePieces(response, pieces);
       this.#isWriting = false;
     } finally {

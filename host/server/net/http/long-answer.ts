@@ -1,18 +1,22 @@
 /** Answers in JSON that may take too long to be made at once. */
 
 import { joined, sendPieces } from "../backpressure.js";
-import { LONG_MESSAGE_BYTES } from "../protobuf/parts.js";
 import type { HttpResponse } from "./message.js";
 import { type Answer, jsonAnswer } from "./response.js";
+
+/** The memory that a page of keys holds while it is sent. */
+const USUAL_RETAINED_BYTES = 1 << 20;
 
 /**
  * Returns a short answer for the caller to send. Sends a long one itself, as fast as the client reads it, and returns it without a body.
  * @param texts the JSON, in parts that take little time to make
+ * @param retained the bytes that `texts` holds in memory
  */
 export async function longJsonAnswer(
   texts: Iterable<string>,
   response: HttpResponse,
   more: Answer["headers"] = {},
+  retained = USUAL_RETAINED_BYTES,
 ): Promise<Answer> {
   const { headers, status } = jsonAnswer(200, {}, more);
   const pieces = joined(texts);
@@ -22,7 +26,7 @@ export async function longJsonAnswer(
     yield* taken;
     yield* pieces;
   }
-  response.retain(LONG_MESSAGE_BYTES);
+  response.retain(retained);
   response.writeHead(status, { "cache-control": "no-store", ...headers });
   await sendPieces(response, all(first.value, second.value), "\n");
   return { status, headers, body: "" };

@@ -1,7 +1,6 @@
 /** Reads the body of a request. One that is too long is refused as soon as that is known, and is never buffered. */
 
-import type { MemoryBudget } from "../../../base/memory-budget.js";
-import { Reservation } from "../reservation.js";
+import { type MemoryBudget, Reservation } from "../../../base/memory-budget.js";
 import { noRoom, tooLarge } from "./http-error.js";
 import type { HttpRequest } from "./message.js";
 

@@ -2,11 +2,11 @@
 
 import { constants, type IncomingHttpHeaders, type OutgoingHttpHeaders, type ServerHttp2Stream } from "node:http2";
 import type { Socket } from "node:net";
+import { Reservation } from "../../../base/memory-budget.js";
 import { TIME_SLICER } from "../../../base/time-slicer.js";
 import { type ClientResources, Outbox } from "../backpressure.js";
 import { cutShort, type HttpError, noRoom, tooSlow } from "../http/http-error.js";
 import type { BodyReader, HttpRequest, HttpResponse } from "../http/message.js";
-import { Reservation } from "../reservation.js";
 import { LINGER_MS } from "../timeouts.js";
 
 /** Bytes that a client may send ahead on one stream. */

@@ -11,8 +11,8 @@ import { type Fields, isDelimited } from "./codec.js";
 const ITEM_WEIGHT = 512;
 /** A message that weighs more is long. */
 const SHORT_WEIGHT = 200 * ITEM_WEIGHT;
-/** What a stalled reader of a long message is charged. Its values stay in the store, so only a list of them is held. */
-export const LONG_MESSAGE_BYTES = 1 << 20;
+/** The memory of an item in a result of the store. Its key and value stay in the store. */
+const ITEM_BYTES = 64;
 /** A part ends with the item that brings it to this weight: a fraction of a millisecond. */
 const PART_WEIGHT = 32 << 10;
 
@@ -29,6 +29,23 @@ export type Part =
 /** Whether it takes long to write the message. */
 export function isLong(type: DescMessage, message: Fields): boolean {
   return messageWeight(type, message, SHORT_WEIGHT) > SHORT_WEIGHT;
+}
+
+/** About how much memory a long message holds while it is sent: its lists, and the part that is being written. */
+export function retainedBytes(type: DescMessage, message: Fields): number {
+  return SHORT_WEIGHT + ITEM_BYTES * countItems(type, message);
+}
+
+/** The items of long lists count as one each, so that counting takes no time. */
+function countItems({ fields }: DescMessage, message: Fields): number {
+  let count = 1;
+  for (const field of fields) {
+    const value = field.message === undefined && field.fieldKind !== "list" ? undefined : message[field.localName];
+    const items = value === undefined ? [] : field.fieldKind === "list" ? (value as Fields[]) : [value as Fields];
+    if (field.message === undefined || items.length * ITEM_WEIGHT > SHORT_WEIGHT) count += items.length;
+    else for (const item of items) count += countItems(field.message, item);
+  }
+  return count;
 }
 
 /** The parts of a message, in the order of its fields. */
