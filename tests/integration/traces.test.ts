@@ -62,7 +62,7 @@ test("a write through a follower explains itself", async () => {
   expect(replicated.sort()).toEqual([follower, other].sort());
   for (const { endTimeUnixNano, startTimeUnixNano, status } of spans) {
     expect(BigInt(endTimeUnixNano)).toBeGreaterThanOrEqual(BigInt(startTimeUnixNano));
-    expect(status).toBeUndefined();
+    expect(status?.code ?? 0).toBe(0);
   }
   // What users store is nobody else's business.
   expect(collector.bodies.join("")).not.toContain("secret");

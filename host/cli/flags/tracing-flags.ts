@@ -41,19 +41,21 @@ export function checkTracingFlags({ otlp, otlpRatio }: TracingFlags): void {
   throw new UsageError("--otlp-ratio needs --otlp: it says where the traces go");
 }
 
-/** Undefined if no traces are wanted. @throws {RangeError} if a variable of the environment cannot be read */
+/** Undefined if no traces are wanted. */
 export async function openTracing(
   { otlp, otlpRatio }: TracingFlags,
   { cluster, id }: { readonly cluster: bigint; readonly id: number },
   log: Logger,
 ): Promise<NodeTracing | undefined> {
   if (typeof otlp !== "string") return undefined;
-  const { Tracing, tracingSettings } = await import("../../server/tracing/tracing.js");
-  const version = packageVersion();
-  const settings = tracingSettings(otlp, otlpRatio, { cluster: formatCluster(cluster), id, version });
+  const { Tracing } = await import("../../server/tracing/tracing.js");
   return new Tracing({
-    ...settings,
-    version,
+    url: otlp,
+    ratio: otlpRatio,
+    cluster: formatCluster(cluster),
+    id,
+    version: packageVersion(),
+    onWarning: (message) => log.warn({ source: "opentelemetry" }, message),
     onTrouble: (collector, reason) => {
       if (reason === undefined)
         log.info({ event: "collector-back", collector }, "the collector takes all traces again");

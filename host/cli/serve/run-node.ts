@@ -15,6 +15,8 @@ import { openLog } from "./log.js";
 import { report } from "./serve-report.js";
 
 const STARTER_GONE = "the process that started this one is gone";
+/** ms after which a process whose node has stopped is ended. */
+const EXIT_GRACE_MS = 500;
 
 export interface ProcessLife {
   readonly log: Logger;
@@ -39,7 +41,7 @@ export async function liveAsProcess(
   const starterGone = new Promise<string>((resolve) => {
     process.once("disconnect", () => resolve(STARTER_GONE));
     // It may have gone while this program was being loaded.
-    if (process.connected === false) resolve(STARTER_GONE);
+    if (process.send !== undefined && !process.connected) resolve(STARTER_GONE);
   });
   try {
     await live({
@@ -53,6 +55,8 @@ export async function liveAsProcess(
     stop.dispose();
     if (process.connected) process.disconnect();
     await end();
+    // OpenTelemetry's exporter cannot cancel a delivery, and would keep the process alive with its retries.
+    setTimeout(() => process.exit(), EXIT_GRACE_MS).unref();
   }
 }
 

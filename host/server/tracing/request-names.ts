@@ -27,9 +27,10 @@ const WATCHES = ["/v1/watch", "/v3/watch"];
 const UNTRACED = new Set([...ABOUT_THE_NODE, ...PAGES, ...WATCHES]);
 
 const ETCD_PREFIX = "/v3/";
+const BETA_PREFIX = "/v3beta/";
 const METHODS = new Set(["GET", "HEAD", "PUT", "POST", "DELETE"]);
 /** A route that takes whatever follows it. */
-const FOLDER = /^(\/v1\/\w+\/|\/v3\/)(.+)$/s;
+const FOLDER = /^(\/v1\/\w+\/|\/v3(?:beta)?\/)(.+)$/s;
 const FIXED_PATHS = new Set([REQUESTS_PATH, ...Object.keys(JSON_PATHS).map((name) => `${ETCD_PREFIX}${name}`)]);
 /** What stands for something that is left out. */
 const REDACTED = "REDACTED";
@@ -37,6 +38,7 @@ const REDACTED = "REDACTED";
 /** The route as a template, such as /v1/kv/{key}; undefined for requests that are not traced. */
 export function routeName(route: string, target: string): string | undefined {
   const path = pathOf(target);
+  if (route === BETA_PREFIX) return routeName(ETCD_PREFIX, path.replace(BETA_PREFIX, ETCD_PREFIX));
   if (UNTRACED.has(route) || UNTRACED.has(path)) return undefined;
   if (!route.endsWith("/")) return route;
   if (route === ETCD_PREFIX) return Object.hasOwn(JSON_PATHS, path.slice(route.length)) ? path : `${route}{method}`;

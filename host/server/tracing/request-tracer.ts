@@ -3,27 +3,40 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import type { IncomingHttpHeaders } from "node:http";
 import type { TLSSocket } from "node:tls";
+import {
+  type Attributes,
+  type Context,
+  defaultTextMapGetter,
+  defaultTextMapSetter,
+  ROOT_CONTEXT,
+  type Tracer as SdkTracer,
+  SpanKind,
+  trace,
+  W3CTraceContextPropagator,
+} from "#included/opentelemetry";
 import { formatAddress, type SocketAddress } from "../../transport/address.js";
 import { FORWARDED_HEADER } from "../cluster/forwarder.js";
 import { Code } from "../net/grpc/status.js";
 import type { HttpRequest } from "../net/http/message.js";
 import type { Change, ForwardedSpan, ServedSpan, Tracer, TracerStats } from "../tracer.js";
 import { methodName, redactedPath, routeName } from "./request-names.js";
-import { type Attributes, type EndedSpan, Span, SpanKind } from "./span.js";
-import { newTraceId, type TraceContext, traceContextOf, traceHeaders } from "./trace-context.js";
+import { Span } from "./span.js";
 
 /** gRPC codes that are the server's fault, and not the client's. */
 const FAULTS: readonly number[] = [
-  ...[Code.UNKNOWN, Code.DEADLINE_EXCEEDED, Code.UNIMPLEMENTED],
-  ...[Code.INTERNAL, Code.UNAVAILABLE, Code.DATA_LOSS],
+  Code.UNKNOWN,
+  Code.DEADLINE_EXCEEDED,
+  Code.UNIMPLEMENTED,
+  Code.INTERNAL,
+  Code.UNAVAILABLE,
+  Code.DATA_LOSS,
 ];
 const CODE_NAMES = Object.keys(Code);
 
+const PROPAGATOR = new W3CTraceContextPropagator();
+
 export interface RequestTracerOptions {
-  /** Which part of the traces that begin here is recorded, from 0 to 1. Whoever sent a request has decided for those that it
-   * continues. */
-  readonly ratio: number;
-  readonly take: (span: EndedSpan) => void;
+  readonly tracer: SdkTracer;
   readonly stats: () => TracerStats;
 }
 
@@ -45,7 +58,7 @@ export class RequestTracer implements Tracer {
   /** The span of the request that is being served right here. What goes on after its answer belongs to no request. */
   get current(): Span | undefined {
     const span = this.#serving.getStore();
-    return span?.isOver === false ? span : undefined;
+    return span?.hasEnded === false ? span : undefined;
   }
 
   /** The request that is making such a change. A node makes one at a time. */
@@ -72,10 +85,8 @@ export class RequestTracer implements Tracer {
 
   http(request: HttpRequest, route: string): ServedSpan | undefined {
     const { headers, socket, url } = request;
-    // Most requests are not wanted, so that is found out first.
-    const context = this.#contextOf(headers);
-    const name = context === undefined ? undefined : routeName(route, url);
-    if (context === undefined || name === undefined) return undefined;
+    const name = routeName(route, url);
+    if (name === undefined) return undefined;
     const method = methodName(request.method);
     const attributes = {
       "http.request.method": method,
@@ -84,18 +95,16 @@ export class RequestTracer implements Tracer {
       "url.scheme": (socket as Partial<TLSSocket> | undefined)?.encrypted === true ? "https" : "http",
       ...(socket?.remoteAddress === undefined ? {} : { "client.address": socket.remoteAddress }),
     };
-    return this.#serve(context, `${method === "_OTHER" ? "HTTP" : method} ${name}`, attributes, (status) =>
+    return this.#serve(headers, `${method === "_OTHER" ? "HTTP" : method} ${name}`, attributes, (status) =>
       // What is the client's mistake is no failure here.
       answered(status, 500),
     );
   }
 
   rpc(path: string, headers: IncomingHttpHeaders): ServedSpan | undefined {
-    const context = this.#contextOf(headers);
-    if (context === undefined) return undefined;
     const method = path.slice(1);
     const attributes = { "rpc.system.name": "grpc", "rpc.method": method };
-    return this.#serve(context, method, attributes, (code) => {
+    return this.#serve(headers, method, attributes, (code) => {
       const name = CODE_NAMES[code] ?? String(code);
       const answered = { "rpc.status_code": name };
       return FAULTS.includes(code) ? [{ ...answered, "error.type": name }, `answered ${name}`] : [answered];
@@ -112,8 +121,10 @@ export class RequestTracer implements Tracer {
       "url.full": `${scheme}://${formatAddress(host, port)}${redactedPath(target)}`,
     };
     const span = current.child(`forward ${method}`, performance.now(), attributes, SpanKind.CLIENT);
+    const headers: Record<string, string> = {};
+    PROPAGATOR.inject(span.context, headers, defaultTextMapSetter);
     return {
-      headers: traceHeaders(span.trace.id, span.id, span.trace.state),
+      headers,
       end: (outcome) => {
         const now = performance.now();
         if (typeof outcome === "string") span.end(now, { "error.type": "no_answer" }, outcome);
@@ -134,23 +145,17 @@ export class RequestTracer implements Tracer {
     }
   }
 
-  /** The trace that a request belongs to, or begins; undefined if it is not recorded. */
-  #contextOf(headers: IncomingHttpHeaders): Pick<TraceContext, "traceId" | "parentId" | "state"> | undefined {
-    const sender = traceContextOf(headers);
-    if (sender !== undefined) return sender.isSampled ? sender : undefined;
-    // The node that forwards a request has decided whether its trace is recorded, and says nothing if not.
-    if (headers[FORWARDED_HEADER] !== undefined || Math.random() >= this.#options.ratio) return undefined;
-    return { traceId: newTraceId(), parentId: "", state: "" };
-  }
-
   #serve(
-    { parentId, state, traceId: id }: Pick<TraceContext, "traceId" | "parentId" | "state">,
+    headers: IncomingHttpHeaders,
     name: string,
     attributes: Attributes,
     outcomeOf: (status: number) => [Attributes, string?],
   ): ServedSpan | undefined {
-    const trace = { id, state, take: this.#options.take };
-    const span = new Span(trace, parentId, name, SpanKind.SERVER, performance.now(), attributes);
+    const parent: Context = PROPAGATOR.extract(ROOT_CONTEXT, headers, defaultTextMapGetter);
+    // The node that forwards a request has decided whether its trace is recorded, and names none if not.
+    if (headers[FORWARDED_HEADER] !== undefined && trace.getSpanContext(parent) === undefined) return undefined;
+    const span = Span.ofRequest(this.#options.tracer, parent, name, attributes);
+    if (span === undefined) return undefined;
     return {
       run: (serve) => this.#run(span, serve),
       end: (status) => span.end(performance.now(), ...outcomeOf(status)),

@@ -1,79 +1,76 @@
-/** What the environment says about traces, in OpenTelemetry's standard variables. */
+/** The SDK's configuration, from the flags and OpenTelemetry's standard variables. A bad variable is logged and ignored. */
 
-import type { Attributes } from "./span.js";
+import {
+  defaultResource,
+  detectResources,
+  diag,
+  envDetector,
+  getNumberFromEnv,
+  getStringFromEnv,
+  OTLPTraceExporter,
+  ParentBasedSampler,
+  resourceFromAttributes,
+  TraceIdRatioBasedSampler,
+  type TracerConfig,
+} from "#included/opentelemetry";
 
-export interface TracingSettings {
-  /** The collector's address for OTLP over HTTP. */
-  readonly url: string;
-  /** Which part of the traces that begin here is recorded, from 0 to 1. */
-  readonly ratio: number;
-  /** For the collector, which may want to know who sends. */
-  readonly headers: Readonly<Record<string, string>>;
-  /** What all spans say of where they come from. */
-  readonly resource: Attributes;
-}
+/** Where a collector takes traces, below its address. */
+const TRACES_PATH = "/v1/traces";
+/** ms for a delivery with its retries. The SDK honours a Retry-After only if it ends within this time. */
+const DELIVERY_MS = 120_000;
+/** "key=value,key=value", with percent-encoded values. */
+const PAIR = /^\s*$|^\s*[^\s=][^=]*=([^%]|%[0-9a-f]{2})*$/i;
 
-export interface TracingNode {
+export interface TracedProcess {
   readonly cluster: string;
   readonly id: number;
+  /** Of this package. */
   readonly version: string;
 }
 
-type Environment = Readonly<Record<string, string | undefined>>;
+export function tracesUrl(address: string): URL {
+  const url = new URL(address);
+  const path = url.pathname.replace(/\/+$/, "");
+  url.pathname = path.endsWith(TRACES_PATH) ? path : `${path}${TRACES_PATH}`;
+  return url;
+}
 
-/** @throws {RangeError} that names the variable and says what to write */
-export function tracingSettings(
-  url: string,
-  ratio: number | undefined,
-  { cluster, id, version }: TracingNode,
-  environment: Environment = process.env,
-): TracingSettings {
-  const { OTEL_SERVICE_NAME: name, ...variables } = environment;
-  return {
-    url,
-    ratio: ratio ?? ratioIn(variables),
-    headers: pairsIn(variables, "OTEL_EXPORTER_OTLP_HEADERS"),
-    resource: {
-      "service.name": "metalraft",
-      "service.version": version,
-      "service.instance.id": `${cluster}-${id}`,
-      ...pairsIn(variables, "OTEL_RESOURCE_ATTRIBUTES"),
-      ...(name === undefined || name === "" ? {} : { "service.name": name }),
-      "metalraft.cluster": cluster,
-      "metalraft.node": id,
-    },
+export function createExporter({ href: url }: URL): OTLPTraceExporter {
+  checkPairs("OTEL_EXPORTER_OTLP_HEADERS");
+  const stated =
+    getNumberFromEnv("OTEL_EXPORTER_OTLP_TRACES_TIMEOUT") ?? getNumberFromEnv("OTEL_EXPORTER_OTLP_TIMEOUT");
+  return new OTLPTraceExporter(stated === undefined ? { url, timeoutMillis: DELIVERY_MS } : { url });
+}
+
+/** @param ratio the share of new traces that is recorded; it overrides the environment */
+export function tracerConfig({ cluster, id, version }: TracedProcess, ratio: number | undefined): TracerConfig {
+  checkPairs("OTEL_RESOURCE_ATTRIBUTES");
+  const service = {
+    "service.name": "metalraft",
+    "service.version": version,
+    "service.instance.id": `${cluster}-${id}`,
   };
+  const resource = defaultResource()
+    .merge(resourceFromAttributes(service))
+    .merge(detectResources({ detectors: [envDetector] }))
+    .merge(resourceFromAttributes({ "metalraft.cluster": cluster, "metalraft.node": id }));
+  const share = ratio ?? ratioWithoutSampler();
+  if (share === undefined) return { resource };
+  return { resource, sampler: new ParentBasedSampler({ root: new TraceIdRatioBasedSampler(share) }) };
 }
 
-function ratioIn({ OTEL_TRACES_SAMPLER: sampler = "", OTEL_TRACES_SAMPLER_ARG: text = "" }: Environment): number {
-  if (sampler.endsWith("always_on")) return 1;
-  if (sampler.endsWith("always_off")) return 0;
-  const ratio = text.trim() === "" ? 1 : Number(text);
+/** The SDK reads the argument only for a sampler that is named. Here it also counts alone. */
+function ratioWithoutSampler(): number | undefined {
+  const text = getStringFromEnv("OTEL_TRACES_SAMPLER_ARG");
+  if (text === undefined || getStringFromEnv("OTEL_TRACES_SAMPLER") !== undefined) return undefined;
+  const ratio = Number(text);
   if (ratio >= 0 && ratio <= 1) return ratio;
-  throw new RangeError(
-    `OTEL_TRACES_SAMPLER_ARG is ${JSON.stringify(text)}: give a number from 0 to 1, or --otlp-ratio`,
-  );
+  diag.warn(`OTEL_TRACES_SAMPLER_ARG is ${JSON.stringify(text)}: give a number from 0 to 1, or --otlp-ratio`);
+  return undefined;
 }
 
-/** "key=value,key=value", with percent-encoded values. */
-function pairsIn(environment: Environment, variable: string): Record<string, string> {
-  const pairs = (environment[variable] ?? "").split(",").filter((pair) => pair.trim() !== "");
-  return Object.fromEntries(
-    pairs.map((pair) => {
-      const at = pair.indexOf("=");
-      const key = pair.slice(0, at).trim();
-      const value = decoded(pair.slice(at + 1).trim());
-      if (at > 0 && key !== "" && value !== undefined) return [key, value];
-      // Not the text: it may be a secret.
-      throw new RangeError(`${variable} cannot be read: write key=value, several with commas between them`);
-    }),
-  );
-}
-
-function decoded(text: string): string | undefined {
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    return undefined;
-  }
+/** The SDK drops malformed pairs without a word. The warning leaves out the text, which may be a secret. */
+function checkPairs(variable: string): void {
+  if ((getStringFromEnv(variable) ?? "").split(",").every((pair) => PAIR.test(pair))) return;
+  diag.warn(`${variable} cannot be read: write key=value, several with commas between them`);
 }

@@ -1,61 +1,73 @@
-/** Spans: what took from when to when, as part of what else. Times are those of `performance.now()`. */
+/** Spans of OpenTelemetry's SDK, with the times of `performance.now()`. */
 
-import { newSpanId } from "./trace-context.js";
+import {
+  type Attributes,
+  type Context,
+  millisToHrTime,
+  ROOT_CONTEXT,
+  type Span as SdkSpan,
+  SpanKind,
+  SpanStatusCode,
+  type Tracer,
+  trace,
+} from "#included/opentelemetry";
 
-/** Numbers of OpenTelemetry. */
-export const SpanKind = { INTERNAL: 1, SERVER: 2, CLIENT: 3 } as const;
-export type SpanKind = (typeof SpanKind)[keyof typeof SpanKind];
-
-export type Attributes = Readonly<Record<string, string | number | boolean>>;
-
-/** What all spans of a trace have in common. */
-export interface Trace {
-  readonly id: string;
-  readonly state: string;
-  /** Takes each span when it has ended. */
-  readonly take: (span: EndedSpan) => void;
-}
-
-export interface EndedSpan {
-  readonly traceId: string;
-  readonly state: string;
-  readonly id: string;
-  /** "" for the first span of a trace. */
-  readonly parentId: string;
-  readonly name: string;
-  readonly kind: SpanKind;
-  readonly start: number;
-  readonly end: number;
-  readonly attributes: Attributes;
-  /** Why it failed; undefined if it did not. */
-  readonly problem: string | undefined;
-}
+/** ms by which the time of day may be corrected before spans follow it: the spans of one request should fit together. */
+const CLOCK_TOLERANCE_MS = 2;
+/** The time of day at which `performance.now()` was 0. */
+let origin = performance.timeOrigin;
 
 export class Span {
-  readonly id = newSpanId();
-  isOver = false;
+  hasEnded = false;
+  readonly #span: SdkSpan;
 
-  constructor(
-    readonly trace: Trace,
-    private readonly parentId: string,
-    private readonly name: string,
-    private readonly kind: SpanKind,
-    private readonly start: number,
-    private readonly attributes: Attributes = {},
-  ) {}
-
-  /** A part of this one. */
-  child(name: string, start: number, attributes?: Attributes, kind: SpanKind = SpanKind.INTERNAL): Span {
-    return new Span(this.trace, this.id, name, kind, start, attributes);
+  private constructor(
+    private readonly tracer: Tracer,
+    span: SdkSpan,
+    /** A span and its descendants share it. */
+    private readonly origin: number,
+  ) {
+    this.#span = span;
   }
 
-  /** Has no effect the second time. */
-  end(end: number, attributes: Attributes = {}, problem?: string): void {
-    if (this.isOver) return;
-    this.isOver = true;
-    const { id, kind, name, parentId, start, trace } = this;
-    const all = { ...this.attributes, ...attributes };
-    const from = { traceId: trace.id, state: trace.state };
-    trace.take({ ...from, id, parentId, name, kind, start, end: Math.max(start, end), attributes: all, problem });
+  /**
+   * Begins the span of a request.
+   * @param parent the trace that the client has named, if any
+   * @returns undefined if the sampler does not record it
+   */
+  static ofRequest(tracer: Tracer, parent: Context, name: string, attributes: Attributes): Span | undefined {
+    const now = performance.now();
+    const measured = Date.now() - now;
+    if (Math.abs(measured - origin) > CLOCK_TOLERANCE_MS) origin = measured;
+    const startTime = millisToHrTime(origin + now);
+    const span = tracer.startSpan(name, { kind: SpanKind.SERVER, attributes, startTime }, parent);
+    return span.isRecording() ? new Span(tracer, span, origin) : undefined;
+  }
+
+  get traceId(): string {
+    return this.#span.spanContext().traceId;
+  }
+
+  /** The context in which this span is the parent. */
+  get context(): Context {
+    return trace.setSpan(ROOT_CONTEXT, this.#span);
+  }
+
+  child(name: string, start: number, attributes: Attributes = {}, kind = SpanKind.INTERNAL): Span {
+    const startTime = millisToHrTime(this.origin + start);
+    return new Span(
+      this.tracer,
+      this.tracer.startSpan(name, { kind, attributes, startTime }, this.context),
+      this.origin,
+    );
+  }
+
+  /** Has no effect the second time. @param failure why it failed, if it did */
+  end(end: number, attributes: Attributes = {}, failure?: string): void {
+    if (this.hasEnded) return;
+    this.hasEnded = true;
+    this.#span.setAttributes(attributes);
+    if (failure !== undefined) this.#span.setStatus({ code: SpanStatusCode.ERROR, message: failure });
+    this.#span.end(millisToHrTime(this.origin + end));
   }
 }

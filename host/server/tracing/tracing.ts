@@ -1,43 +1,51 @@
 /** Traces of a node, sent to a collector of OpenTelemetry. `serve` loads this only if traces are wanted. */
 
+import { BasicTracerProvider, DiagLogLevel, diag } from "#included/opentelemetry";
 import type { KvResult } from "../../kv/machine.js";
 import type { RaftNode, RaftNodeOptions } from "../../node/raft-node.js";
 import type { Change, NodeTracing, RoundTrip, Tracer } from "../tracer.js";
-import { Collector } from "./collector.js";
-import { Exporter } from "./exporter.js";
+import { CountingProcessor } from "./exporter.js";
 import { RequestTracer } from "./request-tracer.js";
-import type { TracingSettings } from "./settings.js";
+import { createExporter, type TracedProcess, tracerConfig, tracesUrl } from "./settings.js";
 import { TracedNode, TracedStorage, TracedTransport } from "./traced-parts.js";
 import { WriteTrail } from "./write-trail.js";
 
-export { tracingSettings } from "./settings.js";
+/** The port at which collectors take gRPC. */
+const GRPC_PORT = "4317";
 
-export interface TracingOptions extends TracingSettings {
-  /** Of this package. */
-  readonly version: string;
-  /** The collector takes no spans, for this reason; undefined: it takes them again. */
+export interface TracingOptions extends TracedProcess {
+  /** The collector's address for OTLP over HTTP. */
+  readonly url: string;
+  /** The share of new traces that is recorded, from 0 to 1. By default, the environment decides. */
+  readonly ratio: number | undefined;
+  /** The collector does not take all spans, for this reason; undefined: it does again. */
   readonly onTrouble: (url: string, reason: string | undefined) => void;
+  /** A warning of the SDK, mostly about a variable that it ignores. */
+  readonly onWarning: (message: string) => void;
 }
 
 export class Tracing implements NodeTracing {
-  readonly #collector: Collector;
-  readonly #exporter: Exporter;
+  readonly #processor: CountingProcessor;
   readonly #requests: RequestTracer;
   readonly #trail: WriteTrail;
   #node: RaftNode<KvResult> | undefined;
   #roundTrip: RoundTrip = () => undefined;
 
-  constructor({ headers, onTrouble, ratio, resource, url, version }: TracingOptions) {
-    this.#collector = new Collector(url, headers);
-    this.#exporter = new Exporter({
-      origin: { resource, version },
-      deliver: (body) => this.#collector.deliver(body),
-      onTrouble: (reason) => onTrouble(this.#collector.url, reason),
-    });
+  constructor(options: TracingOptions) {
+    const warn = (...parts: unknown[]) => options.onWarning(parts.join(" "));
+    const logger = { error: warn, warn, info: warn, debug: warn, verbose: warn };
+    diag.setLogger(logger, { logLevel: DiagLogLevel.WARN, suppressOverrideMessage: true });
+    const url = tracesUrl(options.url);
+    const hint =
+      url.port === GRPC_PORT ? `. Port ${GRPC_PORT} is usually for gRPC: give the port for HTTP, usually 4318` : "";
+    const processor = new CountingProcessor(createExporter(url), (reason) =>
+      options.onTrouble(url.href, reason && `${reason}${hint}`),
+    );
+    const provider = new BasicTracerProvider({ ...tracerConfig(options, options.ratio), spanProcessors: [processor] });
+    this.#processor = processor;
     this.#requests = new RequestTracer({
-      ratio,
-      take: (span) => this.#exporter.take(span),
-      stats: () => this.#exporter.stats,
+      tracer: provider.getTracer("metalraft", options.version),
+      stats: () => processor.stats,
     });
     this.#trail = new WriteTrail({
       committed: () => this.#node?.status.commit ?? 0,
@@ -50,11 +58,11 @@ export class Tracing implements NodeTracing {
   }
 
   get traceId(): string | undefined {
-    return this.#requests.current?.trace.id;
+    return this.#requests.current?.traceId;
   }
 
   traceOf(change: Change): string | undefined {
-    return this.#requests.changing(change)?.trace.id;
+    return this.#requests.changing(change)?.traceId;
   }
 
   node(options: RaftNodeOptions<KvResult>, roundTrip: RoundTrip): RaftNode<KvResult> {
@@ -72,7 +80,6 @@ export class Tracing implements NodeTracing {
 
   async close(): Promise<void> {
     this.#trail.close();
-    await this.#exporter.close();
-    this.#collector.close();
+    await this.#processor.shutdown();
   }
 }

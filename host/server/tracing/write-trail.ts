@@ -99,7 +99,7 @@ export class WriteTrail {
     const now = performance.now();
     for (const write of this.#writes.values()) {
       const { disk } = write;
-      if (disk === undefined || disk.isOver || write.sequence > sequence) continue;
+      if (disk === undefined || disk.hasEnded || write.sequence > sequence) continue;
       disk.child("wal.sync", this.#syncedFrom).end(now);
       disk.end(now);
       this.#forgetIfDone(write);
@@ -121,7 +121,7 @@ export class WriteTrail {
     const now = performance.now();
     for (const write of this.#writes.values()) {
       const follower = write.followers.get(by);
-      if (follower === undefined || follower.span.isOver || write.index > match || write.term !== term) continue;
+      if (follower === undefined || follower.span.hasEnded || write.index > match || write.term !== term) continue;
       follower.span.end(now, this.#delays(by, now - follower.sent));
       this.#forgetIfDone(write);
     }
@@ -169,7 +169,7 @@ export class WriteTrail {
   #hasRoom(): boolean {
     if (this.#writes.size < MAX_WRITES) return true;
     const [oldest] = this.#writes.values();
-    if (oldest?.proposal.isOver !== true) return false;
+    if (oldest?.proposal.hasEnded !== true) return false;
     this.#forget(oldest);
     return true;
   }
@@ -177,7 +177,7 @@ export class WriteTrail {
   #forgetIfDone(write: Write): boolean {
     const { disk, followers, proposal } = write;
     const isDone =
-      proposal.isOver && disk?.isOver !== false && [...followers.values()].every(({ span }) => span.isOver);
+      proposal.hasEnded && disk?.hasEnded !== false && [...followers.values()].every(({ span }) => span.hasEnded);
     if (isDone) this.#writes.delete(write.index);
     return isDone;
   }

@@ -1,16 +1,8 @@
-/** What happens to spans when the collector is slow, out of reach, or wants none. */
+/** What happens to spans when the collector is slow, out of reach, or refuses them. */
 
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import type { Delivery } from "../../../../host/server/tracing/collector.js";
-import { Exporter } from "../../../../host/server/tracing/exporter.js";
-import type { EndedSpan } from "../../../../host/server/tracing/span.js";
-
-const SPAN: EndedSpan = {
-  ...{ traceId: "1".repeat(32), id: "2".repeat(16), parentId: "", state: "", name: "span", kind: 1 },
-  ...{ start: 1, end: 2, attributes: {}, problem: undefined },
-};
-const TAKEN: Delivery = { kind: "taken", refused: 0 };
-const LATER: Delivery = { kind: "later", reason: "it is down" };
+import { BasicTracerProvider, ExportResultCode, type SpanExporter } from "#included/opentelemetry";
+import { CountingProcessor } from "../../../../host/server/tracing/exporter.js";
 
 beforeEach(() => void vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] }));
 afterEach(() => void vi.useRealTimers());
@@ -18,103 +10,86 @@ afterEach(() => void vi.useRealTimers());
 /** Long enough for every pause. Nodes of other files, whose processes these tests share, may set alarms without end. */
 const timePasses = () => vi.advanceTimersByTimeAsync(60_000);
 
-/** An exporter to a collector that answers as a test says. */
-function exporterTo(deliver: (spans: number) => Promise<Delivery>) {
+/** A processor whose collector takes spans when `deliver` resolves, and refuses them when it rejects. */
+function processorFor(deliver: (spans: number) => Promise<unknown>) {
   const troubles: (string | undefined)[] = [];
-  const exporter = new Exporter({
-    origin: { resource: {}, version: "1" },
-    deliver: (body) => deliver(JSON.parse(body).resourceSpans[0].scopeSpans[0].spans.length),
-    onTrouble: (reason) => troubles.push(reason),
-  });
-  const take = (count: number) => {
-    for (let i = 0; i < count; i++) exporter.take(SPAN);
+  const exporter: SpanExporter = {
+    export: (spans, done) =>
+      void deliver(spans.length).then(
+        () => done({ code: ExportResultCode.SUCCESS }),
+        (error: Error) => done({ code: ExportResultCode.FAILED, error }),
+      ),
+    shutdown: async () => undefined,
   };
-  return { exporter, take, troubles };
+  const processor = new CountingProcessor(exporter, (reason) => troubles.push(reason));
+  const tracer = new BasicTracerProvider({ spanProcessors: [processor] }).getTracer("test");
+  const record = (count: number) => {
+    for (let i = 0; i < count; i++) tracer.startSpan("span").end();
+  };
+  return { processor, record, troubles };
 }
 
-test("spans are gathered and sent together", async () => {
+test("spans are sent in batches", async () => {
   const sizes: number[] = [];
-  const { exporter, take } = exporterTo(async (spans) => {
-    sizes.push(spans);
-    return TAKEN;
-  });
-  take(3);
+  const { processor, record } = processorFor(async (spans) => sizes.push(spans));
+  record(3);
   expect(sizes).toEqual([]);
   await timePasses();
-  expect(sizes).toEqual([3]);
-  take(600);
+  record(600);
   await timePasses();
   expect(sizes).toEqual([3, 256, 256, 88]);
-  expect(exporter.stats).toEqual({ exported: 603, dropped: 0 });
+  expect(processor.stats).toEqual({ exported: 603, dropped: 0 });
 });
 
-test("a collector that never answers costs bounded memory, and what finds no room is counted", async () => {
-  let asked = 0;
-  const { exporter, take } = exporterTo(() => {
-    asked++;
-    return new Promise(() => undefined);
-  });
-  take(10_000);
-  expect(exporter.stats).toEqual({ exported: 0, dropped: 10_000 - 4096 });
-  expect(asked).toBe(1);
-  const closed = exporter.close();
-  await timePasses();
-  await closed;
-  expect(exporter.stats.dropped).toBe(10_000);
+test("a collector that never responds costs bounded memory, and does not keep the node from stopping", async () => {
+  const deliver = vi.fn(() => new Promise(() => undefined));
+  const { processor, record } = processorFor(deliver);
+  record(10_000);
+  expect(processor.stats).toEqual({ exported: 0, dropped: 10_000 - 4096 });
+  expect(deliver).toHaveBeenCalledOnce();
+  await Promise.all([processor.shutdown(), timePasses()]);
+  expect(processor.stats.dropped).toBe(10_000);
 });
 
-test("a collector that is too slow is mentioned once, and again when it keeps up", async () => {
-  const { exporter, take, troubles } = exporterTo(async () => TAKEN);
-  take(5000);
-  const word = "it takes them more slowly than they come";
-  expect(troubles).toEqual([word]);
+test("a collector that is too slow is reported once, and again when it keeps up", async () => {
+  const { processor, record, troubles } = processorFor(async () => undefined);
+  record(5000);
   await timePasses();
-  expect(troubles).toEqual([word, undefined]);
-  expect(exporter.stats).toEqual({ exported: 4096, dropped: 5000 - 4096 });
+  expect(troubles).toEqual(["it takes them more slowly than they come", undefined]);
+  expect(processor.stats).toEqual({ exported: 4096, dropped: 5000 - 4096 });
 });
 
-test("a collector that keeps a node from stopping is given up, and named as the reason", async () => {
-  let fail: (delivery: Delivery) => void = () => undefined;
-  const { exporter, take, troubles } = exporterTo(() => new Promise((resolve) => (fail = resolve)));
-  take(3);
-  const closed = exporter.close();
-  await timePasses();
-  await closed;
-  // The connection has been closed.
-  fail({ kind: "later", reason: "socket hang up" });
+test("a collector that is given up at the end is named as the reason", async () => {
+  let fail: (error: Error) => void = () => undefined;
+  const { processor, record, troubles } = processorFor(() => new Promise((_, reject) => (fail = reject)));
+  record(3);
+  await Promise.all([processor.shutdown(), timePasses()]);
+  fail(new Error("socket hang up"));
   await timePasses();
   expect(troubles).toEqual(["it had not taken the last ones when the node stopped"]);
-  expect(exporter.stats).toEqual({ exported: 0, dropped: 3 });
+  expect(processor.stats).toEqual({ exported: 0, dropped: 3 });
 });
 
-test("a collector that is down is mentioned once, and gets what waited when it is back", async () => {
-  let delivery: Delivery = LATER;
-  let asked = 0;
-  const { exporter, take, troubles } = exporterTo(async () => {
-    asked++;
-    return delivery;
-  });
-  take(300);
-  await vi.advanceTimersByTimeAsync(60_000);
-  expect(asked).toBeGreaterThan(3);
-  expect(asked).toBeLessThan(10);
-  expect(troubles).toEqual(["it is down"]);
-  delivery = TAKEN;
+test("a collector that is down is reported while the SDK retries, and gets what waited when it is back", async () => {
+  let comeBack: (value?: unknown) => void = () => undefined;
+  const back = new Promise((resolve) => (comeBack = resolve));
+  const { processor, record, troubles } = processorFor(() => back);
+  record(300);
   await timePasses();
-  expect(troubles).toEqual(["it is down", undefined]);
-  expect(exporter.stats).toEqual({ exported: 300, dropped: 0 });
+  expect(troubles).toEqual([expect.stringContaining("out of reach")]);
+  comeBack();
+  await timePasses();
+  expect(troubles.slice(1)).toEqual([undefined]);
+  expect(processor.stats).toEqual({ exported: 300, dropped: 0 });
 });
 
-test("spans that a collector refuses are not sent again", async () => {
-  const answers: Delivery[] = [
-    { kind: "refused", reason: "it answers 400" },
-    { kind: "taken", refused: 2 },
-  ];
-  const { exporter, take, troubles } = exporterTo(async () => answers.shift() ?? TAKEN);
-  take(5);
-  await timePasses();
-  take(5);
-  await timePasses();
-  expect(exporter.stats).toEqual({ exported: 3, dropped: 7 });
-  expect(troubles).toEqual(["it answers 400", undefined]);
+test("spans that a collector refuses are counted as dropped", async () => {
+  const deliver = vi.fn(async () => undefined).mockRejectedValueOnce(new Error("Bad Request"));
+  const { processor, record, troubles } = processorFor(deliver);
+  for (const count of [5, 3]) {
+    record(count);
+    await timePasses();
+  }
+  expect(processor.stats).toEqual({ exported: 3, dropped: 5 });
+  expect(troubles).toEqual(["Bad Request", undefined]);
 });

@@ -1,20 +1,33 @@
 /** The way of a write through the log, told by the events that a leader sees. */
 
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { type EndedSpan, Span, SpanKind } from "../../../../host/server/tracing/span.js";
+import { BasicTracerProvider, type ReadableSpan, ROOT_CONTEXT } from "#included/opentelemetry";
+import { Span } from "../../../../host/server/tracing/span.js";
 import { WriteTrail } from "../../../../host/server/tracing/write-trail.js";
 
 beforeEach(() => void vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] }));
 afterEach(() => void vi.useRealTimers());
 
 function trailOf() {
-  const ended: EndedSpan[] = [];
+  const ended: ReadableSpan[] = [];
   const log = { committed: 0 };
   const trail = new WriteTrail({ committed: () => log.committed, roundTrip: () => 3 });
-  const trace = { id: "1".repeat(32), state: "", take: (span: EndedSpan) => void ended.push(span) };
-  const request = new Span(trace, "", "request", SpanKind.SERVER, 0);
+  const nothing = async () => undefined;
+  const processor = {
+    onStart: nothing,
+    onEnd: (span: ReadableSpan) => ended.push(span),
+    forceFlush: nothing,
+    shutdown: nothing,
+  };
+  const tracer = new BasicTracerProvider({ spanProcessors: [processor] }).getTracer("test");
+  const request = Span.ofRequest(tracer, ROOT_CONTEXT, "request", {}) ?? expect.unreachable();
   /** Each span with its length in ms. */
-  const spans = () => ended.map(({ end, name, problem, start }) => [name, end - start, ...(problem ? [problem] : [])]);
+  const spans = () =>
+    ended.map(({ duration: [seconds, ns], name, status: { message } }) => [
+      name,
+      Math.round(seconds * 1000 + ns / 1e6),
+      ...(message ? [message] : []),
+    ]);
   return { ended, log, request, spans, trail };
 }
 
