@@ -18,6 +18,9 @@ type Judgement = Omit<Finding, "ms">;
 
 const NOTHING: Judgement = { outcome: "nothing", by: "" };
 
+/** The most timed runs of a hunt: each takes as long as several random ones. */
+const TIMED_RUNS = 120;
+
 /** Runs simulations, random and timed ones in turn, until a rule is broken. */
 function simulate(path: string, runs: number): Judgement {
   const core = new V8Core(compileCore(new Uint8Array(readFileSync(path))));
@@ -26,6 +29,7 @@ function simulate(path: string, runs: number): Judgement {
     const result = runSimulation({ ...options, core });
     if (result.violation !== null) return { outcome: "caught", by: `${firstLine(result.violation)} (${name})` };
     if (!result.linearizable) return { outcome: "caught", by: `not linearizable (${name})` };
+    if (seed === TIMED_RUNS) continue;
     const timed = runTimed(seed++, core);
     if (timed.violation !== null)
       return { outcome: "caught", by: `${firstLine(timed.violation)} (${timed.experiment})` };

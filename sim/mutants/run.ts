@@ -19,7 +19,7 @@ import type { Finding } from "./finding.js";
 import { HOST_MUTANTS } from "./hosts.js";
 import type { HostMutant, Mutant } from "./mutant.js";
 import { figuresOf, lineOf, type Outcome, outcomeOf, summaryOf, tableOf } from "./report.js";
-import { compileIn, inWorkshop, prepareHosts, takeOrigin } from "./workshop.js";
+import { compileQuickly, inWorkshop, prepareHosts, takeOrigin } from "./workshop.js";
 
 /** Enough for nearly all that more of them find, in well under a minute. */
 const USUAL_RUNS: HuntRuns = { seeds: 250, worlds: 115 };
@@ -124,7 +124,7 @@ async function ask<C extends CheckName>(
 /** @param mutant undefined: the core as it is */
 function huntCore(mutant: Mutant | undefined, origin: string, options: Options): Promise<Map<CheckName, Finding>> {
   return inWorkshop(async (folder) => {
-    const module = await compileIn(folder, origin, mutant);
+    const module = await compileQuickly(folder, origin, mutant);
     return ask(options, CORE_CHECKS, (check) => askAboutCore(check, { folder, module, origin }, options.runs));
   });
 }

@@ -87,6 +87,21 @@ export async function compileIn(folder: string, origin: string, mutant: Mutant |
   return join(folder, "build/metalraft.wasm");
 }
 
+/**
+ * Like `compileIn`, but in this process and without the optimizer, which takes nine tenths of the time. The module behaves the same,
+ * and is too large to ship.
+ */
+export async function compileQuickly(folder: string, origin: string, mutant: Mutant | undefined): Promise<string> {
+  copy(origin, folder, CORE_INPUTS);
+  if (mutant !== undefined) patchIn(folder, mutant);
+  const { default: asc } = await import("assemblyscript/asc");
+  const config = join(folder, "asconfig.json");
+  const args = ["--baseDir", folder, "--config", config, "--target", "none", "--outFile", "mutant.wasm"];
+  const { error, stderr } = await asc.main(args);
+  if (error !== null) throw new Error(`${mutant?.name ?? "the core"} does not compile:\n${stderr.toString()}`);
+  return join(folder, "mutant.wasm");
+}
+
 function requireSuccess({ ended, output, status }: Ending, mutant: Mutant | undefined): void {
   if (ended && status === 0) return;
   throw new Error(`${mutant?.name ?? "the core"} does not compile:\n${output}`);

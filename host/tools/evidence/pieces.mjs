@@ -1,0 +1,133 @@
+/** The pieces of evidence: the commands that produce each one, and which of them the built core lacks. */
+
+import { createHash } from "node:crypto";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+
+export const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
+export const DIRECTORY = "docs/evidence";
+
+/** The digits of a core's sha256 in file names. */
+const DIGITS = 12;
+const CLI = "dist/host/cli/main.js";
+const MUTANTS = "host/tools/mutants.mjs";
+
+/**
+ * @typedef {object} Production
+ * @property {string} jobs the number of workers
+ * @property {string} scratch a directory for intermediate files, from the root
+ * @property {(name: string, args: string[]) => Promise<string>} run runs Node with arguments and returns its standard output,
+ *   which is also kept in `scratch` under the name. A step that has succeeded on this core and commit is not repeated.
+ *
+ * @typedef {object} Piece
+ * @property {string} name
+ * @property {string} title
+ * @property {boolean} isOfCore whether each core needs its own. The others age with the hosts' sources.
+ * @property {(production: Production) => Promise<string>} produce returns the body of the report, in Markdown
+ */
+
+/** @param {string} text */
+const block = (text) => `\`\`\`\n${text.trimEnd()}\n\`\`\``;
+
+/** The runs that are checked against the specification. */
+const TRACES = [
+  "--seed 7 --nodes 3 --steps 400",
+  "--seed 21 --nodes 3 --steps 600",
+  "--seed 22 --nodes 4 --steps 400",
+  "--seed 23 --nodes 5 --steps 400",
+  "--seed 24 --nodes 2 --steps 400",
+  "--seed 37 --nodes 3 --steps 400 --faults drop,reorder,crash,boundary,snapshot,membership",
+  "--seed 38 --nodes 3 --steps 600 --faults partition,durability,snapshot,batch,transfer",
+  "--seed 39 --nodes 3 --steps 400 --faults all",
+];
+
+/** @type {readonly Piece[]} */
+export const PIECES = [
+  {
+    name: "campaign",
+    title: "A campaign of 60 minutes",
+    isOfCore: true,
+    produce: async ({ jobs, run, scratch }) => {
+      const flags = `--campaign --minutes 60 --seed 1000000 --verbose --jobs ${jobs}`.split(" ");
+      return block(await run("campaign", [CLI, "sim", ...flags, "--out", `${scratch}/failures`]));
+    },
+  },
+  {
+    name: "mutants",
+    title: "The mutants of the core",
+    isOfCore: true,
+    produce: ({ jobs, run }) => run("mutants", [MUTANTS, "--core", "--jobs", jobs]),
+  },
+  {
+    name: "model-check",
+    title: "The model checker's searches",
+    isOfCore: true,
+    produce: async ({ jobs, run, scratch }) => {
+      const { WORLDS } = await import(new URL("../../../dist/sim/cli/worlds.js", import.meta.url).href);
+      const reports = [];
+      for (let world = 0; world < WORLDS.length; world++) {
+        const flags = `--world ${world} --json --no-self-check --minutes 600 --jobs ${jobs}`.split(" ");
+        reports.push(await run(`world-${world}`, [CLI, "check", ...flags]));
+      }
+      writeFileSync(join(ROOT, scratch, "worlds.jsonl"), reports.join(""));
+      const sum = await run("worlds", [CLI, "check", "--sum", `${scratch}/worlds.jsonl`]);
+      return sum.replace(/^core /m, "\ncore ");
+    },
+  },
+  {
+    name: "spec-traces",
+    title: "Runs checked against the TLA+ specification",
+    isOfCore: true,
+    produce: async ({ run, scratch }) => {
+      const lines = [];
+      for (const [i, flags] of TRACES.entries()) {
+        const file = `${scratch}/trace-${i}.jsonl`;
+        await run(`trace-${i}`, [CLI, "sim", ...flags.split(" "), "--spec-trace", file]);
+        lines.push(await run(`tlc-${i}`, ["host/tools/tlc.mjs", "--trace", file]));
+      }
+      return block(lines.join(""));
+    },
+  },
+  {
+    name: "host-mutants",
+    title: "The mutants of the hosts",
+    isOfCore: false,
+    produce: ({ jobs, run }) => run("host-mutants", [MUTANTS, "--host", "--jobs", jobs]),
+  },
+];
+
+/** The sha256 of the built core. */
+export function builtCore() {
+  return createHash("sha256")
+    .update(readFileSync(join(ROOT, "build/metalraft.wasm")))
+    .digest("hex");
+}
+
+/**
+ * The path of a piece's report, from the root.
+ * @param {Piece} piece
+ * @param {string} core
+ */
+export function fileOf({ isOfCore, name }, core) {
+  return `${DIRECTORY}/${name}${isOfCore ? `-${core.slice(0, DIGITS)}` : ""}.md`;
+}
+
+/**
+ * The row with which a report names its core.
+ * @param {string} core
+ */
+export function coreRow(core) {
+  return `| core | \`${core}\` |`;
+}
+
+/**
+ * The pieces that a core needs and does not have.
+ * @param {string} core
+ */
+export function missingPieces(core) {
+  return PIECES.filter((piece) => {
+    const file = join(ROOT, fileOf(piece, core));
+    return piece.isOfCore && !(existsSync(file) && readFileSync(file, "utf8").includes(coreRow(core)));
+  });
+}
