@@ -1,4 +1,4 @@
-/** The library: embed a Raft node in a Node.js program. */
+/** The library: replicas of a state machine, and the Raft node and the parts that they are made of. */
 
 export * as abi from "./core/abi.js";
 export {
@@ -46,6 +46,19 @@ export {
   type StoppedState,
   type WrittenConfiguration,
 } from "./node/stopped-node.js";
+export type { Callers, Replica, ReplicaMembers } from "./replica/api.js";
+export { type CallOptions, NotAppliedError, OverloadedError } from "./replica/calls/limits.js";
+export type { QueryOptions } from "./replica/calls/queries.js";
+export type { LeaderWork } from "./replica/cluster/leadership.js";
+export type { Member } from "./replica/cluster/membership.js";
+export { LostDataError } from "./replica/cluster/roster.js";
+export type { ChangeEvent, LeaderEvent, ReplicaEvents, ReplicaNotice } from "./replica/events.js";
+export { type DurableDefinition, type DurableEnvironment, defineDurableMachine } from "./replica/machine/durable.js";
+export type { CommandContext, Commands, Machine, Queries } from "./replica/machine/machine.js";
+export { defineMachine, type MachineDefinition } from "./replica/machine/plain.js";
+export { DataError } from "./replica/machine/plain-data.js";
+export type { ReplicaOptions } from "./replica/start.js";
+export { startReplica } from "./replica/start-replica.js";
 export {
   type Refused,
   resultOf,

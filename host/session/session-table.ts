@@ -73,6 +73,11 @@ export class SessionTable {
     return this.#sessions.delete(id) ? undefined : unknownSession(id);
   }
 
+  /** The stored answers of a session, by sequence number; undefined if there is no such session. It does not count as a use. */
+  answersOf(id: number): ReadonlyMap<number, Uint8Array | null> | undefined {
+    return this.#sessions.get(id)?.answers;
+  }
+
   /** Decides what to do with a command. */
   place(id: number, sequence: number, lowest: number, now: number): Place {
     const session = this.#use(id, lowest, now);

@@ -1,4 +1,4 @@
-/** `owner.json` in the folder of a log: whose log it is. */
+/** `owner.json` in the folder of a log: whose log it is. Under another name, any other note in that folder. */
 
 import type { OwnerNote } from "../../traits/storage.js";
 import { replaceFile } from "../replace-file.js";
@@ -13,13 +13,14 @@ export class OwnerFile implements OwnerNote {
   constructor(
     private readonly folder: string,
     private readonly fileSystem: FileSystem,
+    private readonly name = NAME,
   ) {
-    this.#file = `${folder}/${NAME}`;
+    this.#file = `${folder}/${name}`;
   }
 
   read(): string | undefined {
     const fs = new CheckedFileSystem(this.fileSystem);
-    if (!fs.list(this.folder).includes(NAME)) return undefined;
+    if (!fs.list(this.folder).includes(this.name)) return undefined;
     const file = fs.open(this.#file, "read");
     try {
       const bytes = new Uint8Array(file.size());

@@ -1,0 +1,74 @@
+/** A running replica, as a program sees it. The types of its commands and queries follow from the machine's definition. */
+
+import type { RaftNode } from "../node/raft-node.js";
+import type { NodeId } from "../traits/transport.js";
+import type { CallOptions } from "./calls/limits.js";
+import type { QueryOptions } from "./calls/queries.js";
+import type { LeaderWork } from "./cluster/leadership.js";
+import type { Member } from "./cluster/membership.js";
+import type { Listener, ReplicaEvents } from "./events.js";
+import type { Machine } from "./machine/machine.js";
+
+/** For each handler, a function that takes its input and resolves with its result. */
+export type Callers<Handlers, Options> = {
+  readonly [Name in keyof Handlers]: Handlers[Name] extends (state: never, ...rest: infer Rest) => infer Result
+    ? undefined extends Rest[0]
+      ? (input?: Rest[0], options?: Options) => Promise<Awaited<Result>>
+      : (input: Rest[0], options?: Options) => Promise<Awaited<Result>>
+    : never;
+};
+
+/** `Symbol.asyncDispose`, for a program whose TypeScript knows it. */
+type AsyncDispose = SymbolConstructor extends { readonly asyncDispose: infer Key extends symbol } ? Key : never;
+
+/** The type of a machine's replicas. @example const replicas: Replica<typeof bank>[] = []; */
+export type Replica<M extends Pick<Machine<unknown, unknown, unknown>, "commands" | "queries"> = Machine> =
+  ReplicaMembers<M["commands"], M["queries"]> & Record<AsyncDispose, () => Promise<void>>;
+
+export interface ReplicaMembers<C, Q> {
+  /**
+   * The machine's commands. Each works on any member and takes effect exactly once, in the order of this replica's calls. It rejects with the
+   * command's own error, or with a RaftError whose `definite` says whether it certainly did not take effect.
+   * @example await replica.commands.transfer({ from: "treasury", to: "ada", amount: 100 }, { timeout: 5000 });
+   */
+  readonly commands: Callers<C, CallOptions>;
+  /**
+   * The machine's queries, linearizable unless asked otherwise.
+   * @example await replica.queries.balance("ada", { consistency: "local" });
+   */
+  readonly queries: Callers<Q, QueryOptions>;
+  readonly id: NodeId;
+  /** The address at which the other members reach this one; empty without one. */
+  readonly address: string;
+  readonly isLeader: boolean;
+  /** The leader's id; 0 while none is known. */
+  readonly leader: NodeId;
+  readonly members: readonly Member[];
+  /** The version of the machine that the cluster runs, as far as this member knows; 0 before it knows any. */
+  readonly version: number;
+  /** The node below, for its status, snapshots, and changes of members. */
+  readonly node: RaftNode<void>;
+  /** Resolves when the replica has stopped, for any reason. */
+  readonly stopped: Promise<void>;
+  /**
+   * Adds a listener.
+   * @returns a function that removes it
+   * @example replica.on("leader", ({ leader }) => console.log(`member ${leader} leads`));
+   */
+  on<Name extends keyof ReplicaEvents>(name: Name, listener: Listener<Name>): () => void;
+  /** Removes a listener. @example replica.off("change", render); */
+  off<Name extends keyof ReplicaEvents>(name: Name, listener: Listener<Name>): void;
+  /**
+   * Starts the work each time that this replica becomes the leader and has caught up. Resolves when the replica stops or the signal is aborted,
+   * and rejects if the work fails before its own signal is aborted.
+   * @example
+   * await replica.whileLeader(async (signal, token) => {
+   *   for await (const _ of setInterval(1000, undefined, { signal })) await sweep(token);
+   * });
+   */
+  whileLeader(work: LeaderWork, options?: { readonly signal?: AbortSignal }): Promise<void>;
+  /** Removes this member from the cluster, and stops it. @example await replica.leave(); */
+  leave(options?: CallOptions): Promise<void>;
+  /** Gives pending commands a moment to complete, hands over the leadership, and stops. It stays a member. @example await replica.stop(); */
+  stop(): Promise<void>;
+}

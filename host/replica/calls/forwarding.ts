@@ -1,0 +1,76 @@
+/**
+ * The way of entries into the leader's log, from the leader itself or by a peer request.
+ *
+ *   request    u64 term, then each entry as a u32 length and its bytes
+ *   response   u32 number of entries that were appended, from the first on
+ *
+ * A leader takes entries only in the term that the sender named. So a late request cannot overtake those of a later term.
+ */
+
+import { FieldReader, FieldWriter } from "../../base/bytes.js";
+import type { RaftNode } from "../../node/raft-node.js";
+import type { NodeId } from "../../traits/transport.js";
+import { RequestKind } from "../../transport/requests/peer-requests.js";
+import type { ReplicaRuntime } from "../runtime.js";
+import { isEntry, stamp } from "../state/entry.js";
+
+/** The bytes of a request besides its entries, and those of an entry besides its own. */
+export const REQUEST_OVERHEAD = 8;
+export const ENTRY_OVERHEAD = 4;
+
+export class Forwarding {
+  readonly #node: RaftNode<void>;
+  readonly #runtime: ReplicaRuntime;
+  readonly #timeout: number;
+
+  /** @param timeout of a request, in ms */
+  constructor(node: RaftNode<void>, runtime: ReplicaRuntime, timeout: number) {
+    this.#node = node;
+    this.#runtime = runtime;
+    this.#timeout = timeout;
+    node.requests.handle(RequestKind.FORWARD, (request, from) => this.#receive(request, from));
+  }
+
+  /** Stamps entries and appends them to this node's log. @returns how many were appended */
+  append(term: number, entries: readonly Uint8Array[]): number {
+    const node = this.#node;
+    if (node.term !== term) return 0;
+    const time = this.#runtime.timeOfDay();
+    const random = () => this.#runtime.random();
+    const refused = entries.findIndex((entry) => {
+      stamp(entry, time, random);
+      return node.append(entry) !== undefined;
+    });
+    return refused < 0 ? entries.length : refused;
+  }
+
+  /** Proposes an entry of the leader itself. Resolves when it is committed. */
+  propose(entry: Uint8Array): Promise<void> {
+    stamp(entry, this.#runtime.timeOfDay(), () => this.#runtime.random());
+    return this.#node.propose(entry);
+  }
+
+  /** @returns how many entries the leader is known to have appended. Never rejects. */
+  send(leader: NodeId, term: number, entries: readonly Uint8Array[]): Promise<number> {
+    const request = new FieldWriter();
+    request.u64(term);
+    for (const entry of entries) request.value(entry);
+    const options = { timeout: this.#timeout };
+    return this.#node.requests.request(leader, RequestKind.FORWARD, request.finish(), options).then(
+      (response) => new FieldReader(response).u32(),
+      () => 0,
+    );
+  }
+
+  #receive(request: Uint8Array, from: NodeId): Uint8Array {
+    const reader = new FieldReader(request);
+    const term = reader.u64();
+    const entries: Uint8Array[] = [];
+    while (reader.left > 0 && reader.fault === undefined) entries.push(reader.part());
+    if (reader.fault !== undefined || !entries.every(isEntry)) throw new Error("the forwarded entries are malformed");
+    const response = new FieldWriter(4);
+    // A node that is no member would never see the outcome.
+    response.u32(this.#node.roles(from) === 0 ? 0 : this.append(term, entries));
+    return response.take();
+  }
+}

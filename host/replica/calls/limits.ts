@@ -1,0 +1,119 @@
+/** The limits of commands and queries: their deadlines, their signals, and how many may be pending. */
+
+import { expectObject, expectTime, kindOf } from "../../base/checks.js";
+import { type Deadline, DeadlineQueue } from "../../node/deadline-queue.js";
+import { RaftError } from "../../node/errors.js";
+import { expectKnownFields } from "../machine/machine.js";
+import type { ReplicaRuntime } from "../runtime.js";
+
+/** The limit on the inputs of all pending calls. */
+const MAX_PENDING_BYTES = 64 << 20;
+
+export interface CallOptions {
+  /** ms until the call is given up; the replica's `timeout` by default. May be Infinity. */
+  readonly timeout?: number | undefined;
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** The call's time or signal ended before anything had happened, and nothing will. */
+export class NotAppliedError extends RaftError {
+  override readonly name = "NotAppliedError";
+  readonly definite = true;
+}
+
+/** Too many calls are pending on this replica. This one had no effect. */
+export class OverloadedError extends RaftError {
+  override readonly name = "OverloadedError";
+  readonly definite = true;
+}
+
+/** A pending call, as far as its limits go. */
+export interface Admission {
+  readonly bytes: number;
+  readonly signal: AbortSignal | undefined;
+  deadline: Deadline | undefined;
+  /** @param reason the start of a sentence, such as "the signal was aborted" */
+  readonly expire: (reason: string, options?: ErrorOptions) => void;
+}
+
+/** One listener serves all calls with the same signal. */
+interface Subscription {
+  readonly calls: Set<Admission>;
+  readonly abort: () => void;
+}
+
+export class CallLimits {
+  readonly #deadlines: DeadlineQueue;
+  readonly #signals = new Map<AbortSignal, Subscription>();
+  readonly #timeout: number;
+  readonly #maxPending: number;
+  #pending = 0;
+  #pendingBytes = 0;
+
+  constructor(runtime: ReplicaRuntime, timeout: number, maxPending: number) {
+    this.#deadlines = new DeadlineQueue(runtime, () => runtime.now());
+    this.#timeout = timeout;
+    this.#maxPending = maxPending;
+  }
+
+  /** Counts a call until {@link release}. @throws {OverloadedError | NotAppliedError} */
+  admit(options: CallOptions | undefined, bytes: number, expire: Admission["expire"]): Admission {
+    const { signal, timeout = this.#timeout } = options ?? {};
+    if (signal?.aborted === true)
+      throw new NotAppliedError("the signal was aborted before the call", { cause: signal.reason });
+    if (this.#pending >= this.#maxPending || this.#pendingBytes + bytes > MAX_PENDING_BYTES) {
+      const pending = `${this.#pending} calls with ${this.#pendingBytes} bytes are pending on this replica`;
+      throw new OverloadedError(`${pending}: wait for some of them, then try again`);
+    }
+    this.#pending++;
+    this.#pendingBytes += bytes;
+    const call: Admission = { bytes, signal, deadline: undefined, expire };
+    if (timeout !== Number.POSITIVE_INFINITY) {
+      call.deadline = this.#deadlines.begin(timeout, () => expire(`${timeout} ms have passed`));
+    }
+    if (signal !== undefined) this.#subscribe(signal).calls.add(call);
+    return call;
+  }
+
+  release(call: Admission): void {
+    const { bytes, deadline, signal } = call;
+    this.#pending--;
+    this.#pendingBytes -= bytes;
+    if (deadline !== undefined) this.#deadlines.end(deadline);
+    if (signal === undefined) return;
+    const { abort, calls } = this.#subscribe(signal);
+    calls.delete(call);
+    if (calls.size > 0) return;
+    this.#signals.delete(signal);
+    signal.removeEventListener("abort", abort);
+  }
+
+  #subscribe(signal: AbortSignal): Subscription {
+    const known = this.#signals.get(signal);
+    if (known !== undefined) return known;
+    const calls = new Set<Admission>();
+    const abort = () => {
+      for (const { expire } of calls) expire("the signal was aborted", { cause: signal.reason });
+    };
+    signal.addEventListener("abort", abort);
+    this.#signals.set(signal, { calls, abort });
+    return { calls, abort };
+  }
+}
+
+/** @throws {TypeError | RangeError} */
+export function checkCallOptions(subject: string, options: CallOptions, fields: readonly string[]): void {
+  expectObject(`${subject} takes one input and then options, but its second argument`, options);
+  expectKnownFields(`the options object of ${subject}`, options, fields);
+  checkTimeout(options.timeout);
+  checkSignal(options.signal);
+}
+
+export function checkTimeout(timeout: unknown): void {
+  if (timeout !== Number.POSITIVE_INFINITY) expectTime("timeout", timeout);
+}
+
+export function checkSignal(signal: AbortSignal | undefined): void {
+  if (signal === undefined || typeof signal?.addEventListener === "function") return;
+  throw new TypeError(`signal is ${kindOf(signal)}: give an AbortSignal`);
+}

@@ -1,0 +1,159 @@
+/** Runs queries on this replica's own state, after the node has confirmed that it is up to date. */
+
+import { kindOf } from "../../base/checks.js";
+import { StoppedError } from "../../node/errors.js";
+import type { RaftNode } from "../../node/raft-node.js";
+import { checkData, copyData, decodeData, encodeData } from "../machine/codec.js";
+import { handlerOf, isPromise, type MaybePromise, type StateStore } from "../machine/machine.js";
+import { asyncError } from "../machine/plain.js";
+import type { ReplicaRuntime } from "../runtime.js";
+import type { Interpreter } from "../state/interpreter.js";
+import type { Outcome } from "../state/outcome.js";
+import type { QueuedMachine } from "../state/queued-machine.js";
+import { type Admission, type CallLimits, type CallOptions, checkCallOptions, NotAppliedError } from "./limits.js";
+
+/** ms before the queries that could not run are tried again. */
+const RETRY_MS = 20;
+const OPTIONS = ["timeout", "signal", "consistency"];
+
+export interface QueryOptions extends CallOptions {
+  /**
+   * "linearizable", the default: the query sees every command that was completed before it, on any member. "local": it sees what this member
+   * has applied, which includes this member's completed commands, and needs no other member.
+   */
+  readonly consistency?: "linearizable" | "local" | undefined;
+}
+
+interface Pending {
+  readonly name: string;
+  readonly input: Uint8Array;
+  readonly isLocal: boolean;
+  readonly admission: Admission;
+  readonly resolve: (result: unknown) => void;
+  readonly reject: (error: unknown) => void;
+  /** Why it has not run yet. */
+  obstacle: string;
+}
+
+export interface QueriesOptions {
+  readonly node: RaftNode<void>;
+  readonly queue: QueuedMachine;
+  readonly interpreter: Interpreter;
+  readonly store: StateStore;
+  /** Whether the program has the code of several versions. */
+  readonly hasPrevious: boolean;
+  readonly limits: CallLimits;
+  readonly runtime: ReplicaRuntime;
+}
+
+export class QueryRunner {
+  readonly #options: QueriesOptions;
+  readonly #pending = new Set<Pending>();
+  /** Those of them that wait for the next attempt. */
+  readonly #waiting = new Set<Pending>();
+  #cancelRetry: (() => void) | undefined;
+  #isClosed = false;
+
+  constructor(options: QueriesOptions) {
+    this.#options = options;
+  }
+
+  /** The function that runs the query of this name. */
+  caller(name: string): (input?: unknown, options?: QueryOptions) => Promise<unknown> {
+    const subject = `query "${name}"`;
+    return (value, options) =>
+      new Promise((resolve, reject) => {
+        if (options !== undefined) checkCallOptions(subject, options, OPTIONS);
+        const { consistency = "linearizable" } = options ?? {};
+        if (consistency !== "linearizable" && consistency !== "local") {
+          throw new TypeError(`consistency is ${kindOf(consistency)}: give "linearizable" or "local"`);
+        }
+        checkData(value, subject, "input");
+        if (this.#isClosed) throw new StoppedError("the replica has stopped");
+        const input = encodeData(value);
+        const admission = this.#options.limits.admit(options, input.length, (reason, cause) =>
+          this.#settle(pending, {
+            error: new NotAppliedError(`${reason}, and ${subject} has no result: ${pending.obstacle}`, cause),
+          }),
+        );
+        const pending: Pending = {
+          name,
+          input,
+          isLocal: consistency === "local",
+          admission,
+          resolve,
+          reject,
+          obstacle: "",
+        };
+        this.#pending.add(pending);
+        this.#attempt(pending);
+      });
+  }
+
+  /** Rejects all pending queries. */
+  close(): void {
+    this.#isClosed = true;
+    this.#cancelRetry?.();
+    for (const pending of this.#pending) this.#settle(pending, { error: new StoppedError("the replica has stopped") });
+  }
+
+  #attempt(pending: Pending): void {
+    const { node, queue } = this.#options;
+    const enqueue = () => {
+      pending.obstacle = "the machine is busy";
+      queue.run(() => this.#run(pending));
+    };
+    pending.obstacle = "no leader has confirmed that this member is up to date";
+    if (pending.isLocal) enqueue();
+    else node.read("index").then(enqueue, () => this.#retry(pending));
+  }
+
+  #retry(pending: Pending): void {
+    if (!this.#pending.has(pending)) return;
+    this.#waiting.add(pending);
+    this.#cancelRetry ??= this.#options.runtime.after(RETRY_MS, () => {
+      const waiting = [...this.#waiting];
+      this.#waiting.clear();
+      this.#cancelRetry = undefined;
+      for (const each of waiting) this.#attempt(each);
+    });
+  }
+
+  #run(pending: Pending): MaybePromise<void> {
+    if (!this.#pending.has(pending)) return;
+    const { interpreter, store } = this.#options;
+    const { machine } = interpreter.versions;
+    const handler = handlerOf(machine.queries, pending.name);
+    if (handler === undefined || !this.#fitsCode()) {
+      pending.obstacle = handler === undefined ? "not all members have it yet" : "this member has not caught up yet";
+      return this.#retry(pending);
+    }
+    const subject = `query "${pending.name}"`;
+    const succeed = (result: unknown) => this.#settle(pending, { result: copyData(result, subject, "result") });
+    const fail = (error: unknown) => this.#settle(pending, { error });
+    try {
+      const result = handler.call(machine.queries, store.state, decodeData(pending.input));
+      if (!isPromise(result)) return succeed(result);
+      if (store.durability !== undefined) return Promise.resolve(result).then(succeed).catch(fail);
+      result.then(undefined, () => undefined);
+      throw asyncError(subject);
+    } catch (error) {
+      fail(error);
+    }
+  }
+
+  /** A durable store has no contents before the first activation, and may be of a later version than the entries that are replayed. */
+  #fitsCode(): boolean {
+    const { hasPrevious, interpreter, store } = this.#options;
+    if (store.durability === undefined) return true;
+    return interpreter.index < interpreter.storedIndex ? !hasPrevious : interpreter.versions.version > 0;
+  }
+
+  #settle(pending: Pending, outcome: Outcome): void {
+    if (!this.#pending.delete(pending)) return;
+    this.#waiting.delete(pending);
+    this.#options.limits.release(pending.admission);
+    if ("error" in outcome) pending.reject(outcome.error);
+    else pending.resolve(outcome.result);
+  }
+}

@@ -1,0 +1,296 @@
+/**
+ * Gets this replica's commands into the log exactly once, in the order of the calls.
+ *
+ * Each command has a number in the replica's session. One batch at a time goes to the leader, and the next follows when the leader has appended it.
+ * In a new term, all commands without an outcome are sent again, and the session drops those that the log then holds twice. The outcome comes from
+ * this replica's own state machine, so a local query afterwards sees the command's effect.
+ *
+ *   #slots:  [ done | sent, sent, done, sent | not sent ... ]
+ *                     ^ #head                  ^ #cursor
+ */
+
+import { OutcomeUnknownError, StoppedError, TooLargeError } from "../../node/errors.js";
+import type { RaftNode } from "../../node/raft-node.js";
+import type { SessionTable } from "../../session/session-table.js";
+import { checkData, encodeData } from "../machine/codec.js";
+import type { ReplicaRuntime } from "../runtime.js";
+import { EntryKind, encodeEntry, setSession } from "../state/entry.js";
+import { SESSION_WINDOW, type SessionClient } from "../state/interpreter.js";
+import { decodeOutcome, type Outcome } from "../state/outcome.js";
+import type { Versions } from "../state/versions.js";
+import { ENTRY_OVERHEAD, type Forwarding, REQUEST_OVERHEAD } from "./forwarding.js";
+import { type Admission, type CallLimits, type CallOptions, checkCallOptions, NotAppliedError } from "./limits.js";
+
+/** ms before a batch is sent again that the leader did not take. */
+const RETRY_MS = 10;
+/** Slots before the head are dropped when there are this many, and no more after it. */
+const MIN_DROPPED_SLOTS = 1024;
+const OPTIONS = ["timeout", "signal"];
+
+interface Pending {
+  readonly name: string;
+  readonly entry: Uint8Array;
+  readonly admission: Admission;
+  readonly resolve: (result: unknown) => void;
+  readonly reject: (error: unknown) => void;
+  sequence: number;
+  /** Whether it may be in a log. */
+  isSent: boolean;
+}
+
+export interface SubmitterOptions {
+  readonly node: RaftNode<void>;
+  readonly forwarding: Forwarding;
+  readonly versions: Versions;
+  readonly limits: CallLimits;
+  readonly runtime: ReplicaRuntime;
+}
+
+export class Submitter implements SessionClient {
+  session = 0;
+  readonly #options: SubmitterOptions;
+  /** By sequence number, from `#base` on; empty once a command is done. */
+  #slots: (Pending | undefined)[] = [];
+  #base = 1;
+  /** The lowest sequence number without an outcome, and the next one to send in this term. */
+  #head = 1;
+  #cursor = 1;
+  /** Commands that the cluster's version of the machine does not have yet. */
+  readonly #parked = new Set<Pending>();
+  #term = 0;
+  /** Marks this replica's entry that opens a session. */
+  #nonce: string | undefined;
+  #isRegistering = false;
+  /** The batch in flight, or the pause before a retry. A response to any other batch is out of date. */
+  #inFlight: object | undefined;
+  #isScheduled = false;
+  #cancelRetry: (() => void) | undefined;
+  #isClosed = false;
+  #onIdle: (() => void) | undefined;
+
+  constructor(options: SubmitterOptions) {
+    this.#options = options;
+  }
+
+  /** The function that submits the command of this name. */
+  caller(name: string): (input?: unknown, options?: CallOptions) => Promise<unknown> {
+    const subject = `command "${name}"`;
+    const nameBytes = new TextEncoder().encode(name);
+    return (input, options) =>
+      new Promise((resolve, reject) => {
+        if (options !== undefined) checkCallOptions(subject, options, OPTIONS);
+        checkData(input, subject, "input");
+        if (this.#isClosed) throw new StoppedError("the replica has stopped");
+        const { limits, node } = this.#options;
+        const entry = encodeEntry(EntryKind.COMMAND, encodeData(input), nameBytes);
+        if (entry.length > node.maxCommandBytes) throw new TooLargeError(entry.length, node.maxCommandBytes);
+        const admission = limits.admit(options, entry.length, (reason, cause) => this.#expire(pending, reason, cause));
+        const pending: Pending = { name, entry, admission, resolve, reject, sequence: 0, isSent: false };
+        this.#enqueue(pending);
+      });
+  }
+
+  /** Sends what is due, in a moment. Call it when the leader changes. */
+  wake(): void {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    queueMicrotask(() => {
+      this.#isScheduled = false;
+      this.#send();
+    });
+  }
+
+  /** Takes no further commands. Resolves when the pending ones are done, or after `ms` ms. */
+  async drain(ms: number): Promise<void> {
+    this.#isClosed = true;
+    if (this.#head === this.#end) return;
+    await new Promise<void>((resolve) => {
+      const cancel = this.#options.runtime.after(ms, resolve);
+      this.#onIdle = () => {
+        cancel();
+        resolve();
+      };
+    });
+  }
+
+  /** Rejects all pending commands. */
+  close(): void {
+    this.#isClosed = true;
+    this.#cancelRetry?.();
+    this.#inFlight = undefined;
+    for (const pending of [...this.#queued(), ...this.#parked]) {
+      const error = pending.isSent
+        ? new OutcomeUnknownError(`the replica has stopped: command "${pending.name}" may or may not take effect`)
+        : new StoppedError(`the replica has stopped: command "${pending.name}" did not take effect`);
+      this.#settle(pending, { error });
+    }
+  }
+
+  registered(nonce: unknown, session: number): void {
+    if (this.session !== 0 || nonce !== this.#nonce) return;
+    this.session = session;
+    this.wake();
+  }
+
+  completed(sequence: number, outcome: Outcome): void {
+    const pending = this.#slots[sequence - this.#base];
+    if (pending === undefined) return;
+    this.#settle(pending, outcome);
+    if (this.#cursor < this.#end) this.wake();
+  }
+
+  evicted(session: number): void {
+    if (session !== this.session) return;
+    for (const pending of this.#queued()) pending.isSent = false;
+    this.#dropSession();
+  }
+
+  activated(): void {
+    for (const pending of this.#parked) {
+      if (!this.#options.versions.hasCommand(pending.name)) continue;
+      this.#parked.delete(pending);
+      this.#enqueue(pending);
+    }
+    this.wake();
+  }
+
+  restored(sessions: SessionTable): void {
+    const answers = sessions.answersOf(this.session);
+    for (const pending of this.#queued()) {
+      const answer = answers === undefined ? null : answers.get(pending.sequence);
+      if (!pending.isSent || answer === undefined) continue;
+      const lost = `command "${pending.name}" may have taken effect, but the snapshot that this member received lacks its result`;
+      this.#settle(pending, answer === null ? { error: new OutcomeUnknownError(lost) } : decodeOutcome(answer));
+    }
+    // Also if the snapshot covers the entry that opens the session.
+    if (answers === undefined) this.#dropSession();
+    this.activated();
+  }
+
+  get #end(): number {
+    return this.#base + this.#slots.length;
+  }
+
+  #queued(): Pending[] {
+    return this.#slots.filter((pending) => pending !== undefined);
+  }
+
+  #enqueue(pending: Pending): void {
+    pending.sequence = this.#end;
+    this.#slots.push(pending);
+    this.wake();
+  }
+
+  #dropSession(): void {
+    this.session = 0;
+    this.#nonce = undefined;
+    this.#rewind();
+    this.wake();
+  }
+
+  #rewind(): void {
+    this.#cursor = this.#head;
+    this.#isRegistering = false;
+    this.#inFlight = undefined;
+  }
+
+  #send(): void {
+    if (this.#head === this.#end) return;
+    const { forwarding, node, versions } = this.#options;
+    const { id, leader, running, term } = node.status;
+    if (!running || leader === 0 || versions.version === 0) return;
+    if (term !== this.#term) this.#rewind();
+    this.#term = term;
+    if (this.#inFlight !== undefined || (this.session === 0 && this.#isRegistering)) return;
+    const maxBytes = leader === id ? Number.POSITIVE_INFINITY : node.requests.fragmentBytes;
+    const commands = this.session === 0 ? undefined : this.#nextBatch(maxBytes);
+    const entries = commands?.map(({ entry }) => entry) ?? [this.#registration()];
+    if (entries.length === 0) return;
+    if (leader === id) {
+      const count = forwarding.append(term, entries);
+      for (const pending of commands?.slice(0, count) ?? []) pending.isSent = true;
+      this.#appended(commands, count);
+      return;
+    }
+    // Even a request that is refused may arrive a second time.
+    for (const pending of commands ?? []) pending.isSent = true;
+    this.#inFlight = entries;
+    void forwarding.send(leader, term, entries).then((count) => {
+      if (this.#inFlight !== entries) return;
+      this.#inFlight = undefined;
+      this.#appended(commands, count);
+    });
+  }
+
+  #registration(): Uint8Array {
+    const { node, runtime } = this.#options;
+    this.#nonce ??= `${node.status.id}/${runtime.random()}`;
+    return encodeEntry(EntryKind.REGISTER, encodeData(this.#nonce));
+  }
+
+  /** The next commands to send: at least one, and otherwise as many as fit. */
+  #nextBatch(maxBytes: number): Pending[] {
+    const batch: Pending[] = [];
+    let bytes = REQUEST_OVERHEAD;
+    const isInWindow = (sequence: number) => sequence < Math.min(this.#end, this.#head + SESSION_WINDOW);
+    for (let sequence = Math.max(this.#cursor, this.#head); isInWindow(sequence); sequence++) {
+      const pending = this.#slots[sequence - this.#base];
+      if (pending === undefined) continue;
+      if (!pending.isSent && !this.#options.versions.hasCommand(pending.name)) {
+        this.#vacate(pending);
+        this.#parked.add(pending);
+        continue;
+      }
+      bytes += ENTRY_OVERHEAD + pending.entry.length;
+      if (bytes > maxBytes && batch.length > 0) break;
+      setSession(pending.entry, this.session, sequence, this.#head);
+      batch.push(pending);
+    }
+    return batch;
+  }
+
+  /** The leader has taken the first `count` entries of a batch. @param commands undefined if it was the registration */
+  #appended(commands: readonly Pending[] | undefined, count: number): void {
+    if (commands === undefined) this.#isRegistering = count > 0;
+    else if (count > 0) this.#cursor = (commands[count - 1]?.sequence ?? 0) + 1;
+    if (count === (commands?.length ?? 1)) {
+      if (commands === undefined || this.#cursor < this.#end) this.wake();
+      return;
+    }
+    const pause = {};
+    this.#inFlight = pause;
+    this.#cancelRetry?.();
+    this.#cancelRetry = this.#options.runtime.after(RETRY_MS, () => {
+      if (this.#inFlight === pause) this.#inFlight = undefined;
+      this.#send();
+    });
+  }
+
+  #expire(pending: Pending, reason: string, options: ErrorOptions | undefined): void {
+    const command = `command "${pending.name}"`;
+    const hint = this.#parked.has(pending) ? "not all members have it yet" : "no leader has taken it";
+    const error = pending.isSent
+      ? new OutcomeUnknownError(`${reason}: ${command} may or may not take effect`, options)
+      : new NotAppliedError(`${reason}, and ${command} did not take effect: ${hint}`, options);
+    this.#settle(pending, { error });
+    this.wake();
+  }
+
+  #settle(pending: Pending, outcome: Outcome): void {
+    if (!this.#parked.delete(pending)) this.#vacate(pending);
+    this.#options.limits.release(pending.admission);
+    if ("error" in outcome) pending.reject(outcome.error);
+    else pending.resolve(outcome.result);
+  }
+
+  #vacate({ sequence }: Pending): void {
+    this.#slots[sequence - this.#base] = undefined;
+    while (this.#head < this.#end && this.#slots[this.#head - this.#base] === undefined) this.#head++;
+    const dropped = this.#head - this.#base;
+    if (dropped >= MIN_DROPPED_SLOTS && 2 * dropped >= this.#slots.length) {
+      this.#slots = this.#slots.slice(dropped);
+      this.#base = this.#head;
+    }
+    if (this.#head === this.#end) this.#onIdle?.();
+  }
+}

@@ -1,0 +1,45 @@
+/** The parts that a replica's dealings with the other members share. */
+
+import type { RaftNode } from "../../node/raft-node.js";
+import type { NodeId } from "../../traits/transport.js";
+import { decodeData, encodeData } from "../machine/codec.js";
+import type { ReplicaRuntime } from "../runtime.js";
+import type { GatedTransport } from "./gate.js";
+import type { ReplicaRecord } from "./record.js";
+
+export interface ClusterContext {
+  readonly id: NodeId;
+  readonly node: RaftNode<void>;
+  readonly transport: GatedTransport;
+  readonly record: ReplicaRecord;
+  readonly runtime: ReplicaRuntime;
+  /** In ms. The first is also the time limit of a request. */
+  readonly electionTimeout: number;
+  readonly heartbeat: number;
+  /** Aborted when the replica stops. */
+  readonly signal: AbortSignal;
+}
+
+/** Sends a peer request of plain data. @returns undefined if there is no response */
+export function ask<Response>(
+  { electionTimeout, node }: ClusterContext,
+  peer: NodeId,
+  kind: number,
+  request: unknown,
+  signal?: AbortSignal,
+): Promise<Response | undefined> {
+  const options = signal === undefined ? { timeout: electionTimeout } : { timeout: electionTimeout, signal };
+  return node.requests
+    .request(peer, kind, encodeData(request), options)
+    .then((response) => decodeData(response) as Response)
+    .catch(() => undefined);
+}
+
+/** Handles peer requests of plain data. */
+export function serve<Request, Response>(
+  { node }: ClusterContext,
+  kind: number,
+  handler: (request: Request, from: NodeId) => Promise<Response>,
+): void {
+  node.requests.handle(kind, async (request, from) => encodeData(await handler(decodeData(request) as Request, from)));
+}

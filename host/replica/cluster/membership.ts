@@ -1,0 +1,161 @@
+/** Joining and leaving. A replica asks the leader to change the members, and repeats the request until the change is complete. */
+
+import { MemberRole } from "../../core/abi.js";
+import {
+  BadChangeError,
+  BadConfigurationError,
+  NoVoterError,
+  OutcomeUnknownError,
+  StoppedError,
+} from "../../node/errors.js";
+import type { NodeId } from "../../traits/transport.js";
+import { RequestKind } from "../../transport/requests/peer-requests.js";
+import { pause } from "../runtime.js";
+import { type Release, supports, type Versions } from "../state/versions.js";
+import { ask, type ClusterContext, serve } from "./context.js";
+
+export interface Member {
+  readonly id: NodeId;
+  readonly address: string;
+}
+
+interface JoinRequest {
+  readonly address: string;
+  readonly release: Release;
+}
+
+/** Without a field, the request is to be repeated. */
+interface Response {
+  /** The leader has done its part. */
+  readonly isDone?: boolean;
+  /** Why it never will. */
+  readonly refusal?: string;
+  /** From a member that does not lead: the one to ask. */
+  readonly leader?: Member;
+}
+
+export interface ChangeLimits {
+  /** ms without a leader's agreement after which the change is given up. */
+  readonly timeout: number;
+  readonly signal: AbortSignal | undefined;
+}
+
+export class Membership {
+  readonly #context: ClusterContext;
+  readonly #versions: Versions;
+
+  constructor(context: ClusterContext, versions: Versions) {
+    this.#context = context;
+    this.#versions = versions;
+    serve<JoinRequest, Response>(context, RequestKind.JOIN, (request, from) =>
+      this.#asLeader(() => this.#add(from, request)),
+    );
+    serve<undefined, Response>(context, RequestKind.LEAVE, (_, from) => this.#asLeader(() => this.#remove(from)));
+  }
+
+  get isVoter(): boolean {
+    return (this.#context.node.roles() & MemberRole.VOTER) !== 0;
+  }
+
+  /** Resolves when this replica is a voter. @param admit called before each attempt; resolves with whether the replica may take part */
+  async join(
+    contact: Member,
+    request: JoinRequest,
+    limits: ChangeLimits,
+    admit: (peer: NodeId) => Promise<boolean>,
+  ): Promise<void> {
+    const { node } = this.#context;
+    await this.#pursue("join", contact, limits, async (peer) => {
+      if (this.isVoter && !node.status.changePending) return true;
+      return (await admit(peer)) ? ask<Response>(this.#context, peer, RequestKind.JOIN, request) : undefined;
+    });
+  }
+
+  /** Resolves when the removal of this replica is committed. */
+  async leave(limits: ChangeLimits): Promise<void> {
+    const { id, node } = this.#context;
+    const other = node.members().find((member) => member.id !== id && (member.roles & MemberRole.VOTER) !== 0);
+    if (other === undefined) throw new BadChangeError(`member ${id} is the only voter, so it cannot leave: stop it`);
+    await this.#pursue("leave", other, limits, async (peer) => {
+      if (node.isLeader) await node.transfer().catch(() => undefined);
+      const response = await ask<Response>(this.#context, peer, RequestKind.LEAVE, undefined);
+      return response?.isDone === true || response;
+    });
+  }
+
+  /** Repeats an attempt, at the leader as far as that is known, until it returns true. */
+  async #pursue(
+    verb: string,
+    first: Member,
+    { signal, timeout }: ChangeLimits,
+    attempt: (peer: NodeId) => Promise<Response | true | undefined>,
+  ): Promise<void> {
+    const { heartbeat, id, node, runtime, transport } = this.#context;
+    let target = first;
+    for (let deadline = runtime.now() + timeout, turn = 0; ; turn++) {
+      // The node forgets a peer when a change commits, and may never have had this one.
+      transport.addPeer(target.id, target.address);
+      const response = await attempt(target.id);
+      if (response === true) return;
+      if (response?.refusal !== undefined) throw new BadChangeError(`member ${id} cannot ${verb}: ${response.refusal}`);
+      if (response?.isDone === true) deadline = runtime.now() + timeout;
+      await pause(runtime, heartbeat / 2, this.#context.signal);
+      if (this.#context.signal.aborted)
+        throw new StoppedError(`the replica has stopped: it may or may not ${verb}`, false);
+      if (signal?.aborted === true || runtime.now() >= deadline) {
+        const reason =
+          signal?.aborted === true ? "the signal was aborted" : `no leader has agreed within ${timeout} ms`;
+        throw new OutcomeUnknownError(`${reason}: member ${id} may or may not ${verb}. Try again to complete it`, {
+          cause: signal?.reason,
+        });
+      }
+      const known = [first, ...node.members()].filter((member) => member.id !== id);
+      if (response === undefined) target = known[turn % known.length] ?? first;
+      else if (response.leader !== undefined && response.leader.id !== id) target = response.leader;
+    }
+  }
+
+  async #asLeader(change: () => Promise<Response>): Promise<Response> {
+    const { node } = this.#context;
+    if (!node.isLeader) {
+      const leader = node.members().find(({ id }) => id === node.status.leader);
+      if (leader === undefined) throw new Error("no leader is known");
+      return { leader: { id: leader.id, address: leader.address } };
+    }
+    try {
+      // An entry of this term must be committed, so that the members and the version are those of the cluster.
+      await node.read("index");
+      return node.isLeader && !node.status.changePending ? await change() : {};
+    } catch (error) {
+      const isFinal =
+        error instanceof BadChangeError || error instanceof BadConfigurationError || error instanceof NoVoterError;
+      return isFinal ? { refusal: error.message } : {};
+    }
+  }
+
+  async #add(id: NodeId, { address, release }: JoinRequest): Promise<Response> {
+    const { node } = this.#context;
+    if (node.roles(id) !== 0) return { isDone: true };
+    const { active } = this.#versions;
+    if (!supports(release, active)) {
+      return {
+        refusal: `the cluster runs version ${active.version} with the commands ${active.commands.join(", ")}: upgrade its program`,
+      };
+    }
+    const other = node.members().find((member) => member.address === address && address !== "");
+    if (other !== undefined) {
+      return {
+        refusal: `member ${other.id} has the address ${address}: give another, or call node.removeMember(${other.id}) on the leader first`,
+      };
+    }
+    // The promotion may take as long as the snapshot does. Only a refusal comes at once.
+    await Promise.race([node.addMember({ id, address }, { promote: true }), node.read("index")]);
+    return {};
+  }
+
+  async #remove(id: NodeId): Promise<Response> {
+    const { node } = this.#context;
+    if (node.roles(id) !== 0) await node.removeMember(id);
+    return { isDone: true };
+  }
+}

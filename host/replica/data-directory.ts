@@ -1,0 +1,40 @@
+/** A replica's data directory: its log, its snapshots, its record, and `machine/` for the files of a durable machine. */
+
+import { DiskSnapshotStore } from "../storage/snapshot/disk.js";
+import { CheckedFileSystem } from "../storage/wal/checked-file-system.js";
+import type { FileSystem } from "../storage/wal/file-system.js";
+import { NodeFileSystem } from "../storage/wal/node-file-system.js";
+import { OwnerFile } from "../storage/wal/owner-file.js";
+import { type WalOptions, WalStorage } from "../storage/wal/wal.js";
+import type { NodeId } from "../traits/transport.js";
+import { RECORD_FILE, ReplicaRecord } from "./cluster/record.js";
+import type { Machine } from "./machine/machine.js";
+import { fullNameOf, type ReplicaData } from "./parts.js";
+
+/** Locks the directory first, so that a second process does not even open the machine's store. */
+export async function openDataDirectory(
+  folder: string,
+  machine: Machine,
+  id: NodeId,
+  options: Pick<WalOptions, "random" | "segmentBytes"> & { readonly fileSystem?: FileSystem } = {},
+): Promise<ReplicaData> {
+  const { fileSystem = new NodeFileSystem() } = options;
+  const checked = new CheckedFileSystem(fileSystem);
+  await checked.makeFolder(folder);
+  const lock = await checked.lockWhenFree(folder);
+  try {
+    return {
+      record: new ReplicaRecord(new OwnerFile(folder, fileSystem, RECORD_FILE), fullNameOf(machine), id),
+      storage: new WalStorage({ ...options, folder, fileSystem, lock }),
+      snapshots: new DiskSnapshotStore({ folder, fileSystem }),
+      directory: async () => {
+        await checked.makeFolder(`${folder}/machine`);
+        return `${folder}/machine`;
+      },
+      release: () => lock.release(),
+    };
+  } catch (error) {
+    lock.release();
+    throw error;
+  }
+}

@@ -1,0 +1,91 @@
+/** The events of a replica. */
+
+import { warn } from "../base/warning.js";
+import type { NodeId } from "../traits/transport.js";
+import type { Member } from "./cluster/membership.js";
+
+export interface LeaderEvent {
+  /** 0 while no leader is known. */
+  readonly leader: NodeId;
+  readonly term: number;
+  readonly isLeader: boolean;
+}
+
+export interface ChangeEvent {
+  /** The state has everything up to this position in the log. */
+  readonly index: number;
+  /** The name of the command. Without one, the whole state was set up, migrated, or replaced by a snapshot. */
+  readonly command?: string;
+  readonly input?: unknown;
+  readonly result?: unknown;
+  /** Set if the command threw. */
+  readonly error?: unknown;
+}
+
+export interface ReplicaNotice {
+  /** The kind of a notice of the node or of the transport, or "record-damaged". */
+  readonly kind: string;
+  readonly message: string;
+}
+
+export interface ReplicaEvents {
+  /** The leader has changed. A new listener first hears of the present one. */
+  leader: LeaderEvent;
+  /** The members have changed. A new listener first hears of the present ones. */
+  members: readonly Member[];
+  /** This member has applied a change. After a restart, it applies the log again. */
+  change: ChangeEvent;
+  /** Something that the operator should know. Without a listener, a problem becomes a process warning. */
+  notice: ReplicaNotice;
+  /** The replica cannot continue, and has stopped. Without a listener, the error is thrown where nobody can catch it. */
+  error: Error;
+}
+
+export type Listener<Name extends keyof ReplicaEvents> = (event: ReplicaEvents[Name]) => void;
+
+/** Notices that a healthy cluster gives whenever a member restarts. */
+const ROUTINE = ["connected", "disconnected", "connect-failed", "queue-full", "silent", "replaced"];
+
+export class Events {
+  readonly #listeners: { readonly [Name in keyof ReplicaEvents]: Set<Listener<Name>> } = {
+    leader: new Set(),
+    members: new Set(),
+    change: new Set(),
+    notice: new Set(),
+    error: new Set(),
+  };
+
+  /** @param present an event for this listener alone */
+  on<Name extends keyof ReplicaEvents>(name: Name, listener: Listener<Name>, present?: ReplicaEvents[Name]): void {
+    if (!Object.hasOwn(this.#listeners, name)) {
+      throw new TypeError(`a replica has no event "${name}": there are ${Object.keys(this.#listeners).join(", ")}`);
+    }
+    if (typeof listener !== "function") throw new TypeError(`the listener of "${name}" must be a function`);
+    this.#listeners[name].add(listener);
+    if (present !== undefined) this.#deliver(name, listener, present);
+  }
+
+  off<Name extends keyof ReplicaEvents>(name: Name, listener: Listener<Name>): void {
+    this.#listeners[name]?.delete(listener);
+  }
+
+  has(name: keyof ReplicaEvents): boolean {
+    return this.#listeners[name].size > 0;
+  }
+
+  emit<Name extends keyof ReplicaEvents>(name: Name, event: ReplicaEvents[Name]): void {
+    for (const listener of this.#listeners[name]) this.#deliver(name, listener, event);
+  }
+
+  notice(notice: ReplicaNotice): void {
+    if (this.has("notice")) this.emit("notice", notice);
+    else if (!ROUTINE.includes(notice.kind)) warn(notice.kind, notice.message);
+  }
+
+  /** Each call has a microtask of its own: a listener may call the replica, and its exception does not reach the node. */
+  #deliver<Name extends keyof ReplicaEvents>(name: Name, listener: Listener<Name>, event: ReplicaEvents[Name]): void {
+    queueMicrotask(() => {
+      if (this.#listeners[name].has(listener)) listener(event);
+    });
+  }
+}

@@ -1,0 +1,126 @@
+/** Machines that keep their state in a store of their own, such as a database. */
+
+import { expectWhole } from "../../base/checks.js";
+import {
+  type BaseDefinition,
+  type Commands,
+  checkDefinition,
+  type Machine,
+  type MaybePromise,
+  type Queries,
+  type StateStore,
+} from "./machine.js";
+
+/** The errors of SQLite that are about the file or the process, and not about the statement. */
+const SQLITE_FAILURE = /^SQLITE_(BUSY|CANTOPEN|CORRUPT|FULL|INTERRUPT|IOERR|LOCKED|NOMEM|NOTADB|PROTOCOL|READONLY)/;
+
+type Bytes = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
+
+export interface DurableEnvironment {
+  /** The member's id. */
+  readonly id: number;
+  /** An existing directory for the store's files, inside the replica's `data`; undefined if the replica lives in memory. */
+  readonly directory: string | undefined;
+}
+
+/** The replica calls one function at a time, and waits for the promise of each. */
+export interface DurableDefinition<Store, C, Q> extends BaseDefinition<C, Q> {
+  /** Opens the store, or creates it. */
+  open(environment: DurableEnvironment): MaybePromise<Store>;
+  /** The index of the last transaction that the store holds; 0 if it is new. The machine gets only later commands. */
+  appliedIndex(store: Store): MaybePromise<number>;
+  /**
+   * Calls `apply`, which runs a batch of commands, and stores their changes together with `index`: all or nothing. It need not sync, because the log
+   * has whatever a crash takes from the store. `apply` returns a promise only if a command does.
+   */
+  transaction(store: Store, index: number, apply: () => MaybePromise<void>): unknown;
+  /** The whole store, with its index, as a stream. Commands wait until the stream ends, or until `resume` is called. */
+  snapshot(store: Store, resume: () => void): MaybePromise<Bytes>;
+  /**
+   * Replaces the store's contents with a snapshot, durably. If the stream throws or the process ends, the old contents must remain.
+   * @returns the store to use from now on, if that is another one
+   */
+  restore(store: Store, snapshot: AsyncIterable<Uint8Array>): MaybePromise<NoInfer<Store> | undefined> | Promise<void>;
+  close?(store: Store): unknown;
+  /** Fills the store of a new cluster, inside a transaction. */
+  initial?(store: Store): unknown;
+  /** Changes the store of an older version into one of this version, inside a transaction. It needs `previous`. */
+  migrate?(store: Store, fromVersion: number): unknown;
+  /**
+   * Whether a command's error is a failure of this member's store. The replica then stops, and applies the command again after a restart. Any
+   * other error goes to the caller, and must occur on all members alike. Default: errors of system calls, and SQLite's errors of I/O.
+   */
+  isFatal?(error: unknown): boolean;
+}
+
+const FUNCTIONS = {
+  open: true,
+  appliedIndex: true,
+  transaction: true,
+  snapshot: true,
+  restore: true,
+  close: false,
+  initial: false,
+  migrate: false,
+  isFatal: false,
+};
+
+/**
+ * Defines a state machine whose store outlives the process. Commands and queries get the store, and may be `async`.
+ * @example
+ * const jobs = defineDurableMachine({
+ *   name: "jobs",
+ *   open: ({ directory }) => openDatabase(directory),
+ *   appliedIndex: (db) => db.readIndex(),
+ *   transaction: (db, index, apply) => db.atomically(async () => { await apply(); await db.writeIndex(index); }),
+ *   snapshot: (db) => db.dump(),
+ *   restore: (db, snapshot) => db.load(snapshot),
+ *   commands: { push: (db, body: string) => db.insert(body) },
+ * });
+ */
+export function defineDurableMachine<Store, C extends Commands<Store>, Q extends Queries<Store> = Record<never, never>>(
+  definition: DurableDefinition<Store, C & Commands<Store>, Q & Queries<Store>>,
+): Machine<Store, C, Q> {
+  const base = checkDefinition(definition, FUNCTIONS);
+  const machine: Machine<Store, C, Q> = {
+    ...base,
+    initial: (store) => after(definition.initial?.(store), store),
+    openStore: async ({ directory, id }) =>
+      storeOf(definition, await definition.open({ id, directory: await directory() })),
+  };
+  if (definition.migrate === undefined) return machine;
+  return { ...machine, migrate: (store, from) => after(definition.migrate?.(store as Store, from), store as Store) };
+}
+
+/** Stays synchronous unless the work is not: some stores allow no `await` in a transaction. */
+function after<Store>(work: unknown, store: Store): MaybePromise<Store> {
+  return work instanceof Promise ? work.then(() => store) : store;
+}
+
+function storeOf<Store>(definition: DurableDefinition<Store, unknown, unknown>, opened: Store): StateStore<Store> {
+  const store: StateStore<Store> = {
+    state: opened,
+    durability: {
+      appliedIndex: async () => {
+        const index = await definition.appliedIndex(store.state);
+        expectWhole(`appliedIndex() of machine "${definition.name}"`, index, 0, Number.MAX_SAFE_INTEGER);
+        return index;
+      },
+      transaction: (index, apply) => definition.transaction(store.state, index, apply),
+      isFatal: (error) => definition.isFatal?.(error) ?? isStoreFailure(error),
+    },
+    async *snapshot(resume) {
+      yield* await definition.snapshot(store.state, resume);
+    },
+    restore: async (snapshot) => {
+      store.state = (await definition.restore(store.state, snapshot)) ?? store.state;
+    },
+    close: async () => void (await definition.close?.(store.state)),
+  };
+  return store;
+}
+
+function isStoreFailure(error: unknown): boolean {
+  const { code, syscall } = Object(error) as { code?: unknown; syscall?: unknown };
+  return typeof syscall === "string" || SQLITE_FAILURE.test(String(code));
+}

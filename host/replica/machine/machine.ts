@@ -1,0 +1,158 @@
+/**
+ * The interface between a replica and the application's machine. Every kind of machine implements it: plain.ts, durable.ts, and machines in
+ * WebAssembly. A kind differs only in its {@link StateStore}; commands and queries are functions of the store's state in all of them.
+ */
+
+import { expectFunction, expectObject, expectText, expectWhole, kindOf } from "../../base/checks.js";
+import type { TimeSlicer } from "../../base/time-slicer.js";
+
+export type MaybePromise<T> = T | Promise<T>;
+
+/** The only sources of time and chance in a command. They are the same on all members. */
+export interface CommandContext {
+  /** The time of day at which the leader took the command, in ms since 1970. It never goes back. */
+  readonly now: number;
+  /** The command's position in the log. It is unique, and rises from command to command. */
+  readonly index: number;
+  /** Draws a number from [0, 1). Not for secrets: it follows from the log. */
+  random(): number;
+}
+
+// Declared as methods, so that a handler may give its input a narrower type.
+interface Handlers<State> {
+  command(state: State, input: unknown, context: CommandContext): unknown;
+  query(state: State, input: unknown): unknown;
+}
+
+/** The commands of a machine, by name. Each may change the state. */
+export type Commands<State> = Readonly<Record<string, Handlers<State>["command"]>>;
+/** The queries of a machine, by name. None may change the state. */
+export type Queries<State> = Readonly<Record<string, Handlers<State>["query"]>>;
+
+/** The fields that the definitions of all kinds share. */
+export interface BaseDefinition<C, Q> {
+  /** Members with another name refuse each other. */
+  readonly name: string;
+  /** A whole number from 1 on; default 1. The cluster moves to a higher version when all members have it. */
+  readonly version?: number;
+  /** The machine of the version before. It runs until the cluster moves to this version, and for the older part of the log. Without it, this
+   * version takes its place, and must treat the older commands alike. */
+  readonly previous?: Machine;
+  readonly commands: C;
+  readonly queries?: Q;
+}
+
+/** A definition that has been checked. It holds no state, so any number of replicas can share it. */
+export interface Machine<State = unknown, C = Commands<State>, Q = Queries<State>> {
+  readonly name: string;
+  /** Part of the name as far as members are concerned, such as the hash of a `.wasm` file. */
+  readonly fingerprint?: string;
+  readonly version: number;
+  readonly previous: Machine | undefined;
+  readonly commands: C;
+  readonly queries: Q;
+  /** Called when a cluster is founded with this version. @returns the state from then on */
+  initial?(state: State): MaybePromise<State>;
+  /** Turns the state of an older version into one of this version. */
+  migrate?(state: unknown, fromVersion: number): MaybePromise<State>;
+  openStore(environment: StoreEnvironment): MaybePromise<StateStore<State>>;
+}
+
+export interface StoreEnvironment {
+  /** The member's id. */
+  readonly id: number;
+  /** Creates a directory for the store's own files and returns its path; undefined if the replica lives in memory. */
+  directory(): Promise<string | undefined>;
+  /** For long work. */
+  readonly turns: TimeSlicer;
+}
+
+/** The state of one replica. The replica makes one call at a time, and waits for each. */
+export interface StateStore<State = unknown> {
+  state: State;
+  /** Set if the state outlives the process. Only then may commands and queries return promises. */
+  readonly durability?: Durability;
+  /** The state as a stream. No command runs until the stream has ended, or `resume` was called. */
+  snapshot(resume: () => void): AsyncIterable<Uint8Array>;
+  /** Replaces the state. If the stream throws, the state must stay as it was. */
+  restore(snapshot: AsyncIterable<Uint8Array>): Promise<void>;
+  close?(): MaybePromise<void>;
+}
+
+export interface Durability {
+  /** The index of the last transaction; 0 before the first. */
+  appliedIndex(): Promise<number>;
+  /** Calls `apply`, and stores its changes together with the index: all or nothing. */
+  transaction(index: number, apply: () => MaybePromise<void>): MaybePromise<unknown>;
+  /** Whether a command's error is a failure of this member's store, which other members do not share. */
+  isFatal(error: unknown): boolean;
+}
+
+/** Names are stored with a length of one byte. */
+const MAX_NAME_BYTES = 255;
+const MAX_VERSION = 0xffffffff;
+const BASE_FIELDS = ["name", "version", "previous", "commands", "queries"];
+
+/**
+ * Checks the fields that all kinds share, and fills in their defaults.
+ * @param functions the further fields of this kind, each a function, and whether it is required
+ * @throws {TypeError | RangeError} that names the field
+ */
+export function checkDefinition<C, Q>(definition: BaseDefinition<C, Q>, functions: Readonly<Record<string, boolean>>) {
+  expectObject("the definition of a machine", definition);
+  const { commands, name, previous, queries = {} as Q, version = 1 } = definition;
+  expectText("the name of a machine", name);
+  const what = `machine "${name}"`;
+  expectKnownFields(what, definition, [...BASE_FIELDS, ...Object.keys(functions)]);
+  for (const [field, isRequired] of Object.entries(functions)) {
+    if (isRequired) expectObject(what, definition, [field]);
+    else expectFunction(`${field} of ${what}`, Reflect.get(definition, field));
+  }
+  expectWhole(`the version of ${what}`, version, 1, MAX_VERSION);
+  if (previous !== undefined) {
+    expectMachine(`previous of ${what}`, previous);
+    if (previous.name !== name || previous.version >= version) {
+      const found = `version ${previous.version} of "${previous.name}"`;
+      throw new RangeError(
+        `previous of ${what} is ${found}: give a machine of the same name and a version below ${version}`,
+      );
+    }
+  }
+  checkHandlers("commands", what, commands);
+  checkHandlers("queries", what, queries);
+  return { name, version, previous, commands, queries };
+}
+
+/** @throws {TypeError} */
+export function expectMachine(what: string, value: unknown): void {
+  if (typeof (value as Partial<Machine> | undefined)?.openStore === "function") return;
+  throw new TypeError(`${what} is ${kindOf(value)}: give a machine, as defineMachine returns it`);
+}
+
+/** A mistyped field would be ignored otherwise. @throws {TypeError} */
+export function expectKnownFields(what: string, value: object, fields: readonly string[]): void {
+  for (const field of Object.keys(value)) {
+    if (!fields.includes(field)) throw new TypeError(`${what} has no field ${field}: there are ${fields.join(", ")}`);
+  }
+}
+
+/** The handler of a name; never a member of `Object.prototype`. */
+export function handlerOf<Handler>(handlers: Readonly<Record<string, Handler>>, name: string): Handler | undefined {
+  return Object.hasOwn(handlers, name) ? handlers[name] : undefined;
+}
+
+export function isPromise(value: unknown): value is Promise<unknown> {
+  return typeof value === "object" && value !== null && typeof (value as Promise<unknown>).then === "function";
+}
+
+function checkHandlers(field: string, what: string, handlers: unknown): void {
+  expectObject(`${field} of ${what}`, handlers);
+  for (const [name, handler] of Object.entries(handlers as object)) {
+    if (typeof handler !== "function") {
+      throw new TypeError(`${field}.${name} of ${what} is ${kindOf(handler)}: give a function`);
+    }
+    if (new TextEncoder().encode(name).length > MAX_NAME_BYTES) {
+      throw new RangeError(`${field}.${name} of ${what} has a name of more than ${MAX_NAME_BYTES} bytes: shorten it`);
+    }
+  }
+}

@@ -1,0 +1,129 @@
+/** Decides what counts as plain data: the values that are the same after they have been encoded and decoded. */
+
+const PLAIN = "objects, arrays, Map, Set, Date, Uint8Array, strings, numbers, bigint, booleans, null and undefined";
+const IDENTIFIER = /^[A-Za-z_$][\w$]*$/;
+/** Steps at the start and the end of a path that an error shows. */
+const PATH_ENDS = 8;
+/** Values that are checked between two pauses. */
+const VALUES_PER_STEP = 1024;
+
+export type DataKind = "Array" | "Object" | "Map" | "Set" | "Date" | "Uint8Array";
+
+/** A value is not plain data. */
+export class DataError extends TypeError {
+  override readonly name = "DataError";
+  constructor(
+    message: string,
+    /** Where the value is, such as `input.items[3].callback`. */
+    readonly path: string,
+  ) {
+    super(message);
+  }
+}
+
+export interface WalkOptions {
+  /** The subject of an error, such as `command "transfer"`. */
+  readonly subject: string;
+  /** The first step of a path. */
+  readonly root: string;
+  /** The value is a state: its copy must also behave alike, so Buffers, getters and symbol keys are refused. */
+  readonly isState: boolean;
+  /** Called for each object. @returns whether to check its contents; or why it is refused */
+  enter(object: object, depth: number): boolean | string;
+}
+
+interface Level {
+  readonly kind: DataKind;
+  readonly items: readonly unknown[];
+  /** The position after the item that is being checked. */
+  next: number;
+}
+
+/** Checks a value and everything in it, without recursion. It yields now and then. @throws {DataError} */
+export function* walk(root: unknown, options: WalkOptions): Generator<undefined, void> {
+  const levels: Level[] = [];
+  for (let value = root, count = 1; ; count++) {
+    const problem = visit(value, levels, options);
+    if (problem !== undefined) {
+      const path = options.root + pathOf(levels);
+      throw new DataError(
+        `${options.subject}: ${path} is ${problem}. Only plain data can be replicated: ${PLAIN}`,
+        path,
+      );
+    }
+    let level = levels.at(-1);
+    for (; level !== undefined && level.next >= level.items.length; level = levels.at(-1)) levels.pop();
+    if (level === undefined) return;
+    const position = level.next++;
+    value = position in level.items ? level.items[position] : HOLE;
+    if (count % VALUES_PER_STEP === 0) yield;
+  }
+}
+
+/** The kind of a plain object, also of one from another realm; undefined for an instance of any other class. */
+export function dataKindOf(value: object): DataKind | undefined {
+  const prototype: { constructor?: { name?: string } } | null = Object.getPrototypeOf(value);
+  if (prototype === Object.prototype || prototype === null) return "Object";
+  const name = prototype.constructor?.name;
+  if (name === "Object") return Object.getPrototypeOf(prototype) === null ? "Object" : undefined;
+  if (name === "Array") return Array.isArray(value) ? name : undefined;
+  const kind = name === "Buffer" ? "Uint8Array" : name;
+  if (kind !== "Map" && kind !== "Set" && kind !== "Date" && kind !== "Uint8Array") return undefined;
+  return Object.prototype.toString.call(value) === `[object ${kind}]` ? kind : undefined;
+}
+
+/** The contents of an object as one list. Keys and values alternate in that of a Map or a plain object. */
+export function itemsOf(value: object, kind: DataKind): readonly unknown[] {
+  if (kind === "Array") return value as unknown[];
+  if (kind === "Set") return [...(value as Set<unknown>)];
+  const items: unknown[] = [];
+  if (kind === "Map") (value as Map<unknown, unknown>).forEach((item, key) => void items.push(key, item));
+  if (kind === "Object") for (const key of Object.keys(value)) items.push(key, (value as Record<string, unknown>)[key]);
+  return items;
+}
+
+const HOLE = Symbol("hole");
+
+/** @returns what is wrong with the value itself */
+function visit(value: unknown, levels: Level[], options: WalkOptions): string | undefined {
+  if (value === HOLE) return "a hole in an array";
+  if (typeof value === "function" || typeof value === "symbol") return `a ${typeof value}`;
+  if (typeof value !== "object" || value === null) return undefined;
+  const kind = dataKindOf(value);
+  if (kind === undefined) return `an instance of ${value.constructor?.name || "a class"}`;
+  const entered = options.enter(value, levels.length);
+  if (entered !== true) return entered === false ? undefined : entered;
+  const problem = options.isState ? checkBehaviour(value, kind) : undefined;
+  if (problem === undefined) levels.push({ kind, items: itemsOf(value, kind), next: 0 });
+  return problem;
+}
+
+function checkBehaviour(value: object, kind: DataKind): string | undefined {
+  if (kind === "Uint8Array" && value.constructor.name === "Buffer")
+    return "a Buffer, which would return as a Uint8Array";
+  if (kind !== "Object") return undefined;
+  for (const key of Reflect.ownKeys(value)) {
+    if (typeof key === "symbol") return "an object with a symbol as a key";
+    const property = Object.getOwnPropertyDescriptor(value, key);
+    if (property?.writable === undefined) return `an object with a getter or setter for ${key}`;
+    if (property.enumerable !== true) return `an object with the hidden property ${key}`;
+  }
+  return undefined;
+}
+
+function pathOf(levels: readonly Level[]): string {
+  if (levels.length <= 2 * PATH_ENDS) return levels.map(stepOf).join("");
+  return `${pathOf(levels.slice(0, PATH_ENDS))}…${pathOf(levels.slice(-PATH_ENDS))}`;
+}
+
+function stepOf({ items, kind, next }: Level): string {
+  const position = next - 1;
+  if (kind === "Array") return `[${position}]`;
+  if (kind === "Set") return `.values()[${position}]`;
+  if (position % 2 === 0) return `.keys()[${position / 2}]`;
+  const key = items[position - 1];
+  if (typeof key === "object" && key !== null) return `.values()[${(position - 1) / 2}]`;
+  const text = typeof key === "string" ? JSON.stringify(key) : String(key);
+  if (kind === "Map") return `.get(${text})`;
+  return IDENTIFIER.test(String(key)) ? `.${key}` : `[${text}]`;
+}

@@ -1,0 +1,119 @@
+/** Machines whose state is plain data in memory. Their snapshots are automatic. */
+
+import type { TimeSlicer } from "../../base/time-slicer.js";
+import { ByteReader, concat } from "./byte-stream.js";
+import {
+  type BaseDefinition,
+  type Commands,
+  checkDefinition,
+  type Machine,
+  type Queries,
+  type StateStore,
+} from "./machine.js";
+import { checkState, decodeState, encodeState } from "./state-codec.js";
+
+/** Frames are joined to pieces of this size. */
+const PIECE_BYTES = 256 << 10;
+
+export interface MachineDefinition<State, C, Q> extends BaseDefinition<C, Q> {
+  /** Makes the state of a new cluster. */
+  initial(): State;
+  /** Turns the state of an older version into one of this version. */
+  migrate?(state: unknown, fromVersion: number): NoInfer<State>;
+}
+
+/**
+ * Defines a state machine. Its commands change the state in place, and depend on nothing but the state, their input and their context.
+ * @throws {TypeError} if a command is `async`, or the initial state is not plain data
+ * @example
+ * const counter = defineMachine({
+ *   name: "counter",
+ *   initial: () => ({ count: 0 }),
+ *   commands: { add: (state, amount: number) => (state.count += amount) },
+ *   queries: { count: (state) => state.count },
+ * });
+ */
+export function defineMachine<State, C extends Commands<State>, Q extends Queries<State> = Record<never, never>>(
+  definition: MachineDefinition<State, C & Commands<State>, Q & Queries<State>>,
+): Machine<State, C, Q> {
+  const base = checkDefinition(definition, { initial: true, migrate: false });
+  const subject = `machine "${base.name}"`;
+  refuseAsync("command", subject, base.commands);
+  refuseAsync("query", subject, base.queries);
+  const checked = (state: State, source: string) => {
+    if (typeof state !== "object" || state === null) {
+      throw new TypeError(
+        `${source}() of ${subject} returned ${String(state)}: return an object, which commands can change in place`,
+      );
+    }
+    for (const _ of checkState(state, `${source}() of ${subject}`));
+    return state;
+  };
+  const initial = () => checked(definition.initial(), "initial");
+  initial();
+  const machine: Machine<State, C, Q> = {
+    ...base,
+    initial,
+    openStore: ({ turns }) => new PlainStore(initial(), subject, turns),
+  };
+  if (definition.migrate === undefined) return machine;
+  return {
+    ...machine,
+    migrate: (state, from) => checked(definition.migrate?.(state, from) ?? (state as State), "migrate"),
+  };
+}
+
+function refuseAsync(kind: string, subject: string, handlers: object): void {
+  for (const [name, handler] of Object.entries(handlers)) {
+    if (/^\[object Async/.test(Object.prototype.toString.call(handler)))
+      throw asyncError(`${kind} "${name}" of ${subject}`);
+  }
+}
+
+export function asyncError(what: string): TypeError {
+  return new TypeError(
+    `${what} is async, and must have finished when it returns: do the waiting before the call and pass its result in the input, or use ` +
+      "defineDurableMachine",
+  );
+}
+
+class PlainStore<State> implements StateStore<State> {
+  constructor(
+    public state: State,
+    private readonly subject: string,
+    private readonly turns: TimeSlicer,
+  ) {}
+
+  /** Commands wait only while the state is encoded, not while it is written. Heartbeats continue. */
+  async *snapshot(resume: () => void): AsyncGenerator<Uint8Array> {
+    const { state, subject, turns } = this;
+    const shared = await turns.finish(checkState(state, subject));
+    const pieces = await turns.finish(joinFrames(encodeState(state, shared)));
+    resume();
+    for (let piece = pieces.shift(); piece !== undefined; piece = pieces.shift()) yield piece;
+  }
+
+  async restore(snapshot: AsyncIterable<Uint8Array>): Promise<void> {
+    const { turns } = this;
+    this.state = (await decodeState(new ByteReader(snapshot), () =>
+      turns.hasTime() ? undefined : turns.next(),
+    )) as State;
+  }
+}
+
+function* joinFrames(frames: Iterable<Uint8Array>): Generator<undefined, Uint8Array[]> {
+  const pieces: Uint8Array[] = [];
+  let open: Uint8Array[] = [];
+  let bytes = 0;
+  for (const frame of frames) {
+    open.push(frame);
+    bytes += frame.length;
+    if (bytes >= PIECE_BYTES) {
+      pieces.push(concat(open));
+      open = [];
+      bytes = 0;
+    }
+    yield;
+  }
+  return [...pieces, concat(open)];
+}

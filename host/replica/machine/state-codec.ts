@@ -1,0 +1,145 @@
+/**
+ * The codec of a whole state. Unlike an input, a state may be large, deep or circular, and an object that it holds twice must remain one
+ * object. So it is written as a sequence of small frames, which also lets other work run in between:
+ *
+ *   frame       u32 length, then CBOR: [id of a container, item, item, ...]
+ *   reference   a tag on [id, kind], or on [id, kind, value] for a Date or Uint8Array
+ *
+ * Small containers are inline. A container that is large or shared is a reference, and later frames add its items. Container 0 is an array
+ * with the state as its only item.
+ */
+
+import * as cbor from "#included/cborg";
+import { FieldWriter } from "../../base/bytes.js";
+import type { ByteReader } from "./byte-stream.js";
+import { encodeOptions, TAG_DECODERS, TYPE_ENCODERS, type TypeEncoder, tagged } from "./codec.js";
+import { type DataKind, dataKindOf, itemsOf, walk } from "./plain-data.js";
+
+/** Private. */
+const TAG_REFERENCE = 0x4d52_0002;
+/** Even, so that a key and its value stay together. */
+const ITEMS_PER_FRAME = 64;
+/** Items of inline containers in one frame. This also bounds the depth of the recursion. */
+const INLINE_ITEMS = 512;
+/** A Set has a limit, and growing a large one blocks the process. */
+const OBJECTS_PER_SET = 1 << 20;
+const KINDS = ["Array", "Object", "Map", "Set", "Date", "Uint8Array"] as const;
+/** The kind of an object without a prototype. */
+const DICTIONARY = KINDS.length;
+const PLAIN = encodeOptions(TYPE_ENCODERS);
+
+/**
+ * Checks a state in steps.
+ * @returns the objects that occur more than once
+ * @throws {DataError}
+ */
+export function* checkState(state: unknown, subject: string): Generator<undefined, Set<object>> {
+  const shared = new Set<object>();
+  let newest = new Set<object>();
+  const seen = [newest];
+  const enter = (object: object) => {
+    if (seen.some((objects) => objects.has(object))) {
+      shared.add(object);
+      return false;
+    }
+    if (newest.add(object).size === OBJECTS_PER_SET) {
+      newest = new Set();
+      seen.push(newest);
+    }
+    return true;
+  };
+  yield* walk(state, { subject, root: "state", isState: true, enter });
+  return shared;
+}
+
+/** Yields the frames of a state, which must not change meanwhile. @param shared from {@link checkState} */
+export function* encodeState(state: unknown, shared: ReadonlySet<object>): Generator<Uint8Array> {
+  const sharedIds = new Map<object, number>();
+  /** By id. */
+  const containers: object[] = [[state]];
+  let room = 0;
+  const encoders = { ...TYPE_ENCODERS };
+  let frame: unknown[] = [];
+  const encodeObject: TypeEncoder = (object: object, type, ...rest) => {
+    if (object === frame) return null;
+    const kind = type as DataKind;
+    const isShared = shared.has(object);
+    const size = isShared ? Number.POSITIVE_INFINITY : sizeOf(object, kind);
+    const isDictionary = Object.getPrototypeOf(object) === null;
+    if (size <= room && !isDictionary) {
+      room -= size;
+      return TYPE_ENCODERS[type]?.(object, type, ...rest) ?? null;
+    }
+    const known = sharedIds.get(object);
+    if (known !== undefined) return tagged(TAG_REFERENCE, [known]);
+    const id = containers.push(object) - 1;
+    if (isShared) sharedIds.set(object, id);
+    const code = isDictionary ? DICTIONARY : KINDS.indexOf(kind);
+    return tagged(TAG_REFERENCE, kind === "Date" || kind === "Uint8Array" ? [id, code, object] : [id, code], PLAIN);
+  };
+  for (const kind of KINDS) encoders[kind] = encodeObject;
+  const options = encodeOptions(encoders);
+  for (const [id, container] of containers.entries()) {
+    const items = itemsOf(container, dataKindOf(container) as DataKind);
+    for (let at = 0; at < items.length; at += ITEMS_PER_FRAME) {
+      room = INLINE_ITEMS;
+      frame = [id, ...items.slice(at, at + ITEMS_PER_FRAME)];
+      const bytes = cbor.encode(frame, options);
+      const length = new FieldWriter(4);
+      length.u32(bytes.length);
+      yield length.take();
+      yield bytes;
+    }
+  }
+}
+
+/** Reads frames until the stream ends. @param pause called after each frame */
+export async function decodeState(reader: ByteReader, pause: () => Promise<void> | undefined): Promise<unknown> {
+  const root: unknown[] = [];
+  const containers: unknown[] = [root];
+  const resolve = (decode: () => unknown) => {
+    const [id, code, value] = decode() as [number, number, unknown];
+    containers[id] ??= value ?? emptyOf(code);
+    return containers[id];
+  };
+  const options = { tags: { ...TAG_DECODERS, [TAG_REFERENCE]: resolve } };
+  while (!(await reader.isAtEnd())) {
+    const [id, ...items]: [number, ...unknown[]] = cbor.decode(await reader.value(), options);
+    fill(containers[id] as object, items);
+    await pause();
+  }
+  return root[0];
+}
+
+function sizeOf(object: object, kind: DataKind): number {
+  if (kind === "Array") return (object as unknown[]).length;
+  if (kind === "Map" || kind === "Set") return (object as Set<unknown>).size;
+  return kind === "Object" ? Object.keys(object).length : 0;
+}
+
+function emptyOf(code: number): object {
+  if (code === DICTIONARY) return Object.create(null);
+  const kind = KINDS[code];
+  if (kind === "Map") return new Map();
+  if (kind === "Set") return new Set();
+  return kind === "Array" ? [] : {};
+}
+
+function fill(container: object, items: readonly unknown[]): void {
+  if (Array.isArray(container)) container.push(...items);
+  else if (container instanceof Set) for (const item of items) container.add(item);
+  else {
+    for (let at = 0; at < items.length; at += 2) {
+      const [key, value] = [items[at], items[at + 1]];
+      if (container instanceof Map) container.set(key, value);
+      // An assignment to __proto__ would change the prototype.
+      else
+        Object.defineProperty(container, key as string, {
+          value,
+          configurable: true,
+          enumerable: true,
+          writable: true,
+        });
+    }
+  }
+}

@@ -1,0 +1,85 @@
+/** Everything that a replica takes from outside. start.ts makes these from a program's options; a simulator makes its own. */
+
+import type { CoreModule } from "../core/module.js";
+import type { Capacity } from "../core/plan.js";
+import type { RaftNodeOptions, SnapshotThresholds } from "../node/options.js";
+import type { SnapshotStore } from "../storage/snapshot/store.js";
+import type { Observer } from "../traits/observer.js";
+import type { Storage } from "../traits/storage.js";
+import type { Timers } from "../traits/timer.js";
+import type { NodeId, Transport } from "../traits/transport.js";
+import type { Member } from "./cluster/membership.js";
+import type { ReplicaRecord } from "./cluster/record.js";
+import type { Events } from "./events.js";
+import type { Machine } from "./machine/machine.js";
+import type { ReplicaRuntime } from "./runtime.js";
+import type { StateObserver } from "./state/interpreter.js";
+
+export const DEFAULT_TIMEOUT = 30_000;
+export const DEFAULT_MAX_PENDING = 65_536;
+
+/** The parts that hold a replica's data. */
+export interface ReplicaData {
+  readonly storage: Storage;
+  readonly snapshots: SnapshotStore;
+  readonly record: ReplicaRecord;
+  /** Creates the directory of a durable machine, and returns its path. */
+  directory?(): Promise<string>;
+  /** Called last when the replica stops. */
+  release?(): void;
+}
+
+/** The settings that a program may give. */
+export interface ReplicaSettings {
+  /** The default time limit of calls, in ms. Default 30,000. */
+  readonly timeout?: number | undefined;
+  /** Commands and queries that may be pending on this replica; further ones fail with an OverloadedError. Default 65,536. */
+  readonly maxPending?: number | undefined;
+  /** Fields that differ from SERVER_CAPACITY, such as `electionTimeout`. The same on all members. */
+  readonly capacity?: Partial<Capacity> | undefined;
+  /** When snapshots are taken. */
+  readonly snapshot?: SnapshotThresholds | undefined;
+  /** Ends the wait for a cluster to join. */
+  readonly signal?: AbortSignal | undefined;
+  /** The core to run. Default: the shipped one. */
+  readonly core?: CoreModule | undefined;
+  /** Gets the core's events. */
+  readonly observer?: Observer | undefined;
+}
+
+export interface ReplicaParts extends ReplicaSettings, ReplicaData {
+  readonly id: NodeId;
+  /** Default: {@link clusterOf} the machine. */
+  readonly cluster?: bigint;
+  /** The members that the cluster starts with; ignored with `join`. */
+  readonly members: readonly Member[];
+  /** This replica asks to be added to a running cluster. */
+  readonly join?: {
+    /** The address at which the others reach it. */
+    readonly address: string;
+    /** Finds any member. It is not called once the replica is a voter. */
+    contact(): Promise<Member>;
+  };
+  readonly transport: Transport;
+  readonly timers: Timers;
+  readonly runtime: ReplicaRuntime;
+  /** Has the listeners that must miss nothing. */
+  readonly events?: Events;
+  readonly stateObserver?: StateObserver;
+  /** Lets a simulator put its checks around the node's machine and callbacks. */
+  readonly wrapNodeOptions?: (options: RaftNodeOptions<void>) => RaftNodeOptions<void>;
+}
+
+/** The name by which members and data directories tell machines apart. */
+export function fullNameOf({ fingerprint, name }: Machine): string {
+  return fingerprint === undefined ? name : `${name}@${fingerprint}`;
+}
+
+/** The cluster id of a machine's replicas: FNV-1a of its name, with 64 bits. Transports and cores refuse any other. */
+export function clusterOf(machine: Machine): bigint {
+  let hash = 0xcbf29ce484222325n;
+  for (const byte of new TextEncoder().encode(`machine ${fullNameOf(machine)}`)) {
+    hash = BigInt.asUintN(64, (hash ^ BigInt(byte)) * 0x100000001b3n);
+  }
+  return hash === 0n ? 1n : hash;
+}

@@ -1,0 +1,323 @@
+/** Puts a replica together from a machine and its parts, starts it, and stops it. This is the only assembly: programs and simulators both use it. */
+
+import { expectFunction } from "../base/checks.js";
+import { reasonOf } from "../base/fs-errors.js";
+import { TimeSlicer } from "../base/time-slicer.js";
+import { SERVER_CAPACITY } from "../core/plan.js";
+import { closeAll } from "../node/engine.js";
+import { NodeFailedError, StoppedError } from "../node/errors.js";
+import { IdentityMonitor } from "../node/identity-monitor.js";
+import { RaftNode, type RaftNodeOptions } from "../node/raft-node.js";
+import type { NodeId } from "../traits/transport.js";
+import type { Callers, Replica, ReplicaMembers } from "./api.js";
+import { Forwarding } from "./calls/forwarding.js";
+import { CallLimits, type CallOptions, checkCallOptions, checkSignal } from "./calls/limits.js";
+import { type QueryOptions, QueryRunner } from "./calls/queries.js";
+import { Submitter } from "./calls/submitter.js";
+import type { ClusterContext } from "./cluster/context.js";
+import { GatedTransport } from "./cluster/gate.js";
+import { Leadership, type LeaderWork } from "./cluster/leadership.js";
+import { type Member, Membership } from "./cluster/membership.js";
+import { RECORD_FILE } from "./cluster/record.js";
+import { LostDataError, Roster } from "./cluster/roster.js";
+import { SkippingTimers } from "./cluster/skipping-timers.js";
+import { Events, type LeaderEvent, type Listener, type ReplicaEvents } from "./events.js";
+import { encodeData } from "./machine/codec.js";
+import type { Commands, Machine, Queries, StateStore } from "./machine/machine.js";
+import { clusterOf, DEFAULT_MAX_PENDING, DEFAULT_TIMEOUT, type ReplicaParts } from "./parts.js";
+import { EntryKind, encodeEntry } from "./state/entry.js";
+import { type AppliedCommand, Interpreter } from "./state/interpreter.js";
+import { QueuedMachine } from "./state/queued-machine.js";
+import { releaseOf } from "./state/versions.js";
+
+/** Opens the machine's store and starts a replica. It releases the parts if that fails. */
+export async function openReplica(machine: Machine, parts: ReplicaParts): Promise<Replica> {
+  const replica = await createReplica(machine, parts);
+  await replica.start();
+  return replica as unknown as Replica;
+}
+
+/** Like {@link openReplica}, for a caller that needs the replica while it starts. */
+export async function createReplica(machine: Machine, parts: ReplicaParts): Promise<RunningReplica> {
+  const { id, runtime } = parts;
+  const turns = runtime.turns ?? new TimeSlicer((task) => runtime.nextTurn(task));
+  let store: StateStore | undefined;
+  try {
+    store = await machine.openStore({ id, turns, directory: async () => parts.directory?.() });
+    return new RunningReplica(machine, parts, store, (await store.durability?.appliedIndex()) ?? 0, turns);
+  } catch (error) {
+    await closeAll([async () => store?.close?.(), async () => parts.release?.()]).catch(() => undefined);
+    throw error;
+  }
+}
+
+export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries<unknown>> {
+  readonly commands: Callers<Commands<unknown>, CallOptions>;
+  readonly queries: Callers<Queries<unknown>, QueryOptions>;
+  readonly id: NodeId;
+  readonly node: RaftNode<void>;
+  readonly stopped: Promise<void>;
+  readonly #machine: Machine;
+  readonly #parts: ReplicaParts;
+  readonly #store: StateStore;
+  readonly #context: ClusterContext;
+  readonly #events: Events;
+  readonly #interpreter: Interpreter;
+  readonly #queue: QueuedMachine;
+  readonly #submitter: Submitter;
+  readonly #queryRunner: QueryRunner;
+  readonly #roster: Roster;
+  readonly #membership: Membership;
+  readonly #leadership: Leadership;
+  readonly #identity: IdentityMonitor;
+  readonly #timers: SkippingTimers;
+  readonly #running = new AbortController();
+  #resolveStopped = () => {};
+  #stopping: Promise<void> | undefined;
+  #hasStarted = false;
+  #failure: Error | undefined;
+
+  constructor(machine: Machine, parts: ReplicaParts, store: StateStore, storedIndex: number, turns: TimeSlicer) {
+    const { id, maxPending = DEFAULT_MAX_PENDING, record, runtime, timeout = DEFAULT_TIMEOUT } = parts;
+    const { electionTimeout, heartbeat } = { ...SERVER_CAPACITY, ...parts.capacity };
+    this.id = id;
+    this.#machine = machine;
+    this.#parts = parts;
+    this.#store = store;
+    this.#timers = new SkippingTimers(parts.timers);
+    this.#events = parts.events ?? new Events();
+    this.stopped = new Promise((resolve) => {
+      this.#resolveStopped = resolve;
+    });
+
+    const changed = (index: number, command?: AppliedCommand) =>
+      this.#events.emit(
+        "change",
+        command === undefined ? { index } : { index, command: command.name, input: command.input, ...command.outcome },
+      );
+    const onChange = () => (this.#events.has("change") ? changed : undefined);
+    const interpreter = new Interpreter({ machine, store, storedIndex, observer: parts.stateObserver, onChange });
+    const onFailure = (cause: unknown) =>
+      this.#fail(new NodeFailedError(`member ${id} stopped: ${reasonOf(cause)}`, { cause }));
+    const queue = new QueuedMachine({ interpreter, store, turns, onFailure });
+    const transport = new GatedTransport(parts.transport);
+    const options = this.#nodeOptions(queue, transport);
+    const node = new RaftNode(parts.wrapNodeOptions?.(options) ?? options);
+    this.#interpreter = interpreter;
+    this.#queue = queue;
+    this.node = node;
+
+    const { versions } = interpreter;
+    const limits = new CallLimits(runtime, timeout, maxPending);
+    const forwarding = new Forwarding(node, runtime, electionTimeout / 2);
+    const hasPrevious = machine.previous !== undefined;
+    this.#submitter = new Submitter({ node, forwarding, versions, limits, runtime });
+    this.#queryRunner = new QueryRunner({ node, queue, interpreter, store, hasPrevious, limits, runtime });
+    interpreter.client = this.#submitter;
+    this.commands = callers(machine.commands, (name) => this.#submitter.caller(name));
+    this.queries = callers(machine.queries, (name) => this.#queryRunner.caller(name));
+
+    const release = releaseOf(machine);
+    this.#context = { id, node, transport, record, runtime, electionTimeout, heartbeat, signal: this.#running.signal };
+    this.#roster = new Roster(this.#context, release);
+    this.#membership = new Membership(this.#context, versions);
+    this.#leadership = new Leadership(this.#context, { queue, forwarding, roster: this.#roster, versions, release });
+    this.#identity = this.#identityMonitor(forwarding);
+    if (Symbol.asyncDispose !== undefined)
+      Object.defineProperty(this, Symbol.asyncDispose, { value: () => this.stop() });
+  }
+
+  get address(): string {
+    return this.members.find(({ id }) => id === this.id)?.address ?? "";
+  }
+
+  get isLeader(): boolean {
+    return this.node.isLeader;
+  }
+
+  get leader(): NodeId {
+    const { leader, running } = this.node.status;
+    return running ? leader : 0;
+  }
+
+  get members(): readonly Member[] {
+    return this.node.members().map(({ address, id }) => ({ id, address }));
+  }
+
+  get version(): number {
+    return this.#interpreter.versions.version;
+  }
+
+  /** Resolves when calls may be made: with `join` as a voter, alone as the leader, and otherwise without waiting for a leader. */
+  async start(): Promise<void> {
+    try {
+      await this.node.start();
+      await this.#enter();
+      if (this.#running.signal.aborted) throw new StoppedError("the replica was stopped before it had started");
+    } catch (error) {
+      const failure = this.#failure ?? error;
+      await this.#shutDown(false).catch(() => undefined);
+      throw failure;
+    }
+    this.#hasStarted = true;
+    this.#roster.complete().catch((error: Error) => this.#fail(error));
+  }
+
+  on<Name extends keyof ReplicaEvents>(name: Name, listener: Listener<Name>): () => void {
+    const present: Partial<ReplicaEvents> = {
+      leader: this.#leaderEvent(this.leader, this.node.term),
+      members: this.members,
+    };
+    this.#events.on(name, listener, name === "leader" && this.leader === 0 ? undefined : present[name]);
+    return () => this.off(name, listener);
+  }
+
+  off<Name extends keyof ReplicaEvents>(name: Name, listener: Listener<Name>): void {
+    this.#events.off(name, listener);
+  }
+
+  async whileLeader(work: LeaderWork, { signal }: { readonly signal?: AbortSignal } = {}): Promise<void> {
+    expectFunction("the work", work ?? null);
+    checkSignal(signal);
+    await this.#leadership.whileLeader(work, signal);
+  }
+
+  async leave(options: CallOptions = {}): Promise<void> {
+    checkCallOptions("leave()", options, ["timeout", "signal"]);
+    if (this.#stopping !== undefined) throw new StoppedError("the replica has stopped");
+    const { signal, timeout = this.#parts.timeout ?? DEFAULT_TIMEOUT } = options;
+    await this.#membership.leave({ timeout, signal });
+    await closeAll([() => this.#parts.record.update({ hasLeft: true }), () => this.#shutDown(false)]);
+  }
+
+  stop(): Promise<void> {
+    return this.#shutDown(true);
+  }
+
+  #nodeOptions(machine: QueuedMachine, transport: GatedTransport): RaftNodeOptions<void> {
+    const { capacity, cluster, core, id, join, members, observer, runtime, snapshot, snapshots, storage } = this.#parts;
+    const optional = Object.entries({ capacity, core, observer, snapshot }).filter(([, value]) => value !== undefined);
+    return {
+      ...Object.fromEntries(optional),
+      cluster: cluster ?? clusterOf(this.#machine),
+      id,
+      members: join === undefined ? members : [],
+      joins: join !== undefined,
+      machine,
+      transport,
+      storage,
+      snapshots,
+      timers: this.#timers,
+      runtime,
+      onLeader: (leader, term) => {
+        this.#leadership.changed();
+        this.#identity.check();
+        this.#submitter.wake();
+        this.#events.emit("leader", this.#leaderEvent(leader, term));
+      },
+      onConfiguration: () => this.#events.emit("members", this.members),
+      onNotice: (notice) => this.#events.notice(notice),
+      onFailure: (error) => this.#fail(error),
+    };
+  }
+
+  #identityMonitor(forwarding: Forwarding): IdentityMonitor {
+    const { record, runtime } = this.#parts;
+    const propose = async (identity: bigint, replaces: bigint) => {
+      await forwarding.propose(encodeEntry(EntryKind.IDENTIFY, encodeData([identity, replaces])));
+      await this.#queue.drained();
+    };
+    return new IdentityMonitor({
+      node: this.node,
+      store: record,
+      log: { isSupported: () => true, applied: () => this.#interpreter.identity, propose },
+      runtime: {
+        after: (ms, task) => runtime.after(ms, task),
+        randomBytes: (length) => Uint8Array.from({ length }, () => runtime.random() * 256),
+      },
+    });
+  }
+
+  #leaderEvent(leader: NodeId, term: number): LeaderEvent {
+    return { leader, term, isLeader: leader === this.id };
+  }
+
+  /** The node has recovered, and has written nothing yet. */
+  async #enter(): Promise<void> {
+    const { id, join, record, stateObserver } = this.#parts;
+    const { durable, snapshotIndex } = this.node.status;
+    const isNew = durable === 0 && snapshotIndex === 0;
+    const { storedIndex } = this.#interpreter;
+    const isAlone = join === undefined && this.#roster.peers().length === 0;
+    this.#queue.abandonRestoration();
+    // In a cluster, a store may be ahead of a log whose first write was lost in a crash. The roster tells that from a lost directory.
+    if (isNew && storedIndex > 0 && (isAlone || record.facts.storages[id] === undefined)) {
+      throw new LostDataError(id, `the machine's store is at index ${storedIndex}, and there is no log`);
+    }
+    if (record.facts.hasLeft)
+      throw new StoppedError(`member ${id} has left its cluster: join under a new id, with an empty directory`);
+    if (record.isDamaged)
+      this.#events.notice({ kind: "record-damaged", message: `${RECORD_FILE} is damaged, and is written anew` });
+    if (storedIndex > 0)
+      stateObserver?.replaced?.(storedIndex, this.#store.state, this.#interpreter.versions.machine.version);
+    await this.#roster.begin(isNew);
+    await this.#queue.drained();
+    if (join !== undefined) await this.#join(join);
+    else if (isNew) await this.#roster.round();
+    if (!isAlone || !this.#membership.isVoter) return;
+    // With leases, a former leader may still rely on this member's wait.
+    if ((this.#parts.capacity?.leaseDrift ?? 0) === 0) this.#timers.skip(this.#context.electionTimeout);
+    await this.#leadership.next(0);
+  }
+
+  async #join(join: NonNullable<ReplicaParts["join"]>): Promise<void> {
+    if (this.#membership.isVoter) return;
+    const { signal, timeout = DEFAULT_TIMEOUT } = this.#parts;
+    const request = { address: join.address, release: releaseOf(this.#machine) };
+    await this.#membership.join(await join.contact(), request, { timeout, signal }, async (peer) => {
+      await this.#roster.round([peer]);
+      return this.#context.transport.isOpen;
+    });
+  }
+
+  #fail(error: Error): void {
+    if (this.#failure !== undefined) return;
+    this.#failure = error;
+    const isReported = this.#hasStarted;
+    const report = () => {
+      if (!isReported) return;
+      if (!this.#events.has("error")) throw error;
+      this.#events.emit("error", error);
+    };
+    this.#shutDown(false).then(report, report);
+  }
+
+  #shutDown(isGraceful: boolean): Promise<void> {
+    this.#stopping ??= this.#close(isGraceful).finally(this.#resolveStopped);
+    return this.#stopping;
+  }
+
+  async #close(isGraceful: boolean): Promise<void> {
+    const { record, release } = this.#parts;
+    const hadLeader = this.leader !== 0;
+    // A listener of the signal may call stop(), which must find this call in progress.
+    queueMicrotask(() => this.#running.abort());
+    if (isGraceful && hadLeader) await this.#submitter.drain(this.#context.electionTimeout);
+    this.#identity.stop();
+    this.#queryRunner.close();
+    this.#submitter.close();
+    await closeAll([
+      () => this.node.close({ handOver: isGraceful }),
+      () => this.#queue.close(),
+      async () => this.#store.close?.(),
+      () => record.idle(),
+      async () => release?.(),
+    ]).finally(() => {
+      if (hadLeader) this.#events.emit("leader", this.#leaderEvent(0, this.node.term));
+    });
+  }
+}
+
+function callers<Caller>(handlers: object, callerOf: (name: string) => Caller): Readonly<Record<string, Caller>> {
+  return Object.freeze(Object.fromEntries(Object.keys(handlers).map((name) => [name, callerOf(name)])));
+}

@@ -1,0 +1,25 @@
+/** Starts replicas where there are files and sockets: in Node, Bun and Deno. */
+
+import type { Replica } from "./api.js";
+import { openDataDirectory } from "./data-directory.js";
+import type { Machine } from "./machine/machine.js";
+import { type ReplicaOptions, startOn } from "./start.js";
+import { connectOverTcp } from "./tcp-connection.js";
+
+/**
+ * Starts a member of a cluster that runs a machine. It does not wait for the other members: commands and queries do.
+ * @example
+ * const replica = await startReplica(counter, {
+ *   id: 1,
+ *   data: "data/1",
+ *   members: { 1: "10.0.0.1:7001", 2: "10.0.0.2:7001", 3: "10.0.0.3:7001" },
+ * });
+ * await replica.commands.add(5);
+ */
+export function startReplica<State, C, Q>(
+  machine: Machine<State, C, Q>,
+  options: ReplicaOptions = {},
+): Promise<Replica<Machine<State, C, Q>>> {
+  const platform = { openData: openDataDirectory, connect: connectOverTcp };
+  return startOn(platform, machine as Machine, options) as Promise<never>;
+}

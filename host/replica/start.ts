@@ -1,0 +1,180 @@
+/** Checks a program's options for a replica, and makes its parts from them. The disk and the sockets come from a {@link Platform}. */
+
+import { expectFunction, expectNodeId, expectObject, expectText, expectWhole, kindOf } from "../base/checks.js";
+import { MemoryStorage } from "../storage/memory.js";
+import { MemorySnapshotStore } from "../storage/snapshot/memory.js";
+import { RealTimers } from "../timer/real.js";
+import type { NodeId, Transport } from "../traits/transport.js";
+import { MemoryNetwork, MemoryTransport } from "../transport/memory.js";
+import type { CredentialFiles, CredentialSource } from "../transport/tls/credentials.js";
+import type { Replica } from "./api.js";
+import { checkSignal, checkTimeout } from "./calls/limits.js";
+import type { Member } from "./cluster/membership.js";
+import { ReplicaRecord } from "./cluster/record.js";
+import { Events, type ReplicaNotice } from "./events.js";
+import { expectKnownFields, expectMachine, type Machine } from "./machine/machine.js";
+import { clusterOf, fullNameOf, type ReplicaData, type ReplicaParts, type ReplicaSettings } from "./parts.js";
+import { openReplica } from "./replica.js";
+import { PROCESS_RUNTIME } from "./runtime.js";
+
+export interface ReplicaOptions extends ReplicaSettings {
+  /** This member's id, 1 to 4294967295. It is never used again for another data directory. Default 1, for a replica that is alone. */
+  readonly id?: NodeId | undefined;
+  /** The directory for the log and the snapshots; created if necessary. Without it, the replica lives in memory. */
+  readonly data?: string | undefined;
+  /** The addresses, as "host:port", of the members that the cluster starts with, by id. The same on all of them, at each start. Without this and
+   * `join`, the replica is alone. */
+  readonly members?: Readonly<Record<NodeId, string>> | undefined;
+  /** In place of `members`: the address of any member of a running cluster. With `network` or `transport`, give its id too. */
+  readonly join?: string | Member | undefined;
+  /** Without `members`: the address at which other members reach this one. With `join`, the default is a free port, which the replica keeps. */
+  readonly address?: string | undefined;
+  /** The address to listen on, such as "0.0.0.0:7001". Default: this member's address. */
+  readonly listen?: string | undefined;
+  /** TLS between the members: a directory that `metalraft certs` wrote, or the three files. */
+  readonly tls?: string | CredentialFiles | CredentialSource | undefined;
+  /** Connects replicas within one process, in place of TCP. Their addresses are then any distinct texts. */
+  readonly network?: MemoryNetwork | undefined;
+  /** Makes another transport, in place of TCP. */
+  readonly transport?: ((node: { readonly id: NodeId; readonly cluster: bigint }) => Transport) | undefined;
+  /** A listener of "notice" that also hears those of the start. */
+  readonly onNotice?: ((notice: ReplicaNotice) => void) | undefined;
+}
+
+/** The parts that connect a replica. */
+export type Connection = Pick<ReplicaParts, "transport" | "members" | "join">;
+
+export interface ConnectionRequest {
+  readonly machine: Machine;
+  readonly id: NodeId;
+  readonly members: readonly Member[];
+  readonly options: ReplicaOptions;
+  readonly record: ReplicaRecord;
+  readonly events: Events;
+}
+
+/** The parts that only some JavaScript runtimes have. */
+export interface Platform {
+  openData(directory: string, machine: Machine, id: NodeId): Promise<ReplicaData>;
+  connect(request: ConnectionRequest): Promise<Connection>;
+}
+
+const OPTIONS = Object.keys({
+  id: 0,
+  data: 0,
+  members: 0,
+  join: 0,
+  address: 0,
+  listen: 0,
+  tls: 0,
+  network: 0,
+  transport: 0,
+  timeout: 0,
+  maxPending: 0,
+  capacity: 0,
+  snapshot: 0,
+  signal: 0,
+  core: 0,
+  observer: 0,
+  onNotice: 0,
+} satisfies Record<keyof ReplicaOptions, 0>);
+
+export async function startOn(platform: Platform, machine: Machine, options: ReplicaOptions): Promise<Replica> {
+  expectMachine("the first argument of startReplica", machine);
+  checkOptions(options);
+  const { capacity, core, data, id = 1, maxPending, observer, onNotice, signal, snapshot, timeout } = options;
+  const members = membersOf(id, options);
+  const events = new Events();
+  if (onNotice !== undefined) events.on("notice", onNotice);
+  const parts = data === undefined ? dataInMemory(machine, id) : await platform.openData(data, machine, id);
+  let connection: Connection;
+  try {
+    const request = { machine, id, members, options, record: parts.record, events };
+    connection = connectInProcess(request) ?? (await platform.connect(request));
+  } catch (error) {
+    parts.release?.();
+    throw error;
+  }
+  const settings = { capacity, core, maxPending, observer, signal, snapshot, timeout };
+  return openReplica(machine, {
+    ...parts,
+    ...connection,
+    ...settings,
+    id,
+    events,
+    timers: new RealTimers(),
+    runtime: PROCESS_RUNTIME,
+  });
+}
+
+export function dataInMemory(machine: Machine, id: NodeId): ReplicaData {
+  const record = new ReplicaRecord(undefined, fullNameOf(machine), id);
+  return { storage: new MemoryStorage(), snapshots: new MemorySnapshotStore(), record };
+}
+
+/** @returns undefined if the replica needs TCP */
+function connectInProcess({ id, machine, members, options }: ConnectionRequest): Connection | undefined {
+  const { address, join, listen, network, tls } = options;
+  if (network === undefined && options.transport === undefined) {
+    if (options.members !== undefined || join !== undefined || address !== undefined) return undefined;
+    if (listen !== undefined || tls !== undefined)
+      throw new TypeError("listen and tls need an address: give members, join or address");
+  } else if (listen !== undefined || tls !== undefined || (network !== undefined && options.transport !== undefined)) {
+    throw new TypeError(
+      "network and transport each take the place of TCP: give only one of them, and neither listen nor tls",
+    );
+  }
+  if (typeof join === "string")
+    throw new TypeError("with network or transport, join needs the member's id: give { id, address }");
+  const transport =
+    options.transport?.({ id, cluster: clusterOf(machine) }) ?? new MemoryTransport(network ?? new MemoryNetwork(), id);
+  if (join === undefined) return { transport, members };
+  return { transport, members, join: { address: address ?? "", contact: async () => join } };
+}
+
+function checkOptions(options: ReplicaOptions): void {
+  expectObject("the options object of a replica", options);
+  expectKnownFields("the options object of a replica", options, OPTIONS);
+  const { id, join, maxPending, members } = options;
+  if (id !== undefined) expectNodeId("id", id);
+  else if (members !== undefined || join !== undefined)
+    throw new TypeError("id is missing: a member of a cluster needs one");
+  for (const name of ["data", "address", "listen"] as const)
+    if (options[name] !== undefined) expectText(name, options[name]);
+  if (typeof join === "object" && join !== null) expectNodeId("join.id", join.id);
+  else if (join !== undefined) expectText("join", join);
+  if (members !== undefined && join !== undefined) {
+    throw new TypeError(
+      "members founds a cluster, and join enters one: give only one of them. With join, address is this member's",
+    );
+  }
+  if (options.network !== undefined) expectObject("network", options.network, ["attach", "carry"]);
+  if (maxPending !== undefined) expectWhole("maxPending", maxPending, 1, Number.MAX_SAFE_INTEGER);
+  expectFunction("transport", options.transport);
+  expectFunction("onNotice", options.onNotice);
+  checkTimeout(options.timeout);
+  checkSignal(options.signal);
+}
+
+/** The members that the cluster starts with. */
+function membersOf(id: NodeId, { address, members }: ReplicaOptions): Member[] {
+  if (members === undefined) return [{ id, address: address ?? "" }];
+  if (Object.prototype.toString.call(members) !== "[object Object]") {
+    throw new TypeError(
+      `members is ${kindOf(members)}: give the addresses by id, as { 1: "10.0.0.1:7001", 2: "10.0.0.2:7001" }`,
+    );
+  }
+  const list = Object.entries(members).map(([key, text]) => {
+    expectNodeId("an id in members", /^[1-9]\d*$/.test(key) ? Number(key) : key);
+    expectText(`members[${key}]`, text);
+    return { id: Number(key), address: text };
+  });
+  const own = members[id];
+  if (own === undefined)
+    throw new RangeError(`member ${id} is not in members: list it there, or give join to add it to a running cluster`);
+  if (address !== undefined && address !== own)
+    throw new TypeError(`address is ${address}, and members says ${own}: to listen elsewhere, give listen`);
+  const twice = list.find((member, at) => list.findIndex((other) => other.address === member.address) !== at);
+  if (twice !== undefined) throw new RangeError(`two members have the address ${twice.address}: give each its own`);
+  return list;
+}

@@ -1,0 +1,122 @@
+/**
+ * The log entries of a replica, format 1. Little-endian.
+ *
+ *   offset 0   u8   0xA7; an entry that begins otherwise is not the replica's, and is ignored
+ *          1   u8   format
+ *          2   u8   an EntryKind
+ *          3   u8   length of the name
+ *          4   u32  seed, low word   \
+ *          8   u32  seed, high word   | set by the leader
+ *         12   f64  time of day, ms  /
+ *         20   f64  session
+ *         28   f64  sequence number
+ *         36   f64  lowest sequence number that the session still waits for
+ *         44        the command's name in UTF-8, then the body in CBOR
+ */
+
+import type { CommandContext } from "../machine/machine.js";
+
+const MARK = 0xa7;
+const FORMAT = 1;
+const KIND = 2;
+const NAME_LENGTH = 3;
+const SEED = 4;
+const TIME = 12;
+const SESSION = 20;
+const SEQUENCE = 28;
+const LOWEST = 36;
+const HEADER_BYTES = 44;
+const WORD = 2 ** 32;
+const NO_NAME = new Uint8Array(0);
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
+
+export const EntryKind = {
+  /** Body: the input. */
+  COMMAND: 1,
+  /** Opens a session, whose id is the entry's index. Body: a nonce by which the proposer recognizes the entry. */
+  REGISTER: 2,
+  /** Body: an Activation (versions.ts). */
+  ACTIVATE: 3,
+  /** Sets the cluster's identity. Body: the new one, and the one that it replaces. */
+  IDENTIFY: 4,
+} as const;
+
+export interface Entry {
+  readonly kind: number;
+  readonly seedLow: number;
+  readonly seedHigh: number;
+  readonly time: number;
+  readonly session: number;
+  readonly sequence: number;
+  readonly lowest: number;
+  readonly name: string;
+  /** Not a copy. */
+  readonly body: Uint8Array;
+}
+
+export function encodeEntry(kind: number, body: Uint8Array, name: Uint8Array = NO_NAME): Uint8Array {
+  const entry = new Uint8Array(HEADER_BYTES + name.length + body.length);
+  entry[0] = MARK;
+  entry[1] = FORMAT;
+  entry[KIND] = kind;
+  entry[NAME_LENGTH] = name.length;
+  entry.set(name, HEADER_BYTES);
+  entry.set(body, HEADER_BYTES + name.length);
+  return entry;
+}
+
+export function setSession(entry: Uint8Array, session: number, sequence: number, lowest: number): void {
+  const view = viewOf(entry);
+  view.setFloat64(SESSION, session, true);
+  view.setFloat64(SEQUENCE, sequence, true);
+  view.setFloat64(LOWEST, lowest, true);
+}
+
+/** The leader sets the time and the seed. */
+export function stamp(entry: Uint8Array, time: number, random: () => number): void {
+  const view = viewOf(entry);
+  view.setUint32(SEED, random() * WORD, true);
+  view.setUint32(SEED + 4, random() * WORD, true);
+  view.setFloat64(TIME, time, true);
+}
+
+export function isEntry(bytes: Uint8Array): boolean {
+  return bytes[0] === MARK && bytes.length >= HEADER_BYTES;
+}
+
+/** @throws {Error} if the entry has a later format */
+export function decodeEntry(bytes: Uint8Array): Entry {
+  if (bytes[1] !== FORMAT)
+    throw new Error(`the log has an entry of format ${bytes[1]}: upgrade metalraft on this member`);
+  const view = viewOf(bytes);
+  const bodyOffset = HEADER_BYTES + view.getUint8(NAME_LENGTH);
+  return {
+    kind: view.getUint8(KIND),
+    seedLow: view.getUint32(SEED, true),
+    seedHigh: view.getUint32(SEED + 4, true),
+    time: view.getFloat64(TIME, true),
+    session: view.getFloat64(SESSION, true),
+    sequence: view.getFloat64(SEQUENCE, true),
+    lowest: view.getFloat64(LOWEST, true),
+    name: decoder.decode(bytes.subarray(HEADER_BYTES, bodyOffset)),
+    body: bytes.subarray(bodyOffset),
+  };
+}
+
+/** The generator is part of the format: a later release must draw the same numbers from the same entry. */
+export function contextOf({ seedHigh, seedLow }: Entry, index: number, now: number): CommandContext {
+  let counter = 0;
+  const word = () => scramble(scramble(seedLow + Math.imul(++counter, 0x9e3779b9)) ^ scramble(seedHigh + counter));
+  return { now, index, random: () => ((word() >>> 5) * 2 ** 26 + (word() >>> 6)) / 2 ** 53 };
+}
+
+/** A bijection on 32 bits in which each input bit affects every output bit. */
+function scramble(value: number): number {
+  const first = Math.imul(value ^ (value >>> 16), 0x85ebca6b);
+  const second = Math.imul(first ^ (first >>> 13), 0xc2b2ae35);
+  return second ^ (second >>> 16);
+}
+
+function viewOf(bytes: Uint8Array): DataView {
+  return new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+}

@@ -1,0 +1,43 @@
+/** The outcome of a command as its session stores it: CBOR of `[RETURNED, result]`, `[THREW, value]` or `[THREW_ERROR, fields]`. */
+
+import { checkData, decodeData, encodeData } from "../machine/codec.js";
+
+const RETURNED = 0;
+const THREW = 1;
+const THREW_ERROR = 2;
+const NO_RESULT = encodeData([RETURNED]);
+
+export type Outcome = { readonly result: unknown } | { readonly error: unknown };
+
+/** @throws {DataError} if the result is not plain data */
+export function encodeResult(command: string, result: unknown): Uint8Array {
+  if (result === undefined) return NO_RESULT;
+  checkData(result, `command "${command}" has taken effect, but cannot return its result`, "result");
+  return encodeData([RETURNED, result]);
+}
+
+/** Of an Error, the name, the message and the fields that are plain data are kept. */
+export function encodeError(error: unknown): Uint8Array {
+  if (!(error instanceof Error)) return encodeData([THREW, isData(error) ? error : "an error that is not plain data"]);
+  const fields = Object.entries(error).filter(([, value]) => isData(value));
+  return encodeData([
+    THREW_ERROR,
+    { ...Object.fromEntries(fields), name: String(error.name), message: String(error.message) },
+  ]);
+}
+
+export function decodeOutcome(bytes: Uint8Array): Outcome {
+  if (bytes === NO_RESULT) return { result: undefined };
+  const [status, value] = decodeData(bytes) as [number, unknown];
+  if (status === RETURNED) return { result: value };
+  return { error: status === THREW ? value : Object.assign(new Error(), value) };
+}
+
+function isData(value: unknown): boolean {
+  try {
+    checkData(value, "", "");
+    return true;
+  } catch {
+    return false;
+  }
+}

@@ -1,0 +1,142 @@
+/**
+ * The version of the machine that the cluster runs. The log decides it: the leader appends an activation when all members have a newer version,
+ * so all of them change code and migrate the state at the same index. A member that meets a version which it lacks stops.
+ */
+
+import { isPromise, type Machine, type MaybePromise, type StateStore } from "../machine/machine.js";
+
+/** A version of a machine, as members compare it. */
+export interface Release {
+  readonly version: number;
+  /** A program may gain commands without a new version. They, too, wait until all members have them. */
+  readonly commands: readonly string[];
+}
+
+export interface Activation extends Release {
+  /** The version before ran with its own code, which a later version cannot stand in for. */
+  readonly needsPrevious: boolean;
+}
+
+/** The part of a snapshot's head that is about versions. */
+export interface SavedVersions extends Release {
+  /** Above `version` if the state was migrated before the activation. */
+  readonly stateVersion: number;
+}
+
+export function releaseOf({ commands, version }: Machine): Release {
+  return { version, commands: Object.keys(commands) };
+}
+
+/** Whether a member with one release can apply all commands of another. */
+export function supports(own: Release, other: Release): boolean {
+  if (own.version !== other.version) return own.version > other.version;
+  return other.commands.every((name) => own.commands.includes(name));
+}
+
+export class Versions {
+  /** Newest first. */
+  readonly #machines: Machine[] = [];
+  readonly #store: StateStore;
+  #version = 0;
+  #commands = new Set<string>();
+  #machine: Machine;
+
+  constructor(newest: Machine, store: StateStore) {
+    for (let each: Machine | undefined = newest; each !== undefined; each = each.previous) this.#machines.push(each);
+    this.#machine = newest;
+    this.#store = store;
+  }
+
+  /** The release that the log has activated; version 0 before the first. */
+  get active(): Release {
+    return { version: this.#version, commands: [...this.#commands] };
+  }
+
+  get version(): number {
+    return this.#version;
+  }
+
+  /** The code that runs: that of the active version, or else the oldest later one. The state has its shape. */
+  get machine(): Machine {
+    return this.#machine;
+  }
+
+  hasCommand(name: string): boolean {
+    return this.#commands.has(name);
+  }
+
+  /** The entry with which a leader activates its release. */
+  activationOf({ commands, version }: Release): Activation {
+    return { version, commands, needsPrevious: this.#machine.version === this.#version };
+  }
+
+  /** @param changesState false if the store already holds the effect of this entry */
+  activate({ commands, needsPrevious, version }: Activation, changesState: boolean): MaybePromise<void> {
+    const [before, from] = [this.#version, this.#machine];
+    if (version < before) return;
+    if (version > before && needsPrevious && from.version !== before) throw this.#lacksPrevious(before);
+    const to = this.#use(version, commands, version);
+    if (!changesState) return;
+    if (before === 0) return this.#change((state) => to.initial?.(state) ?? state);
+    return this.#migrate(from.version);
+  }
+
+  save(): SavedVersions {
+    return {
+      ...this.active,
+      stateVersion: this.#machine.migrate === undefined ? this.#version : this.#machine.version,
+    };
+  }
+
+  /** Loads a snapshot. @param restore replaces the store's state */
+  async load({ commands, stateVersion, version }: SavedVersions, restore: () => Promise<void>): Promise<void> {
+    const needed = Math.max(version, stateVersion);
+    this.#find(needed);
+    await restore();
+    this.#use(version, commands, needed);
+    if (version > 0) await this.#migrate(stateVersion);
+  }
+
+  #use(version: number, commands: readonly string[], needed: number): Machine {
+    this.#machine = this.#find(needed);
+    this.#version = version;
+    this.#commands = new Set(commands);
+    return this.#machine;
+  }
+
+  #find(version: number): Machine {
+    const machine = this.#machines.findLast((each) => each.version >= version);
+    if (machine === undefined) {
+      const [{ name, version: own }] = this.#machines as [Machine];
+      throw new Error(
+        `the cluster runs version ${version} of machine "${name}", and this program has version ${own}: upgrade it`,
+      );
+    }
+    // A durable store can be migrated only once, at the activation.
+    const migratesEarly = version > 0 && machine.version > version && machine.migrate !== undefined;
+    if (migratesEarly && this.#store.durability !== undefined) throw this.#lacksPrevious(version);
+    return machine;
+  }
+
+  /** Runs the migrations from a version up to the code that runs. */
+  #migrate(from: number): MaybePromise<void> {
+    const next = this.#machines.findLast(({ version }) => version > from && version <= this.#machine.version);
+    if (next === undefined) return;
+    const changed = this.#change((state) => next.migrate?.(state, from) ?? state);
+    return isPromise(changed) ? changed.then(() => this.#migrate(next.version)) : this.#migrate(next.version);
+  }
+
+  #change(change: (state: unknown) => unknown): MaybePromise<void> {
+    const keep = (state: unknown) => {
+      this.#store.state = state;
+    };
+    const state = change(this.#store.state);
+    return isPromise(state) ? state.then(keep) : keep(state);
+  }
+
+  #lacksPrevious(version: number): Error {
+    return new Error(
+      `the log has commands of version ${version} of machine "${this.#machine.name}", which need that version's code: give its machine as previous`,
+    );
+  }
+}

@@ -1,0 +1,113 @@
+/** Connects a replica over TCP: its credentials, its own address, and the first contact with a cluster that it joins. */
+
+import { existsSync } from "node:fs";
+import { createServer } from "node:net";
+import { join as joinPath } from "node:path";
+import { expectObject, expectText } from "../base/checks.js";
+import { type NodeId, TransportError } from "../traits/transport.js";
+import { formatAddress, parseAddress } from "../transport/address.js";
+import type { Notice } from "../transport/notice.js";
+import { type Greeting, greet } from "../transport/tcp/greet.js";
+import { TcpTransport } from "../transport/tcp/tcp.js";
+import { type CredentialSource, Credentials } from "../transport/tls/credentials.js";
+import type { Events } from "./events.js";
+import { clusterOf, DEFAULT_TIMEOUT } from "./parts.js";
+import { PROCESS_RUNTIME, pause } from "./runtime.js";
+import type { Connection, ConnectionRequest, ReplicaOptions } from "./start.js";
+
+/** ms between two attempts to reach the cluster. */
+const RETRY_MS = 200;
+
+export async function connectOverTcp(request: ConnectionRequest): Promise<Connection> {
+  const { events, id, machine, members, options, record } = request;
+  const { join } = options;
+  const tls = credentialsOf(options.tls, id, events);
+  const joinAddress = typeof join === "object" ? join.address : join;
+  const given = joinAddress === undefined ? members.map((member) => member.address) : [joinAddress];
+  for (const each of given) parseAddress(each);
+  let greeting: Promise<Greeting> | undefined;
+  const reach = (address: string) => {
+    greeting ??= reachCluster(request, address, tls);
+    return greeting;
+  };
+
+  let address = options.members?.[id] ?? options.address ?? record.facts.address;
+  if (address === undefined) {
+    const { localHost } = await reach(joinAddress ?? "");
+    const port = options.listen === undefined ? await freePort(localHost) : parseAddress(options.listen).port;
+    address = formatAddress(localHost, port);
+    await record.update({ address });
+  }
+  parseAddress(address);
+  const onNotice = (notice: Notice) => {
+    const hint = notice.message.includes("belongs to cluster") ? `. Its machine is not "${machine.name}"` : "";
+    events.notice({ ...notice, message: `member ${id}: ${notice.message}${hint}` });
+  };
+  const transport = new TcpTransport({
+    ...parseAddress(options.listen ?? address),
+    id,
+    cluster: clusterOf(machine),
+    identity: () => record.identity,
+    tls,
+    onNotice,
+  });
+  if (joinAddress === undefined) return { transport, members };
+  const contact = async () => ({ id: (await reach(joinAddress)).id, address: joinAddress });
+  return { transport, members, join: { address, contact } };
+}
+
+/** Waits for the member at an address, which may be starting too. @throws {TransportError} */
+async function reachCluster(
+  { id, machine, options }: ConnectionRequest,
+  address: string,
+  tls: CredentialSource | undefined,
+): Promise<Greeting> {
+  const { signal = new AbortController().signal, timeout = DEFAULT_TIMEOUT } = options;
+  const cluster = clusterOf(machine);
+  const cannot = `member ${id} cannot join at ${address}`;
+  for (const deadline = PROCESS_RUNTIME.now() + timeout; ; await pause(PROCESS_RUNTIME, RETRY_MS, signal)) {
+    signal.throwIfAborted();
+    const greeting = await greet(parseAddress(address), { id, cluster, tls }).catch(
+      (error: NodeJS.ErrnoException) => error,
+    );
+    if (greeting instanceof Error) {
+      const isPassing = greeting.syscall !== undefined && greeting.code !== "ECONNRESET";
+      if (isPassing && PROCESS_RUNTIME.now() < deadline) continue;
+      throw new TransportError(`${cannot}: ${greeting.message || greeting.code}`, { cause: greeting });
+    }
+    if (greeting.cluster !== cluster)
+      throw new TransportError(`${cannot}: the member there runs another machine than "${machine.name}"`);
+    if (greeting.id === id)
+      throw new TransportError(
+        `${cannot}: the member there has the same id. Give another member's address, and a new id`,
+      );
+    return greeting;
+  }
+}
+
+function freePort(host: string): Promise<number> {
+  return new Promise((resolve, reject) => {
+    const server = createServer().once("error", reject);
+    server.listen({ host, port: 0 }, () => {
+      const { port } = server.address() as { port: number };
+      server.close(() => resolve(port));
+    });
+  });
+}
+
+function credentialsOf(tls: ReplicaOptions["tls"], id: NodeId, events: Events): CredentialSource | undefined {
+  if (tls === undefined) return undefined;
+  const onNotice = (message: string, isRefused: boolean) => {
+    if (isRefused) events.notice({ kind: "credentials-refused", message });
+  };
+  if (typeof tls !== "string") {
+    expectObject("tls", tls);
+    if ("current" in tls) return tls;
+    for (const name of ["ca", "cert", "key"] as const) expectText(`tls.${name}`, tls[name]);
+    return new Credentials({ ...tls, onNotice });
+  }
+  const holder = [`node-${id}`, "nodes"].map((name) => joinPath(tls, name)).find((stem) => existsSync(`${stem}.pem`));
+  if (holder === undefined)
+    throw new TransportError(`tls: ${tls} has neither node-${id}.pem nor nodes.pem: write them with metalraft certs`);
+  return new Credentials({ ca: joinPath(tls, "ca.pem"), cert: `${holder}.pem`, key: `${holder}-key.pem`, onNotice });
+}

@@ -1,0 +1,160 @@
+/** Replicas in one process and in virtual time, on a network that loses, repeats and delays messages. A seed decides everything. */
+
+import { onTestFinished, vi } from "vitest";
+import { TimeSlicer } from "../../../host/base/time-slicer.js";
+import {
+  type Machine,
+  MemorySnapshotStore,
+  MemoryStorage,
+  RealTimers,
+  type Replica,
+  type Transport,
+  type TransportEvents,
+} from "../../../host/index.js";
+import { ReplicaRecord } from "../../../host/replica/cluster/record.js";
+import { Events } from "../../../host/replica/events.js";
+import { fullNameOf, type ReplicaParts } from "../../../host/replica/parts.js";
+import { openReplica } from "../../../host/replica/replica.js";
+import type { ReplicaRuntime } from "../../../host/replica/runtime.js";
+import { Random } from "../../../sim/base/random.js";
+
+const CAPACITY = { electionTimeout: 200, electionJitter: 200, heartbeat: 40, keepEntries: 0, windowBytes: 2 << 20 };
+const PATIENCE_MS = 120_000;
+
+interface Disk {
+  readonly storage: MemoryStorage;
+  readonly snapshots: MemorySnapshotStore;
+  record: string | undefined;
+}
+
+export class VirtualCluster {
+  readonly disks = new Map<number, Disk>();
+  readonly isolated = new Set<number>();
+  readonly notices: string[] = [];
+  readonly failures: Error[] = [];
+  readonly random: Random;
+  /** Of 100 messages, how many are lost; as many are repeated, and as many are late. */
+  faults = 0;
+  /** Drops the messages for which it returns true. */
+  drops: (from: number, to: number, bytes: Uint8Array) => boolean = () => false;
+  readonly #stations = new Map<number, TransportEvents>();
+  readonly #replicas: Replica[] = [];
+  readonly #runtime: ReplicaRuntime;
+
+  constructor(
+    readonly size: number,
+    seed = 1,
+  ) {
+    vi.useFakeTimers({ now: Date.UTC(2030, 0), toFake: ["setTimeout", "clearTimeout", "Date", "performance"] });
+    this.random = new Random(seed);
+    const nextTurn = (task: () => void) => void setTimeout(task, 1);
+    this.#runtime = {
+      nextTurn,
+      after: (ms, task) => {
+        const timer = setTimeout(task, ms);
+        return () => clearTimeout(timer);
+      },
+      random: () => this.random.below(2 ** 30) / 2 ** 30,
+      now: () => performance.now(),
+      timeOfDay: () => Date.now(),
+      turns: new TimeSlicer(nextTurn),
+    };
+    onTestFinished(async () => {
+      await this.settle(Promise.all(this.#replicas.map((replica) => replica.stop())));
+      vi.useRealTimers();
+    });
+  }
+
+  /** Starts a member, on the disk that it had before. With `contact`, it joins. */
+  async open<State, C, Q>(
+    machine: Machine<State, C, Q>,
+    id: number,
+    more: Partial<ReplicaParts> & { contact?: number } = {},
+  ) {
+    const disk = this.disks.get(id) ?? {
+      storage: new MemoryStorage(),
+      snapshots: new MemorySnapshotStore(),
+      record: undefined,
+    };
+    this.disks.set(id, disk);
+    const file = { read: () => disk.record, write: async (text: string) => void Object.assign(disk, { record: text }) };
+    const events = new Events();
+    events.on("notice", ({ message }) => this.notices.push(message));
+    events.on("error", (error) => this.failures.push(error));
+    const { contact, ...rest } = more;
+    const member = (each: number) => ({ id: each, address: `virtual:${each}` });
+    const replica = await openReplica(machine as Machine, {
+      id,
+      members: Array.from({ length: this.size }, (_, at) => member(at + 1)),
+      ...(contact === undefined ? {} : { join: { address: member(id).address, contact: async () => member(contact) } }),
+      storage: disk.storage,
+      snapshots: disk.snapshots,
+      record: new ReplicaRecord(file, fullNameOf(machine as Machine), id),
+      transport: this.#transport(id),
+      timers: new RealTimers({ random: this.#runtime.random }),
+      runtime: this.#runtime,
+      events,
+      ...rest,
+      capacity: { ...CAPACITY, ...more.capacity },
+    });
+    this.#replicas.push(replica);
+    return replica as unknown as Replica<Machine<State, C, Q>>;
+  }
+
+  start<State, C, Q>(machine: Machine<State, C, Q>, id: number, more: Parameters<VirtualCluster["open"]>[2] = {}) {
+    return this.settle(this.open(machine, id, more));
+  }
+
+  /** Starts all members. @returns them, the leader first */
+  async startAll<State, C, Q>(machine: Machine<State, C, Q>, more: (id: number) => Partial<ReplicaParts> = () => ({})) {
+    const replicas = await this.settle(
+      Promise.all(Array.from({ length: this.size }, (_, at) => this.open(machine, at + 1, more(at + 1)))),
+    );
+    await this.until(() => replicas.every(({ version }) => version > 0) && replicas.some(({ isLeader }) => isLeader));
+    type One = (typeof replicas)[number];
+    return replicas.sort((one, other) => Number(other.isLeader) - Number(one.isLeader)) as [One, One, One];
+  }
+
+  /** Lets time pass until the promise settles. */
+  async settle<T>(promise: Promise<T>): Promise<T> {
+    let isSettled = false;
+    const mark = () => {
+      isSettled = true;
+    };
+    promise.then(mark, mark);
+    await this.until(() => isSettled);
+    return promise;
+  }
+
+  async until(condition: () => boolean): Promise<void> {
+    for (let waited = 0; !condition(); waited += 5) {
+      if (waited > PATIENCE_MS) throw new Error(`this never came true: ${condition}`);
+      await this.pass(5);
+    }
+  }
+
+  async pass(ms: number): Promise<void> {
+    await vi.advanceTimersByTimeAsync(ms);
+  }
+
+  setTimeOfDay(ms: number): void {
+    vi.setSystemTime(ms);
+  }
+
+  #transport(id: number): Transport {
+    const happens = () => this.random.below(100) < this.faults;
+    return {
+      start: async (events) => void this.#stations.set(id, events),
+      stop: async () => void this.#stations.delete(id),
+      addPeer: () => undefined,
+      removePeer: () => undefined,
+      send: (to, bytes) => {
+        if (this.isolated.has(id) || this.isolated.has(to) || this.drops(id, to, bytes) || happens()) return;
+        const copy = new Uint8Array(bytes);
+        for (let copies = happens() ? 2 : 1; copies > 0; copies--) {
+          setTimeout(() => this.#stations.get(to)?.message(copy), happens() ? this.random.below(600) : 1);
+        }
+      },
+    };
+  }
+}
