@@ -94,7 +94,7 @@ const PROBED = ["metrics", "healthz", "livez", "readyz"];
 const PROBE_PLACES = 64;
 
 export class KvService {
-  readonly #history = new LeaderHistory();
+  readonly #history = new LeaderHistory(() => this.#runtime.timeOfDay());
   readonly #node: ServedNode<KvResult>;
   readonly #metrics: Metrics;
   readonly #boards: Boards | undefined;
@@ -151,7 +151,11 @@ export class KvService {
       ...(options.routes ?? []),
       ...nodeRoutes(told),
       clusterRoute({
-        ...{ node, boards, forwarder: gateway.forwarder, leaders: this.#history },
+        node,
+        boards,
+        forwarder: gateway.forwarder,
+        leaders: this.#history,
+        now: () => this.#runtime.now(),
         status: () => statusBody(told),
       }),
     ];

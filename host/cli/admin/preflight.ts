@@ -19,6 +19,7 @@ const STATUS = { method: "GET", path: "/v1/status" } as const;
 
 const statusSchema = v.looseObject({
   cluster: v.string(),
+  identity: v.optional(v.string()),
   id: v.number(),
   members: v.array(v.looseObject({ id: v.number(), raft: v.optional(v.string()) })),
 });
@@ -34,9 +35,9 @@ export async function expectNewcomers(client: AdminClient, timeout: number, want
   if (newcomers.every(({ http }) => http === undefined)) return;
   const reply = await client.send(STATUS);
   if (reply.kind !== "done") throw failureOf(reply);
-  const { cluster } = parseBody(statusSchema, reply.body);
+  const { cluster, identity } = parseBody(statusSchema, reply.body);
   await Promise.all(
-    newcomers.map((member) => expectNewcomer(member, { cluster, members }, Math.min(START_MS, timeout * 1000))),
+    newcomers.map((member) => expectNewcomer(member, { cluster, identity, members }, Math.min(START_MS, timeout * 1000))),
   );
 }
 
@@ -58,7 +59,7 @@ function wrong(what: string): UsageError {
 
 async function expectNewcomer(
   { http, id }: Wanted,
-  { cluster, members }: Pick<Status, "cluster" | "members">,
+  { cluster, identity, members }: Pick<Status, "cluster" | "identity" | "members">,
   patience: number,
 ): Promise<void> {
   // A board serves no HTTP: only the leader can tell.
@@ -77,6 +78,9 @@ async function expectNewcomer(
     members.some((member) => member.id === one.id && (one.raft === undefined || member.raft === one.raft));
   if (status.members.some((one) => one.id === id) && !status.members.some(isKnown)) {
     throw wrong(`node ${id} has started its own cluster: start it with --join, on an empty folder`);
+  }
+  if (identity !== undefined && status.identity !== undefined && status.identity !== identity) {
+    throw wrong(`node ${id} at ${http} has the data of another cluster of this name: start it with --join, on an empty folder`);
   }
 }
 

@@ -9,7 +9,7 @@ export class LeaderHistory {
   readonly #changes: LeaderChange[] = [];
 
   /** @param timeOfDay in ms since 1970 */
-  constructor(private readonly timeOfDay: () => number = Date.now) {}
+  constructor(private readonly timeOfDay: () => number) {}
 
   /** The latest first. */
   get changes(): readonly LeaderChange[] {

@@ -53,3 +53,12 @@ test("a member may be going to another address, but not to that of another node"
   expect(await adding(`${HOST}:1`, SECONDS, 2)).toBe("none");
   expect(await adding(await serving(1, 0xabcn, CLUSTER), SECONDS, 2)).toMatch(/node 1 answers at .*, not node 2/);
 });
+
+test("one with the identity of another cluster is refused, although name and members are the same", async () => {
+  const members = [{ id: 4, raft: "h4:1", http: "h4:2" }, ...CLUSTER];
+  const own = await startService({ members: CLUSTER, identity: () => 7n });
+  const other = await startService({ id: 4, members, identity: () => 8n });
+  const wanted = { id: 4, raft: "h4:1", http: `${HOST}:${other.port}`, role: "voter" } as const;
+  const checked = expectNewcomers(new AdminClient([{ host: HOST, port: own.port }]), 20, [wanted]);
+  await expect(checked).rejects.toThrow("has the data of another cluster of this name");
+});

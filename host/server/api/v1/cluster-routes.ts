@@ -22,6 +22,8 @@ interface ClusterRouteOptions {
   readonly forwarder: Forwarder;
   readonly boards: Boards | undefined;
   readonly leaders: LeaderHistory;
+  /** The clock of requests' deadlines. */
+  readonly now: () => number;
   /** The status of this node. */
   readonly status: () => StatusBody;
 }
@@ -37,7 +39,7 @@ export function clusterRoute(options: ClusterRouteOptions): Route {
   const look = async ({ caller, deadline, target }: RequestContext) => {
     expectParameters(target.query, []);
     const own = options.status();
-    const patience = Math.min(PATIENCE_MS, deadline - performance.now());
+    const patience = Math.min(PATIENCE_MS, deadline - options.now());
     const members = await Promise.all(
       own.members.map(async ({ http, id, role, witness }) => {
         const told = id === own.id ? { status: own, problem: null } : await ask(options, id, patience, caller);
