@@ -41,6 +41,46 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: my-metalraft }
             exp_annotations: { summary: No node of my-metalraft answers Prometheus. }
+  - name: all pods vanish
+    interval: 1m
+    input_series:
+      - { series: 'up{job="my-metalraft", instance="a"}', values: "1x5 stale" }
+      - { series: 'up{job="my-metalraft", instance="b"}', values: "1x10 stale" }
+    alert_rule_test:
+      - { eval_time: 9m, alertname: MetalraftDown, exp_alerts: [] }
+      - eval_time: 60m
+        alertname: MetalraftDown
+        exp_alerts:
+          - exp_labels: { severity: critical, job: my-metalraft }
+            exp_annotations: { summary: No node of my-metalraft answers Prometheus. }
+  - name: the store nears its quota
+    interval: 1m
+    input_series:
+      - { series: 'metalraft_store_used_bytes{job="m", instance="a"}', values: "70x15 90x15" }
+      - { series: 'metalraft_store_quota_bytes{job="m", instance="a"}', values: "100x31" }
+    alert_rule_test:
+      - { eval_time: 15m, alertname: MetalraftQuotaNearlyReached, exp_alerts: [] }
+      - eval_time: 30m
+        alertname: MetalraftQuotaNearlyReached
+        exp_alerts:
+          - exp_labels: { severity: warning, job: m }
+            exp_annotations: { summary: The store of m has used 90% of its quota. }
+  - name: one backup succeeds, one fails after a success, one has never succeeded
+    interval: 1m
+    input_series:
+      - { series: 'kube_cronjob_status_last_schedule_time{cronjob="a-metalraft-backup"}', values: "200x60" }
+      - { series: 'kube_cronjob_status_last_successful_time{cronjob="a-metalraft-backup"}', values: "100x5 210x55" }
+      - { series: 'kube_cronjob_status_last_schedule_time{cronjob="b-metalraft-backup"}', values: "200x60" }
+      - { series: 'kube_cronjob_status_last_successful_time{cronjob="b-metalraft-backup"}', values: "100x60" }
+      - { series: 'kube_cronjob_status_last_schedule_time{cronjob="c-metalraft-backup"}', values: "200x60" }
+    alert_rule_test:
+      - eval_time: 40m
+        alertname: MetalraftBackupFailed
+        exp_alerts:
+          - exp_labels: { severity: warning, cronjob: b-metalraft-backup }
+            exp_annotations: { summary: The last run of b-metalraft-backup has made no backup. }
+          - exp_labels: { severity: warning, cronjob: c-metalraft-backup }
+            exp_annotations: { summary: The last run of c-metalraft-backup has made no backup. }
   - name: a follower is down, and lags
     interval: 1m
     input_series:

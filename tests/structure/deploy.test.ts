@@ -23,7 +23,7 @@ test("alerts and panels ask for metrics that a node has", () => {
 
 test("each alert has its entry in the manual, and a test of its rule", () => {
   const names = [...ALERTS.matchAll(/alert: (\w+)/g)].map(([, name]) => name);
-  expect(names).toHaveLength(9);
+  expect(names).toHaveLength(11);
   const manual = read("docs/operations.md");
   const tests = read("host/deploy/alerts.test.yaml");
   expect(names.filter((name) => !manual.includes(`| ${name} |`) || !tests.includes(`alertname: ${name}`))).toEqual([]);

@@ -8,9 +8,11 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: No node of {{ $labels.job }} leads, so it takes no writes.
-      # Nodes that are all down have no metrics, so no other alert goes off.
+      # Nodes that are all down have no metrics, so no other alert goes off. Pods that are gone are not even targets any more.
       - alert: MetalraftDown
-        expr: sum by (namespace, job) (up{job=~".*metalraft.*"}) == 0
+        expr: >-
+          count by (namespace, job) (last_over_time(up{job=~".*metalraft.*"}[1d]))
+          unless count by (namespace, job) (up{job=~".*metalraft.*"} == 1)
         for: 1m
         labels: { severity: critical }
         annotations:
@@ -53,6 +55,22 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: The disk of {{ $labels.instance }} has {{ $value | humanizePercentage }} left.
+      - alert: MetalraftQuotaNearlyReached
+        expr: max by (namespace, job) (metalraft_store_used_bytes / metalraft_store_quota_bytes) > 0.8
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: The store of {{ $labels.job }} has used {{ $value | humanizePercentage }} of its quota.
+      # From kube-state-metrics. The last scheduled run has not succeeded: it failed, or it cannot start.
+      - alert: MetalraftBackupFailed
+        expr: >-
+          max by (namespace, cronjob) (kube_cronjob_status_last_schedule_time{cronjob=~".*metalraft.*-backup"})
+          unless max by (namespace, cronjob) (kube_cronjob_status_last_successful_time)
+          >= max by (namespace, cronjob) (kube_cronjob_status_last_schedule_time)
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: The last run of {{ $labels.cronjob }} has made no backup.
       - alert: MetalraftRequestsRefused
         expr: >-
           sum by (namespace, job, reason) (rate(metalraft_http_refusals_total{reason=~"no leader|busy|not ready|unreachable
