@@ -1,4 +1,4 @@
-/** `metalraft members`, `add`, `remove`, `replace` and `promote`: who belongs to the cluster. */
+/** `metalraft members`, `add`, `remove`, `replace` and `promote`: the members of a cluster. */
 
 import { Command } from "#included/commander";
 import { AdminClient } from "../../client/admin-client.js";
@@ -140,7 +140,10 @@ function newMember({ http, id, raft, ...member }: MemberFlag, { learner, priorit
   const isWitness = member.witness || witness === true;
   const isRanked = member.priority > 0 || priority !== undefined;
   return {
-    ...{ id, raft, http, role: learner === true ? "learner" : "voter" },
+    id,
+    raft,
+    http,
+    role: learner === true ? "learner" : "voter",
     ...(isWitness ? { witness: true } : {}),
     ...(isRanked ? { priority: Math.max(member.priority, priority ?? 0) } : {}),
   };

@@ -1,6 +1,6 @@
 /**
- * Checks nodes before they are added as members. A node that does not run, or belongs to another cluster, would be a
- * member that never catches up.
+ * The preflight check of nodes that are to be added. A node that does not run, or belongs to another cluster, would be a member that never
+ * catches up.
  */
 
 import * as v from "#included/valibot";
@@ -37,7 +37,9 @@ export async function expectNewcomers(client: AdminClient, timeout: number, want
   if (reply.kind !== "done") throw failureOf(reply);
   const { cluster, identity } = parseBody(statusSchema, reply.body);
   await Promise.all(
-    newcomers.map((member) => expectNewcomer(member, { cluster, identity, members }, Math.min(START_MS, timeout * 1000))),
+    newcomers.map((member) =>
+      expectNewcomer(member, { cluster, identity, members }, Math.min(START_MS, timeout * 1000)),
+    ),
   );
 }
 
@@ -80,7 +82,9 @@ async function expectNewcomer(
     throw wrong(`node ${id} has started its own cluster: start it with --join, on an empty folder`);
   }
   if (identity !== undefined && status.identity !== undefined && status.identity !== identity) {
-    throw wrong(`node ${id} at ${http} has the data of another cluster of this name: start it with --join, on an empty folder`);
+    throw wrong(
+      `node ${id} at ${http} has the data of another cluster of this name: start it with --join, on an empty folder`,
+    );
   }
 }
 

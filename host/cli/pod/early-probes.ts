@@ -1,4 +1,4 @@
-/** Answers Kubernetes' probes until there is a node that does: this process lives, and is not ready. */
+/** The server for Kubernetes' probes while a pod has no node: the process is alive, and not ready. */
 
 import { createServer } from "node:http";
 import { listenError } from "../../server/net/listener.js";

@@ -1,4 +1,4 @@
-/** Asks Kubernetes how many pods a StatefulSet is to have, as the pod's service account. */
+/** The client that reads a StatefulSet's number of replicas, as the pod's service account. */
 
 import { readFile } from "node:fs/promises";
 import { request as plainRequest } from "node:http";

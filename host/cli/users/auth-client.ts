@@ -1,4 +1,4 @@
-/** Asks a running cluster about its users and roles, by the JSON of etcd's Auth API. */
+/** The client for a running cluster's users and roles, over the JSON form of etcd's Auth API. */
 
 import * as v from "#included/valibot";
 import { AdminClient, failureOf, parseBody } from "../../client/admin-client.js";

@@ -1,4 +1,4 @@
-/** `metalraft role`: what the users with a role may do. */
+/** `metalraft role`: roles and their permissions. */
 
 import { Command, InvalidArgumentError } from "#included/commander";
 import * as v from "#included/valibot";

@@ -1,4 +1,4 @@
-/** `metalraft user`: who may log in, and which roles they have. */
+/** `metalraft user`: users, their passwords and their roles. */
 
 import { Command } from "#included/commander";
 import * as v from "#included/valibot";

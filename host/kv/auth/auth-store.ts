@@ -1,6 +1,6 @@
 /**
- * The rules of a cluster: who its users are, and what their roles allow. They are part of the replicated state, so all members have
- * the same. Rules are never changed, only replaced: whoever has some may keep them.
+ * The auth store: a cluster's users, roles and permissions, together called its rules. They are part of the replicated state. A `Rules`
+ * object is immutable, so a reader may keep it.
  */
 
 import { StoreError } from "../errors.js";

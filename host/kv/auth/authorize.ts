@@ -1,6 +1,6 @@
 /**
- * Decides who may do what. Every protocol's requests come to {@link problemOf}, by way of the service; nothing else grants or
- * refuses anything.
+ * Authorization: the one decision whether an identity has the permissions that a request requires. Every protocol reaches it through the
+ * service.
  */
 
 import { StoreError } from "../errors.js";

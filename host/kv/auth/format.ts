@@ -1,5 +1,5 @@
 /**
- * Rules and their changes as bytes, in snapshots and in the log. Texts are values in UTF-8; lists have a u32 length.
+ * The encoding of the rules and their changes, in snapshots and in the log. Texts are values in UTF-8; lists have a u32 length.
  *
  *   change       u8 kind, and then of user, role, password, secret, permission and range what the kind has, in this order
  *   permission   u8 kind, and its range
@@ -84,7 +84,9 @@ export function readRules(reader: FieldReader): Rules {
   const secret = reader.value();
   const users = readList(reader, (): [string, User] => {
     const user = {
-      ...{ name: readText(reader), password: readText(reader), since: reader.u64() },
+      name: readText(reader),
+      password: readText(reader),
+      since: reader.u64(),
       roles: readList(reader, () => readText(reader)),
     };
     return [user.name, user];

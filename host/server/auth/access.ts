@@ -1,6 +1,6 @@
 /**
- * Lets requests pass, or refuses them, by the rules that this node has (auth/decision.ts). Another node may have newer ones: before
- * anybody is refused, this node learns of all that was answered so far. Somebody who was just granted something is never turned away.
+ * Access control on one node: authentication, then authorization (kv/auth/authorize.ts) by the node's own rules. Before it refuses a
+ * caller, the node catches up with the leader, so a permission that was just granted always works.
  */
 
 import type { Rules } from "../../kv/auth/auth-store.js";

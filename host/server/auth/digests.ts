@@ -1,7 +1,4 @@
-/**
- * Remembers the latest texts without having them: as digests, under a key that this process alone has. So passwords can be recognized,
- * and not read.
- */
+/** A bounded set of keyed digests. It recognizes recent passwords without storing them; the key exists only in this process. */
 
 import { createHmac, randomBytes } from "node:crypto";
 

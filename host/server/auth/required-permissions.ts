@@ -1,4 +1,4 @@
-/** What whoever asks for a request of the store needs to be allowed. */
+/** The permissions that a store request requires. */
 
 import type { Need } from "../../kv/auth/authorize.js";
 import type { KeySpace } from "../../kv/key-space.js";

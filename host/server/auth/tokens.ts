@@ -1,6 +1,6 @@
 /**
- * Tokens say who their bearer is, signed with a secret that is part of the rules: every node accepts those of every other, also
- * after a restart, and nobody has to remember any. A token ends after a while, and at once when its user or the password changes.
+ * Signed tokens. The secret is part of the rules, so every node accepts every other node's tokens, also after a restart, and none stores
+ * them. A token ends after an hour, and at once when its user or the password changes.
  *
  * A token is a JSON list in base64url, [name, since, end in seconds since 1970], a dot, and its HMAC-SHA256 in base64url. Nodes
  * prove in the same way that they belong to the cluster, with the name "", which no user has.

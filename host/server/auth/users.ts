@@ -1,4 +1,4 @@
-/** Users and roles: see {@link UserService}. */
+/** The service for users, roles and logins: see {@link UserService}. */
 
 import { type Rules, type RulesChange, userOf } from "../../kv/auth/auth-store.js";
 import { StoreError } from "../../kv/errors.js";

@@ -16,7 +16,11 @@ export function membersBody(node: AdministeredNode): MembersBody {
   const { index, joint, pending } = node.configuration();
   const { id: own, lastIndex, leader, members, term } = node.report();
   return {
-    ...{ index, committed: !pending, joint, leader, term },
+    index,
+    committed: !pending,
+    joint,
+    leader,
+    term,
     members: members.map((member) => ({
       ...describe(member),
       match: member.progress?.match ?? (member.id === own && leader === own ? lastIndex : null),

@@ -24,7 +24,7 @@ import type { ForwardedRequest } from "./forwarder.js";
 import type { LeaderRouter, Origin, Outcome } from "./leader-router.js";
 import type { AdministeredNode } from "./served-node.js";
 
-const WAY_OUT = `GET ${MEMBERS_PATH} tells`;
+const HINT = `GET ${MEMBERS_PATH} tells`;
 
 export interface AdministrationOptions {
   readonly node: AdministeredNode;
@@ -108,12 +108,15 @@ export class Administration {
     return gateway.run({
       act,
       ask: boards === undefined ? undefined : (remaining) => ask(remaining, boards),
-      ...{ isDoneHere: () => false, effect, hint: WAY_OUT, ...asked },
+      isDoneHere: () => false,
+      effect,
+      hint: HINT,
+      ...asked,
     });
   }
 }
 
-/** How each refusal of the node is answered. If one is missing here, the gateway tries again; see gateway.ts. */
+/** How each refusal of the node is answered. If one is missing here, the leader router tries again. */
 const REFUSALS: readonly (readonly [new (...args: never[]) => RaftError, number, HttpErrorName])[] = [
   [ChangePendingError, 409, "change pending"],
   [NotCaughtUpError, 409, "not caught up"],

@@ -1,6 +1,6 @@
 /**
- * Forwards a request to another node over HTTP. It distinguishes three outcomes: an answer; no answer, but nothing
- * was sent, so nothing happened; and no answer after something was sent, so the outcome is unknown.
+ * The forwarder, which sends a request to another node over HTTP. There are three outcomes: a response; no response and nothing sent, so
+ * nothing happened; and no response after something was sent, so the outcome is unknown.
  */
 
 import type { SocketAddress } from "../../transport/address.js";

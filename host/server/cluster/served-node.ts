@@ -1,4 +1,4 @@
-/** What the HTTP service needs from a node. */
+/** The parts of a node that the HTTP API uses, and queries about its members. */
 
 import { MemberRole } from "../../core/abi.js";
 import type { RaftNode } from "../../node/raft-node.js";

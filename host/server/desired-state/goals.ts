@@ -1,4 +1,4 @@
-/** What the commands want the members to be, and which change comes next. */
+/** Desired states of the members, each as a function from the present members to the next change. */
 
 import { UsageError } from "../../base/usage-error.js";
 import type { AdminRequest } from "../../client/admin-client.js";

@@ -1,7 +1,6 @@
 /**
- * Brings a cluster to a state. A command says what the members should be in the end. This code checks what they are,
- * requests the next change, and checks again, until nothing is missing. So a change of leader, a lost answer, or an
- * interrupted command that is repeated does no harm.
+ * The reconciliation loop for a desired state. It reads the members, requests the next change, and repeats until nothing is missing. So a
+ * change of leader, a lost response, or the repetition of an interrupted command does no harm.
  */
 
 import { sentence, UsageError } from "../../base/usage-error.js";

@@ -1,6 +1,6 @@
 /**
- * Finds out that this node was removed from the cluster. The others no longer speak to it then, which could also mean that they are down. So
- * a node without a leader asks the members that it knows: one that has a leader says whether this node still belongs to them.
+ * The removal monitor. The others stop speaking to a removed node, which looks the same as an outage. So a node without a leader asks the
+ * members that it knows, and one that has a leader says whether the node is still a member.
  */
 
 import * as v from "#included/valibot";

@@ -1,4 +1,4 @@
-/** The side of TLS that is connected to: shakes hands over connections that somebody else accepted. */
+/** The server side of TLS: handshakes on connections that a listener has accepted. */
 
 import type { Socket } from "node:net";
 import { createServer, type SecureVersion, type Server, type TLSSocket } from "node:tls";

@@ -1,7 +1,6 @@
 /**
- * Certificate, key and CA, from files that may be replaced at any time: what is connected from then on uses the new ones, and
- * nothing that is connected ends. Files that do not go together, as while they are being replaced one after the other, leave the
- * earlier ones in use.
+ * Certificate, key and CA, from files that may be replaced at any time. New connections use the new files, and open ones continue. Files
+ * that do not match, as while they are replaced one after the other, leave the earlier ones in use.
  */
 
 import type { X509Certificate } from "node:crypto";

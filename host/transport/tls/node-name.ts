@@ -1,6 +1,6 @@
 /**
- * How a certificate names a node: by a URI among its alternative names. So it cannot be mistaken for a host or a user, and an
- * authority that signs for others too decides who may be a node.
+ * A node's name in a certificate: a URI among the alternative names. It cannot be mistaken for a host or a user, so an authority that also
+ * signs for others decides who may be a node.
  */
 
 import type { X509Certificate } from "node:crypto";

@@ -1,4 +1,6 @@
-/** Whether the other nodes will accept the certificate of this one: it is better told here and at once than by their refusals. */
+/**
+ * The check of a node's own certificate: its name, its purposes and its issuer. An error here is clearer than the refusals of other nodes.
+ */
 
 import type { X509Certificate } from "node:crypto";
 import type { SecureContextOptions } from "node:tls";

@@ -1,4 +1,4 @@
-/** Whether the other side of an accepted connection has shown a certificate that is trusted. */
+/** The verification of a peer's certificate on an accepted connection. */
 
 import type { TLSSocket } from "node:tls";
 
