@@ -3,7 +3,7 @@
 import type { MemberInfo } from "../core/configuration.js";
 import { DiskSnapshotStore } from "../storage/snapshot/disk.js";
 import type { SnapshotInfo } from "../storage/snapshot/store.js";
-import { WalStorage } from "../storage/wal/wal.js";
+import { type WalOptions, WalStorage } from "../storage/wal/wal.js";
 import type { NodeId } from "../traits/transport.js";
 import { StoppedNode, type WrittenConfiguration } from "./stopped-node.js";
 
@@ -23,13 +23,14 @@ export async function foundFolder(
   id: NodeId,
   members: readonly MemberInfo[],
   snapshot: FoundingState,
+  disk: Pick<WalOptions, "fileSystem" | "random"> = {},
 ): Promise<WrittenConfiguration> {
-  const log = new WalStorage({ folder });
+  const log = new WalStorage({ ...disk, folder });
   await log.open({ durable: () => undefined, failed: () => undefined });
   await log.close();
-  const node = new StoppedNode({ folder, id });
+  const node = new StoppedNode({ ...disk, folder, id, storage: (lock) => new WalStorage({ ...disk, folder, lock }) });
   try {
-    const store = new DiskSnapshotStore({ folder });
+    const store = new DiskSnapshotStore({ ...disk, folder });
     const writer = store.begin(snapshot.info);
     try {
       for (const piece of snapshot.pieces()) await writer.write(piece);

@@ -90,7 +90,7 @@ export class Server {
     });
     this.node = this.#createNode();
     this.#store = this.#createStore();
-    const backups = new BackupSource({ node: this.node, machine: this.#machine });
+    const backups = new BackupSource({ node: this.node, machine: this.#machine, runtime: environment.runtime });
     const rates = new RateLimiter(this.#tuning.clientRate);
     this.#etcd = this.#createEtcdApi(backups, rates);
     this.#http = this.#createHttpApi(backups, rates);

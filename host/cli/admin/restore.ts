@@ -1,26 +1,21 @@
 /** `metalraft restore`: a new cluster with the state of a backup. */
 
-import { randomBytes } from "node:crypto";
 import { readdirSync, rmSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { Command } from "#included/commander";
-import { restoredImage } from "../../kv/restored-image.js";
-import { type FoundingState, foundFolder } from "../../node/founded-folder.js";
-import { markUnfinished, type NodeStart, writeIdentity } from "../../server/lifecycle/data-dir.js";
+import { SYSTEM_RUNTIME } from "../../server/environment/runtime.js";
+import { type Restored, type RestoreTarget, restoreDirectory } from "../../server/lifecycle/restore.js";
 import { SnapshotFile } from "../../storage/snapshot/file.js";
-import type { SnapshotInfo } from "../../storage/snapshot/store.js";
 import { CheckedFileSystem } from "../../storage/wal/checked-file-system.js";
 import { makeFolders, NodeFileSystem } from "../../storage/wal/node-file-system.js";
 import { StorageError } from "../../traits/storage.js";
-import { drawIdentity, formatCluster } from "../../transport/cluster-identity.js";
 import { Credentials } from "../../transport/tls/credentials.js";
 import { expectOwnCertificate } from "../../transport/tls/own-certificate.js";
 import { holderOf } from "../certs/certs-folder.js";
-import { clusterId, folderPath, formatMember, type MemberFlag, memberList, nodeId } from "../flags/flags.js";
+import { clusterId, folderPath, type MemberFlag, memberList, nodeId } from "../flags/flags.js";
 import { addTlsFlags, credentialFiles, type TlsFlags } from "../flags/tls-flags.js";
 import { say, sayJson, tell, UsageError } from "../process/output.js";
 import { shellWord } from "../process/shell-word.js";
-import { memberInfo } from "../serve/serve-plan.js";
 
 const EXAMPLES = `
 Example:
@@ -40,19 +35,6 @@ interface RestoreFlags extends TlsFlags {
   readonly id?: number;
   readonly keepRevisions?: boolean;
   readonly json?: boolean;
-}
-
-/** What the new folder is to say. */
-interface Target extends Pick<RestoreFlags, "cluster" | "data" | "keepRevisions" | "members"> {
-  /** The node's files, if it is to speak TLS. */
-  readonly tls?: NodeStart["tls"];
-}
-
-interface Restored extends SnapshotInfo {
-  /** Users have to log in there. */
-  readonly hasUsers: boolean;
-  /** Undefined for a backup of the first release, which has no revisions. */
-  readonly revision: number | undefined;
 }
 
 export function restoreCommand(): Command {
@@ -93,7 +75,7 @@ async function runRestore(file: string, flags: RestoreFlags): Promise<void> {
 }
 
 /** The certificate's files, for every start of the node; undefined without TLS. @throws {TransportError} when others would refuse it */
-function tlsOf(flags: TlsFlags, id: number): Target["tls"] {
+function tlsOf(flags: TlsFlags, id: number): RestoreTarget["tls"] {
   const files = credentialFiles(flags, holderOf(id), holderOf("*"));
   if (files === undefined) return undefined;
   expectOwnCertificate(new Credentials(files).current.options, id);
@@ -102,16 +84,12 @@ function tlsOf(flags: TlsFlags, id: number): Target["tls"] {
 }
 
 /** Makes the folder of a new cluster's node from a backup. @param own which of the members it is */
-export async function restoreFolder(file: string, target: Target, own: MemberFlag): Promise<Restored> {
+export async function restoreFolder(file: string, target: RestoreTarget, own: MemberFlag): Promise<Restored> {
   const backup = openWhole(file);
   try {
     const folder = resolve(target.data);
     expectEmpty(folder);
-    const { info } = backup;
-    const options = { timeOfDay: Date.now(), randomBytes, keepsRevisions: target.keepRevisions };
-    const { hasUsers, pieces, revision } = restoredImage(backup.pieces(), options);
-    await write({ info, pieces: () => pieces }, folder, target, own);
-    return { ...info, hasUsers, revision };
+    return await write(backup, { ...target, data: folder }, own);
   } finally {
     backup.close();
   }
@@ -155,26 +133,10 @@ function expectEmpty(folder: string): void {
 }
 
 /** All of it, or nothing; if the process is killed meanwhile, the folder says so. */
-async function write(backup: FoundingState, folder: string, { cluster, members, tls }: Target, own: MemberFlag) {
-  const { http = "", id, raft } = own;
+async function write(backup: SnapshotFile, target: RestoreTarget, own: MemberFlag): Promise<Restored> {
+  const { data: folder } = target;
   try {
-    await markUnfinished(folder, "metalraft restore");
-    await foundFolder(folder, id, members.map(memberInfo), backup);
-    await writeIdentity(folder, {
-      cluster: `0x${cluster.toString(16)}`,
-      // The backup holds the identity of the old cluster, which may still run.
-      identity: formatCluster(drawIdentity(randomBytes)),
-      id,
-      origin: "first",
-      transport: "tcp",
-      start: {
-        listen: raft,
-        http,
-        members: members.map(formatMember),
-        join: [],
-        ...(tls === undefined ? {} : { tls }),
-      },
-    });
+    return await restoreDirectory(backup, target, own, { fileSystem: new NodeFileSystem(), runtime: SYSTEM_RUNTIME });
   } catch (error) {
     for (const name of readdirSync(folder)) {
       if (!FROM_THE_SYSTEM.includes(name)) rmSync(join(folder, name), { recursive: true, force: true });
