@@ -10,17 +10,19 @@ import type { SimFlags } from "./sim-flags.js";
 /** So many runs inject every fault and reach every rare path. */
 const SUFFICIENT_RUNS = 3000;
 
-export async function hostCampaign(flags: ReportFlags & Pick<SimFlags, "jobs" | "seed" | "share">): Promise<void> {
-  const { core, jobs, minutes, runs } = flags;
+export async function hostCampaign(
+  flags: ReportFlags & Pick<SimFlags, "jobs" | "seed" | "servers" | "share">,
+): Promise<void> {
+  const { core, jobs, minutes, runs, servers } = flags;
   const seed = firstSeed(flags);
   const report = new CampaignReport(flags, {
-    command: "metalraft sim --host",
+    command: `metalraft sim --host${servers ? " --servers" : ""}`,
     parts: "faults",
     prefix: "host-",
     hasPage: false,
     sufficientRuns: SUFFICIENT_RUNS,
   });
-  const result = await runHostCampaign({ seed, runs, minutes, jobs }, moduleOf(core), (tally, news) =>
+  const result = await runHostCampaign({ seed, runs, minutes, jobs, servers }, moduleOf(core), (tally, news) =>
     report.progress(tally.runs, `${tally.events} events`, news),
   );
   report.end(

@@ -3,6 +3,8 @@
 import { say, sayJson, tell, UsageError } from "../../host/cli/process/output.js";
 import {
   drawHostSwarm,
+  drawServerSwarm,
+  ENDLESS_TICK,
   FaultListError,
   formatHostFaults,
   type HostSettings,
@@ -10,6 +12,7 @@ import {
   parseHostFaults,
   recordHostRun,
   runHostWorld,
+  Watchdog,
 } from "../host-world/index.js";
 import { moduleOf, onCore } from "./core.js";
 import { hostCampaign } from "./host-campaign.js";
@@ -29,8 +32,10 @@ export async function simulateHosts(flags: HostFlags): Promise<void> {
 
 async function runOnce(flags: HostFlags): Promise<void> {
   const core = moduleOf(flags.core);
-  const settings = flags.swarm ? drawHostSwarm(flags.seed) : settingsOf(flags);
-  const result = await runHostWorld(settings, core);
+  const settings = settingsOf(flags);
+  const result = await (settings.servers === undefined
+    ? runHostWorld(settings, core)
+    : new Watchdog(core).run(settings));
   if (flags.json === true) sayJson(result);
   else for (const line of describeRun(result, flags.verbose)) say(line);
   if (result.rule === null) {
@@ -39,14 +44,18 @@ async function runOnce(flags: HostFlags): Promise<void> {
   }
   tellBroken(result);
   tell(`to repeat it: ${repeat(flags)}`);
-  if (flags.shrink !== undefined) {
+  if (flags.shrink !== undefined && result.rule === ENDLESS_TICK)
+    tell("a run that does not end has no trace to shrink");
+  else if (flags.shrink !== undefined) {
     const { trace } = await recordHostRun(settings, core);
     await writeShrunkHost(flags.shrink, trace, core, flags.core);
   }
   process.exitCode = 1;
 }
 
-function settingsOf({ faults, nodes, seed, steps }: HostFlags): Partial<HostSettings> {
+function settingsOf({ faults, nodes, seed, servers, steps, swarm }: HostFlags): Partial<HostSettings> {
+  if (servers) return drawServerSwarm(seed);
+  if (swarm) return drawHostSwarm(seed);
   if (nodes > MAX_HOSTS) throw new UsageError(`--host takes up to ${MAX_HOSTS} nodes`);
   try {
     return { seed, nodes, steps, faults: parseHostFaults(faults) };
@@ -56,8 +65,9 @@ function settingsOf({ faults, nodes, seed, steps }: HostFlags): Partial<HostSett
 }
 
 /** The command that gives the same run. */
-function repeat({ core, faults, nodes, seed, steps, swarm }: HostFlags): string {
+function repeat({ core, faults, nodes, seed, servers, steps, swarm }: HostFlags): string {
   const on = onCore(core);
+  if (servers) return `metalraft sim --host --servers --seed ${seed}${on}`;
   if (swarm) return `metalraft sim --host --swarm --seed ${seed}${on}`;
   const list = formatHostFaults(parseHostFaults(faults));
   return `metalraft sim --host --seed ${seed} --nodes ${nodes} --steps ${steps} --faults ${list}${on}`;

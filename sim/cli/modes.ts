@@ -27,8 +27,13 @@ const HOST_CAMPAIGN: readonly Flag[] = ["seed", "minutes", "runs", "share", "job
 /** The first mode whose flags are given applies. */
 const MODES: readonly Mode[] = [
   { name: "--sum", chosenBy: ["sum"], takes: ["verbose", "json"] },
-  { name: "--host --trace", chosenBy: ["host", "trace"], takes: ["diagram", "shrink", "core", "json"] },
-  { name: "--host --campaign", chosenBy: ["host", "campaign"], takes: HOST_CAMPAIGN },
+  { name: "--host --trace", chosenBy: ["host", "trace"], takes: ["servers", "diagram", "shrink", "core", "json"] },
+  { name: "--host --campaign", chosenBy: ["host", "campaign"], takes: ["servers", ...HOST_CAMPAIGN] },
+  {
+    name: "--host --servers",
+    chosenBy: ["host", "servers"],
+    takes: ["seed", "swarm", "shrink", "diagram", ...COUNTED],
+  },
   { name: "--host --swarm", chosenBy: ["host", "swarm"], takes: ["seed", "shrink", "diagram", ...COUNTED] },
   {
     name: "--host",

@@ -19,6 +19,8 @@ export interface SimFlags {
   readonly swarm: boolean;
   readonly timed: boolean;
   readonly host: boolean;
+  /** With `host`: worlds of whole servers only. */
+  readonly servers: boolean;
   readonly record?: string;
   readonly specTrace?: string;
   readonly shrink?: string;

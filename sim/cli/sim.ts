@@ -43,6 +43,7 @@ Examples:
   metalraft sim --real-time --transport tcp --nodes 3         running nodes in real time, crashed and cut off
   metalraft sim --host --seed 1 --nodes 3 --steps 20000      whole nodes on simulated disks
   metalraft sim --host --campaign --minutes 60 --jobs 2      many of these, each with its own mix of faults
+  metalraft sim --host --servers --campaign --minutes 1      only whole servers, as serve and pod run them
   metalraft sim --host --swarm --seed 9 --shrink host.trace  as few faults of a run as break the same rule
   metalraft sim --host --trace host.trace --diagram          the same again, drawn
 
@@ -77,6 +78,11 @@ export function simCommand(): Command {
       false,
     )
     .option("--host", "simulate complete nodes: log, snapshots and state machine on a simulated file system", false)
+    .option(
+      "--servers",
+      "with --host: whole servers, with their API, users and pods; the seed determines the rest",
+      false,
+    )
     .option("--record <file>", "write the run as a trace")
     .option("--spec-trace <file>", "write the run for host/tools/tlc.mjs --trace, which checks it against docs/spec/")
     .option("--shrink <file>", "write the shortest trace that breaks the same rule, if one is broken")

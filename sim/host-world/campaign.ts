@@ -3,8 +3,10 @@
 import { type CoreModule, shippedCore } from "../../host/core/module.js";
 import { type OnProgress, runAllSeeds, type SeedsOptions } from "../campaign/all-seeds.js";
 import type { Failure } from "../campaign/failure.js";
+import { drawServerSwarm } from "./servers/swarm.js";
 import { hostSimulator } from "./simulator.js";
-import { type HostTally, missedBy } from "./tally.js";
+import { drawHostSwarm } from "./swarm.js";
+import { type HostTally, missedBy, missedByServers } from "./tally.js";
 import type { HostCampaignData } from "./worker.js";
 
 export interface HostCampaignResult extends Readonly<HostTally> {
@@ -24,20 +26,26 @@ export interface HostCampaignResult extends Readonly<HostTally> {
 
 /** Runs a campaign. */
 export async function runHostCampaign(
-  options: SeedsOptions,
+  options: SeedsOptions & {
+    /** Runs only worlds of servers. */ readonly servers?: boolean;
+  },
   core: CoreModule = shippedCore(),
   onProgress: OnProgress<HostTally> = () => undefined,
 ): Promise<HostCampaignResult> {
-  const { jobs, seed } = options;
+  const { jobs, seed, servers = false } = options;
   const script = new URL("./worker.js", import.meta.url);
-  const data: HostCampaignData = { core };
-  const simulator = hostSimulator(core);
+  const data: HostCampaignData = { core, servers };
+  const simulator = hostSimulator(core, servers ? drawServerSwarm : drawHostSwarm);
   const all = await runAllSeeds(options, simulator, { script, data }, onProgress);
   const { endedEarly, failures, tally, troubles, wallMs } = all;
   // A campaign that ended early could not reach everything.
-  const missed = endedEarly ? [] : missedBy(tally.faults, tally.probes);
+  const missed = endedEarly
+    ? []
+    : [...(servers ? [] : missedBy(tally.faults, tally.probes)), ...missedByServers(tally)];
   return {
-    ...{ seed, jobs, wallMs },
+    seed,
+    jobs,
+    wallMs,
     ...tally,
     eventsPerSecond: Math.round((tally.events * 1000) / wallMs),
     failures,

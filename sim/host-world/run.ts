@@ -7,6 +7,7 @@ import type { World } from "./kernel/world.js";
 import { KvApplication } from "./kv/application.js";
 import { KvAppliedLog } from "./kv/checked-kv-machine.js";
 import { NodeWorld } from "./nodes/node-world.js";
+import { ServerWorld } from "./servers/server-world.js";
 import { type HostSettings, hostSettings } from "./settings.js";
 
 export interface HostRunResult {
@@ -20,7 +21,7 @@ export interface HostRunResult {
   readonly virtualMs: number;
   readonly wallMs: number;
   /** Faults injected, by kind. */
-  readonly faults: Readonly<Record<HostFault, number>>;
+  readonly faults: Readonly<Partial<Record<HostFault, number>>>;
   /** Rare paths reached, by name. */
   readonly probes: Readonly<Record<string, number>>;
   readonly elections: number;
@@ -83,7 +84,9 @@ async function watched<T>(world: World, run: () => Promise<T>): Promise<T> {
 }
 
 /** A world that has not begun. */
-export function createWorld(settings: HostSettings, core: CoreModule = shippedCore(), script?: Script): NodeWorld {
+export function createWorld(settings: HostSettings, core: CoreModule = shippedCore(), script?: Script): World {
+  const { servers } = settings;
+  if (servers !== undefined) return new ServerWorld({ ...settings, servers }, core, script);
   const application = settings.application ?? {
     createLog: (violate) => new KvAppliedLog(violate),
     create: (world) => new KvApplication(world, settings),
@@ -108,9 +111,15 @@ export async function runScript(
   script?: Script,
   onStep?: (world: World) => void,
 ): Promise<HostRunResult> {
-  const start = performance.now();
   const world = createWorld(settings, core, script);
   if (onStep !== undefined) world.afterStep = () => onStep(world);
+  return runWorld(world, settings, core);
+}
+
+/** Runs a world that has not begun. */
+export async function runWorld(world: World, settings: HostSettings, core: CoreModule): Promise<HostRunResult> {
+  const start = performance.now();
+  const { script } = world.faults;
   const recovery = await watched(world, () => live(world, settings.steps, script));
   const { violation } = world;
   return {

@@ -6,6 +6,7 @@ import { parseHostFaults } from "./kernel/faults.js";
 import type { KvSettings } from "./kv/settings.js";
 import type { ApplicationFactory } from "./nodes/context.js";
 import type { NodeSabotage, NodeSettings } from "./nodes/settings.js";
+import type { ServerScenario } from "./servers/settings.js";
 
 /** Replaces parts of the hosts with worse ones, to show that the checkers notice. */
 export type Sabotage = NodeSabotage & KvSettings["sabotage"];
@@ -14,6 +15,8 @@ export interface HostSettings extends NodeSettings, KvSettings {
   /** Events until faults stop. */
   readonly steps: number;
   readonly sabotage: Sabotage;
+  /** Makes it a world of whole servers. Otherwise it is a world of nodes. */
+  readonly servers?: ServerScenario | undefined;
   /** The application on the nodes; the key-value store by default. */
   readonly application?: ApplicationFactory | undefined;
 }
@@ -50,7 +53,6 @@ const DEFAULTS: HostSettings = {
   faults: parseHostFaults("all"),
   clients: 4,
   keys: 6,
-  watches: false,
   thinking: 40,
   chaos: 300,
   segmentBytes: 4096,

@@ -4,6 +4,7 @@
 import { SESSION_LIMITS } from "../../host/session/limits.js";
 import { Random } from "../base/random.js";
 import { HOST_FAULTS, type HostFault } from "./kernel/faults.js";
+import { drawServerSwarm } from "./servers/swarm.js";
 import { HOST_CAPACITY, type HostSettings } from "./settings.js";
 
 /** Numbers of nodes, each as often as it appears here. */
@@ -27,13 +28,18 @@ const DRIFTS = [0, 0, 50, 200];
 const REST = [0, 0, 0, 3];
 const SESSIONS = [2, 1024, 1024];
 const CLIENTS = [1, 4, 4, 8];
-/** One run in this many has a client with watches and leases. */
-const WATCHED = 3;
+/** One run of a campaign in this many is a world of servers. */
+const SERVERS = 4;
 const KEYS = [1, 6, 6, 12];
 /** The world draws from the seed itself; this makes another sequence of numbers. */
 const SALT = 0x2f0b4a91;
 
+/** A world of nodes, or one of servers. */
 export function drawHostSwarm(seed: number): Partial<HostSettings> {
+  return seed % SERVERS === SERVERS - 1 ? drawServerSwarm(seed) : drawNodeSwarm(seed);
+}
+
+export function drawNodeSwarm(seed: number): Partial<HostSettings> {
   const random = new Random(new Random(seed).next() ^ SALT);
   const pick = (values: readonly number[]) => values[random.below(values.length)] as number;
   const chance = 1 + random.below(CHANCES);
@@ -55,7 +61,6 @@ export function drawHostSwarm(seed: number): Partial<HostSettings> {
     snapshotEntries: pick(SNAPSHOTS),
     capacity,
     sessions: { ...SESSION_LIMITS, maxSessions: pick(SESSIONS) },
-    watches: random.oneIn(WATCHED),
   };
   if (random.oneIn(DISASTERS)) faults.set("disaster", pick(DISASTER_FACTORS));
   return drawn;

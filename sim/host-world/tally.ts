@@ -1,6 +1,6 @@
 /** The combined results of the runs in a campaign of the host world. */
 
-import { HOST_FAULTS } from "./kernel/faults.js";
+import { HOST_FAULTS, SERVER_FAULTS } from "./kernel/faults.js";
 import type { HostRunResult } from "./run.js";
 
 /** Rare paths that every campaign of a few minutes must reach. If one no longer does, something is no longer tested. */
@@ -27,9 +27,32 @@ export const HOST_PROBES: readonly string[] = [
   "recoveries that lost writes",
   "recoveries that committed more",
   "messages of another cluster",
-  "events watched",
-  "leases renewed",
   ...["TRUNCATED", "READ_BACK", "SNAPSHOT", "CONFIGURATION", "QUORUM_LOST", "LOYAL", "TRANSFER"],
+];
+
+/** The same for worlds of servers. */
+const SERVER_PROBES: readonly string[] = [
+  "servers stopped",
+  "servers ended by an error of the disk",
+  "connections to another cluster refused",
+  "writes replayed",
+  "revisions watched",
+  "watches overtaken by a compaction",
+  "leases renewed",
+  "leases expired",
+  "leases revoked",
+  "locks acquired",
+  "intruders refused",
+  "witnesses added",
+  "members replaced",
+  "backups restored",
+  "pods scaled up",
+  "pods scaled down",
+  "rolling restarts",
+  "volumes lost",
+  "clusters founded by mistake",
+  "pods that refused to serve beside another cluster",
+  "files of removed nodes deleted",
 ];
 
 /** Sums over runs. */
@@ -80,6 +103,11 @@ export function missedBy(faults: Readonly<Record<string, number>>, probes: Reado
   const missedFaults = HOST_FAULTS.filter((fault) => (faults[fault] ?? 0) === 0);
   const missedProbes = HOST_PROBES.filter((probe) => (probes[probe] ?? 0) === 0);
   return [...missedFaults, ...missedProbes];
+}
+
+/** The same for the worlds of servers among the runs. */
+export function missedByServers({ faults, probes }: HostTally): string[] {
+  return [...SERVER_FAULTS.filter((fault) => !faults[fault]), ...SERVER_PROBES.filter((probe) => !probes[probe])];
 }
 
 function add(to: Record<string, number>, from: Readonly<Record<string, number>>): void {

@@ -19,8 +19,9 @@ import {
   whole,
 } from "../trace/json-lines.js";
 import { readTraceFile } from "../trace/text-file.js";
-import { formatHostFaults, HOST_FAULTS, parseHostFaults } from "./kernel/faults.js";
+import { ALL_FAULTS, formatHostFaults, parseHostFaults } from "./kernel/faults.js";
 import type { Plan } from "./kernel/script.js";
+import { DEPLOYMENTS } from "./servers/settings.js";
 import { type HostCode, type HostSettings, MAX_HOSTS } from "./settings.js";
 
 /** The version of the format that this code writes and reads. */
@@ -58,6 +59,8 @@ const mix = v.pipe(
   }),
 );
 
+const clientCount = v.pipe(whole, v.maxValue(MAX_CLIENTS));
+
 const settingsSchema = v.object({
   seed: whole,
   nodes: v.pipe(positive, v.maxValue(MAX_HOSTS)),
@@ -65,8 +68,17 @@ const settingsSchema = v.object({
   faults: mix,
   clients: v.pipe(positive, v.maxValue(MAX_CLIENTS)),
   keys: v.pipe(positive, v.maxValue(MAX_KEYS)),
-  // Older files do not have this.
-  watches: v.optional(v.boolean(), false),
+  servers: v.exactOptional(
+    v.object({
+      deployment: v.picklist(DEPLOYMENTS),
+      neighbours: v.pipe(whole, v.maxValue(MAX_HOSTS)),
+      users: v.boolean(),
+      large: v.boolean(),
+      watchers: clientCount,
+      lessees: clientCount,
+      lockers: clientCount,
+    }),
+  ),
   thinking: positive,
   chaos: positive,
   segmentBytes: positive,
@@ -95,7 +107,7 @@ const headerSchema = v.object({
 });
 
 const injectionSchema = v.object({
-  fault: v.picklist(HOST_FAULTS),
+  fault: v.picklist(ALL_FAULTS),
   at: whole,
   node: whole,
   to: v.exactOptional(whole),

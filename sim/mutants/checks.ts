@@ -32,6 +32,9 @@ const MODULE_VARIABLE = "METALRAFT_MODULE";
 /** The hunter of a checkout. */
 const HUNTER = "dist/sim/mutants/hunt.js";
 
+/** About as many worlds of servers as one core runs in a minute. */
+const SERVER_RUNS = 40;
+
 /** Runs that a hunt may take. */
 export interface HuntRuns {
   /** Of the simulator of cores. */
@@ -63,16 +66,23 @@ export async function askAboutCore(
 export async function askAboutHost(
   check: HostCheck,
   folder: string,
-  tests: HostMutant["tests"],
+  { servers = false, tests }: Pick<HostMutant, "servers" | "tests">,
   { worlds }: HuntRuns,
 ): Promise<Finding> {
   if (check === "tests") return runTests({ root: folder, folder, files: tests, together: false, limit: LIMITS.tests });
-  return huntBy(check, folder, join(folder, "build/metalraft.wasm"), worlds);
+  const module = join(folder, "build/metalraft.wasm");
+  return servers ? huntBy(check, folder, module, SERVER_RUNS, "servers") : huntBy(check, folder, module, worlds);
 }
 
-async function huntBy(check: CheckName, root: string, module: string, runs: number): Promise<Finding> {
+async function huntBy(
+  check: CheckName,
+  root: string,
+  module: string,
+  runs: number,
+  hunt: string = check,
+): Promise<Finding> {
   const limit = LIMITS[check];
-  return judgementOf(await runProgram([join(root, HUNTER), check, module, `${runs}`], { cwd: root, limit }), limit);
+  return judgementOf(await runProgram([join(root, HUNTER), hunt, module, `${runs}`], { cwd: root, limit }), limit);
 }
 
 function judgementOf({ ended, ms, output, status }: Ending, limit: number): Finding {

@@ -2,7 +2,7 @@
 
 import type { HostMutant } from "./mutant.js";
 
-const WORLD = ["tests/sim/host-store.test.ts"];
+const WORLD = ["tests/sim/host-world/servers.test.ts"];
 
 export const STORE_MUTANTS: readonly HostMutant[] = [
   {
@@ -12,6 +12,7 @@ export const STORE_MUTANTS: readonly HostMutant[] = [
     text: "    const position = watch.position ?? positionOf(watch, space);",
     instead: "    const position = watch.taken > 0 ? watch.position : history.position(history.revision);",
     tests: WORLD,
+    servers: true,
   },
   {
     name: "lease-ends-early",
@@ -20,5 +21,6 @@ export const STORE_MUTANTS: readonly HostMutant[] = [
     text: "start + ttl * 1000;",
     instead: "start + ttl * 100;",
     tests: WORLD,
+    servers: true,
   },
 ];

@@ -1,18 +1,18 @@
 /**
- * A process of its own that hunts one mutant: node hunt.js simulator|checker|world <module> <runs>. It writes a line of JSON, a
+ * A process of its own that hunts one mutant: node hunt.js simulator|checker|world|servers <module> <runs>. It writes a line of JSON, a
  * finding without its time. A mutant may never return from a call, so whoever starts this bounds its time. One of a host is
  * hunted by the hunter of its own checkout.
  */
 
 import { readFileSync } from "node:fs";
-import { compileCore } from "../../host/core/module.js";
+import { type CoreModule, compileCore } from "../../host/core/module.js";
 import { huntingRuns } from "../campaign/index.js";
 import { runSimulation } from "../core-world/run.js";
 import { runTimed } from "../core-world/timed/run.js";
 import { V8Core } from "../engines/v8-core.js";
 import { AssumptionBroken, type CheckOptions, check } from "../model-check/index.js";
 import type { Finding } from "./finding.js";
-import { huntInWorlds, namedWorlds } from "./worlds.js";
+import { huntInServers, huntInWorlds, namedWorlds } from "./worlds.js";
 
 type Judgement = Omit<Finding, "ms">;
 
@@ -86,9 +86,9 @@ async function search(path: string): Promise<Judgement> {
 }
 
 /** Runs worlds of whole hosts until a rule is broken. An error that ends a run is none: nothing says what it breaks. */
-async function live(path: string, runs: number): Promise<Judgement> {
+async function live(path: string, hunt: (core: CoreModule) => Promise<string | undefined>): Promise<Judgement> {
   try {
-    const by = await huntInWorlds(namedWorlds(runs), compileCore(new Uint8Array(readFileSync(path))));
+    const by = await hunt(compileCore(new Uint8Array(readFileSync(path))));
     return by === undefined ? NOTHING : { outcome: "caught", by };
   } catch (error) {
     return { outcome: "undecided", by: `an error ended a run: ${firstLine(String(error))}` };
@@ -98,7 +98,8 @@ async function live(path: string, runs: number): Promise<Judgement> {
 const HUNTS: Readonly<Record<string, (path: string, runs: number) => Judgement | Promise<Judgement>>> = {
   simulator: simulate,
   checker: search,
-  world: live,
+  world: (path, runs) => live(path, (core) => huntInWorlds(namedWorlds(runs), core)),
+  servers: (path, runs) => live(path, (core) => huntInServers(runs, core)),
 };
 
 const [kind = "", path = "", runs = "0"] = process.argv.slice(2);

@@ -26,6 +26,8 @@ export interface Mutant extends Edit {
 export interface HostMutant extends Mutant {
   /** The test files that are to notice what no world does, paths from the root. */
   readonly tests: readonly string[];
+  /** Hunted in worlds of whole servers, in place of worlds of nodes. */
+  readonly servers?: boolean;
 }
 
 /** A mutant that does not fit the sources any more. */

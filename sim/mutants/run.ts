@@ -138,7 +138,7 @@ function huntHost(
 ): Promise<Map<CheckName, Finding>> {
   return inWorkshop(async (folder) => {
     prepareHosts(folder, origin, mutant);
-    return ask(options, HOST_CHECKS, (check) => askAboutHost(check, folder, tests, options.runs));
+    return ask(options, HOST_CHECKS, (check) => askAboutHost(check, folder, { ...mutant, tests }, options.runs));
   });
 }
 

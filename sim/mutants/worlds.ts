@@ -4,7 +4,14 @@
  */
 
 import { type CoreModule, shippedCore } from "../../host/core/module.js";
-import { drawHostSwarm, type HostRunResult, parseHostFaults, runHostWorld } from "../host-world/index.js";
+import {
+  drawNodeSwarm,
+  drawServerSwarm,
+  type HostRunResult,
+  parseHostFaults,
+  runHostWorld,
+  Watchdog,
+} from "../host-world/index.js";
 import { HOST_CAPACITY, type HostSettings } from "../host-world/settings.js";
 
 /** What short runs have in common: small segments, and things that happen often. */
@@ -84,7 +91,7 @@ export function* namedWorlds(count: number): Generator<NamedWorld> {
     const seed = 1 + Math.floor(i / (mixes.length + 1));
     const mix = mixes[i % (mixes.length + 1)];
     yield mix === undefined
-      ? { name: `swarm, seed ${seed}`, settings: drawHostSwarm(seed) }
+      ? { name: `swarm, seed ${seed}`, settings: drawNodeSwarm(seed) }
       : { name: `${mix[0]}, seed ${seed}`, settings: { ...SHORT, ...mix[1], seed } };
   }
 }
@@ -100,6 +107,19 @@ export async function huntInWorlds(
   for (const { name, settings } of worlds) {
     const result = await runHostWorld(settings, core);
     if (result.rule !== null) return `${ruleOf(result)} (${name})`;
+  }
+  return undefined;
+}
+
+/**
+ * Runs the seeds of `metalraft sim --host --servers --campaign` until a rule is broken.
+ * @returns the rule, and the run; undefined if none is broken
+ */
+export async function huntInServers(runs: number, core: CoreModule): Promise<string | undefined> {
+  const watchdog = new Watchdog(core);
+  for (let seed = 1; seed <= runs; seed++) {
+    const result = await watchdog.run(drawServerSwarm(seed));
+    if (result.rule !== null) return `${ruleOf(result)} (servers, seed ${seed})`;
   }
   return undefined;
 }

@@ -154,7 +154,7 @@ describe("disks", () => {
       chaos: 300,
       faults: parseHostFaults("lost,power:5"),
     });
-    expect(6 * (probes["power failed over long writes"] ?? 0)).toBeGreaterThan(faults.power);
+    expect(6 * (probes["power failed over long writes"] ?? 0)).toBeGreaterThan(faults.power ?? 0);
   });
 });
 

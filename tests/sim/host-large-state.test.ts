@@ -16,12 +16,12 @@ async function run(seed: number): Promise<number> {
     return Object.defineProperties(inner, { isLarge: { value: true }, vacate: { value: counted } });
   };
   const faults = parseHostFaults("power,kill,drop,partition,pause,snapshot,transfer,membership");
-  const result = await runHostWorld({ seed, faults, sabotage: { machine }, watches: true, steps: 20_000, clients: 3 });
+  const result = await runHostWorld({ seed, faults, sabotage: { machine }, steps: 20_000, clients: 3 });
   expect(result.detail, `seed ${seed}`).toBeNull();
   return vacated;
 }
 
-test.each([1, 11, 21, 31])("reads, watches, leases and snapshots are right, from seed %i on", async (first) => {
+test.each([1, 11, 21, 31])("reads and snapshots are right, from seed %i on", async (first) => {
   let vacated = 0;
   // In a few runs, no follower needs a snapshot.
   for (let seed = first; seed < first + 10 && vacated === 0; seed++) vacated = await run(seed);

@@ -3,7 +3,7 @@
 import { afterEach, describe, expect, it, vi } from "vitest";
 import { LostError } from "../../host/node/errors.js";
 import { PendingProposals } from "../../host/node/pending.js";
-import { drawHostSwarm, runHostWorld } from "../../sim/host-world/index.js";
+import { drawNodeSwarm, runHostWorld } from "../../sim/host-world/index.js";
 import { huntInWorlds, namedWorlds } from "../../sim/mutants/worlds.js";
 import { byExtent } from "../extent.js";
 
@@ -47,5 +47,5 @@ describe("a command whose index a leader uses again", () => {
 });
 
 it("a promotion that is appended only when its learner has caught up may be lost", async () => {
-  expect((await runHostWorld(drawHostSwarm(326))).detail).toBeNull();
+  expect((await runHostWorld(drawNodeSwarm(326))).detail).toBeNull();
 });

@@ -9,10 +9,10 @@ import type { CoreInstance } from "../../host/core/instance.js";
 import type { KvMachine } from "../../host/kv/machine.js";
 import { decodeEnvelope, encodePlain, isEnvelope } from "../../host/session/envelope.js";
 import { FaultListError } from "../../sim/base/fault-list.js";
-import { drawHostSwarm, type HostRunResult, runHostWorld } from "../../sim/host-world/index.js";
+import { drawNodeSwarm, type HostRunResult, runHostWorld } from "../../sim/host-world/index.js";
 import { DISK_FAULTS, formatHostFaults, HOST_FAULTS, parseHostFaults } from "../../sim/host-world/kernel/faults.js";
 import type { HostMachine, KvAppliedLog } from "../../sim/host-world/kv/checked-kv-machine.js";
-import type { NodeWorld } from "../../sim/host-world/nodes/node-world.js";
+import { NodeWorld } from "../../sim/host-world/nodes/node-world.js";
 import { createWorld } from "../../sim/host-world/run.js";
 import type { HostSettings, Sabotage } from "../../sim/host-world/settings.js";
 import { hostSettings } from "../../sim/host-world/settings.js";
@@ -88,7 +88,7 @@ describe("a fault of a disk", () => {
       chaos: 100,
       segmentBytes: SEGMENTS[fault] ?? 1024,
     };
-    const result = await search(settings, ({ faults, rule }) => faults[fault] > 0 || rule !== null);
+    const result = await search(settings, ({ faults, rule }) => (faults[fault] ?? 0) > 0 || rule !== null);
     expect([result.rule, result.detail]).toEqual([null, null]);
     expect(result.faults[fault]).toBeGreaterThan(0);
   });
@@ -210,10 +210,16 @@ describe("the checkers notice", () => {
   });
 });
 
+function nodeWorld(settings: Partial<HostSettings>): NodeWorld {
+  const world = createWorld(hostSettings(settings));
+  if (!(world instanceof NodeWorld)) throw new TypeError("these settings make a world of servers");
+  return world;
+}
+
 describe("a world judges", () => {
   const text = (command: string) => new TextEncoder().encode(command);
   const broken = (act: (world: NodeWorld) => void) => {
-    const world = createWorld(hostSettings());
+    const world = nodeWorld({});
     act(world);
     return world.violation?.rule;
   };
@@ -282,16 +288,16 @@ describe("settings", () => {
   });
 
   it("of a campaign differ by seed, and are the same for the same seed", () => {
-    const drawn = Array.from({ length: 40 }, (_, seed) => drawHostSwarm(seed));
+    const drawn = Array.from({ length: 40 }, (_, seed) => drawNodeSwarm(seed));
     expect(new Set(drawn.map(({ faults }) => formatHostFaults(faults ?? new Map()))).size).toBeGreaterThan(35);
     expect(new Set(drawn.map(({ nodes }) => nodes)).size).toBeGreaterThan(4);
-    expect(drawHostSwarm(7)).toEqual(drawHostSwarm(7));
+    expect(drawNodeSwarm(7)).toEqual(drawNodeSwarm(7));
   });
 });
 
 describe("damage", () => {
   it("is brought to a minority of the voters only, and never while members change", () => {
-    const world = createWorld(hostSettings({ nodes: 5 }));
+    const world = nodeWorld({ nodes: 5 });
     const [first, second, third] = world.hosts;
     if (first === undefined || second === undefined || third === undefined) throw new Error("there are five");
     expect(world.mayDamage(first)).toBe(true);

@@ -24,7 +24,7 @@ const MAX_CALLS = 40;
 const MAX_TEARABLE_CALLS = 3;
 
 /** What can happen to one node. */
-const OF_A_NODE: readonly ChaosFault[] = ["power", "kill", "pause", "bit-rot", "enospc", "snapshot"];
+const OF_A_NODE: readonly ChaosFault[] = ["power", "kill", "pause", "bit-rot", "enospc", "snapshot", "clock"];
 
 /** How a process ends: power fails, or only the process is gone. */
 export type Ending = "power" | "kill";
@@ -63,6 +63,9 @@ export interface ChaosOperator {
   replaceAny(): void;
   /** A majority is lost for good. @param outage its number */
   meetDisaster(outage: number): Promise<void>;
+  /** Left out in a world without names, or without a time of day that matters. */
+  misroute?(): void;
+  stepClock?(host: ChaosTarget): void;
 }
 
 export interface ChaosWorld {
@@ -162,6 +165,9 @@ export class Chaos {
       case "enospc":
         this.#fill(host);
         return;
+      case "clock":
+        operator.stepClock?.(host);
+        return;
       case "snapshot":
         operator.snapshot(host);
     }
@@ -185,6 +191,9 @@ export class Chaos {
         return;
       case "membership":
         operator.replaceAny();
+        return;
+      case "misroute":
+        operator.misroute?.();
         return;
       case "disaster":
         void operator.meetDisaster(nth);

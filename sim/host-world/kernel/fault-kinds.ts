@@ -46,7 +46,15 @@ export const NETWORK_FAULTS = ["drop", "duplicate", "delay", "partition", "unhea
 export const OPERATOR_ACTIONS = ["snapshot", "transfer", "membership", "disaster"] as const;
 
 export const HOST_FAULTS = [...DISK_FAULTS, ...PROCESS_FAULTS, ...NETWORK_FAULTS, ...OPERATOR_ACTIONS] as const;
-export type HostFault = (typeof HOST_FAULTS)[number];
+/** Faults that only a world of servers has. */
+export const SERVER_FAULTS = [
+  /** A host name leads to a member of another cluster of the same name. */
+  "misroute",
+  /** A machine's time of day jumps, forwards or backwards. */
+  "clock",
+] as const;
+export const ALL_FAULTS = [...HOST_FAULTS, ...SERVER_FAULTS] as const;
+export type HostFault = (typeof ALL_FAULTS)[number];
 
 /** Faults that chaos injects from time to time; the others affect calls, messages and power failures. */
 export const CHAOS = [
@@ -62,6 +70,8 @@ export const CHAOS = [
   "membership",
   "disaster",
   "unheard",
+  "misroute",
+  "clock",
 ] as const satisfies readonly HostFault[];
 export type ChaosFault = (typeof CHAOS)[number];
 

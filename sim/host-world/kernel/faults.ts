@@ -5,7 +5,7 @@
 
 import { type FaultMix, type FaultWords, formatFaultList, parseFaultList } from "../../base/fault-list.js";
 import type { EventQueue } from "./event-queue.js";
-import { CHAOS, type ChaosFault, HOST_FAULTS, type HostFault } from "./fault-kinds.js";
+import { ALL_FAULTS, CHAOS, type ChaosFault, HOST_FAULTS, type HostFault } from "./fault-kinds.js";
 import type { Rng } from "./rng.js";
 import type { Place, Script } from "./script.js";
 
@@ -39,6 +39,8 @@ export const RATES: Readonly<Record<HostFault, number>> = {
   membership: 6,
   disaster: 4,
   unheard: 20,
+  misroute: 20,
+  clock: 10,
 };
 
 export * from "./fault-kinds.js";
@@ -49,7 +51,7 @@ const MILLION = 1_000_000;
 export type HostFaultMix = FaultMix<HostFault>;
 
 const WORDS: FaultWords<HostFault> = {
-  faults: HOST_FAULTS,
+  faults: ALL_FAULTS,
   sets: { none: [], all: HOST_FAULTS },
   unknown: (name) => `there is no fault "${name}" of hosts: choose among ${HOST_FAULTS.join(", ")}`,
 };
@@ -78,7 +80,7 @@ export class Faults {
     /** Where faults are noted, or come from; undefined if they are drawn and forgotten. */
     readonly script?: Script,
   ) {
-    this.counts = Object.fromEntries(HOST_FAULTS.map((fault) => [fault, 0])) as Record<HostFault, number>;
+    this.counts = Object.fromEntries(ALL_FAULTS.map((fault) => [fault, 0])) as Record<HostFault, number>;
   }
 
   has(fault: HostFault): boolean {

@@ -62,12 +62,28 @@ export class Network {
     return this.#cut.size === 0;
   }
 
+  isCut(from: NodeId, to: NodeId): boolean {
+    return this.#cut.has(`${from}>${to}`);
+  }
+
+  /**
+   * Draws the fate of data on a connection, which is never duplicated.
+   * @param what describes the data
+   * @returns the microseconds that it takes; undefined if it is dropped
+   */
+  transit(from: NodeId, to: NodeId, what: string): number | undefined {
+    const place = { node: from, to };
+    if (!this.faults.draws("drop", this.random, place)) return this.#latency(place, () => what);
+    this.faults.count("drop", () => what);
+    return undefined;
+  }
+
   carry(from: Incarnation, to: NodeId, bytes: Uint8Array): void {
     const { digest, faults, random } = this;
     digest.word(from.id);
     digest.word(to);
     digestBytes(digest, bytes);
-    if (this.#cut.has(`${from.id}>${to}`)) {
+    if (this.isCut(from.id, to)) {
       this.#hint(from, to);
       return;
     }
@@ -85,14 +101,9 @@ export class Network {
   }
 
   #post(from: Incarnation, place: Place & { readonly to: NodeId }, bytes: Uint8Array, more = 0): void {
-    const { faults, queue, random } = this;
+    const { queue } = this;
     const { to } = place;
-    let time = MIN_TIME + random.below(USUAL_TIME) + more;
-    if (faults.draws("delay", random, place)) {
-      const delay = random.below(MAX_DELAY);
-      faults.count("delay", () => `${describeMessage(bytes)}, by ${Math.round(delay / MICROSECONDS)} ms`);
-      time += delay;
-    }
+    const time = more + this.#latency(place, () => describeMessage(bytes));
     queue.at(queue.now + time, EventLabel.MESSAGE, to, () => {
       const station = this.#stations.get(to);
       if (station?.incarnation.alive !== true) this.#hint(from, to);
@@ -104,6 +115,15 @@ export class Network {
           station.events.message(bytes);
         });
     });
+  }
+
+  #latency(place: Place, what: () => string): number {
+    const { faults, random } = this;
+    const time = MIN_TIME + random.below(USUAL_TIME);
+    if (!faults.draws("delay", random, place)) return time;
+    const delay = random.below(MAX_DELAY);
+    faults.count("delay", () => `${what()}, by ${Math.round(delay / MICROSECONDS)} ms`);
+    return time + delay;
   }
 
   #hint(from: Incarnation, to: NodeId): void {

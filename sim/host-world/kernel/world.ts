@@ -157,7 +157,7 @@ export abstract class World implements ChaosWorld {
 
   /** A rule is broken; the first one is the result of the run. */
   violate(rule: string, detail: string): void {
-    this.violation ??= { rule, detail, events: this.#recent.map(describeEvent) };
+    this.violation ??= { rule, detail, events: this.recentEvents() };
   }
 
   /** Runs a client or an operator in the background. An error in it is a violation. */
@@ -200,6 +200,11 @@ export abstract class World implements ChaosWorld {
           (error: unknown) => end({ kind: "error", error }),
         );
     });
+  }
+
+  /** The context of a violation, oldest first. */
+  protected recentEvents(): readonly string[] {
+    return this.#recent.map(describeEvent);
   }
 
   #diskCalls(): number {

@@ -3,25 +3,20 @@
 import { KvMachine, type KvResult } from "../../../host/kv/machine.js";
 import { RaftNode } from "../../../host/node/raft-node.js";
 import { History, type Operation } from "../../checkers/history.js";
-import { checkLinearizable } from "../../checkers/linearizability/linearizability.js";
+import { linearizabilityProblem } from "../../checkers/linearizability/problem-text.js";
 import type { WorldTotals } from "../kernel/world.js";
-import type { Violate } from "../nodes/applied-log.js";
 import type { Application, ApplicationProcess, NodeContext, ProcessParts, SimulatedHost } from "../nodes/context.js";
 import type { Generation } from "../nodes/generation.js";
 import { CheckedKvMachine, KvAppliedLog, LargeCheckedKvMachine } from "./checked-kv-machine.js";
 import { Client } from "./clients.js";
 import type { KvContext, KvGeneration, KvProcess } from "./context.js";
 import type { KvSettings } from "./settings.js";
-import { StoreClient } from "./store-client.js";
-import { StoreRecord } from "./store-record.js";
-import { StoreSide } from "./store-side.js";
 
 export class KvApplication implements Application, KvContext {
   readonly keys: readonly string[];
   readonly #clients: readonly Client[];
   readonly #processes = new WeakMap<object, KvProcess>();
   readonly #generations = new Map<Generation, KvGeneration>();
-  #storeClient: StoreClient | undefined;
 
   constructor(
     readonly world: NodeContext,
@@ -42,40 +37,28 @@ export class KvApplication implements Application, KvContext {
 
   createProcess({ generation, incarnation, options }: ProcessParts): ApplicationProcess {
     const { sabotage, sessions } = this.settings;
-    const { log, store: record } = this.#of(generation);
+    const { log } = this.#of(generation);
     const kv = new KvMachine(sessions);
     const inner = sabotage.machine?.(kv) ?? kv;
     const Machine = inner.isLarge === true ? LargeCheckedKvMachine : CheckedKvMachine;
     const machine = new Machine(options.id, inner, log, this.keys, () => incarnation.alive);
     const node = new RaftNode<KvResult>({ ...options, machine });
-    const store =
-      record &&
-      new StoreSide({
-        incarnation,
-        kv,
-        record,
-        time: () => this.world.milliseconds,
-        leads: () => node.isLeader,
-        propose: (command) => node.propose(command),
-      });
-    this.#processes.set(node, { node, machine, store, seen: 0 });
+    this.#processes.set(node, { node, machine, seen: 0 });
     return { node, machine, start: () => node.start(), stop: () => node.stop(), stateDigest: () => inner.digest() };
   }
 
   begin(): void {
     for (const client of this.#clients) this.world.spawn(client.run());
-    this.#storeClient?.begin();
   }
 
   generationBegins(generation: Generation): void {
     this.#register(generation);
     for (const client of this.#clients) client.meets(generation);
-    this.#storeClient?.begin();
   }
 
   pending(): string | undefined {
     const waiting = this.#clients.find(({ doing }) => doing !== undefined);
-    return waiting === undefined ? this.#storeClient?.lacks : `client ${waiting.id} waits for ${waiting.doing}`;
+    return waiting && `client ${waiting.id} waits for ${waiting.doing}`;
   }
 
   async write(): Promise<void> {
@@ -93,15 +76,10 @@ export class KvApplication implements Application, KvContext {
     return { operations: operations.length, answered: operations.filter(({ outcome }) => outcome === "ok").length };
   }
 
-  /** Each generation has its own records: a recovered cluster may give the same revisions to other changes. */
   #register(generation: Generation): void {
-    const { world } = this;
     const { applications: log } = generation;
     if (!(log instanceof KvAppliedLog)) throw new TypeError("the generation belongs to another application");
-    const violate: Violate = (rule, detail) => world.violate(rule, detail);
-    const store = this.settings.watches ? new StoreRecord(() => world.milliseconds, violate) : undefined;
-    this.#generations.set(generation, { log, history: new History(), store });
-    this.#storeClient = store && new StoreClient(this, store);
+    this.#generations.set(generation, { log, history: new History() });
   }
 
   #of(generation: Generation): KvGeneration {
@@ -121,14 +99,4 @@ export class KvApplication implements Application, KvContext {
     const problem = linearizabilityProblem([...before, ...history.operations]);
     if (problem !== undefined) this.world.violate("linearizability", problem);
   }
-}
-
-/** Why the operations are not linearizable, or not known to be; undefined if they are. */
-export function linearizabilityProblem(operations: readonly Operation[]): string | undefined {
-  const result = checkLinearizable(operations);
-  if (result.verdict === "not linearizable") {
-    return `no order of the operations explains the answers:\n${JSON.stringify(result.explanation, null, 1)}`;
-  }
-  if (result.verdict !== "unknown") return undefined;
-  return `the search met a bound on keys ${result.undecided.map(({ key }) => key).join(", ")}`;
 }

@@ -6,15 +6,11 @@ import type { History } from "../../checkers/history.js";
 import type { NodeContext, SimulatedHost } from "../nodes/context.js";
 import type { CheckedKvMachine, KvAppliedLog } from "./checked-kv-machine.js";
 import type { KvSettings } from "./settings.js";
-import type { StoreRecord } from "./store-record.js";
-import type { StoreSide } from "./store-side.js";
 
 /** The application's parts of a process. */
 export interface KvProcess {
   readonly node: RaftNode<KvResult>;
   readonly machine: CheckedKvMachine;
-  /** Its watches and leases, if there are clients for them. */
-  readonly store: StoreSide | undefined;
   /** The highest index of its state that a client has seen. */
   seen: number;
 }
@@ -24,7 +20,6 @@ export interface KvGeneration {
   readonly log: KvAppliedLog;
   /** The clients' requests, and the answers. */
   readonly history: History;
-  readonly store: StoreRecord | undefined;
 }
 
 export interface KvContext {

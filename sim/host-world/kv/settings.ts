@@ -6,8 +6,6 @@ import type { HostMachine } from "./checked-kv-machine.js";
 export interface KvSettings {
   readonly clients: number;
   readonly keys: number;
-  /** Whether there is a client with watches and leases: see store-client.ts. */
-  readonly watches: boolean;
   /** Average pause of a client between two requests, in ms. */
   readonly thinking: number;
   readonly sessions: SessionLimits;

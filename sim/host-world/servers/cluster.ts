@@ -1,0 +1,305 @@
+/** A cluster of servers with its clients and its operator. Subclasses decide how the servers are deployed. */
+
+import { authorization } from "../../../host/client/admin-client.js";
+import { MemberRole } from "../../../host/core/abi.js";
+import { REQUEST_LEVEL } from "../../../host/kv/request.js";
+import { isWitness } from "../../../host/server/cluster/served-node.js";
+import { NO_IDENTITY } from "../../../host/transport/cluster-identity.js";
+import type { Operation } from "../../checkers/history.js";
+import { ALL_KEYS, APP, ApiClient, fromBase64, ROOT, revisionOf } from "./api-client.js";
+import { type Backup, takeBackup } from "./backup.js";
+import type { ServerContext } from "./context.js";
+import { type Program, ServerHost } from "./host.js";
+import { Intruder } from "./intruder.js";
+import { LeaseClient, LockClient } from "./lease-clients.js";
+import { NameService } from "./name-service.js";
+import { Observations } from "./observations.js";
+import { RegisterClient, registerKeys } from "./register-client.js";
+import { WatchClient } from "./watch-client.js";
+import type { Workload, WorkloadParts } from "./workload.js";
+
+/** ms between two checks of the operator. */
+const POLL_MS = 200;
+/** ms after which no request to a lost cluster is in flight any more. */
+const DRAIN_MS = 4000;
+const MAX_BACKUP_AGE_MS = 3000;
+/** Average ms between two compactions, and the revisions that one keeps, at most. */
+const COMPACTION_MS = 4000;
+const KEPT_REVISIONS = 30;
+
+export interface ClusterPlan {
+  /** Names the cluster in reports, and begins its values. */
+  readonly tag: string;
+  readonly size: number;
+  readonly users: boolean;
+  readonly clients: number;
+  readonly watchers: number;
+  readonly lessees: number;
+  readonly lockers: number;
+}
+
+/** Hands out the world's numbers for machines and clients. */
+export interface Registry {
+  addHost(create: (id: number) => ServerHost): ServerHost;
+  nextClientId(): number;
+}
+
+export abstract class SimCluster {
+  readonly names = new NameService();
+  /** All its machines, retired ones too. */
+  readonly hosts: ServerHost[] = [];
+  /** The register operations of the generations that a restore has ended. */
+  readonly pastHistories: (readonly Operation[])[] = [];
+  seen: Observations;
+  protected readonly root: ApiClient;
+  #workloads: Workload[] = [];
+  /** The operator's present task. */
+  #task: string | undefined = "the setup";
+
+  constructor(
+    protected readonly world: ServerContext,
+    private readonly registry: Registry,
+    readonly plan: ClusterPlan,
+  ) {
+    this.seen = new Observations(world, plan.tag);
+    this.root = new ApiClient(world, () => this.targets(), ROOT);
+  }
+
+  /** The machines that are to be the members. */
+  get wanted(): ServerHost[] {
+    return this.hosts.filter(({ state }) => state === "member");
+  }
+
+  /** The machine that leads in the highest term. */
+  get leader(): ServerHost | undefined {
+    const leaders = this.targets().filter(({ up }) => up?.node.isLeader === true);
+    return leaders.sort((a, b) => (b.up?.status.term ?? 0) - (a.up?.status.term ?? 0))[0];
+  }
+
+  /** The operations on registers since the last restore. The initial values count as written before all of them. */
+  get history(): Operation[] {
+    const before = [...this.seen.initial].map(([key, argument]): Operation => {
+      return { client: 0, key, kind: "write", argument, invoked: 0, returned: 0, outcome: "ok", result: null };
+    });
+    return [...before, ...this.seen.history.operations];
+  }
+
+  begin(): void {
+    this.deploy(this.plan.size, undefined);
+    this.world.spawn(this.#setUp());
+  }
+
+  /** Changes the members, unless the operator is busy. */
+  changeMembers(): void {
+    this.#work("a change of the members", async () => {
+      this.world.faults.count("membership");
+      await this.change();
+    });
+  }
+
+  /** Takes a backup, loses all volumes a little later, and restores the backup, unless the operator is busy. */
+  loseAndRestore(): void {
+    this.#work("a restore", () => this.#loseAndRestore());
+  }
+
+  /** Asks a member for a snapshot or a transfer of leadership. */
+  async administer(action: "snapshot" | "transfer", host = this.leader): Promise<void> {
+    if (host === undefined) return;
+    this.world.faults.count(action);
+    const outcome = await this.root.request("POST", `/v1/${action}`, { host, body: action === "transfer" ? "{}" : "" });
+    if (outcome.kind === "answer" && outcome.response.status === 200) this.world.probe(`${action}s over HTTP`);
+  }
+
+  /** Why the cluster is not at rest; undefined if it is. */
+  pending(): string | undefined {
+    if (this.#task !== undefined) return `the operator is not done with ${this.#task}`;
+    return this.membershipProblem() ?? this.#workloads.find(({ pending }) => pending !== undefined)?.pending;
+  }
+
+  /** Reads all registers once more, and waits until every abandoned lease has expired. */
+  async finish(): Promise<void> {
+    const { history } = this.seen;
+    const handles = registerKeys(this.world.settings.keys).map(
+      (key) => [key, history.begin(0, { key, kind: "read" })] as const,
+    );
+    const { values } = await this.#list();
+    for (const [key, handle] of handles) history.ok(handle, values.get(key) ?? null);
+    await this.root.retry(async () => {
+      const response = await this.root.etcd("lease/leases", {});
+      return response !== undefined && (response.leases ?? []).length === 0 ? true : undefined;
+    });
+    const { revision } = await this.#list();
+    this.seen.revision = Math.max(this.seen.revision, revision);
+  }
+
+  /** Why the members do not have the same state yet. Different states at the same index are a violation. */
+  stateProblem(): string | undefined {
+    const first = this.leader;
+    for (const { id, process, up } of this.wanted) {
+      if (up === undefined || first?.up === undefined) return "a member is down, or nobody leads";
+      if (up.status.applied !== first.up.status.lastIndex) return `node ${id} has not applied the whole log`;
+      if (first.up.status.applied !== up.status.applied) return "the leader has not applied the whole log";
+      if (isWitness(up.node)) continue;
+      if (!up.store.isReady) return `node ${id} is not ready`;
+      if (process?.machine?.space.level !== REQUEST_LEVEL) return `node ${id} does not have the latest cluster version`;
+      if (process.machine.digest() !== first.process?.machine?.digest()) {
+        this.world.violate(
+          "convergence",
+          `the states of nodes ${first.id} and ${id} differ at index ${up.status.applied}`,
+        );
+      }
+    }
+    return undefined;
+  }
+
+  /** Starts a new cluster, on empty volumes. */
+  protected abstract deploy(size: number, backup: Backup | undefined): void;
+
+  /** One change of the members. It begins and ends with a settled cluster. */
+  protected abstract change(): Promise<void>;
+
+  /** The machines that clients ask. */
+  protected targets(): ServerHost[] {
+    return this.hosts.filter(({ process, state }) => state === "member" || process !== undefined);
+  }
+
+  protected addHost(name: string, program: Program): ServerHost {
+    const host = this.registry.addHost((id) => new ServerHost(this.world, id, name, this.names, program));
+    this.hosts.push(host);
+    return host;
+  }
+
+  protected readonly loginHeaders = (): Record<string, string> => ({ authorization: authorization(ROOT) });
+
+  /** Why the wanted machines are not exactly the voters of one cluster; undefined if they are. */
+  protected membershipProblem(): string | undefined {
+    const { wanted } = this;
+    const leader = this.leader?.up;
+    const down = wanted.find(({ up }) => up === undefined);
+    if (down !== undefined) return `node ${down.id} is not up`;
+    if (leader === undefined) return `nobody leads cluster ${this.plan.tag}`;
+    const { joint, members, pending } = leader.node.configuration();
+    if (joint || pending) return "a change of the members is not committed";
+    for (const { id, identity, up } of wanted) {
+      const roles = members.find((member) => member.id === up?.status.id)?.roles ?? 0;
+      if ((roles & MemberRole.VOTER) === 0 || up?.isMember !== true) return `node ${id} is no voter`;
+      if (identity === NO_IDENTITY || identity !== leader.identity) return `node ${id} lacks the cluster's identity`;
+    }
+    return members.length === wanted.length ? undefined : `cluster ${this.plan.tag} has surplus members`;
+  }
+
+  protected async until(condition: () => boolean): Promise<void> {
+    while (!condition()) await this.world.sleep(POLL_MS);
+  }
+
+  protected settled(): Promise<void> {
+    return this.until(() => this.membershipProblem() === undefined);
+  }
+
+  #work(task: string, work: () => Promise<void>): void {
+    if (this.#task !== undefined) return;
+    this.#task = task;
+    const run = async () => {
+      await this.settled();
+      await work();
+      await this.settled();
+      this.#task = undefined;
+    };
+    this.world.spawn(run());
+  }
+
+  async #setUp(): Promise<void> {
+    if (this.plan.users) await this.#enableUsers();
+    this.#startClients();
+    this.#task = undefined;
+  }
+
+  async #enableUsers(): Promise<void> {
+    const steps: [string, object][] = [
+      ["user/add", ROOT],
+      ["user/add", APP],
+      ["role/add", { name: "root" }],
+      ["role/add", { name: "app" }],
+      ["role/grant", { name: "app", perm: { permType: "READWRITE", ...ALL_KEYS } }],
+      ["user/grant", { user: ROOT.name, role: "root" }],
+      ["user/grant", { user: APP.name, role: "app" }],
+      ["enable", {}],
+    ];
+    for (const [path, body] of steps) {
+      await this.root.retry(async () => {
+        const outcome = await this.root.request("POST", `/v3/auth/${path}`, { body: JSON.stringify(body) });
+        if (outcome.kind !== "answer") return undefined;
+        return outcome.response.status === 200 || outcome.response.body.includes("already exists") || undefined;
+      });
+    }
+  }
+
+  #startClients(): void {
+    const { plan, seen, world } = this;
+    const targets = () => this.targets();
+    const parts = (login: typeof APP | undefined): WorkloadParts => {
+      return { world, seen, api: new ApiClient(world, targets, login), id: this.registry.nextClientId() };
+    };
+    const some = (length: number, Client: new (parts: WorkloadParts) => Workload) =>
+      Array.from({ length }, () => new Client(parts(plan.users ? APP : undefined)));
+    const applied = Math.max(...this.hosts.map(({ endpoint }) => endpoint?.server.status.lastIndex ?? 0));
+    this.#workloads = [
+      ...some(plan.clients, RegisterClient),
+      ...some(plan.watchers, WatchClient),
+      ...some(plan.lessees, LeaseClient),
+      ...some(plan.lockers, LockClient),
+      ...(plan.users ? [new Intruder(parts(undefined), targets, applied)] : []),
+    ];
+    for (const workload of this.#workloads) world.spawn(workload.run());
+    if (plan.watchers > 0) world.spawn(this.#compact(seen));
+  }
+
+  async #compact(seen: Observations): Promise<void> {
+    const { root, world } = this;
+    for (;;) {
+      await world.sleep(root.random.below(2 * COMPACTION_MS));
+      if (seen.isOver || !world.isServing) return;
+      const revision = seen.revision - root.random.below(KEPT_REVISIONS);
+      if (revision > 1) await root.etcd("kv/compaction", { revision });
+    }
+  }
+
+  /** The backup counts as a read of all registers. Its result is what the restored cluster begins with. */
+  async #loseAndRestore(): Promise<void> {
+    const { seen: old, world } = this;
+    const keys = registerKeys(world.settings.keys);
+    const reads = keys.map((key) => old.history.begin(0, { key, kind: "read" }));
+    const backup = await takeBackup(this.root);
+    for (const read of reads) old.history.ok(read);
+    await world.sleep(this.root.random.below(MAX_BACKUP_AGE_MS));
+    world.faults.count("disaster", () => `all volumes are lost, and a backup of index ${backup.index} is restored`);
+    old.isOver = true;
+    this.#workloads = [];
+    const { length } = this.wanted;
+    for (const host of this.hosts) {
+      host.retire();
+      host.loseVolume();
+    }
+    await world.sleep(DRAIN_MS);
+    this.deploy(length, backup);
+    await this.settled();
+    const { revision, values } = await this.#list();
+    const restored = new Set(reads.map((read) => old.history.operations[read]));
+    const withResult = (one: Operation) => (restored.has(one) ? { ...one, result: values.get(one.key) ?? null } : one);
+    this.pastHistories.push(this.history.map(withResult));
+    if (revision < old.revision) {
+      world.violate("restore", `clients had seen revision ${old.revision}, and the restored cluster is at ${revision}`);
+    }
+    world.probe("backups restored");
+    this.seen = new Observations(world, this.plan.tag);
+    this.seen.initial = new Map([...values].filter(([key]) => keys.includes(key)));
+    this.#startClients();
+  }
+
+  async #list(): Promise<{ revision: number; values: Map<string, string> }> {
+    const response = await this.root.retry(() => this.root.etcd("kv/range", ALL_KEYS));
+    const values = new Map((response.kvs ?? []).map(({ key, value }) => [fromBase64(key), fromBase64(value)]));
+    for (const [key, value] of values) this.seen.sawValue(key, value);
+    return { revision: revisionOf(response), values };
+  }
+}

@@ -1,0 +1,179 @@
+/**
+ * A cluster of pods (host/server/pod/), which manage their members themselves. The operator only does what Kubernetes
+ * offers: it changes the number of pods, restarts them, and deletes volumes.
+ */
+
+import { UsageError } from "../../../host/base/usage-error.js";
+import type { PodMembership } from "../../../host/server/pod/membership.js";
+import { Pod } from "../../../host/server/pod/pod.js";
+import { StatefulSet } from "../../../host/server/pod/stateful-set.js";
+import { PodVolume } from "../../../host/server/pod/volume.js";
+import type { Server } from "../../../host/server/server.js";
+import { NO_IDENTITY } from "../../../host/transport/cluster-identity.js";
+import { type Backup, deleteTree, restoreBackup } from "./backup.js";
+import { SimCluster } from "./cluster.js";
+import type { ServerHost } from "./host.js";
+import type { ServerProcess } from "./process.js";
+import { CLUSTER_NAME, HTTP_PORT, RAFT_PORT, VOLUME_PATH } from "./settings.js";
+
+const MAX_REPLICAS = 5;
+/** While faults last, Kubernetes fails to respond to one question in this many. */
+const API_FAILS_ONE_IN = 20;
+/** ms for which a cluster that was founded by mistake runs beside the real one, at most. */
+const MAX_RIVALRY_MS = 15_000;
+
+export class PodCluster extends SimCluster {
+  #replicas = 0;
+  /** The backup that the StatefulSet names. It stays there after the restore. */
+  #backup: Backup | undefined;
+  /** The pod that runs an empty cluster of its own, which clients are kept away from. */
+  #impostor: ServerHost | undefined;
+  /** The last server of each node, by the node's id. */
+  readonly #servers = new Map<number, Server>();
+
+  protected deploy(size: number, backup: Backup | undefined): void {
+    this.#backup = backup;
+    this.#scale(size);
+  }
+
+  protected async change(): Promise<void> {
+    const { random } = this.root;
+    // A lost volume is survived only by a majority that does not need it.
+    const choice = random.below(this.#replicas >= 3 ? 5 : 2);
+    if (choice === 0) await this.#rescale(1 + random.below(MAX_REPLICAS));
+    else if (choice === 1) await (this.#replicas >= 3 ? this.#rollingRestart() : this.#rescale(3));
+    else if (choice === 2) await this.#rescaleAndReturn();
+    else if (choice === 3) await this.#loseVolume(random.oneIn(2) ? 0 : random.below(this.#replicas));
+    else await this.#foundByMistake();
+  }
+
+  protected override targets(): ServerHost[] {
+    return super.targets().filter((host) => host !== this.#impostor);
+  }
+
+  #scale(replicas: number): void {
+    this.#replicas = replicas;
+    while (this.hosts.length < replicas) {
+      const pod = `pod-${this.hosts.length}`;
+      this.addHost(pod, (process) => this.#runPod(process, pod));
+    }
+    for (const [ordinal, host] of this.hosts.entries()) {
+      if (ordinal < replicas) host.start();
+      else host.retire();
+    }
+  }
+
+  /** A surplus pod that crashes is not started again, and the others may need its vote. Then the operator scales back. */
+  async #rescale(replicas: number): Promise<void> {
+    const before = this.#replicas;
+    const surplus = this.hosts.slice(replicas, before);
+    const crashes = () => surplus.reduce((sum, host) => sum + host.crashes, 0);
+    const known = surplus.some(({ up }) => up === undefined) ? -1 : crashes();
+    this.#scale(replicas);
+    const isDone = () =>
+      this.membershipProblem() === undefined && surplus.every(({ process }) => process === undefined);
+    await this.until(() => isDone() || crashes() !== known);
+    if (isDone()) this.world.probe(replicas < before ? "pods scaled down" : "pods scaled up");
+    else this.#scale(before);
+  }
+
+  /** The pods that return find the volumes of removed nodes. */
+  async #rescaleAndReturn(): Promise<void> {
+    const before = this.#replicas;
+    await this.#rescale(before - 1 - this.root.random.below(2));
+    this.#scale(before);
+  }
+
+  async #rollingRestart(): Promise<void> {
+    for (const host of this.wanted.reverse()) {
+      const { process } = host;
+      host.stop();
+      await this.until(() => host.process !== process && host.up !== undefined);
+    }
+    this.world.probe("rolling restarts");
+  }
+
+  async #loseVolume(ordinal: number): Promise<void> {
+    this.hosts[ordinal]?.loseVolume();
+    this.world.probe("volumes lost");
+  }
+
+  /**
+   * Pod 0 loses its volume while the others are scaled away, and founds an empty cluster of the same name. The others
+   * return, and must keep their data. Then the operator deletes the volume of pod 0, as its error says.
+   */
+  async #foundByMistake(): Promise<void> {
+    const replicas = this.#replicas;
+    const first = this.hosts[0] as ServerHost;
+    this.#scale(0);
+    await this.until(() => this.hosts.every(({ process }) => process === undefined));
+    first.loseVolume();
+    this.#impostor = first;
+    this.#scale(1);
+    await this.until(() => first.up?.node.isLeader === true && first.identity !== NO_IDENTITY);
+    this.#scale(replicas);
+    this.world.probe("clusters founded by mistake");
+    await this.world.sleep(this.root.random.below(MAX_RIVALRY_MS));
+    first.loseVolume();
+    this.#impostor = undefined;
+  }
+
+  /** The loop of `metalraft pod`. */
+  async #runPod(process: ServerProcess, name: string): Promise<void> {
+    const pod = this.#createPod(process, name);
+    for (let isRemoved = true; isRemoved; ) {
+      const node = await pod.chooseNode(process.signal).catch((error: unknown) => this.#refusesToServe(error));
+      if (node === undefined) return;
+      let membership: PodMembership | undefined;
+      await process.serve({ ...node, loginHeaders: this.loginHeaders }, (server) => {
+        this.#servers.set(node.id, server);
+        membership = pod.accompany(server, node);
+        return membership;
+      });
+      membership?.stop();
+      isRemoved = membership?.isRemoved === true;
+    }
+  }
+
+  #createPod(process: ServerProcess, name: string): Pod {
+    const { fileSystem, log, memberClient, runtime } = process;
+    const backup = this.#backup;
+    const remove = async (path: string) => {
+      this.#checkDeletion(process, path);
+      await deleteTree(fileSystem, path);
+    };
+    return new Pod({
+      set: new StatefulSet({ pod: name, host: "pod-{n}", raftPort: RAFT_PORT, httpPort: HTTP_PORT }),
+      cluster: CLUSTER_NAME,
+      client: memberClient,
+      login: this.loginHeaders,
+      volume: new PodVolume({ path: VOLUME_PATH, fileSystem, deleteTree: remove }),
+      self: { host: name, port: HTTP_PORT },
+      replicas: async () =>
+        this.world.faults.on && runtime.random() * API_FAILS_ONE_IN < 1 ? undefined : this.#replicas,
+      restore: backup && ((data, member) => restoreBackup(process, backup, data, member)),
+      runtime,
+      log,
+    });
+  }
+
+  /** A pod may end when it finds another cluster that counts on it. The supervisor starts it again. */
+  #refusesToServe(error: unknown): undefined {
+    if (!(error instanceof UsageError && error.message.includes("belongs to another cluster"))) throw error;
+    this.world.probe("pods that refused to serve beside another cluster");
+    return undefined;
+  }
+
+  /** A node's data may be deleted only by a member of the node's own cluster, which has removed the node. */
+  #checkDeletion({ endpoint, incarnation }: ServerProcess, path: string): void {
+    const id = Number(path.slice(VOLUME_PATH.length + 1).split("/")[0]);
+    const owner = this.#servers.get(id);
+    if (owner === undefined || owner.identity === NO_IDENTITY) return;
+    const server = endpoint?.server;
+    if (server?.identity === owner.identity && server.node.members().every((member) => member.id !== id)) {
+      this.world.probe("files of removed nodes deleted");
+    } else {
+      this.world.violate("deleted data", `node ${incarnation.id} deletes ${path}, and its cluster has not removed it`);
+    }
+  }
+}

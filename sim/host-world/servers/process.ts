@@ -1,0 +1,154 @@
+/** A process on a simulated machine. It starts the production server (host/server/server.ts) in a simulated environment. */
+
+import { type Logger, pino } from "#included/pino";
+import { KvMachine } from "../../../host/kv/machine.js";
+import { RaftNode } from "../../../host/node/raft-node.js";
+import { Passwords } from "../../../host/server/auth/passwords.js";
+import type { ServerConfig } from "../../../host/server/config.js";
+import type { ServerEnvironment } from "../../../host/server/environment/environment.js";
+import type { MemberClient } from "../../../host/server/environment/member-client.js";
+import type { ServerRuntime } from "../../../host/server/environment/runtime.js";
+import { Server } from "../../../host/server/server.js";
+import type { FileSystem } from "../../../host/storage/wal/file-system.js";
+import { emptyStats } from "../../../host/transport/tcp/context.js";
+import { describeError } from "../disk/errors.js";
+import type { Incarnation } from "../kernel/incarnation.js";
+import type { Addressee, Endpoint, Resolver, ServerContext } from "./context.js";
+import { simulatedMemberClient } from "./http.js";
+import { SimRaftTransport } from "./raft-transport.js";
+import { simulatedRuntime } from "./runtime.js";
+import { CLUSTER_NAME, HTTP_PORT, RAFT_PORT, REQUEST_TIMEOUT_MS } from "./settings.js";
+
+/** Cheap hashes: the simulation has no secrets. */
+const PASSWORD_COST = { ln: 4, r: 1, p: 1 };
+const QUOTA_BYTES = 64 << 20;
+
+/** The part of a server's configuration that its deployment decides. */
+export type NodeConfig = Pick<
+  ServerConfig,
+  "id" | "data" | "origin" | "members" | "join" | "identity" | "loginHeaders"
+>;
+
+/** Logic that runs beside a server, as `Companion` does in the command. */
+export interface Sidecar {
+  readonly failed: Promise<void>;
+  beforeStop(): Promise<void>;
+}
+
+export class ServerProcess {
+  readonly runtime: ServerRuntime;
+  readonly memberClient: MemberClient;
+  readonly log: Logger;
+  endpoint: Endpoint | undefined;
+  /** The state machine of its server. */
+  machine: KvMachine | undefined;
+  /** Whether its server has started, and is not stopping. */
+  isUp = false;
+  readonly #stop = new AbortController();
+  readonly #stopRequested = new Promise<"stop">((resolve) => {
+    this.#stop.signal.addEventListener("abort", () => resolve("stop"));
+  });
+
+  constructor(
+    private readonly world: ServerContext,
+    private readonly host: Addressee & { readonly name: string },
+    readonly incarnation: Incarnation,
+    readonly fileSystem: FileSystem,
+    private readonly resolve: Resolver,
+  ) {
+    this.runtime = simulatedRuntime(incarnation, world.fork());
+    this.memberClient = simulatedMemberClient(world, incarnation, resolve);
+    const write = (line: string) => {
+      if (incarnation.alive) world.logged(`node ${host.id} logs ${line.trimEnd()}`);
+    };
+    // Stacks hold the paths of this installation, and a run must be the same everywhere.
+    this.log = pino({ base: null, timestamp: false, serializers: { err: String } }, { write });
+  }
+
+  /** Aborted when the process is asked to stop. */
+  get signal(): AbortSignal {
+    return this.#stop.signal;
+  }
+
+  requestStop(): void {
+    this.#stop.abort();
+  }
+
+  /** Closes the server's ports. */
+  closeEndpoint(): void {
+    const { endpoint } = this;
+    this.endpoint = undefined;
+    this.isUp = false;
+    for (const reset of [...(endpoint?.connections ?? [])]) reset();
+  }
+
+  /** Runs a server until the process is asked to stop, or the sidecar ends it. Rejects if the node fails. */
+  async serve(config: NodeConfig, accompany?: (server: Server) => Sidecar): Promise<void> {
+    const server = this.#listen(config);
+    try {
+      await server.start();
+      this.isUp = true;
+      this.world.probe("servers started");
+      const sidecar = accompany?.(server);
+      const end = await Promise.race([this.#stopRequested, server.failed, ...(sidecar ? [sidecar.failed] : [])]);
+      if (end instanceof Error) throw end;
+      if (end === "stop") await sidecar?.beforeStop();
+      this.isUp = false;
+      await server.stop({ handOver: end === "stop" });
+      this.world.probe("servers stopped");
+    } finally {
+      this.closeEndpoint();
+    }
+  }
+
+  #listen(config: NodeConfig): Server {
+    const { host, incarnation, memberClient, runtime, world } = this;
+    let raft: SimRaftTransport | undefined;
+    const environment: ServerEnvironment = {
+      runtime,
+      hasSockets: false,
+      createTimers: () => incarnation.timers,
+      openFileSystem: () => this.fileSystem,
+      openNetwork: (options) => {
+        const transport = new SimRaftTransport(world, host, incarnation, this.resolve, options);
+        raft = transport;
+        return { transport, memberClient, stats: emptyStats, connected: () => transport.connected() };
+      },
+      createNode: (options) => {
+        if (options.machine instanceof KvMachine) this.machine = options.machine;
+        if (world.settings.servers.large) Object.defineProperty(options.machine, "isLarge", { value: true });
+        return new RaftNode({ ...options, core: world.module });
+      },
+    };
+    const server = new Server({ ...this.#commonConfig(), ...config }, environment);
+    if (raft === undefined) throw new Error("the server has opened no network");
+    this.endpoint = { server, incarnation, raft, connections: new Set() };
+    return server;
+  }
+
+  #commonConfig(): Omit<ServerConfig, keyof NodeConfig> {
+    const { host, incarnation, log, runtime, world } = this;
+    const { capacity, snapshotEntries } = world.settings;
+    return {
+      cluster: CLUSTER_NAME,
+      listen: { host: host.name, port: RAFT_PORT },
+      http: { host: host.name, port: HTTP_PORT },
+      capacity,
+      electionTimeout: capacity.electionTimeout,
+      electionJitter: capacity.electionJitter,
+      heartbeat: capacity.heartbeat,
+      keepEntries: capacity.keepEntries,
+      leaseDrift: capacity.leaseDrift,
+      quiesceRounds: capacity.quiesceRounds,
+      snapshotEntries,
+      requestTimeout: REQUEST_TIMEOUT_MS,
+      quotaBytes: QUOTA_BYTES,
+      clientRate: 0,
+      passwords: new Passwords(PASSWORD_COST, { randomBytes: runtime.randomBytes, isSynchronous: true }),
+      log,
+      onError: (error) => {
+        if (incarnation.alive) world.violate("internal error", `node ${host.id}: ${describeError(error)}`);
+      },
+    };
+  }
+}

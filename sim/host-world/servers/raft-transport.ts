@@ -1,0 +1,100 @@
+/** A server's Raft transport on the simulated network. Like TCP's, it dials host names and checks who responds. */
+
+import { parseMemberAddress } from "../../../host/server/cluster/member-address.js";
+import type { PeerNetworkOptions } from "../../../host/server/environment/environment.js";
+import type { NodeId, Transport, TransportEvents } from "../../../host/traits/transport.js";
+import { parseAddress } from "../../../host/transport/address.js";
+import { type ClusterIds, checkCluster } from "../../../host/transport/cluster-identity.js";
+import { EventLabel } from "../kernel/event-queue.js";
+import type { Incarnation } from "../kernel/incarnation.js";
+import type { Addressee, Endpoint, RaftEndpoint, Resolver, ServerContext } from "./context.js";
+
+/** A connection lasts as long as the server at its other end. */
+interface Connection {
+  readonly host: Addressee;
+  readonly endpoint: Endpoint;
+}
+
+export class SimRaftTransport implements Transport, RaftEndpoint {
+  readonly id: NodeId;
+  readonly #names = new Map<NodeId, string>();
+  readonly #connections = new Map<NodeId, Connection>();
+  #events: TransportEvents | undefined;
+
+  constructor(
+    private readonly world: ServerContext,
+    private readonly host: Addressee,
+    private readonly incarnation: Incarnation,
+    private readonly resolve: Resolver,
+    private readonly options: PeerNetworkOptions,
+  ) {
+    this.id = options.id;
+  }
+
+  /** The peers with an open connection. */
+  connected(): NodeId[] {
+    return [...this.#connections].flatMap(([peer, { endpoint, host }]) => (host.endpoint === endpoint ? [peer] : []));
+  }
+
+  ids(): ClusterIds {
+    return { cluster: this.options.cluster, identity: this.options.identity() };
+  }
+
+  accept(peer: NodeId, host: Addressee): void {
+    if (host.endpoint !== undefined) this.#connections.set(peer, { host, endpoint: host.endpoint });
+  }
+
+  async start(events: TransportEvents): Promise<void> {
+    this.#events = events;
+    this.world.network.attach(this.incarnation, {
+      message: (bytes) => events.message(bytes),
+      unreachable: (hostId, reason) => {
+        for (const [peer, { host }] of this.#connections) if (host.id === hostId) events.unreachable(peer, reason);
+      },
+    });
+  }
+
+  addPeer(peer: NodeId, address: string): void {
+    this.#names.set(peer, parseAddress(parseMemberAddress(this.options.addressOf(peer, address)).raft).host);
+  }
+
+  removePeer(peer: NodeId): void {
+    this.#names.delete(peer);
+    this.#connections.delete(peer);
+  }
+
+  send(to: NodeId, bytes: Uint8Array): void {
+    if (!this.incarnation.alive || this.#events === undefined) return;
+    const connection = this.#connectionTo(to);
+    if (connection !== undefined) this.world.network.carry(this.incarnation, connection.host.id, bytes);
+  }
+
+  async stop(): Promise<void> {
+    this.#events = undefined;
+    this.world.network.detach(this.incarnation);
+  }
+
+  #connectionTo(peer: NodeId): Connection | undefined {
+    const open = this.#connections.get(peer);
+    if (open !== undefined && open.host.endpoint === open.endpoint && this.#accepts(peer, open)) return open;
+    if (this.#connections.delete(peer)) {
+      const report = () => this.#events?.unreachable(peer, "the connection was closed");
+      this.incarnation.at(this.world.queue.now, EventLabel.HINT, report);
+    }
+    const name = this.#names.get(peer);
+    const host = name === undefined ? undefined : this.resolve(name);
+    if (host?.endpoint === undefined || this.world.network.isCut(this.host.id, host.id)) return undefined;
+    const dialed = { host, endpoint: host.endpoint };
+    if (!this.#accepts(peer, dialed)) return undefined;
+    this.#connections.set(peer, dialed);
+    dialed.endpoint.raft.accept(this.id, this.host);
+    return dialed;
+  }
+
+  /** The check of TCP's hello. */
+  #accepts(peer: NodeId, { endpoint: { raft } }: Connection): boolean {
+    if (checkCluster(this.ids(), raft.ids()) === undefined) return raft.id === peer;
+    this.world.probe("connections to another cluster refused");
+    return false;
+  }
+}

@@ -1,0 +1,104 @@
+/** A cluster of `metalraft serve` processes. Its operator changes the members as `metalraft add` and `replace` do. */
+
+import { UsageError } from "../../../host/base/usage-error.js";
+import { AdminClient } from "../../../host/client/admin-client.js";
+import type { NewMember } from "../../../host/server/cluster/admin-body.js";
+import { absent, present, replaced } from "../../../host/server/desired-state/goals.js";
+import { Attempts, type Goal, pursue } from "../../../host/server/desired-state/pursue.js";
+import { viaMemberClient } from "../../../host/server/environment/admin-exchange.js";
+import type { MemberSpec } from "../../../host/server/lifecycle/cluster-spec.js";
+import { type Backup, deleteTree, restoreBackup } from "./backup.js";
+import { SimCluster } from "./cluster.js";
+import type { ServerHost } from "./host.js";
+import { simulatedMemberClient } from "./http.js";
+import type { NodeConfig } from "./process.js";
+import { simulatedRuntime } from "./runtime.js";
+import { HTTP_PORT, RAFT_PORT, VOLUME_PATH } from "./settings.js";
+
+/** Seconds after which the operator gives a command again. */
+const COMMAND_TIMEOUT_S = 30;
+/** ms for which a removed member keeps running, at most. */
+const MAX_LEFT_RUNNING_MS = 3000;
+
+type Member = MemberSpec & { readonly http: string };
+
+export class ServeCluster extends SimCluster {
+  readonly #members = new Map<ServerHost, Member>();
+  #lastId = 0;
+
+  protected deploy(size: number, backup: Backup | undefined): void {
+    const members = Array.from({ length: backup === undefined ? size : 1 }, () => this.#newMember(false));
+    for (const member of members) this.#start(member, { origin: "first", members }, backup);
+    const joiners = Array.from({ length: size - members.length }, () => this.#join(false));
+    if (joiners.length > 0) this.world.spawn(this.#pursue(() => present(joiners)));
+  }
+
+  /** Adds a witness, removes it, or replaces a member. */
+  protected async change(): Promise<void> {
+    const { random } = this.root;
+    const { wanted, world } = this;
+    const hasWitness = wanted.some((host) => this.#members.get(host)?.witness);
+    if (!hasWitness && wanted.length > 1 && random.oneIn(2)) {
+      const witness = this.#join(true);
+      await this.#pursue(() => present([witness]));
+      world.probe("witnesses added");
+      return;
+    }
+    const host = wanted[random.below(wanted.length)] as ServerHost;
+    const { id, witness } = this.#members.get(host) as Member;
+    const successor = witness ? undefined : this.#join(false);
+    await this.#pursue(() => (successor === undefined ? absent([id]) : replaced(id, successor)));
+    world.probe("members replaced");
+    await world.sleep(random.below(MAX_LEFT_RUNNING_MS));
+    host.retire();
+  }
+
+  #newMember(witness: boolean): Member {
+    const id = ++this.#lastId;
+    return { id, raft: `node-${id}:${RAFT_PORT}`, http: `node-${id}:${HTTP_PORT}`, witness, priority: 0 };
+  }
+
+  /** Starts a node that waits to be added. */
+  #join(witness: boolean): NewMember {
+    const member = this.#newMember(witness);
+    this.#start(member, { origin: "joined", members: [], join: this.#addresses() }, undefined);
+    return { ...member, role: "voter" };
+  }
+
+  #start(member: Member, config: Pick<NodeConfig, "origin" | "members" | "join">, backup: Backup | undefined): void {
+    let unrestored = backup;
+    const host = this.addHost(`node-${member.id}`, async (process) => {
+      if (unrestored !== undefined) {
+        // An interrupted restore says: empty the directory, and give the command again.
+        await deleteTree(process.fileSystem, VOLUME_PATH);
+        await restoreBackup(process, unrestored, VOLUME_PATH, member);
+        unrestored = undefined;
+      }
+      await process.serve({ ...config, id: member.id, data: VOLUME_PATH, loginHeaders: this.loginHeaders });
+    });
+    this.#members.set(host, member);
+    host.start();
+  }
+
+  #addresses() {
+    return this.wanted.map(({ name }) => ({ host: name, port: HTTP_PORT }));
+  }
+
+  /** Gives a command until it succeeds. */
+  async #pursue(goal: () => Goal): Promise<void> {
+    const { world } = this;
+    const runtime = simulatedRuntime(world.outside, this.root.random);
+    const network = simulatedMemberClient(world, world.outside, (name) => this.names.resolve(name));
+    for (;;) {
+      const client = new AdminClient(this.#addresses(), viaMemberClient(network, this.loginHeaders));
+      try {
+        await pursue(client, goal(), new Attempts(COMMAND_TIMEOUT_S, { runtime }));
+        return;
+      } catch (error) {
+        if (!(error instanceof UsageError)) throw error;
+        world.logged(`the operator's command fails: ${error.message}`);
+        await this.root.backOff();
+      }
+    }
+  }
+}

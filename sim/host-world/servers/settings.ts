@@ -1,0 +1,45 @@
+/** The settings of a world of servers. */
+
+import type { Capacity } from "../../../host/core/plan.js";
+import type { WorldSettings } from "../kernel/world.js";
+
+/** How the servers are started: as `metalraft serve` with an operator, or as the pods of a StatefulSet. */
+export const DEPLOYMENTS = ["serve", "pods"] as const;
+
+export interface ServerScenario {
+  readonly deployment: (typeof DEPLOYMENTS)[number];
+  /** The size of a second cluster with the same name; 0 for none. */
+  readonly neighbours: number;
+  /** Whether the main cluster has users. Then an intruder tries every member. */
+  readonly users: boolean;
+  /** Whether a member gives up its state before it loads a leader's snapshot, as it does with a large store. */
+  readonly large: boolean;
+  /** The numbers of clients that watch, hold leases, and compete for a lock. */
+  readonly watchers: number;
+  readonly lessees: number;
+  readonly lockers: number;
+}
+
+export interface ServerWorldSettings extends WorldSettings {
+  readonly servers: ServerScenario;
+  /** Initial members of the main cluster. */
+  readonly nodes: number;
+  /** Clients that read and write, and their keys. */
+  readonly clients: number;
+  readonly keys: number;
+  /** Average pause of a client between two requests, in ms. */
+  readonly thinking: number;
+  readonly snapshotEntries: number;
+  readonly capacity: Capacity;
+}
+
+/** The servers' time limit for a request, in ms. */
+export const REQUEST_TIMEOUT_MS = 2000;
+/** How much faster or slower than time a machine's clock runs, at most. */
+export const MAX_DRIFT = 0.025;
+export const RAFT_PORT = 8201;
+export const HTTP_PORT = 8101;
+/** Both clusters have this name. */
+export const CLUSTER_NAME = 0x4d52n;
+/** Where a machine's volume is mounted. */
+export const VOLUME_PATH = "/data";

@@ -1,0 +1,72 @@
+/** The settings that a campaign draws for a world of servers: its deployment, its clients, and its mix of faults. */
+
+import type { Capacity } from "../../../host/core/plan.js";
+import { MAX_ADDRESS_BYTES } from "../../../host/server/cluster/member-address.js";
+import { Random } from "../../base/random.js";
+import type { HostFault } from "../kernel/faults.js";
+import { DEPLOYMENTS, MAX_DRIFT, type ServerWorldSettings } from "./settings.js";
+
+/** Each of these faults is in about half of the runs. Damage to synced data is left to the worlds of nodes. */
+const FAULTS: readonly HostFault[] = [
+  ...(["lost", "torn-sector", "reorder", "names", "fsync-fail", "eio", "enospc", "short", "slow"] as const),
+  ...(["power", "blackout", "kill", "pause", "drop", "duplicate", "delay", "partition", "unheard"] as const),
+  ...(["snapshot", "transfer", "clock"] as const),
+];
+const FACTORS = [0.3, 1, 1, 3];
+/** The world draws from the seed itself; this makes another sequence of numbers. */
+const SALT = 0x51e7a3c5;
+
+export const SERVER_WORLD_CAPACITY: Capacity = {
+  nodes: 16,
+  windowEntries: 256,
+  windowBytes: 65536,
+  maxMessage: 16384,
+  inflightMessages: 8,
+  inflightBytes: 32768,
+  uncommittedBytes: 32768,
+  addressBytes: MAX_ADDRESS_BYTES,
+  electionTimeout: 450,
+  electionJitter: 450,
+  heartbeat: 150,
+  keepEntries: 10,
+  leaseDrift: 0,
+  quiesceRounds: 0,
+};
+
+export function drawServerSwarm(seed: number): ServerWorldSettings & { readonly steps: number } {
+  const random = new Random(new Random(seed).next() ^ SALT);
+  const pick = <Value>(values: readonly Value[]) => values[random.below(values.length)] as Value;
+  const faults = new Map(FAULTS.filter(() => random.oneIn(2)).map((fault) => [fault, pick(FACTORS)]));
+  const neighbours = pick([0, 1, 1, 3]);
+  if (neighbours > 0) faults.set("misroute", pick([1, 3]));
+  if (!random.oneIn(3)) faults.set("membership", pick([3, 10]));
+  if (random.oneIn(5)) faults.set("disaster", pick([1, 3]));
+  const lessees = pick([0, 4, 10]);
+  return {
+    seed,
+    faults,
+    steps: 10_000 + random.below(20_000),
+    nodes: pick([1, 2, 3, 3, 3, 3, 5]),
+    clients: pick([1, 2, 4]),
+    keys: pick([1, 3, 6]),
+    thinking: pick([100, 300, 1000]),
+    chaos: pick([500, 1500, 3000]),
+    snapshotEntries: pick([0, 20, 20, 100]),
+    capacity: {
+      ...SERVER_WORLD_CAPACITY,
+      keepEntries: pick([0, 10, 100]),
+      leaseDrift: pick([0, 2 * MAX_DRIFT * 1000 + 10]),
+      quiesceRounds: pick([0, 0, 0, 3]),
+    },
+    servers: {
+      deployment: pick(DEPLOYMENTS),
+      neighbours,
+      users: random.oneIn(2),
+      large: random.oneIn(4),
+      // The end of a lease shows in a watch.
+      watchers: pick(lessees > 0 ? [1, 4] : [0, 4, 8]),
+      lessees,
+      lockers: pick([0, 0, 3]),
+    },
+  };
+}

@@ -1,0 +1,96 @@
+/** Worlds of whole servers: they are deterministic, reach what they are for, and their checks can fail. */
+
+import { describe, expect, it } from "vitest";
+import {
+  drawServerSwarm,
+  formatHostTrace,
+  type HostSettings,
+  parseHostFaults,
+  parseHostTrace,
+  recordHostRun,
+  replayHostTrace,
+  runHostWorld,
+} from "../../../sim/host-world/index.js";
+import { Observations } from "../../../sim/host-world/servers/observations.js";
+import { ServerWorld } from "../../../sim/host-world/servers/server-world.js";
+import type { ServerScenario } from "../../../sim/host-world/servers/settings.js";
+import { SERVER_WORLD_CAPACITY } from "../../../sim/host-world/servers/swarm.js";
+
+const MAX_SEEDS = 12;
+const PLAIN: ServerScenario = {
+  deployment: "serve",
+  neighbours: 0,
+  users: false,
+  large: false,
+  watchers: 1,
+  lessees: 0,
+  lockers: 0,
+};
+
+function settingsOf(faults: string, servers: Partial<ServerScenario>, seed = 1): Partial<HostSettings> {
+  const common = { nodes: 3, steps: 8000, clients: 1, thinking: 300, chaos: 1000, capacity: SERVER_WORLD_CAPACITY };
+  return { ...common, seed, faults: parseHostFaults(faults), servers: { ...PLAIN, ...servers } };
+}
+
+describe("no rule is broken in runs that reach", () => {
+  it.each<[string[], string, Partial<ServerScenario>]>([
+    [["leases renewed", "leases expired", "locks acquired"], "kill,partition,clock", { lessees: 4, lockers: 2 }],
+    [["revisions watched", "watches overtaken by a compaction"], "power,lost,drop,pause", { watchers: 4, large: true }],
+    [["witnesses added", "intruders refused"], "membership:10,kill", { users: true }],
+    [["connections to another cluster refused"], "misroute:3,kill", { neighbours: 1 }],
+    [["backups restored"], "disaster:5,kill", { users: true }],
+    [["pods scaled down", "clusters founded by mistake"], "membership:10,kill", { deployment: "pods" }],
+    [["backups restored"], "disaster:5,power,lost", { deployment: "pods" }],
+  ])("%j, with %s", async (probes, faults, servers) => {
+    const missed = new Set(probes);
+    for (let seed = 1; seed <= MAX_SEEDS && missed.size > 0; seed++) {
+      const result = await runHostWorld(settingsOf(faults, servers, seed));
+      expect(result.detail, `seed ${seed}`).toBeNull();
+      for (const probe of Object.keys(result.probes)) missed.delete(probe);
+    }
+    expect([...missed]).toEqual([]);
+  });
+});
+
+it.each(["serve", "pods"] as const)("a run of %s is the same when its trace is replayed", async (deployment) => {
+  const servers = { deployment, neighbours: 1, users: true, lessees: 2, lockers: 2 };
+  const { result, trace } = await recordHostRun(settingsOf("all,misroute,clock", servers));
+  const again = await replayHostTrace(parseHostTrace(formatHostTrace(trace), "trace"));
+  expect(result.detail).toBeNull();
+  expect(again.result.digest).toBe(result.digest);
+  expect(again.result.probes).toEqual(result.probes);
+});
+
+describe("the observations of clients", () => {
+  const put = (value: string) => ({ key: "k", value });
+  it.each<[string | undefined, string, (seen: Observations) => void]>([
+    ["isolation", "a value of the other cluster", (seen) => seen.sawValue("k", "B1")],
+    ["watches", "two histories", (seen) => [put("A1"), put("A2")].map((change) => seen.sawRevision(2, [change]))],
+    [
+      "watches",
+      "an acknowledged write that no watch gets",
+      (seen) => [seen.sawChange(2, put("A1")), seen.sawRevision(2, [put("A2")])],
+    ],
+    [
+      "leases",
+      "an early end",
+      (seen) => [seen.sawRenewal("k", 0, 2), seen.sawRevision(2, [{ key: "k", value: null }])],
+    ],
+    [
+      "leases",
+      "a renewal after the end",
+      (seen) => [seen.sawRenewal("k", -5000, 2), seen.sawLeaseEnd("k"), seen.sawRenewal("k", 0, 2)],
+    ],
+    [undefined, "an end in time", (seen) => [seen.sawRenewal("k", -2000, 2), seen.sawLeaseEnd("k")]],
+    ["locks", "two holders", (seen) => ["a", "b"].map((holder) => seen.acquired(holder, { until: 1000 }))],
+    [
+      undefined,
+      "a holder whose lease may have ended",
+      (seen) => [seen.acquired("a", { until: 0 }), seen.acquired("b", { until: 1000 })],
+    ],
+  ])("break %s with %s", (rule, _, observe) => {
+    const world = new ServerWorld(drawServerSwarm(1));
+    observe(new Observations(world, "A"));
+    expect(world.violation?.rule).toBe(rule);
+  });
+});
