@@ -14,3 +14,14 @@ export function entrySizeOf(length: number): number {
 export function entrySizeAt(view: DataView, offset: number): number {
   return entrySizeOf(view.getUint32(offset + Entry.length, true));
 }
+
+/** The entries of a run, each as a view of its bytes. Ends before the first one that does not fit. */
+export function* entriesIn(run: Uint8Array): Generator<Uint8Array> {
+  const view = new DataView(run.buffer, run.byteOffset, run.byteLength);
+  for (let at = 0; at + EntryFrame.HEADER <= run.length; ) {
+    const end = at + entrySizeAt(view, at);
+    if (end > run.length) return;
+    yield run.subarray(at, end);
+    at = end;
+  }
+}

@@ -289,6 +289,10 @@ export class CoreNode {
   get snapshotIndex(): number {
     return this.instance.u64(this.handle + Layout.snapshotIndex);
   }
+  /** The core asks storage for no entry up to this index. */
+  get compacted(): number {
+    return this.instance.u64(this.handle + Layout.compacted);
+  }
   /** Term of the entry at `snapshotIndex`. */
   get snapshotTerm(): number {
     return this.instance.u64(this.handle + Layout.snapshotTerm);

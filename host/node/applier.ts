@@ -14,6 +14,8 @@ export interface ApplierOptions<Result> {
   readonly turns: TimeSlicer;
   /** Whether the node runs. */
   readonly running: () => boolean;
+  /** The machine is about to get this command. */
+  readonly onApplying?: (position: EntryPosition) => void;
   readonly onApplied: (position: EntryPosition, result: Result) => void;
   /** Nothing waits any more. */
   readonly onCaughtUp: () => void;
@@ -118,6 +120,7 @@ export class Applier<Result> {
 
   #apply(command: Uint8Array, position: EntryPosition): void {
     const { machine, onApplied } = this.#options;
+    this.#options.onApplying?.(position);
     const result = machine.apply(command, position);
     if (machine.isBusy === true) this.#current = position;
     else onApplied(position, result);

@@ -14,7 +14,7 @@ import { type CoreModule, shippedCore } from "../core/module.js";
 import { CoreError, CoreNode, statusName } from "../core/node.js";
 import { drawIncarnation, SERVER_CAPACITY } from "../core/plan.js";
 import type { QueuesWork } from "../traits/machine.js";
-import type { Recovered, Storage } from "../traits/storage.js";
+import { DamageError, type Recovered, type Storage } from "../traits/storage.js";
 import type { Timers } from "../traits/timer.js";
 import type { NodeId } from "../traits/transport.js";
 import { PeerRequests } from "../transport/requests/peer-requests.js";
@@ -40,9 +40,11 @@ import { PromiseMonitor } from "./promise-monitor.js";
 import { ProposalBatching } from "./proposal-batching.js";
 import { CommittedLog } from "./proposal-outcome.js";
 import { Reads } from "./reads.js";
-import { findSnapshot, restoreCore } from "./recovery.js";
+import { type FoundSnapshot, findSnapshot, restoreCore } from "./recovery.js";
 import { refusal } from "./refusal.js";
+import { Healer } from "./repair/healer.js";
 import { EVENT_LOOP, type Runtime } from "./runtime.js";
+import type { PreparedSnapshot } from "./snapshot/loader.js";
 import { Snapshots } from "./snapshot/snapshots.js";
 import { TermReader } from "./term-reader.js";
 
@@ -52,6 +54,15 @@ const FLUSHES_PER_TURN = 16;
 const TURN_MS = 2;
 /** Events that the engine needs itself, whatever the observer wants. */
 const OWN_EVENTS = (1 << EventKind.LEADER) | (1 << EventKind.CONFIGURATION) | (1 << EventKind.REGRESSED);
+
+/** Repairs in one start. A disk that is damaged again each time is of no use. */
+const MAX_REPAIRS = 8;
+
+interface Opened extends FoundSnapshot<PreparedSnapshot> {
+  readonly recovered: Recovered;
+  /** When the storage was open, in ms. */
+  readonly opened: number;
+}
 
 type Stage = "new" | "starting" | "running" | "stopping" | "stopped";
 
@@ -68,6 +79,7 @@ export class Engine<Result> implements NodeContext {
   readonly transfers: Transfers;
   readonly snapshots: Snapshots;
   readonly requests: PeerRequests;
+  readonly healer: Healer;
   readonly runtime: Runtime;
   readonly disk: DiskMonitor;
   /** Resolves when the node has stopped, for whatever reason. */
@@ -93,6 +105,8 @@ export class Engine<Result> implements NodeContext {
   /** The newest applied entry that was used to judge proposals. */
   #judged = 0;
   #cause: unknown;
+  #isStorageOpen = false;
+  #isConnected = false;
 
   /** @throws {TypeError | RangeError} for options from which no node can be made */
   constructor(options: RaftNodeOptions<Result>) {
@@ -109,6 +123,7 @@ export class Engine<Result> implements NodeContext {
       machine: options.machine,
       turns,
       running: () => this.running,
+      onApplying: ({ index }) => this.healer.comparison?.applying(index),
       onApplied: ({ index, term }, result) => {
         promises.returned("apply", result);
         this.#pending.applied(index, term, result);
@@ -136,11 +151,26 @@ export class Engine<Result> implements NodeContext {
       thresholds: options.snapshot ?? {},
       termAt: (index) => this.#log.termAt(index),
       applier: this.#applier,
-      onCovered: (snapshot) => this.#pending.covered(snapshot),
+      onCovered: (snapshot) => {
+        this.#pending.covered(snapshot);
+        this.healer.comparison?.covered(snapshot.index);
+      },
+      onDamage: (error, index) => this.healer.found(error, index),
       promises,
       turns,
     });
     this.#dialing = new PeerSync(this.core, transport, members, onConfiguration);
+    this.healer = new Healer({
+      ...options,
+      context: this,
+      requests: this.requests,
+      runtime,
+      turns,
+      keeper: this.snapshots,
+      isSettled: () => this.#applier.isAt(this.core.applied),
+      handOver: () => this.transfers.handOver(),
+      dial: (peers) => this.#dialing.meet(peers),
+    });
     this.stopped = new Promise((resolve) => {
       this.#resolveStopped = resolve;
     });
@@ -181,8 +211,23 @@ export class Engine<Result> implements NodeContext {
   }
 
   /** Recovers and starts accepting inputs. Rejects if storage, snapshots or transport cannot be opened, or if the node is
-   * stopped meanwhile. */
-  async start(): Promise<void> {
+   * stopped meanwhile. If a damaged disk needs peers that are not there, it resolves early, and a later error is a failure. */
+  start(): Promise<void> {
+    return new Promise((resolve, reject) => {
+      let isWaiting = false;
+      const onWaiting = () => {
+        isWaiting = true;
+        resolve();
+      };
+      this.#start(onWaiting).then(resolve, (error: unknown) => {
+        if (!isWaiting) reject(error);
+        else if (!(this.#calledOff instanceof StoppedError))
+          this.#report(this.#failure("the node could not start", error));
+      });
+    });
+  }
+
+  async #start(onWaiting: () => void): Promise<void> {
     if (this.#stage !== "new") throw new StoppedError("a node can start only once: create a new one");
     const { observer, snapshots, storage, timers, transport } = this.#options;
     if (inUse.has(timers)) {
@@ -196,35 +241,24 @@ export class Engine<Result> implements NodeContext {
     snapshots?.reserve?.();
     inUse.add(timers).add(storage);
     this.#stage = "starting";
-    let isOpen = false;
-    let isConnected = false;
     let opened = 0;
     try {
-      const recovered = await storage.open({
-        durable: (sequence) => this.#whenDurable(sequence),
-        failed: (error) => this.fail("storage failed", error),
-      });
-      isOpen = true;
-      opened = timers.now();
-      this.#expectWanted();
-      await this.#recover(recovered);
+      const found = await this.#openRepaired(onWaiting);
+      opened = found.opened;
+      await this.#recover(found);
       this.#expectWanted();
       timers.start((kind) => void this.input(() => this.core.timer(timers.now(), kind)));
       this.#dialing.begin();
-      await transport.start({
-        message: (bytes) => this.#receive(bytes),
-        unreachable: (peer) => void this.input(() => this.core.unreachable(peer)),
-      });
-      isConnected = true;
+      await this.#connect();
       this.#expectWanted();
     } catch (error) {
       this.#stage = "stopping";
       this.#stopTimers();
       // What this node has not opened may be somebody else's. Report the first error.
       const closed = closeAll([
-        () => (isConnected ? transport.stop() : undefined),
-        () => (isOpen || snapshots?.reserve !== undefined ? snapshots?.close() : undefined),
-        () => (isOpen ? storage.close() : undefined),
+        () => (this.#isConnected ? transport.stop() : undefined),
+        () => (this.#isStorageOpen || snapshots?.reserve !== undefined ? snapshots?.close() : undefined),
+        () => (this.#isStorageOpen ? storage.close() : undefined),
       ]);
       await closed.catch(() => undefined);
       this.#end();
@@ -233,7 +267,45 @@ export class Engine<Result> implements NodeContext {
     this.#stage = "running";
     this.core.observe(OWN_EVENTS | (observer?.mask ?? 0));
     this.#startCore(opened);
+    this.healer.start();
     this.#scheduleTurn();
+  }
+
+  /** Opens log and snapshots. If they are damaged, it first has them repaired. */
+  async #openRepaired(onWaiting: () => void): Promise<Opened> {
+    const { snapshots, storage, timers } = this.#options;
+    for (let repairs = 0; ; repairs++) {
+      try {
+        const recovered = await storage.open({
+          durable: (sequence) => this.#whenDurable(sequence),
+          failed: (error) => this.fail("storage failed", error),
+          damaged: (error) => void this.healer.found(error),
+        });
+        this.#isStorageOpen = true;
+        const opened = timers.now();
+        this.#expectWanted();
+        const notice = (what: NodeNotice) => this.notice(what);
+        const found = await findSnapshot(snapshots, recovered, notice, (index) => this.snapshots.prepare(index));
+        return { ...found, recovered, opened };
+      } catch (error) {
+        if (!(error instanceof DamageError) || storage.repair === undefined || repairs === MAX_REPAIRS) throw error;
+        this.#isStorageOpen = false;
+        await storage.close();
+        await this.#settleOwner(false);
+        await this.#connect();
+        await this.healer.repair(error, onWaiting);
+        this.#expectWanted();
+      }
+    }
+  }
+
+  async #connect(): Promise<void> {
+    if (this.#isConnected) return;
+    await this.#options.transport.start({
+      message: (bytes) => this.#receive(bytes),
+      unreachable: (peer) => void this.input(() => this.core.unreachable(peer)),
+    });
+    this.#isConnected = true;
   }
 
   /** A node waits before it stands for election, because it may have acknowledged a leader in its earlier life. That ended before its
@@ -253,6 +325,7 @@ export class Engine<Result> implements NodeContext {
   #stopTimers(): void {
     const { timers } = this.#options;
     timers.stop();
+    this.healer.stop();
     this.requests.close();
     inUse.delete(timers);
   }
@@ -289,6 +362,9 @@ export class Engine<Result> implements NodeContext {
   #receive(bytes: Uint8Array): void {
     const { core } = this;
     if (this.requests.receive(bytes) || isFromAnotherCluster(core, bytes)) return;
+    if (this.#stage === "starting" && bytes.length >= Header.size) {
+      this.healer.heard(new DataView(bytes.buffer, bytes.byteOffset).getUint32(Header.from, true));
+    }
     // The leader sends the entries again. Its heartbeats still arrive.
     const hasEntries = bytes[Header.kind] === MessageKind.APPEND && bytes.length > MessageFormat.APPEND;
     if (hasEntries && this.#backlog !== undefined) return;
@@ -320,17 +396,23 @@ export class Engine<Result> implements NodeContext {
   }
 
   fail(message: string, cause: unknown): void {
-    const why = cause === undefined ? message : `${message}: ${reasonOf(cause)}`;
-    const error = new NodeFailedError(why, { cause });
+    const error = this.#failure(message, cause);
     if (this.#stage === "starting") this.#calledOff ??= error;
     if (this.#stage !== "running") return;
-    const report = () => {
-      if (this.#options.onFailure === undefined) throw error;
-      this.#options.onFailure(error);
-    };
+    const report = () => this.#report(error);
     // A storage that failed may also fail to close; report the first failure.
+    const why = error.message;
     const outcome = why.endsWith(".") ? `${why} The command` : `${why}: the command`;
     this.#shutDown(`${outcome} may or may not take effect`).then(report, report);
+  }
+
+  #failure(message: string, cause: unknown): NodeFailedError {
+    return new NodeFailedError(cause === undefined ? message : `${message}: ${reasonOf(cause)}`, { cause });
+  }
+
+  #report(error: NodeFailedError): void {
+    if (this.#options.onFailure === undefined) throw error;
+    this.#options.onFailure(error);
   }
 
   /** Stops the node: written data becomes durable, and proposals without an outcome are rejected as unknown. A node that
@@ -339,6 +421,7 @@ export class Engine<Result> implements NodeContext {
     if (this.#stage === "new") this.#end();
     if (this.#stage === "starting") {
       this.#calledOff ??= new StoppedError("the node was stopped before it had started");
+      this.healer.stop();
       await this.stopped;
     } else if (this.#stage === "running")
       await this.#shutDown("the node was stopped: the command may or may not take effect");
@@ -349,6 +432,7 @@ export class Engine<Result> implements NodeContext {
     this.#stage = "stopping";
     const { storage, transport } = this.#options;
     this.#stopTimers();
+    storage.repair?.committed(this.core.commit);
     this.#pending.abandon(reason);
     const stopped = new StoppedError();
     this.reads.abandon(stopped);
@@ -369,17 +453,12 @@ export class Engine<Result> implements NodeContext {
   }
 
   /** Restores the core and the state machine. */
-  async #recover(recovered: Recovered): Promise<void> {
-    const { cluster, group = 0, joins = false, members, snapshots, storage } = this.#options;
+  async #recover({ newest, recovered, stored }: Opened): Promise<void> {
+    const { joins = false, members, storage } = this.#options;
     const notice = (what: NodeNotice) => this.notice(what);
-    const { newest, stored } = await findSnapshot(snapshots, recovered, notice, (index) =>
-      this.snapshots.prepare(index),
-    );
     const isNew = newest === undefined && recovered.lastIndex === 0 && recovered.compacted === 0;
-    if (isNew && !joins) this.#checkFounder(members.map((member) => member.id));
-    const given = joins ? [] : members.map((member) => member.id);
-    const own = { cluster, group, id: this.id, members: given };
-    const first = storage.owner === undefined ? given : await settleOwner(storage.owner, own, isNew);
+    if (isNew && !joins) this.#checkFounder(this.#founders);
+    const first = await this.#settleOwner(isNew);
     const bootstrap = joins ? new Uint8Array(0) : encodeConfiguration(members);
     const pause = () => new Promise<void>((resolve) => this.runtime.nextTurn(resolve));
     const restored = restoreCore(this.core, storage, recovered, newest, bootstrap, notice, pause);
@@ -387,9 +466,22 @@ export class Engine<Result> implements NodeContext {
       const isRefused = error instanceof CoreError && error.status === StatusCode.BAD_CONFIGURATION;
       throw isRefused ? refusal(error.status, this.core, members) : error;
     });
-    if (this.core.configurationIndex === 0) expectFirst(first, given);
+    if (this.core.configurationIndex === 0) expectFirst(first, this.#founders);
     this.snapshots.recovered(newest, stored, grown);
     newest?.adopt();
+  }
+
+  /** The ids of the first members, as the options give them. */
+  get #founders(): NodeId[] {
+    const { joins = false, members } = this.#options;
+    return joins ? [] : members.map((member) => member.id);
+  }
+
+  /** @returns the members that the cluster began with */
+  async #settleOwner(isNew: boolean): Promise<readonly NodeId[]> {
+    const { cluster, group = 0, storage } = this.#options;
+    const own = { cluster, group, id: this.id, members: this.#founders };
+    return storage.owner === undefined ? own.members : settleOwner(storage.owner, own, isNew);
   }
 
   /** From the first change on, the log says who the members are. */
@@ -492,6 +584,7 @@ export class Engine<Result> implements NodeContext {
     this.changes.settle();
     this.transfers.settle();
     this.snapshots.settle();
+    this.healer.comparison?.settle();
   }
 
   /** Settles the proposals of earlier terms that the newest applied entry proves to be lost. The state machine sees

@@ -156,6 +156,14 @@ export class SnapshotError extends RefusalError {
   override readonly name = "SnapshotError";
 }
 
+/** This node's state differs from that of a majority of the members, so it serves no reads. */
+export class CorruptError extends RefusalError {
+  override readonly name = "CorruptError";
+  constructor() {
+    super("this node's state differs from that of the other members: read from another one, and replace this one");
+  }
+}
+
 /** The node is not running. */
 export class StoppedError extends RaftError {
   override readonly name = "StoppedError";

@@ -35,6 +35,9 @@ export interface RaftNodeOptions<Result> {
   readonly snapshots?: SnapshotStore;
   /** When snapshots are taken automatically. */
   readonly snapshot?: SnapshotThresholds;
+  /** Returns the machine's state as bytes that are equal on all members at the same index, like `StateMachine.snapshot`. With it, the
+   * members compare digests of their states, and one that differs from a majority refuses reads. */
+  readonly comparedState?: (() => Iterable<Uint8Array>) | undefined;
   readonly observer?: Observer;
   /** Fields that differ from SERVER_CAPACITY. */
   readonly capacity?: Partial<Capacity>;
@@ -73,6 +76,18 @@ export interface SnapshotThresholds {
 export interface NodeNotice {
   readonly kind: /** A snapshot on disk was damaged, and the previous one, or the log, was used instead. */
     | "snapshot-damaged"
+    /** The log or a snapshot is damaged. The node repairs it. */
+    | "damage-found"
+    /** The damage is repaired. */
+    | "repaired"
+    /** The repair needs a member that does not answer, or has failed and will be tried again. */
+    | "repair-waits"
+    /** No member has a copy of some entries. The node waits, and takes no part. */
+    | "entries-lost"
+    /** The members' states differ; see `comparedState`. */
+    | "corrupt"
+    /** They no longer do. */
+    | "states-agree"
     /** A snapshot could not be taken, received or removed. The node will try again. */
     | "snapshot-failed"
     /** The log did not continue the newest snapshot, which covers it, and was discarded. */

@@ -10,7 +10,7 @@ import type { SnapshotInfo } from "../storage/snapshot/store.js";
 import type { NodeId } from "../traits/transport.js";
 import type { PeerRequests } from "../transport/requests/peer-requests.js";
 import { Engine } from "./engine.js";
-import { type RaftError, StoppedError } from "./errors.js";
+import { CorruptError, type RaftError, StoppedError } from "./errors.js";
 import {
   type ChangeOptions,
   Membership,
@@ -20,12 +20,15 @@ import {
 } from "./membership/membership.js";
 import { DEFAULT_CHANGE_TIMEOUT, type RaftNodeOptions } from "./options.js";
 import type { ReadConsistency } from "./reads.js";
+import type { NodeHealth } from "./repair/healer.js";
 import { membersOf, type NodeReport, type NodeStatus, stalenessOf, statusOf } from "./status.js";
 
 export type { ChangeOptions, NewMember, ReconfigureOptions, RemovalOptions } from "./membership/membership.js";
 export type { NodeNotice, RaftNodeOptions, SnapshotThresholds } from "./options.js";
 export type { Progress } from "./peers.js";
 export type { ReadConsistency } from "./reads.js";
+export type { NodeHealth } from "./repair/healer.js";
+export type { Corruption } from "./repair/state-comparison.js";
 export { EVENT_LOOP, type Runtime } from "./runtime.js";
 export type { MemberReport, NodeReport, NodeStatus } from "./status.js";
 
@@ -39,7 +42,8 @@ export class RaftNode<Result> {
     this.#membership = new Membership(this.#engine, this.#engine.changes, timeout, this.#engine.runtime);
   }
 
-  /** Recovers from storage and joins the cluster. Rejects if storage, snapshots or transport cannot be opened. */
+  /** Recovers from storage and joins the cluster. Rejects if storage, snapshots or transport cannot be opened. A damaged disk is
+   * repaired first. If that needs peers which are not there, this resolves meanwhile, and `status.running` stays false until then. */
   start(): Promise<void> {
     return this.#engine.start();
   }
@@ -65,19 +69,20 @@ export class RaftNode<Result> {
    * Resolves when the state machine of this node, leader or not, may be read linearizably: it has everything that was
    * committed when the call was made. All reads in one turn of the event loop share a promise, so any number of them
    * costs one round.
-   * @throws {NotLeaderError | NotReadyError | ReadRefusedError | StoppedError} nothing is lost: try again
+   * @throws {NotLeaderError | NotReadyError | ReadRefusedError | CorruptError | StoppedError} nothing is lost: try again
    */
   read(kind: ReadConsistency): Promise<void> {
     if (kind !== "index" && kind !== "lease") {
       return Promise.reject(new TypeError(`a read of kind ${kindOf(kind)}: give "index" or "lease"`));
     }
+    if (this.isCorrupt) return Promise.reject(new CorruptError());
     return this.#engine.running ? this.#engine.reads.read(kind) : Promise.reject(new StoppedError());
   }
 
   /** True: this is a leader with a lease, and its state machine may be read linearizably right now, before the next
    * `await`. False: use {@link read}, which waits or says why not. */
   tryRead(kind: ReadConsistency): boolean {
-    return kind === "lease" && this.#engine.reads.tryLease();
+    return kind === "lease" && !this.isCorrupt && this.#engine.reads.tryLease();
   }
 
   /** The minimum age of this node's state, in ms: the time since it last heard from a leader or, as a leader, had
@@ -186,6 +191,16 @@ export class RaftNode<Result> {
   get status(): NodeStatus {
     const { applied, core, disk, module, pendingProposals, running } = this.#engine;
     return statusOf(core, module.sha256, { applied, running, pendingProposals, diskHangs: disk.hangs });
+  }
+
+  /** Damage, repairs, and the result of comparing the members' states. */
+  get health(): NodeHealth {
+    return this.#engine.healer.health;
+  }
+
+  /** Whether this node's state differs from that of a majority. Do not read its machine then. */
+  get isCorrupt(): boolean {
+    return this.#engine.healer.comparison?.isOutlier === true;
   }
 
   /** The status, with the members and, on a leader, the progress of each. */

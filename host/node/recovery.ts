@@ -1,7 +1,7 @@
 /**
  * What a node loads when it starts: the newest valid snapshot and the log after it. A damaged snapshot is skipped if
  * the previous one and the log, or the log alone, contain the same data. If the log does not reach back far enough, the
- * start is refused: a node never starts with less than it once acknowledged.
+ * node needs a repair: it never starts with less than it once acknowledged.
  */
 
 import { Entry } from "../core/abi.js";
@@ -11,7 +11,7 @@ import type { KeptSnapshot } from "../storage/snapshot/image.js";
 import { splitImage } from "../storage/snapshot/image.js";
 import type { SnapshotStore } from "../storage/snapshot/store.js";
 import { DAMAGE_HINT } from "../storage/wal/errors.js";
-import { type EntryRun, type Recovered, type Storage, StorageError } from "../traits/storage.js";
+import { DamageError, type EntryRun, type Recovered, type Storage, StorageError } from "../traits/storage.js";
 import type { NodeNotice } from "./options.js";
 
 /** Bytes of a snapshot that are read at a time: more than a configuration has. */
@@ -79,7 +79,8 @@ export async function chooseSnapshot<Loaded>(
     const found = damages.length > 0 ? damages.join("; ") : "there is none";
     const where = store === undefined ? "" : ` in ${store.place}`;
     const wanted = `${behind}, and no snapshot${where} reaches that far: ${found}`;
-    throw new StorageError(`${wanted}. ${hint}.`);
+    // Without a store, no peer's snapshot could be kept.
+    throw new (store === undefined ? StorageError : DamageError)(`${wanted}. ${hint}.`);
   }
   tell(damages, "the log reaches back to the beginning and is used instead", notice);
   return undefined;

@@ -18,6 +18,8 @@
  * begin.
  */
 
+import type { LogRepair } from "./repair.js";
+
 /** Term and vote. They are one record: if they were written separately, a crash in between could lead to two votes in
  * one term. */
 export interface HardState {
@@ -56,6 +58,9 @@ export interface StorageEvents {
   /** A write or a sync failed. Nothing written after the last durable sequence number may be relied on, and the storage
    * accepts no further writes. Called at most once. */
   failed(error: Error): void;
+  /** A storage with {@link Storage.repair} found damage while it was open. It goes on, and reads of lost entries return READ_LATER.
+   * Without this method, damage is a failure. */
+  damaged?(error: DamageError): void;
 }
 
 /** {@link Storage.read} returns this if the entries are not available yet: ask again at a later flush. */
@@ -77,6 +82,8 @@ export interface Storage {
   /** To be used while the storage is open. Without it, nobody notices when a node gets the log of another one, or other first members
    * than at its first start. */
   readonly owner?: OwnerNote | undefined;
+  /** Lets a node repair damage from its peers. */
+  readonly repair?: LogRepair | undefined;
   /** Sequence number of the newest write since the storage was opened; 0 before the first. Rises by one per write. */
   readonly written: number;
   /** Sequence number up to which all writes are durable. If writes are durable when they return (as in memory), this
@@ -132,3 +139,6 @@ export class StorageError extends Error {
     super(message, options);
   }
 }
+
+/** Stored bytes are wrong or missing, although the disk reports no error. */
+export class DamageError extends StorageError {}

@@ -16,6 +16,8 @@ export class PeerSync {
   readonly #dialed = new Map<NodeId, string>();
   /** Addresses for members that have none in the configuration. */
   readonly #given = new Map<NodeId, string>();
+  /** The ids and addresses that a repair has named. */
+  readonly #met = new Set<string>();
   /** Index of the configuration that was checked last. */
   #index = -1;
   #changed = false;
@@ -38,6 +40,16 @@ export class PeerSync {
   begin(): void {
     if (this.#core.members === 0) for (const [id, address] of this.#given) this.#dial(id, address);
     this.refresh();
+  }
+
+  /** Adds peers for a repair, while no configuration is in effect. The first configuration corrects them. */
+  meet(members: readonly MemberInfo[]): void {
+    for (const { address, id } of members) {
+      // Peers may know an older address, and must not replace each other's in every round.
+      if (this.#met.has(`${id} ${address}`)) continue;
+      this.#met.add(`${id} ${address}`);
+      this.#dial(id, address || (this.#given.get(id) ?? ""));
+    }
   }
 
   /** The core reported another configuration. It may have the same index as the previous one, which it replaced. */

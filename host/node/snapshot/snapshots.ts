@@ -12,7 +12,7 @@ import { statusName } from "../../core/node.js";
 import type { KeptSnapshot } from "../../storage/snapshot/image.js";
 import type { SnapshotInfo, SnapshotStore } from "../../storage/snapshot/store.js";
 import type { EntryPosition, QueuesWork, StateMachine } from "../../traits/machine.js";
-import { StorageError } from "../../traits/storage.js";
+import { DamageError, StorageError } from "../../traits/storage.js";
 import type { Applier } from "../applier.js";
 import type { NodeContext } from "../context.js";
 import { type RaftError, SnapshotError } from "../errors.js";
@@ -40,6 +40,8 @@ export interface SnapshotsOptions {
   readonly applier: Pick<Applier<unknown>, "isAt" | "replaced" | "resume" | "suspend">;
   /** A snapshot took the place of the commands up to this entry: they are not applied here. */
   readonly onCovered: (last: EntryPosition) => void;
+  /** The snapshot of this index is damaged. @returns whether it will be replaced */
+  readonly onDamage: (error: DamageError, index: number) => boolean;
   readonly promises: PromiseMonitor;
   /** For reading and writing them. */
   readonly turns: TimeSlicer;
@@ -70,6 +72,9 @@ export class Snapshots {
   #demands: Demand[] = [];
   /** Resolves when the snapshot that is being taken is done with. */
   #taking: Promise<void> | undefined;
+  /** The next snapshot that is begun replaces all others; the one that does so. */
+  #wantsRenewal = false;
+  #renewal: KeptSnapshot | undefined;
   #isClosed = false;
   #toldOfNoPlace = false;
   /** Nobody has been told yet that the machine takes no snapshots. */
@@ -87,6 +92,22 @@ export class Snapshots {
       install: (image) => this.#install(store, image),
       discard: (index) => this.#removeUnneeded(store, index),
     });
+  }
+
+  /** The snapshot that the core knows. */
+  get newest(): KeptSnapshot | undefined {
+    return this.#newest;
+  }
+
+  /** The indexes of the snapshots that the node relies on. */
+  get kept(): number[] {
+    return [...new Set([this.#untold?.index ?? 0, this.#newest?.index ?? 0, this.#older])].filter((index) => index > 0);
+  }
+
+  /** Like {@link demand}, but the snapshot is always written anew, and no older snapshot or entry is kept: they may be damaged. */
+  renew(): Promise<SnapshotInfo> {
+    this.#wantsRenewal = this.#objection() === undefined;
+    return this.demand();
   }
 
   /** Reads a stored snapshot back, so that the state machine can load it. */
@@ -143,7 +164,7 @@ export class Snapshots {
     // A snapshot begins with the configuration as of its index, and the current one has not been applied yet.
     if (core.configurationIndex > core.applied) return;
     const demands = this.#demands;
-    if (core.applied === (this.#untold?.index ?? core.snapshotIndex)) {
+    if (core.applied === (this.#untold?.index ?? core.snapshotIndex) && !this.#wantsRenewal) {
       this.#demands = [];
       for (const demand of demands) this.#answerPresent(demand);
       return;
@@ -181,7 +202,7 @@ export class Snapshots {
     const { store } = this.#options;
     const newest = this.#newest;
     if (newest === undefined || store === undefined || newest.index !== index) return SnapshotAnswer.FAILED;
-    if (!witness) return readFrom(store, index, offset, into);
+    if (!witness) return readFrom(store, index, offset, into, this.#options.onDamage);
     const piece = newest.configuration.subarray(offset, offset + into.length);
     into.set(piece);
     return piece.length;
@@ -228,7 +249,9 @@ export class Snapshots {
     else resolve({ index: present.index, term: present.term, bytes: present.bytes });
   }
 
-  #isHeldBack({ index }: KeptSnapshot): boolean {
+  #isHeldBack(snapshot: KeptSnapshot): boolean {
+    if (snapshot === this.#renewal) return false;
+    const { index } = snapshot;
     return this.#schedule.isHeldBack(this.#context.core, index, this.#newest?.bytes ?? 0, this.#context.now());
   }
 
@@ -238,10 +261,12 @@ export class Snapshots {
     if (untold === undefined || this.#isHeldBack(untold)) return StatusCode.OK;
     this.#untold = undefined;
     const { core } = this.#context;
-    core.keepEntries(this.#schedule.entriesToKeep(core, this.#newest?.bytes ?? 0));
+    const isRenewal = untold === this.#renewal;
+    core.keepEntries(isRenewal ? 0 : this.#schedule.entriesToKeep(core, this.#newest?.bytes ?? 0));
     const status = core.snapshot(untold.index, untold.term, untold.configuration);
-    if (status !== StatusCode.OK) return status;
-    this.#adopt(untold, this.#newest?.index ?? 0);
+    // A renewal may have the index that the core knows already.
+    if (status !== StatusCode.OK && !(isRenewal && untold.index === core.snapshotIndex)) return status;
+    this.#adopt(untold, isRenewal ? untold.index : (this.#newest?.index ?? 0));
     this.#schedule.told();
     return status;
   }
@@ -250,6 +275,8 @@ export class Snapshots {
   async #take(store: SnapshotStore, index: number, term: number): Promise<SnapshotInfo> {
     const { core } = this.#context;
     const { configuration } = core;
+    const isRenewal = this.#wantsRenewal;
+    this.#wantsRenewal = false;
     const { machine, turns } = this.#options;
     const stream = this.#isWitness() ? undefined : machine.snapshotStream?.();
     const state = stream ?? (this.#isWitness() ? [] : piecesOf(machine.snapshot?.()));
@@ -280,6 +307,7 @@ export class Snapshots {
     }
     this.#stored.add(index);
     this.#untold = { ...info, configuration };
+    this.#renewal = isRenewal ? this.#untold : undefined;
     const status = this.#context.input(() => this.#tell());
     // A newer one may have come from the leader meanwhile; then this one is useless.
     if (status !== undefined && status < 0) throw new Error(`the core refused it: ${statusName(status)}`);
@@ -402,10 +430,17 @@ function takesSnapshots(machine: SnapshotsOptions["machine"]): boolean {
 }
 
 /** Reads a piece of a snapshot. @throws {StorageError} that says what to do if it is damaged */
-function readFrom(store: SnapshotStore, index: number, offset: number, into: Uint8Array): number {
+function readFrom(
+  store: SnapshotStore,
+  index: number,
+  offset: number,
+  into: Uint8Array,
+  onDamage: SnapshotsOptions["onDamage"],
+): number {
   try {
     return store.read(index, offset, into);
   } catch (error) {
+    if (error instanceof DamageError && onDamage(error, index)) return SnapshotAnswer.LATER;
     // If the system failed to read it, the error already says what to do.
     if (!(error instanceof StorageError) || error.cause !== undefined) throw error;
     throw new StorageError(`${error.message}. ${DAMAGED_WAY_OUT}.`, error.file, error.offset);

@@ -60,6 +60,10 @@ export class TracedStorage implements Storage {
     private readonly trail: WriteTrail,
   ) {}
 
+  get repair(): Storage["repair"] {
+    return this.inner.repair;
+  }
+
   get written(): number {
     return this.inner.written;
   }
@@ -77,6 +81,7 @@ export class TracedStorage implements Storage {
         if (!trail.isIdle) trail.look();
       },
       failed: (error) => events.failed(error),
+      damaged: (error) => events.damaged?.(error),
     });
   }
 

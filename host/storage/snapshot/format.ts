@@ -19,7 +19,7 @@
 
 import { crc32c } from "@node-rs/crc32";
 import type { EntryPosition } from "../../traits/machine.js";
-import { StorageError } from "../../traits/storage.js";
+import { DamageError } from "../../traits/storage.js";
 import { getInteger, putInteger } from "../wal/format.js";
 import type { SnapshotInfo } from "./store.js";
 
@@ -86,8 +86,8 @@ export function encodeHeader({ index, term, bytes }: SnapshotInfo): Uint8Array {
 }
 
 /** A snapshot that cannot be trusted. What to do depends on what else there is, so the caller adds that. */
-export function damage(file: string, offset: number, what: string): StorageError {
-  return new StorageError(`${file} is damaged at byte ${offset}: ${what}`, file, offset);
+export function damage(file: string, offset: number, what: string): DamageError {
+  return new DamageError(`${file} is damaged at byte ${offset}: ${what}`, file, offset);
 }
 
 /** Reads a header; `size` is the file's length. @throws StorageError if it is damaged */

@@ -6,11 +6,12 @@
  * core holds every entry that is not durable in its window, so a batch is at most a few windows large.
  */
 
-import { EntryFrame } from "../../core/abi.js";
+import { Entry, EntryFrame } from "../../core/abi.js";
 import { entrySizeAt } from "../../core/entry.js";
 import {
   beginRecord,
   extendRecord,
+  getInteger,
   HARD_STATE_BYTES,
   putInteger,
   RECORD_HEADER_BYTES,
@@ -41,6 +42,8 @@ export class Batch {
   readonly index = new RecordIndex();
   /** Index of the highest entry ever added, even if it was truncated later; 0 if there is none. */
   highest = 0;
+  /** The term of the entry that was added last. */
+  lastTerm = 0;
   /** Position of the record that the next run of entries may join; NONE if the newest record is of another kind. */
   private shared = NONE;
 
@@ -111,13 +114,16 @@ export class Batch {
   private countEntries(from: number, stop: number): number {
     let count = 0;
     let at = from;
+    let last = from;
     while (at + EntryFrame.HEADER <= stop) {
+      last = at;
       at += entrySizeAt(this.view, at);
       count++;
     }
     if (at !== stop || count === 0) {
       throw new Error(`append of ${stop - from} bytes that are not a run of whole entries`);
     }
+    this.lastTerm = getInteger(this.view, last + Entry.term);
     return count;
   }
 

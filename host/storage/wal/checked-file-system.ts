@@ -29,6 +29,10 @@ export class CheckedFileSystem implements FileSystem {
     if (inner.lull !== undefined) this.lull = inner.lull.bind(inner);
   }
 
+  get sectorBytes(): number | undefined {
+    return this.inner.sectorBytes;
+  }
+
   get stats(): WalStats {
     return { ...this.counters };
   }

@@ -1,17 +1,21 @@
 /** The errors of the write-ahead log. Each names the file and says what happened and what to do. */
 
 import { fileProblem } from "../../base/fs-errors.js";
-import { StorageError } from "../../traits/storage.js";
+import { DamageError, StorageError } from "../../traits/storage.js";
 
-/** What to do if the data on disk cannot be trusted. */
+/** The hint for damage that no peer repairs. */
 export const DAMAGE_HINT =
-  "Nothing was changed. Restore the folder from a copy of this node's own storage, or remove the member from the " +
-  "cluster, empty the folder and add it again as a new member; do not start it empty under its old id, because it " +
-  "would have forgotten its vote";
+  "Nothing was changed. If the other members form a majority, remove this member, empty the folder and add it again under a new " +
+  "id; otherwise use metalraft recover. Never start it under its old id with an empty folder or an older copy: it would have " +
+  "forgotten its vote";
+
+export function describeDamage(file: string, offset: number, what: string): string {
+  return `${file} is damaged at byte ${offset}: ${what}`;
+}
 
 /** The data on disk cannot be trusted. */
-export function damage(file: string, offset: number, what: string): StorageError {
-  return new StorageError(`${file} is damaged at byte ${offset}: ${what}. ${DAMAGE_HINT}.`, file, offset);
+export function damage(file: string, offset: number, what: string): DamageError {
+  return new DamageError(`${describeDamage(file, offset, what)}. ${DAMAGE_HINT}.`, file, offset);
 }
 
 /** A call of the file system failed. @param next what to do once the cause is removed */

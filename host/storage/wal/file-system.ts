@@ -3,8 +3,8 @@
  * simulated disk and tests can make any call fail. Methods throw or reject with the system's own error and its `code`.
  *
  * Assumptions about a disk: `sync` makes the contents and the size of a file durable. `syncFolder` makes the names in a
- * folder durable (creation, renaming, removal). Before that, a crash may keep any part of what was done, even some
- * bytes of one write. `rename` replaces the target in one step.
+ * folder durable (creation, renaming, removal). Before that, a crash may keep any part of what was done: each
+ * sector of a write is kept, missing or zero. `rename` replaces the target in one step.
  */
 
 /** `read`: the file must exist, and is only read. `update`: it must exist. `create`: it is created, or emptied. */
@@ -35,6 +35,8 @@ export interface FolderLock {
 }
 
 export interface FileSystem {
+  /** The unit in which a crash tears a write, in bytes. Default: 512. */
+  readonly sectorBytes?: number | undefined;
   /** Creates the folder and its parents if necessary, durably. */
   makeFolder(folder: string): Promise<void>;
   /** Locks the folder for this instance. Throws a StorageError that names the owner if there is one. */

@@ -36,6 +36,12 @@ export class FileWindow {
     return offset + length <= this.to ? offset - this.from : OUTSIDE;
   }
 
+  /** A copy of the bytes that {@link place} would find; empty if the file does not have them. */
+  copy(offset: number, length: number, limit: number): Uint8Array {
+    const at = this.place(offset, length, limit);
+    return at === OUTSIDE ? new Uint8Array(0) : new Uint8Array(this.bytes.subarray(at, at + length));
+  }
+
   private move(offset: number, length: number, limit: number): void {
     const size = Math.max(length, WINDOW_BYTES);
     // The buffer has the size of a window, unless a single record needs more.

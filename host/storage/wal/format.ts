@@ -3,7 +3,7 @@
  *
  * A folder holds segments, `wal-<number>.log` with the number in ten digits, numbered without a gap. A segment is a
  * header and a sequence of records, each 8-byte aligned. It gets its name only once its header is durable, so a segment
- * with a bad header is damaged, never torn.
+ * with a bad header is damaged, never torn. The log begins with the last segment that names no previous length (rewrite.ts).
  *
  *     segment header, 64 bytes                      record header, 32 bytes
  *      0  magic "METALWAL"                           0  u32 CRC of bytes 4 to the end of the body
@@ -205,4 +205,59 @@ export function isRecordHeader(view: DataView, at: number, salt: number, offset:
 export function isRecordSound(bytes: Uint8Array, view: DataView, at: number): boolean {
   const size = recordSize(view, at);
   return view.getUint32(at + RECORD_CRC, true) === crc32c(bytes.subarray(at + RECORD_LENGTH, at + size));
+}
+
+/** The salt in the header at `at`, which may be no header at all. */
+export function claimedSalt(view: DataView, at: number): number {
+  return view.getUint32(at + RECORD_SALT, true);
+}
+
+/** Whether the bytes at `at` were a header of this segment at this offset, even if one of its fields is damaged. */
+export function resemblesRecordHeader(view: DataView, at: number, salt: number, offset: number): boolean {
+  return claimedSalt(view, at) === salt || view.getUint32(at + RECORD_OFFSET, true) === offset;
+}
+
+/** Whether these bytes would be one sound record if its length, salt and offset were right. Overwrites those fields. */
+export function isSoundAs(record: Uint8Array, salt: number, offset: number): boolean {
+  const view = new DataView(record.buffer, record.byteOffset, record.byteLength);
+  view.setUint32(RECORD_LENGTH, record.length - RECORD_HEADER_BYTES, true);
+  view.setUint32(RECORD_SALT, salt, true);
+  view.setUint32(RECORD_OFFSET, offset, true);
+  return isRecordSound(record, view, 0);
+}
+
+/** CRC32C's polynomial, reflected. */
+const POLYNOMIAL = 0x82f63b78;
+
+/** The number of the one bit whose flip would explain the wrong checksum of a record; undefined if there is none. */
+export function findFlippedBit(record: Uint8Array): number | undefined {
+  const stored = new DataView(record.buffer, record.byteOffset).getUint32(RECORD_CRC, true);
+  const syndrome = stored ^ crc32c(record.subarray(RECORD_LENGTH));
+  if (syndrome === 0) return undefined;
+  if ((syndrome & (syndrome - 1)) === 0) return 31 - Math.clz32(syndrome);
+  // A checksum is linear: each bit changes it by a pattern that depends only on its distance from the end.
+  let pattern = POLYNOMIAL | 0;
+  for (let bit = 8 * record.length - 1; bit >= 8 * RECORD_LENGTH; bit--) {
+    if (pattern === syndrome) return bit;
+    pattern = (pattern >>> 1) ^ (pattern & 1 ? POLYNOMIAL : 0);
+  }
+  return undefined;
+}
+
+/**
+ * Corrects a wrong length, or one flipped bit in the header or in a hard state. Entries are never corrected: among so many bits, other
+ * damage would too often pass for a single flip.
+ * @param record exactly the bytes of one record
+ * @returns whether it is sound now
+ */
+export function correctRecord(record: Uint8Array): boolean {
+  if (record.length < RECORD_HEADER_BYTES) return false;
+  const view = new DataView(record.buffer, record.byteOffset, record.byteLength);
+  view.setUint32(RECORD_LENGTH, record.length - RECORD_HEADER_BYTES, true);
+  if (isRecordSound(record, view, 0)) return true;
+  const isHardState = recordKind(view, 0) === RecordKind.hardState;
+  const bit = findFlippedBit(record);
+  if (bit === undefined || bit >>> 3 >= RECORD_HEADER_BYTES + (isHardState ? HARD_STATE_BYTES : 0)) return false;
+  view.setUint8(bit >>> 3, view.getUint8(bit >>> 3) ^ (1 << (bit & 7)));
+  return recordSize(view, 0) === record.length;
 }

@@ -3,6 +3,7 @@
  * that is being collected. The records in all of these, in this order, contain the log without a gap.
  */
 
+import type { Span } from "../../traits/repair.js";
 import { Batch } from "./batch.js";
 import type { Segment } from "./segment.js";
 
@@ -17,7 +18,43 @@ export interface RecordLocation {
   readonly last: number;
 }
 
+/** The first index of each term in the log: enough to know the term of every entry, in little memory. */
+export class TermRuns {
+  private readonly runs: { readonly first: number; readonly term: number }[] = [];
+
+  /** Term of the last entry; 0 if there is none. */
+  get last(): number {
+    return this.runs.at(-1)?.term ?? 0;
+  }
+
+  push(index: number, term: number): void {
+    if (term !== this.last) this.runs.push({ first: index, term });
+  }
+
+  truncate(from: number): void {
+    while ((this.runs.at(-1)?.first ?? -1) >= from) this.runs.pop();
+  }
+
+  /** Forgets the terms that end before `index`. */
+  compact(index: number): void {
+    const kept = this.runs.findLastIndex(({ first }) => first <= index);
+    this.runs.splice(0, Math.max(0, kept));
+  }
+
+  /** The entries after `compacted` up to `last`. */
+  spans(compacted: number, last: number): Span[] {
+    const spans = this.runs.map(({ first, term }, i) => ({
+      first: Math.max(first, compacted + 1),
+      last: (this.runs[i + 1]?.first ?? last + 1) - 1,
+      term,
+      parent: first === 1 && compacted === 0 ? 0 : first <= compacted ? term : this.runs[i - 1]?.term,
+    }));
+    return spans.filter((span) => span.first <= span.last);
+  }
+}
+
 export class LogIndex {
+  readonly terms = new TermRuns();
   readonly segments: Segment[] = [];
   /** The batch that is being written; empty if there is none. */
   committing = new Batch();
@@ -34,6 +71,7 @@ export class LogIndex {
 
   /** Removes everything that begins at or after `from`. */
   truncate(from: number): void {
+    this.terms.truncate(from);
     for (const { index } of this.newestFirst()) {
       index.truncate(from);
       if (index.count > 0) return;
@@ -41,7 +79,18 @@ export class LogIndex {
   }
 
   clear(): void {
+    this.terms.truncate(0);
     for (const { index } of this.newestFirst()) index.clear();
+  }
+
+  /** A copy for reading the segments and the committing batch, valid until that batch is reset. */
+  clone(): LogIndex {
+    const copy = new LogIndex();
+    copy.segments.push(...this.segments.map((segment) => segment.clone()));
+    copy.committing.bytes = this.committing.bytes;
+    copy.committing.view = this.committing.view;
+    copy.committing.index.copyFrom(this.committing.index);
+    return copy;
   }
 
   /** The record with the entry at `index`, which is in the log; `last` is the log's last index. */

@@ -3,12 +3,18 @@
  * once, and adds its record to the collecting batch.
  */
 
+import { Entry } from "../../core/abi.js";
+import { entriesIn } from "../../core/entry.js";
+import type { Span } from "../../traits/repair.js";
+import { getInteger } from "./format.js";
 import type { LogIndex } from "./log-index.js";
 import type { LogState } from "./log-state.js";
 
 export class Log {
   /** Number of writes since the log was opened. */
   written = 0;
+  /** The entries whose records are damaged, by index: a copy from a peer, or undefined while there is none. */
+  readonly patches = new Map<number, Uint8Array | undefined>();
 
   constructor(
     readonly state: LogState,
@@ -25,14 +31,21 @@ export class Log {
     this.index.gathering.addTruncate(from);
     this.state.truncate(from);
     this.index.truncate(this.state.last + 1);
+    this.dropPatches();
     this.written++;
   }
 
   append(first: number, entries: Uint8Array): void {
     const objection = this.state.objectionToAppend(first);
     if (objection !== undefined) throw new Error(`append of ${objection}`);
-    this.state.last += this.index.gathering.addEntries(first, entries);
+    const { gathering, terms } = this.index;
+    this.state.last += gathering.addEntries(first, entries);
     this.written++;
+    if (gathering.lastTerm === terms.last) return;
+    let index = first;
+    for (const { buffer, byteOffset } of entriesIn(entries)) {
+      terms.push(index++, getInteger(new DataView(buffer, byteOffset), Entry.term));
+    }
   }
 
   compact(index: number): void {
@@ -40,6 +53,54 @@ export class Log {
     this.index.gathering.addCompact(index);
     this.state.compact(index);
     if (this.state.lastIndex === 0) this.index.clear();
+    this.index.terms.compact(index);
+    this.dropPatches();
     this.written++;
+  }
+
+  isLost(index: number): boolean {
+    return this.patches.has(index) && this.patches.get(index) === undefined;
+  }
+
+  /** The record with this entry is damaged. */
+  lose(index: number): void {
+    const { first, last } = this.index.find(index, this.state.last);
+    for (let lost = Math.max(first, this.state.compacted + 1); lost <= last; lost++) {
+      if (!this.patches.has(lost)) this.patches.set(lost, undefined);
+    }
+  }
+
+  patch(first: number, entries: Uint8Array): void {
+    let index = first;
+    for (const entry of entriesIn(entries))
+      if (this.isLost(index++)) this.patches.set(index - 1, new Uint8Array(entry));
+  }
+
+  /** All entries; the lost ones have spans of their own. */
+  spans(): Span[] {
+    const spans = this.index.terms.spans(this.state.compacted, this.state.last);
+    if (this.patches.size === 0) return spans;
+    const parts: Span[] = [];
+    for (const { first, last, parent, term } of spans) {
+      for (let from = first, to = first; to <= last; to++) {
+        const isLost = this.isLost(from);
+        if (to < last && this.isLost(to + 1) === isLost) continue;
+        parts.push({ first: from, last: to, term, parent: from === first ? parent : term, isLost });
+        from = to + 1;
+      }
+    }
+    return parts;
+  }
+
+  /** A copy for reading, made while the collecting batch is empty. */
+  clone(): Log {
+    const copy = new Log(this.state.clone(), this.index.clone());
+    for (const [index, entry] of this.patches) copy.patches.set(index, entry);
+    return copy;
+  }
+
+  private dropPatches(): void {
+    const { compacted, last } = this.state;
+    for (const index of this.patches.keys()) if (index <= compacted || index > last) this.patches.delete(index);
   }
 }

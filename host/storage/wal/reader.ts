@@ -4,16 +4,17 @@
  */
 
 import { entrySizeAt } from "../../core/entry.js";
-import type { EntryRun } from "../../traits/storage.js";
+import { DamageError, type EntryRun } from "../../traits/storage.js";
 import { both, type Prefetcher } from "../prefetcher.js";
 import { Batch } from "./batch.js";
 import { damage } from "./errors.js";
 import type { FileSystem, WalFile } from "./file-system.js";
 import { FileWindow, WINDOW_BYTES } from "./file-window.js";
-import { isRecordHeader, isRecordSound, RECORD_HEADER_BYTES, recordSize } from "./format.js";
+import { RECORD_HEADER_BYTES } from "./format.js";
 import type { Log } from "./log.js";
 import type { RecordLocation } from "./log-index.js";
 import type { Segment } from "./segment.js";
+import { placeRecord } from "./tail.js";
 
 /** Entries in memory: `count` of them from index `first` on, in bytes[from, to). */
 interface Entries {
@@ -40,7 +41,14 @@ export class LogReader {
     const end = Math.min(index + count, this.log.state.last + 1);
     let copied = 0;
     for (let next = index; next < end; ) {
-      const entries = this.load(next, end - next, into.length - copied);
+      let entries: Entries;
+      try {
+        entries = this.load(next, end - next, into.length - copied);
+      } catch (error) {
+        // So damage is always that of the first entry.
+        if (copied > 0 && error instanceof DamageError) break;
+        throw error;
+      }
       if (entries.count === 0) break;
       into.set(entries.bytes.subarray(entries.from, entries.to), copied);
       copied += entries.to - entries.from;
@@ -72,6 +80,11 @@ export class LogReader {
     }
   }
 
+  /** The same as bytes alone. */
+  *entries(): Generator<Uint8Array> {
+    for (const { bytes } of this.runs()) yield bytes;
+  }
+
   /** Closes the file of this segment, which will be removed. */
   forget(segment: Segment): void {
     if (segment === this.segment) this.close();
@@ -87,6 +100,8 @@ export class LogReader {
 
   /** The entries in one record from `index` on: at most `count` of them, and as many as fit `limit` bytes. */
   private load(index: number, count: number, limit: number): Entries {
+    const patch = this.log.patches.get(index);
+    if (patch !== undefined) return { bytes: patch, from: 0, to: patch.length, count: Number(patch.length <= limit) };
     const record = this.log.index.find(index, this.log.state.last);
     const { source, offset } = record;
     if (source instanceof Batch) return walk(record, source.bytes, source.view, offset, index, count, limit);
@@ -102,14 +117,8 @@ export class LogReader {
       this.segment = segment;
       this.window.use(this.file);
     }
-    const header = this.window.place(offset, RECORD_HEADER_BYTES, segment.durable);
-    if (header < 0 || !isRecordHeader(this.window.view, header, segment.salt, offset)) {
-      throw damage(segment.file, offset, "a record that was valid when the log was opened is no longer there");
-    }
-    const at = this.window.place(offset, recordSize(this.window.view, header), segment.durable);
-    if (at < 0 || !isRecordSound(this.window.bytes, this.window.view, at)) {
-      throw damage(segment.file, offset, "the checksum of a record, which was right before, is wrong");
-    }
+    const at = placeRecord(this.window, offset, segment.durable, segment.salt);
+    if (at < 0) throw damage(segment.file, offset, "the checksum of a record, which was right before, is wrong");
     return at;
   }
 }

@@ -49,16 +49,33 @@ export class RecordIndex {
     this.size = 0;
   }
 
+  copyFrom(other: RecordIndex): void {
+    this.size = other.size;
+    this.base = other.base;
+    this.starts = other.starts.slice();
+    this.offsets = other.offsets.slice();
+  }
+
+  /** The slot of the first record at or after `offset`; `count` if there is none. */
+  findOffset(offset: number): number {
+    return this.search((slot) => this.offset(slot) < offset);
+  }
+
   /** The slot of the last record that begins at or before `index`; -1 if there is none. */
   find(index: number): number {
+    return this.search((slot) => this.first(slot) <= index) - 1;
+  }
+
+  /** The first slot that is not before the wanted one. */
+  private search(isBefore: (slot: number) => boolean): number {
     let low = 0;
     let high = this.size;
     while (low < high) {
       const middle = (low + high) >>> 1;
-      if (this.first(middle) <= index) low = middle + 1;
+      if (isBefore(middle)) low = middle + 1;
       else high = middle;
     }
-    return low - 1;
+    return low;
   }
 }
 

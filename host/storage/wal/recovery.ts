@@ -4,26 +4,18 @@
  * continues while a long log is read.
  */
 
-import { StorageError } from "../../traits/storage.js";
-import { damage } from "./errors.js";
+import { DamageError, StorageError } from "../../traits/storage.js";
+import { readCheckpoint } from "./checkpoint.js";
+import { DAMAGE_HINT, damage, describeDamage } from "./errors.js";
 import type { FileSystem, WalFile } from "./file-system.js";
 import { FileWindow } from "./file-window.js";
-import {
-  decodeSegmentHeader,
-  isRecordHeader,
-  isRecordSound,
-  RECORD_HEADER_BYTES,
-  recordDurable,
-  recordSize,
-  SEGMENT_HEADER_BYTES,
-  type SegmentHeader,
-} from "./format.js";
+import { decodeSegmentHeader, recordDurable, recordSize, SEGMENT_HEADER_BYTES, type SegmentHeader } from "./format.js";
 import { Replay } from "./replay.js";
-import { Segment, segmentFile, segmentNumber } from "./segment.js";
-import { proofOfDurability } from "./tail.js";
+import { listSegments, Segment, segmentFile } from "./segment.js";
+import { checkTail, placeRecord, type Tail } from "./tail.js";
 
 /** Bytes of a log that are read before other work continues: a few milliseconds, even if the records are small. */
-const BYTES_PER_TURN = 256 * 1024;
+export const BYTES_PER_TICK = 256 * 1024;
 /** Bytes of the last batch that are written again at a time. */
 const COPY_BYTES = 256 * 1024;
 
@@ -48,9 +40,8 @@ export interface RecoveredLog {
 
 /** @returns the log in the folder; undefined if there is no segment in it. */
 export async function recover(fs: FileSystem, folder: string): Promise<RecoveredLog | undefined> {
-  const headers: SegmentHeader[] = [];
-  for (const number of listSegments(fs, folder))
-    headers.push(await readHeader(fs, segmentFile(folder, number), number));
+  const { checkpoint } = readCheckpoint(fs, folder);
+  const headers = await readHeaders(fs, folder, checkpoint?.number ?? 0);
   const replay = new Replay();
   const window = new FileWindow();
   let recovered: RecoveredLog | undefined;
@@ -69,7 +60,9 @@ export async function recover(fs: FileSystem, folder: string): Promise<Recovered
       if (next !== undefined) {
         checkWhole(segment, limit);
       } else {
-        const torn = tornTail(window, segment, limit);
+        const { number, salt } = header;
+        const durable = checkpoint?.number === number && checkpoint.salt === salt ? checkpoint.offset : 0;
+        const torn = tornTail({ window, size: limit, salt, durable, sectorBytes: fs.sectorBytes }, segment);
         recovered = { replay, last: segment, lastHeader: header, batch, torn };
       }
     } finally {
@@ -106,31 +99,37 @@ async function rewrite(file: WalFile, from: number, to: number): Promise<void> {
   }
 }
 
-/** The numbers of the segments in the folder, in order and without a gap. */
-function listSegments(fs: FileSystem, folder: string): number[] {
-  const numbers = fs
-    .list(folder)
-    .map(segmentNumber)
-    .filter((number) => number !== undefined)
-    .sort((a, b) => a - b);
-  numbers.forEach((number, i) => {
-    const expected = (numbers[0] ?? 0) + i;
-    if (number === expected) return;
+/** The headers of the log's segments, in order. @param known the number of a segment that is known to have existed */
+async function readHeaders(fs: FileSystem, folder: string, known: number): Promise<SegmentHeader[]> {
+  const { numbers } = listSegments(fs, folder);
+  const headers: SegmentHeader[] = [];
+  let expected = Math.max(known, numbers.at(-1) ?? 0);
+  const missing = () => {
     const file = segmentFile(folder, expected);
-    const found = segmentFile(folder, number);
-    throw new StorageError(`${file} is missing, although ${found} follows it. Put the file back.`, file);
-  });
-  return numbers;
+    const sign = headers.length === 0 ? "the checkpoint names it" : `${segmentFile(folder, expected + 1)} follows it`;
+    return new DamageError(`${file} is missing, although ${sign}. ${DAMAGE_HINT}.`, file);
+  };
+  if (numbers.length === 0 && known > 0) throw missing();
+  for (const number of numbers.toReversed()) {
+    if (number !== expected) throw missing();
+    const header = await readHeader(fs, folder, expected--);
+    headers.unshift(header);
+    // A rewrite has replaced the earlier ones.
+    if (header.previousLength === 0) break;
+  }
+  return headers;
 }
 
-async function readHeader(fs: FileSystem, name: string, number: number): Promise<SegmentHeader> {
+export async function readHeader(fs: FileSystem, folder: string, number: number): Promise<SegmentHeader> {
+  const name = segmentFile(folder, number);
   await fs.prefetch?.(name, 0, SEGMENT_HEADER_BYTES);
   const file = fs.open(name, "read");
   try {
     const bytes = new Uint8Array(SEGMENT_HEADER_BYTES);
     const header = decodeSegmentHeader(bytes.subarray(0, file.read(bytes, 0)), name);
-    if (header.number !== number) throw damage(name, 0, `it is segment ${header.number} under a wrong name`);
-    return header;
+    if (header.number === number) return header;
+    const what = describeDamage(name, 0, `it is segment ${header.number} under a wrong name`);
+    throw new StorageError(`${what}. Move it out of the folder.`, name, 0);
   } finally {
     file.close();
   }
@@ -141,14 +140,11 @@ function checkWhole({ end, file }: Segment, length: number): void {
   if (end < length) throw damage(file, end, `a bad record, and the file was durable up to byte ${length}`);
 }
 
-/** What follows the valid records of the last segment, whose file has `size` bytes. */
-function tornTail(window: FileWindow, { end, file, salt }: Segment, size: number): TornTail | undefined {
-  if (end === size) return undefined;
-  const proof = proofOfDurability(window, end, size, salt);
-  if (proof !== undefined) {
-    throw damage(file, end, `a bad record, which the record at byte ${proof} says was durable`);
-  }
-  return { file, offset: end, bytes: size - end };
+/** The bytes after the valid records of the last segment. */
+function tornTail(tail: Tail, { end, file }: Segment): TornTail | undefined {
+  const reason = checkTail(tail, end);
+  if (reason !== undefined) throw damage(file, end, reason);
+  return end === tail.size ? undefined : { file, offset: end, bytes: tail.size - end };
 }
 
 /**
@@ -165,14 +161,12 @@ async function scan(
   let batch = SEGMENT_HEADER_BYTES;
   let offset = SEGMENT_HEADER_BYTES;
   for (let turn = offset; ; ) {
-    if (offset - turn >= BYTES_PER_TURN) {
+    if (offset - turn >= BYTES_PER_TICK) {
       await fs.pause?.();
       turn = offset;
     }
-    const header = window.place(offset, RECORD_HEADER_BYTES, limit);
-    if (header < 0 || !isRecordHeader(window.view, header, segment.salt, offset)) break;
-    const at = window.place(offset, recordSize(window.view, header), limit);
-    if (at < 0 || !isRecordSound(window.bytes, window.view, at)) break;
+    const at = placeRecord(window, offset, limit, segment.salt);
+    if (at < 0) break;
     replay.apply(segment, window, at, offset);
     batch = recordDurable(window.view, at);
     offset += recordSize(window.view, at);

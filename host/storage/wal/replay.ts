@@ -18,7 +18,7 @@ const ENTRY_TERM_OFFSET = 0;
 export class Replay {
   readonly index = new LogIndex();
   state = new LogState();
-  private readonly terms = new TermRuns();
+  private readonly terms = this.index.terms;
   /** Entries up to and including this index were in segments that are gone. */
   private missing = 0;
 
@@ -62,7 +62,6 @@ export class Replay {
   private truncate(from: number): void {
     this.state.truncate(from);
     this.index.truncate(this.state.last + 1);
-    this.terms.truncate(this.state.last + 1);
     this.missing = Math.min(this.missing, this.state.last);
   }
 
@@ -71,7 +70,6 @@ export class Replay {
     if (this.state.lastIndex > 0) return;
     // All entries are gone. Those after a snapshot may have lower terms than what it replaced.
     this.index.clear();
-    this.terms.truncate(0);
   }
 
   /** @returns what is wrong with the run of entries, or undefined if nothing is. */
@@ -94,29 +92,5 @@ export class Replay {
     this.state.last = index - 1;
     segment.highest = Math.max(segment.highest, this.state.last);
     return undefined;
-  }
-}
-
-/** Where new terms begin in the log: enough to know the last term after any truncation, in little memory. */
-class TermRuns {
-  private readonly firsts: number[] = [];
-  private readonly terms: number[] = [];
-
-  /** Term of the last entry; 0 if there is none. */
-  get last(): number {
-    return this.terms.at(-1) ?? 0;
-  }
-
-  push(index: number, term: number): void {
-    if (term === this.last) return;
-    this.firsts.push(index);
-    this.terms.push(term);
-  }
-
-  truncate(from: number): void {
-    while ((this.firsts.at(-1) ?? -1) >= from) {
-      this.firsts.pop();
-      this.terms.pop();
-    }
   }
 }

@@ -1,5 +1,6 @@
 /** A segment, which is one file of the log: its name, how it is created, and what memory holds of it. */
 
+import type { Batch } from "./batch.js";
 import type { FileSystem, WalFile } from "./file-system.js";
 import { encodeSegmentHeader, SEGMENT_HEADER_BYTES, type SegmentHeader } from "./format.js";
 import { RecordIndex } from "./record-index.js";
@@ -7,6 +8,8 @@ import { RecordIndex } from "./record-index.js";
 const NAME = /^wal-(\d{10})\.log$/;
 /** A segment whose header may not be durable yet has this after its name. */
 const UNFINISHED = ".new";
+/** The first segment of a rewrite has this after its name until the rewrite is committed. */
+export const PENDING_BASE = ".repair";
 
 export function segmentFile(folder: string, number: number): string {
   return `${folder}/wal-${String(number).padStart(10, "0")}.log`;
@@ -23,6 +26,21 @@ export function isUnfinishedSegment(name: string): boolean {
   return name.endsWith(UNFINISHED) && segmentNumber(name.slice(0, -UNFINISHED.length)) !== undefined;
 }
 
+/** The numbers of the log's segments in ascending order, and the files of an uncommitted rewrite with its base last. */
+export function listSegments(fs: FileSystem, folder: string): { numbers: number[]; pending: string[] } {
+  const names = fs.list(folder);
+  const numbersOf = (some: readonly string[]) =>
+    some.flatMap((name) => segmentNumber(name) ?? []).sort((a, b) => a - b);
+  const all = numbersOf(names);
+  const bases = numbersOf(
+    names.flatMap((name) => (name.endsWith(PENDING_BASE) ? name.slice(0, -PENDING_BASE.length) : [])),
+  );
+  const limit = bases[0] ?? Number.POSITIVE_INFINITY;
+  const pending = all.filter((number) => number > limit).map((number) => segmentFile(folder, number));
+  pending.push(...bases.map((number) => segmentFile(folder, number) + PENDING_BASE));
+  return { numbers: all.filter((number) => number <= limit), pending };
+}
+
 export class Segment {
   readonly file: string;
   /** The records that hold entries of the log; offsets are places in the file. */
@@ -35,11 +53,27 @@ export class Segment {
   durable = SEGMENT_HEADER_BYTES;
 
   constructor(
-    folder: string,
+    private readonly folder: string,
     readonly number: number,
     readonly salt: number,
   ) {
     this.file = segmentFile(folder, number);
+  }
+
+  /** Takes the records of a batch that is durable at `offset`. */
+  adopt({ end, highest, index }: Batch, offset: number): void {
+    this.end = offset + end;
+    this.durable = this.end;
+    this.highest = Math.max(this.highest, highest);
+    for (let slot = 0; slot < index.count; slot++) this.index.push(index.first(slot), offset + index.offset(slot));
+  }
+
+  /** A copy for reading, which later truncations do not change. */
+  clone(): Segment {
+    const copy = new Segment(this.folder, this.number, this.salt);
+    copy.durable = this.durable;
+    copy.index.copyFrom(this.index);
+    return copy;
   }
 }
 

@@ -9,11 +9,14 @@
 
 import { randomBytes } from "node:crypto";
 import { expectObject, expectText } from "../../base/checks.js";
+import type { LogRepair, Salvage } from "../../traits/repair.js";
 import type { HardState, OwnerNote, Recovered, Storage, StorageEvents } from "../../traits/storage.js";
-import { READ_COMPACTED, READ_FAILED, StorageError } from "../../traits/storage.js";
+import { DamageError, READ_COMPACTED, READ_FAILED, READ_LATER, StorageError } from "../../traits/storage.js";
 import type { LockWaiting } from "../lock/folder-lock.js";
 import { Prefetcher } from "../prefetcher.js";
 import { CheckedFileSystem, type WalStats } from "./checked-file-system.js";
+import { CHECKPOINT_NAME, readCheckpoint } from "./checkpoint.js";
+import { damage } from "./errors.js";
 import type { FileSystem, FolderLock } from "./file-system.js";
 import { SEGMENT_HEADER_BYTES } from "./format.js";
 import { Log } from "./log.js";
@@ -23,7 +26,10 @@ import { NodeFileSystem } from "./node-file-system.js";
 import { OwnerFile } from "./owner-file.js";
 import { LogReader } from "./reader.js";
 import { type RecoveredLog, recover, settle, type TornTail } from "./recovery.js";
-import { isUnfinishedSegment } from "./segment.js";
+import { discardRewrite, Rewrite } from "./rewrite.js";
+import { Scrubber } from "./scrubber.js";
+import { isUnfinishedSegment, listSegments, segmentFile } from "./segment.js";
+import { survey } from "./survey.js";
 import { Writer } from "./writer.js";
 
 export type { WalStats } from "./checked-file-system.js";
@@ -62,9 +68,14 @@ interface Parts {
   readonly writer: Writer;
   readonly reader: LogReader;
   readonly lock: FolderLock;
+  readonly events: StorageEvents;
+  readonly scrubber: Scrubber;
+  /** Whether damage was found since the log was opened or rewritten. */
+  isDamaged: boolean;
 }
 
 export class WalStorage implements Storage {
+  readonly repair: LogRepair = this.makeRepair();
   readonly owner: OwnerNote | undefined;
   private readonly folder: string;
   private readonly segmentBytes: number;
@@ -143,9 +154,11 @@ export class WalStorage implements Storage {
     if (writer.failure !== undefined) return READ_FAILED;
     if (index <= log.state.compacted) return READ_COMPACTED;
     if (index > log.state.last) throw new Error(`read of entry ${index}, after last index ${log.state.last}`);
+    if (log.isLost(index)) return READ_LATER;
     try {
       return reader.read(index, count, into);
     } catch (error) {
+      if (error instanceof DamageError && this.found(error, index)) return READ_LATER;
       if (!(error instanceof StorageError)) throw error;
       writer.fail(error);
       return READ_FAILED;
@@ -192,7 +205,7 @@ export class WalStorage implements Storage {
       await settle(this.fs, recovered);
       if (recovered.torn !== undefined) this.onNotice(recovered.torn);
     }
-    await this.removeUnfinished();
+    await this.removeLeftovers(recovered?.replay.index.segments[0]?.number ?? 0);
 
     const log = new Log(recovered?.replay.state ?? new LogState(), recovered?.replay.index ?? new LogIndex());
     const reader = new LogReader(this.fs, log);
@@ -204,13 +217,77 @@ export class WalStorage implements Storage {
     };
     const writer = await Writer.start(options, log, writerEvents, nextSegment(recovered));
     void lock.lost?.then((error) => writer.fail(error));
-    return { log, writer, reader, lock };
+    const scrubber = new Scrubber(this.fs, log, (error, index) => void this.found(error, index));
+    return { log, writer, reader, lock, events, scrubber, isDamaged: false };
   }
 
-  private async removeUnfinished(): Promise<void> {
-    for (const name of this.fs.list(this.folder).filter(isUnfinishedSegment)) {
-      await this.fs.remove(`${this.folder}/${name}`);
-    }
+  /** Removes unfinished files, and the segments before the first one of the log. */
+  private async removeLeftovers(first: number): Promise<void> {
+    const { folder, fs } = this;
+    await discardRewrite(fs, folder);
+    for (const name of fs.list(folder).filter(isUnfinishedSegment)) await fs.remove(`${folder}/${name}`);
+    const replaced = listSegments(fs, folder).numbers.filter((number) => number < first);
+    // The process that renamed the base may have been killed before it synced the folder.
+    if (replaced.length > 0) await fs.syncFolder(folder);
+    for (const number of replaced) await fs.remove(segmentFile(folder, number));
+  }
+
+  /** Notes damage in an open log. @param index an entry of the damaged record @returns whether the node repairs it */
+  private found(error: DamageError, index?: number): boolean {
+    const { parts } = this;
+    if (parts?.events.damaged === undefined) return false;
+    parts.isDamaged = true;
+    if (index !== undefined) parts.log.lose(index);
+    parts.events.damaged(error);
+    return true;
+  }
+
+  private makeRepair(): LogRepair {
+    const isDamaged = () => this.parts?.isDamaged === true;
+    return {
+      get isDamaged() {
+        return isDamaged();
+      },
+      salvage: () => this.salvage(),
+      spans: () => this.openParts().log.spans(),
+      scrub: (bytes) => this.scrub(bytes),
+      patch: (first, entries) => this.openParts().log.patch(first, entries),
+      rewrite: async () => {
+        const parts = this.openParts();
+        await parts.writer.rewrite();
+        parts.isDamaged = false;
+      },
+      committed: (index) => this.openParts().writer.committed(index),
+    };
+  }
+
+  private async scrub(bytes: number): Promise<boolean> {
+    const { scrubber, writer } = this.openParts();
+    if (!(await scrubber.scrub(bytes))) return false;
+    await writer.checkpointIdle();
+    if (this.closing || readCheckpoint(this.fs, this.folder).isIntact) return true;
+    this.found(damage(`${this.folder}/${CHECKPOINT_NAME}`, 0, "a copy of term and vote is bad"));
+    return true;
+  }
+
+  private async salvage(): Promise<Salvage> {
+    if (this.parts !== undefined) throw new Error("the storage is open");
+    const { folder, fs, random, segmentBytes } = this;
+    const lock = this.held ?? (await fs.lockWhenFree(folder));
+    return {
+      survey: (snapshotIndex) => survey(fs, folder, snapshotIndex),
+      replace: async (base, entries) => {
+        await lock.confirm?.();
+        await discardRewrite(fs, folder);
+        const known = readCheckpoint(fs, folder).checkpoint?.number ?? 0;
+        const number = Math.max(known, ...listSegments(fs, folder).numbers) + 1;
+        const rewrite = new Rewrite({ fs, folder, random, segmentBytes }, number);
+        await rewrite.write(base, entries);
+        await lock.confirm?.();
+        await rewrite.commit();
+      },
+      release: () => this.release(lock),
+    };
   }
 
   /** Iterates with its own reader, so that its runs stay valid while others read. */

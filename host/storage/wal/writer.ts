@@ -8,10 +8,14 @@
  * stop. Its recovery reads what is there and writes the last batch again.
  */
 
+import { StorageError } from "../../traits/storage.js";
+import { type Checkpoint, writeCheckpoint } from "./checkpoint.js";
 import type { FileSystem, FolderLock, WalFile } from "./file-system.js";
 import { encodeMark, RECORD_HEADER_BYTES, SEGMENT_HEADER_BYTES, type SegmentHeader } from "./format.js";
 import type { Log } from "./log.js";
 import type { LogState } from "./log-state.js";
+import { LogReader } from "./reader.js";
+import { discardRewrite, Rewrite } from "./rewrite.js";
 import { createSegment, Segment } from "./segment.js";
 
 export interface WriterOptions {
@@ -46,7 +50,15 @@ export class Writer {
   private mark: Promise<void> = Promise.resolve();
   private removal: Promise<void> = Promise.resolve();
   /** The log before the first write of the collecting batch. */
-  private checkpoint: LogState;
+  private state: LogState;
+  /** The end of the last durable batch, and an earlier end that waits for its entries to be committed. */
+  private reached: Checkpoint;
+  private candidate: Checkpoint | undefined;
+  /** The contents of the checkpoint file, and the writes to it, which go one after the other. */
+  private saved: Checkpoint | undefined;
+  private saving: Promise<void> = Promise.resolve();
+  /** Receives the outcome of a rewrite that was asked for. */
+  private rewritten: ((error?: unknown) => void) | undefined;
 
   private constructor(
     private readonly options: WriterOptions,
@@ -55,7 +67,8 @@ export class Writer {
     private active: Segment,
     private file: WalFile,
   ) {
-    this.checkpoint = log.state.clone();
+    this.state = log.state.clone();
+    this.reached = this.checkpointOf(this.state, log.index.terms.last);
   }
 
   /** Creates a segment, so that nothing is ever appended to a file of an earlier run, and a writer for it. */
@@ -70,6 +83,12 @@ export class Writer {
     const segment = new Segment(options.folder, place.number, salt);
     log.index.segments.push(segment);
     const writer = new Writer(options, log, events, segment, file);
+    try {
+      await writer.save(writer.reached);
+    } catch (error) {
+      file.close();
+      throw error;
+    }
     writer.prune(log.state.compacted);
     return writer;
   }
@@ -81,6 +100,27 @@ export class Writer {
     this.running ??= this.run();
   }
 
+  /** Moves the checkpoint forward, but only over committed entries: an uncommitted tail may be lost without a peer's help. */
+  committed(index: number): void {
+    const next = [this.reached, this.candidate].find((point) => point !== undefined && point.state.last <= index);
+    if (next !== undefined && next !== this.saved) this.saveInBackground(next);
+    if (this.candidate === undefined || this.candidate === this.saved) this.candidate = this.reached;
+  }
+
+  /** Resolves when the checkpoint file is not being written. */
+  async checkpointIdle(): Promise<void> {
+    for (let awaited: Promise<void> | undefined; awaited !== this.saving; await awaited) awaited = this.saving;
+  }
+
+  /** Copies the log into new segments, in place of the next batch. If it rejects with anything but the failure, the log goes on. */
+  rewrite(): Promise<void> {
+    return new Promise((resolve, reject) => {
+      this.rewritten = (error) => (error === undefined ? resolve() : reject(error));
+      if (this.failure === undefined) this.sync();
+      else reject(this.failure);
+    });
+  }
+
   /** Ends when everything is durable, or with a failure. */
   async close(): Promise<void> {
     this.sync();
@@ -88,6 +128,7 @@ export class Writer {
     this.writeMark();
     await this.mark;
     await this.removal;
+    await this.saving;
     try {
       this.file.close();
     } catch (cause) {
@@ -99,6 +140,7 @@ export class Writer {
   fail(error: unknown): void {
     if (this.failure !== undefined) return;
     this.failure = error instanceof Error ? error : new Error(String(error));
+    this.rewritten?.(this.failure);
     this.events.failed(this.failure);
   }
 
@@ -106,7 +148,8 @@ export class Writer {
     // Writes in the rest of this turn should share the first sync.
     await Promise.resolve();
     try {
-      while (this.requested > this.durable && this.failure === undefined) await this.step();
+      while ((this.requested > this.durable || this.rewritten !== undefined) && this.failure === undefined)
+        await this.step();
     } finally {
       this.running = undefined;
     }
@@ -132,15 +175,18 @@ export class Writer {
     }
     if (this.failure !== undefined) return;
     this.durable = sequence;
-    this.prune(this.checkpoint.compacted);
+    this.prune(this.state.compacted);
     // Outside the try block, because an exception of the receiver is not a failure of the disk.
     this.events.durable(sequence);
   }
 
   private async commit(): Promise<void> {
-    const before = this.checkpoint;
-    this.checkpoint = this.log.state.clone();
+    const before = this.state;
+    const state = this.log.state.clone();
+    const lastTerm = this.log.index.terms.last;
+    this.state = state;
     const batch = this.log.index.swap();
+    if ((this.rewritten !== undefined && (await this.replaceSegments(lastTerm))) || batch.end === 0) return;
     const isFull = this.active.end + batch.end > this.options.segmentBytes;
     if (isFull && this.active.end > SEGMENT_HEADER_BYTES) await this.roll(before);
 
@@ -153,12 +199,72 @@ export class Writer {
     await file.sync();
     await this.confirm();
 
-    active.end = offset + batch.end;
-    active.durable = active.end;
-    active.highest = Math.max(active.highest, batch.highest);
-    const { index } = batch;
-    for (let slot = 0; slot < index.count; slot++) active.index.push(index.first(slot), offset + index.offset(slot));
+    active.adopt(batch, offset);
     batch.reset();
+    this.reached = this.checkpointOf(state, lastTerm);
+    // A vote counts only when it has two copies. The checkpoint speaks for one segment only.
+    const isNew = state.term !== before.term || state.vote !== before.vote || active.number !== this.saved?.number;
+    if (isNew) await this.save(this.reached);
+  }
+
+  /** Makes the committing batch durable as part of a rewrite. @returns false if the old segments are still the log */
+  private async replaceSegments(lastTerm: number): Promise<boolean> {
+    const { log, options, state } = this;
+    const reader = new LogReader(options.fs, log.clone());
+    const rewrite = new Rewrite(options, this.active.number + 1);
+    await this.mark;
+    await this.confirm();
+    try {
+      await rewrite.write(state, reader.entries());
+    } catch (error) {
+      if (!(error instanceof StorageError)) throw error;
+      await discardRewrite(options.fs, options.folder);
+      this.finishRewrite(error);
+      return false;
+    } finally {
+      reader.close();
+    }
+    await this.confirm();
+    await rewrite.commit();
+    const { committing, gathering, segments } = log.index;
+    // Entries may have been truncated meanwhile.
+    const end = gathering.index.count > 0 ? gathering.index.first(0) : log.state.last + 1;
+    for (const { index } of rewrite.segments) index.truncate(end);
+    for (const old of segments.splice(0, segments.length, ...rewrite.segments)) this.retire(old);
+    committing.reset();
+    log.patches.clear();
+    this.active = rewrite.segments.at(-1) as Segment;
+    await this.roll(state);
+    this.reached = this.checkpointOf(state, lastTerm);
+    await this.save(this.reached);
+    this.finishRewrite();
+    return true;
+  }
+
+  private finishRewrite(error?: unknown): void {
+    this.rewritten?.(error);
+    this.rewritten = undefined;
+  }
+
+  private checkpointOf(state: LogState, lastTerm: number): Checkpoint {
+    const { durable, number, salt } = this.active;
+    return { number, salt, offset: durable, state, lastTerm };
+  }
+
+  private save(checkpoint: Checkpoint): Promise<void> {
+    const { folder, fs } = this.options;
+    this.saved = checkpoint;
+    this.candidate = undefined;
+    const written = this.saving.then(async () => {
+      await this.confirm();
+      await writeCheckpoint(fs, folder, checkpoint);
+    });
+    this.saving = written.catch(() => undefined);
+    return written;
+  }
+
+  private saveInBackground(checkpoint: Checkpoint): void {
+    if (this.failure === undefined) this.save(checkpoint).catch((error: unknown) => this.fail(error));
   }
 
   /** Continues in a new segment; `state` is the log before the batch that will be its first. */
@@ -194,16 +300,19 @@ export class Writer {
     for (let oldest = segments[0]; oldest !== undefined && segments.length > 1; oldest = segments[0]) {
       if (oldest.highest > compacted) return;
       segments.shift();
-      try {
-        this.events.removing(oldest);
-      } catch (error) {
-        // It was open, and cannot be closed.
-        this.fail(error);
-        return;
-      }
-      const { file } = oldest;
-      this.removal = this.removal.then(() => this.remove(file)).catch((error: unknown) => this.fail(error));
+      this.retire(oldest);
     }
+  }
+
+  /** Removes the file of a segment that is no longer part of the log. */
+  private retire(segment: Segment): void {
+    try {
+      this.events.removing(segment);
+    } catch (error) {
+      // It was open, and cannot be closed.
+      this.fail(error);
+    }
+    this.removal = this.removal.then(() => this.remove(segment.file)).catch((error: unknown) => this.fail(error));
   }
 
   /** Makes sure that this node still owns the folder. */
@@ -215,7 +324,9 @@ export class Writer {
   private async remove(file: string): Promise<void> {
     if (this.failure !== undefined) return;
     await this.confirm();
-    await this.options.fs.remove(file);
-    await this.options.fs.syncFolder(this.options.folder);
+    const { folder, fs } = this.options;
+    // The damage that led to a rewrite may be that it is gone.
+    if (fs.list(folder).includes(file.slice(folder.length + 1))) await fs.remove(file);
+    await fs.syncFolder(folder);
   }
 }

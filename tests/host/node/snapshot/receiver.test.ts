@@ -70,6 +70,7 @@ function made() {
     termAt: () => TERM,
     applier: { isAt: () => true, replaced: () => undefined, resume: () => undefined, suspend: () => undefined },
     onCovered: () => undefined,
+    onDamage: () => false,
     promises: new PromiseMonitor(() => undefined),
     turns: TIME_SLICER,
   });

@@ -1,0 +1,216 @@
+/** Puts together the parts that keep a node's data intact, and runs them: the repair at the start, the repair while it runs, the comparison. */
+
+import { setMaxListeners } from "node:events";
+import type { TimeSlicer } from "../../base/time-slicer.js";
+import type { MemberInfo } from "../../core/configuration.js";
+import type { DamageError, StorageError } from "../../traits/storage.js";
+import type { NodeId } from "../../traits/transport.js";
+import { type PeerRequests, RequestKind } from "../../transport/requests/peer-requests.js";
+import type { NodeContext } from "../context.js";
+import { StoppedError } from "../errors.js";
+import type { NodeNotice, RaftNodeOptions } from "../options.js";
+import type { Runtime } from "../runtime.js";
+import type { Snapshots } from "../snapshot/snapshots.js";
+import { LiveRepair } from "./live-repair.js";
+import { RepairClient, respond } from "./protocol.js";
+import { StartupRepair } from "./startup-repair.js";
+import { type Corruption, StateComparison } from "./state-comparison.js";
+
+/** ms between two steps of the background work. */
+const STEP_MS = 1000;
+
+/** The state of a node's data. The counters begin at the node's start. */
+export interface NodeHealth {
+  /** Whether the node has damage that is not repaired yet. */
+  readonly isDamaged: boolean;
+  /** Whether it waits for entries of which no member has a copy. */
+  readonly hasLostEntries: boolean;
+  /** How often damage was found. */
+  readonly damageFound: number;
+  /** How often it was repaired. */
+  readonly repairs: number;
+  /** Undefined unless the members' states differ. */
+  readonly corruption: Corruption | undefined;
+}
+
+export interface HealerOptions
+  extends Pick<RaftNodeOptions<unknown>, "comparedState" | "joins" | "members" | "snapshots" | "storage"> {
+  readonly context: NodeContext;
+  readonly requests: PeerRequests;
+  readonly runtime: Runtime;
+  readonly turns: TimeSlicer;
+  readonly keeper: Snapshots;
+  /** Whether the machine's state is exactly that after the core's last applied entry. */
+  readonly isSettled: () => boolean;
+  readonly handOver: () => Promise<void>;
+  /** Gives the transport these members' addresses. */
+  readonly dial: (members: readonly MemberInfo[]) => void;
+}
+
+export class Healer {
+  readonly comparison: StateComparison | undefined;
+  readonly #options: HealerOptions;
+  readonly #stopping = new AbortController();
+  readonly #client: RepairClient;
+  readonly #live: LiveRepair | undefined;
+  #startup: { readonly repair: StartupRepair; readonly peers: Set<NodeId> } | undefined;
+  readonly #sleepers = new Set<() => void>();
+  #cancelStep: () => void = () => undefined;
+  #isStepping = false;
+  #hasLostEntries = false;
+  #damageFound = 0;
+  #repairs = 0;
+
+  constructor(options: HealerOptions) {
+    this.#options = options;
+    const { comparedState, context, handOver, isSettled, keeper, requests, runtime, storage, turns } = options;
+    // One for each request in flight.
+    setMaxListeners(0, this.#stopping.signal);
+    this.#client = new RepairClient(requests, context.core.plan.electionTimeout, this.#stopping.signal);
+    if (comparedState !== undefined) {
+      const stateBytes = () => keeper.newest?.bytes ?? 0;
+      const state = comparedState;
+      this.comparison = new StateComparison({
+        context,
+        requests,
+        runtime,
+        turns,
+        state,
+        isSettled,
+        stateBytes,
+        handOver,
+      });
+    }
+    if (storage.repair === undefined) return;
+    this.#live = new LiveRepair({
+      context,
+      storage,
+      log: storage.repair,
+      store: options.snapshots,
+      snapshots: keeper,
+      client: this.#client,
+      isCorrupt: () => this.comparison?.isOutlier === true,
+      handOver,
+      sleep: (timeouts) => this.#sleep(timeouts),
+      notice: (kind, message) => this.#notice(kind, message),
+      onDamage: () => this.#schedule(0),
+    });
+    requests.handle(RequestKind.REPAIR, (bytes, from) => {
+      const holdings = context.running ? this.#live : this.#startup?.repair.salvaged;
+      if (holdings === undefined) throw new Error("the node is starting");
+      return respond(holdings, bytes, from);
+    });
+  }
+
+  get health(): NodeHealth {
+    const result = this.comparison?.result;
+    return {
+      isDamaged: this.#startup !== undefined || this.#live?.isDamaged === true,
+      hasLostEntries: this.#hasLostEntries,
+      damageFound: this.#damageFound,
+      repairs: this.#repairs,
+      corruption: result !== undefined && result.outliers.length + result.disputed.length > 0 ? result : undefined,
+    };
+  }
+
+  /** Repairs a storage that is not open. The transport must be started. See {@link StartupRepair.run}. */
+  async repair(cause: DamageError, onWaiting: () => void): Promise<void> {
+    const { context, dial, joins, members, snapshots, storage } = this.#options;
+    if (storage.repair === undefined) throw cause;
+    const salvage = await storage.repair.salvage();
+    const peers = new Set(members.map(({ id }) => id).filter((id) => id !== context.id));
+    dial(members);
+    const repair = new StartupRepair({
+      id: context.id,
+      cause,
+      salvage,
+      store: snapshots,
+      founders: joins === true ? [] : members,
+      client: this.#client,
+      peers,
+      dial,
+      sleep: (timeouts) => this.#sleep(timeouts),
+      notice: (kind, message) => this.#notice(kind, message),
+      onWaiting,
+    });
+    this.#startup = { repair, peers };
+    try {
+      await repair.run();
+    } finally {
+      this.#startup = undefined;
+      salvage.release();
+    }
+  }
+
+  /** A node has sent a message to this one, which is not running yet. */
+  heard(from: NodeId): void {
+    const { core, id } = this.#options.context;
+    const peers = this.#startup?.peers;
+    if (peers !== undefined && from !== id && peers.size < 2 * core.plan.nodes) peers.add(from);
+  }
+
+  /** Damage in an open log, or in the snapshot of this index. @returns whether it will be repaired */
+  found(error: StorageError, snapshot?: number): boolean {
+    this.#live?.found(error, snapshot);
+    return this.#live !== undefined;
+  }
+
+  /** The node runs. */
+  start(): void {
+    if (this.#live !== undefined || this.comparison !== undefined) this.#schedule(STEP_MS);
+  }
+
+  stop(): void {
+    this.#stopping.abort();
+    this.#cancelStep();
+    for (const wake of this.#sleepers) wake();
+    this.comparison?.stop();
+  }
+
+  #schedule(ms: number): void {
+    if (this.#stopping.signal.aborted) return;
+    this.#cancelStep();
+    this.#cancelStep = this.#options.runtime.after(ms, () => this.#step());
+  }
+
+  #step(): void {
+    const { context, storage } = this.#options;
+    this.#schedule(STEP_MS);
+    if (!context.running) return;
+    const fail = (error: unknown) => context.fail(`node ${context.id} stopped while it checked its data`, error);
+    storage.repair?.committed(context.core.commit);
+    this.comparison?.step().catch(fail);
+    if (this.#isStepping || this.#live === undefined) return;
+    this.#isStepping = true;
+    this.#live
+      .step()
+      .catch(fail)
+      .finally(() => {
+        this.#isStepping = false;
+      });
+  }
+
+  /** @param timeouts in election timeouts @throws {StoppedError} */
+  #sleep(timeouts: number): Promise<void> {
+    const { context, runtime } = this.#options;
+    return new Promise((resolve, reject) => {
+      const wake = () => {
+        cancel();
+        this.#sleepers.delete(wake);
+        if (this.#stopping.signal.aborted) reject(new StoppedError("the node was stopped before it was repaired"));
+        else resolve();
+      };
+      const cancel = runtime.after(timeouts * context.core.plan.electionTimeout, wake);
+      this.#sleepers.add(wake);
+      if (this.#stopping.signal.aborted) wake();
+    });
+  }
+
+  #notice(kind: NodeNotice["kind"], message: string): void {
+    if (this.#stopping.signal.aborted) return;
+    if (kind === "damage-found") this.#damageFound++;
+    if (kind === "repaired") this.#repairs++;
+    this.#hasLostEntries = kind === "entries-lost";
+    this.#options.context.notice({ kind, message });
+  }
+}

@@ -1,0 +1,57 @@
+/** A node's answer to the question which entries and snapshots it has, and which it may have had. */
+
+import { MemberRole } from "../../core/abi.js";
+import type { MemberInfo } from "../../core/configuration.js";
+import type { SnapshotInfo } from "../../storage/snapshot/store.js";
+import type { EntryPosition } from "../../traits/machine.js";
+import type { IndexRange, Span } from "../../traits/repair.js";
+
+export interface Inventory {
+  /** Its term. A lower bound while its vote is unknown. */
+  readonly term: number;
+  readonly isLeader: boolean;
+  /** False while it repairs its disk, and takes no part in Raft. */
+  readonly isRunning: boolean;
+  /** The entries up to this index are committed. */
+  readonly commit: number;
+  /** Nothing that it has acknowledged is more up to date than this. The exact end of its log, unless damage hides that. */
+  readonly bound: EntryPosition;
+  readonly spans: readonly Span[];
+  /** The intact ones. */
+  readonly snapshots: readonly SnapshotInfo[];
+  /** The newest one that it knows, which is in effect from `index` on. */
+  readonly configuration: { readonly index: number; readonly members: readonly MemberInfo[] };
+}
+
+/** Orders positions as an election does: negative if `one` is less up to date. */
+export function compare(one: EntryPosition, other: EntryPosition): number {
+  return one.term - other.term || one.index - other.index;
+}
+
+export function newest(positions: readonly EntryPosition[]): EntryPosition {
+  const { index, term } = positions.reduce((a, b) => (compare(a, b) < 0 ? b : a), { index: 0, term: 0 });
+  return { index, term };
+}
+
+export function contains({ first, last }: IndexRange, index: number): boolean {
+  return first <= index && index <= last;
+}
+
+export function hasRole({ roles = MemberRole.VOTER }: MemberInfo, role: number): boolean {
+  return (roles & role) !== 0;
+}
+
+/** A member's role as a witness never changes, so any configuration tells. */
+export function isWitness(id: number, inventories: Iterable<Inventory>): boolean {
+  const members = [...inventories].flatMap(({ configuration }) => configuration.members);
+  return members.some((member) => member.id === id && hasRole(member, MemberRole.WITNESS));
+}
+
+/** "entry 7", or "entries 7 to 9, 12". */
+export function describeRanges(ranges: readonly IndexRange[]): string {
+  const named = ranges.map(({ first, last }) => {
+    if (last === Number.MAX_SAFE_INTEGER) return `from ${first} on`;
+    return first === last ? `${first}` : `${first} to ${last}`;
+  });
+  return `${ranges.length === 1 && ranges[0]?.first === ranges[0]?.last ? "entry" : "entries"} ${named.join(", ")}`;
+}

@@ -1,0 +1,292 @@
+/**
+ * Finds and repairs damage while a node runs. The node goes on meanwhile, even as leader: its memory knows the term of every entry, and holds
+ * the state. Lost entries come from peers. If they do not, or a snapshot is damaged, a new snapshot replaces the damaged files.
+ */
+
+import { reasonOf } from "../../base/fs-errors.js";
+import { Role, StatusCode } from "../../core/abi.js";
+import { decodeConfiguration } from "../../core/configuration.js";
+import { entriesIn } from "../../core/entry.js";
+import type { SnapshotStore } from "../../storage/snapshot/store.js";
+import { DAMAGE_HINT } from "../../storage/wal/errors.js";
+import type { LogRepair, Span } from "../../traits/repair.js";
+import { DamageError, type Storage, StorageError } from "../../traits/storage.js";
+import type { NodeId } from "../../traits/transport.js";
+import { PeerRequestError } from "../../transport/requests/peer-requests.js";
+import type { NodeContext } from "../context.js";
+import { SnapshotError } from "../errors.js";
+import type { NodeNotice } from "../options.js";
+import type { Snapshots } from "../snapshot/snapshots.js";
+import { contains, describeRanges, type Inventory, isWitness, newest } from "./inventory.js";
+import { CHUNK_BYTES, type Holdings, type RepairClient, readChunk } from "./protocol.js";
+
+/** Chunks that are verified in one step: 1 MiB. */
+const CHUNKS_PER_STEP = 4;
+/** After a pass, the files rest for so many steps, and for so many more for each step that the pass took. */
+const REST_STEPS = 5;
+const REST_PER_STEP = 4;
+/** The longest pause after a failed repair, in steps. */
+const MAX_BACKOFF = 30;
+/** Attempts without progress after which a node that cannot go on without its lost entries gives up. */
+const MAX_ATTEMPTS = 5;
+/** How often, and how many election timeouts apart, an inventory waits for the log to be durable. */
+const DURABLE_POLLS = 100;
+const DURABLE_PAUSE = 0.01;
+
+export interface LiveRepairOptions {
+  readonly context: NodeContext;
+  readonly storage: Storage;
+  readonly log: LogRepair;
+  readonly store: SnapshotStore | undefined;
+  readonly snapshots: Pick<Snapshots, "kept" | "newest" | "renew">;
+  readonly client: RepairClient;
+  /** Whether the node's state is suspected of being wrong. */
+  readonly isCorrupt: () => boolean;
+  readonly handOver: () => Promise<void>;
+  /** Waits for so many election timeouts. Rejects when the node is stopped. */
+  readonly sleep: (timeouts: number) => Promise<void>;
+  readonly notice: (kind: NodeNotice["kind"], message: string) => void;
+  /** Damage was found, so the next step should come soon. */
+  readonly onDamage: () => void;
+}
+
+export class LiveRepair implements Holdings {
+  readonly #options: LiveRepairOptions;
+  readonly #damagedSnapshots = new Set<number>();
+  /** The files whose damage was reported and is not repaired yet. */
+  readonly #reported = new Set<string>();
+  /** The pass in progress, which yields after each chunk. */
+  #pass: AsyncGenerator<void> | undefined;
+  #passSteps = 0;
+  /** Steps in which nothing is done. */
+  #rest = 0;
+  /** Failed attempts since the node last applied an entry. */
+  #attempts = 0;
+  #applied = 0;
+  #renewal: Promise<unknown> | undefined;
+  #sources: string[] = [];
+
+  constructor(options: LiveRepairOptions) {
+    this.#options = options;
+  }
+
+  get isDamaged(): boolean {
+    return this.#reported.size > 0;
+  }
+
+  /** @param snapshot its index, if the damage is in a snapshot */
+  found(error: StorageError, snapshot?: number): void {
+    if (snapshot !== undefined) this.#damagedSnapshots.add(snapshot);
+    const file = error.file ?? "";
+    if (this.#reported.has(file)) return;
+    this.#reported.add(file);
+    this.#rest = 0;
+    this.#options.notice(
+      "damage-found",
+      `${error.message.replace(`. ${DAMAGE_HINT}.`, "")}. The node goes on, and repairs it`,
+    );
+    this.#options.onDamage();
+  }
+
+  /** Verifies the next part of the files, or tries to repair them. */
+  async step(): Promise<void> {
+    if (this.#rest-- > 0) return;
+    try {
+      if (this.isDamaged) await this.#repair();
+      else await this.#scrub();
+    } catch (error) {
+      // The damage stays as it is, and reads of intact entries still work.
+      if (!(error instanceof StorageError) && !(error instanceof SnapshotError)) throw error;
+      if (!this.isDamaged || !this.#options.context.running) return;
+      this.#rest = Math.min(MAX_BACKOFF, this.#attempts++);
+      this.#options.notice("repair-waits", `the repair failed, and will be tried again: ${reasonOf(error)}`);
+    }
+  }
+
+  async inventory(): Promise<Inventory> {
+    const { context, isCorrupt, log, sleep, snapshots, storage } = this.#options;
+    const { core } = context;
+    const snapshot = snapshots.newest;
+    const known = snapshot === undefined ? [] : [{ bytes: snapshot.bytes, index: snapshot.index, term: snapshot.term }];
+    const spans = log
+      .spans()
+      .map((span, i) => (i === 0 && span.first - 1 === snapshot?.index ? { ...span, parent: snapshot.term } : span));
+    const members = core.members === 0 ? [] : decodeConfiguration(core.configuration).members;
+    const inventory = {
+      term: core.term,
+      isLeader: core.role === Role.LEADER,
+      isRunning: true,
+      commit: core.commit,
+      bound: newest([...known, ...spans.slice(-1).map(({ last, term }) => ({ index: last, term }))]),
+      spans,
+      snapshots: known.filter(({ index }) => !this.#damagedSnapshots.has(index) && !isCorrupt()),
+      configuration: { index: core.configurationIndex, members },
+    };
+    // A leader whose term is not durable may use that term again for other entries.
+    const { written } = storage;
+    for (let polls = 0; storage.durable < written; polls++) {
+      if (polls === DURABLE_POLLS) throw new Error("the disk is slow");
+      await sleep(DURABLE_PAUSE);
+    }
+    return inventory;
+  }
+
+  admits(peer: NodeId): boolean {
+    return this.#options.context.core.rolesOf(peer) !== 0;
+  }
+
+  async entries(index: number, term?: number): Promise<Uint8Array> {
+    const { context, log, storage } = this.#options;
+    await storage.prefetch?.(index, CHUNK_BYTES);
+    const span = log.spans().find((one) => contains(one, index) && (term ?? one.term) === one.term);
+    const into = new Uint8Array(Math.max(CHUNK_BYTES, context.core.plan.maxMessage));
+    const length = span === undefined ? 0 : storage.read(index, span.last + 1 - index, into);
+    if (length <= 0) throw new Error(`entry ${index} is not here`);
+    return into.subarray(0, length);
+  }
+
+  async snapshot(index: number, offset: number, witness: boolean): Promise<Uint8Array> {
+    const { snapshots, store } = this.#options;
+    if (witness && snapshots.newest?.index === index) return snapshots.newest.configuration;
+    if (witness || store === undefined || !snapshots.kept.includes(index))
+      throw new Error(`snapshot ${index} is not here`);
+    return readChunk(store, index, offset).catch((error: unknown) => {
+      if (error instanceof DamageError) this.found(error, index);
+      throw error;
+    });
+  }
+
+  async #scrub(): Promise<void> {
+    const pass = this.#pass ?? this.#verifyAll();
+    this.#pass = pass;
+    this.#passSteps++;
+    for (let chunks = 0; chunks < CHUNKS_PER_STEP; chunks++) {
+      if ((await pass.next()).done !== true) continue;
+      this.#rest = this.isDamaged ? 0 : REST_STEPS + REST_PER_STEP * (this.#passSteps - 1);
+      this.#pass = undefined;
+      this.#passSteps = 0;
+      return;
+    }
+  }
+
+  async *#verifyAll(): AsyncGenerator<void> {
+    const { context, log, snapshots, store } = this.#options;
+    while (!(await log.scrub(CHUNK_BYTES))) yield;
+    for (const index of snapshots.kept) {
+      const isKept = () => context.running && snapshots.kept.includes(index);
+      try {
+        if (isKept()) await store?.info?.(index);
+        for (let offset = 0; store !== undefined && isKept(); offset += CHUNK_BYTES) {
+          if ((await readChunk(store, index, offset)).length < CHUNK_BYTES) break;
+          yield;
+        }
+      } catch (error) {
+        if (!(error instanceof StorageError)) throw error;
+        if (isKept()) this.found(error, index);
+      }
+    }
+  }
+
+  async #repair(): Promise<void> {
+    const { context, log, notice, sleep, snapshots } = this.#options;
+    while (log.isDamaged && !(await log.scrub(CHUNK_BYTES))) await sleep(0);
+    const inventories = this.#lost().length === 0 ? new Map() : await this.#askPeers();
+    for (const span of this.#lost()) await this.#fetch(span, inventories);
+    for (const index of this.#damagedSnapshots)
+      if (!snapshots.kept.includes(index)) this.#damagedSnapshots.delete(index);
+    if (this.#damagedSnapshots.size > 0 || this.#lost().some(({ first }) => first <= context.core.applied))
+      await this.#renew();
+    if (this.#lost().length > 0) return this.#cannotRepair(inventories.size > 0);
+    if (log.isDamaged) await log.rewrite();
+    if (this.#damagedSnapshots.size > 0) return;
+    const how = this.#sources.length === 0 ? "from this node's intact data" : `with ${this.#sources.join(", ")}`;
+    this.#sources = [];
+    this.#attempts = 0;
+    this.#reported.clear();
+    notice("repaired", `the damaged files were replaced ${how}`);
+  }
+
+  #lost(): Span[] {
+    return this.#options.log.spans().filter(({ isLost }) => isLost);
+  }
+
+  async #askPeers(): Promise<Map<NodeId, Inventory>> {
+    const { client, context } = this.#options;
+    const { core, id } = context;
+    const peers =
+      core.members === 0 ? [] : decodeConfiguration(core.configuration).members.filter((one) => one.id !== id);
+    const answers = await Promise.all(
+      peers.map(async (peer) => [peer.id, await client.inventory(peer.id, 1)] as const),
+    );
+    return new Map(answers.flatMap(([peer, inventory]) => (inventory === undefined ? [] : [[peer, inventory]])));
+  }
+
+  /** Patches as much of a lost span as the peers have. */
+  async #fetch(lost: Span, inventories: ReadonlyMap<NodeId, Inventory>): Promise<void> {
+    const { client, context, log } = this.#options;
+    const witnesses = isWitness(context.id, inventories.values());
+    for (const [from, { spans }] of inventories) {
+      if (!witnesses && isWitness(from, inventories.values())) continue;
+      for (const span of spans.filter(({ isLost, term }) => isLost !== true && term === lost.term)) {
+        const fetch = {
+          from,
+          term: lost.term,
+          first: Math.max(lost.first, span.first),
+          last: Math.min(lost.last, span.last),
+        };
+        const isWanted = ({ first, last, term }: Span) =>
+          term === fetch.term && first <= fetch.last && last >= fetch.first;
+        if (fetch.first > fetch.last || !this.#lost().some(isWanted)) continue;
+        try {
+          let index = fetch.first;
+          for await (const run of client.entries(fetch, witnesses)) {
+            log.patch(index, run);
+            index += [...entriesIn(run)].length;
+            // The core may be waiting for them.
+            context.input(() => StatusCode.OK);
+          }
+          this.#sources.push(`${describeRanges([fetch])} from node ${from}`);
+        } catch (error) {
+          if (!(error instanceof PeerRequestError)) throw error;
+        }
+      }
+    }
+  }
+
+  /** Takes a snapshot that replaces all others and the log before it. That may have to wait, so a later step may find it done. */
+  async #renew(): Promise<void> {
+    const { context, sleep, snapshots, storage } = this.#options;
+    this.#renewal ??= snapshots
+      .renew()
+      .then(({ index }) => {
+        this.#damagedSnapshots.delete(index);
+        this.#sources.push(`a new snapshot of index ${index}`);
+        context.input(() => {
+          storage.compact(Math.min(index, context.core.compacted));
+          return StatusCode.OK;
+        });
+      })
+      .finally(() => {
+        this.#renewal = undefined;
+      });
+    await Promise.race([this.#renewal, sleep(1)]);
+    for (const index of this.#damagedSnapshots)
+      if (!snapshots.kept.includes(index)) this.#damagedSnapshots.delete(index);
+  }
+
+  /** Entries that are neither applied nor in the core's window block the node. The repair at a start can also take a peer's snapshot. */
+  async #cannotRepair(hasPeers: boolean): Promise<void> {
+    const { context, handOver } = this.#options;
+    const { applied, first } = context.core;
+    const blocking = this.#lost().filter((span) => span.last > applied && span.first < first);
+    this.#attempts = applied === this.#applied ? this.#attempts + 1 : 0;
+    this.#applied = applied;
+    if (blocking.length === 0 || this.#attempts < MAX_ATTEMPTS || (!hasPeers && context.core.members > 1)) return;
+    if (context.core.role === Role.LEADER) await handOver();
+    const what = `no peer's log has a copy of ${describeRanges(blocking)}, which this node has lost and not applied yet`;
+    context.fail(
+      "storage failed",
+      new DamageError(`${what}. Start the node again: that repair can also use a peer's snapshot.`),
+    );
+  }
+}

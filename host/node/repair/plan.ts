@@ -1,0 +1,232 @@
+/**
+ * Decides from the members' inventories which log a damaged node takes, and where each part comes from. This file holds all safety rules of
+ * a repair; docs/adr/R30-repair-from-peers.md argues them.
+ *
+ * The node need not get its old log back. Any valid log will do that is at least as up to date as everything that the node has
+ * acknowledged: that log contains every entry that was committed with the node's help.
+ */
+
+import { MemberRole } from "../../core/abi.js";
+import type { SnapshotInfo } from "../../storage/snapshot/store.js";
+import type { EntryPosition } from "../../traits/machine.js";
+import type { IndexRange, Span } from "../../traits/repair.js";
+import type { HardState } from "../../traits/storage.js";
+import type { NodeId } from "../../traits/transport.js";
+import { compare, contains, hasRole, type Inventory, isWitness, newest } from "./inventory.js";
+
+export interface Situation {
+  /** The damaged node. */
+  readonly id: NodeId;
+  /** Its vote in the term of its inventory; undefined if damage may hide a later term or vote. */
+  readonly vote: number | undefined;
+  /** Whether the index of its bound is that of a snapshot, and so committed, while the term there is unknown. */
+  readonly endsAtSnapshot: boolean;
+  /** Its own, and those of the peers that have answered. */
+  readonly inventories: ReadonlyMap<NodeId, Inventory>;
+}
+
+/** Entries of one term from one node. */
+export interface Fetch extends IndexRange {
+  readonly from: NodeId;
+  readonly term: number;
+}
+
+/** A complete log: a snapshot, unless it begins at index 1, and the entries after it in ascending order. */
+export interface Recipe {
+  readonly snapshot: (SnapshotInfo & { readonly from: NodeId }) | undefined;
+  readonly fetches: readonly Fetch[];
+  readonly head: EntryPosition;
+}
+
+export type Verdict =
+  | { readonly kind: "repair"; readonly recipe: Recipe; readonly hardState: HardState }
+  /** The decision needs these members. */
+  | { readonly kind: "wait"; readonly silent: readonly NodeId[] }
+  /** Every voter has answered. These entries may have been committed, and have no usable copy. */
+  | { readonly kind: "lost"; readonly entries: readonly IndexRange[] };
+
+export function planRepair(situation: Situation): Verdict {
+  const { id, inventories, vote } = situation;
+  const own = inventories.get(id) as Inventory;
+  const all = [...inventories.values()];
+  const quorums = voterSets(all);
+  const silent = [...new Set(quorums.flat())].filter((voter) => !inventories.has(voter));
+  const isEveryoneHeard = quorums.length > 0 && silent.length === 0;
+  // A vote goes to a candidate, and an acknowledgement to a leader, whose term is durable. So some voter knows the lost term.
+  if (vote === undefined && !isEveryoneHeard) return { kind: "wait", silent };
+  const term = vote === undefined ? Math.max(...all.map((inventory) => inventory.term)) : own.term;
+  const logs = new Logs(id, inventories);
+  const repair = (recipe: Recipe): Verdict => {
+    // With a lost vote, the node moves to a term in which nobody can have asked for it.
+    const next = Math.max(vote === undefined ? term + 1 : term, recipe.head.term);
+    return { kind: "repair", recipe, hardState: { term: next, vote: next === own.term ? (vote ?? 0) : 0 } };
+  };
+  const bound = lowestBound(situation, term);
+  const sufficient = logs.firstComplete(logs.positionsFrom(bound));
+  if (sufficient !== undefined) return repair(sufficient);
+  if (!isEveryoneHeard) return { kind: "wait", silent };
+  const best = logs.firstComplete(logs.ends());
+  if (best !== undefined && isNothingCommittedAfter(best.head, inventories, quorums)) return repair(best);
+  return { kind: "lost", entries: logs.missing(best?.head.index ?? 0, bound.index) };
+}
+
+/** The least that the node's new log must reach. */
+function lowestBound({ endsAtSnapshot, id, inventories }: Situation, term: number): EntryPosition {
+  const { index, term: boundTerm } = (inventories.get(id) as Inventory).bound;
+  const bounds = [{ index, term: Math.min(boundTerm, term) }];
+  for (const peer of inventories.values()) {
+    // A leader has all that is committed, and all that this node acknowledged in its term. An earlier leader may lack some.
+    if (peer.isLeader && peer.term >= term) bounds.push(peer.bound);
+    if (!endsAtSnapshot) continue;
+    bounds.push(...peer.snapshots.filter((snapshot) => snapshot.index >= index));
+    const span = peer.isRunning && peer.commit >= index ? peer.spans.find((one) => contains(one, index)) : undefined;
+    if (span !== undefined) bounds.push({ index, term: span.term });
+  }
+  return bounds.reduce((a, b) => (compare(a, b) <= 0 ? a : b));
+}
+
+/** A later entry would be on a quorum if it were committed. So it is not, if a quorum of intact nodes has nothing later. */
+function isNothingCommittedAfter(
+  head: EntryPosition,
+  inventories: Situation["inventories"],
+  quorums: readonly (readonly NodeId[])[],
+): boolean {
+  const isLater = ({ bound }: Inventory) => compare(bound, head) > 0;
+  // A leader could still commit it, and count this node's old acknowledgement.
+  if ([...inventories.values()].some((peer) => peer.isLeader && isLater(peer))) return false;
+  const lacks = (voter: NodeId) => {
+    const inventory = inventories.get(voter);
+    return inventory?.isRunning === true && !isLater(inventory);
+  };
+  return quorums.every((voters) => 2 * voters.filter(lacks).length > voters.length);
+}
+
+/** The sets of voters of all configurations that may be in effect: the newest committed one, and all later ones. */
+export function voterSets(inventories: readonly Inventory[]): NodeId[][] {
+  const committed = inventories.filter(({ commit, configuration }) => configuration.index <= commit);
+  const oldest = Math.max(0, ...committed.map(({ configuration }) => configuration.index));
+  const current = inventories.map(({ configuration }) => configuration).filter(({ index }) => index >= oldest);
+  const sets = current.flatMap(({ members }) =>
+    [MemberRole.VOTER, MemberRole.OUTGOING].map((role) =>
+      members.filter((one) => hasRole(one, role)).map(({ id }) => id),
+    ),
+  );
+  return sets.filter((voters) => voters.length > 0);
+}
+
+type Sourced<T> = T & { readonly from: NodeId };
+
+/** The logs that can be put together from the members' spans. Each term has one leader, so its entries form one chain. */
+class Logs {
+  /** The lowest known index of each term, and the term before it if the term is known to begin there. */
+  readonly #starts = new Map<number, { first: number; parent: number | undefined }>();
+  /** The spans that can be fetched, by term; the node's own ones first. */
+  readonly #spans = new Map<number, Sourced<Span>[]>();
+  /** The same for snapshots; otherwise the newest first. */
+  readonly #snapshots: Sourced<SnapshotInfo>[] = [];
+
+  constructor(
+    private readonly id: NodeId,
+    inventories: Situation["inventories"],
+  ) {
+    const isOwn = ({ from }: Sourced<object>) => Number(from === id);
+    const needsData = !isWitness(id, inventories.values());
+    for (const [from, { snapshots, spans }] of inventories) {
+      for (const { index, term } of snapshots) this.#learn(term, index, undefined);
+      for (const { first, parent, term } of spans) {
+        if (parent === term) this.#learn(term, first - 1, undefined);
+        else this.#learn(term, first, parent);
+      }
+      if (needsData && isWitness(from, inventories.values())) continue;
+      this.#snapshots.push(...snapshots.map((snapshot) => ({ ...snapshot, from })));
+      for (const span of spans.filter(({ isLost }) => isLost !== true)) {
+        this.#spans.set(span.term, [...(this.#spans.get(span.term) ?? []), { ...span, from }]);
+      }
+    }
+    this.#snapshots.sort((a, b) => isOwn(b) - isOwn(a) || b.index - a.index);
+    for (const spans of this.#spans.values()) spans.sort((a, b) => isOwn(b) - isOwn(a) || a.first - b.first);
+  }
+
+  /** For each span and snapshot, its lowest position that is at least `bound`; the lowest first. */
+  positionsFrom(bound: EntryPosition): EntryPosition[] {
+    const inSpans = [...this.#spans.values()].flat().map(({ first, last, term }) => ({
+      index: term === bound.term ? Math.min(last, Math.max(first, bound.index)) : first,
+      term,
+    }));
+    const all = [{ index: 0, term: 0 }, ...inSpans, ...this.#snapshots];
+    return all.filter((position) => compare(position, bound) >= 0).sort(compare);
+  }
+
+  /** The ends of all spans and snapshots, the highest first. */
+  ends(): EntryPosition[] {
+    const ends = [...this.#spans.values()].flat().map(({ last, term }) => ({ index: last, term }));
+    return [{ index: 0, term: 0 }, ...ends, ...this.#snapshots].sort((a, b) => compare(b, a));
+  }
+
+  firstComplete(heads: readonly EntryPosition[]): Recipe | undefined {
+    for (const head of heads) {
+      const recipe = this.#recipe(newest([head]));
+      if (recipe !== undefined) return recipe;
+    }
+    return undefined;
+  }
+
+  /** The indexes in (after, last] that no span holds. If every one has some entry, but not of the same log, all of them. */
+  missing(after: number, last: number): IndexRange[] {
+    const ranges: IndexRange[] = [];
+    let next = after + 1;
+    for (const span of [...this.#spans.values()].flat().sort((a, b) => a.first - b.first)) {
+      if (span.first > next && next <= last) ranges.push({ first: next, last: Math.min(last, span.first - 1) });
+      next = Math.max(next, span.last + 1);
+    }
+    if (next <= last) ranges.push({ first: next, last });
+    return ranges.length > 0 ? ranges : [{ first: Math.min(after + 1, last), last }];
+  }
+
+  #learn(term: number, first: number, parent: number | undefined): void {
+    const known = this.#starts.get(term);
+    if (known === undefined || first < known.first) this.#starts.set(term, { first, parent });
+    else if (first === known.first) known.parent ??= parent;
+  }
+
+  /** Walks from the head towards index 0, as far as each entry is identified and has a copy. */
+  #recipe(head: EntryPosition): Recipe | undefined {
+    const fetches: Fetch[] = [];
+    const bases: Sourced<SnapshotInfo>[] = [];
+    const endingAt = (snapshot: Recipe["snapshot"]): Recipe => {
+      const first = (snapshot?.index ?? 0) + 1;
+      const needed = fetches.filter(({ last }) => last >= first).reverse();
+      return { snapshot, head, fetches: needed.map((fetch) => ({ ...fetch, first: Math.max(first, fetch.first) })) };
+    };
+    for (let { index, term } = head; index > 0; ) {
+      const fetch = this.#fetchOf(index, term);
+      const known = { first: fetch?.first ?? index, last: index };
+      if (fetch !== undefined) fetches.push(fetch);
+      const start = this.#starts.get(term);
+      bases.push(...this.#snapshots.filter((snapshot) => snapshot.term === term && contains(known, snapshot.index)));
+      const own = bases.find(({ from }) => from === this.id);
+      if (own !== undefined) return endingAt(own);
+      index = known.first - 1;
+      const previous = start !== undefined && start.first <= index ? term : start?.parent;
+      if (fetch === undefined || (previous === undefined && index > 0)) {
+        return bases[0] === undefined ? undefined : endingAt(bases[0]);
+      }
+      term = previous ?? 0;
+    }
+    return endingAt(undefined);
+  }
+
+  /** A run of entries that ends with this one. A peer is asked only for those that this node lacks. */
+  #fetchOf(index: number, term: number): Fetch | undefined {
+    const spans = this.#spans.get(term) ?? [];
+    const span = spans.find((one) => contains(one, index));
+    if (span === undefined) return undefined;
+    const ownBefore = spans.filter(({ from, last }) => from === this.id && span.from !== from && last < index);
+    return {
+      from: span.from,
+      term,
+      first: Math.max(span.first, ...ownBefore.map(({ last }) => last + 1)),
+      last: index,
+    };
+  }
+}

@@ -1,0 +1,164 @@
+/**
+ * The peer requests of a repair, both sides. A request is a JSON object. The response is JSON for an inventory, and otherwise entries in
+ * wire form or bytes of a snapshot's image. No request changes anything.
+ */
+
+import { Entry, EntryKind } from "../../core/abi.js";
+import { entriesIn } from "../../core/entry.js";
+import type { SnapshotInfo, SnapshotStore } from "../../storage/snapshot/store.js";
+import type { SuspectRecord } from "../../traits/repair.js";
+import type { NodeId } from "../../traits/transport.js";
+import { PeerRequestError, type PeerRequests, RequestKind } from "../../transport/requests/peer-requests.js";
+import type { Inventory } from "./inventory.js";
+import type { Fetch } from "./plan.js";
+
+/** The usual size of a response. */
+export const CHUNK_BYTES = 256 << 10;
+/** The time limits of the attempts to fetch one chunk, in election timeouts. */
+const ATTEMPTS = [1, 2, 8] as const;
+
+export type Request =
+  | { readonly get: "inventory" }
+  /** Verified entries of this term. A witness gets no commands. */
+  | {
+      readonly get: "entries";
+      readonly index: number;
+      readonly last: number;
+      readonly term: number;
+      readonly isWitness: boolean;
+    }
+  /** Entries of any term, verified or not. */
+  | { readonly get: "copies"; readonly index: number }
+  | { readonly get: "snapshot"; readonly index: number; readonly offset: number; readonly isWitness: boolean };
+
+/** A node's data as its peers see it. Each method throws if the node does not have what is asked for. */
+export interface Holdings {
+  inventory(): Promise<Inventory>;
+  /** Whether that node may read the data. */
+  admits(peer: NodeId): boolean;
+  /** One or more entries from `index` on. Without a term, they may be unverified. */
+  entries(index: number, term?: number): Promise<Uint8Array>;
+  /** A chunk of an image, or only its configuration. Empty at the end. */
+  snapshot(index: number, offset: number, isWitness: boolean): Promise<Uint8Array>;
+}
+
+export function encodeJson(value: unknown): Uint8Array {
+  return new TextEncoder().encode(JSON.stringify(value));
+}
+
+export function decodeJson<T>(bytes: Uint8Array): T {
+  return JSON.parse(new TextDecoder().decode(bytes));
+}
+
+export async function respond(holdings: Holdings, bytes: Uint8Array, from: NodeId): Promise<Uint8Array> {
+  const request = decodeJson<Request>(bytes);
+  if (request.get === "inventory") return encodeJson(await holdings.inventory());
+  if (!holdings.admits(from)) throw new Error(`node ${from} is not a member`);
+  const numbers = request.get === "snapshot" ? [request.index, request.offset] : [request.index];
+  if (!numbers.every((number) => Number.isSafeInteger(number) && number >= 0)) throw new Error("a malformed request");
+  if (request.get === "snapshot") return holdings.snapshot(request.index, request.offset, request.isWitness);
+  if (request.get === "copies") return holdings.entries(request.index);
+  if (request.get !== "entries") throw new Error("an unknown request");
+  const run = await holdings.entries(request.index, request.term);
+  const entries = [...entriesIn(run)].slice(0, request.last + 1 - request.index);
+  return Buffer.concat(request.isWitness ? entries.map(stripCommand) : entries);
+}
+
+/** Reads a chunk of a stored snapshot. */
+export async function readChunk(store: SnapshotStore, index: number, offset: number): Promise<Uint8Array> {
+  await store.prefetch?.(index, offset, CHUNK_BYTES);
+  const chunk = new Uint8Array(CHUNK_BYTES);
+  return chunk.subarray(0, store.read(index, offset, chunk));
+}
+
+function stripCommand(entry: Uint8Array): Uint8Array {
+  if (entry[Entry.kind] !== EntryKind.NORMAL) return entry;
+  const stripped = new Uint8Array(Entry.size);
+  stripped.set(entry.subarray(0, Entry.length));
+  stripped[Entry.kind] = EntryKind.HOLLOW;
+  return stripped;
+}
+
+/** The requesting side. Its methods reject with a {@link PeerRequestError}. */
+export class RepairClient {
+  /** @param timeout the election timeout in ms */
+  constructor(
+    private readonly requests: PeerRequests,
+    private readonly timeout: number,
+    private readonly signal: AbortSignal,
+  ) {}
+
+  /** Undefined if the peer does not answer. */
+  async inventory(peer: NodeId, timeouts = 2): Promise<Inventory | undefined> {
+    const options = { timeout: timeouts * this.timeout, signal: this.signal };
+    try {
+      return decodeJson(
+        await this.requests.request(peer, RequestKind.REPAIR, encodeJson({ get: "inventory" }), options),
+      );
+    } catch (error) {
+      if (error instanceof PeerRequestError) return undefined;
+      throw error;
+    }
+  }
+
+  /** Runs of exactly these entries. */
+  async *entries({ first, from, last, term }: Fetch, isWitness: boolean): AsyncGenerator<Uint8Array> {
+    for (let index = first; index <= last; ) {
+      const run = await this.#fetch(from, { get: "entries", index, last, term, isWitness });
+      const entries = [...entriesIn(run)];
+      const isWanted = ({ buffer, byteOffset }: Uint8Array) => {
+        const view = new DataView(buffer, byteOffset);
+        const hasData = isWitness || view.getUint8(Entry.kind) !== EntryKind.HOLLOW;
+        return hasData && view.getBigUint64(Entry.term, true) === BigInt(term);
+      };
+      const isWhole = run.length > 0 && entries.reduce((sum, { length }) => sum + length, 0) === run.length;
+      index += entries.length;
+      if (!isWhole || index > last + 1 || !entries.every(isWanted)) {
+        throw new PeerRequestError("failed", `node ${from} sent other entries than were asked for`);
+      }
+      yield run;
+    }
+  }
+
+  /** The peer's versions of the entries of a suspect record, as far as it has any. */
+  async copies(peer: NodeId, { first, length }: SuspectRecord): Promise<Uint8Array> {
+    const entries: Uint8Array[] = [];
+    try {
+      for (let bytes = 0; bytes < length; ) {
+        const run = [...entriesIn(await this.#fetch(peer, { get: "copies", index: first + entries.length }))];
+        if (run.length === 0) break;
+        for (const entry of run) {
+          entries.push(entry);
+          bytes += entry.length;
+        }
+      }
+    } catch (error) {
+      if (!(error instanceof PeerRequestError)) throw error;
+    }
+    return Buffer.concat(entries);
+  }
+
+  /** The chunks of a snapshot's image. */
+  async *snapshot(peer: NodeId, { bytes, index }: SnapshotInfo, isWitness: boolean): AsyncGenerator<Uint8Array> {
+    for (let offset = 0; offset < bytes; ) {
+      const chunk = await this.#fetch(peer, { get: "snapshot", index, offset, isWitness });
+      if (chunk.length === 0) throw new PeerRequestError("failed", `the snapshot of node ${peer} ends too early`);
+      yield chunk;
+      offset = isWitness ? bytes : offset + chunk.length;
+    }
+  }
+
+  async #fetch(peer: NodeId, request: Request): Promise<Uint8Array> {
+    let failure: unknown;
+    for (const timeouts of ATTEMPTS) {
+      const options = { timeout: timeouts * this.timeout, signal: this.signal };
+      try {
+        return await this.requests.request(peer, RequestKind.REPAIR, encodeJson(request), options);
+      } catch (error) {
+        if (!(error instanceof PeerRequestError) || error.reason !== "timeout") throw error;
+        failure = error;
+      }
+    }
+    throw failure;
+  }
+}

@@ -1,0 +1,155 @@
+/** The intact parts of a damaged node's log and snapshots: its own inventory, and the data that it offers to its peers. */
+
+import { decodeConfiguration, type MemberInfo } from "../../core/configuration.js";
+import { entriesIn } from "../../core/entry.js";
+import { type KeptSnapshot, splitImage } from "../../storage/snapshot/image.js";
+import type { SnapshotInfo, SnapshotStore } from "../../storage/snapshot/store.js";
+import type { IndexRange, LogSurvey, Salvage, Span } from "../../traits/repair.js";
+import { DamageError } from "../../traits/storage.js";
+import { compare, contains, type Inventory, newest } from "./inventory.js";
+import { CHUNK_BYTES, type Holdings, readChunk } from "./protocol.js";
+
+export class Salvaged implements Holdings {
+  readonly own: Inventory;
+  /** See `Situation`. */
+  readonly endsAtSnapshot: boolean;
+  /** More damage was found since the files were read. */
+  isStale = false;
+
+  private constructor(
+    readonly log: LogSurvey,
+    private readonly store: SnapshotStore | undefined,
+    private readonly snapshots: Snapshots,
+    founders: readonly MemberInfo[],
+  ) {
+    const { damaged, headers, intact } = snapshots;
+    const commit = Math.max(log.compacted, ...damaged.keys(), ...intact.map(({ index }) => index));
+    // A snapshot from a leader may have been acknowledged, whatever the log says.
+    const head = commit > log.head.index ? { index: commit, term: undefined } : log.head;
+    const isAtSnapshot = head.term === undefined && head.index === commit;
+    const term = head.term ?? (isAtSnapshot ? headers.find(({ index }) => index === commit)?.term : undefined);
+    this.endsAtSnapshot = isAtSnapshot && term === undefined && log.head.index <= log.compacted;
+    const highestTerm = log.isVoteKnown ? log.term : Number.MAX_SAFE_INTEGER;
+    const isExact = log.head.term !== undefined || log.head.index <= log.compacted;
+    const bound = { index: head.index, term: (isExact ? term : undefined) ?? highestTerm };
+    const parentOf = ({ first, followsSnapshot, parent }: Span) =>
+      parent ?? (followsSnapshot === true ? headers.find(({ index }) => index === first - 1)?.term : undefined);
+    const fromSnapshots = intact.map(({ configuration, index, term }) => ({ index, term, bytes: configuration }));
+    const [latest] = [...log.configurations, ...fromSnapshots].sort((a, b) => compare(b, a));
+    this.own = {
+      term: Math.max(log.term, newest(headers).term),
+      isLeader: false,
+      isRunning: false,
+      commit,
+      bound: newest([bound, ...headers]),
+      spans: log.spans.map((span) => ({ first: span.first, last: span.last, term: span.term, parent: parentOf(span) })),
+      snapshots: intact.map(({ bytes, index, term }) => ({ bytes, index, term })),
+      configuration:
+        latest === undefined
+          ? { index: 0, members: founders }
+          : { index: latest.index, members: decodeConfiguration(latest.bytes).members },
+    };
+  }
+
+  /** Reads all files. @param stored the indexes of the snapshots, newest first */
+  static async read(
+    salvage: Pick<Salvage, "survey">,
+    store: SnapshotStore | undefined,
+    stored: readonly number[],
+    founders: readonly MemberInfo[],
+  ): Promise<Salvaged> {
+    const snapshots: Snapshots = { intact: [], headers: [], damaged: new Map() };
+    for (const index of stored) if (store !== undefined) await examine(store, index, snapshots);
+    return new Salvaged(await salvage.survey(stored[0] ?? 0), store, snapshots, founders);
+  }
+
+  /** The vote in the inventory's term; undefined if it is unknown. */
+  get vote(): number | undefined {
+    if (!this.log.isVoteKnown) return undefined;
+    // A snapshot may reach the disk before its term does. A vote is not sent before it is durable.
+    return this.own.term === this.log.term ? this.log.vote : 0;
+  }
+
+  /** One sentence for each damaged place. */
+  get damage(): string[] {
+    return [...this.log.damage, ...this.snapshots.damaged.values()];
+  }
+
+  get damagedSnapshots(): number[] {
+    return [...this.snapshots.damaged.keys()];
+  }
+
+  async inventory(): Promise<Inventory> {
+    return this.own;
+  }
+
+  /** The configuration may be among the damage. */
+  admits(): boolean {
+    return true;
+  }
+
+  async entries(index: number, term?: number): Promise<Uint8Array> {
+    const span = this.log.spans.findLast((one) => contains(one, index) && (term ?? one.term) === one.term);
+    if (span === undefined && term === undefined) return this.log.readSuspect(index);
+    if (span === undefined) throw new Error(`entry ${index} is not here`);
+    const runs: Uint8Array[] = [];
+    let bytes = 0;
+    for (const run of this.read({ first: index, last: span.last, term: span.term })) {
+      runs.push(run);
+      bytes += run.length;
+      if (bytes >= CHUNK_BYTES) break;
+    }
+    return Buffer.concat(runs);
+  }
+
+  /** Runs of exactly these entries. @throws {DamageError} if they have gone bad */
+  *read({ first, last, term }: IndexRange & { readonly term: number }): Generator<Uint8Array> {
+    const span = this.log.spans.findLast((one) => one.term === term && contains(one, first) && contains(one, last));
+    for (let index = first; index <= last; ) {
+      const entries = [...entriesIn(this.#watch(() => this.log.read(span as Span, index)))].slice(0, last + 1 - index);
+      index += entries.length;
+      yield Buffer.concat(entries);
+    }
+  }
+
+  async snapshot(index: number, offset: number, isWitness: boolean): Promise<Uint8Array> {
+    const found = this.snapshots.intact.find((snapshot) => snapshot.index === index);
+    if (found === undefined || this.store === undefined) throw new Error(`snapshot ${index} is not here`);
+    if (isWitness) return found.configuration;
+    return readChunk(this.store, index, offset).catch((error: unknown) => {
+      this.isStale ||= error instanceof DamageError;
+      throw error;
+    });
+  }
+
+  #watch(read: () => Uint8Array): Uint8Array {
+    try {
+      return read();
+    } catch (error) {
+      this.isStale ||= error instanceof DamageError;
+      throw error;
+    }
+  }
+}
+
+interface Snapshots {
+  readonly intact: KeptSnapshot[];
+  /** Those whose header is intact, whatever the rest is. */
+  readonly headers: SnapshotInfo[];
+  /** The reason for each damaged one, by index. */
+  readonly damaged: Map<number, string>;
+}
+
+async function examine(store: SnapshotStore, index: number, { damaged, headers, intact }: Snapshots): Promise<void> {
+  try {
+    const { bytes, term } = (await store.info?.(index)) ?? (await store.load(index));
+    headers.push({ bytes, index, term });
+    const configuration = splitImage(await readChunk(store, index, 0))?.configuration.slice();
+    if (configuration === undefined) throw new DamageError(`the snapshot of index ${index} has no configuration`);
+    for (let offset = CHUNK_BYTES; offset < bytes; offset += CHUNK_BYTES) await readChunk(store, index, offset);
+    intact.push({ bytes, configuration, index, term });
+  } catch (error) {
+    if (!(error instanceof DamageError)) throw error;
+    damaged.set(index, error.message);
+  }
+}

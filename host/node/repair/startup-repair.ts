@@ -1,0 +1,171 @@
+/**
+ * Repairs a disk on which a node cannot start. The core does not run meanwhile, so the node neither votes nor acknowledges. It asks its peers
+ * for their inventories, round after round, until plan.ts finds a log for it. It answers their requests too, so any number of nodes can be
+ * repaired at once.
+ */
+
+import type { MemberInfo } from "../../core/configuration.js";
+import type { SnapshotStore } from "../../storage/snapshot/store.js";
+import { DAMAGE_HINT } from "../../storage/wal/errors.js";
+import type { Salvage } from "../../traits/repair.js";
+import { DamageError, type HardState } from "../../traits/storage.js";
+import type { NodeId } from "../../traits/transport.js";
+import { PeerRequestError } from "../../transport/requests/peer-requests.js";
+import type { NodeNotice } from "../options.js";
+import { describeRanges, type Inventory, isWitness } from "./inventory.js";
+import { planRepair, type Recipe, type Verdict } from "./plan.js";
+import type { RepairClient } from "./protocol.js";
+import { Salvaged } from "./salvaged.js";
+
+/** The pause between two rounds, in election timeouts. */
+const PAUSE = 0.25;
+/** A node that knows of no peer listens for so many rounds before it gives up, because the damage may hide its peers. */
+const LONELY_ROUNDS = 12;
+
+export interface StartupRepairOptions {
+  readonly id: NodeId;
+  /** The damage on which the start failed. */
+  readonly cause: DamageError;
+  readonly salvage: Salvage;
+  readonly store: SnapshotStore | undefined;
+  /** The first members; none for a node that joined. */
+  readonly founders: readonly MemberInfo[];
+  readonly client: RepairClient;
+  /** The nodes that are worth asking. The caller adds those that send a message. */
+  readonly peers: Set<NodeId>;
+  /** Gives the transport these members' addresses. */
+  readonly dial: (members: readonly MemberInfo[]) => void;
+  /** Waits for so many election timeouts. Rejects when the node is stopped. */
+  readonly sleep: (timeouts: number) => Promise<void>;
+  readonly notice: (kind: NodeNotice["kind"], message: string) => void;
+  /** The repair depends on peers that cannot help at present. */
+  readonly onWaiting: () => void;
+}
+
+export class StartupRepair {
+  /** Undefined until the files have been read. */
+  salvaged: Salvaged | undefined;
+  readonly #options: StartupRepairOptions;
+  #reported = "";
+
+  constructor(options: StartupRepairOptions) {
+    this.#options = options;
+  }
+
+  /** Resolves when log and snapshots are intact. @throws {StorageError} if the disk fails, or the only member has lost entries */
+  async run(): Promise<void> {
+    const { cause, notice, sleep } = this.#options;
+    let salvaged = await this.#survey();
+    const damage =
+      salvaged.damage.length > 0 ? salvaged.damage.join("; ") : cause.message.replace(`. ${DAMAGE_HINT}.`, "");
+    notice("damage-found", `${damage}. This node takes no part until that is repaired`);
+    for (let round = 0; ; round++) {
+      const { inventories, verdict } = await this.#decide(salvaged, round);
+      try {
+        if (verdict.kind === "repair")
+          return await this.#carryOut(salvaged, verdict.recipe, verdict.hardState, inventories);
+        if (await this.#mend(salvaged, inventories)) salvaged.isStale = true;
+        else this.#report(verdict, round);
+      } catch (error) {
+        // A peer has gone, or has compacted its log, or more of this disk has gone bad.
+        if (!(error instanceof PeerRequestError) && !salvaged.isStale) throw error;
+      }
+      await sleep(salvaged.isStale ? 0 : PAUSE);
+      if (salvaged.isStale) salvaged = await this.#survey();
+    }
+  }
+
+  async #survey(): Promise<Salvaged> {
+    const { founders, salvage, store } = this.#options;
+    this.salvaged = await Salvaged.read(salvage, store, (await store?.open()) ?? [], founders);
+    this.#meet(this.salvaged.own);
+    return this.salvaged;
+  }
+
+  #meet({ configuration }: Inventory): void {
+    const { dial, id, peers } = this.#options;
+    dial(configuration.members);
+    for (const member of configuration.members) if (member.id !== id) peers.add(member.id);
+  }
+
+  /** Asks all peers, until their answers suffice. */
+  async #decide(salvaged: Salvaged, round: number) {
+    const { client, id, peers, store } = this.#options;
+    const { endsAtSnapshot, own, vote } = salvaged;
+    const inventories = new Map([[id, own]]);
+    const plan = () => planRepair({ id, vote, endsAtSnapshot, inventories });
+    let verdict = plan();
+    if (verdict.kind === "repair") return { inventories, verdict };
+    const ask = async (peer: NodeId) => ({ peer, inventory: await client.inventory(peer, round === 0 ? 1 : 2) });
+    const asked = new Map([...peers].map((peer) => [peer, ask(peer)]));
+    while (asked.size > 0 && verdict.kind !== "repair") {
+      const { inventory, peer } = await Promise.race(asked.values());
+      asked.delete(peer);
+      if (inventory === undefined) continue;
+      this.#meet(inventory);
+      inventories.set(peer, store === undefined ? { ...inventory, snapshots: [] } : inventory);
+      verdict = plan();
+    }
+    return { inventories, verdict };
+  }
+
+  /** @returns whether a suspect record is intact now */
+  async #mend({ log }: Salvaged, inventories: ReadonlyMap<NodeId, Inventory>): Promise<boolean> {
+    const { client, id } = this.#options;
+    const peers = [...inventories.keys()].filter((peer) => peer !== id);
+    let isMended = false;
+    for (const suspect of peers.length === 0 ? [] : log.suspects) {
+      const copies = await Promise.all(peers.map((peer) => client.copies(peer, suspect)));
+      if (await suspect.mend(copies)) isMended = true;
+    }
+    return isMended;
+  }
+
+  async #carryOut(
+    salvaged: Salvaged,
+    { fetches, head, snapshot }: Recipe,
+    hardState: HardState,
+    inventories: ReadonlyMap<NodeId, Inventory>,
+  ): Promise<void> {
+    const { client, id, notice, salvage, store } = this.#options;
+    const witnesses = isWitness(id, inventories.values());
+    const sources: string[] = [];
+    if (snapshot !== undefined && snapshot.from !== id && store !== undefined) {
+      const writer = store.begin(snapshot);
+      try {
+        for await (const chunk of client.snapshot(snapshot.from, snapshot, witnesses)) await writer.write(chunk);
+        await writer.commit();
+      } catch (error) {
+        await writer.abort();
+        throw error;
+      }
+      sources.push(`the snapshot of index ${snapshot.index} from node ${snapshot.from}`);
+    }
+    async function* entries() {
+      for (const fetch of fetches) yield* fetch.from === id ? salvaged.read(fetch) : client.entries(fetch, witnesses);
+    }
+    const compacted = snapshot?.index ?? 0;
+    await salvage.replace({ term: hardState.term, vote: hardState.vote, compacted }, entries());
+    for (const index of salvaged.damagedSnapshots) if (index !== compacted) await store?.remove(index);
+    for (const fetch of fetches)
+      if (fetch.from !== id) sources.push(`${describeRanges([fetch])} from node ${fetch.from}`);
+    const how = sources.length === 0 ? "from this node's intact data" : `with ${sources.join(", ")}`;
+    notice("repaired", `the log is intact up to entry ${head.index}: it was written again ${how}`);
+  }
+
+  #report(verdict: Exclude<Verdict, { kind: "repair" }>, round: number): void {
+    const { cause, notice, onWaiting, peers } = this.#options;
+    const message =
+      verdict.kind === "lost"
+        ? `no member has an intact copy of ${describeRanges(verdict.entries)}, which may have been committed. To go on ` +
+          "without, stop all members and run metalraft recover"
+        : `the repair needs an answer from ${verdict.silent.length === 0 ? "a member" : `node ${verdict.silent.join(", ")}`}`;
+    if (peers.size === 0) {
+      if (round < LONELY_ROUNDS) return;
+      throw new DamageError(`${message}. ${cause.message}`, cause.file, cause.offset);
+    }
+    if (message !== this.#reported) notice(verdict.kind === "lost" ? "entries-lost" : "repair-waits", message);
+    this.#reported = message;
+    onWaiting();
+  }
+}

@@ -1,0 +1,243 @@
+/**
+ * Compares the members' states. Checksums cannot find a state that went wrong before it was written: by a bug, or in memory.
+ *
+ * The leader names an index that no member can have passed: the end of its log. Each member hashes its state as of that index. The leader
+ * sends the result to all. A member that differs from a majority is an outlier, and serves no reads until a later round clears it.
+ */
+
+import { createHash } from "node:crypto";
+import type { TimeSlicer } from "../../base/time-slicer.js";
+import { MemberRole, Role } from "../../core/abi.js";
+import { decodeConfiguration } from "../../core/configuration.js";
+import type { NodeId } from "../../traits/transport.js";
+import { PeerRequestError, type PeerRequests, RequestKind } from "../../transport/requests/peer-requests.js";
+import type { NodeContext } from "../context.js";
+import type { Runtime } from "../runtime.js";
+import { hasRole } from "./inventory.js";
+import { decodeJson, encodeJson } from "./protocol.js";
+
+/** Rounds are this many ms apart, and further for a large state: hashing goes on at this many bytes per ms on average. */
+const INTERVAL_MS = 30_000;
+const BYTES_PER_MS = 1000;
+/** For a member that has just started, a round may come this much sooner. */
+const HASTE = 16;
+/** The time limit of a round in ms, to which the time for hashing at the slowest expected rate is added. */
+const TIMEOUT_MS = 3000;
+const MIN_BYTES_PER_MS = 4000;
+
+/** The members whose states differed when they were last compared. */
+export interface Corruption {
+  /** The index of the latest comparison. */
+  readonly index: number;
+  /** Members that differ from a majority. */
+  readonly outliers: readonly NodeId[];
+  /** Members that differ from each other, without a majority among them. */
+  readonly disputed: readonly NodeId[];
+}
+
+const NO_CORRUPTION: Corruption = { index: 0, outliers: [], disputed: [] };
+
+type Request =
+  | { readonly get: "digest"; readonly index: number; readonly timeout: number }
+  /** From a member that has just started. */
+  | { readonly get: "result" }
+  | { readonly get: "nothing"; readonly result: Corruption };
+
+export interface StateComparisonOptions {
+  readonly context: NodeContext;
+  readonly requests: PeerRequests;
+  readonly runtime: Runtime;
+  readonly turns: TimeSlicer;
+  readonly state: () => Iterable<Uint8Array>;
+  /** Whether the machine's state is exactly that after the core's last applied entry. */
+  readonly isSettled: () => boolean;
+  /** The size of the newest snapshot. */
+  readonly stateBytes: () => number;
+  readonly handOver: () => Promise<void>;
+}
+
+export class StateComparison {
+  result = NO_CORRUPTION;
+  readonly #options: StateComparisonOptions;
+  /** The state includes the commands up to this index, at least in part. */
+  #begun = 0;
+  /** The digest that waits for its index. */
+  #wanted: { readonly index: number; settle(state?: Iterable<Uint8Array>): void } | undefined;
+  #isHashing = false;
+  #isBusy = false;
+  /** Whether this node has had a result since it started. */
+  #hasResult = false;
+  #isRoundWanted = true;
+  #lastRound = Number.NEGATIVE_INFINITY;
+  #bytes = 0;
+
+  constructor(options: StateComparisonOptions) {
+    this.#options = options;
+    options.requests.handle(RequestKind.DIGEST, (bytes, from) => this.#respond(decodeJson(bytes), from));
+  }
+
+  get isOutlier(): boolean {
+    return this.result.outliers.includes(this.#options.context.id);
+  }
+
+  /** The machine is about to apply this command. */
+  applying(index: number): void {
+    if (this.#wanted !== undefined && index > this.#wanted.index) this.#wanted.settle(this.#options.state());
+    this.#begun = index;
+  }
+
+  /** A snapshot replaces the state. */
+  covered(index: number): void {
+    this.#wanted?.settle();
+    this.#begun = index;
+  }
+
+  /** Call this after each flush. */
+  settle(): void {
+    const { context, isSettled, state } = this.#options;
+    if (this.#wanted !== undefined && context.core.applied >= this.#wanted.index && isSettled())
+      this.#wanted.settle(state());
+  }
+
+  stop(): void {
+    this.#wanted?.settle();
+  }
+
+  /** Call this about once a second. */
+  async step(): Promise<void> {
+    const { core } = this.#options.context;
+    if (this.#isBusy || core.leader === 0) return;
+    this.#isBusy = true;
+    try {
+      if (core.role === Role.LEADER) await this.#lead();
+      else if (!this.#hasResult && core.applied === core.commit)
+        this.#adopt(await this.#ask(core.leader, { get: "result" }));
+    } finally {
+      this.#isBusy = false;
+    }
+  }
+
+  async #lead(): Promise<void> {
+    const { context, handOver, stateBytes } = this.#options;
+    const { core, id } = context;
+    const bytes = Math.max(this.#bytes, stateBytes());
+    const interval = this.#isRoundWanted ? bytes / BYTES_PER_MS / HASTE : Math.max(INTERVAL_MS, bytes / BYTES_PER_MS);
+    const { members } = decodeConfiguration(core.configuration);
+    const holders = members.filter((member) => !hasRole(member, MemberRole.WITNESS)).map((member) => member.id);
+    if (context.now() - this.#lastRound >= interval && (holders.length > 1 || this.result !== NO_CORRUPTION)) {
+      this.#isRoundWanted = false;
+      const request = {
+        get: "digest",
+        index: core.last,
+        timeout: Math.ceil(TIMEOUT_MS + bytes / MIN_BYTES_PER_MS),
+      } as const;
+      const ask = (member: NodeId) => (member === id ? this.#digest(request) : this.#ask<string>(member, request));
+      const digests = await Promise.all(holders.map(ask));
+      this.#lastRound = context.now();
+      const answers = holders.flatMap((member, i) => (digests[i] ? [[member, digests[i]] as const] : []));
+      const result = judge(this.result, request.index, new Map(answers), holders);
+      this.#adopt(result);
+      for (const member of members) if (member.id !== id) void this.#ask(member.id, { get: "nothing", result });
+    }
+    // Its responses to writes and its snapshots come from the wrong state.
+    if (this.isOutlier && core.role === Role.LEADER) await handOver();
+  }
+
+  async #respond(request: Request, from: NodeId): Promise<Uint8Array> {
+    const { core, running } = this.#options.context;
+    if (!running) throw new Error("the node is not running");
+    if (request.get === "result") {
+      this.#isRoundWanted ||= core.rolesOf(from) !== 0;
+      return encodeJson(this.result);
+    }
+    if (from !== core.leader) throw new Error(`node ${from} is not the leader`);
+    if (request.get === "digest") return encodeJson((await this.#digest(request)) ?? "");
+    this.#adopt(request.result);
+    return encodeJson(null);
+  }
+
+  /** Undefined if the member does not answer. */
+  async #ask<T = Corruption>(member: NodeId, request: Request): Promise<T | undefined> {
+    const timeout = request.get === "digest" ? request.timeout : TIMEOUT_MS;
+    try {
+      return decodeJson<T>(
+        await this.#options.requests.request(member, RequestKind.DIGEST, encodeJson(request), { timeout }),
+      );
+    } catch (error) {
+      if (error instanceof PeerRequestError) return undefined;
+      throw error;
+    }
+  }
+
+  /** The digest of the state at an index; undefined if the node is past it, or does not reach it in time. */
+  async #digest({ index, timeout }: { readonly index: number; readonly timeout: number }): Promise<string | undefined> {
+    const { context, runtime, turns } = this.#options;
+    if (this.#isHashing || Math.max(this.#begun, context.core.snapshotIndex) > index) return undefined;
+    this.#wanted?.settle();
+    const state = await new Promise<Iterable<Uint8Array> | undefined>((resolve) => {
+      const settle = (found?: Iterable<Uint8Array>) => {
+        cancel();
+        this.#wanted = undefined;
+        resolve(found);
+      };
+      const cancel = runtime.after(timeout, settle);
+      this.#wanted = { index, settle };
+      this.settle();
+    });
+    if (state === undefined) return undefined;
+    this.#isHashing = true;
+    try {
+      const hash = createHash("sha256");
+      let bytes = 0;
+      for (const piece of state) {
+        hash.update(piece);
+        bytes += piece.length;
+        if (!turns.hasTime()) await turns.next();
+        if (!context.running) return undefined;
+      }
+      this.#bytes = bytes;
+      return hash.digest("hex");
+    } finally {
+      this.#isHashing = false;
+    }
+  }
+
+  #adopt(result: Corruption | undefined): void {
+    const { context } = this.#options;
+    if (result === undefined || !context.running) return;
+    const { disputed, index, outliers } = result;
+    const isNews = `${outliers}/${disputed}` !== `${this.result.outliers}/${this.result.disputed}`;
+    const isCorrupt = outliers.length + disputed.length > 0;
+    this.#hasResult = true;
+    this.result = isCorrupt ? { index, outliers, disputed } : NO_CORRUPTION;
+    if (!isNews) return;
+    const message =
+      outliers.length > 0
+        ? `the state of node ${outliers.join(", ")} differs from the others' at index ${index}, so it serves no reads: replace it`
+        : `the states of nodes ${disputed.join(", ")} differ at index ${index}, and no majority tells which one is right`;
+    context.notice(
+      isCorrupt ? { kind: "corrupt", message } : { kind: "states-agree", message: "the members' states agree again" },
+    );
+  }
+}
+
+/** The result after a round. A member that did not take part keeps its standing. */
+export function judge(
+  before: Corruption,
+  index: number,
+  digests: ReadonlyMap<NodeId, string>,
+  members: readonly NodeId[],
+): Corruption {
+  const compared = digests.size > 1 ? [...digests.keys()] : [];
+  const count = (digest: string | undefined) => [...digests.values()].filter((other) => other === digest).length;
+  const majority = [...digests.values()].find((digest) => 2 * count(digest) > digests.size);
+  const absent = (ids: readonly NodeId[]) => ids.filter((id) => members.includes(id) && !compared.includes(id));
+  const differing = compared.filter((id) => digests.get(id) !== majority);
+  const isOutlier = (id: NodeId) => majority !== undefined || before.outliers.includes(id);
+  const disputed = [...absent(before.disputed), ...differing.filter((id) => !isOutlier(id))];
+  return {
+    index,
+    outliers: [...absent(before.outliers), ...differing.filter(isOutlier)].sort((a, b) => a - b),
+    disputed: disputed.length > 1 ? disputed.sort((a, b) => a - b) : [],
+  };
+}

@@ -1,0 +1,74 @@
+/**
+ * The checkpoint file: a second copy of the log's state, at an offset of the newest segment. It is written after the segment is durable
+ * there, and before a new term or vote is reported durable. So one bad sector cannot take a vote, and a segment that ends before the
+ * offset is damaged, not torn.
+ *
+ *     0  slot         slot:  0  a segment header (format.ts), with the offset in place of the previous length
+ *  4096  same slot          64  u64 term of the last entry, 0 if there is none
+ *                           72  u32 CRC32C of bytes 0..72
+ *
+ * A release without checkpoints leaves the file alone and starts a segment of its own, which the file does not name.
+ */
+
+import { crc32c } from "@node-rs/crc32";
+import type { FileSystem } from "./file-system.js";
+import { decodeSegmentHeader, encodeSegmentHeader, getInteger, putInteger, SEGMENT_HEADER_BYTES } from "./format.js";
+import type { LogState } from "./log-state.js";
+
+export const CHECKPOINT_NAME = "checkpoint";
+/** In different pages. */
+const SLOTS = [0, 4096] as const;
+const LAST_TERM = SEGMENT_HEADER_BYTES;
+const CRC = LAST_TERM + 8;
+const SLOT_BYTES = CRC + 4;
+
+export interface Checkpoint {
+  /** The segment. */
+  readonly number: number;
+  readonly salt: number;
+  /** The segment is durable below this offset. */
+  readonly offset: number;
+  /** The log at that offset. */
+  readonly state: LogState;
+  readonly lastTerm: number;
+}
+
+export async function writeCheckpoint(fs: FileSystem, folder: string, checkpoint: Checkpoint): Promise<void> {
+  const { lastTerm, number, offset, salt, state } = checkpoint;
+  const bytes = new Uint8Array(SLOTS[1] + SLOT_BYTES);
+  const view = new DataView(bytes.buffer);
+  bytes.set(encodeSegmentHeader({ number, salt, previousLength: offset, state }));
+  putInteger(view, LAST_TERM, lastTerm);
+  view.setUint32(CRC, crc32c(bytes.subarray(0, CRC)), true);
+  bytes.copyWithin(SLOTS[1], 0, SLOT_BYTES);
+  const exists = fs.list(folder).includes(CHECKPOINT_NAME);
+  const file = fs.open(`${folder}/${CHECKPOINT_NAME}`, exists ? "update" : "create");
+  try {
+    await file.write(bytes, 0);
+    await file.sync();
+  } finally {
+    file.close();
+  }
+  if (!exists) await fs.syncFolder(folder);
+}
+
+/** The newest valid slot, and whether both are valid. */
+export function readCheckpoint(fs: FileSystem, folder: string): { checkpoint?: Checkpoint; isIntact: boolean } {
+  if (!fs.list(folder).includes(CHECKPOINT_NAME)) return { isIntact: false };
+  const name = `${folder}/${CHECKPOINT_NAME}`;
+  const file = fs.open(name, "read");
+  const found: Checkpoint[] = [];
+  try {
+    for (const at of SLOTS) {
+      const slot = new Uint8Array(SLOT_BYTES);
+      const view = new DataView(slot.buffer);
+      if (file.read(slot, at) < SLOT_BYTES || view.getUint32(CRC, true) !== crc32c(slot.subarray(0, CRC))) continue;
+      const { number, previousLength: offset, salt, state } = decodeSegmentHeader(slot, name);
+      found.push({ number, salt, offset, state, lastTerm: getInteger(view, LAST_TERM) });
+    }
+  } finally {
+    file.close();
+  }
+  const [checkpoint] = found.sort((a, b) => b.number - a.number || b.offset - a.offset);
+  return checkpoint === undefined ? { isIntact: false } : { checkpoint, isIntact: found.length === SLOTS.length };
+}

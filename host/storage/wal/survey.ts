@@ -1,0 +1,358 @@
+/**
+ * Reads a damaged log, and collects everything in it that can be verified. Recovery stops at the first bad record; a survey goes on at the
+ * next sound one. The bytes in between are a gap, which may have held any records. So entries before and after a gap are separate facts,
+ * and a gap at the end leaves only an upper bound on the log.
+ */
+
+import { Entry, EntryFrame, EntryKind } from "../../core/abi.js";
+import { entriesIn } from "../../core/entry.js";
+import type { LogSurvey, Span } from "../../traits/repair.js";
+import { DamageError } from "../../traits/storage.js";
+import { type Checkpoint, readCheckpoint } from "./checkpoint.js";
+import { damage, describeDamage } from "./errors.js";
+import type { FileSystem } from "./file-system.js";
+import { FileWindow } from "./file-window.js";
+import {
+  claimedSalt,
+  correctRecord,
+  getInteger,
+  HARD_STATE_BYTES,
+  isRecordHeader,
+  isRecordSound,
+  RECORD_ALIGNMENT,
+  RECORD_HEADER_BYTES,
+  RecordKind,
+  recordIndex,
+  recordKind,
+  recordSize,
+  resemblesRecordHeader,
+  SEGMENT_HEADER_BYTES,
+  type SegmentHeader,
+} from "./format.js";
+import type { LogState } from "./log-state.js";
+import { BYTES_PER_TICK, readHeader } from "./recovery.js";
+import { listSegments, segmentFile } from "./segment.js";
+import { type RecordPlace, readPlace, Suspect } from "./suspect.js";
+import { checkTail, nextRecord, placeRecord } from "./tail.js";
+
+const UNBOUNDED = Number.MAX_SAFE_INTEGER;
+
+interface SurveyedSpan extends Span {
+  last: number;
+  /** In ascending order of `first`. */
+  readonly records: (RecordPlace & { readonly first: number })[];
+}
+
+export async function survey(fs: FileSystem, folder: string, snapshotIndex: number): Promise<LogSurvey> {
+  const { checkpoint } = readCheckpoint(fs, folder);
+  const { numbers } = listSegments(fs, folder);
+  const newest = Math.max(numbers.at(-1) ?? 0, checkpoint?.number ?? 0);
+  const headers = new Map<number, SegmentHeader | DamageError>();
+  for (const number of numbers.toReversed()) {
+    const header = await readHeader(fs, folder, number).catch((error: unknown) => {
+      if (error instanceof DamageError) return error;
+      throw error;
+    });
+    headers.set(number, header);
+    if (!(header instanceof DamageError) && header.previousLength === 0) break;
+  }
+  const result = new Survey(fs, snapshotIndex);
+  let expected = Math.min(newest, ...headers.keys());
+  for (const number of [...headers.keys()].reverse()) {
+    if (number > expected) result.missing(segmentFile(folder, expected));
+    expected = number + 1;
+    const next = headers.get(expected);
+    await new SegmentSurvey(fs, result, segmentFile(folder, number)).read({
+      header: headers.get(number) as SegmentHeader | DamageError,
+      length: next instanceof DamageError ? undefined : next?.previousLength,
+      isLast: number === newest,
+      checkpoint: checkpoint?.number === number && number === newest ? checkpoint : undefined,
+    });
+  }
+  if (checkpoint !== undefined && newest >= expected) {
+    result.missing(segmentFile(folder, newest));
+    result.adoptVote(checkpoint.state);
+  }
+  return result;
+}
+
+/** The facts so far. Its methods take the records and gaps in the order of the files. */
+class Survey implements LogSurvey {
+  readonly damage: string[] = [];
+  readonly configurations: LogSurvey["configurations"][number][] = [];
+  readonly suspects: Suspect[] = [];
+  term = 0;
+  vote = 0;
+  isVoteKnown = true;
+  compacted = 0;
+  head: LogSurvey["head"] = { index: 0, term: 0 };
+  readonly #spans: SurveyedSpan[] = [];
+  /** The spans since the last gap. They are one log, which ends at `head`. */
+  #piece: SurveyedSpan[] = [];
+  /** The log is known to be empty, and to continue a snapshot. */
+  #isAtSnapshot = false;
+
+  constructor(
+    private readonly fs: FileSystem,
+    private readonly snapshotIndex: number,
+  ) {}
+
+  get spans(): readonly Span[] {
+    return this.#spans.filter(({ first, last }) => first <= last);
+  }
+
+  read(span: Span, index: number): Uint8Array {
+    const { records } = span as SurveyedSpan;
+    let low = 0;
+    for (let high = records.length; high - low > 1; ) {
+      const middle = (low + high) >>> 1;
+      if ((records[middle]?.first ?? 0) <= index) low = middle;
+      else high = middle;
+    }
+    const place = records[low] as SurveyedSpan["records"][number];
+    const record = readPlace(this.fs, place);
+    if (!isSound(record) && !correctRecord(record)) throw damage(place.file, place.offset, "a record has gone bad");
+    const last = Math.min(span.last, (records[low + 1]?.first ?? UNBOUNDED) - 1);
+    const entries = [...entriesIn(record.subarray(RECORD_HEADER_BYTES))];
+    return Buffer.concat(entries.slice(index - place.first, last + 1 - place.first));
+  }
+
+  readSuspect(index: number): Uint8Array {
+    const runs = this.suspects.map((suspect) => suspect.read(index));
+    return runs.findLast((run) => run.length > 0) ?? new Uint8Array(0);
+  }
+
+  /** A segment header or the checkpoint says what the log was at this point. */
+  reached(state: LogState, lastTerm = 0): void {
+    this.adoptVote(state);
+    this.compacted = state.compacted;
+    if (this.#piece.at(-1)?.last === state.last && state.lastIndex > 0) return;
+    this.#piece = [];
+    this.#isAtSnapshot = state.lastIndex === 0;
+    this.head = { index: state.last, term: state.last === 0 ? 0 : lastTerm || undefined };
+  }
+
+  /** No earlier gap can hide a later term or vote than this one. */
+  adoptVote({ term, vote }: Pick<LogState, "term" | "vote">): void {
+    this.isVoteKnown = true;
+    if (term < this.term || (term === this.term && vote === 0)) return;
+    this.term = term;
+    this.vote = vote;
+  }
+
+  /** A sound record. */
+  record(record: Uint8Array, place: RecordPlace): void {
+    const view = viewOf(record);
+    const index = recordIndex(view, 0);
+    const kind = recordKind(view, 0);
+    if (kind === RecordKind.entries) this.#append(index, record.subarray(RECORD_HEADER_BYTES), place);
+    else if (kind === RecordKind.truncate) this.#truncate(index);
+    else if (kind === RecordKind.compact) this.#compact(index);
+    else if (kind === RecordKind.hardState) {
+      const body = RECORD_HEADER_BYTES;
+      this.adoptVote({ term: getInteger(view, body), vote: view.getUint32(body + 8, true) });
+    }
+  }
+
+  /** A record with nothing but entries, which cannot be verified. */
+  suspect(suspect: Suspect): void {
+    this.suspects.push(suspect);
+    this.#interrupt();
+    const index = Math.max(this.head.index, suspect.first - 1) + Math.floor(suspect.length / EntryFrame.HEADER);
+    this.head = { index: Math.min(UNBOUNDED, index), term: undefined };
+  }
+
+  /** So many bytes of unknown records. */
+  gap(bytes: number): void {
+    this.#interrupt();
+    // A truncation, a compaction or a mark.
+    if (bytes < RECORD_HEADER_BYTES + HARD_STATE_BYTES) return;
+    this.isVoteKnown = false;
+    // The log may have jumped ahead to a snapshot.
+    const from = Math.max(this.head.index, this.snapshotIndex);
+    const index = from + Math.floor((bytes - RECORD_HEADER_BYTES) / EntryFrame.HEADER);
+    this.head = { index: Math.min(UNBOUNDED, index), term: undefined };
+  }
+
+  missing(file: string): void {
+    this.damage.push(`${file} is missing`);
+    this.gap(Number.POSITIVE_INFINITY);
+  }
+
+  #interrupt(): void {
+    this.#piece = [];
+    this.#isAtSnapshot = false;
+  }
+
+  #append(first: number, entries: Uint8Array, place: RecordPlace): void {
+    if (first !== this.head.index + 1) this.#interrupt();
+    let index = first;
+    for (const entry of entriesIn(entries)) {
+      const view = viewOf(entry);
+      const term = getInteger(view, Entry.term);
+      let span = this.#piece.at(-1);
+      if (span?.term !== term) {
+        const parent = index === 1 ? 0 : span?.term;
+        span = { first: index, last: index, term, parent, followsSnapshot: this.#isAtSnapshot, records: [] };
+        this.#isAtSnapshot = false;
+        this.#piece.push(span);
+        this.#spans.push(span);
+      }
+      if (span.records.length === 0 || index === first) span.records.push({ ...place, first });
+      span.last = index;
+      if (entry[Entry.kind] === EntryKind.CONFIGURATION) {
+        this.configurations.push({ index, term, bytes: entry.slice(Entry.size) });
+      }
+      this.head = { index: index++, term };
+    }
+    if ((this.head.term ?? 0) <= this.term) return;
+    // The record of that term is in a gap.
+    this.term = this.head.term ?? 0;
+    this.vote = 0;
+  }
+
+  #truncate(from: number): void {
+    if (from > this.head.index) return;
+    for (let span = this.#piece.at(-1); span !== undefined && span.last >= from; span = this.#piece.at(-1)) {
+      span.last = from - 1;
+      while ((span.records.at(-1)?.first ?? 0) >= from) span.records.pop();
+      if (span.last < span.first) this.#piece.pop();
+    }
+    while ((this.configurations.at(-1)?.index ?? 0) >= from) this.configurations.pop();
+    const index = Math.max(this.compacted, from - 1);
+    if (index === this.compacted) {
+      this.#piece = [];
+      this.#isAtSnapshot = true;
+    }
+    this.head = { index, term: index === 0 ? 0 : this.#piece.at(-1)?.term };
+  }
+
+  #compact(index: number): void {
+    this.compacted = Math.max(this.compacted, index);
+    if (index < this.head.index) return;
+    // A leader's snapshot may have another term than the entry that it replaces.
+    this.#piece = [];
+    this.#isAtSnapshot = true;
+    this.head = { index, term: undefined };
+  }
+}
+
+interface SegmentFacts {
+  readonly header: SegmentHeader | DamageError;
+  /** The durable length, if the next segment's header states it. */
+  readonly length: number | undefined;
+  readonly isLast: boolean;
+  /** The checkpoint, if this is the last segment and has its number. */
+  readonly checkpoint: Checkpoint | undefined;
+}
+
+/** Divides one file into sound records, suspect records and gaps. */
+class SegmentSurvey {
+  readonly #window = new FileWindow();
+
+  constructor(
+    private readonly fs: FileSystem,
+    private readonly survey: Survey,
+    private readonly file: string,
+  ) {}
+
+  async read(facts: SegmentFacts): Promise<void> {
+    const file = this.fs.open(this.file, "read");
+    try {
+      this.#window.use(file);
+      await this.fs.prefetch?.(this.file, 0, file.size());
+      await this.#scan(facts, file.size());
+    } finally {
+      file.close();
+    }
+  }
+
+  async #scan({ header, isLast, length, checkpoint: named }: SegmentFacts, size: number): Promise<void> {
+    const { file, fs, survey } = this;
+    const window = this.#window;
+    const limit = Math.min(size, length ?? size);
+    const isHeaderBad = header instanceof DamageError;
+    const salt = (isHeaderBad ? this.#commonSalt(limit) : header.salt) ?? named?.salt ?? 0;
+    if (isHeaderBad) survey.damage.push(describeDamage(file, header.offset ?? 0, "the segment header is bad"));
+    else survey.reached(header.state);
+    // Without an earlier segment, the header was the only record of the vote.
+    if (isHeaderBad && survey.term === 0) survey.gap(Number.POSITIVE_INFINITY);
+    const checkpoint = named?.salt === salt ? named : undefined;
+    const durable = checkpoint?.offset ?? 0;
+    const tail = { window, size, salt, durable, sectorBytes: fs.sectorBytes };
+    let isInGap = false;
+    for (let offset = SEGMENT_HEADER_BYTES, paused = 0; ; ) {
+      if (offset === durable && checkpoint !== undefined) survey.reached(checkpoint.state, checkpoint.lastTerm);
+      if (offset >= limit) break;
+      if (offset - paused >= BYTES_PER_TICK) {
+        await fs.pause?.();
+        paused = offset;
+      }
+      const at = placeRecord(window, offset, limit, salt);
+      if (at >= 0) {
+        const place = { file, offset, size: recordSize(window.view, at) };
+        survey.record(window.bytes.subarray(at, at + place.size), place);
+        offset += place.size;
+        isInGap = false;
+        continue;
+      }
+      // Zeros that continue a gap are part of it.
+      const reason: string | undefined = isLast && !isInGap ? checkTail(tail, offset) : "a bad record";
+      if (reason === undefined) break;
+      if (!isInGap) survey.damage.push(describeDamage(file, offset, reason));
+      const end = nextRecord(window, offset, offset < durable ? Math.min(durable, limit) : limit, salt);
+      isInGap = this.#badRecord({ file, offset, size: end - offset }, salt, limit);
+      offset = end;
+    }
+    if (size < Math.max(SEGMENT_HEADER_BYTES, length ?? durable)) {
+      survey.damage.push(describeDamage(file, size, "it ends too early"));
+      survey.gap(Number.POSITIVE_INFINITY);
+    }
+    if (checkpoint !== undefined) survey.adoptVote(checkpoint.state);
+  }
+
+  /** @returns whether it is a gap */
+  #badRecord(place: RecordPlace, salt: number, limit: number): boolean {
+    const { fs, survey } = this;
+    const header = viewOf(this.#window.copy(place.offset, RECORD_HEADER_BYTES, limit));
+    if (place.size >= RECORD_HEADER_BYTES && resemblesRecordHeader(header, 0, salt, place.offset)) {
+      const record = this.#window.copy(place.offset, place.size, limit);
+      if (correctRecord(record) && isRecordHeader(viewOf(record), 0, salt, place.offset)) {
+        survey.record(record, place);
+        return false;
+      }
+      const isPlausible = isRecordHeader(header, 0, salt, place.offset) && recordSize(header, 0) === place.size;
+      const first = recordIndex(header, 0);
+      if (isPlausible && recordKind(header, 0) === RecordKind.entries && first > 0 && first <= UNBOUNDED) {
+        survey.suspect(new Suspect(fs, place, first));
+        return false;
+      }
+    }
+    survey.gap(place.size);
+    return true;
+  }
+
+  /** The salt whose sound records cover most of the file. A client's value may imitate a few records, but lies within a real one. */
+  #commonSalt(limit: number): number | undefined {
+    const window = this.#window;
+    const covered = new Map<number, number>();
+    for (let offset = SEGMENT_HEADER_BYTES; offset + RECORD_HEADER_BYTES <= limit; ) {
+      const header = window.place(offset, RECORD_HEADER_BYTES, limit);
+      const salt = claimedSalt(window.view, header);
+      const at = placeRecord(window, offset, limit, salt);
+      const size = at < 0 ? RECORD_ALIGNMENT : recordSize(window.view, at);
+      if (at >= 0) covered.set(salt, (covered.get(salt) ?? 0) + size);
+      offset += size;
+    }
+    return [...covered].sort((a, b) => b[1] - a[1])[0]?.[0];
+  }
+}
+
+function isSound(record: Uint8Array): boolean {
+  const view = viewOf(record);
+  return recordSize(view, 0) === record.length && isRecordSound(record, view, 0);
+}
+
+function viewOf(bytes: Uint8Array): DataView {
+  return new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+}

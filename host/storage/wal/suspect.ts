@@ -1,0 +1,98 @@
+/**
+ * A record of entries with a wrong checksum. That checksum still identifies the original bytes. So the record can be put together from
+ * copies that are unverified themselves: nodes that each have another bad entry in the same record heal each other.
+ */
+
+import { entriesIn, entrySizeAt } from "../../core/entry.js";
+import type { SuspectRecord } from "../../traits/repair.js";
+import type { FileSystem } from "./file-system.js";
+import { isRecordSound, RECORD_HEADER_BYTES } from "./format.js";
+
+/** Combinations that are tried. Each one has a chance of 2^-32 to pass the checksum by accident. */
+const MAX_COMBINATIONS = 64;
+/** Entries that are placed in all attempts together. */
+const MAX_PLACEMENTS = 1 << 20;
+
+export interface RecordPlace {
+  readonly file: string;
+  readonly offset: number;
+  readonly size: number;
+}
+
+/** The bytes at a place; zeros where the file has none. */
+export function readPlace(fs: FileSystem, { file, offset, size }: RecordPlace): Uint8Array {
+  const opened = fs.open(file, "read");
+  try {
+    const bytes = new Uint8Array(size);
+    opened.read(bytes, offset);
+    return bytes;
+  } finally {
+    opened.close();
+  }
+}
+
+export class Suspect implements SuspectRecord {
+  constructor(
+    private readonly fs: FileSystem,
+    private readonly place: RecordPlace,
+    readonly first: number,
+  ) {}
+
+  get length(): number {
+    return this.place.size - RECORD_HEADER_BYTES;
+  }
+
+  /** The entries from `index` on, as far as their lengths fit. */
+  read(index: number): Uint8Array {
+    if (index < this.first || index - this.first >= this.length) return new Uint8Array(0);
+    const entries = entriesIn(readPlace(this.fs, this.place).subarray(RECORD_HEADER_BYTES));
+    return Buffer.concat([...entries].slice(index - this.first));
+  }
+
+  async mend(copies: readonly Uint8Array[]): Promise<boolean> {
+    const damaged = readPlace(this.fs, this.place);
+    const entries = copies.map((run) => [...entriesIn(run)]);
+    const mended = combine(damaged, entries);
+    if (mended === undefined) return false;
+    // A power failure during this write must not take the intact entries.
+    const from = Math.max(
+      0,
+      mended.findIndex((byte, i) => byte !== damaged[i]),
+    );
+    const to = mended.findLastIndex((byte, i) => byte !== damaged[i]) + 1;
+    const file = this.fs.open(this.place.file, "update");
+    try {
+      await file.write(mended.subarray(from, to), this.place.offset + from);
+      await file.sync();
+    } finally {
+      file.close();
+    }
+    return true;
+  }
+}
+
+/** A depth-first search over the versions of each entry. @returns a record whose checksum is right */
+function combine(damaged: Uint8Array, copies: readonly (readonly Uint8Array[])[]): Uint8Array | undefined {
+  const record = damaged.slice();
+  const view = new DataView(record.buffer);
+  const versions = (at: number, nth: number) => {
+    const [own] = entriesIn(damaged.subarray(at));
+    const all = [...copies.map((entries) => entries[nth]), own].filter((entry) => entry !== undefined);
+    const count = (entry: Uint8Array) => all.filter((other) => Buffer.compare(entry, other) === 0).length;
+    const distinct = all.filter((entry, i) => all.findIndex((other) => Buffer.compare(entry, other) === 0) === i);
+    // The stack takes the most common version first.
+    const fitting = distinct.filter((entry) => at + entry.length <= record.length).sort((a, b) => count(a) - count(b));
+    return fitting.map((entry) => ({ at, nth, entry }));
+  };
+  const stack = versions(RECORD_HEADER_BYTES, 0);
+  for (let placed = 0, tried = 0; placed < MAX_PLACEMENTS && tried < MAX_COMBINATIONS; placed++) {
+    const next = stack.pop();
+    if (next === undefined) break;
+    record.set(next.entry, next.at);
+    const end = next.at + entrySizeAt(view, next.at);
+    if (end < record.length) stack.push(...versions(end, next.nth + 1));
+    else if (isRecordSound(record, view, 0)) return record;
+    else tried++;
+  }
+  return undefined;
+}

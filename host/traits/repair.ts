@@ -1,0 +1,98 @@
+/**
+ * The optional part of the storage trait with which a node repairs a damaged log from its peers
+ * (docs/adr/R30-repair-from-peers.md). A node whose storage lacks it stops when it meets damage.
+ */
+
+import type { EntryPosition } from "./machine.js";
+
+/** Consecutive indexes, both ends included. */
+export interface IndexRange {
+  readonly first: number;
+  readonly last: number;
+}
+
+/** Consecutive entries of one term. An index and a term identify an entry, and all entries before it, on every node. */
+export interface Span extends IndexRange {
+  readonly term: number;
+  /** The term of the entry before `first`: 0 at index 1, undefined if it is unknown. */
+  readonly parent?: number | undefined;
+  /** The log began here, right after a snapshot. */
+  readonly followsSnapshot?: boolean;
+  /** The log contains these entries, but their bytes are damaged. */
+  readonly isLost?: boolean;
+}
+
+/** The contents of a new log, apart from its entries. */
+export interface LogBase {
+  readonly term: number;
+  readonly vote: number;
+  /** The entries begin after this index. */
+  readonly compacted: number;
+}
+
+/** A record of entries whose checksum is wrong and whose header is plausible. */
+export interface SuspectRecord {
+  /** The index of its first entry. */
+  readonly first: number;
+  /** The length of its entries in bytes. */
+  readonly length: number;
+  /**
+   * Rewrites the record if some combination of its own entries and these copies has its checksum.
+   * @param copies unverified runs of entries that begin at `first`
+   * @returns whether it is intact now
+   */
+  mend(copies: readonly Uint8Array[]): Promise<boolean>;
+}
+
+/** The intact parts of a damaged log. */
+export interface LogSurvey {
+  /** One sentence for each damaged place. */
+  readonly damage: readonly string[];
+  /** The newest term and vote that were found. */
+  readonly term: number;
+  readonly vote: number;
+  /** False if the damage may hide a later term or vote. */
+  readonly isVoteKnown: boolean;
+  /** The log was compacted at least up to this index. */
+  readonly compacted: number;
+  /** The last entry of the log before the damage. Without a term, the index is an upper bound. */
+  readonly head: Pick<EntryPosition, "index"> & { readonly term: number | undefined };
+  /** In the order of writing. The damage may hide a truncation, so they need not belong to one log. */
+  readonly spans: readonly Span[];
+  /** The configuration entries among them, in the order of writing; `bytes` is the payload. */
+  readonly configurations: readonly (EntryPosition & { readonly bytes: Uint8Array })[];
+  readonly suspects: readonly SuspectRecord[];
+  /** One or more verified entries of a span, from `index` on. @throws {DamageError} if they are damaged by now */
+  read(span: Span, index: number): Uint8Array;
+  /** Entries of a suspect record from `index` on, unverified. Empty if there are none. */
+  readSuspect(index: number): Uint8Array;
+}
+
+/** A damaged log that is locked but not open. */
+export interface Salvage {
+  /** Reads all files, and changes nothing. @param snapshotIndex the index of the newest snapshot, intact or not */
+  survey(snapshotIndex: number): Promise<LogSurvey>;
+  /** Replaces the whole log in one durable step. Until then, surveys stay readable. @param entries runs without a gap */
+  replace(base: LogBase, entries: AsyncIterable<Uint8Array> | Iterable<Uint8Array>): Promise<void>;
+  release(): void;
+}
+
+export interface LogRepair {
+  /** Locks a log that is not open. */
+  salvage(): Promise<Salvage>;
+
+  // The rest needs an open log.
+
+  /** Whether damage was found since the log was opened or rewritten. */
+  readonly isDamaged: boolean;
+  /** All entries, in order. */
+  spans(): Span[];
+  /** Verifies about `bytes` more bytes of the files, and reports damage as an event. @returns whether a pass is complete */
+  scrub(bytes: number): Promise<boolean>;
+  /** Provides copies of lost entries. They stay in memory until the log is rewritten. */
+  patch(first: number, entries: Uint8Array): void;
+  /** Copies the log into new files. Rejects, and the log goes on, if an entry is lost or the disk is full. */
+  rewrite(): Promise<void>;
+  /** The entries up to `index` are committed. The log may note that, so that their loss never passes for a torn write. */
+  committed(index: number): void;
+}
