@@ -101,8 +101,8 @@ export const STORAGE_MUTANTS: readonly HostMutant[] = [
     name: "wal-damage-taken-for-a-torn-tail",
     rule: "Damage to what was durable is refused, and not cut off.",
     file: RECOVERY,
-    text: "  if (proof !== undefined) {",
-    instead: "  if (proof === -1) {",
+    text: "  if (reason !== undefined) throw",
+    instead: '  if (reason === "") throw',
     tests: WAL,
   },
   {
@@ -117,8 +117,8 @@ export const STORAGE_MUTANTS: readonly HostMutant[] = [
     name: "wal-missing-segment-ignored",
     rule: "A log with a segment missing is refused.",
     file: RECOVERY,
-    text: "    if (number === expected) return;",
-    instead: "    if (number >= expected) return;",
+    text: "    if (number !== expected) throw missing();",
+    instead: "    if (number !== expected) break;",
     tests: WAL,
   },
   {

@@ -70,6 +70,7 @@ const MIXES: Readonly<Record<(typeof DISK_FAULTS)[number], string>> = {
   "fsync-lie": "fsync-lie:3,lost,power",
   "fsync-fail": "fsync-fail:10",
   "bit-rot": "bit-rot:4,power,kill",
+  "scattered-rot": "scattered-rot:4,power,blackout:4",
   misdirect: "misdirect:5,power",
   eio: "eio:10",
   enospc: "enospc",
@@ -150,7 +151,7 @@ describe("the checkers notice", () => {
       "a log that does not sync",
       { fileSystem: withFiles(() => ({ sync: async () => undefined })) },
       {},
-      ["durability", "start"],
+      ["durability", "start", "torn tails"],
     ],
     [
       "a log that does not sync its folder",
@@ -161,13 +162,13 @@ describe("the checkers notice", () => {
         ),
       },
       { faults: parseHostFaults("lost,names,power"), segmentBytes: 256 },
-      ["durability", "start"],
+      ["durability", "start", "torn tails"],
     ],
     [
       "a log that goes on when a sync has failed",
       { fileSystem: withFiles((file) => ({ sync: () => file.sync().catch(() => undefined) })) },
       { faults: parseHostFaults("fsync-fail:100,lost,power,blackout") },
-      ["durability", "start"],
+      ["durability", "start", "torn tails"],
     ],
     [
       "files that are never removed",

@@ -1,5 +1,6 @@
 /** A node's storage. Everything written to it is recorded, and compared with what is found later. */
 
+import type { LogRepair } from "../../../host/traits/repair.js";
 import type { HardState, Recovered, Storage, StorageEvents } from "../../../host/traits/storage.js";
 import type { Process } from "../kernel/process.js";
 import type { Finding, LogRecord } from "./log-record.js";
@@ -13,6 +14,8 @@ export interface StorageChecks {
   readonly found: (finding: Finding) => void;
   /** Called when the record continues from what was found. */
   readonly adopted?: () => void;
+  /** Called when the node finds its disk too damaged to start. */
+  readonly salvaged?: () => void;
   /** Whether the node has not started taking part yet. */
   readonly starts: () => boolean;
   /** Receives what is wrong with a vote. */
@@ -20,10 +23,27 @@ export interface StorageChecks {
 }
 
 export class CheckedStorage implements Storage {
+  readonly repair: LogRepair | undefined;
+
   constructor(
     private readonly inner: Storage,
     private readonly judge: StorageChecks,
-  ) {}
+  ) {
+    const { repair } = inner;
+    if (repair === undefined) return;
+    const salvage: LogRepair["salvage"] = async () => {
+      judge.salvaged?.();
+      const locked = await repair.salvage();
+      return {
+        ...locked,
+        replace: (base, entries) => {
+          judge.record.isRepaired ||= judge.process.alive;
+          return locked.replace(base, entries);
+        },
+      };
+    };
+    this.repair = Object.assign(Object.create(repair), { salvage });
+  }
 
   get written(): number {
     return this.inner.written;
@@ -44,6 +64,7 @@ export class CheckedStorage implements Storage {
         events.durable(sequence);
       },
       failed: (error) => events.failed(error),
+      damaged: (error) => events.damaged?.(error),
     });
     try {
       found(record.judge(recovered));

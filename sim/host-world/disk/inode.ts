@@ -8,10 +8,10 @@ import type { Rng } from "../kernel/rng.js";
 import type { Place } from "../kernel/script.js";
 import { Content } from "./content.js";
 
-const SECTOR = 512;
+export const SECTOR = 512;
 const PAGE = 4096;
-/** One torn part of a write in this many is garbage. */
-const GARBAGE = 8;
+/** One rot in this many takes a whole sector. */
+const WHOLE_SECTOR = 3;
 /** One lost write in this many at a file's end leaves zeros: the size was durable, the bytes were not. */
 const ZEROS = 4;
 
@@ -20,6 +20,13 @@ export interface Write {
   readonly bytes: Uint8Array;
   /** Where it really goes, if it is misdirected. */
   readonly stray: { readonly inode: Inode; readonly at: number } | undefined;
+}
+
+/** Bytes that change at rest: one flipped bit, or a sector of zeros or garbage. */
+export interface Rot {
+  readonly at: number;
+  readonly bytes: Uint8Array;
+  readonly before: Uint8Array;
 }
 
 type Change = (Write | { readonly size: number }) & {
@@ -35,18 +42,18 @@ interface Fates {
   readonly faults: Faults;
   /** The node, and the number of the power failure. */
   readonly place: Place;
+  readonly sectorBytes?: number | undefined;
 }
 
 export class Inode {
   readonly cached = new Content();
   readonly durable = new Content();
-  /** Durable data was destroyed. */
+  /** Durable data was destroyed, without regard to other copies. */
   damaged = false;
-  /** Everything synced after some position was destroyed, or up to the beginning of the last sync, which identifies it.
-   * So there is no sign left that it existed. */
+  /** Rot of which other copies remain. */
+  rots: Rot[] = [];
+  /** A sector of the last synced changes was destroyed, which may look like a torn write. */
   endDamaged = false;
-  /** End of the data that was reported durable. */
-  #promised = 0;
   /** Where the last synced changes begin. */
   #last = 0;
   #pending: Change[] = [];
@@ -93,7 +100,10 @@ export class Inode {
   sync(serial: number): void {
     const done = this.#pending.filter((change) => change.serial <= serial);
     this.#promise(done);
-    for (const change of done) this.#keep(change);
+    for (const change of done) {
+      this.#keep(change);
+      this.#heal(change);
+    }
     this.#pending.splice(0, done.length);
   }
 
@@ -126,19 +136,24 @@ export class Inode {
     const reached = random.below(changes.length + 1);
     let lost = 0;
     let brokeWord = false;
+    // The disk writes whole sectors, so a change takes the earlier ones in its sectors with it.
+    const cache = new Content();
+    if (changes.length > 0) cache.become(this.durable);
     for (const [i, change] of changes.entries()) {
       // If the order is kept, nothing after a lost change survives.
       const isBehind = !anyOrder && lost > 0;
       const isDrawn = anyOrder ? !random.oneIn(2) : i >= reached && !isBehind;
       const isLost = faults.befalls("lost", isDrawn, random, place) || isBehind;
       const unit = tornBy(isLost && !isBehind, fates);
+      if ("size" in change) cache.resize(change.size);
+      else if (change.stray === undefined) cache.write(change.at, change.bytes);
       if (!isLost) {
         if (lost > 0) faults.count("reorder");
-        this.#keep(change);
+        this.#keep(widen(change, cache, fates));
         continue;
       }
       const before = this.durable.bytes.slice();
-      if (unit > 0) this.#keepPart(change, unit, fates);
+      if (unit > 0) this.#keepPart(widen(change, cache, fates), unit, fates);
       else this.#lose(change, fates);
       lost++;
       if (change.lied && !holds(this.durable, change, before)) brokeWord = true;
@@ -147,41 +162,60 @@ export class Inode {
     return brokeWord;
   }
 
-  /** Bits flip at rest. @returns whether there was anything to damage */
-  rot(random: Rng): boolean {
-    if (this.durable.length === 0) return false;
-    const at = random.below(this.durable.length);
-    if (random.oneIn(4)) {
-      const from = at - (at % SECTOR);
-      this.#spoil(from, new Uint8Array(Math.min(SECTOR, this.durable.length - from)));
-    } else {
-      const byte = this.durable.bytes[at] ?? 0;
-      this.#spoil(at, Uint8Array.of(byte ^ (1 << random.below(8))));
+  /** Draws rot for a file that is not empty. */
+  drawRot(random: Rng): Rot {
+    const { bytes: durable } = this.durable;
+    const hit = random.below(durable.length);
+    if (!random.oneIn(WHOLE_SECTOR)) {
+      const before = durable.slice(hit, hit + 1);
+      return { at: hit, before, bytes: before.map((byte) => byte ^ (1 << random.below(8))) };
     }
-    this.damaged = true;
-    return true;
+    const at = hit - (hit % SECTOR);
+    const before = durable.slice(at, at + SECTOR);
+    const isGarbage = random.oneIn(2);
+    return { at, before, bytes: before.map(() => (isGarbage ? random.below(256) : 0)) };
   }
 
-  #spoil(at: number, bytes: Uint8Array): void {
+  /** Rot that may take the only copy of something. */
+  rot(rot: Rot): void {
+    this.#spoil(rot);
+    this.damaged = true;
+    const end = rot.at + rot.bytes.length;
+    // A flipped bit always leaves a sign.
+    if (rot.bytes.length > 1 && end > this.#last) this.endDamaged = true;
+  }
+
+  /** Rot of which another copy remains. */
+  scatter(rot: Rot): void {
+    this.#spoil(rot);
+    this.rots.push(rot);
+  }
+
+  #spoil({ at, bytes }: Rot): void {
     this.durable.write(at, bytes);
-    const end = at + bytes.length;
-    if (end >= this.#promised || (at <= this.#last && end > this.#last)) this.endDamaged = true;
     if (at + bytes.length <= this.cached.length) this.cached.write(at, bytes);
   }
 
   #promise(changes: readonly Change[]): void {
     let first = Number.POSITIVE_INFINITY;
-    for (const change of changes) {
-      this.#promised = "size" in change ? change.size : Math.max(this.#promised, change.at + change.bytes.length);
-      if ("bytes" in change) first = Math.min(first, change.at);
-    }
+    for (const change of changes) if ("bytes" in change) first = Math.min(first, change.at);
     if (Number.isFinite(first)) this.#last = first;
   }
 
   #keep(change: Change): void {
     if ("size" in change) this.durable.resize(change.size);
-    else if (change.stray === undefined) this.durable.write(change.at, change.bytes);
-    else change.stray.inode.durable.write(change.stray.at, change.bytes);
+    else if (change.stray !== undefined) change.stray.inode.durable.write(change.stray.at, change.bytes);
+    else this.durable.write(change.at, change.bytes);
+  }
+
+  /** A synced write may have replaced the damage. */
+  #heal(change: Change): void {
+    if ("size" in change || change.stray !== undefined) return;
+    this.rots = this.rots.filter(({ at, before }) => before.some((byte, i) => this.durable.bytes[at + i] !== byte));
+    if (change.bytes.length < this.durable.length) return;
+    this.damaged = false;
+    this.endDamaged = false;
+    this.rots = [];
   }
 
   #lose(change: Change, { faults, random }: Fates): void {
@@ -202,42 +236,32 @@ export class Inode {
     const parts = [...partsOf(change, unit)];
     const reached = random.below(parts.length + 1);
     let kept = 0;
-    let garbage = 0;
     for (const [i, part] of parts.entries()) {
-      if (inOrder ? i < reached : random.oneIn(2)) {
-        this.durable.write(part.at, part.bytes);
-        kept++;
-      } else if (unit === SECTOR && random.oneIn(GARBAGE)) {
-        this.#garble(part, random);
-        garbage++;
-      }
+      if (inOrder ? i >= reached : !random.oneIn(2)) continue;
+      this.durable.write(part.at, part.bytes);
+      kept++;
     }
     if (kept === parts.length) return;
-    const fault = kept + garbage === 0 ? "lost" : unit === PAGE ? "torn-page" : "torn-sector";
-    faults.count(
-      fault,
-      () => `of ${describe(change)} ${kept} of ${parts.length} parts are kept, ${garbage} are garbage`,
-    );
-  }
-
-  /** Rewriting a sector with the same bytes keeps them: every log that continues in a half-full sector relies on
-   * that. */
-  #garble({ at, bytes }: Part, random: Rng): void {
-    const before = this.durable.bytes.subarray(at, at + bytes.length);
-    if (before.length === bytes.length && Buffer.compare(before, bytes) === 0) return;
-    this.durable.write(
-      at,
-      bytes.map(() => random.below(256)),
-    );
+    const end = change.at + change.bytes.length;
+    if (end > this.durable.length && random.oneIn(ZEROS)) this.durable.resize(end);
+    const fault = kept === 0 ? "lost" : unit === PAGE ? "torn-page" : "torn-sector";
+    faults.count(fault, () => `of ${describe(change)} ${kept} of ${parts.length} parts are kept`);
   }
 }
 
 /** The unit in which a lost change may survive partly; 0 if it cannot. */
-function tornBy(isLost: boolean, { faults, place, random }: Fates): number {
+function tornBy(isLost: boolean, { faults, place, random, sectorBytes = SECTOR }: Fates): number {
   const isPage = faults.befalls("torn-page", isLost && faults.chance("torn-page"), random, place);
   const isSector = faults.befalls("torn-sector", isLost && !isPage && faults.chance("torn-sector"), random, place);
   if (!isLost) return 0;
-  return isPage ? PAGE : isSector ? SECTOR : 0;
+  return isPage ? PAGE : isSector ? sectorBytes : 0;
+}
+
+/** A write from the beginning of its first sector on. */
+function widen(change: Change, cache: Content, { sectorBytes = SECTOR }: Fates): Change {
+  if ("size" in change || change.stray !== undefined) return change;
+  const at = change.at - (change.at % sectorBytes);
+  return { ...change, at, bytes: cache.bytes.slice(at, change.at + change.bytes.length) };
 }
 
 function describe(change: Change): string {

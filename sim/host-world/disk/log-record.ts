@@ -19,6 +19,14 @@ export interface Finding {
    */
   readonly kind: "whole" | "short" | "old" | "alien";
   readonly detail: string;
+  /** After a repair has replaced the log: the durable log before that, and the new one. */
+  readonly repair?: { readonly before: LogView; readonly after: LogView };
+}
+
+export interface LogView {
+  readonly term: number;
+  /** The term of an entry; undefined if there is none, "snapshot" if the log begins after it. */
+  termAt(index: number): number | "snapshot" | undefined;
 }
 
 class LogImage {
@@ -76,6 +84,17 @@ class LogImage {
     return true;
   }
 
+  get term(): number {
+    return this.state.term;
+  }
+
+  termAt(index: number): number | "snapshot" | undefined {
+    if (index <= this.state.compacted) return "snapshot";
+    const entry = this.entries.get(index);
+    if (entry === undefined) return undefined;
+    return Number(new DataView(entry.buffer, entry.byteOffset).getBigUint64(Entry.term, true));
+  }
+
   describe(): string {
     const { compacted, last, term, vote } = this.state;
     return `term ${term}, vote ${vote}, entries ${compacted + 1} to ${last}`;
@@ -94,6 +113,8 @@ class LogImage {
 }
 
 export class LogRecord {
+  /** A repair has begun to replace the log since it was last opened. */
+  isRepaired = false;
   /** The log before the batch that became durable last. */
   #base = new LogImage();
   /** The writes of that batch, followed by those that are not durable. */
@@ -146,8 +167,10 @@ export class LogRecord {
     }
     const detail = `found ${found.describe()}; promised ${promised}`;
     if (reached >= this.#durable) return { kind: "whole", detail };
-    if (reached >= 0) return { kind: "short", detail };
-    return { kind: this.#isOlder(found) ? "old" : "alien", detail };
+    const kind = reached >= 0 ? "short" : this.#isOlder(found) ? "old" : "alien";
+    return this.isRepaired
+      ? { kind, detail, repair: { before: this.#written(this.#durable), after: found } }
+      : { kind, detail };
   }
 
   /** The newest configuration in the log up to an index, in base64; undefined if there is none. */
@@ -169,29 +192,30 @@ export class LogRecord {
     return this.#written().state.last;
   }
 
+  /** Index of the last entry that was reported durable. */
+  get lastDurable(): number {
+    return this.#written(this.#durable).state.last;
+  }
+
   /** Returns the term of each entry; undefined if there is none, "snapshot" if the log begins after it. */
   terms(): (index: number) => number | "snapshot" | undefined {
     const log = this.#written();
-    return (index) => {
-      if (index <= log.state.compacted) return "snapshot";
-      const entry = log.entries.get(index);
-      if (entry === undefined) return undefined;
-      return Number(new DataView(entry.buffer, entry.byteOffset).getBigUint64(Entry.term, true));
-    };
+    return (index) => log.termAt(index);
   }
 
   /** Continues with what was found. */
   adopt(recovered: Recovered): void {
+    this.isRepaired = false;
     this.#base = LogImage.of(recovered);
     this.#writes = [];
     this.#durable = 0;
     this.#sequence = 0;
   }
 
-  /** The log with everything that was written to it, durable or not. */
-  #written(): LogImage {
+  /** The log with so many of the recent writes; by default with all, durable or not. */
+  #written(count = this.#writes.length): LogImage {
     const log = this.#base.clone();
-    for (const write of this.#writes) write(log);
+    for (const write of this.#writes.slice(0, count)) write(log);
     return log;
   }
 

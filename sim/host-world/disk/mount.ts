@@ -38,12 +38,16 @@ export class Mount implements FileSystem {
     volume.openFiles = 0;
   }
 
+  get sectorBytes(): number {
+    return this.volume.sectorBytes;
+  }
+
   async makeFolder(_folder: string): Promise<void> {
-    await this.later(SYNC_TIME);
+    await this.later("makeFolder", SYNC_TIME);
   }
 
   lock(_folder: string): FolderLock {
-    this.call();
+    this.call("lock");
     const { process, volume } = this;
     if (volume.owner?.alive === true) throw new DiskError("ELOCKED");
     volume.owner = process;
@@ -55,7 +59,7 @@ export class Mount implements FileSystem {
   }
 
   list(folder: string): string[] {
-    this.call();
+    this.call("list");
     const start = `${folder}/`;
     return [...this.volume.names.keys()]
       .filter((name) => name.startsWith(start))
@@ -63,7 +67,7 @@ export class Mount implements FileSystem {
   }
 
   open(file: string, mode: OpenMode): WalFile {
-    this.call();
+    this.call("open", file);
     let inode = this.volume.names.get(file);
     if (mode === "create") {
       if (this.volume.room <= 0) throw this.full();
@@ -75,14 +79,14 @@ export class Mount implements FileSystem {
   }
 
   rename(from: string, to: string): void {
-    this.call();
+    this.call("rename");
     const inode = this.volume.names.get(from);
     if (inode === undefined) throw new DiskError("ENOENT");
     this.volume.changeName({ name: to, inode, from });
   }
 
   async remove(file: string): Promise<void> {
-    await this.later(WRITE_TIME);
+    await this.later("remove", WRITE_TIME);
     if (!this.volume.names.has(file)) throw new DiskError("ENOENT");
     this.volume.changeName({ remove: file });
   }
@@ -90,7 +94,7 @@ export class Mount implements FileSystem {
   async syncFolder(_folder: string): Promise<void> {
     const { volume } = this;
     const serial = volume.nameSerial;
-    await this.later(SYNC_TIME);
+    await this.later("syncFolder", SYNC_TIME);
     if (this.lies()) {
       volume.lieAboutNames(serial);
       volume.owe(() => volume.syncNames(serial));
@@ -100,8 +104,8 @@ export class Mount implements FileSystem {
   }
 
   /** Records a call, which may be made to fail. */
-  call(): void {
-    this.process.onCall();
+  call(name: string, file?: string): void {
+    this.process.onCall(name, file);
     if (!this.process.alive) throw new DiskError("EBADF");
     const { place, options } = this.volume;
     const { faults, random } = options;
@@ -112,7 +116,7 @@ export class Mount implements FileSystem {
   }
 
   /** Like `call`, for a call that takes time; never returns to a process that is gone. */
-  async later(most: number): Promise<void> {
+  async later(name: string, most: number): Promise<void> {
     if (!this.process.alive) await never();
     const { place, options } = this.volume;
     const { faults, random } = options;
@@ -124,7 +128,7 @@ export class Mount implements FileSystem {
     }
     await new Promise<void>((resolve) => this.process.later(time, resolve));
     try {
-      this.call();
+      this.call(name);
     } catch (error) {
       if (!this.process.alive) await never();
       throw error;
@@ -165,13 +169,13 @@ class SimFile implements WalFile {
   }
 
   size(): number {
-    this.call();
+    this.call("size");
     return this.inode.cached.length;
   }
 
   read(into: Uint8Array, at: number): number {
     return readWhole(into.length, (from) => {
-      this.call();
+      this.call("read");
       const bytes = this.inode.cached.bytes.subarray(at + from, at + into.length);
       const length = this.shorten(bytes.length);
       into.set(bytes.subarray(0, length), from);
@@ -193,7 +197,10 @@ class SimFile implements WalFile {
     const { serial } = inode;
     this.underWay++;
     try {
-      await mount.later(SYNC_TIME);
+      await mount.later("sync", SYNC_TIME);
+    } catch (error) {
+      inode.forget(serial);
+      throw error;
     } finally {
       this.underWay--;
     }
@@ -211,7 +218,7 @@ class SimFile implements WalFile {
   }
 
   truncate(size: number): void {
-    this.call();
+    this.call("truncate");
     if (!this.writable) throw new DiskError("EBADF");
     this.inode.truncate(size);
   }
@@ -222,19 +229,22 @@ class SimFile implements WalFile {
     if (!this.open) throw new DiskError("EBADF");
     this.open = false;
     if (this.mount.alive) this.volume.openFiles--;
-    this.mount.call();
+    this.mount.call("close");
   }
 
   /** Writes, perhaps only partly. */
   private async writeSome(bytes: Uint8Array, at: number): Promise<number> {
     const { inode, volume } = this;
-    const length = this.shorten(bytes.length);
+    // The system cuts a write short only between two sectors.
+    const upToSector = (part: number) =>
+      part === 0 ? 0 : Math.min(bytes.length, Math.ceil((at + part) / volume.sectorBytes) * volume.sectorBytes - at);
+    const length = upToSector(this.shorten(bytes.length));
     const write: Write = { at, bytes: bytes.subarray(0, length), stray: volume.stray(inode, at) };
     inode.start(write);
     this.underWay++;
     let done = 0;
     try {
-      await this.mount.later(WRITE_TIME);
+      await this.mount.later("write", WRITE_TIME);
       const growth = Math.max(0, at + length - inode.cached.length);
       done = length - Math.max(0, growth - volume.room);
       volume.room -= Math.min(growth, volume.room);
@@ -242,7 +252,8 @@ class SimFile implements WalFile {
       return done;
     } catch (error) {
       // A failed write may still have done part of its work.
-      if (!(error instanceof DiskError) || error.code !== "ENOSPC") done = volume.options.random.below(length + 1);
+      if (!(error instanceof DiskError) || error.code !== "ENOSPC")
+        done = upToSector(volume.options.random.below(length + 1));
       throw error;
     } finally {
       inode.finish(write, Math.max(0, done));
@@ -260,8 +271,8 @@ class SimFile implements WalFile {
     return done;
   }
 
-  private call(): void {
+  private call(name: string): void {
     if (!this.open && this.mount.alive) throw new DiskError("EBADF");
-    this.mount.call();
+    this.mount.call(name);
   }
 }

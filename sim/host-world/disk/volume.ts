@@ -10,7 +10,7 @@ import type { Faults } from "../kernel/faults.js";
 import type { Process } from "../kernel/process.js";
 import type { Rng } from "../kernel/rng.js";
 import type { Place } from "../kernel/script.js";
-import type { Inode } from "./inode.js";
+import { type Inode, type Rot, SECTOR } from "./inode.js";
 import { applyName, type NameChange } from "./names.js";
 
 /** How long a drive that lied may keep unwritten data in its cache, in microseconds. */
@@ -31,6 +31,8 @@ export interface VolumeOptions {
   readonly queue: EventQueue;
   readonly random: Rng;
   readonly faults: Faults;
+  /** The unit in which writes tear. Default: 512. */
+  readonly sectorBytes?: number;
   /** Whether durable data on this disk may be destroyed now, because the others do not need it. */
   readonly mayDamage: () => boolean;
 }
@@ -63,8 +65,27 @@ export class Volume {
     this.place = { node: options.node };
   }
 
-  /** Whether it has lost durable data, or may after a power failure: the node on it must not count. */
+  get sectorBytes(): number {
+    return this.options.sectorBytes ?? SECTOR;
+  }
+
+  /** Whether it has lost durable data, or may after a power failure. */
   get isDamaged(): boolean {
+    return this.isUnreliable || this.hasScatteredRot;
+  }
+
+  get hasScatteredRot(): boolean {
+    return [...this.#inodes()].some(({ rots }) => rots.length > 0);
+  }
+
+  /** Whether a file is durable under this name, and undamaged. */
+  isIntact(name: string): boolean {
+    const inode = this.#durableNames.get(name);
+    return inode !== undefined && !inode.damaged && inode.rots.length === 0;
+  }
+
+  /** Whether its damage may be of any kind: the node on it must not count. */
+  get isUnreliable(): boolean {
     return this.brokeWord || this.owes || [...this.#inodes()].some(({ damaged }) => damaged);
   }
 
@@ -80,7 +101,7 @@ export class Volume {
 
   /** Names of files whose durable data was destroyed. */
   damaged(): string[] {
-    return [...this.names].filter(([, { damaged }]) => damaged).map(([name]) => name);
+    return [...this.names].filter(([, { damaged, rots }]) => damaged || rots.length > 0).map(([name]) => name);
   }
 
   /** The snapshots, newest first. */
@@ -147,8 +168,8 @@ export class Volume {
   }
 
   /** Power fails: a random part of the unsynced data survives. @param outage its number */
-  powerLoss(outage: number): void {
-    const { faults, random } = this.options;
+  powerLoss(outage: number, { faults, random }: Pick<VolumeOptions, "faults" | "random"> = this.options): void {
+    const { sectorBytes } = this;
     const place = { ...this.place, outage };
     this.#epoch++;
     const changes = this.#pendingNames;
@@ -165,7 +186,8 @@ export class Volume {
       }
     }
     this.names = new Map(this.#durableNames);
-    for (const inode of new Set(this.names.values())) if (inode.powerLoss({ random, faults, place })) this.#breakWord();
+    for (const inode of new Set(this.names.values()))
+      if (inode.powerLoss({ random, faults, place, sectorBytes })) this.#breakWord();
   }
 
   /** The process ends, but the machine keeps running. */
@@ -175,11 +197,18 @@ export class Volume {
 
   /** Data at rest is damaged, if there is enough of it. @returns whether there was */
   rot(): boolean {
+    const drawn = this.drawRot();
+    drawn?.inode.rot(drawn.rot);
+    return drawn !== undefined;
+  }
+
+  /** Draws a file and rot for it, and changes nothing. Undefined if there is too little data. */
+  drawRot(): { readonly name: string; readonly inode: Inode; readonly rot: Rot } | undefined {
     const { random } = this.options;
-    const files = [...this.#durableNames.values()];
-    const large = files.filter(({ durable }) => durable.length >= MIN_FILE);
-    if (files.reduce((sum, { durable }) => sum + durable.length, 0) < MIN_ROT) return false;
-    return large[random.below(Math.max(1, large.length))]?.rot(random) ?? false;
+    const large = [...this.#durableNames].filter(([, { durable }]) => durable.length >= MIN_FILE);
+    if (large.reduce((sum, [, { durable }]) => sum + durable.length, 0) < MIN_ROT) return undefined;
+    const [name, inode] = large[random.below(large.length)] as [string, Inode];
+    return { name, inode, rot: inode.drawRot(random) };
   }
 
   /** Where a write lands by mistake; undefined if it goes to the right place. */
@@ -197,8 +226,9 @@ export class Volume {
     );
     inode.damaged = true;
     own.damaged = true;
-    // The end is not where it should be, and may be within earlier data.
-    if (inode === own) own.endDamaged = true;
+    // A write that is missing at the end of a file looks torn.
+    own.endDamaged = true;
+    inode.endDamaged = true;
     return { inode, at: elsewhere };
   }
 

@@ -24,7 +24,16 @@ const MAX_CALLS = 40;
 const MAX_TEARABLE_CALLS = 3;
 
 /** What can happen to one node. */
-const OF_A_NODE: readonly ChaosFault[] = ["power", "kill", "pause", "bit-rot", "enospc", "snapshot", "clock"];
+const OF_A_NODE: readonly ChaosFault[] = [
+  "power",
+  "kill",
+  "pause",
+  "bit-rot",
+  "scattered-rot",
+  "enospc",
+  "snapshot",
+  "clock",
+];
 
 /** How a process ends: power fails, or only the process is gone. */
 export type Ending = "power" | "kill";
@@ -79,6 +88,8 @@ export interface ChaosWorld {
   leaderId(): number | undefined;
   /** Whether durable data on a host's disk may be destroyed: only if a quorum of the voters does not need it. */
   mayDamage(host: ChaosTarget): boolean;
+  /** Damages a file of a host, if a copy of everything remains. @returns what it did; undefined if nothing */
+  scatterRot(host: ChaosTarget): string | undefined;
 }
 
 export class Chaos {
@@ -161,6 +172,13 @@ export class Chaos {
       }
       case "bit-rot":
         if (!host.volume.isDamaged && this.world.mayDamage(host) && host.volume.rot()) faults.count(fault);
+        return;
+      case "scattered-rot":
+        // Several nodes at once, so that a majority is damaged before any has been repaired.
+        for (const target of [host, ...this.world.hosts.filter(({ state }) => state === "member")]) {
+          const what = this.world.scatterRot(target);
+          if (what !== undefined) faults.count(fault, () => `node ${target.id} loses ${what}`);
+        }
         return;
       case "enospc":
         this.#fill(host);

@@ -4,7 +4,7 @@
 export const DISK_FAULTS = [
   /** Unsynced writes are lost when power fails. */
   "lost",
-  /** Only some 512-byte sectors of an unsynced write survive; others are lost or garbage. */
+  /** Only some 512-byte sectors of an unsynced write survive; others are missing or zero. */
   "torn-sector",
   /** The same with pages of 4096 bytes. */
   "torn-page",
@@ -16,8 +16,10 @@ export const DISK_FAULTS = [
   "fsync-lie",
   /** A sync fails, and its data counts as clean although it is not durable. */
   "fsync-fail",
-  /** Bits flip at rest, or a sector turns to zeros. */
+  /** A bit flips at rest, or a sector turns to zeros or garbage: anywhere, on a minority of the voters. */
   "bit-rot",
+  /** The same on any number of nodes, while one copy of everything remains. */
+  "scattered-rot",
   /** A write lands at the wrong place in its file, or in another file. */
   "misdirect",
   /** Any call fails with EIO. */
@@ -59,6 +61,7 @@ export type HostFault = (typeof ALL_FAULTS)[number];
 /** Faults that chaos injects from time to time; the others affect calls, messages and power failures. */
 export const CHAOS = [
   "bit-rot",
+  "scattered-rot",
   "enospc",
   "power",
   "blackout",

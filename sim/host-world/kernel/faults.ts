@@ -28,6 +28,7 @@ export const RATES: Readonly<Record<HostFault, number>> = {
   delay: 10_000,
   // Weights.
   "bit-rot": 16,
+  "scattered-rot": 10,
   enospc: 12,
   power: 40,
   blackout: 6,

@@ -97,6 +97,11 @@ export abstract class World implements ChaosWorld {
 
   abstract mayDamage(host: ChaosTarget): boolean;
 
+  /** A world that does not know which copies remain has no such rot. */
+  scatterRot(_host: ChaosTarget): string | undefined {
+    return undefined;
+  }
+
   /** Checks the rules after an event. */
   protected abstract check(): void;
 

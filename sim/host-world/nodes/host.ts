@@ -1,16 +1,17 @@
 /**
  * A node's place in the host world: its disk, and the processes that run on it, one after the other. It restarts them
- * when they end, and checks why they ended. A process may fail because of an injected disk error, and may refuse to
- * start on a damaged disk, but for no other reason.
+ * when they end, and checks why they ended. A process may fail because of an injected disk error, but for no other
+ * reason. It must repair a damaged disk, and keep all committed entries that it had.
  */
 
 import { Node as NodeLayout, Role } from "../../../host/core/abi.js";
 import { NodeFailedError } from "../../../host/node/errors.js";
-import { StorageError } from "../../../host/traits/storage.js";
+import type { NodeNotice } from "../../../host/node/options.js";
+import { DamageError, StorageError } from "../../../host/traits/storage.js";
 import { SnapshotRecord } from "../disk/checked-snapshots.js";
 import { checkErrorMessage, describeError, isSimulated } from "../disk/errors.js";
 import { FOLDER } from "../disk/folder.js";
-import { type Finding, LogRecord } from "../disk/log-record.js";
+import { type Finding, LogRecord, type LogView } from "../disk/log-record.js";
 import { Volume } from "../disk/volume.js";
 import { Votes } from "../disk/votes.js";
 import type { Ending } from "../kernel/chaos.js";
@@ -23,9 +24,9 @@ import { maxDrift } from "./settings.js";
 
 /** Longest time until a process is started again, in microseconds. */
 const RESTART_TIME = 1_500_000;
-/** Open files of one node: the segment being written, those being read, a snapshot being read, and two being
- * written. */
-const MAX_OPEN_FILES = 8;
+/** Open files of one node: the segment being written, those being read, a snapshot being read, two being
+ * written, and those of a repair. */
+const MAX_OPEN_FILES = 10;
 
 /** The disk lost durable data without a trace: only the simulation knows. */
 class SilentLoss extends Error {}
@@ -50,6 +51,8 @@ export class Host implements SimulatedHost {
   /** The state of the disk when the process began, because recovery may replace a damaged file. */
   #wasDamaged = false;
   #wasEndDamaged = false;
+  /** The process has started, and waits for its peers to repair it. */
+  #awaitsRepair = false;
 
   constructor(
     private readonly world: NodeContext,
@@ -75,15 +78,16 @@ export class Host implements SimulatedHost {
     if (this.#running?.incarnation.alive === true || this.state !== "member") return;
     const running = this.#make();
     this.#running = running;
-    this.#wasDamaged = this.volume.isDamaged;
-    this.#wasEndDamaged = this.volume.isEndDamaged;
+    // An interrupted repair may have removed the damaged files already.
+    this.#wasDamaged = this.volume.isDamaged || (this.log.isRepaired && this.#wasDamaged);
+    this.#wasEndDamaged = this.volume.isEndDamaged || (this.log.isRepaired && this.#wasEndDamaged);
+    this.#awaitsRepair = false;
     const { incarnation } = running;
     running.start().then(
       () => {
         if (!incarnation.alive) return;
-        running.isUp = true;
-        this.volume.brokeWord = false;
-        this.world.probe("starts");
+        if (running.node.status.running) this.#started(running);
+        else this.#awaitsRepair = true;
       },
       (error: unknown) => {
         if (incarnation.alive) this.#refused(error);
@@ -156,6 +160,7 @@ export class Host implements SimulatedHost {
   look(): void {
     const running = this.#running;
     if (running?.incarnation.alive !== true) return;
+    if (this.#awaitsRepair && running.node.status.running) this.#started(running);
     const { handle, exports } = running.instance;
     const broken = exports.invariants(handle);
     if (broken !== 0) this.world.violate("core invariant", `node ${this.id} breaks invariant ${broken} of the core`);
@@ -176,8 +181,42 @@ export class Host implements SimulatedHost {
       onEvent: () => this.world.touched(this),
       onEnd: () => this.#end(),
       onFound: (finding) => this.#found(finding),
-      onFailure: (error) => this.#failed(error),
+      onSalvage: () => this.#salvages(),
+      onNotice: (notice) => this.#noticed(notice),
+      onFailure: (error) => (this.#awaitsRepair ? this.#refused(error.cause) : this.#failed(error)),
     });
+  }
+
+  #started(running: Running): void {
+    this.#awaitsRepair = false;
+    running.isUp = true;
+    this.volume.brokeWord = false;
+    this.world.probe("starts");
+  }
+
+  #salvages(): void {
+    const { world } = this;
+    if (!this.#isDamaged) world.violate("torn tails", `node ${this.id} takes a crash for damage, and needs its peers`);
+    if (this.#couldFallBack()) world.violate("fallback", `node ${this.id} has an older snapshot, and needs its peers`);
+    const damaged = world.hosts.filter(({ id, volume }) => world.members.includes(id) && volume.isDamaged);
+    world.probe(2 * damaged.length > world.members.length ? "repairs with a majority damaged" : "repairs at a start");
+  }
+
+  #noticed({ kind, message }: NodeNotice): void {
+    this.world.probe(`notice: ${kind}`);
+    if (kind === "corrupt") this.world.violate("convergence", message);
+    if (kind === "repaired" && this.#running?.isUp === true) this.world.probe("repairs while running");
+  }
+
+  /** What a repaired log lacks of the log before it; undefined if nothing that matters. */
+  #checkRepair(before: LogView, after: LogView): string | undefined {
+    if (after.term < before.term) return `its term fell from ${before.term} to ${after.term}`;
+    const [had, has] = [before, after].map((log) =>
+      this.generation.applications.firstLost((index) => log.termAt(index)),
+    );
+    return has !== undefined && has < (had ?? Number.POSITIVE_INFINITY)
+      ? `it has lost the committed entry ${has}`
+      : undefined;
   }
 
   /** The node was stopped cleanly. */
@@ -209,18 +248,20 @@ export class Host implements SimulatedHost {
   }
 
   /** The log was opened. */
-  #found({ detail, kind }: Finding): void {
+  #found({ detail, kind, repair }: Finding): void {
     if (kind === "whole") return;
     const { world, volume } = this;
-    const what = `node ${this.id}: ${detail}`;
+    const lack = repair === undefined ? undefined : this.#checkRepair(repair.before, repair.after);
+    if (repair !== undefined && lack === undefined) return;
+    const what = `node ${this.id}: ${lack === undefined ? "" : `after a repair, ${lack}; `}${detail}`;
     if (!this.#isDamaged) {
       world.violate("durability", `${what}, and its disk kept all that was synced`);
       return;
     }
-    // If the mark after the last sync is gone too, damage to what that sync covered looks like a torn tail (R11). The
-    // same holds for the sector in which the log ends.
-    if (!volume.brokeWord && kind !== "short" && !(kind === "old" && this.#wasEndDamaged)) {
-      world.violate("damage goes unnoticed", what);
+    // Until the checkpoint has passed it, the loss of the sector in which the log ends looks like a torn tail (R11).
+    const looksTorn = (this.#wasEndDamaged || volume.isEndDamaged) && (kind !== "alien" || repair !== undefined);
+    if (!volume.brokeWord && !looksTorn) {
+      world.violate(repair === undefined ? "damage goes unnoticed" : "repair", what);
       return;
     }
     world.probe(volume.brokeWord ? "silent losses by lying syncs" : "silent losses at the tail");
@@ -237,10 +278,12 @@ export class Host implements SimulatedHost {
       // The log may fail by itself, while the start waits for something else.
       this.#checkMessage(error instanceof NodeFailedError ? error.cause : error);
       this.end("kill");
-    } else if (error instanceof StorageError && this.#isDamaged) {
-      if (this.#couldFallBack()) {
-        this.world.violate("fallback", `node ${this.id} has an older snapshot, and refuses: ${describeError(error)}`);
-      }
+    } else if (error instanceof DamageError && this.#isDamaged) {
+      // More has rotted since the log was opened. The next start repairs it, or the run ends without this node.
+      this.world.probe("damage met while starting");
+      this.end("kill");
+    } else if (error instanceof StorageError && this.#isDamaged && this.volume.isUnreliable) {
+      // A misdirected write has put a sound header into another file.
       this.world.probe("damaged disks refused");
       this.#checkMessage(error);
       this.#lose();
@@ -255,6 +298,8 @@ export class Host implements SimulatedHost {
     const { snapshots, volume } = this;
     const [newest, older] = volume.snapshots();
     if (newest === undefined || older === undefined || volume.hasBrokenWord || volume.owes) return false;
+    // A snapshot that replaces damaged files keeps no log.
+    if (this.log.terms()(older.index + 1) === "snapshot") return false;
     const isOnlyOne = volume.damaged().every((name) => name === newest.name);
     return isOnlyOne && volume.damaged().length === 1 && snapshots.own.has(newest.index);
   }
@@ -262,10 +307,12 @@ export class Host implements SimulatedHost {
   /** The node stopped because of an error. */
   #failed(error: Error): void {
     const { cause } = error;
-    if (isSimulated(cause)) this.world.probe("nodes stopped by an error of the disk");
-    else if (cause instanceof StorageError && this.#isDamaged) this.world.probe("damage met while running");
-    else this.world.violate("node failure", `node ${this.id}: ${describeError(error)}`);
-    this.#checkMessage(cause);
+    if (isSimulated(cause)) {
+      this.world.probe("nodes stopped by an error of the disk");
+      this.#checkMessage(cause);
+    } else if (cause instanceof DamageError && cause.file === undefined && this.#isDamaged) {
+      this.world.probe("restarts for entries that no peer's log has");
+    } else this.world.violate("node failure", `node ${this.id}: ${describeError(error)}`);
     this.end("kill");
   }
 

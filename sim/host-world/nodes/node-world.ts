@@ -2,8 +2,9 @@
  * A world of nodes: complete production nodes (host/node/raft-node.ts with its write-ahead log and its snapshot store)
  * on simulated disks, under any application (context.ts, `Application`).
  *
- * Fault model: see kernel/fault-kinds.ts. Synced data may be destroyed at a minority of the voters at a time, and a new
- * member replaces each of them before the next may be hit. As long as that holds, nothing acknowledged may be lost. A
+ * Fault model: see kernel/fault-kinds.ts. Synced data may be destroyed at a minority of the voters at a time, in any way. Or
+ * it rots on any number of nodes while one copy remains (scattered-rot.ts). Nodes must repair themselves; only a node that has lost data
+ * without a trace is replaced. As long as that holds, nothing acknowledged may be lost. A
  * disaster destroys a quorum for good. The cluster that is recovered then is a new generation, with its own nodes,
  * clients and promises (generation.ts).
  */
@@ -18,6 +19,7 @@ import { Generation } from "./generation.js";
 import { Host } from "./host.js";
 import { Operator } from "./operator.js";
 import { finishRun } from "./recovery.js";
+import { scatterRot } from "./scattered-rot.js";
 import type { NodeSettings } from "./settings.js";
 
 export class NodeWorld extends World implements NodeContext {
@@ -105,10 +107,15 @@ export class NodeWorld extends World implements NodeContext {
 
   mayDamage(host: Host): boolean {
     if (!this.faults.on || host.state !== "member") return false;
+    if (this.hosts.some(({ id, volume }) => this.members.includes(id) && volume.hasScatteredRot)) return false;
     if (host.volume.isDamaged) return true;
     if (this.operator.isBusy || !this.members.includes(host.id)) return false;
     const others = this.hosts.filter(({ id, volume }) => this.members.includes(id) && volume.isDamaged);
     return others.length + 1 <= Math.floor((this.members.length - 1) / 2);
+  }
+
+  override scatterRot(host: Host): string | undefined {
+    return scatterRot(this, host);
   }
 
   addHost(): Host {

@@ -3,8 +3,10 @@
 
 import { EventKind, Header } from "../../../host/core/abi.js";
 import { CoreInstance } from "../../../host/core/instance.js";
+import type { NodeNotice } from "../../../host/node/options.js";
 import { DiskSnapshotStore } from "../../../host/storage/snapshot/disk.js";
 import { WalStorage } from "../../../host/storage/wal/wal.js";
+import { isPacket } from "../../../host/transport/requests/format.js";
 import { CheckedSnapshots } from "../disk/checked-snapshots.js";
 import { CheckedStorage } from "../disk/checked-storage.js";
 import { FOLDER } from "../disk/folder.js";
@@ -35,6 +37,9 @@ export interface RunningEvents {
   readonly onEnd: () => void;
   /** The log was opened; an exception prevents the node from starting. */
   readonly onFound: (finding: Finding) => void;
+  /** The node finds its disk too damaged to start. */
+  readonly onSalvage: () => void;
+  readonly onNotice: (notice: NodeNotice) => void;
   /** The node stopped because of an error. */
   readonly onFailure: (error: Error) => void;
 }
@@ -46,6 +51,7 @@ function clusterOf(message: Uint8Array): bigint {
 /** Delivers messages to a process, and tells its checkers. */
 function makeTransport(world: NodeContext, { generation, votes }: Place, incarnation: Incarnation, contacts: Contacts) {
   return new SimTransport(world.network, incarnation, (message) => {
+    if (isPacket(message)) return;
     if (clusterOf(message) !== generation.cluster) {
       world.probe("messages of another cluster");
       return;
@@ -90,6 +96,7 @@ export function makeRunning(world: NodeContext, place: Place, events: RunningEve
       votes,
       process: incarnation,
       found: events.onFound,
+      salvaged: events.onSalvage,
       starts: () => !running.isUp,
       voted: (detail) => world.violate("votes", `node ${id} ${detail}`),
     }),
@@ -107,8 +114,8 @@ export function makeRunning(world: NodeContext, place: Place, events: RunningEve
     instance,
     runtime: incarnation,
     observer: { mask: ALL_EVENTS, event: (kind) => world.observed(kind) },
-    onNotice: ({ kind }) => {
-      if (incarnation.alive) world.probe(`notice: ${kind}`);
+    onNotice: (notice) => {
+      if (incarnation.alive) events.onNotice(notice);
     },
     onFailure: (error) => {
       if (incarnation.alive) events.onFailure(error);

@@ -250,7 +250,8 @@ describe("the log of many groups", () => {
       storage.sync();
     }
     for (const [i, storage] of storages.entries()) await reports[i]?.settled(storage);
-    expect(wal.stats.syncs - syncs).toBe(1);
+    // The first batch of a new log also has the checkpoint written.
+    expect(wal.stats.syncs - syncs).toBe(2);
     expect(storages.every(({ durable, written }) => durable === 2 && written === 2)).toBe(true);
   });
 

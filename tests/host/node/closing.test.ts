@@ -133,13 +133,7 @@ describe("a node", () => {
     await first.propose(text("c"));
     await first.stop();
 
-    let opened = 0;
-    // The first opening of a file is the log's; once it has been read, the snapshots follow.
-    disk.fault = (call) => {
-      if (call !== "open") return undefined;
-      opened++;
-      return opened > 5 ? "EIO" : undefined;
-    };
+    disk.fault = (_call, file) => (file?.endsWith(".snap") ? "EIO" : undefined);
     const error = await makeNode(onDisk(disk))
       .start()
       .then(

@@ -27,12 +27,15 @@ async function opened(segmentBytes?: number) {
 
 /** Lets everything go on that does not wait for the disk. */
 async function turns(): Promise<void> {
-  for (let i = 0; i < 30; i++) await Promise.resolve();
+  for (let i = 0; i < 100; i++) await Promise.resolve();
 }
 
 function segments(disk: FaultyDisk): number[] {
   const names = [...disk.contents().keys()].map((name) => /wal-(\d+)\.log$/.exec(name)?.[1]);
-  return names.map(Number).sort((a, b) => a - b);
+  return names
+    .filter((name) => name !== undefined)
+    .map(Number)
+    .sort((a, b) => a - b);
 }
 
 describe("group commit", () => {
@@ -86,6 +89,11 @@ describe("group commit", () => {
     const storage = new WalStorage({ folder: FOLDER, fileSystem, random: () => 5 });
     const reports = new Reports();
     await storage.open(reports);
+    storage.writeHardState({ term: 1, vote: 1 });
+    storage.sync();
+    await reports.settled(storage);
+    await turns();
+    lulls.length = 0;
     const calls = disk.calls.length;
     const write = async (index: number) => {
       storage.append(index, entry(1, 1, index));
@@ -93,7 +101,6 @@ describe("group commit", () => {
       await reports.settled(storage);
       await turns();
     };
-    storage.writeHardState({ term: 1, vote: 1 });
     for (const index of [1, 2]) await write(index);
     lulls[0]?.();
     await turns();
@@ -290,7 +297,7 @@ describe("segments", () => {
       await turns();
     }
     await storage.close();
-    const sizes = [...disk.contents().values()].map((bytes) => bytes.length);
+    const sizes = [...disk.contents()].flatMap(([name, bytes]) => (name.endsWith(".log") ? [bytes.length] : []));
     const mark = 32;
     expect(sizes.filter((size) => size > 1000 + mark)).toEqual([64 + 32 + 16 + 3000 + mark]);
     const next = makeWal(disk, 1000);

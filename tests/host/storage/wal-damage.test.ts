@@ -1,6 +1,6 @@
 /**
- * The write-ahead log over damaged files: what was durable is found whole or refused, and only the last batch, which
- * nothing proves to have been durable, may be cut off.
+ * The write-ahead log over damaged files: what was durable is found whole or refused, and only a last batch with missing
+ * or zero sectors may be cut off. The logs here have no checkpoint, like those of earlier releases; wal-repair.test.ts has the rest.
  */
 
 import { crc32c } from "@node-rs/crc32";
@@ -112,16 +112,18 @@ async function build(salt = SALT): Promise<Built> {
     storage.sync();
     await reports.settled(storage);
     // The mark shall be written before the next batch.
-    for (let i = 0; i < 20; i++) await Promise.resolve();
+    for (let i = 0; i < 100; i++) await Promise.resolve();
   }
   await storage.close();
-  return { closed: disk.contents(), unmarked, history, beforeLast, lastBatch };
+  const closed = disk.contents();
+  for (const files of [closed, unmarked]) files.delete(`${FOLDER}/checkpoint`);
+  return { closed, unmarked, history, beforeLast, lastBatch };
 }
 
 /** Opens a log of these files. @returns what it holds, or the error it was refused with. */
 async function open(files: Files): Promise<{ found?: string; error?: StorageError; notices: TornTail[] }> {
   const notices: TornTail[] = [];
-  const disk = FaultyDisk.of(files);
+  const disk = FaultyDisk.of(files, 512);
   const storage = makeWal(disk, (notice) => notices.push(notice));
   try {
     const found = describeRecovered(await storage.open(new Reports()));
@@ -216,33 +218,39 @@ describe("a log that was closed", () => {
     const { closed } = await build();
     const { error } = await open(flipped(closed, file(2), 100));
     expect(error).toMatchObject({ file: file(2), offset: SEGMENT_HEADER_BYTES });
-    expect(error?.message).toMatch(/wal-0000000002\.log is damaged at byte 64: .* Restore the folder from a copy/);
+    expect(error?.message).toMatch(
+      /wal-0000000002\.log is damaged at byte 64: .* remove this member, .* metalraft recover/,
+    );
   });
 });
 
 describe("a log without a mark at its end", () => {
-  test("loses at most the last batch to a changed byte, and is refused for any before it", async () => {
-    const { unmarked, history, beforeLast, lastBatch } = await build();
-    const kept = history.slice(history.indexOf(beforeLast)).map(describeModel);
-    for (const name of namesOf(unmarked)) {
-      for (let at = 0; at < lengthOf(unmarked, name); at++) {
-        const { found, error, notices } = await open(flipped(unmarked, name, at));
-        const isEarlierMark = name !== file(3) && at >= lengthOf(unmarked, name) - RECORD_HEADER_BYTES;
-        // The mark before the last batch is synced together with it.
-        if (name === file(3) && at >= lastBatch - RECORD_HEADER_BYTES) {
-          expect(kept, `${name} ${at}`).toContain(found);
-          expect(notices).toHaveLength(1);
-        } else if (!isEarlierMark) {
-          expect(error?.file, `${name} ${at}`).toBe(name);
-        }
+  test("is refused when a bit or a byte of the last batch changes: that is no torn write", async () => {
+    const { unmarked } = await build();
+    for (const mask of [0x01, 0x40, 0xff]) {
+      for (let at = 0; at < lengthOf(unmarked, file(3)); at++) {
+        const files = changed(unmarked, file(3), (bytes) => bytes.fill((bytes[at] ?? 0) ^ mask, at, at + 1));
+        expect((await open(files)).error?.file, `${at} ${mask}`).toBe(file(3));
       }
     }
+  });
+
+  test("is refused when a bit flips in a last entry that has a sector of zeros of its own", async () => {
+    const batch = new Batch();
+    batch.addHardState(1, 1);
+    batch.addEntries(1, entry(1, 2000, 1).fill(0, 100, 1500));
+    batch.seal(SALT, SEGMENT_HEADER_BYTES, SEGMENT_HEADER_BYTES);
+    const header = encodeSegmentHeader({ number: 1, salt: SALT, previousLength: 0, state: new LogState() });
+    const files = new Map([[file(1), concat([header, batch.bytes.subarray(0, batch.end)])]]);
+    expect((await open(flipped(files, file(1), 1900))).error?.message).toContain("written completely");
+    const torn = await open(changed(files, file(1), (bytes) => bytes.fill(0, 1536, 2048)));
+    expect(torn.notices).toHaveLength(1);
   });
 
   test("is cut where the last batch is torn, although sound records follow", async () => {
     const { unmarked, beforeLast, lastBatch } = await build();
     const size = lengthOf(unmarked, file(3));
-    const disk = FaultyDisk.of(flipped(unmarked, file(3), lastBatch));
+    const disk = FaultyDisk.of(changed(unmarked, file(3), (bytes) => bytes.fill(0, lastBatch, lastBatch + 32)));
     const notices: TornTail[] = [];
     const storage = makeWal(disk, (notice) => notices.push(notice));
     expect(describeRecovered(await storage.open(new Reports()))).toBe(describeModel(beforeLast));
@@ -342,7 +350,14 @@ describe("files that do not belong together", () => {
     const storage = makeWal(disk, ignore);
     expect(describeRecovered(await storage.open(new Reports()))).toBe(describeModel(history.at(-1) ?? EMPTY));
     await storage.close();
-    expect(namesOf(disk.contents())).toEqual([`${FOLDER}/notes.txt`, file(1), file(2), file(3), file(4)]);
+    expect(namesOf(disk.contents())).toEqual([
+      `${FOLDER}/checkpoint`,
+      `${FOLDER}/notes.txt`,
+      file(1),
+      file(2),
+      file(3),
+      file(4),
+    ]);
   });
 });
 

@@ -234,7 +234,7 @@ describe("a read", () => {
   test("of a record that is no longer as it was written fails", async () => {
     for (const at of [64 + 48 + 4, 64 + 48 + 12, 64 + 48 + 32 + 8, 64 + 48 + 32 + 20]) {
       const { disk, storage, reports } = await openWithEntries();
-      const bytes = disk.names.get(FIRST_SEGMENT)?.cached ?? new Uint8Array();
+      const bytes = disk.names.get(FIRST_SEGMENT)?.cached.bytes ?? new Uint8Array();
       bytes[at] = (bytes[at] ?? 0) ^ 1;
       expect(storage.read(1, 1, new Uint8Array(100)), `${at}`).toBe(READ_FAILED);
       expect(reports.failures[0], `${at}`).toMatchObject({ file: FIRST_SEGMENT, offset: 64 + 48 });

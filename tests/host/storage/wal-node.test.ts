@@ -57,9 +57,10 @@ test("a torn tail is cut off the file, a damaged file is left as it is and the f
   first.truncate(2);
   first.append(2, entry(1, 100, 2));
   await first.close();
-  const [name] = readdirSync(folder);
-  const file = join(folder, name ?? "");
-  // Without its mark and the end of its last entry.
+  const file = join(folder, "wal-0000000001.log");
+  // As if power had failed during the batch: without its checkpoint,
+  rmSync(join(folder, "checkpoint"));
+  // its mark and the end of its last entry.
   truncateSync(file, readFileSync(file).length - 32 - 8);
 
   const notices: TornTail[] = [];
@@ -130,13 +131,13 @@ test.runIf(isLocal(tmpdir()))(
   },
 );
 
-test("the folder is made, with those above it, and holds nothing but segments when it is closed", async () => {
+test("the folder is made, with those above it, and holds nothing but segments and the checkpoint when it is closed", async () => {
   const path = join(folder, "a", "b", "c");
   const storage = new WalStorage({ folder: path });
   await storage.open(new Reports());
   expect(existsSync(path)).toBe(true);
   await storage.close();
-  expect(readdirSync(path)).toEqual(["wal-0000000001.log"]);
+  expect(readdirSync(path)).toEqual(["checkpoint", "wal-0000000001.log"]);
 });
 
 test("what is new is for the user who runs the node alone; a folder that exists keeps its mode", async () => {
@@ -149,7 +150,7 @@ test("what is new is for the user who runs the node alone; a folder that exists 
     await log.open(new Reports());
     await log.close();
     await replaceFile(join(path, "node.json"), "{}");
-    expect(readdirSync(path).map((name) => modeOf(join(path, name)))).toEqual([0o600, 0o600]);
+    expect(readdirSync(path).map((name) => modeOf(join(path, name)))).toEqual([0o600, 0o600, 0o600]);
   }
   expect([own, given].map(modeOf)).toEqual([0o700, 0o750]);
   // Whoever owns a folder of the node may have to get there.

@@ -1,0 +1,96 @@
+/**
+ * Rot on any number of nodes at once. The only limit is the promise under test: each committed entry keeps one intact copy somewhere, in
+ * a log or in a snapshot. The cluster must then heal by itself.
+ *
+ * The rot spares entries that are not known to be committed, and lost sectors spare the end of a log. If that is gone on a quorum, no
+ * node can tell whether it was committed, and the cluster rightly stops.
+ */
+
+import { basename } from "node:path";
+import { entriesIn } from "../../../host/core/entry.js";
+import * as wal from "../../../host/storage/wal/format.js";
+import { segmentNumber } from "../../../host/storage/wal/segment.js";
+import type { IndexRange } from "../../../host/traits/repair.js";
+import type { Inode, Rot } from "../disk/inode.js";
+import type { NodeContext, SimulatedHost } from "./context.js";
+
+/** While such rot is on a disk, no other damage and no change of members may happen. So it comes in one period of three, of so many ms. */
+const PERIOD_MS = 15_000;
+
+/** A record with entries, at the bytes [from, to) of its segment. */
+interface EntryRecord extends IndexRange {
+  readonly from: number;
+  readonly to: number;
+}
+
+/** Damages a file of a host, if a copy of everything remains. @returns what it did; undefined if nothing */
+export function scatterRot(world: NodeContext, host: SimulatedHost): string | undefined {
+  if (Math.floor(world.milliseconds / PERIOD_MS) % 3 !== 0) return;
+  const members = world.hosts.filter(({ id }) => world.members.includes(id));
+  if (world.operator.isBusy || !members.includes(host) || members.some(({ volume }) => volume.isUnreliable)) return;
+  // The files of a rewrite in progress are about to be the only ones.
+  if (host.volume.count(/\.repair$/) > 0) return;
+  const drawn = host.volume.drawRot();
+  if (drawn === undefined) return;
+  const { inode, name, rot } = drawn;
+  const committed = world.applications.last;
+  const records = isSegment(name) ? recordsOf(inode) : [];
+  const hit = records.filter(({ from, to }) => from < rot.at + rot.bytes.length && to > rot.at);
+  if (hit.some(({ last }) => last > committed)) return;
+  const isFollowed = records.some(({ from, last }) => from >= rot.at + rot.bytes.length && last <= committed);
+  // A bit of a header can be corrected, but a second one cannot.
+  if (isSegment(name) && !isFollowed && (rot.bytes.length > 1 || inode.rots.length > 0)) return;
+  inode.rots.push(rot);
+  const hasCopy = hasEverything(members, committed);
+  inode.rots.pop();
+  if (!hasCopy) return;
+  inode.scatter(rot);
+  return `${rot.bytes.length === 1 ? "a bit" : "a sector"} at byte ${rot.at} of ${basename(name)}`;
+}
+
+function isSegment(name: string): boolean {
+  return segmentNumber(basename(name)) !== undefined;
+}
+
+/** Whether the newest intact snapshot and the intact entries after it reach `committed`. Data that a node is about to remove does not count. */
+function hasEverything(members: readonly SimulatedHost[], committed: number): boolean {
+  let base = 0;
+  const intact = new Set<number>();
+  for (const { applied, log, volume } of members) {
+    const [newest] = volume.snapshots();
+    if (newest !== undefined && volume.isIntact(newest.name)) base = Math.max(base, newest.index);
+    const lost = [...volume.names].flatMap(([name, inode]) => (isSegment(name) ? lostEntries(inode) : []));
+    for (let index = (newest?.index ?? 0) + 1; index <= Math.min(applied, log.lastDurable); index++) {
+      // The neighbours of an entry show which log it belongs to.
+      if (!lost.some(({ first, last }) => first - 1 <= index && index <= last + 1)) intact.add(index);
+    }
+  }
+  const needed = Math.max(committed, ...members.map(({ applied }) => applied));
+  for (let index = base + 1; index <= needed; index++) if (!intact.has(index)) return false;
+  return true;
+}
+
+function lostEntries(inode: Inode): IndexRange[] {
+  const isHit = ({ from, to }: EntryRecord, { at, bytes }: Rot) => from < at + bytes.length && to > at;
+  return inode.rots.length === 0
+    ? []
+    : recordsOf(inode).filter((record) => inode.rots.some((rot) => isHit(record, rot)));
+}
+
+/** The records of a segment as they were before any rot. */
+function recordsOf(inode: Inode): EntryRecord[] {
+  const bytes = inode.durable.bytes.slice();
+  for (const { at, before } of inode.rots.toReversed())
+    bytes.set(before.subarray(0, Math.max(0, bytes.length - at)), Math.min(at, bytes.length));
+  const view = new DataView(bytes.buffer);
+  const records: EntryRecord[] = [];
+  for (let from = wal.SEGMENT_HEADER_BYTES, to = 0; from + wal.RECORD_HEADER_BYTES <= bytes.length; from = to) {
+    to = from + wal.recordSize(view, from);
+    if (to > bytes.length) break;
+    if (wal.recordKind(view, from) !== wal.RecordKind.entries) continue;
+    const first = wal.recordIndex(view, from);
+    const { length } = [...entriesIn(bytes.subarray(from + wal.RECORD_HEADER_BYTES, to))];
+    records.push({ from, to, first, last: first + length - 1 });
+  }
+  return records;
+}
