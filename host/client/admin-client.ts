@@ -9,8 +9,10 @@ import { codeOf, reasonOf } from "../base/fs-errors.js";
 import { UsageError } from "../base/usage-error.js";
 import {
   type ErrorBody,
+  IDENTITY_HEADER,
   MEMBERS_PATH,
   type MembersBody,
+  MISDIRECTED,
   membersSchema,
   refusalSchema,
 } from "../server/cluster/admin-body.js";
@@ -116,13 +118,28 @@ interface HttpResponse {
  */
 export type Exchange = (node: SocketAddress, request: HttpRequest, timeout: number) => Promise<HttpResponse>;
 
+/** The address of a node. One that a user did not name comes with the identity of the cluster that listed it: it may be stale. */
+export interface NodeAddress extends SocketAddress {
+  readonly identity?: string | undefined;
+}
+
+/** The HTTP addresses in a list of members. */
+export function addressesIn({ identity, members }: MembersBody): NodeAddress[] {
+  return members.flatMap(({ http }) => usable(http)).map((address) => ({ ...address, identity }));
+}
+
+/** The headers that make a node of another cluster refuse a request. */
+export function identityHeaders({ identity }: NodeAddress): Readonly<Record<string, string>> {
+  return identity === undefined ? {} : { [IDENTITY_HEADER]: identity };
+}
+
 export class AdminClient {
   /**
    * @param nodes HTTP addresses, at least one; the first that answers is asked first from then on.
    * @param exchange by default, a new connection for each request, with the identity and login of this process
    */
   constructor(
-    private readonly nodes: SocketAddress[],
+    private readonly nodes: NodeAddress[],
     private readonly exchange: Exchange = overNewConnection,
   ) {}
 
@@ -136,7 +153,8 @@ export class AdminClient {
     for (const node of [...this.nodes]) {
       try {
         const timeout = Math.max(1, Math.min(patience, ANSWER_TIMEOUT_MS));
-        const reply = parseResponse(await this.exchange(node, httpRequestOf(asked, timeout), timeout));
+        const reply = parseResponse(await this.exchange(node, httpRequestOf(node, asked, timeout), timeout));
+        if (reply.kind === "refused" && reply.status === MISDIRECTED) throw new UnsentError(reply.refusal.message);
         // A node that was removed or cut off knows no leader, but another one may.
         if (reply.kind === "refused" && reply.status === UNAVAILABLE && reply.refusal.definite) refused = reply;
         else {
@@ -168,7 +186,7 @@ export class AdminClient {
   }
 
   /** Further nodes that may be tried. */
-  learn(nodes: readonly SocketAddress[]): void {
+  learn(nodes: readonly NodeAddress[]): void {
     for (const node of nodes) {
       const known = this.nodes.some(({ host, port }) => host === node.host && port === node.port);
       if (!known) this.nodes.push(node);
@@ -249,8 +267,9 @@ export function requestTo(
   return { asked, opened };
 }
 
-function httpRequestOf({ body, method, path }: AdminRequest, timeout: number): HttpRequest {
+function httpRequestOf(node: NodeAddress, { body, method, path }: AdminRequest, timeout: number): HttpRequest {
   const headers = {
+    ...identityHeaders(node),
     // The node's response arrives before this side gives up.
     [TIMEOUT_HEADER]: Math.max(1, Math.floor(timeout * ANSWER_SHARE)),
     ...(body === undefined ? {} : { "content-type": "application/json" }),

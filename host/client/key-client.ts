@@ -7,10 +7,19 @@
 import type { IncomingMessage, OutgoingHttpHeaders } from "node:http";
 import * as v from "#included/valibot";
 import { UsageError } from "../base/usage-error.js";
-import { MEMBERS_PATH, membersSchema, refusalSchema } from "../server/cluster/admin-body.js";
+import { MEMBERS_PATH, MISDIRECTED, membersSchema, refusalSchema } from "../server/cluster/admin-body.js";
 import { TIMEOUT_HEADER } from "../server/cluster/forwarder.js";
 import { formatAddress, type SocketAddress } from "../transport/address.js";
-import { MIN_WRITE_MS, parseBody, refusedWith, requestTo, usable, whyUnanswered } from "./admin-client.js";
+import {
+  addressesIn,
+  identityHeaders,
+  MIN_WRITE_MS,
+  type NodeAddress,
+  parseBody,
+  refusedWith,
+  requestTo,
+  whyUnanswered,
+} from "./admin-client.js";
 
 /** Longest silence of a node, in ms: longer than its default limit for a request. */
 const ANSWER_TIMEOUT_MS = 10_000;
@@ -57,7 +66,7 @@ type Attempt<T> =
   | { readonly kind: "failed"; readonly error: UsageError; readonly next: "nobody" | "another" | "later" };
 
 export class KeyClient {
-  readonly #nodes: SocketAddress[];
+  readonly #nodes: NodeAddress[];
   readonly #timeout: number;
   #hasAskedAround = false;
 
@@ -105,7 +114,7 @@ export class KeyClient {
     const found = await this.json(membersSchema, asked, { within: LOOK_TIMEOUT_MS, isQuiet: true }).catch(
       () => undefined,
     );
-    for (const node of found?.members.flatMap(({ http }) => usable(http)) ?? []) {
+    for (const node of found === undefined ? [] : addressesIn(found)) {
       const isKnown = this.#nodes.some(({ host, port }) => host === node.host && port === node.port);
       if (!isKnown) this.#nodes.push(node);
     }
@@ -188,7 +197,7 @@ function answerTimeout(patience: number): number {
 
 /** Asks one node. `patience` is how many ms it may be silent. */
 async function attempt<T>(
-  node: SocketAddress,
+  node: NodeAddress,
   asked: KeyRequest,
   patience: number,
   read: (response: IncomingMessage) => Promise<T>,
@@ -204,7 +213,12 @@ async function attempt<T>(
         // The node's answer arrives before this side gives up.
         [TIMEOUT_HEADER]: Math.max(1, answerTimeout(patience)),
       };
-      const { asked: request, opened } = requestTo(node, asked, { ...own, ...headers }, resolve);
+      const { asked: request, opened } = requestTo(
+        node,
+        asked,
+        { ...own, ...identityHeaders(node), ...headers },
+        resolve,
+      );
       const silent = () => request.destroy(new Error(`it said nothing for ${Math.ceil(patience)} ms`));
       // From now on, also while it connects: the timeout of a request begins later.
       request.once("socket", (socket) => socket.setTimeout(Math.max(1, Math.ceil(patience)), silent));
@@ -236,6 +250,8 @@ async function refusalIn(response: IncomingMessage, name: string, isRepeatable: 
     return { error: new UsageError(message, "no answer"), next: "another" } as const;
   }
   const { definite, error: kind, message } = refusal.output;
+  if (statusCode === MISDIRECTED)
+    return { error: new UsageError(`${name}: ${message}`, "no answer"), next: "later" } as const;
   const error = refusedWith({ error: kind, message });
   if (statusCode === NOT_IMPLEMENTED) return { error, next: "another" } as const;
   const mayPass = statusCode === UNAVAILABLE || statusCode === OUTCOME_UNKNOWN;

@@ -147,7 +147,13 @@ export class KvService {
     this.#routes = [
       ...keyRoutes({ node, machine, gateway, boards, local, storeBytes, store }),
       ...(store === undefined ? [] : [...listRoutes(store, local), ...leaseRoutes({ store, maxCommandBytes })]),
-      ...adminRoutes({ node, gateway, boards, administration: boards === undefined ? administration : undefined }),
+      ...adminRoutes({
+        node,
+        gateway,
+        boards,
+        identity,
+        administration: boards === undefined ? administration : undefined,
+      }),
       ...(options.routes ?? []),
       ...nodeRoutes(told),
       clusterRoute({

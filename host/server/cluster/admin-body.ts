@@ -20,6 +20,10 @@ const MAX_PRIORITY = 255;
 export const MEMBERS_PATH = "/v1/members";
 export const TRANSFER_PATH = "/v1/transfer";
 export const SNAPSHOT_PATH = "/v1/snapshot";
+/** A request with this header is carried out only by the cluster with that identity (cluster-check.ts). */
+export const IDENTITY_HEADER = "metalraft-identity";
+/** The status of a request that reached another cluster: Misdirected Request. Nothing has happened. */
+export const MISDIRECTED = 421;
 
 const index = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 const id = v.pipe(
@@ -110,6 +114,8 @@ export const membersSchema = v.object({
   leader: v.pipe(v.number(), v.integer(), v.minValue(0)),
   term: index,
   members: v.array(memberSchema),
+  /** The cluster's identity, once the node knows it. */
+  identity: v.optional(v.string()),
 });
 export type MembersBody = v.InferOutput<typeof membersSchema>;
 

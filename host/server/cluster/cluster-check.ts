@@ -6,11 +6,9 @@
 import { type ClusterIds, checkCluster, formatCluster, NO_IDENTITY } from "../../transport/cluster-identity.js";
 import { ACCESS_PATH, LEVEL_PATH, MEMBER_PATH } from "../net/http/forwarded-paths.js";
 import { badRequest, HttpError } from "../net/http/http-error.js";
+import { IDENTITY_HEADER, MISDIRECTED } from "./admin-body.js";
 
 const CLUSTER_HEADER = "metalraft-cluster";
-const IDENTITY_HEADER = "metalraft-identity";
-/** The status of a request that reached another cluster: Misdirected Request. Nothing has happened. */
-export const MISDIRECTED = 421;
 /** Questions that a node may ask before it knows the identity: while it joins, or after it has missed the upgrade. */
 const OPEN_TO_UNIDENTIFIED = [LEVEL_PATH, ACCESS_PATH, MEMBER_PATH, "/v1/status"];
 

@@ -15,7 +15,8 @@ import {
 import { type Caller, callerHeaders, FORWARDED_HEADER } from "../net/caller.js";
 import { HttpError, type HttpErrorName } from "../net/http/http-error.js";
 import type { Tracer } from "../tracer.js";
-import { clusterHeaders, MISDIRECTED } from "./cluster-check.js";
+import { MISDIRECTED } from "./admin-body.js";
+import { clusterHeaders } from "./cluster-check.js";
 
 export { FORWARDED_HEADER };
 

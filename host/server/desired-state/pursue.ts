@@ -8,9 +8,9 @@ import {
   type AdminClient,
   type AdminReply,
   type AdminRequest,
+  addressesIn,
   failureOf,
   MIN_WRITE_MS,
-  usable,
 } from "../../client/admin-client.js";
 import type { MembersBody } from "../../server/cluster/admin-body.js";
 import { type ServerRuntime, SYSTEM_RUNTIME, sleep } from "../environment/runtime.js";
@@ -145,7 +145,7 @@ async function look(client: AdminClient, patience: number): Promise<MembersBody 
   const found = await client.members(patience);
   // A node that was removed or cut off knows no leader, but the members that it knows may.
   const known = "kind" in found && found.kind === "refused" ? await client.members(patience, "local") : found;
-  if (!("kind" in known)) client.learn(known.members.flatMap(({ http }) => usable(http)));
+  if (!("kind" in known)) client.learn(addressesIn(known));
   if (!("kind" in found)) return found;
   const isNew = !("kind" in known) && known.members.length === 0;
   return isNew
@@ -168,5 +168,3 @@ export function obstacleOf(reply: Exclude<AdminReply, { kind: "done" }>): string
   if (PASSING.includes(error)) return message;
   throw failureOf(reply);
 }
-
-export type { usable };

@@ -2,8 +2,10 @@
 
 import * as v from "#included/valibot";
 import { reasonOf } from "../../../base/fs-errors.js";
+import { formatCluster, NO_IDENTITY } from "../../../transport/cluster-identity.js";
 import {
   MEMBERS_PATH,
+  type MembersBody,
   memberChangeSchema,
   newMemberSchema,
   SNAPSHOT_PATH,
@@ -34,6 +36,8 @@ const MEMBER_PREFIX = `${MEMBERS_PATH}/`;
 interface AdminRoutesOptions extends AdministrationOptions {
   /** That of other protocols; by default, one of its own. */
   readonly administration?: Administration | undefined;
+  /** The cluster's identity, as far as this node knows it. */
+  readonly identity: () => bigint;
 }
 
 export function adminRoutes(options: AdminRoutesOptions): Route[] {
@@ -74,13 +78,21 @@ class AdminRoutes {
     const { query } = exchange.target;
     expectParameters(query, ["consistency"]);
     const consistency = query.get("consistency") ?? "leader";
-    if (consistency === "local") return jsonAnswer(200, membersBody(this.options.node));
+    if (consistency === "local") return this.#membersAnswer(membersBody(this.options.node));
     if (consistency !== "leader") {
       throw badRequest(
         `consistency=${JSON.stringify(consistency)} is not known here: use leader (the default) or local`,
       );
     }
-    return answered(this.#administration.members(asked(exchange)));
+    return this.#administration
+      .members(asked(exchange))
+      .then((done) => (done.kind === "forwarded" ? done.response : this.#membersAnswer(done.result)));
+  }
+
+  /** With the identity, so that a client can tell whether these addresses still lead to this cluster. */
+  #membersAnswer(members: MembersBody): Answer {
+    const identity = this.options.identity();
+    return jsonAnswer(200, identity === NO_IDENTITY ? members : { ...members, identity: formatCluster(identity) });
   }
 
   async add(exchange: RequestContext): Promise<Answer> {

@@ -71,6 +71,16 @@ test("a node that was removed still knows the others", async () => {
   expect((await see(new AdminClient([removed.address]), new Attempts(SECONDS))).leader).toBe(1);
 });
 
+test("a member's address that leads to another cluster by now gets no change", async () => {
+  const other = await startService({ members: THREE, identity: () => 8n });
+  const members = [{ id: 1, raft: "h1:1", http: `${HOST}:${other.port}` }, ...THREE.slice(1)];
+  const own = await startService({ id: 2, members, identity: () => 7n, requestTimeout: 100 });
+  own.node.leader = 0;
+  const pursued = pursue(new AdminClient([{ host: HOST, port: own.port }]), absent([3]), new Attempts(1));
+  await expect(pursued).rejects.toThrow("not done after 1 s");
+  expect(other.node.changes).toEqual([]);
+});
+
 test("a node that waits to be added is no one to ask", async () => {
   const waiting = await startPeer((request, response) => {
     if (request.url !== "/v1/members?consistency=local") refuse(response, 503, "no leader", true);
