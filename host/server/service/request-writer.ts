@@ -8,7 +8,7 @@ import { type Asker, encodeRequest, levelOf, type StoreRequest, StoreRequestErro
 import type { TxnRequest } from "../../kv/types.js";
 import type { CallOptions } from "../auth/access-control.js";
 import { needsOf } from "../auth/required-permissions.js";
-import type { Answered, Answers } from "./answers.js";
+import type { Answered, Answers } from "./pending-requests.js";
 import type { CallLimits, StoreBackend } from "./backend.js";
 import type { Submitter, Write } from "./submitter.js";
 import { checkCost } from "./txn-cost.js";

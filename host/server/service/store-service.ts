@@ -33,7 +33,7 @@ import type { UnknownRules } from "../auth/unknown-rules.js";
 import { Users } from "../auth/users.js";
 import { type ServerRuntime, SYSTEM_RUNTIME, sleep } from "../environment/runtime.js";
 import { THIS_NODE } from "../net/caller.js";
-import { type Answered, Answers } from "./answers.js";
+import { type Answered, Answers } from "./pending-requests.js";
 import type { CallLimits, StoreBackend } from "./backend.js";
 import { checkKey, checkPut, checkTxn, MAX_TTL } from "./checks.js";
 import { Compactor } from "./compactor.js";

@@ -9,7 +9,7 @@ import type { ServerRuntime } from "../../environment/runtime.js";
 import { WatchHub } from "./watch-hub.js";
 import { KeyWatchStream } from "./watch-stream.js";
 import type { WatchStream } from "./watch-types.js";
-import { withinTurns } from "./within-turns.js";
+import { withinTurns } from "./within-ticks.js";
 
 /** For how many ms watches are told of events in one turn: they need not wait for long work to end. Their sockets take about as long again. */
 const TELLING_MS = 1;

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { SYSTEM_RUNTIME } from "../../../../../host/server/environment/runtime.js";
-import { withinTurns } from "../../../../../host/server/service/watch/within-turns.js";
+import { withinTurns } from "../../../../../host/server/service/watch/within-ticks.js";
 
 /** Does three steps of which each takes `ms`, and wakes somebody. @returns in which turns they were, and what happened in which order */
 async function threeSteps(
