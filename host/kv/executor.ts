@@ -11,7 +11,7 @@ import { ENDED, type Leases } from "./leases.js";
 import { copyOf } from "./mvcc/pooled-bytes.js";
 import type { StoredKeyValue } from "./mvcc/stored-key-value.js";
 import { RangeRead } from "./range-read.js";
-import { type StoreRequest, WHOLE_LEASE_LEVEL } from "./request.js";
+import { type StoreRequest, WHOLE_LEASE_VERSION } from "./request.js";
 import type {
   Compare,
   DeleteRangeRequest,
@@ -55,7 +55,7 @@ export type StoreOutcome =
   | { readonly kind: "grant"; readonly result: Lease }
   /** The renewed leases, with their times to live. */
   | { readonly kind: "renew"; readonly result: readonly Lease[] }
-  | { readonly kind: "compact" | "revoke" | "expire" | "level" | "rules" | "identify" }
+  | { readonly kind: "compact" | "revoke" | "expire" | "clusterVersion" | "rules" | "identify" }
   | { readonly kind: "error"; readonly error: StoreError };
 
 /** The context in which a request is carried out. */
@@ -146,10 +146,10 @@ export class Executor {
         return { kind: "grant", result: this.#grant(asked, moment) };
       case "renew":
         return { kind: "renew", result: this.#renew(asked.ids, moment) };
-      case "level":
-        // Older programs begin to count revisions at any level.
-        this.#space.raise(Math.max(1, asked.level));
-        return { kind: "level" };
+      case "clusterVersion":
+        // Older programs begin to count revisions at any version.
+        this.#space.raise(Math.max(1, asked.version));
+        return { kind: "clusterVersion" };
       case "rules":
         this.#space.rules = changedRules(this.#space.rules, asked.change);
         return { kind: "rules" };
@@ -293,7 +293,7 @@ export class Executor {
 
   /** The number of a grant or renewal. Two entries may have the same log time, but never the same index. */
   #renewal(ttl: number, { index, logTime }: Moment): number {
-    return this.#space.level >= WHOLE_LEASE_LEVEL ? FIRST_RENEWAL + index : logTime + ttl * MS_PER_SECOND;
+    return this.#space.clusterVersion >= WHOLE_LEASE_VERSION ? FIRST_RENEWAL + index : logTime + ttl * MS_PER_SECOND;
   }
 
   /**
@@ -313,7 +313,7 @@ export class Executor {
   }
 
   *#deleteKeysOf(id: bigint, moment: Moment): Steps<void> {
-    const maxKeys = this.#space.level >= WHOLE_LEASE_LEVEL ? Number.POSITIVE_INFINITY : KEYS_PER_EXPIRY;
+    const maxKeys = this.#space.clusterVersion >= WHOLE_LEASE_VERSION ? Number.POSITIVE_INFINITY : KEYS_PER_EXPIRY;
     for (let left = maxKeys; left > 0; left -= LEASED_KEYS_PER_STEP) {
       const deleted = this.#space.deleteKeysOf(id, Math.min(left, LEASED_KEYS_PER_STEP), moment);
       this.#parts += deleted;

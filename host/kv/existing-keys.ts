@@ -1,4 +1,4 @@
-/** The keys that a change concerns. */
+/** A scan of the existing keys of a range, for a request that is being applied. */
 
 import type { KeyHistory } from "./mvcc/key-history.js";
 import type { Address } from "./mvcc/record-log.js";

@@ -1,6 +1,6 @@
 /**
- * An entry of the log that was allowed by certain rules: the byte 4, the u64 revision of the rules, and the entry. By the time it is
- * applied, other rules may apply. All members then pass over it alike, and whoever proposed it decides anew.
+ * The guard of a log entry names the revision of the users and roles that allowed it: the byte 4, that u64, and the entry. If they have
+ * changed by the time it is applied, all members skip it alike, and its proposer authorizes it anew.
  */
 
 import { FieldReader, FieldWriter } from "../base/bytes.js";
@@ -29,7 +29,7 @@ export function unguarded(bytes: Uint8Array): { readonly entry: Uint8Array; read
   return { entry: reader.view(reader.left), revision };
 }
 
-/** What a node's own entries say. */
+/** The guard of a node's own entries. */
 export function guardOf({ isEnabled, revision }: Rules): number {
   return isEnabled ? revision : 0;
 }

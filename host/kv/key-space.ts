@@ -20,11 +20,11 @@ export class KeySpace {
   readonly leases: Leases;
   /** The lowest revision that can be read; 0 before the first compaction. */
   compacted = 0;
-  /** Who may do what. */
+  /** The users, roles and permissions. */
   rules = NO_RULES;
   /** The random identity of the cluster, as the log says; 0n for none. */
   identity = 0n;
-  #level = 0;
+  #clusterVersion = 0;
 
   /** @param isVacant whether it only stands in for one that was given up, see {@link vacated} */
   constructor(
@@ -36,7 +36,7 @@ export class KeySpace {
     this.history.origin = Number.POSITIVE_INFINITY;
   }
 
-  /** What stands in for this one while a snapshot is loaded. It has the same level, rules and revision, but no keys and leases. */
+  /** The stand-in for this key space while a snapshot is loaded. It has the same cluster version, rules and revision, but no keys and leases. */
   vacated(): KeySpace {
     const vacant = new KeySpace(this.history.log.allocator, true);
     vacant.history.origin = this.history.origin;
@@ -44,24 +44,29 @@ export class KeySpace {
     vacant.compacted = this.compacted;
     vacant.rules = this.rules;
     vacant.identity = this.identity;
-    vacant.#level = this.#level;
+    vacant.#clusterVersion = this.#clusterVersion;
     return vacant;
   }
 
-  /** For whoever needs keys or leases. @throws {StoreError} if it is vacant */
+  /** This key space, for a caller that needs keys or leases. @throws {StoreError} if it is vacant */
   whole(): KeySpace {
     if (!this.isVacant) return this;
     throw new StoreError("ErrUnhealthy", "this node is loading a snapshot from the leader: ask another");
   }
 
-  /** The requests that all members understand, as the log says (request.ts). */
+  /** The version that all members have, as the log says (request.ts). */
+  get clusterVersion(): number {
+    return this.#clusterVersion;
+  }
+
+  /** @deprecated Use {@link clusterVersion}. */
   get level(): number {
-    return this.#level;
+    return this.#clusterVersion;
   }
 
   /** Whether revisions are counted. */
   get counts(): boolean {
-    return this.#level > 0;
+    return this.#clusterVersion > 0;
   }
 
   /** The revision of the latest write. */
@@ -69,10 +74,10 @@ export class KeySpace {
     return this.counts ? this.shown(this.history.revision) : FIRST_REVISION;
   }
 
-  /** All members understand requests of this level. With the first level, revisions begin: the present keys get the first. */
-  raise(level: number): void {
+  /** All members have this cluster version. With the first one, revisions begin: the present keys get the first. */
+  raise(version: number): void {
     if (!this.counts) this.history.origin = this.history.revision;
-    this.#level = Math.max(this.#level, level);
+    this.#clusterVersion = Math.max(this.#clusterVersion, version);
   }
 
   /** The revision of a change. */
@@ -105,8 +110,8 @@ export class KeySpace {
   }
 
   /** Deletes the first keys of a lease. @returns how many */
-  deleteKeysOf(lease: bigint, most: number, { index, revision }: Omit<Change, "key">): number {
-    const keys = this.leases.takeKeys(lease, most);
+  deleteKeysOf(lease: bigint, max: number, { index, revision }: Omit<Change, "key">): number {
+    const keys = this.leases.takeKeys(lease, max);
     for (const key of keys) this.history.delete({ key, index, revision });
     return keys.length;
   }

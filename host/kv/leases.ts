@@ -4,7 +4,7 @@
  */
 
 import type { Allocator } from "./mvcc/allocator.js";
-import type { Hold } from "./mvcc/key-history.js";
+import type { Pin } from "./mvcc/key-history.js";
 import { bigintIn, FIELD_BYTES, numberIn, packed } from "./mvcc/packed.js";
 import { copyOf } from "./mvcc/pooled-bytes.js";
 import type { Span } from "./mvcc/scan-step.js";
@@ -23,7 +23,7 @@ export interface LeaseRecord {
 
 export const ENDED = 0;
 /** Two records here, and two for its timer. */
-const LEASE_BYTES = 288;
+const LEASE_BYTES = 360;
 const NOTHING: readonly bigint[] = [];
 
 export class Leases {
@@ -65,14 +65,14 @@ export class Leases {
   }
 
   /** Keeps the present leases for {@link steps}. */
-  hold(): Hold {
-    return this.#records.hold();
+  pin(): Pin {
+    return this.#records.pin();
   }
 
-  /** All leases, some at a time. Without a hold, each is as it is at the time of its step. */
-  *steps(hold?: Hold): Generator<readonly LeaseRecord[], void> {
+  /** All leases, some at a time. Without a pin, each is as it is at the time of its step. */
+  *steps(pin?: Pin): Generator<readonly LeaseRecord[], void> {
     const { log } = this.#records.history;
-    for (const found of this.#records.steps(EVERYTHING, hold)) {
+    for (const found of this.#records.steps(EVERYTHING, pin)) {
       yield found.map((address) => leaseIn(log.peekValue(address)));
     }
   }
@@ -80,12 +80,12 @@ export class Leases {
   /** Lists the ids of the leases that live at its first step. It pauses in between. */
   *livingIds(): Generator<undefined, readonly bigint[]> {
     const ids: bigint[] = [];
-    const hold = this.hold();
-    for (const some of this.steps(hold)) {
+    const pin = this.pin();
+    for (const some of this.steps(pin)) {
       for (const { renewal, id } of some) if (renewal !== ENDED) ids.push(id);
       yield;
     }
-    hold.end();
+    pin.end();
     return ids;
   }
 
@@ -153,8 +153,8 @@ export class Leases {
   }
 
   /** Takes its first keys from a lease. @returns them without a copy, only for this turn of the event loop */
-  takeKeys(id: bigint, most: number): Uint8Array[] {
-    const entries = this.#keys.peekKeys(keysOf(id), most);
+  takeKeys(id: bigint, max: number): Uint8Array[] {
+    const entries = this.#keys.peekKeys(keysOf(id), max);
     this.#keys.deleteAll(entries);
     return entries.map((entry) => entry.subarray(FIELD_BYTES));
   }

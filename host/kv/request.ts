@@ -1,6 +1,6 @@
 /**
  * Requests to the store that go through the log, besides the commands of the first release (command.ts): everything
- * that revisions made possible. Little-endian: the byte 3, a kind byte, the waiting client as a u32 node and a u64
+ * that revisions made possible. Little-endian: the byte 3, a kind byte, the request id as a u32 node and a u64
  * number, and then by kind the fields in the order in which they are declared here. Lists have a u32 length, and so
  * have keys and values. Before an optional field, a byte says whether it is present.
  *
@@ -20,15 +20,15 @@ import type {
   TxnRequest,
 } from "./types.js";
 
-/** The waiting client: every member applies the request, and one of them answers. */
-export interface Asker {
+/** Identifies a request: every member applies it, and the one that it names responds to the client. */
+export interface RequestId {
   readonly node: number;
   /** Unique on its node, even across restarts. */
   readonly number: number;
 }
 
 /** For a request that no client waits for. */
-export const NOBODY: Asker = { node: 0, number: 0 };
+export const NOBODY: RequestId = { node: 0, number: 0 };
 
 export type StoreRequest =
   | { readonly kind: "put"; readonly request: PutRequest }
@@ -44,28 +44,28 @@ export type StoreRequest =
   | { readonly kind: "identify"; readonly identity: bigint; readonly replaces: bigint }
   /** Changes who the users are, and what they may do. */
   | { readonly kind: "rules"; readonly change: RulesChange }
-  /** All members understand requests of this level: from here on they are carried out. */
-  | { readonly kind: "level"; readonly level: number };
+  /** All members have this cluster version: from here on, its requests are carried out. */
+  | { readonly kind: "clusterVersion"; readonly version: number };
 
 /** Bytes that are not a request. */
 export class StoreRequestError extends Error {
   override readonly name = "StoreRequestError";
 }
 
-const VERSION = 3;
+const FORMAT = 3;
 /**
- * The level of requests that this program understands. It rises with every kind, field or length that older programs do
+ * The highest cluster version of this program. It rises with every kind, field or length that older programs do
  * not know.
  */
-export const REQUEST_LEVEL = 4;
-/** The level that brought users. */
-const RULES_LEVEL = 2;
-/** The level that brought longer requests (service/message-length.ts). */
-export const LONG_LEVEL = 3;
-/** The level that brought the cluster's identity. */
-export const IDENTITY_LEVEL = 4;
-/** From this level on, a lease ends with all its keys in one revision, and each renewal has a number of its own. */
-export const WHOLE_LEASE_LEVEL = 4;
+export const CLUSTER_VERSION = 4;
+/** The version that brought users. */
+const RULES_VERSION = 2;
+/** The version that brought longer requests (server/service/message-length.ts). */
+export const LONG_MESSAGE_VERSION = 3;
+/** The version that brought the cluster's identity. */
+export const IDENTITY_VERSION = 4;
+/** From this version on, a lease ends with all its keys in one revision, and each renewal has a number of its own. */
+export const WHOLE_LEASE_VERSION = 4;
 const KINDS = [
   "put",
   "deleteRange",
@@ -75,7 +75,7 @@ const KINDS = [
   "revoke",
   "renew",
   "expire",
-  "level",
+  "clusterVersion",
   "rules",
   "identify",
 ] as const;
@@ -86,40 +86,40 @@ const SORT_TARGETS: readonly SortTarget[] = ["key", "version", "create", "mod", 
 /** The maximum depth of nested transactions: limits the stack that they need. */
 export const MAX_TXN_DEPTH = 32;
 
-/** The level that all members must understand before a request is carried out. */
-export function levelOf({ kind }: StoreRequest): number {
-  if (kind === "level") return 0;
-  if (kind === "identify") return IDENTITY_LEVEL;
-  return kind === "rules" ? RULES_LEVEL : 1;
+/** The cluster version that all members must have before a request is carried out. */
+export function versionOf({ kind }: StoreRequest): number {
+  if (kind === "clusterVersion") return 0;
+  if (kind === "identify") return IDENTITY_VERSION;
+  return kind === "rules" ? RULES_VERSION : 1;
 }
 
 /** Whether the bytes are a request, even a damaged one. */
 export function isRequest(bytes: Uint8Array): boolean {
-  return bytes[0] === VERSION;
+  return bytes[0] === FORMAT;
 }
 
 /** @throws {StoreRequestError} if a number is out of its range */
-export function encodeRequest(asked: StoreRequest, asker: Asker): Uint8Array {
+export function encodeRequest(asked: StoreRequest, requestId: RequestId): Uint8Array {
   const writer = new RequestWriter();
-  writer.u8(VERSION);
+  writer.u8(FORMAT);
   writer.u8(KINDS.indexOf(asked.kind));
-  writer.u32(asker.node);
-  writer.u64(asker.number);
+  writer.u32(requestId.node);
+  writer.u64(requestId.number);
   writeBody(writer, asked);
   if (writer.fault !== undefined) throw new StoreRequestError(writer.fault);
   return writer.finish();
 }
 
 /** Keys and values share the memory of the bytes. @throws {StoreRequestError} that says what is wrong with the bytes */
-export function decodeRequest(bytes: Uint8Array): { readonly asked: StoreRequest; readonly asker: Asker } {
+export function decodeRequest(bytes: Uint8Array): { readonly asked: StoreRequest; readonly requestId: RequestId } {
   const reader = new RequestReader(bytes);
-  if (reader.u8() !== VERSION) reader.fail("the bytes are no request");
+  if (reader.u8() !== FORMAT) reader.fail("the bytes are no request");
   const kind = reader.one(KINDS);
-  const asker = { node: reader.u32(), number: reader.u64() };
+  const requestId = { node: reader.u32(), number: reader.u64() };
   const asked = readBody(reader, kind);
   reader.end();
   if (reader.fault !== undefined) throw new StoreRequestError(reader.fault);
-  return { asked, asker };
+  return { asked, requestId };
 }
 
 class RequestWriter extends FieldWriter {
@@ -198,8 +198,8 @@ function writeBody(writer: RequestWriter, asked: StoreRequest): void {
         writer.u64(renewal);
       });
       break;
-    case "level":
-      writer.u32(asked.level);
+    case "clusterVersion":
+      writer.u32(asked.version);
       break;
     case "rules":
       writeChange(writer, asked.change);
@@ -229,8 +229,8 @@ function readBody(reader: RequestReader, kind: StoreRequest["kind"]): StoreReque
       return { kind, ids: reader.list(() => reader.i64()) };
     case "expire":
       return { kind, leases: reader.list(() => ({ id: reader.i64(), renewal: reader.u64() })) };
-    case "level":
-      return { kind, level: reader.u32() };
+    case "clusterVersion":
+      return { kind, version: reader.u32() };
     case "rules":
       return { kind, change: readChange(reader) };
     case "identify":

@@ -104,12 +104,12 @@ export class SnapshotReader implements SnapshotSink {
     }
     this.#revision = reader.u64();
     this.#space.compacted = reader.u64();
-    const level = format >= RULES_FORMAT ? reader.u32() : 1;
+    const clusterVersion = format >= RULES_FORMAT ? reader.u32() : 1;
     if (format >= RULES_FORMAT) this.#space.rules = readRules(reader);
     if (format >= IDENTITY_FORMAT) this.#space.identity = BigInt.asUintN(64, reader.i64());
     this.#left = reader.u32();
     if (reader.fault !== undefined) return "end";
-    this.#space.raise(level);
+    this.#space.raise(clusterVersion);
     return this.#left > 0 ? "lease" : "record";
   }
 

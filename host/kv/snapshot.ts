@@ -15,19 +15,19 @@
  *
  * Here keys have a length of 32 bits, and numbers have 8 bytes.
  *
- * Format 4, once all members understand it: as format 3, with two more fields before the leases, the u32 level of requests that all
- * members understand, and the rules (auth/format.ts).
+ * Format 4, once all members understand it: as format 3, with two more fields before the leases, the u32 cluster version
+ * and the rules (auth/format.ts).
  *
- * Format 5, from level 4 on: as format 4, with the cluster's u64 identity after the rules.
+ * Format 5, from cluster version 4 on: as format 4, with the cluster's u64 identity after the rules.
  */
 
 import { FieldWriter } from "../base/bytes.js";
 import { encodeRules } from "./auth/format.js";
 import type { KeySpace } from "./key-space.js";
-import type { Hold, Position } from "./mvcc/key-history.js";
+import type { Pin, Position } from "./mvcc/key-history.js";
 import type { Address } from "./mvcc/record-log.js";
 import { FIRST_REVISION } from "./mvcc/revisions.js";
-import { IDENTITY_LEVEL } from "./request.js";
+import { IDENTITY_VERSION } from "./request.js";
 
 export const PLAIN_FORMAT = 1;
 export const REVISION_FORMAT = 3;
@@ -45,18 +45,18 @@ const PIECE_RECORDS = 128;
 const SPARE_BYTES = 4 << 10;
 
 /** An abandoned snapshot must not keep history forever. */
-const unread = new FinalizationRegistry<Hold>((hold) => hold.end());
+const unread = new FinalizationRegistry<Pin>((pin) => pin.end());
 
 /** The present state, in pieces that may be read later. */
 export function snapshotPieces(space: KeySpace): Iterable<Uint8Array> {
   const { history } = space;
   const since = space.counts ? space.change(oldest(space)) : history.revision;
-  const hold = history.hold(since);
-  const leases = space.counts ? space.leases.hold() : undefined;
-  const rest = leases === undefined ? plain(space, hold) : withRevisions(space, hold, leases);
+  const pin = history.pin(since);
+  const leases = space.counts ? space.leases.pin() : undefined;
+  const rest = leases === undefined ? plain(space, pin) : withRevisions(space, pin, leases);
   // The head is made at once: it says how much follows, and what will not be there any more.
-  const pieces = pinned(rest.next(), rest, leases === undefined ? [hold] : [hold, leases]);
-  unread.register(pieces, hold);
+  const pieces = pinned(rest.next(), rest, leases === undefined ? [pin] : [pin, leases]);
+  unread.register(pieces, pin);
   if (leases !== undefined) unread.register(pieces, leases);
   return pieces;
 }
@@ -65,7 +65,7 @@ export function snapshotPieces(space: KeySpace): Iterable<Uint8Array> {
 function pinned(
   head: IteratorResult<Uint8Array>,
   rest: Generator<Uint8Array>,
-  pins: readonly Hold[],
+  pins: readonly Pin[],
 ): IterableIterator<Uint8Array> {
   let first: IteratorResult<Uint8Array> | undefined = head;
   const end = () => {
@@ -90,13 +90,13 @@ export function oldest({ compacted }: Pick<KeySpace, "compacted">): number {
   return Math.max(FIRST_REVISION, compacted - 1);
 }
 
-function* plain(space: KeySpace, hold: Hold): Generator<Uint8Array> {
+function* plain(space: KeySpace, pin: Pin): Generator<Uint8Array> {
   const { log, size } = space.history;
   const head = new FieldWriter();
   head.u8(PLAIN_FORMAT);
   head.u32(size);
   yield head.finish();
-  yield* keysAsOf(space, hold.revision, (writer, address) => {
+  yield* keysAsOf(space, pin.revision, (writer, address) => {
     const key = log.peekKey(address);
     writer.u16(key.length);
     writer.bytes(key);
@@ -105,28 +105,28 @@ function* plain(space: KeySpace, hold: Hold): Generator<Uint8Array> {
   });
 }
 
-function formatOf(level: number): number {
-  if (level >= IDENTITY_LEVEL) return IDENTITY_FORMAT;
-  return level > 1 ? RULES_FORMAT : REVISION_FORMAT;
+function formatOf(version: number): number {
+  if (version >= IDENTITY_VERSION) return IDENTITY_FORMAT;
+  return version > 1 ? RULES_FORMAT : REVISION_FORMAT;
 }
 
-function* withRevisions(space: KeySpace, hold: Hold, leasesHold: Hold): Generator<Uint8Array> {
-  const { compacted, history, leases, level, revision, rules } = space;
+function* withRevisions(space: KeySpace, pin: Pin, leasesPin: Pin): Generator<Uint8Array> {
+  const { compacted, history, leases, clusterVersion, revision, rules } = space;
   const latest = history.revision;
-  const position = history.position(hold.revision + 1);
+  const position = history.position(pin.revision + 1);
   const head = new FieldWriter();
-  const format = formatOf(level);
+  const format = formatOf(clusterVersion);
   head.u8(format);
   head.u64(revision);
   head.u64(compacted);
   if (format >= RULES_FORMAT) {
-    head.u32(level);
+    head.u32(clusterVersion);
     head.bytes(encodeRules(rules));
   }
   if (format >= IDENTITY_FORMAT) head.i64(BigInt.asIntN(64, space.identity));
   head.u32(leases.size);
   yield head.finish();
-  for (const some of leases.steps(leasesHold)) {
+  for (const some of leases.steps(leasesPin)) {
     const writer = new FieldWriter();
     for (const { renewal, id, ttl } of some) {
       writer.i64(id);
@@ -135,17 +135,17 @@ function* withRevisions(space: KeySpace, hold: Hold, leasesHold: Hold): Generato
     }
     yield writer.finish();
   }
-  leasesHold.end();
-  yield* records(space, hold.revision, position, latest);
+  leasesPin.end();
+  yield* records(space, pin.revision, position, latest);
   yield Uint8Array.of(Tag.END);
 }
 
 /** Only the records up to a revision, without the header and the end, in pieces; they must be read to the end. */
 export function* keyPieces(space: KeySpace, revision: number): Generator<Uint8Array> {
   const { history } = space;
-  const hold = history.hold(space.change(Math.min(revision, oldest(space))));
-  yield* records(space, hold.revision, history.position(hold.revision + 1), space.change(revision));
-  hold.end();
+  const pin = history.pin(space.change(Math.min(revision, oldest(space))));
+  yield* records(space, pin.revision, history.position(pin.revision + 1), space.change(revision));
+  pin.end();
 }
 
 /** The keys at `since`, and the changes from `position` up to `latest`. */

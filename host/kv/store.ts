@@ -29,7 +29,7 @@ import { Executor, isLongRequest, mayPause, type Steps, type StoreOutcome } from
 import { KeySpace } from "./key-space.js";
 import type { Allocator } from "./mvcc/allocator.js";
 import type { Address } from "./mvcc/record-log.js";
-import { type Asker, decodeRequest, isRequest, levelOf, StoreRequestError } from "./request.js";
+import { decodeRequest, isRequest, type RequestId, StoreRequestError, versionOf } from "./request.js";
 import { RECORD_BYTES, snapshotPieces } from "./snapshot.js";
 import { SnapshotReader } from "./snapshot-reader.js";
 
@@ -58,17 +58,17 @@ export type KvStoreResult =
 /** Receives the answers to requests, and changes, on this node. */
 export interface StoreListener {
   /** Whether this client waits on this node. */
-  awaits(asker: Asker): boolean;
-  answer(asker: Asker, outcome: StoreOutcome, revision: number): void;
+  awaits(requestId: RequestId): boolean;
+  answer(requestId: RequestId, outcome: StoreOutcome, revision: number): void;
   /** Something may have changed. */
   changed(): void;
   /** A snapshot replaced the state, or the state was given up for one. */
   restored(): void;
 }
 
-/** Who waits for the outcome of a request. */
+/** The client that waits for the outcome of a request. */
 interface Client {
-  readonly asker: Asker;
+  readonly requestId: RequestId;
   /** That of the request's entry in the log. */
   readonly index: number;
   /** Whether the client waits on this node. */
@@ -174,12 +174,12 @@ export class KvStore implements InnerMachine<KvStoreResult> {
     this.listener?.changed();
   }
 
-  /** Passes over a command that was allowed by rules which no longer apply, and tells whoever waits for it. */
+  /** Passes over a command that was allowed by rules which no longer apply, and tells its client. */
   passOver(command: Uint8Array, { index }: EntryPosition): KvStoreResult {
     if (isRequest(command) && this.listener !== undefined) {
-      const { asker } = decodeRequest(command);
+      const { requestId } = decodeRequest(command);
       const outcome = { kind: "error", error: outdated() } as const;
-      if (this.listener.awaits(asker)) this.listener.answer(asker, outcome, this.#space.revision);
+      if (this.listener.awaits(requestId)) this.listener.answer(requestId, outcome, this.#space.revision);
     }
     return { kind: "outdated", index };
   }
@@ -199,7 +199,7 @@ export class KvStore implements InnerMachine<KvStoreResult> {
     reader.end();
   }
 
-  /** Like {@link restore}, from pieces. Whoever restores it tells the listener, once everything around it is restored, too. */
+  /** Like {@link restore}, from pieces. The caller tells the listener, once everything around it is restored, too. */
   restoring(): SnapshotSink {
     return new SnapshotReader((space) => this.#replace(space), this.allocator);
   }
@@ -225,10 +225,11 @@ export class KvStore implements InnerMachine<KvStoreResult> {
       if (!(error instanceof StoreRequestError)) throw error;
       return { kind: "rejected", index, reason: error.message };
     }
-    const { asked, asker } = request;
-    const wanted = this.listener?.awaits(asker) ?? false;
-    const client = { asker, index, wanted };
-    if (levelOf(asked) > this.#space.level) return this.#answer(client, { kind: "error", error: tooEarly() });
+    const { asked, requestId } = request;
+    const wanted = this.listener?.awaits(requestId) ?? false;
+    const client = { requestId, index, wanted };
+    if (versionOf(asked) > this.#space.clusterVersion)
+      return this.#answer(client, { kind: "error", error: tooEarly() });
     const context = { index, logTime, wanted };
     if (isLongRequest(asked)) return this.#begin({ ...client, steps: this.#executor.steps(asked, context) });
     return this.#answer(client, this.#executor.run(asked, context));
@@ -245,8 +246,8 @@ export class KvStore implements InnerMachine<KvStoreResult> {
     return { kind: "request", index: begun.index, done: true };
   }
 
-  #answer({ asker, index, wanted }: Client, outcome: StoreOutcome): KvStoreResult {
-    if (wanted) this.listener?.answer(asker, outcome, this.#space.revision);
+  #answer({ requestId, index, wanted }: Client, outcome: StoreOutcome): KvStoreResult {
+    if (wanted) this.listener?.answer(requestId, outcome, this.#space.revision);
     return { kind: "request", index, done: outcome.kind !== "error" };
   }
 

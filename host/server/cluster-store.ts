@@ -2,7 +2,7 @@
 
 import { guarded, guardOf } from "../kv/guard.js";
 import type { KvMachine, KvResult } from "../kv/machine.js";
-import { encodeRequest, IDENTITY_LEVEL, NOBODY } from "../kv/request.js";
+import { encodeRequest, IDENTITY_VERSION, NOBODY } from "../kv/request.js";
 import { IdentityMonitor } from "../node/identity-monitor.js";
 import type { RaftNode } from "../node/raft-node.js";
 import type { SocketAddress } from "../transport/address.js";
@@ -102,11 +102,11 @@ export class ClusterStore {
     const expectCapable: AdministrationOptions["expectCapable"] = async (newcomers) =>
       this.#levels?.expectCapable(newcomers);
     this.administration = new Administration({ node, gateway, boards: undefined, expectCapable });
-    const objection = (level: number) => (hasBoards ? BOARDS_OBJECTION : this.#levels?.objection(level));
-    const isOpen = (level: number) => this.#levels?.isOpen(level) ?? false;
-    const backend = new NodeBackend({ node, machine, gateway, runtime, isRemoved, objection, isOpen });
+    const checkVersion = (level: number) => (hasBoards ? BOARDS_OBJECTION : this.#levels?.checkVersion(level));
+    const isVersionPending = (level: number) => this.#levels?.isVersionPending(level) ?? false;
+    const backend = new NodeBackend({ node, machine, gateway, runtime, isRemoved, checkVersion, isVersionPending });
     if (!hasBoards) {
-      const level = () => machine.space.level;
+      const level = () => machine.space.clusterVersion;
       const take = (request: Uint8Array) => backend.take(guarded(request, guardOf(machine.space.rules)));
       const isUnwritten = () => machine.space.history.revision === 0 && machine.size === 0;
       const onRaised = () => {
@@ -120,7 +120,7 @@ export class ClusterStore {
         runtime,
         store: record,
         log: {
-          isSupported: () => level() >= IDENTITY_LEVEL,
+          isSupported: () => level() >= IDENTITY_VERSION,
           applied: () => machine.space.identity,
           propose: (identity, replaces) => take(encodeRequest({ kind: "identify", identity, replaces }, NOBODY)),
         },

@@ -114,7 +114,7 @@ export class Server {
       exchange,
       credentials: this.credentials,
       diskSpace: data === undefined || diskSpace === undefined ? undefined : () => diskSpace(data),
-      storeProblem: () => this.store.spaceProblem()?.message,
+      storeProblem: () => this.store.checkSpace()?.message,
       connected: this.#network.connected,
     });
   }
@@ -211,7 +211,7 @@ export class Server {
         unsealedToo: boards.unsealedToo,
       },
       addressOf: this.#moved.addressOf,
-      maxMessageBytes: () => longestMessage(this.#machine.space.level),
+      maxMessageBytes: () => longestMessage(this.#machine.space.clusterVersion),
       onNotice: (notice) => this.#events.connection(notice),
       onKeyNotice: (...notice) => this.#events.credentials(...notice),
     });

@@ -40,7 +40,7 @@ export interface Position {
 }
 
 /** Protects history from compaction. */
-export interface Hold {
+export interface Pin {
   /** The state at this change is kept. It may be raised. */
   revision: number;
   end(): void;
@@ -65,7 +65,7 @@ export class KeyHistory {
   #base: Segment | undefined;
   /** Changes up to here may be compacted. */
   #limit = 0;
-  readonly #holds = new Set<Hold>();
+  readonly #pins = new Set<Pin>();
   /** The next record that drops its link to the one before. */
   #marked = 0;
   /** Sparse segments, and how far the first of them is cleared. */
@@ -238,22 +238,22 @@ export class KeyHistory {
     }
   }
 
-  /** Changes before `revision` are no longer needed, except by holders of a {@link Hold}. */
+  /** Changes before `revision` are no longer needed, except by holders of a {@link Pin}. */
   release(revision: number): void {
     this.#limit = Math.max(this.#limit, revision);
   }
 
   /** Keeps the state at a change, for a read that takes several turns. */
-  hold(revision: number): Hold {
-    const hold = { revision, end: () => void this.#holds.delete(hold) };
-    this.#holds.add(hold);
-    return hold;
+  pin(revision: number): Pin {
+    const pin = { revision, end: () => void this.#pins.delete(pin) };
+    this.#pins.add(pin);
+    return pin;
   }
 
   /** Does up to `steps` small steps to free memory. @returns whether there is more to do now */
   clean(steps: number): boolean {
     let limit = this.#limit;
-    for (const { revision } of this.#holds) limit = Math.min(limit, revision);
+    for (const { revision } of this.#pins) limit = Math.min(limit, revision);
     for (let step = 0; step < steps; step++) {
       if (!this.#mark(limit) && !this.#clear()) return false;
     }

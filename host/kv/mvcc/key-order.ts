@@ -14,9 +14,9 @@ export function compareBytes(left: Uint8Array, right: Uint8Array, from = 0): num
 
 /** The number of bytes with which both keys begin. */
 export function sharedBytes(left: Uint8Array, right: Uint8Array): number {
-  const most = Math.min(left.length, right.length);
+  const max = Math.min(left.length, right.length);
   let shared = 0;
-  while (shared < most && left[shared] === right[shared]) shared++;
+  while (shared < max && left[shared] === right[shared]) shared++;
   return shared;
 }
 

@@ -19,11 +19,11 @@ export interface ScanStep {
   readonly next: Uint8Array | undefined;
 }
 
-/** Visits at most `most` keys, deleted ones included, as they were at a change. */
-export function scanStep(history: KeyHistory, { end, from }: Span, change: number, most: number): ScanStep {
+/** Visits at most `max` keys, deleted ones included, as they were at a change. */
+export function scanStep(history: KeyHistory, { end, from }: Span, change: number, max: number): ScanStep {
   const { log } = history;
   const found: Address[] = [];
-  let left = most;
+  let left = max;
   let bytes = 0;
   let next: Uint8Array | undefined;
   history.scan(from, change, (address, newest) => {

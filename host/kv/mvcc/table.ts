@@ -4,7 +4,7 @@
  */
 
 import type { Allocator } from "./allocator.js";
-import { type Hold, KeyHistory } from "./key-history.js";
+import { KeyHistory, type Pin } from "./key-history.js";
 import type { Address } from "./record-log.js";
 import { type ScanStep, type Span, scanStep } from "./scan-step.js";
 
@@ -54,11 +54,11 @@ export class Table {
   }
 
   /** The first keys of a span, like {@link peek}. */
-  peekKeys({ end, from }: Span, most: number): Uint8Array[] {
+  peekKeys({ end, from }: Span, max: number): Uint8Array[] {
     const { log, revision } = this.history;
     const keys: Uint8Array[] = [];
     this.history.scan(from, revision, (address, newest) => {
-      if (keys.length === most || (end !== undefined && log.compareKey(end, newest) <= 0)) return false;
+      if (keys.length === max || (end !== undefined && log.compareKey(end, newest) <= 0)) return false;
       if (address !== 0) keys.push(log.peekKey(address));
       return true;
     });
@@ -66,18 +66,18 @@ export class Table {
   }
 
   /** Keeps the present content for {@link steps}. */
-  hold(): Hold {
-    return this.history.hold(this.history.revision);
+  pin(): Pin {
+    return this.history.pin(this.history.revision);
   }
 
   /**
    * The records of a span in their order, some at a time. The addresses of a step are valid until the table changes.
-   * @param hold selects the content to read; without a hold, each step reads the present content
+   * @param pin selects the content to read; without a pin, each step reads the present content
    */
-  *steps(span: Span, hold?: Hold): Generator<readonly Address[], void> {
+  *steps(span: Span, pin?: Pin): Generator<readonly Address[], void> {
     const { history } = this;
     for (let from: Uint8Array | undefined = span.from; from !== undefined; ) {
-      const change = hold?.revision ?? history.revision;
+      const change = pin?.revision ?? history.revision;
       const { found, next }: ScanStep = scanStep(history, { from, end: span.end }, change, ENTRIES_PER_STEP);
       if (found.length > 0 || next !== undefined) yield found;
       from = next;

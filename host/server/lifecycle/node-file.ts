@@ -1,7 +1,7 @@
 /** The writer of node.json while a server runs: it adds the cluster record to the node's own fields, one write at a time. */
 
 import { UsageError } from "../../base/usage-error.js";
-import { IDENTITY_LEVEL, REQUEST_LEVEL } from "../../kv/request.js";
+import { CLUSTER_VERSION, IDENTITY_VERSION } from "../../kv/request.js";
 import type { FileSystem } from "../../storage/wal/file-system.js";
 import { formatCluster, NO_IDENTITY } from "../../transport/cluster-identity.js";
 import type { ClusterRecord } from "../cluster/cluster-record.js";
@@ -31,8 +31,8 @@ export class NodeFile implements ClusterRecord {
    */
   load(expected = NO_IDENTITY): void {
     const { clusterVersion, identity } = readIdentity(this.directory, this.fileSystem) ?? {};
-    if (clusterVersion !== undefined && clusterVersion > REQUEST_LEVEL) {
-      const versions = `cluster version ${clusterVersion}, and this release knows up to ${REQUEST_LEVEL}`;
+    if (clusterVersion !== undefined && clusterVersion > CLUSTER_VERSION) {
+      const versions = `cluster version ${clusterVersion}, and this release knows up to ${CLUSTER_VERSION}`;
       throw new UsageError(`the node in ${this.directory} has ${versions}: start the newer release again`);
     }
     this.#identity = identity === undefined ? expected : BigInt(identity);
@@ -43,7 +43,7 @@ export class NodeFile implements ClusterRecord {
   }
 
   async keepIdentity(identity: bigint): Promise<void> {
-    await this.save({ identity: formatCluster(identity), clusterVersion: IDENTITY_LEVEL });
+    await this.save({ identity: formatCluster(identity), clusterVersion: IDENTITY_VERSION });
     this.#identity = identity;
   }
 

@@ -1,4 +1,4 @@
-/** What the service runs on: a node of a cluster, or a machine in memory. */
+/** The backend of the store's service: a node of a cluster, or a machine in memory. */
 
 export interface StoreBackend {
   /** This node's id. */
@@ -23,12 +23,12 @@ export interface StoreBackend {
    * Why another node has to be asked: this one was removed, or it is a witness, which matters only for what needs the state; undefined
    * if it can do it, or will be able to in a moment.
    */
-  absence(needsState: boolean): string | undefined;
-  /** Why requests of a level (store/request.ts) cannot be carried out in this cluster, or not yet, and what helps; undefined if they
+  checkMember(needsState: boolean): string | undefined;
+  /** Why requests of a cluster version (kv/request.ts) cannot be carried out in this cluster, or not yet, and what helps; undefined if they
    * can. */
-  objection(level: number): string | undefined;
-  /** Whether the objection is likely to pass in a moment: the cluster has just begun to work. */
-  isOpen(level: number): boolean;
+  checkVersion(version: number): string | undefined;
+  /** Whether the cluster is likely to reach the version in a moment: it has just begun to work. */
+  isVersionPending(version: number): boolean;
 }
 
 export interface BackendProgress {

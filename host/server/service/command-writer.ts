@@ -149,7 +149,7 @@ function openSubmitter({ machine, node }: CommandWriterOptions): Submitter {
   );
   return new Submitter({
     checkVersion: (version) => {
-      if (machine.space.level >= version) return undefined;
+      if (machine.space.clusterVersion >= version) return undefined;
       throw new StoreError("ErrNotCapable", "not all members understand this request yet");
     },
     checkSpace: () => undefined,

@@ -1,5 +1,5 @@
 /**
- * Limits the memory for history if no client compacts it. When history takes more than its limit, and more than the
+ * The compactor limits the memory for history if no client compacts it. When history takes more than its limit, and more than the
  * keys themselves, the leader compacts the older half. Clients that compact by themselves never notice this. In a store
  * that is full, history makes room: otherwise deleting keys would free nothing.
  */
@@ -52,7 +52,7 @@ export class Compactor {
   /** The revision up to which there is more history than there may be; 0 if there is not. */
   #surplusOf(space: KeySpace): number {
     const { history } = space;
-    const most = Math.max(this.#options.bytes, history.newestBytes);
-    return history.olderBytes <= most ? 0 : space.shown(history.changeAfter(history.olderBytes - most / 2));
+    const max = Math.max(this.#options.bytes, history.newestBytes);
+    return history.olderBytes <= max ? 0 : space.shown(history.changeAfter(history.olderBytes - max / 2));
   }
 }

@@ -1,7 +1,7 @@
 /** The store in memory, without a cluster: for tests, and for programs that need nothing else. */
 
 import { KvMachine } from "../../kv/machine.js";
-import { encodeRequest, NOBODY, REQUEST_LEVEL } from "../../kv/request.js";
+import { CLUSTER_VERSION, encodeRequest, NOBODY } from "../../kv/request.js";
 import { encodeEnvelope } from "../../session/envelope.js";
 import { SYSTEM_RUNTIME } from "../environment/runtime.js";
 import { StoreService, type StoreServiceOptions } from "./store-service.js";
@@ -25,7 +25,7 @@ export function memoryStore(
       term: TERM,
     });
   };
-  apply(encodeRequest({ kind: "level", level: REQUEST_LEVEL }, NOBODY));
+  apply(encodeRequest({ kind: "clusterVersion", version: CLUSTER_VERSION }, NOBODY));
   const propose = async (request: Uint8Array) => {
     apply(request);
     while (machine.isBusy) {
@@ -45,9 +45,9 @@ export function memoryStore(
       stamp,
       leaseLeft: async (_, own) => own(),
       read: () => Promise.resolve(),
-      absence: () => undefined,
-      objection: () => undefined,
-      isOpen: () => false,
+      checkMember: () => undefined,
+      checkVersion: () => undefined,
+      isVersionPending: () => false,
     },
   });
 }

@@ -4,12 +4,12 @@
  */
 
 import { SERVER_CAPACITY } from "../../core/plan.js";
-import { LONG_LEVEL } from "../../kv/request.js";
+import { LONG_MESSAGE_VERSION } from "../../kv/request.js";
 
 /** What this program takes: room for the longest request of etcd, 1.5 MiB, with all that belongs to its command. */
 export const MAX_MESSAGE_BYTES = 2 << 20;
 
-/** What all members take that understand requests of a level. */
-export function longestMessage(level: number): number {
-  return level >= LONG_LEVEL ? MAX_MESSAGE_BYTES : SERVER_CAPACITY.maxMessage;
+/** What all members take that understand requests of a cluster version. */
+export function longestMessage(version: number): number {
+  return version >= LONG_MESSAGE_VERSION ? MAX_MESSAGE_BYTES : SERVER_CAPACITY.maxMessage;
 }

@@ -31,10 +31,10 @@ export interface NodeBackendOptions {
   readonly runtime?: ServerRuntime | undefined;
   /** Whether this node was removed from the cluster. */
   readonly isRemoved: () => boolean;
-  /** Why requests of a level cannot be carried out; undefined if they can. */
-  readonly objection: (level: number) => string | undefined;
+  /** Why requests of a cluster version cannot be carried out; undefined if they can. */
+  readonly checkVersion: (version: number) => string | undefined;
   /** Whether they may be in a moment. */
-  readonly isOpen: (level: number) => boolean;
+  readonly isVersionPending: (version: number) => boolean;
 }
 
 const NOT_FORWARDED = question("");
@@ -64,19 +64,19 @@ export class NodeBackend implements StoreBackend {
     return { applied, committed: commit, leader, isLearner: isLearner(node, id) };
   }
 
-  absence(needsState: boolean): string | undefined {
+  checkMember(needsState: boolean): string | undefined {
     const { isRemoved, node } = this.#options;
     if (isRemoved()) return `node ${this.member} was removed from the cluster: ask another one`;
     if (!needsState || !isWitness(node)) return undefined;
     return `node ${this.member} is a witness, which has no state: ask another one`;
   }
 
-  objection(level: number): string | undefined {
-    return this.#options.objection(level);
+  checkVersion(version: number): string | undefined {
+    return this.#options.checkVersion(version);
   }
 
-  isOpen(level: number): boolean {
-    return this.#options.isOpen(level);
+  isVersionPending(version: number): boolean {
+    return this.#options.isVersionPending(version);
   }
 
   async propose(request: Uint8Array, limits: CallLimits): Promise<void> {

@@ -1,29 +1,29 @@
-/** Requests of this node's clients that wait for their entry of the log to be applied here. */
+/** The pending requests of this node's clients: each waits until its log entry is applied here. */
 
 import { IdMap } from "../../base/id-map.js";
 import { StoreError } from "../../kv/errors.js";
 import type { StoreOutcome } from "../../kv/executor.js";
-import type { Hold } from "../../kv/mvcc/key-history.js";
-import type { Asker } from "../../kv/request.js";
+import type { Pin } from "../../kv/mvcc/key-history.js";
+import type { RequestId } from "../../kv/request.js";
 import type { ServerRuntime } from "../environment/runtime.js";
 import type { CallLimits } from "./backend.js";
 
-export interface Answered {
+export interface Applied {
   readonly outcome: Exclude<StoreOutcome, { readonly kind: "error" }>;
   /** The store's revision after it. */
   readonly revision: number;
   /** Keeps the history for the ranges of a transaction that are still to be read. The receiver must end it. */
-  readonly pin?: Hold | undefined;
+  readonly pin?: Pin | undefined;
 }
 
 interface Waiting {
-  readonly resolve: (answered: Answered) => void;
+  readonly resolve: (applied: Applied) => void;
   readonly reject: (error: StoreError) => void;
   /** The timer runs only once the proposal has ended without an answer. */
   cancelTimer: (() => void) | undefined;
 }
 
-export class Answers {
+export class PendingRequests {
   readonly #waiting = new IdMap<Waiting>();
   readonly #node: number;
   #last: number;
@@ -41,12 +41,12 @@ export class Answers {
     this.#last = first;
   }
 
-  awaits({ node, number }: Asker): boolean {
+  awaits({ node, number }: RequestId): boolean {
     return node === this.#node && this.#waiting.get(number) !== undefined;
   }
 
   /** @param pin is called only if the client still waits: nobody else would end the pin */
-  answer({ number }: Asker, outcome: StoreOutcome, revision: number, pin: () => Hold | undefined): void {
+  answer({ number }: RequestId, outcome: StoreOutcome, revision: number, pin: () => Pin | undefined): void {
     const waiting = this.#end(number);
     if (outcome.kind === "error") waiting?.reject(outcome.error);
     else waiting?.resolve({ outcome, revision, pin: pin() });
@@ -61,9 +61,9 @@ export class Answers {
    */
   ask(
     { deadline }: CallLimits,
-    propose: (asker: Asker) => Promise<void>,
+    propose: (requestId: RequestId) => Promise<void>,
     isOver: () => Promise<boolean>,
-  ): Promise<Answered> {
+  ): Promise<Applied> {
     const number = ++this.#last;
     return new Promise((resolve, reject) => {
       // It may be applied before `propose` returns.

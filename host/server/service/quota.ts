@@ -12,10 +12,7 @@ export function usedBytesOf({ history, leases }: Pick<KeySpace, "history" | "lea
 }
 
 /** Why nothing more may be added to a store with this quota in bytes. */
-export function spaceProblemOf(
-  { compacted, history, leases, revision }: KeySpace,
-  quota: number,
-): StoreError | undefined {
+export function checkSpace({ compacted, history, leases, revision }: KeySpace, quota: number): StoreError | undefined {
   const { live } = history.log;
   const used = usedBytesOf({ history, leases });
   if (used >= quota) {

@@ -4,7 +4,7 @@ import { type MemoryBudget, Reservation } from "../../base/memory-budget.js";
 import type { TimeSlicer } from "../../base/time-slicer.js";
 import type { PendingTxn } from "../../kv/executor.js";
 import type { KeySpace } from "../../kv/key-space.js";
-import type { Hold } from "../../kv/mvcc/key-history.js";
+import type { Pin } from "../../kv/mvcc/key-history.js";
 import type { RangeRead } from "../../kv/range-read.js";
 import type { TxnOperationResult, TxnResult } from "../../kv/types.js";
 import { memoryBusy } from "./limits.js";
@@ -28,7 +28,7 @@ export class RangeReader {
 
   /** Reads to the end, while other work continues. @throws {StoreError} if there is no memory for the result */
   async finish({ history }: KeySpace, read: RangeRead): Promise<void> {
-    const pin = history.hold(read.change);
+    const pin = history.pin(read.change);
     const memory = new Reservation(this.budget);
     try {
       do {
@@ -46,7 +46,7 @@ export class RangeReader {
    * @param pin from {@link pinRanges}; it ends here
    * @throws {StoreError} if there is no memory for the result
    */
-  async complete(txn: PendingTxn, pin: Hold | undefined): Promise<TxnResult> {
+  async complete(txn: PendingTxn, pin: Pin | undefined): Promise<TxnResult> {
     const memory = new Reservation(this.budget);
     let keys = 0;
     try {
@@ -66,10 +66,10 @@ export class RangeReader {
 }
 
 /** Pins the history that the unfinished ranges of a transaction need. Call it before the next entry is applied. */
-export function pinRanges({ history }: KeySpace, txn: PendingTxn): Hold | undefined {
+export function pinRanges({ history }: KeySpace, txn: PendingTxn): Pin | undefined {
   let oldest: number | undefined;
   for (const { change, done } of rangesOf(txn)) if (!done) oldest = Math.min(oldest ?? change, change);
-  return oldest === undefined ? undefined : history.hold(oldest);
+  return oldest === undefined ? undefined : history.pin(oldest);
 }
 
 function* rangesOf({ results }: PendingTxn): Generator<RangeRead> {

@@ -1,5 +1,5 @@
 /**
- * Lets clients in when this node can serve them. After its start they wait until it knows a leader, has applied what was committed by
+ * The readiness barrier lets clients in when this node can serve them. After its start they wait until it knows a leader, has applied what was committed by
  * then, and knows which requests all members understand. Clients take an earlier refusal for final, and a watch that ends so is lost.
  */
 
@@ -60,7 +60,7 @@ export class ReadinessBarrier {
    * they do not get through: they then use other nodes. Once they are in, they send calls here, and wait.
    */
   admits(): true | Promise<boolean> {
-    const isWithoutState = this.#backend.absence(true) !== undefined;
+    const isWithoutState = this.#backend.checkMember(true) !== undefined;
     return this.#isOpen || isWithoutState || this.#decision();
   }
 
@@ -86,7 +86,7 @@ export class ReadinessBarrier {
   }
 
   async #catchUp(): Promise<void> {
-    while (!this.#isStopped && this.#backend.progress().leader !== 0 && this.#backend.absence(true) === undefined) {
+    while (!this.#isStopped && this.#backend.progress().leader !== 0 && this.#backend.checkMember(true) === undefined) {
       if (await this.#hasCaughtUp()) {
         this.#isOpen = true;
         this.#wakeAll();
@@ -99,7 +99,7 @@ export class ReadinessBarrier {
   async #hasCaughtUp(): Promise<boolean> {
     try {
       await this.#backend.read("linearizable", { deadline: this.#runtime.now() + LONG_PATIENCE_MS, signal: undefined });
-      return !this.#backend.isOpen(1);
+      return !this.#backend.isVersionPending(1);
     } catch {
       // Whatever the reason is, it is tried again while there is a leader.
       return false;

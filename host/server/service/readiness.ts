@@ -1,6 +1,6 @@
 /**
- * Whether this node can do what its clients ask: it keeps the state, has caught up, and all members understand the request. Where that is
- * likely to come true in a moment, a request waits for it.
+ * The readiness of this node for its clients: it keeps the state, has caught up, is not stuck on an entry, and the cluster has the version
+ * that a request needs. Where that is likely to come true in a moment, the request waits for it.
  */
 
 import { StoreError } from "../../kv/errors.js";
@@ -79,29 +79,31 @@ export class Readiness {
   async ready(needsState: boolean, deadline: number): Promise<void> {
     this.#expectHere(needsState);
     // A witness has nothing to catch up with.
-    const isWitness = this.#backend.absence(true) !== undefined;
+    const isWitness = this.#backend.checkMember(true) !== undefined;
     if (isWitness || this.isReady || (await this.#barrier.opens(this.#patience(deadline)))) return;
     throw new StoreError("ErrUnhealthy", `node ${this.#backend.member} has not caught up with a leader: ask another`);
   }
 
-  /** Checks that requests of a level can be carried out. If they may be in a moment, the promise waits for that. */
-  capable(level: number, deadline: number): Promise<void> | undefined {
-    const objection = this.#backend.objection(level);
-    if (objection === undefined) return undefined;
+  /** Checks that requests of a cluster version can be carried out. If they may be in a moment, the promise waits for that. */
+  checkVersion(version: number, deadline: number): Promise<void> | undefined {
+    const reason = this.#backend.checkVersion(version);
+    if (reason === undefined) return undefined;
     this.#expectHere(true);
     // Before this node has caught up, it does not know what the members have agreed.
-    if (!this.isReady || this.#backend.isOpen(level)) return this.#agreement(level, this.#patience(deadline));
-    throw new StoreError("ErrNotCapable", objection);
+    if (!this.isReady || this.#backend.isVersionPending(version))
+      return this.#agreement(version, this.#patience(deadline));
+    throw new StoreError("ErrNotCapable", reason);
   }
 
-  async #agreement(level: number, until: number): Promise<void> {
+  async #agreement(version: number, until: number): Promise<void> {
     await this.#barrier.opens(until);
-    while (this.#backend.isOpen(level) && this.#runtime.now() < until) await sleep(this.#runtime, AGREEMENT_LOOK_MS);
-    const objection = this.#backend.objection(level);
-    if (objection === undefined) return;
+    while (this.#backend.isVersionPending(version) && this.#runtime.now() < until)
+      await sleep(this.#runtime, AGREEMENT_LOOK_MS);
+    const reason = this.#backend.checkVersion(version);
+    if (reason === undefined) return;
     // Without a leader nobody could ask the members. Clients try that again.
-    const isLed = this.#backend.progress().leader !== 0 || !this.#backend.isOpen(level);
-    throw isLed ? new StoreError("ErrNotCapable", objection) : new StoreError("ErrNoLeader", "there is no leader yet");
+    const isLed = this.#backend.progress().leader !== 0 || !this.#backend.isVersionPending(version);
+    throw isLed ? new StoreError("ErrNotCapable", reason) : new StoreError("ErrNoLeader", "there is no leader yet");
   }
 
   /** Until when a request waits. */
@@ -119,7 +121,7 @@ export class Readiness {
 
   /** @throws {StoreError} if only another node can do it */
   #expectHere(needsState: boolean): void {
-    const absence = this.#backend.absence(needsState);
-    if (absence !== undefined) throw new StoreError("ErrNotSupportedForLearner", absence);
+    const reason = this.#backend.checkMember(needsState);
+    if (reason !== undefined) throw new StoreError("ErrNotSupportedForLearner", reason);
   }
 }

@@ -4,12 +4,12 @@ import type { TimeSlicer } from "../../base/time-slicer.js";
 import { StoreError } from "../../kv/errors.js";
 import { guarded } from "../../kv/guard.js";
 import type { KvMachine } from "../../kv/machine.js";
-import { type Asker, encodeRequest, levelOf, type StoreRequest, StoreRequestError } from "../../kv/request.js";
+import { encodeRequest, type RequestId, type StoreRequest, StoreRequestError, versionOf } from "../../kv/request.js";
 import type { TxnRequest } from "../../kv/types.js";
 import type { CallOptions } from "../auth/access-control.js";
 import { needsOf } from "../auth/required-permissions.js";
-import type { Answered, Answers } from "./pending-requests.js";
 import type { CallLimits, StoreBackend } from "./backend.js";
+import type { Applied, PendingRequests } from "./pending-requests.js";
 import type { Submitter, Write } from "./submitter.js";
 import { checkCost } from "./txn-cost.js";
 
@@ -17,17 +17,17 @@ export interface RequestWriterOptions {
   readonly machine: Pick<KvMachine, "space">;
   readonly backend: StoreBackend;
   readonly submitter: Submitter;
-  readonly answers: Answers;
+  readonly pending: PendingRequests;
   readonly turns: TimeSlicer;
 }
 
 export class RequestWriter {
   constructor(private readonly options: RequestWriterOptions) {}
 
-  write(request: StoreRequest, limits: CallLimits & CallOptions): Promise<Answered> {
+  write(request: StoreRequest, limits: CallLimits & CallOptions): Promise<Applied> {
     const { machine, submitter, turns } = this.options;
-    const write: Write<Answered> = {
-      version: levelOf(request),
+    const write: Write<Applied> = {
+      version: versionOf(request),
       grows: grows(request),
       isIdempotent: request.kind === "renew",
       permissions: () => needsOf(request, machine.space.whole()),
@@ -42,12 +42,12 @@ export class RequestWriter {
     return submitter.submit(write, limits);
   }
 
-  #ask(request: StoreRequest, revision: number, limits: CallLimits): Promise<Answered> {
-    const { answers, backend } = this.options;
+  #ask(request: StoreRequest, revision: number, limits: CallLimits): Promise<Applied> {
+    const { pending, backend } = this.options;
     const { term } = backend;
-    return answers.ask(
+    return pending.ask(
       limits,
-      async (asker) => backend.propose(guarded(encoded(request, asker), revision), limits),
+      async (requestId) => backend.propose(guarded(encoded(request, requestId), revision), limits),
       () => this.#hasSettled(term, limits),
     );
   }
@@ -70,9 +70,9 @@ function puts({ failure, success }: TxnRequest): boolean {
   return [...success, ...failure].some((one) => one.kind === "put" || (one.kind === "txn" && puts(one.request)));
 }
 
-function encoded(request: StoreRequest, asker: Asker): Uint8Array {
+function encoded(request: StoreRequest, requestId: RequestId): Uint8Array {
   try {
-    return encodeRequest(request, asker);
+    return encodeRequest(request, requestId);
   } catch (error) {
     if (error instanceof StoreRequestError) throw new StoreError("ErrTooManyOps", error.message);
     throw error;

@@ -33,7 +33,6 @@ import type { UnknownRules } from "../auth/unknown-rules.js";
 import { Users } from "../auth/users.js";
 import { type ServerRuntime, SYSTEM_RUNTIME, sleep } from "../environment/runtime.js";
 import { THIS_NODE } from "../net/caller.js";
-import { type Answered, Answers } from "./pending-requests.js";
 import type { CallLimits, StoreBackend } from "./backend.js";
 import { checkKey, checkPut, checkTxn, MAX_TTL } from "./checks.js";
 import { Compactor } from "./compactor.js";
@@ -41,7 +40,8 @@ import { hashOf } from "./hash.js";
 import { LEASE_TICK_MS, Lessor } from "./lease/lessor.js";
 import { Renewals } from "./lease/renewals.js";
 import { DEFAULT_CLIENT_BYTES, DEFAULT_HISTORY_BYTES, DEFAULT_QUOTA_BYTES, memoryBusy } from "./limits.js";
-import { spaceProblemOf } from "./quota.js";
+import { type Applied, PendingRequests } from "./pending-requests.js";
+import { checkSpace } from "./quota.js";
 import { pinRanges, RangeReader, RESULT_KEY_BYTES } from "./range-reader.js";
 import { Readiness } from "./readiness.js";
 import { RequestWriter } from "./request-writer.js";
@@ -91,7 +91,7 @@ export class StoreService {
   readonly #timeout: number;
   readonly #quota: number;
   readonly #turns: TimeSlicer;
-  readonly #answers: Answers;
+  readonly #pending: PendingRequests;
   readonly #watches: Watches;
   readonly #leases: Lessor;
   readonly #readiness: Readiness;
@@ -109,7 +109,7 @@ export class StoreService {
   readonly submitter: Submitter;
   readonly access: Access;
   readonly users: Users;
-  /** Those by which all watches were allowed. */
+  /** The users and roles under which all watches were allowed. */
   #rules: Rules;
   #isCleaning = false;
 
@@ -124,31 +124,33 @@ export class StoreService {
     this.budget = options.budget ?? new MemoryBudget(DEFAULT_CLIENT_BYTES);
     this.#turns = runtime.turns;
     this.#reader = new RangeReader(this.#turns, this.budget);
-    this.#answers = new Answers(backend.member, Math.floor(runtime.random() * 2 ** 52), runtime);
+    this.#pending = new PendingRequests(backend.member, Math.floor(runtime.random() * 2 ** 52), runtime);
     this.#renewals = new Renewals(runtime, (ids, options) => this.#renew(ids, options));
     const space = () => machine.space;
     this.#rules = machine.space.rules;
     const { passwords = new Passwords() } = options;
     const identities = new Authenticator(passwords, runtime);
-    const knowing = {
+    const authentication = {
       identities,
       refresh: (options: CallOptions) => backend.read("linearizable", this.#limits(options)),
     };
     const { unknownRules } = options;
     this.#unknownRules = unknownRules;
-    this.access = new Access({ ...knowing, unknownRules, rules: () => machine.space.rules });
+    this.access = new Access({ ...authentication, unknownRules, rules: () => machine.space.rules });
     const submitter = new Submitter({
-      checkVersion: (version, deadline) => this.#readiness.capable(version, deadline),
-      checkSpace: () => this.spaceProblem(),
+      checkVersion: (version, deadline) => this.#readiness.checkVersion(version, deadline),
+      checkSpace: () => this.checkSpace(),
       access: this.access,
       catchUp: (limits) => backend.read("linearizable", limits),
       now: () => runtime.now(),
       stamp: () => backend.stamp(),
     });
     this.submitter = submitter;
-    this.#writer = new RequestWriter({ machine, backend, submitter, answers: this.#answers, turns: this.#turns });
+    this.#writer = new RequestWriter({ machine, backend, submitter, pending: this.#pending, turns: this.#turns });
     this.users = new Users({
-      ...{ ...knowing, access: this.access, passwords },
+      ...authentication,
+      access: this.access,
+      passwords,
       runtime,
       present: () => machine.space.rules,
       submit: (request, limits) => this.#submit(request, limits),
@@ -160,31 +162,29 @@ export class StoreService {
       budget: this.budget,
       access: this.access,
       header: (revision) => this.#header(revision),
-      objection: () => backend.absence(true) ?? backend.objection(1),
+      checkWatchable: () => backend.checkMember(true) ?? backend.checkVersion(1),
     });
-    const keeping = {
-      space,
-      leads: () => backend.progress().leader === backend.member && backend.objection(1) === undefined,
-      propose: (request: StoreRequest) => this.#submit(request, { caller: THIS_NODE }),
-    };
+    const leads = () => backend.progress().leader === backend.member && backend.checkVersion(1) === undefined;
     this.#leases = new Lessor({
       space,
       hasLeader: () => backend.progress().leader !== 0,
-      leaderTerm: () => (keeping.leads() ? backend.term : 0),
+      leaderTerm: () => (leads() ? backend.term : 0),
       propose: (request) => backend.take(guarded(encodeRequest(request, NOBODY), guardOf(machine.space.rules))),
       now: () => runtime.now(),
       turns: this.#turns,
     });
-    const history = new Compactor({
-      ...keeping,
+    const compactor = new Compactor({
+      space,
+      leads,
+      propose: (request) => this.#submit(request, { caller: THIS_NODE }),
       bytes: options.historyBytes ?? DEFAULT_HISTORY_BYTES,
       isFull: () => machine.space.history.log.live >= this.#quota,
     });
     machine.listen({
-      awaits: (asker) => this.#answers.awaits(asker),
-      answer: (asker, outcome, revision) => {
+      awaits: (requestId) => this.#pending.awaits(requestId),
+      answer: (requestId, outcome, revision) => {
         const pin = () => (outcome.kind === "txn" ? pinRanges(machine.space, outcome.result) : undefined);
-        this.#answers.answer(asker, outcome, revision, pin);
+        this.#pending.answer(requestId, outcome, revision, pin);
       },
       changed: () => this.#changed(),
       restored: () => {
@@ -197,7 +197,7 @@ export class StoreService {
     this.#leases.restored();
     this.#stopTimers = [
       runtime.every(LEASE_TICK_MS, () => void this.#leases.tick()),
-      runtime.every(HISTORY_TICK_MS, () => void history.tick()),
+      runtime.every(HISTORY_TICK_MS, () => void compactor.tick()),
       runtime.every(HISTORY_TICK_MS, () => void this.#clean()),
       runtime.every(PROGRESS_MS, () => void this.#watches.notifyProgress()),
     ];
@@ -208,20 +208,20 @@ export class StoreService {
     this.#readiness.leaderChanged();
   }
 
-  /** Call this when the node was removed from the cluster: whoever waits for something here has to ask another one. */
+  /** Call this when the node was removed from the cluster: waiting clients must ask another node. */
   removed(): void {
     this.#readiness.removed();
-    this.#answers.stop();
+    this.#pending.stop();
     for (const listener of this.#removalListeners) listener();
     this.#watches.close();
   }
 
   /** Whether this node was removed from the cluster. */
   get isRemoved(): boolean {
-    return this.#backend.absence(false) !== undefined;
+    return this.#backend.checkMember(false) !== undefined;
   }
 
-  /** Calls somebody when this node was removed from the cluster: what lasts has to end. */
+  /** Adds a listener for the removal of this node from the cluster, at which streams must end. */
   whenRemoved(listener: () => void): void {
     this.#removalListeners.push(listener);
   }
@@ -236,7 +236,7 @@ export class StoreService {
     return this.#readiness.isCutOff;
   }
 
-  /** Whether a client that has just connected is let in: see {@link Gate.admits}. */
+  /** Whether a client that has just connected is let in: see {@link Readiness.admits}. */
   admits(): true | Promise<boolean> {
     return this.#readiness.admits();
   }
@@ -295,22 +295,22 @@ export class StoreService {
 
   async put(request: PutRequest, options: CallOptions = {}) {
     checkPut(request);
-    const answered = await this.#submit({ kind: "put", request }, options);
-    const { prevKv } = expect(answered.outcome, "put").result;
-    return { prevKv, header: this.#header(answered.revision) };
+    const applied = await this.#submit({ kind: "put", request }, options);
+    const { prevKv } = expect(applied.outcome, "put").result;
+    return { prevKv, header: this.#header(applied.revision) };
   }
 
   async deleteRange(request: DeleteRangeRequest, options: CallOptions = {}) {
     checkKey(request.key);
-    const answered = await this.#submit({ kind: "deleteRange", request }, options);
-    return { ...expect(answered.outcome, "deleteRange").result, header: this.#header(answered.revision) };
+    const applied = await this.#submit({ kind: "deleteRange", request }, options);
+    return { ...expect(applied.outcome, "deleteRange").result, header: this.#header(applied.revision) };
   }
 
   async txn(request: TxnRequest, options: CallOptions = {}): Promise<TxnResult & { readonly header: Header }> {
     for (const _ of checkTxn(request)) if (!this.#turns.hasTime()) await this.#turns.next();
-    const answered = await this.#submit({ kind: "txn", request }, options);
-    const header = this.#header(answered.revision);
-    return { ...(await this.#reader.complete(expect(answered.outcome, "txn").result, answered.pin)), header };
+    const applied = await this.#submit({ kind: "txn", request }, options);
+    const header = this.#header(applied.revision);
+    return { ...(await this.#reader.complete(expect(applied.outcome, "txn").result, applied.pin)), header };
   }
 
   /**
@@ -318,11 +318,11 @@ export class StoreService {
    * free.
    */
   async compact(revision: number, options: CallOptions & { readonly physical?: boolean } = {}) {
-    const answered = await this.#submit({ kind: "compact", revision }, options);
-    expect(answered.outcome, "compact");
+    const applied = await this.#submit({ kind: "compact", revision }, options);
+    expect(applied.outcome, "compact");
     const cleaning = this.#clean();
     if (options.physical === true) await cleaning;
-    return { header: this.#header(answered.revision) };
+    return { header: this.#header(applied.revision) };
   }
 
   /** Number of clients' watches on this node. */
@@ -338,18 +338,18 @@ export class StoreService {
     if (ttl > MAX_TTL) throw new StoreError("ErrLeaseTTLTooLarge", `a lease lives for at most ${MAX_TTL} seconds`);
     const chosen = id === 0n ? this.#drawLease() : id;
     const request = { kind: "grant", id: chosen, ttl: Math.max(MIN_TTL, Math.ceil(ttl)) } as const;
-    const answered = await this.#submit(request, options);
-    return { ...expect(answered.outcome, "grant").result, header: this.#header(answered.revision) };
+    const applied = await this.#submit(request, options);
+    return { ...expect(applied.outcome, "grant").result, header: this.#header(applied.revision) };
   }
 
   /** Ends a lease and deletes its keys. */
   async leaseRevoke(id: bigint, options: CallOptions = {}) {
     const limits = this.#limits(options);
-    const answered = await this.#submit({ kind: "revoke", id }, limits);
-    expect(answered.outcome, "revoke");
+    const applied = await this.#submit({ kind: "revoke", id }, limits);
+    expect(applied.outcome, "revoke");
     // Below cluster version 4, later entries delete the rest of a lease's keys.
     const hasKeys = () => this.#machine.space.leases.get(id)?.renewal === ENDED;
-    if (!hasKeys()) return { header: this.#header(answered.revision) };
+    if (!hasKeys()) return { header: this.#header(applied.revision) };
     while (hasKeys()) {
       if (this.runtime.now() >= limits.deadline) {
         throw new StoreError("ErrTimeout", "the lease has ended, and its keys are still being deleted", false);
@@ -361,9 +361,9 @@ export class StoreService {
 
   /** Renews the lease for its whole time to live. The `ttl` of the result is 0 if there is no such lease. */
   async leaseKeepAlive(id: bigint, options: CallOptions = {}) {
-    // Whoever keeps a lease alive keeps its keys: that takes what it takes to end it.
+    // A renewal keeps the keys of a lease, so it needs the same permissions as a revocation.
     await this.access.allow(() => needsOf({ kind: "revoke", id }, this.#machine.space.whole()), options);
-    // Those that come together share a request, which is this node's.
+    // Concurrent renewals share one request, which is this node's.
     const { revision, ttl } = await this.#renewals.renew(id, { ...options, caller: THIS_NODE });
     return { id, ttl, header: this.#header(revision) };
   }
@@ -410,8 +410,8 @@ export class StoreService {
   }
 
   /** Why nothing can be added now; undefined if there is room. Deleting and compacting make room. */
-  spaceProblem(): StoreError | undefined {
-    return spaceProblemOf(this.#machine.space, this.#quota);
+  checkSpace(): StoreError | undefined {
+    return checkSpace(this.#machine.space, this.#quota);
   }
 
   /** A hash of all keys and their history from the last compaction up to `revision`; 0 or omitted for the latest. */
@@ -433,13 +433,13 @@ export class StoreService {
     return space;
   }
 
-  /** The keys as they are now, for a caller who may see what is needed of them. */
+  /** The present keys, once the caller has the required permissions. */
   async #fresh(
     { freshness = "linearizable", ...options }: RangeOptions,
     needs: (space: KeySpace) => readonly Need[],
   ): Promise<KeySpace> {
     const limits = this.#limits(options);
-    const agreed = this.#readiness.capable(1, limits.deadline);
+    const agreed = this.#readiness.checkVersion(1, limits.deadline);
     if (agreed !== undefined) await agreed;
     if (freshness !== "serializable") await this.#backend.read(freshness, limits);
     const allowed = this.access.allow(() => needs(this.#machine.space.whole()), options);
@@ -454,18 +454,18 @@ export class StoreService {
     return this.#turns.finish(steps).finally(() => memory.release());
   }
 
-  #submit(request: StoreRequest, options: CallOptions): Promise<Answered> {
+  #submit(request: StoreRequest, options: CallOptions): Promise<Applied> {
     return this.#writer.write(request, this.#limits(options));
   }
 
-  /** Until when, and for whom. */
+  /** The deadline and the caller of a call. */
   #limits({ caller, deadline, givesUp, signal }: CallOptions): CallLimits & CallOptions {
     return { caller, deadline: deadline ?? this.runtime.now() + this.#timeout, givesUp, signal };
   }
 
   async #renew(ids: readonly bigint[], options: CallOptions) {
-    const answered = await this.#submit({ kind: "renew", ids }, options);
-    return { renewed: expect(answered.outcome, "renew").result, revision: answered.revision };
+    const applied = await this.#submit({ kind: "renew", ids }, options);
+    return { renewed: expect(applied.outcome, "renew").result, revision: applied.revision };
   }
 
   #header(revision: number): Header {

@@ -12,7 +12,7 @@
  */
 
 import type { MemberInfo } from "../../core/configuration.js";
-import { encodeRequest, IDENTITY_LEVEL, REQUEST_LEVEL } from "../../kv/request.js";
+import { CLUSTER_VERSION, encodeRequest, IDENTITY_VERSION } from "../../kv/request.js";
 import type { RaftNode } from "../../node/raft-node.js";
 import type { SocketAddress } from "../../transport/address.js";
 import { RequestKind } from "../../transport/requests/peer-requests.js";
@@ -79,19 +79,19 @@ export class VersionMonitor {
   constructor(options: VersionMonitorOptions) {
     this.#options = options;
     options.node.requests.handle(RequestKind.PREPARE_VERSION, async ([version = 0]) => {
-      if (version > REQUEST_LEVEL) throw new RangeError(`this release lacks cluster version ${version}`);
+      if (version > CLUSTER_VERSION) throw new RangeError(`this release lacks cluster version ${version}`);
       await options.record.keepVersion(version);
       return new Uint8Array(0);
     });
   }
 
   /** Why requests of a level are not carried out yet; undefined if they are. */
-  objection(level: number): string | undefined {
+  checkVersion(level: number): string | undefined {
     return this.#options.level() >= level ? undefined : this.#reason;
   }
 
   /** Whether they may be in a moment, as far as is known. */
-  isOpen(level: number): boolean {
+  isVersionPending(level: number): boolean {
     return this.#options.level() < level && this.#reason === UNASKED;
   }
 
@@ -112,7 +112,7 @@ export class VersionMonitor {
   }
 
   #isSettled(): boolean {
-    return this.#options.level() >= REQUEST_LEVEL;
+    return this.#options.level() >= CLUSTER_VERSION;
   }
 
   /** Call this when the node follows another leader, or leads: it asks until all members understand requests. */
@@ -147,7 +147,7 @@ export class VersionMonitor {
     this.#rounds++;
     const all = await Promise.all(members.map(async ({ id }) => ({ id, ...(await this.#levelOf(id)) })));
     const started = all.filter(({ isSilent }) => isSilent !== true);
-    if (started.some(({ level }) => level < REQUEST_LEVEL)) this.#isNew = false;
+    if (started.some(({ level }) => level < CLUSTER_VERSION)) this.#isNew = false;
     const hasMajority = this.#isNew && this.#rounds >= MAJORITY_ROUND && 2 * started.length > all.length;
     const answers = hasMajority && node.isLeader && !this.#replicatesToSilent(all) ? started : all;
     const lowest = answers.reduce((one, other) => (other.level < one.level ? other : one));
@@ -157,7 +157,7 @@ export class VersionMonitor {
     await this.#prepare(lowest.level, answers);
     // A member that was added meanwhile has not been asked.
     if (node.configuration().index !== index) return;
-    await take(encodeRequest({ kind: "level", level: lowest.level }, { node: 0, number: 0 }));
+    await take(encodeRequest({ kind: "clusterVersion", version: lowest.level }, { node: 0, number: 0 }));
   }
 
   /** A silent member that takes entries has started, and would get the new version whatever its release. */
@@ -171,7 +171,7 @@ export class VersionMonitor {
   /** Closes the members' data directories to older releases. Rejects unless all confirm it. Earlier versions have no such step. */
   async #prepare(version: number, members: readonly Pick<MemberInfo, "id">[]): Promise<void> {
     const { node, record } = this.#options;
-    if (version < IDENTITY_LEVEL) return;
+    if (version < IDENTITY_VERSION) return;
     const others = members.filter(({ id }) => id !== node.status.id);
     const options = { timeout: PREPARE_MS };
     const request = Uint8Array.of(version);
@@ -184,7 +184,7 @@ export class VersionMonitor {
   /** What a member understands, and why that is not all. */
   async #levelOf(id: number): Promise<MemberVersion> {
     const { node } = this.#options;
-    if (id === node.status.id) return { level: REQUEST_LEVEL };
+    if (id === node.status.id) return { level: CLUSTER_VERSION };
     const address = httpAddressOf(node, id);
     if (address === undefined) {
       const problem = `node ${id} serves no HTTP, so nobody knows whether it understands this request: give it an address for that`;
@@ -198,7 +198,7 @@ export class VersionMonitor {
         problem: `node ${id} does not say which requests it understands: this one waits until it is up`,
       };
     }
-    if (level >= REQUEST_LEVEL) return { level: REQUEST_LEVEL };
+    if (level >= CLUSTER_VERSION) return { level: CLUSTER_VERSION };
     return { level, problem: `node ${id} runs an older release, which does not understand this request: upgrade it` };
   }
 

@@ -6,7 +6,7 @@ import { encodeRequest, NOBODY, type StoreRequest } from "../../../host/kv/reque
 import { encodeEnvelope } from "../../../host/session/envelope.js";
 
 /** A machine at a cluster version, in which log time stands still. */
-function machineAt(level: number) {
+function machineAt(version: number) {
   const machine = new KvMachine();
   let index = 0;
   const begin = (request: StoreRequest) => {
@@ -24,15 +24,15 @@ function machineAt(level: number) {
     return { id, renewal: machine.space.leases.get(id)?.renewal ?? 0 };
   };
   const copy = () => KvMachine.restore(Buffer.concat([...machine.snapshot()]));
-  apply({ kind: "level", level });
+  apply({ kind: "clusterVersion", version });
   return { machine, begin, apply, grant, copy };
 }
 
 test.each([
   [3, 1500],
   [4, 0],
-])("at version %i, a revocation of 2,500 keys leaves %i for later entries", (level, left) => {
-  const { apply, grant, machine } = machineAt(level);
+])("at version %i, a revocation of 2,500 keys leaves %i for later entries", (version, left) => {
+  const { apply, grant, machine } = machineAt(version);
   grant(1n, 2500);
   const { revision } = machine.space;
   apply({ kind: "revoke", id: 1n });
@@ -49,8 +49,8 @@ test("an expiry does not end a lease that was renewed or granted again, although
   expect([...machine.entries()].map(([key]) => key)).toEqual(["1/0", "2/0"]);
 });
 
-test.each([3, 4])("at version %i, a backup in any pause of an expiry has each key with its lease", (level) => {
-  const { begin, copy, grant, machine } = machineAt(level);
+test.each([3, 4])("at version %i, a backup in any pause of an expiry has each key with its lease", (version) => {
+  const { begin, copy, grant, machine } = machineAt(version);
   const leases = Array.from({ length: 40 }, (_, at) => grant(BigInt(at + 1), 20));
   const seen = new Set<string>();
   for (begin({ kind: "expire", leases }); machine.isBusy; machine.proceed()) {
@@ -66,7 +66,7 @@ test("the identity is set only from the expected one, and a snapshot keeps it", 
   const identity = 2n ** 64n - 5n;
   apply({ kind: "identify", identity, replaces: 0n });
   expect(machine.space.identity).toBe(0n);
-  apply({ kind: "level", level: 4 });
+  apply({ kind: "clusterVersion", version: 4 });
   apply({ kind: "identify", identity, replaces: 0n });
   apply({ kind: "identify", identity: 7n, replaces: 0n });
   expect(copy().space.identity).toBe(identity);

@@ -5,7 +5,7 @@ import { fileURLToPath } from "node:url";
 import { expect, onTestFinished, test } from "vitest";
 import { encodeCommand } from "../../../host/kv/command.js";
 import { KvMachine, type KvResult } from "../../../host/kv/machine.js";
-import { encodeRequest, REQUEST_LEVEL, type StoreRequest } from "../../../host/kv/request.js";
+import { CLUSTER_VERSION, encodeRequest, type StoreRequest } from "../../../host/kv/request.js";
 import { RaftNode } from "../../../host/node/raft-node.js";
 import { DiskSnapshotStore } from "../../../host/storage/snapshot/disk.js";
 import { WalStorage } from "../../../host/storage/wal/wal.js";
@@ -74,7 +74,7 @@ test("data of the first release opens whole, goes on as it was, and takes reques
   const ask = (asked: StoreRequest) => propose(encodeRequest(asked, { node: 0, number: 0 }));
   const put = { kind: "put", request: { key: bytes("new"), value: bytes("1") } } as const;
   expect(await ask(put)).toMatchObject({ kind: "request", done: false });
-  expect(await ask({ kind: "level", level: REQUEST_LEVEL })).toMatchObject({ done: true });
+  expect(await ask({ kind: "clusterVersion", version: CLUSTER_VERSION })).toMatchObject({ done: true });
   expect(await ask(put)).toMatchObject({ done: true });
   await propose(encodeCommand({ kind: "put", key: "key/0", value: bytes("2") }));
   const check = ({ space }: KvMachine) => {

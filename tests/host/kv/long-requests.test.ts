@@ -9,12 +9,12 @@ import type { TxnOperation } from "../../../host/kv/types.js";
 import { encodeEnvelope } from "../../../host/session/envelope.js";
 
 const KEYS = 700;
-const ASKER = { node: 1, number: 1 };
+const REQUEST_ID = { node: 1, number: 1 };
 const bytes = (text: string) => new TextEncoder().encode(text);
 const keyAt = (number: number) => bytes(`key ${String(number).padStart(3, "0")}`);
 
 /** Of all keys. */
-const DELETION = encodeRequest({ kind: "deleteRange", request: { key: bytes("key"), end: bytes("kez") } }, ASKER);
+const DELETION = encodeRequest({ kind: "deleteRange", request: { key: bytes("key"), end: bytes("kez") } }, REQUEST_ID);
 
 const number = fc.nat(KEYS - 1);
 const range = fc
@@ -56,18 +56,18 @@ class Subject {
 
   constructor() {
     this.machine.listen({
-      awaits: ({ number: asked }) => asked === ASKER.number,
+      awaits: ({ number: asked }) => asked === REQUEST_ID.number,
       answer: (_, outcome, revision) => this.answers.push(`${revision} ${textOf(outcome)}`),
       changed: () => undefined,
       restored: () => undefined,
     });
-    this.apply({ kind: "level", level: 1 });
+    this.apply({ kind: "clusterVersion", version: 1 });
     for (let at = 0; at < KEYS; at++) this.apply({ kind: "put", request: { key: keyAt(at), value: bytes("old") } });
   }
 
   apply(asked: StoreRequest, isAtOnce = true): void {
     this.#index++;
-    const command = encodeEnvelope({ kind: "plain", time: this.#index, command: encodeRequest(asked, ASKER) });
+    const command = encodeEnvelope({ kind: "plain", time: this.#index, command: encodeRequest(asked, REQUEST_ID) });
     this.machine.apply(command, { index: this.#index, term: 1 });
     while (isAtOnce && this.machine.isBusy) this.machine.proceed();
     // Nobody keeps the bytes for it.
@@ -177,7 +177,7 @@ test("take several steps if they write many keys one by one", () => {
   const { machine } = new Subject();
   const success: TxnOperation[] = [];
   for (let at = 0; at < KEYS; at++) success.push({ kind: "put", request: { key: keyAt(at), value: bytes("newer") } });
-  const command = encodeRequest({ kind: "txn", request: { compare: [], success, failure: [] } }, ASKER);
+  const command = encodeRequest({ kind: "txn", request: { compare: [], success, failure: [] } }, REQUEST_ID);
   machine.apply(encodeEnvelope({ kind: "plain", time: 1, command }), { index: 1000, term: 1 });
   let steps = 1;
   for (; machine.isBusy; steps++) machine.proceed();

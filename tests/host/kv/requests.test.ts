@@ -54,7 +54,7 @@ test("a state that was restored goes on as the one that was never left", () => {
   const goesOn = (before: StoreRequest[], after: StoreRequest[], early: number, size: number) => {
     const whole = new KvMachine();
     for (const [at, asked] of before.entries()) {
-      if (at === early) apply(whole, { kind: "level", level: 1 }, 1);
+      if (at === early) apply(whole, { kind: "clusterVersion", version: 1 }, 1);
       apply(whole, asked, at + 2);
     }
     const again = restored(whole, size);
@@ -80,7 +80,7 @@ test("a snapshot is of the moment at which it was asked for, however late it is 
     }
   };
   const machine = new KvMachine();
-  apply(machine, { kind: "level", level: 2 }, 1);
+  apply(machine, { kind: "clusterVersion", version: 2 }, 1);
   write(2, 10, machine);
   const digest = machine.digest();
   const pieces = machine.snapshot();

@@ -24,32 +24,35 @@ function restore(machine: KvMachine, options: Partial<RestoreOptions> = {}): KvM
   return KvMachine.restore(Buffer.concat([...pieces]).subarray(CONFIGURATION.length));
 }
 
-test.each([1, 3, 4])("at version %i, revisions go on far above the backup's, and its history is compacted", (level) => {
-  const backup = apply(new KvMachine(), { kind: "level", level }, PUT, PUT);
-  const restored = restore(backup);
-  const { compacted, history, revision } = restored.space;
-  expect(revision).toBeGreaterThan(1e12);
-  expect(compacted).toBe(revision);
-  const stored = () => restored.space.keyValue(history.find(Buffer.from("k")));
-  expect(stored()).toMatchObject({ createRevision: 2, modRevision: 3, version: 2 });
-  apply(restored, PUT);
-  expect(stored()).toMatchObject({ createRevision: 2, modRevision: revision + 1, version: 3 });
-  expect(restore(restored, { keepsRevisions: true }).digest()).toBe(restored.digest());
-});
+test.each([1, 3, 4])(
+  "at version %i, revisions go on far above the backup's, and its history is compacted",
+  (version) => {
+    const backup = apply(new KvMachine(), { kind: "clusterVersion", version }, PUT, PUT);
+    const restored = restore(backup);
+    const { compacted, history, revision } = restored.space;
+    expect(revision).toBeGreaterThan(1e12);
+    expect(compacted).toBe(revision);
+    const stored = () => restored.space.keyValue(history.find(Buffer.from("k")));
+    expect(stored()).toMatchObject({ createRevision: 2, modRevision: 3, version: 2 });
+    apply(restored, PUT);
+    expect(stored()).toMatchObject({ createRevision: 2, modRevision: revision + 1, version: 3 });
+    expect(restore(restored, { keepsRevisions: true }).digest()).toBe(restored.digest());
+  },
+);
 
 test("a second restore of the same backup is above all that the first cluster can have written", () => {
-  const backup = apply(new KvMachine(), { kind: "level", level: 4 }, PUT);
+  const backup = apply(new KvMachine(), { kind: "clusterVersion", version: 4 }, PUT);
   const first = restore(backup).space.revision;
   expect(restore(backup, { timeOfDay: NOW + 60_000 }).space.revision).toBeGreaterThanOrEqual(first + 60 * 100_000);
 });
 
 test.each([0, Date.UTC(2500, 0, 1)])("with a clock at %i, the revision jumps by a billion", (timeOfDay) => {
-  const backup = apply(new KvMachine(), { kind: "level", level: 4 }, PUT);
+  const backup = apply(new KvMachine(), { kind: "clusterVersion", version: 4 }, PUT);
   expect(restore(backup, { timeOfDay }).space.revision).toBe(1_000_000_002);
 });
 
 test.each([0, 1])("a backup that is given up after %i pieces pins no history", (count) => {
-  const machine = apply(new KvMachine(), { kind: "level", level: 4 }, PUT);
+  const machine = apply(new KvMachine(), { kind: "clusterVersion", version: 4 }, PUT);
   const pieces = machine.snapshot()[Symbol.iterator]();
   if (count > 0) pieces.next();
   pieces.return?.();

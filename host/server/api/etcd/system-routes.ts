@@ -21,7 +21,7 @@ export function systemRoutes(store: StoreService): Route[] {
 
 /** @returns "" if there is none. "serializable" asks for this node alone, "exclude" passes over an alarm. */
 async function problemOf(store: StoreService, query: URLSearchParams, deadline: number): Promise<string> {
-  const isFull = store.spaceProblem() !== undefined;
+  const isFull = store.checkSpace() !== undefined;
   if (isFull && !query.getAll("exclude").includes("NOSPACE")) return "ALARM NOSPACE";
   const isLocal = query.get("serializable") === "true";
   if (!isLocal && store.status().leader === 0) return "RAFT NO LEADER";

@@ -1,7 +1,7 @@
 /** Requests between the nodes of a cluster for the store (see service/node-backend.ts). */
 
 import { unguarded } from "../../../kv/guard.js";
-import { decodeRequest, REQUEST_LEVEL, StoreRequestError } from "../../../kv/request.js";
+import { CLUSTER_VERSION, decodeRequest, StoreRequestError } from "../../../kv/request.js";
 import type { AccessControl } from "../../auth/access-control.js";
 import { LOGIN, ROOT_ROLE } from "../../auth/required-permissions.js";
 import type { UnknownRules } from "../../auth/unknown-rules.js";
@@ -33,7 +33,7 @@ export function storeRoutes(options: StoreRoutesOptions): Route[] {
       name: "level",
       path: LEVEL_PATH,
       access: "everybody",
-      methods: { GET: () => jsonAnswer(200, { level: REQUEST_LEVEL }) },
+      methods: { GET: () => jsonAnswer(200, { level: CLUSTER_VERSION }) },
     },
     {
       name: "access",
@@ -52,7 +52,7 @@ export function storeRoutes(options: StoreRoutesOptions): Route[] {
   ];
 }
 
-/** Whether whoever asks another node may do that. */
+/** Authorizes a caller for another node. */
 async function decide({ access, unknownRules }: StoreRoutesOptions, exchange: RequestContext): Promise<Answer> {
   const { caller, deadline, target } = exchange;
   expectParameters(target.query, ["role"]);

@@ -1,4 +1,4 @@
-/** The refusals of the store's service as HTTP answers. */
+/** The errors of the store's service, as HTTP errors. */
 
 import type { Need } from "../../../kv/auth/authorize.js";
 import { StoreError, type StoreErrorName } from "../../../kv/errors.js";

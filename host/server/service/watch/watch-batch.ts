@@ -13,12 +13,12 @@ const MESSAGE_BYTES = 1 << 20;
 /** How many changes are read in one step. */
 const CHANGES_PER_STEP = 250;
 
-/** What the hub does for those who read. */
+/** The hub's interface for a batch. */
 export interface EventSource {
   /** The event for a record. @param previous the record before it; 0 if there is none, or if it is not wanted */
   event(space: KeySpace, address: Address, previous: Address): WatchEvent;
   /** The watch has read all changes: from now on, it is told when there is something to read. */
-  rest(watch: Watch): void;
+  markSynced(watch: Watch): void;
 }
 
 export class Batch {
@@ -70,7 +70,7 @@ export class Batch {
     const end = watch.position;
     if (isAtEnd) {
       goTo(watch, Math.max(watch.from, space.revision + 1));
-      this.source.rest(watch);
+      this.source.markSynced(watch);
     }
     this.#space = space;
     this.#compacted = space.compacted;
@@ -94,9 +94,11 @@ export class Batch {
   }
 
   /** Whether a watch would read the same. */
-  suits({ from, group, taken, wishes }: Watch, space: KeySpace): boolean {
+  suits({ from, group, taken, filters }: Watch, space: KeySpace): boolean {
     const isThere = from === this.#begin.from && taken === this.#begin.taken && space === this.#space;
-    return isThere && space.compacted === this.#compacted && group === this.watch.group && wishes === this.watch.wishes;
+    return (
+      isThere && space.compacted === this.#compacted && group === this.watch.group && filters === this.watch.filters
+    );
   }
 
   /** The watch continues after these events, as if it had read them itself. */
@@ -104,7 +106,7 @@ export class Batch {
     const { from, position, taken } = this.#next;
     goTo(watch, from);
     watch.taken = taken;
-    if (from > revision) this.source.rest(watch);
+    if (from > revision) this.source.markSynced(watch);
     else watch.position = position;
   }
 

@@ -1,5 +1,5 @@
 /**
- * Finds the watches that a change concerns. A watch without new events costs nothing. When there is one, the watch
+ * The watch hub, where a watch gets its events. It finds the watches that a change concerns. A watch without new events costs nothing. When there is one, the watch
  * learns from where in the history it must continue to read. Events are not queued. If many watches are concerned, they
  * are told some at a time.
  */
@@ -44,13 +44,13 @@ export class WatchHub implements EventSource {
   /** The change that was checked last, and where its revision begins. */
   #change = 0;
   #revisionAt: Position | undefined;
-  #hold: ReturnType<KeySpace["history"]["hold"]> | undefined;
+  #pin: ReturnType<KeySpace["history"]["pin"]> | undefined;
   /** The compaction for which watches were last checked, or are being checked, and those that are left. */
   #compacted = 0;
   #unchecked: Iterator<Watch, undefined> | undefined;
   #isDue = false;
   /** Watches that have to learn that a snapshot replaced the keys. */
-  #unaware: Watch[] = [];
+  #toWake: Watch[] = [];
 
   constructor(options: WatchHubOptions) {
     this.#options = options;
@@ -77,18 +77,18 @@ export class WatchHub implements EventSource {
     if (group === undefined) return;
     group.watches.delete(watch);
     watch.group = undefined;
-    watch.isBehind = true;
+    watch.isUnsynced = true;
     watch.inGroup.leave();
     if (group.watches.size === 0) this.#groupsOf(watch).delete(nameOf(watch));
     this.#size--;
-    if (this.#size === 0) this.#rest();
+    if (this.#size === 0) this.#reset();
   }
 
-  rest(watch: Watch): void {
+  markSynced(watch: Watch): void {
     const { group } = watch;
     if (group === undefined) return;
-    if (watch.isBehind) keepSynced(group, watch);
-    watch.isBehind = false;
+    if (watch.isUnsynced) keepSynced(group, watch);
+    watch.isUnsynced = false;
   }
 
   /** The events that come next for a watch, if another one has read them a moment ago. */
@@ -112,15 +112,15 @@ export class WatchHub implements EventSource {
 
   /** There may be changes. */
   changed(): void {
-    this.#lookBy(this.#options.later);
+    this.#scheduleScan(this.#options.later);
   }
 
-  #lookBy(call: WatchHubOptions["later"]): void {
+  #scheduleScan(call: WatchHubOptions["later"]): void {
     if (this.#size === 0 || this.#isDue) return;
     this.#isDue = true;
     call(() => {
       this.#isDue = false;
-      this.#look();
+      this.#scan();
     });
   }
 
@@ -128,15 +128,15 @@ export class WatchHub implements EventSource {
   restored(): void {
     if (this.#size === 0) return;
     const seen = this.#seen;
-    this.#rest();
+    this.#reset();
     this.#begin();
     for (const group of [...this.#single.values(), ...this.#ranges.values()]) {
       for (const watch of group.watches) {
         watch.inGroup.leave();
         watch.position = undefined;
-        if (!watch.isBehind) goTo(watch, Math.max(watch.from, seen + 1));
-        watch.isBehind = true;
-        this.#unaware.push(watch);
+        if (!watch.isUnsynced) goTo(watch, Math.max(watch.from, seen + 1));
+        watch.isUnsynced = true;
+        this.#toWake.push(watch);
       }
     }
     this.changed();
@@ -163,16 +163,16 @@ export class WatchHub implements EventSource {
     this.#seen = space.revision;
     this.#compacted = space.compacted;
     this.#position = history.position(history.revision + 1);
-    this.#hold = history.hold(history.revision);
+    this.#pin = history.pin(history.revision);
   }
 
-  #rest(): void {
-    this.#hold?.end();
-    this.#hold = undefined;
+  #reset(): void {
+    this.#pin?.end();
+    this.#pin = undefined;
     this.#position = undefined;
     this.#revisionAt = undefined;
     this.#change = 0;
-    this.#unaware = [];
+    this.#toWake = [];
     this.#unchecked = undefined;
     this.#forget();
   }
@@ -189,17 +189,17 @@ export class WatchHub implements EventSource {
    */
   catchUp(): boolean {
     if (this.#size === 0) return true;
-    this.#look();
-    return this.#seen >= this.#options.space().revision && this.#unaware.length === 0;
+    this.#scan();
+    return this.#seen >= this.#options.space().revision && this.#toWake.length === 0;
   }
 
-  #look(): void {
+  #scan(): void {
     if (this.#size === 0) return;
     const space = this.#options.space();
     const { history } = space;
-    let watches = this.#tellOfSnapshot(WATCHES_PER_STEP);
+    let watches = this.#wakeAfterSnapshot(WATCHES_PER_STEP);
     this.#forget();
-    this.#checkOvertaken(space);
+    this.#releaseCompacted(space);
     this.#position ??= history.position(space.change(this.#seen) + 1);
     if (this.#position === undefined) return;
     let checks = CHECKS_PER_STEP;
@@ -208,7 +208,7 @@ export class WatchHub implements EventSource {
       const change = history.log.revision(address);
       if (change !== this.#change) this.#revisionAt = position;
       this.#change = change;
-      if (checks > 0) watches = this.#tell(space, address, this.#revisionAt ?? position, watches);
+      if (checks > 0) watches = this.#notify(space, address, this.#revisionAt ?? position, watches);
       if (checks > 0 && watches > 0) {
         checks -= 1 + this.#ranges.size;
         return true;
@@ -218,13 +218,13 @@ export class WatchHub implements EventSource {
       return false;
     });
     this.#seen = space.shown(seen);
-    if (this.#hold !== undefined) this.#hold.revision = seen;
-    if (seen < history.revision) this.#lookBy(this.#options.next);
+    if (this.#pin !== undefined) this.#pin.revision = seen;
+    if (seen < history.revision) this.#scheduleScan(this.#options.next);
   }
 
   /** A watch that history was compacted beyond ends when its client reads. The client may never do that, and the watch's position would
    * keep all later changes in memory. */
-  #checkOvertaken({ compacted }: KeySpace): void {
+  #releaseCompacted({ compacted }: KeySpace): void {
     if (this.#unchecked === undefined) {
       if (compacted <= this.#compacted) return;
       this.#compacted = compacted;
@@ -238,7 +238,7 @@ export class WatchHub implements EventSource {
       }
       if (watch.from < compacted) watch.position = undefined;
     }
-    if (this.#unchecked !== undefined || compacted > this.#compacted) this.#lookBy(this.#options.next);
+    if (this.#unchecked !== undefined || compacted > this.#compacted) this.#scheduleScan(this.#options.next);
   }
 
   *#watches(): Generator<Watch, undefined> {
@@ -248,22 +248,22 @@ export class WatchHub implements EventSource {
     return undefined;
   }
 
-  /** Tells up to `most` watches that a snapshot replaced the keys. @returns how many more could be told */
-  #tellOfSnapshot(most: number): number {
-    let left = most;
-    for (; left > 0 && this.#unaware.length > 0; left--) {
-      const watch = this.#unaware.pop() as Watch;
+  /** Tells up to `max` watches that a snapshot replaced the keys. @returns how many more could be told */
+  #wakeAfterSnapshot(max: number): number {
+    let left = max;
+    for (; left > 0 && this.#toWake.length > 0; left--) {
+      const watch = this.#toWake.pop() as Watch;
       if (watch.group !== undefined) watch.wake(watch);
     }
-    if (this.#unaware.length > 0) this.#lookBy(this.#options.next);
+    if (this.#toWake.length > 0) this.#scheduleScan(this.#options.next);
     return left;
   }
 
-  /** Tells up to `most` watches of a change, whose revision begins at a position. @returns how many more could be told */
-  #tell(space: KeySpace, address: Address, begin: Position, most: number): number {
+  /** Tells up to `max` watches of a change, whose revision begins at a position. @returns how many more could be told */
+  #notify(space: KeySpace, address: Address, begin: Position, max: number): number {
     const { log } = space.history;
     const revision = space.shown(log.revision(address));
-    let left = most;
+    let left = max;
     if (this.#single.size > 0) {
       const group = this.#single.get(Buffer.from(log.peekKey(address)).toString("latin1"));
       if (group !== undefined) left = wake(group, begin, revision, left);
@@ -297,9 +297,9 @@ function hasWatchFor({ due, from }: Group, revision: number): boolean {
   return due.first !== undefined || from <= revision;
 }
 
-/** Tells up to `most` watches that there is something to read. @returns how many more could be told */
-function wake(group: Group, begin: Position, revision: number, most: number): number {
-  let left = most;
+/** Tells up to `max` watches that there is something to read. @returns how many more could be told */
+function wake(group: Group, begin: Position, revision: number, max: number): number {
+  let left = max;
   while (left > 0 && hasWatchFor(group, revision)) {
     const watch = group.due.first;
     watch?.inGroup.leave();
@@ -310,7 +310,7 @@ function wake(group: Group, begin: Position, revision: number, most: number): nu
       keepSynced(group, watch);
     } else {
       left--;
-      watch.isBehind = true;
+      watch.isUnsynced = true;
       goTo(watch, revision);
       watch.position = begin;
       watch.wake(watch);

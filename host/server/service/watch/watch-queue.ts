@@ -1,9 +1,9 @@
 /**
- * Watches that wait for their turn. Every event moves its watches from queue to queue, so a queue is a ring of links that the watches own.
+ * A queue of watches. Every event moves its watches from queue to queue, so a queue is a ring of links that the watches own.
  * Arrays or sets would be made anew all the time, and end among the engine's old objects. To collect those takes its longest pauses.
  */
 
-/** A place in at most one queue. */
+/** A position in at most one queue. */
 export class Link<Owner> {
   before: Link<Owner | undefined> = this;
   after: Link<Owner | undefined> = this;
@@ -23,12 +23,12 @@ export class Queue<Owner> {
   /** Closes the ring: after the last link, and before the first. */
   readonly #end = new Link<Owner | undefined>(undefined);
 
-  /** Whose turn it is. */
+  /** The first in the queue. */
   get first(): Owner | undefined {
     return this.#end.after.owner;
   }
 
-  /** Puts a link at the end. One that waits already keeps its place. */
+  /** Puts a link at the end. One that waits already keeps its position. */
   add(link: Link<Owner>): void {
     if (link.after !== link) return;
     link.before = this.#end.before;

@@ -40,7 +40,7 @@ export interface WatchStreamOptions {
   readonly space: () => KeySpace;
   readonly header: (revision: number) => Header;
   /** Why nothing can be watched; undefined if it can. */
-  readonly objection: () => string | undefined;
+  readonly checkWatchable: () => string | undefined;
   /** Whether this client may watch a range. Rejects with a {@link StoreError} if not. */
   readonly allow: (range: KeyRange) => Permit | Promise<Permit>;
   /** Why the client may no longer do so; undefined if it may. */
@@ -52,11 +52,11 @@ export class KeyWatchStream implements WatchStream {
   readonly #options: WatchStreamOptions;
   readonly #watches = new Map<number, Watch>();
   /** Watches that wait for permission. */
-  readonly #asking = new Set<number>();
+  readonly #authorizing = new Set<number>();
   /** Messages that are ready without reading the history. */
   readonly #ready: WatchMessage[] = [];
   /** Watches that may have events, in the order of their turns. */
-  readonly #behind = new Queue<Watch>();
+  readonly #unsynced = new Queue<Watch>();
   /** What the first of them has read so far, if it needs several turns. */
   #batch: Batch | undefined;
   /** The batch whose fragments are being sent, and how many of its events are. */
@@ -82,7 +82,7 @@ export class KeyWatchStream implements WatchStream {
     const id = request.id ?? this.#freeId();
     const problem = this.#problem(id, request);
     if (problem !== undefined) {
-      this.#say({ kind: "canceled", id, ...problem, header: this.#header() });
+      this.#queueControl({ kind: "canceled", id, ...problem, header: this.#header() });
       return;
     }
     const own = copyOf(request);
@@ -91,13 +91,13 @@ export class KeyWatchStream implements WatchStream {
       this.#begin(id, own, allowed);
       return;
     }
-    this.#asking.add(id);
+    this.#authorizing.add(id);
     allowed.then(
       (permit) => {
-        if (this.#asking.delete(id) && !this.#isClosed) this.#begin(id, own, permit);
+        if (this.#authorizing.delete(id) && !this.#isClosed) this.#begin(id, own, permit);
       },
       (error: StoreError) => {
-        if (this.#asking.delete(id)) this.#refuse(id, error);
+        if (this.#authorizing.delete(id)) this.#refuse(id, error);
       },
     );
   }
@@ -105,8 +105,8 @@ export class KeyWatchStream implements WatchStream {
   cancel(id: number): void {
     const watch = this.#watches.get(id);
     if (watch !== undefined) this.#drop(watch);
-    else if (!this.#asking.delete(id)) return;
-    this.#say({ kind: "canceled", id, header: this.#header() });
+    else if (!this.#authorizing.delete(id)) return;
+    this.#queueControl({ kind: "canceled", id, header: this.#header() });
   }
 
   /** Ends the watches that other rules no longer allow. */
@@ -116,7 +116,7 @@ export class KeyWatchStream implements WatchStream {
       const error = permit === undefined ? undefined : this.#options.forbids(permit, request);
       if (error === undefined) continue;
       this.#drop(watch);
-      this.#say({ kind: "canceled", id: watch.id, error, header: this.#header() });
+      this.#queueControl({ kind: "canceled", id: watch.id, error, header: this.#header() });
     }
   }
 
@@ -137,9 +137,9 @@ export class KeyWatchStream implements WatchStream {
         if (!hub.catchUp()) return;
       }
       const { revision } = space();
-      const isSynced = !watch.isBehind && watch.from <= revision + 1;
+      const isSynced = !watch.isUnsynced && watch.from <= revision + 1;
       if (watch.request.progressNotify === true && isSynced) {
-        this.#say({ kind: "progress", id: watch.id, header: header(revision) });
+        this.#queueControl({ kind: "progress", id: watch.id, header: header(revision) });
       }
     }
   }
@@ -156,7 +156,7 @@ export class KeyWatchStream implements WatchStream {
         }
       }
       // Without keys, a watch would find no events, and pass over them. It is woken when they are back.
-      const waits = this.#behind.first !== undefined && space().isVacant;
+      const waits = this.#unsynced.first !== undefined && space().isVacant;
       const message = this.#nextFragment() ?? this.#nextControl() ?? (waits ? undefined : this.#read());
       if (message !== undefined) return message;
       if (waits) {
@@ -181,11 +181,15 @@ export class KeyWatchStream implements WatchStream {
     // A watch must not get events before the message that it was created.
     if (message.kind !== "events" || message.fragment || this.#ready.length > 0 || this.#isClosed) return ids;
     const space = this.#options.space();
-    for (let watch = this.#behind.first; watch !== undefined && ids.length < MAX_ALIKE; watch = this.#behind.first) {
+    for (
+      let watch = this.#unsynced.first;
+      watch !== undefined && ids.length < MAX_ALIKE;
+      watch = this.#unsynced.first
+    ) {
       const batch = this.#options.hub.shared(watch);
       if (batch?.events !== message.events) break;
       batch.pass(watch, space);
-      this.#endTurn(watch);
+      this.#requeue(watch);
       ids.push(watch.id);
     }
     return ids;
@@ -224,30 +228,37 @@ export class KeyWatchStream implements WatchStream {
     }
     const { startRevision = 0 } = request;
     const from = startRevision > 0 ? startRevision : space().revision + 1;
-    const watch = new Watch(id, request, from, this.#isBehind);
+    const watch = new Watch(id, request, from, this.#markUnsynced);
     this.#watches.set(id, watch);
     watch.permit = permit;
     hub.add(watch);
-    this.#isBehind(watch);
-    this.#say({ kind: "created", id, header: this.#header() });
+    this.#markUnsynced(watch);
+    this.#queueControl({ kind: "created", id, header: this.#header() });
   }
 
   #refuse(id: number, error: StoreError): void {
-    this.#say({ kind: "canceled", id, problem: "not allowed", reason: error.message, error, header: this.#header() });
+    this.#queueControl({
+      kind: "canceled",
+      id,
+      problem: "not allowed",
+      reason: error.message,
+      error,
+      header: this.#header(),
+    });
   }
 
   #problem(id: number, request: WatchRequest): { problem: WatchProblem; reason: string } | undefined {
-    if (this.#watches.has(id) || this.#asking.has(id)) {
+    if (this.#watches.has(id) || this.#authorizing.has(id)) {
       return { problem: "duplicate id", reason: `there is a watch ${id} on this stream already` };
     }
     if ((request.startRevision ?? 0) < 0) return { problem: "negative revision", reason: "no revision is below 1" };
     if (isEmptyRange(request)) return { problem: "empty range", reason: "the range ends before it begins" };
-    const objection = this.#options.objection();
-    return objection === undefined ? undefined : { problem: "not capable", reason: objection };
+    const reason = this.#options.checkWatchable();
+    return reason === undefined ? undefined : { problem: "not capable", reason };
   }
 
   #freeId(): number {
-    while (this.#watches.has(this.#nextId) || this.#asking.has(this.#nextId)) this.#nextId++;
+    while (this.#watches.has(this.#nextId) || this.#authorizing.has(this.#nextId)) this.#nextId++;
     return this.#nextId++;
   }
 
@@ -264,7 +275,7 @@ export class KeyWatchStream implements WatchStream {
   }
 
   /** Queues a control message. A client that asks for more of them than there is memory for, and reads none, loses its stream. */
-  #say(message: WatchMessage): void {
+  #queueControl(message: WatchMessage): void {
     if (this.#isClosed) return;
     if (this.#options.budget.tryTake(CONTROL_BYTES, this.#ready.length > 0)) this.#ready.push(message);
     else this.close();
@@ -293,8 +304,8 @@ export class KeyWatchStream implements WatchStream {
     return { ...message, events: message.events.slice(sent, fragments.sent), fragment: !isLast };
   }
 
-  readonly #isBehind = (watch: Watch): void => {
-    this.#behind.add(watch.inStream);
+  readonly #markUnsynced = (watch: Watch): void => {
+    this.#unsynced.add(watch.inStream);
     this.#wake();
   };
 
@@ -310,7 +321,7 @@ export class KeyWatchStream implements WatchStream {
 
   async #progress(): Promise<WatchMessage | undefined> {
     while (!this.#options.hub.catchUp()) await this.#options.runtime.turns.next();
-    if (this.#behind.first !== undefined) return undefined;
+    if (this.#unsynced.first !== undefined) return undefined;
     this.#wantsProgress = false;
     const header = this.#header();
     // A client resumes after this revision. On a member that lags, it may be before the start of a watch: as in etcd, nothing is said.
@@ -320,19 +331,19 @@ export class KeyWatchStream implements WatchStream {
 
   /** Reads for the watches that lag, until there is a message. If a batch remains, it continues in another turn. */
   #read(): WatchMessage | undefined {
-    for (let watch = this.#behind.first; watch !== undefined; watch = this.#behind.first) {
+    for (let watch = this.#unsynced.first; watch !== undefined; watch = this.#unsynced.first) {
       const message = this.#readFor(watch);
       if (this.#batch !== undefined) return undefined;
-      this.#endTurn(watch);
+      this.#requeue(watch);
       if (message !== undefined || this.#lacksMemory) return message;
     }
     return undefined;
   }
 
   /** A watch with much to read lets the others go first next time. */
-  #endTurn(watch: Watch): void {
+  #requeue(watch: Watch): void {
     watch.inStream.leave();
-    if (watch.isBehind && this.#watches.get(watch.id) === watch) this.#behind.add(watch.inStream);
+    if (watch.isUnsynced && this.#watches.get(watch.id) === watch) this.#unsynced.add(watch.inStream);
   }
 
   #readFor(watch: Watch): WatchMessage | undefined {

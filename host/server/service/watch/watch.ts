@@ -1,4 +1,4 @@
-/** A watch: what a client wants to see, and how far it has read. */
+/** A watch: a client's range and filters, and its position in the history. */
 
 import { endOf } from "../../../kv/key-range.js";
 import type { Position } from "../../../kv/mvcc/key-history.js";
@@ -16,18 +16,18 @@ export class Watch {
   /** The position of the next change, if it is already known. */
   position: Position | undefined;
   /** Whether there may be events for it. */
-  isBehind = true;
+  isUnsynced = true;
   request: WatchRequest;
   end: Uint8Array | undefined;
   /** The watches of the same range, while the hub has this one. */
   group: Group | undefined;
-  /** Its place among the watches of its stream that are behind, and among those of its group that are not. */
+  /** Its place among the watches of its stream that are unsynced, and among the synced ones of its group. */
   readonly inStream: Link<Watch> = new Link(this);
   readonly inGroup: Link<Watch> = new Link(this);
-  /** What lets the client watch the range. */
+  /** The permission to watch the range. */
   permit: Permit | undefined;
-  /** Which changes in its range it wants to see, and how: equal numbers stand for equal wishes. */
-  readonly wishes: number;
+  /** Which changes in its range it wants to see, and how: equal numbers stand for equal filters. */
+  readonly filters: number;
 
   constructor(
     readonly id: number,
@@ -40,7 +40,7 @@ export class Watch {
     this.request = request;
     this.end = endOf(request);
     const { fragment, noDelete, noPut, prevKv } = request;
-    this.wishes = [fragment, noDelete, noPut, prevKv].reduce((bits, wish) => 2 * bits + Number(wish ?? false), 0);
+    this.filters = [fragment, noDelete, noPut, prevKv].reduce((bits, filter) => 2 * bits + Number(filter ?? false), 0);
   }
 
   /** Joins the watches of the same range. They share its bytes, which would be most of the memory that a watch takes. */
@@ -59,7 +59,7 @@ export interface Group {
   readonly key: Uint8Array;
   readonly end: Uint8Array | undefined;
   readonly watches: Set<Watch>;
-  /** Those that are not behind. */
+  /** The synced watches. */
   synced: Queue<Watch>;
   /** None of these has a lower `from`. */
   from: number;

@@ -9,10 +9,10 @@ import type { ServerRuntime } from "../../environment/runtime.js";
 import { WatchHub } from "./watch-hub.js";
 import { KeyWatchStream } from "./watch-stream.js";
 import type { WatchStream } from "./watch-types.js";
-import { withinTurns } from "./within-ticks.js";
+import { withinTicks } from "./within-ticks.js";
 
 /** For how many ms watches are told of events in one turn: they need not wait for long work to end. Their sockets take about as long again. */
-const TELLING_MS = 1;
+const FAN_OUT_MS = 1;
 
 export interface WatchesOptions {
   readonly space: () => KeySpace;
@@ -21,7 +21,7 @@ export interface WatchesOptions {
   readonly access: Access;
   readonly header: (revision: number) => Header;
   /** Why this node cannot serve a watch; undefined if it can. */
-  readonly objection: () => string | undefined;
+  readonly checkWatchable: () => string | undefined;
 }
 
 export class Watches {
@@ -33,7 +33,7 @@ export class Watches {
     this.#options = options;
     const { runtime, space } = options;
     const later = (action: () => void) => runtime.nextTurn(action);
-    this.#hub = new WatchHub({ space, later, next: withinTurns(runtime, TELLING_MS) });
+    this.#hub = new WatchHub({ space, later, next: withinTicks(runtime, FAN_OUT_MS) });
   }
 
   get size(): number {
@@ -41,14 +41,14 @@ export class Watches {
   }
 
   open(caller: CallOptions["caller"]): WatchStream {
-    const { access, budget, header, objection, runtime, space } = this.#options;
+    const { access, budget, header, checkWatchable, runtime, space } = this.#options;
     const stream = new KeyWatchStream({
       hub: this.#hub,
       runtime,
       budget,
       space,
       header,
-      objection,
+      checkWatchable,
       allow: ({ end, key }) => access.allow(() => [{ kind: "read", key, end }], { caller }),
       forbids: (permit, { end, key }) => access.objection(permit, { kind: "read", key, end }),
       onClose: (closed) => this.#streams.delete(closed),

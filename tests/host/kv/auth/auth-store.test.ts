@@ -168,16 +168,16 @@ test("tokens end when users are turned off and on again", () => {
 });
 
 describe("members", () => {
-  const asker = { node: 1, number: 1 };
+  const requestId = { node: 1, number: 1 };
 
   function machineWith(...requests: StoreRequest[]) {
     const machine = new KvMachine();
     let index = 0;
     const apply = (entry: Uint8Array) => machine.apply(entry, { index: ++index, term: 1 });
-    apply(encodeRequest({ kind: "level", level: 2 }, asker));
+    apply(encodeRequest({ kind: "clusterVersion", version: 2 }, requestId));
     for (const request of requests) {
       const { isEnabled, revision } = machine.space.rules;
-      apply(guarded(encodeRequest(request, asker), isEnabled ? revision : 0));
+      apply(guarded(encodeRequest(request, requestId), isEnabled ? revision : 0));
     }
     return { machine, apply };
   }
@@ -188,7 +188,7 @@ describe("members", () => {
     const { machine } = machineWith(...all);
     const restored = KvMachine.restore(snapshotOf(machine));
     expect(restored.space.rules).toEqual(machine.space.rules);
-    expect(restored.space.level).toBe(2);
+    expect(restored.space.clusterVersion).toBe(2);
     expect(restored.digest()).toBe(machine.digest());
   });
 
@@ -240,9 +240,9 @@ describe("members", () => {
 
   test("that do not know users yet are not asked to keep any", () => {
     const machine = new KvMachine();
-    machine.apply(encodeRequest({ kind: "level", level: 1 }, asker), { index: 1, term: 1 });
+    machine.apply(encodeRequest({ kind: "clusterVersion", version: 1 }, requestId), { index: 1, term: 1 });
     const [first] = all;
-    if (first !== undefined) machine.apply(encodeRequest(first, asker), { index: 2, term: 1 });
+    if (first !== undefined) machine.apply(encodeRequest(first, requestId), { index: 2, term: 1 });
     expect(machine.space.rules).toBe(NO_RULES);
     // The format that they read.
     expect(Buffer.from(snapshotOf(machine)).includes(Buffer.of(3, 1, 0, 0, 0, 0, 0, 0, 0))).toBe(true);

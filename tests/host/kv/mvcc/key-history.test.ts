@@ -134,7 +134,7 @@ test("every state that is not given up can be read, and every change followed", 
           model.limit = Math.max(model.limit, Math.floor(step.share * now));
           model.history.release(model.limit);
         } else if (step.kind === "hold" && model.held === undefined) {
-          model.held = model.history.hold(model.limit);
+          model.held = model.history.pin(model.limit);
         } else if (step.kind === "let go") {
           model.held?.end();
           model.held = undefined;

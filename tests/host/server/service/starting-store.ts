@@ -2,7 +2,7 @@
 
 import { onTestFinished } from "vitest";
 import { KvMachine } from "../../../../host/kv/machine.js";
-import { encodeRequest, REQUEST_LEVEL } from "../../../../host/kv/request.js";
+import { CLUSTER_VERSION, encodeRequest } from "../../../../host/kv/request.js";
 import type { StoreBackend } from "../../../../host/server/service/backend.js";
 import { StoreService } from "../../../../host/server/service/store-service.js";
 import { encodeEnvelope } from "../../../../host/session/envelope.js";
@@ -25,9 +25,9 @@ export function startingStore(options: Partial<StoreBackend> = {}) {
     read: () => catchingUp,
     stamp: () => 0,
     leaseLeft: async (_, own) => own(),
-    absence: () => undefined,
-    objection: () => (machine.space.level === 0 ? "a member did not answer in time" : undefined),
-    isOpen: () => false,
+    checkMember: () => undefined,
+    checkVersion: () => (machine.space.clusterVersion === 0 ? "a member did not answer in time" : undefined),
+    isVersionPending: () => false,
     ...options,
   };
   const store = new StoreService({ machine, backend });
@@ -41,7 +41,7 @@ export function startingStore(options: Partial<StoreBackend> = {}) {
       store.leaderChanged();
     },
     catchUp: async () => {
-      await propose(encodeRequest({ kind: "level", level: REQUEST_LEVEL }, { node: 0, number: 0 }));
+      await propose(encodeRequest({ kind: "clusterVersion", version: CLUSTER_VERSION }, { node: 0, number: 0 }));
       caughtUp();
     },
   };

@@ -5,7 +5,7 @@ import { NO_END } from "../../../../host/kv/key-range.js";
 import { KvMachine, LARGE_BYTES } from "../../../../host/kv/machine.js";
 import type { Allocator } from "../../../../host/kv/mvcc/allocator.js";
 import { Slabs } from "../../../../host/kv/mvcc/slabs.js";
-import { encodeRequest, REQUEST_LEVEL, type StoreRequest } from "../../../../host/kv/request.js";
+import { CLUSTER_VERSION, encodeRequest, type StoreRequest } from "../../../../host/kv/request.js";
 import type { StoreBackend } from "../../../../host/server/service/backend.js";
 import { StoreService } from "../../../../host/server/service/store-service.js";
 import { encodeEnvelope } from "../../../../host/session/envelope.js";
@@ -28,7 +28,7 @@ async function following(allocator?: Allocator) {
   };
   const ask = (request: StoreRequest, machines?: KvMachine[]) =>
     apply(encodeRequest(request, { node: 0, number: 0 }), machines);
-  ask({ kind: "level", level: REQUEST_LEVEL });
+  ask({ kind: "clusterVersion", version: CLUSTER_VERSION });
   const backend: StoreBackend = {
     take: () => Promise.resolve(),
     stamp: () => 0,
@@ -36,7 +36,7 @@ async function following(allocator?: Allocator) {
     ...{ member: 1, term: 1, propose: async (command) => apply(command) },
     progress: () => ({ leader: 2, applied: index, committed: index, isLearner: false }),
     read: () => eventually("the state", () => !machine.space.isVacant || undefined).then(() => undefined),
-    ...{ absence: () => undefined, objection: () => undefined, isOpen: () => false },
+    ...{ checkMember: () => undefined, checkVersion: () => undefined, isVersionPending: () => false },
   };
   const store = new StoreService({ machine, backend });
   onTestFinished(() => store.close());

@@ -31,7 +31,7 @@ export function maintenanceMethods(context: Context, { administration, backups }
     /** An alarm ends when its reason does: nobody has to disarm it. */
     Alarm: async () => {
       const { member } = store.status().header;
-      const isFull = store.spaceProblem() !== undefined;
+      const isFull = store.checkSpace() !== undefined;
       return { header: header(), alarms: isFull ? [{ memberID: BigInt(member), alarm: AlarmType.NOSPACE }] : [] };
     },
     Status: async () => {
@@ -52,7 +52,7 @@ export function maintenanceMethods(context: Context, { administration, backups }
         isLearner,
         errors: [
           ...(leader === 0 ? ["etcdserver: no leader"] : []),
-          ...(store.spaceProblem() === undefined ? [] : [`memberID:${answer.memberId} alarm:NOSPACE `]),
+          ...(store.checkSpace() === undefined ? [] : [`memberID:${answer.memberId} alarm:NOSPACE `]),
         ],
         downgradeInfo: {},
       };

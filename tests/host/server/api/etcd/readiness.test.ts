@@ -67,8 +67,8 @@ test("a node that applies its log while another one leads lets no client in", as
 });
 
 test("a witness sends clients to another node, and says how it is", async () => {
-  const absence = (needsState: boolean) => (needsState ? "this is a witness" : undefined);
-  const { findLeader, store } = startingStore({ absence });
+  const checkMember = (needsState: boolean) => (needsState ? "this is a witness" : undefined);
+  const { findLeader, store } = startingStore({ checkMember });
   const { client } = await serveEtcd({ store });
   findLeader();
   await expect(client.call(KVService, "Put", { key })).rejects.toMatchObject(ASK_ANOTHER);
@@ -84,7 +84,7 @@ test("a witness sends clients to another node, and says how it is", async () => 
 test("a node that was removed ends what lasts, and sends clients to another one", async () => {
   let isRemoved = false;
   const { catchUp, findLeader, store } = startingStore({
-    absence: () => (isRemoved ? "this node was removed" : undefined),
+    checkMember: () => (isRemoved ? "this node was removed" : undefined),
     propose: () => Promise.resolve(),
   });
   const { client } = await serveEtcd({ store });

@@ -1,7 +1,7 @@
 /** If-Match and If-None-Match: who reads a value and then writes does not undo what came between. */
 
 import { describe, expect, test } from "vitest";
-import { encodeRequest, REQUEST_LEVEL } from "../../../../../host/kv/request.js";
+import { CLUSTER_VERSION, encodeRequest } from "../../../../../host/kv/request.js";
 import { HOST, startService } from "./http-fixture.js";
 
 type Headers = Readonly<Record<string, string>>;
@@ -10,7 +10,8 @@ type Headers = Readonly<Record<string, string>>;
 async function start({ early = false } = {}) {
   const fixture = await startService();
   const { node, url } = fixture;
-  if (!early) await node.propose(encodeRequest({ kind: "level", level: REQUEST_LEVEL }, { node: 0, number: 0 }));
+  if (!early)
+    await node.propose(encodeRequest({ kind: "clusterVersion", version: CLUSTER_VERSION }, { node: 0, number: 0 }));
   const ask = async (method: string, headers: Headers = {}, body?: string) => {
     const reply = await fetch(`${url}/v1/kv/a`, { method, headers, ...(body === undefined ? {} : { body }) });
     return { status: reply.status, headers: reply.headers, text: await reply.text() };

@@ -43,15 +43,15 @@ test("to tell many watches of a change looks at each of them a few times, howeve
   const watches = Array.from({ length: 5000 }, (_, id) => {
     const watch = new Watch(id, { key, end: Buffer.from("b") }, space.revision + 1, (told) => void woken.push(told));
     hub.add(watch);
-    hub.rest(watch);
-    let isBehind = false;
-    Object.defineProperty(watch, "isBehind", {
+    hub.markSynced(watch);
+    let isUnsynced = false;
+    Object.defineProperty(watch, "isUnsynced", {
       get: () => {
         looks++;
-        return isBehind;
+        return isUnsynced;
       },
       set: (value: boolean) => {
-        isBehind = value;
+        isUnsynced = value;
       },
     });
     return watch;
@@ -72,7 +72,7 @@ test("to tell many watches of a change looks at each of them a few times, howeve
         expect(told).not.toContain(watch.id);
         told.add(watch.id);
         goTo(watch, space.revision + 1);
-        hub.rest(watch);
+        hub.markSynced(watch);
       }
     }
     expect(told.size).toBe(change === 1 ? 4998 : 4999);
@@ -80,7 +80,7 @@ test("to tell many watches of a change looks at each of them a few times, howeve
   }
 });
 
-test("watches of the same range share its bytes, and keep their own wishes", () => {
+test("watches of the same range share its bytes, and keep their own filters", () => {
   const hub = new WatchHub({ space: () => new KeySpace(), later: () => undefined, next: () => undefined });
   const add = (id: number, key: string, end: string | undefined) => {
     const request = { id, key: Buffer.from(key), end: end === undefined ? end : Buffer.from(end), prevKv: id > 1 };

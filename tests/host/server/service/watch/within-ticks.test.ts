@@ -2,13 +2,13 @@
 
 import { expect, test } from "vitest";
 import { SYSTEM_RUNTIME } from "../../../../../host/server/environment/runtime.js";
-import { withinTurns } from "../../../../../host/server/service/watch/within-ticks.js";
+import { withinTicks } from "../../../../../host/server/service/watch/within-ticks.js";
 
 /** Does three steps of which each takes `ms`, and wakes somebody. @returns in which turns they were, and what happened in which order */
 async function threeSteps(
   ms: number,
 ): Promise<{ readonly turns: readonly number[]; readonly events: readonly string[] }> {
-  const next = withinTurns(SYSTEM_RUNTIME, ms);
+  const next = withinTicks(SYSTEM_RUNTIME, ms);
   const turns: number[] = [];
   const events: string[] = [];
   let turn = 0;
