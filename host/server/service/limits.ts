@@ -1,8 +1,8 @@
 /**
- * How a server divides the memory that its process may use:
+ * The division of the memory that a server's process may use:
  *
- *   | the program, sessions, the log's window | clients | keys and leases: the quota | history, gaps in segments, snapshots |
- *   |<------------- 256 MiB ----------------->|         |<--- a third of the rest -->|
+ *   | program, sessions, the log's window | keys and leases: the quota | history, gaps, snapshots, clients |
+ *   |<------------ 256 MiB -------------->|<--- a third of the rest -->|<---------- two thirds ----------->|
  */
 
 import { totalmem } from "node:os";
@@ -33,7 +33,7 @@ export const DEFAULT_HISTORY_BYTES = 128 * MIB;
 /** Bytes that keys and leases may take before the store refuses to grow. */
 export const DEFAULT_QUOTA_BYTES = defaultQuota(PROCESS_MEMORY_BYTES);
 /** Bytes that may be held for all clients together. */
-export const DEFAULT_CLIENT_BYTES = Math.floor(Math.min(GIB, Math.max(64 * MIB, PROCESS_MEMORY_BYTES / 16)));
+export const DEFAULT_CLIENT_BYTES = Math.floor(Math.min(256 * MIB, Math.max(64 * MIB, PROCESS_MEMORY_BYTES / 16)));
 
 /** The quota of a process that may use this many bytes of memory. */
 export function defaultQuota(memory: number): number {

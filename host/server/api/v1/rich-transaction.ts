@@ -35,7 +35,8 @@ const lease = v.optional(
   v.pipe(
     v.string(),
     v.regex(/^-?\d{1,19}$/, "a lease is the id that POST /v1/leases gave, as text"),
-    v.transform((text) => BigInt.asIntN(64, BigInt(text))),
+    v.transform((text) => BigInt(text)),
+    v.check((id) => id === BigInt.asIntN(64, id), "the id of a lease has 64 bits and a sign"),
   ),
 );
 const revision = v.pipe(v.number(), v.safeInteger(), v.minValue(1));
