@@ -86,8 +86,11 @@ export class ReadinessBarrier {
   }
 
   async #catchUp(): Promise<void> {
+    let hasCaughtUp = false;
     while (!this.#isStopped && this.#backend.progress().leader !== 0 && this.#backend.checkMember(true) === undefined) {
-      if (await this.#hasCaughtUp()) {
+      // Each read is a round of heartbeats, so it is not repeated while the members agree on a version.
+      hasCaughtUp ||= await this.#hasCaughtUp();
+      if (hasCaughtUp && !this.#backend.isVersionPending(1)) {
         this.#isOpen = true;
         this.#wakeAll();
         return;
@@ -99,7 +102,7 @@ export class ReadinessBarrier {
   async #hasCaughtUp(): Promise<boolean> {
     try {
       await this.#backend.read("linearizable", { deadline: this.#runtime.now() + LONG_PATIENCE_MS, signal: undefined });
-      return !this.#backend.isVersionPending(1);
+      return true;
     } catch {
       // Whatever the reason is, it is tried again while there is a leader.
       return false;
