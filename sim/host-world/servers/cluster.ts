@@ -2,7 +2,7 @@
 
 import { authorization } from "../../../host/client/admin-client.js";
 import { MemberRole } from "../../../host/core/abi.js";
-import { REQUEST_LEVEL } from "../../../host/kv/request.js";
+import { CLUSTER_VERSION } from "../../../host/kv/request.js";
 import { isWitness } from "../../../host/server/cluster/served-node.js";
 import { NO_IDENTITY } from "../../../host/transport/cluster-identity.js";
 import type { Operation } from "../../checkers/history.js";
@@ -141,7 +141,8 @@ export abstract class SimCluster {
       if (first.up.status.applied !== up.status.applied) return "the leader has not applied the whole log";
       if (isWitness(up.node)) continue;
       if (!up.store.isReady) return `node ${id} is not ready`;
-      if (process?.machine?.space.level !== REQUEST_LEVEL) return `node ${id} does not have the latest cluster version`;
+      if (process?.machine?.space.clusterVersion !== CLUSTER_VERSION)
+        return `node ${id} does not have the latest cluster version`;
       if (process.machine.digest() !== first.process?.machine?.digest()) {
         this.world.violate(
           "convergence",
