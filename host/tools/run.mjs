@@ -19,6 +19,7 @@ const USAGE = `usage: node host/tools/run.mjs <task> [arguments]
                         with --follower [--keys n], let a follower catch up with a large store
   test [part ...]       build, then run the tests that need only Node, or the named parts; with --all, install the programs that
                         the other parts need and run everything: every engine, whole searches, more random runs
+  fuzz [target ...]     build, then feed damaged inputs to the project's own parsers; takes --seed n, --inputs n and --from n
   build                 compile the core and the TypeScript and bundle the command, as far as they are stale
   explorer [--pictures] build, then make the explorer's page in build/explorer/, or also take the pictures of its manual
   dashboard             take the picture of the dashboard in docs/operations.md; needs prometheus
@@ -99,6 +100,12 @@ const TASKS = {
     await buildOrThrow();
     const { runNode } = await import("./process.mjs");
     process.exitCode = (await runNode(`dist/tests/bench/${program}.js`, program === "main" ? [own] : rest)).status;
+  },
+  async fuzz(args) {
+    const { buildOrThrow } = await import("./build.mjs");
+    await buildOrThrow();
+    const { runNode } = await import("./process.mjs");
+    process.exitCode = (await runNode("dist/tests/fuzz/main.js", args)).status;
   },
   async test(args) {
     const { test } = await import("./test.mjs");
