@@ -150,8 +150,8 @@ export class Http2Response extends Outbox implements HttpResponse {
   }
 
   writeHead(status: number, headers: Readonly<Record<string, string>> = {}): void {
-    // HTTP/2 forbids this field (RFC 9113, 8.2.2).
-    const { connection: _, ...fields } = headers;
+    // HTTP/2 forbids the fields about a connection (RFC 9113, 8.2.2).
+    const { connection: _, "keep-alive": __, "transfer-encoding": ___, ...fields } = headers;
     if (!this.closed) this.#stream.respond({ ":status": status, ...fields });
   }
 

@@ -2,6 +2,8 @@
 
 import { once } from "node:events";
 import { connect, constants } from "node:http2";
+import fc from "fast-check";
+import { serveEtcd } from "../../api/etcd/served.js";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { MemoryBudget } from "../../../../../host/base/memory-budget.js";
 import type { HttpResponse } from "../../../../../host/server/net/http/message.js";
@@ -20,6 +22,7 @@ import {
   PREFACE,
   RawClient,
   reset,
+  SETTINGS,
 } from "./raw-client.js";
 
 const put = (flags: number, ...fields: string[]) => headers(1, flags, "PUT", "/v1/kv/a", ...fields);
@@ -132,4 +135,37 @@ test("streams that nobody reads stall no others, and what they hold is charged u
   expect(budget.held).toBeLessThan(7 * STREAM_WINDOW);
   for (const stream of unread) stream.close(constants.NGHTTP2_CANCEL);
   await vi.waitFor(() => expect(budget.held).toBe(0), 20_000);
+});
+
+test("whatever bytes arrive, the server has no fault, holds nothing afterwards, and serves on", async () => {
+  const { errors, port, store } = await serveEtcd();
+  const call = (id: number, path: string) => headers(id, 0, "POST", `/etcdserverpb.${path}`, "content-type", "application/grpc");
+  const message = Buffer.of(0, 0, 0, 0, 3, 10, 1, 107);
+  const conversation = Buffer.concat([
+    frame(SETTINGS, 0, 0),
+    call(1, "KV/Range"),
+    frame(DATA, END_STREAM, 1, message),
+    call(3, "Watch/Watch"),
+    frame(DATA, 0, 3, Buffer.of(0, 0, 0, 0, 5, 10, 3, 10, 1, 107)),
+    headers(5, 0, "PUT", "/", LENGTH, "1", "expect", "100-continue"),
+    frame(DATA, END_STREAM, 5, "v"),
+    headers(7, END_STREAM, "HEAD", "/"),
+    reset(3),
+  ]);
+  const change = fc.record({ at: fc.nat(conversation.length - 1), to: fc.oneof(fc.nat(9), fc.nat(255)) });
+  await fc.assert(
+    fc.asyncProperty(fc.array(change, { maxLength: 3 }), fc.nat(conversation.length), async (changes, cut) => {
+      const bytes = Buffer.from(conversation);
+      for (const { at, to } of changes) bytes[at] = to;
+      const client = new RawClient(port, Buffer.concat([PREFACE, bytes.subarray(0, cut)]));
+      await Promise.race([once(client.socket, "data"), client.closed]).catch(() => undefined);
+      client.socket.end(bytes.subarray(cut));
+      await client.closed;
+    }),
+    { seed: 1, numRuns: 200 },
+  );
+  await expect.poll(() => [store.budget.held, store.watchers]).toEqual([0, 0]);
+  const next = new RawClient(port);
+  await next.send(headers(1, END_STREAM, "GET", "/"));
+  expect([errors, next.frames.some(({ type }) => type === DATA)]).toEqual([[], true]);
 });
