@@ -16,7 +16,7 @@ export interface Deadline {
 export class DeadlineQueue {
   readonly #runtime: Pick<Runtime, "after">;
   readonly #now: () => number;
-  /** In no order: the last one takes the place of one that ends. A Set would keep all of them in memory for long (recent-map.ts). */
+  /** In no order: the last one takes the place of one that ends. */
   readonly #open: Deadline[] = [];
   /** When the alarm goes off, by the clock: never after the next limit. */
   #alarmAt = Number.POSITIVE_INFINITY;

@@ -4,7 +4,6 @@
  * good. Nothing less proves that (see fate.ts).
  */
 
-import { IdMap } from "../base/id-map.js";
 import type { EntryPosition } from "../traits/machine.js";
 import { type Deadline, DeadlineQueue } from "./deadline-queue.js";
 import { LostError, OutcomeUnknownError, type RaftError } from "./errors.js";
@@ -18,7 +17,7 @@ interface Pending<Result> {
 }
 
 /** The proposals of one term, by index. */
-type Leadership<Result> = IdMap<Pending<Result>>;
+type Leadership<Result> = Map<number, Pending<Result>>;
 
 export class PendingProposals<Result> {
   readonly #limits: DeadlineQueue;
@@ -75,7 +74,7 @@ export class PendingProposals<Result> {
     for (const [each, leadership] of this.#byTerm) {
       if (each >= term) break;
       this.#byTerm.delete(each);
-      for (const [, pending] of leadership.entries()) {
+      for (const pending of leadership.values()) {
         this.#limits.end(pending.limit);
         pending.reject(new LostError());
       }
@@ -87,7 +86,7 @@ export class PendingProposals<Result> {
    * snapshot's last entry proves that they were lost. */
   covered(snapshot: EntryPosition): void {
     for (const [term, leadership] of this.#byTerm) {
-      for (const [index, pending] of leadership.entries()) {
+      for (const [index, pending] of leadership) {
         const isLost = excludes(snapshot, { index, term });
         if (!isLost && index > snapshot.index) continue;
         leadership.delete(index);
@@ -101,7 +100,7 @@ export class PendingProposals<Result> {
   /** No further outcome will be known. */
   abandon(reason: string): void {
     for (const leadership of this.#byTerm.values()) {
-      for (const [, pending] of leadership.entries()) {
+      for (const pending of leadership.values()) {
         this.#limits.end(pending.limit);
         pending.reject(new OutcomeUnknownError(reason));
       }
@@ -113,7 +112,7 @@ export class PendingProposals<Result> {
   #leadership(term: number): Leadership<Result> {
     const known = this.#byTerm.get(term);
     if (known !== undefined) return known;
-    const leadership: Leadership<Result> = new IdMap();
+    const leadership: Leadership<Result> = new Map();
     this.#byTerm.set(term, leadership);
     this.#findOldest();
     return leadership;

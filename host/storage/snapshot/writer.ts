@@ -3,7 +3,6 @@
  * files are not touched before that one step.
  */
 
-import { BUFFER_POOL } from "../../base/buffer-pool.js";
 import type { EntryPosition } from "../../traits/machine.js";
 import type { FileSystem, WalFile } from "../wal/file-system.js";
 import {
@@ -51,13 +50,11 @@ export class FileWriter implements SnapshotWriter {
   ) {}
 
   write(bytes: Uint8Array): Promise<void> {
-    const copy = BUFFER_POOL.take(bytes.length);
-    copy.set(bytes);
+    const copy = new Uint8Array(bytes);
     this.waiting += copy.length;
     return this.enqueue(async () => {
       await this.append(copy);
       this.waiting -= copy.length;
-      BUFFER_POOL.give(copy);
     });
   }
 

@@ -3,7 +3,6 @@
  * a file of any size needs only as much memory as its largest record.
  */
 
-import { BUFFER_POOL } from "../../base/buffer-pool.js";
 import type { WalFile } from "./file-system.js";
 
 /** Bytes read at a time. */
@@ -46,8 +45,7 @@ export class FileWindow {
     const size = Math.max(length, WINDOW_BYTES);
     // The buffer has the size of a window, unless a single record needs more.
     if (this.bytes.length !== size) {
-      BUFFER_POOL.give(this.bytes);
-      this.bytes = BUFFER_POOL.take(size);
+      this.bytes = new Uint8Array(size);
       this.view = new DataView(this.bytes.buffer, 0, size);
     }
     this.from = offset;

@@ -7,7 +7,6 @@
  * in one write, and their bytes are copied only once, from the core's memory into the slab.
  */
 
-import { BUFFER_POOL } from "../../base/buffer-pool.js";
 import { FRAME_OVERHEAD_BYTES, frameSizeAt, writeFrame } from "./frame.js";
 
 /** Size of a slab, which is what one write carries when much is waiting. Large enough that the cost of the system call
@@ -117,11 +116,10 @@ export class SendQueue {
 
   #keepSpare(bytes: Uint8Array): void {
     if (bytes.buffer.byteLength === SLAB_BYTES) this.#spare = new Uint8Array(bytes.buffer);
-    else BUFFER_POOL.give(bytes);
   }
 
   #freeBuffer(size: number): Uint8Array {
-    if (size > SLAB_BYTES) return BUFFER_POOL.take(size);
+    if (size > SLAB_BYTES) return new Uint8Array(size);
     const spare = this.#spare ?? new Uint8Array(SLAB_BYTES);
     this.#spare = undefined;
     return spare;

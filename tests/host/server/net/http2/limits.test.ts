@@ -3,12 +3,12 @@
 import { once } from "node:events";
 import { connect, constants } from "node:http2";
 import fc from "fast-check";
-import { serveEtcd } from "../../api/etcd/served.js";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { MemoryBudget } from "../../../../../host/base/memory-budget.js";
 import type { HttpResponse } from "../../../../../host/server/net/http/message.js";
 import { MAX_CANCELLED, MAX_STREAMS } from "../../../../../host/server/net/http2/server.js";
 import { STREAM_WINDOW } from "../../../../../host/server/net/http2/stream.js";
+import { serveEtcd } from "../../api/etcd/served.js";
 import { HOST, startService } from "../../api/v1/http-fixture.js";
 import { startListener } from "../listeners.js";
 import {
@@ -139,7 +139,8 @@ test("streams that nobody reads stall no others, and what they hold is charged u
 
 test("whatever bytes arrive, the server has no fault, holds nothing afterwards, and serves on", async () => {
   const { errors, port, store } = await serveEtcd();
-  const call = (id: number, path: string) => headers(id, 0, "POST", `/etcdserverpb.${path}`, "content-type", "application/grpc");
+  const call = (id: number, path: string) =>
+    headers(id, 0, "POST", `/etcdserverpb.${path}`, "content-type", "application/grpc");
   const message = Buffer.of(0, 0, 0, 0, 3, 10, 1, 107);
   const conversation = Buffer.concat([
     frame(SETTINGS, 0, 0),
