@@ -36,6 +36,7 @@ if(METALRAFT_TESTS)
 
   # Sectors of 512 bytes, so that all that happens at their ends happens often; cuts inside every unit of 16 bytes.
   add_test(NAME flash_cuts_small COMMAND flash_cuts_small 10000 16 512 16 104 384 7)
+  add_test(NAME flash_cuts_encrypted COMMAND flash_cuts_small 2000 16 512 16 104 384 7 encrypted)
   # Sectors of 4 KiB as on a chip; one cut inside every program, which are of at most a page.
   add_test(NAME flash_cuts COMMAND flash_cuts 10000 256 4096 12 128 512 7)
 endif()

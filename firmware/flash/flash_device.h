@@ -1,7 +1,10 @@
 /*
  * Raw NOR flash, as the log wants it: sectors that are erased as a whole, bytes that are programmed once in between.
  * Assumed of the flash: erasing sets all bits, programming only clears bits, and either may be cut short by a loss of
- * power at any byte. The log never programs a byte twice without an erase, so that encrypted flash will do as well.
+ * power at any byte. The log never programs a byte twice without an erase.
+ *
+ * Encrypted flash decrypts whatever its cells hold, so erased cells read as noise. The log cannot tell that noise from foreign
+ * data: call mr_flash_log_format once before the first use.
  */
 #ifndef MR_FLASH_DEVICE_H
 #define MR_FLASH_DEVICE_H
@@ -22,6 +25,8 @@ typedef struct mr_flash_device {
   int (*erase)(void *context, uint32_t sector);
   /* Makes all that was programmed and erased so far durable; NULL where it is so by itself, as on flash. */
   int (*sync)(void *context);
+  /* Whether erased cells read as noise. A log that was formatted on such a device knows that by itself. */
+  int is_encrypted;
 } mr_flash_device;
 
 #endif

@@ -11,6 +11,8 @@
 
 const uint8_t flash_mark[FLASH_MARK_BYTES] = {'M', 'e', 't', 'a', 'l', 'R', 'a', 'f',
                                               't', ' ', 'e', 'r', 'a', 's', 'e', 'd'};
+const uint8_t flash_encrypted_mark[FLASH_MARK_BYTES] = {'M', 'e', 't', 'a', 'l', 'R', 'a', 'f',
+                                                        't', ' ', 'c', 'i', 'p', 'h', 'e', 'r'};
 
 static void encode_state(uint8_t *at, const mr_flash_state *state) {
   mr_put_u64(at, state->term);
@@ -37,7 +39,7 @@ static void decode_state(const uint8_t *at, mr_flash_state *state) {
 }
 
 /* offset 0 crc, 4 magic, 8 version, 12 sector size, 16 sectors, 20 node, 24 cluster, 32 number, 36 tail, 40 sequence,
- * 48 state (56 bytes), 104 bytes of a piece, 108 zero */
+ * 48 state (56 bytes), 104 bytes of a piece, 108 origin */
 void flash_encode_header(uint8_t bytes[FLASH_HEADER_BYTES], const mr_flash_log *log, const flash_header *header) {
   memset(bytes, 0, FLASH_HEADER_BYTES);
   mr_put_u32(bytes + 4, HEADER_MAGIC);
@@ -51,6 +53,7 @@ void flash_encode_header(uint8_t bytes[FLASH_HEADER_BYTES], const mr_flash_log *
   mr_put_u64(bytes + 40, header->sequence);
   encode_state(bytes + 48, &header->state);
   mr_put_u32(bytes + 104, MR_FLASH_PIECE);
+  mr_put_u32(bytes + 108, header->origin);
   mr_put_u32(bytes, mr_crc32c(0, bytes + 4, FLASH_HEADER_BYTES - 4));
 }
 
@@ -69,6 +72,7 @@ enum flash_header_answer flash_decode_header(const uint8_t bytes[FLASH_HEADER_BY
   header->tail = mr_get_u32(bytes + 36);
   header->sequence = mr_get_u64(bytes + 40);
   decode_state(bytes + 48, &header->state);
+  header->origin = mr_get_u32(bytes + 108);
   return FLASH_HEADER_SOUND;
 }
 

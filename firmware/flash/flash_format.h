@@ -3,8 +3,9 @@
  * is written.
  *
  *   sector  0    16  mark: MARK once the sector's erase has come to its end. A sector that is blank without it may have
- *                    lost power in the middle of its erase, and its bits may not last.
- *          16   112  header: the sector's number, the oldest live sector's, the next record's number, the state
+ *                    lost power in the middle of its erase, and its bits may not last. Encrypted flash has its own mark.
+ *          16   112  header: the sector's number, the oldest live sector's, the next record's number, the state,
+ *                    the origin
  *         128        records, from oldest to newest; 0xff from the last one on
  *
  *   record  0   u32  CRC32C of what follows, padding excluded, going on from a seed made of the record's number
@@ -64,6 +65,7 @@ typedef struct flash_header {
   uint32_t tail;
   uint64_t sequence;
   mr_flash_state state;
+  uint32_t origin;
 } flash_header;
 
 typedef struct flash_record {
@@ -78,6 +80,7 @@ typedef struct flash_record {
 enum flash_header_answer { FLASH_HEADER_NONE, FLASH_HEADER_SOUND, FLASH_HEADER_OTHER_NODE, FLASH_HEADER_OTHER_FORMAT };
 
 extern const uint8_t flash_mark[FLASH_MARK_BYTES];
+extern const uint8_t flash_encrypted_mark[FLASH_MARK_BYTES];
 
 static inline uint32_t flash_round_up(uint32_t length, uint32_t unit) { return (length + unit - 1) / unit * unit; }
 

@@ -24,6 +24,13 @@ static int put_small(mr_flash_log *log, uint32_t kind, uint64_t index, const uin
   return flash_ring_put(log, kind, index, &source, NULL);
 }
 
+int mr_flash_log_set_origin(mr_flash_log *log, uint32_t origin) {
+  if (log->failure != MR_FLASH_OK) return log->failure;
+  if (log->origin == origin) return MR_FLASH_OK;
+  log->origin = origin;
+  return log->current == 0 ? MR_FLASH_OK : settle(log, flash_ring_open_sector(log));
+}
+
 int mr_flash_log_hard_state(mr_flash_log *log, uint64_t term, uint32_t vote) {
   if (log->failure != MR_FLASH_OK) return log->failure;
   if (log->state.known && log->state.term == term && log->state.vote == vote) return MR_FLASH_OK;

@@ -97,11 +97,15 @@ typedef struct mr_flash_state {
   uint32_t snapshot_length;
 } mr_flash_state;
 
-/* To be read: `state`, `entry_bytes`, `entry_limit`, `erases`, `worn`. The rest is the log's own. */
+/* To be read: `state`, `origin`, `entry_bytes`, `entry_limit`, `erases`, `worn`. The rest is the log's own. */
 typedef struct mr_flash_log {
   const mr_flash_device *device;
   mr_flash_config config;
   mr_flash_state state;
+  /* The user's word for the cluster's founding; 0 until one is set. */
+  uint32_t origin;
+  /* Whether erased cells read as noise. Then no cell counts as blank unless it was erased since the log was opened. */
+  int is_encrypted;
   /* The answer that all further writes get; 0 while the log works. */
   int failure;
   /* Numbers of the oldest sector that holds anything live, of the newest ever opened, and of the one written to (0 if
@@ -143,6 +147,9 @@ int mr_flash_log_open(mr_flash_log *log, const mr_flash_device *device, const mr
 
 /* Erases a partition, whatever it holds. Only for a node that was never part of a cluster, or never will be again. */
 int mr_flash_log_format(const mr_flash_device *device);
+
+/* Replaces the origin. In a log that holds nothing, it becomes durable with the first write. */
+int mr_flash_log_set_origin(mr_flash_log *log, uint32_t origin);
 
 /* Replaces the hard state. Never FULL: there is always room for it. */
 int mr_flash_log_hard_state(mr_flash_log *log, uint64_t term, uint32_t vote);

@@ -98,24 +98,38 @@ static int expect_empty(const mr_flash_log *log) {
   return MR_FLASH_OK;
 }
 
+/* The same for a partition with the marks of encrypted flash, where blank space cannot be seen: no first record is there that
+ * has lost its header. */
+static int expect_no_record(const mr_flash_log *log) {
+  const flash_header first = {.number = 1, .sequence = 1};
+  flash_walk walk;
+  flash_record record;
+  uint32_t address;
+  flash_walk_begin(log, &first, UINT64_MAX, &walk);
+  const int found = flash_walk_next(log, &walk, &record, &address);
+  return found > 0 ? MR_FLASH_DAMAGED : found;
+}
+
 /* Finds the newest sector; 0 if there is none. Answers OK or a refusal. */
 static int find_newest(mr_flash_log *log, flash_header *newest) {
   newest->number = 0;
   int other = MR_FLASH_OK;
+  int has_encrypted_mark = 0;
   for (uint32_t place = 0; place < log->device->sector_count; place++) {
-    uint8_t bytes[FLASH_HEADER_BYTES];
+    uint8_t bytes[FLASH_FIRST_RECORD];
     flash_header header;
-    const uint32_t address = place * log->device->sector_size + FLASH_MARK_BYTES;
-    const int answer = flash_read(log, address, bytes, sizeof bytes);
+    const int answer = flash_read(log, place * log->device->sector_size, bytes, sizeof bytes);
     if (answer != MR_FLASH_OK) return answer;
-    const enum flash_header_answer found = flash_decode_header(bytes, log, &header);
+    has_encrypted_mark |= memcmp(bytes, flash_encrypted_mark, FLASH_MARK_BYTES) == 0;
+    const enum flash_header_answer found = flash_decode_header(bytes + FLASH_MARK_BYTES, log, &header);
     if (found == FLASH_HEADER_OTHER_NODE) other = MR_FLASH_OTHER_NODE;
     if (found == FLASH_HEADER_OTHER_FORMAT) other = MR_FLASH_BAD_GEOMETRY;
     if (found != FLASH_HEADER_SOUND || header.number % log->device->sector_count != place) continue;
     if (header.number > newest->number) *newest = header;
   }
-  if (other != MR_FLASH_OK) return other;
-  return newest->number == 0 ? expect_empty(log) : MR_FLASH_OK;
+  log->is_encrypted = log->device->is_encrypted || has_encrypted_mark;
+  if (other != MR_FLASH_OK || newest->number != 0) return other;
+  return has_encrypted_mark ? expect_no_record(log) : expect_empty(log);
 }
 
 /* What a sector's records say about the ring. */
@@ -199,6 +213,7 @@ static int replay_sectors(mr_flash_log *log) {
     }
     if (walked < 0) return walked;
     log->sequence = walk.sequence;
+    log->origin = header.origin;
     log->position = walk.last_end - flash_sector_address(log, header.number);
     if (found && (walk.sequence != next.sequence || memcmp(&log->state, &next.state, sizeof next.state) != 0)) {
       return MR_FLASH_DAMAGED;
@@ -224,11 +239,16 @@ static int check_live(mr_flash_log *log) {
   return MR_FLASH_OK;
 }
 
-/* Where writing goes on: after what is there, on a page of its own if something torn is. */
+/* Where writing goes on: after what is there, on a page of its own if something torn is. On encrypted flash a
+ * torn record cannot be seen, so writing goes on in the next sector. */
 static int find_position(mr_flash_log *log) {
   const uint32_t start = flash_sector_address(log, log->current);
   const uint32_t from = start + log->position;
   uint32_t end;
+  if (log->is_encrypted) {
+    log->position = log->device->sector_size;
+    return MR_FLASH_OK;
+  }
   const int answer = flash_find_blank(log, from, start + log->device->sector_size, &end);
   if (answer == MR_FLASH_OK && end > from) log->position = flash_round_up(end - start, FLASH_PAGE);
   return answer;
@@ -275,9 +295,26 @@ int mr_flash_log_open(mr_flash_log *log, const mr_flash_device *device, const mr
   return log->failure = recover(log);
 }
 
+/* Whether the start of an erased sector reads as blank. */
+static int reads_blank(const mr_flash_device *device, uint32_t sector) {
+  uint8_t bytes[FLASH_MARK_BYTES];
+  if (device->read(device->context, sector * device->sector_size, bytes, sizeof bytes) != 0) return 1;
+  for (uint32_t i = 0; i < sizeof bytes; i++) {
+    if (bytes[i] != 0xff) return 0;
+  }
+  return 1;
+}
+
 int mr_flash_log_format(const mr_flash_device *device) {
+  /* A few sectors that do not read as blank are worn; if none does, the flash is encrypted. */
+  int is_encrypted = 1;
   for (uint32_t sector = 0; sector < device->sector_count; sector++) {
     if (device->erase(device->context, sector) != 0) return MR_FLASH_DEVICE;
+    if (reads_blank(device, sector)) is_encrypted = 0;
+  }
+  for (uint32_t sector = 0; is_encrypted && sector < device->sector_count; sector++) {
+    const uint32_t address = sector * device->sector_size;
+    if (device->program(device->context, address, flash_encrypted_mark, FLASH_MARK_BYTES) != 0) return MR_FLASH_DEVICE;
   }
   return device->sync == NULL || device->sync(device->context) == 0 ? MR_FLASH_OK : MR_FLASH_DEVICE;
 }

@@ -126,6 +126,7 @@ static int save_tail(mr_flash_log *log) {
 static int is_ready(const mr_flash_log *log, uint32_t address) {
   uint8_t mark[FLASH_MARK_BYTES];
   uint32_t end;
+  if (log->is_encrypted) return 0;
   int answer = flash_read(log, address, mark, sizeof mark);
   if (answer != MR_FLASH_OK) return answer;
   if (memcmp(mark, flash_mark, sizeof mark) != 0) return 0;
@@ -141,6 +142,8 @@ static int erase(mr_flash_log *log, uint32_t address) {
   if (answer != MR_FLASH_OK) return answer;
   log->erases++;
   if (log->device->erase(log->device->context, address / log->device->sector_size) != 0) return PLACE_WORN;
+  /* A failed erase shows when a record is read back. */
+  if (log->is_encrypted) return program(log, address, flash_encrypted_mark, FLASH_MARK_BYTES);
   answer = flash_find_blank(log, address, address + log->device->sector_size, &end);
   if (answer != MR_FLASH_OK) return answer;
   return end == address ? program(log, address, flash_mark, FLASH_MARK_BYTES) : PLACE_WORN;
@@ -172,7 +175,7 @@ static int open_next(mr_flash_log *log) {
     int answer = prepare(log);
     if (answer == MR_FLASH_OK) {
       uint8_t bytes[FLASH_HEADER_BYTES];
-      const flash_header header = {next, log->tail, log->sequence, log->state};
+      const flash_header header = {next, log->tail, log->sequence, log->state, log->origin};
       flash_encode_header(bytes, log, &header);
       answer = program(log, flash_sector_address(log, next) + FLASH_MARK_BYTES, bytes, sizeof bytes);
     }
@@ -284,6 +287,11 @@ int flash_ring_put(mr_flash_log *log, uint32_t kind, uint64_t index, const flash
     if (answer != MR_FLASH_OK) return answer;
   }
   return MR_FLASH_WORN;
+}
+
+int flash_ring_open_sector(mr_flash_log *log) {
+  const int answer = make_room(log);
+  return answer == MR_FLASH_OK ? open_next(log) : answer;
 }
 
 int flash_ring_ahead(mr_flash_log *log) {

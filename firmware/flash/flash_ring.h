@@ -41,6 +41,9 @@ typedef struct flash_walk {
 /* Appends a record; `address` (may be NULL) is told where it lies. Opens and cleans sectors as needed. */
 int flash_ring_put(mr_flash_log *log, uint32_t kind, uint64_t index, const flash_body *body, uint32_t *address);
 
+/* Continues in a new sector, whose header has the present origin. */
+int flash_ring_open_sector(mr_flash_log *log);
+
 /* Erases the sector after the newest, if it is not ready. Answers OK, or a refusal. */
 int flash_ring_ahead(mr_flash_log *log);
 

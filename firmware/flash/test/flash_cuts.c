@@ -4,7 +4,7 @@
  * under way must be there whole or not at all, of a run of entries a prefix. From some of the cuts the run goes on in a
  * copy, so that a log that was recovered is written to again.
  *
- * usage: flash_cuts OPERATIONS STEP SECTOR_SIZE SECTORS MAX_ENTRY IMAGE_BYTES SEED
+ * usage: flash_cuts OPERATIONS STEP SECTOR_SIZE SECTORS MAX_ENTRY IMAGE_BYTES SEED [encrypted]
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -212,7 +212,7 @@ static void do_operation(void) {
 }
 
 int main(int argc, char **argv) {
-  if (argc != 8) return 2;
+  if (argc != 8 && argc != 9) return 2;
   const uint64_t operations = strtoull(argv[1], NULL, 10);
   step = (uint32_t)strtoul(argv[2], NULL, 10);
   const uint32_t size = (uint32_t)strtoul(argv[3], NULL, 10);
@@ -222,6 +222,8 @@ int main(int argc, char **argv) {
   chance = strtoull(argv[7], NULL, 10) * 2 + 1;
   if (size * count > MOST_BYTES || count > NOR_MOST_SECTORS || config.max_entry > MODEL_ENTRY_BYTES) return 2;
   nor_init(&nor, cells, size, count);
+  nor.is_encrypted = argc == 9;
+  if (nor.is_encrypted) expect_ok(mr_flash_log_format(&nor.device), "formatting");
   expect_ok(mr_flash_log_open(&live, &nor.device, &config), "opening a blank partition");
   nor.watcher = watch;
   for (operation = 1; operation <= operations; operation++) do_operation();

@@ -18,6 +18,7 @@ static nor_model nor;
 static mr_flash_log log_;
 static mr_flash_config config = {77, 3, ENTRY, 384};
 static int failures;
+static int is_encrypted;
 
 #define EXPECT(condition) expect((condition), #condition, __LINE__)
 
@@ -32,6 +33,8 @@ static int open_log(void) { return mr_flash_log_open(&log_, &nor.device, &config
 
 static void fresh(void) {
   nor_init(&nor, cells, SECTOR, SECTORS);
+  nor.is_encrypted = is_encrypted;
+  if (is_encrypted) EXPECT(mr_flash_log_format(&nor.device) == MR_FLASH_OK);
   EXPECT(open_log() == MR_FLASH_OK);
   EXPECT(mr_flash_log_hard_state(&log_, 1, 3) == MR_FLASH_OK);
 }
@@ -243,6 +246,39 @@ static void survives_a_storm(uint64_t seed) {
   EXPECT(dropped > 0 && term > 1000);
 }
 
+static void keeps_its_origin(void) {
+  nor_init(&nor, cells, SECTOR, SECTORS);
+  EXPECT(open_log() == MR_FLASH_OK && log_.origin == 0);
+  EXPECT(mr_flash_log_set_origin(&log_, 5) == MR_FLASH_OK && mr_flash_log_hard_state(&log_, 1, 3) == MR_FLASH_OK);
+  EXPECT(open_log() == MR_FLASH_OK && log_.origin == 5);
+  EXPECT(mr_flash_log_set_origin(&log_, 6) == MR_FLASH_OK);
+  EXPECT(open_log() == MR_FLASH_OK && log_.origin == 6);
+  for (uint32_t term = 2; term < 1000; term++) EXPECT(mr_flash_log_hard_state(&log_, term, 0) == MR_FLASH_OK);
+  EXPECT(open_log() == MR_FLASH_OK && log_.origin == 6);
+}
+
+static void takes_no_noise_for_an_empty_log(void) {
+  nor_init(&nor, cells, SECTOR, SECTORS);
+  nor.is_encrypted = 1;
+  EXPECT(open_log() == MR_FLASH_FOREIGN);
+  fresh();
+  /* The only header is damaged. */
+  cells[SECTOR + 40] ^= 1;
+  EXPECT(open_log() == MR_FLASH_DAMAGED);
+}
+
+/* As a bootloader does when encryption is switched on: all reads as before, but blank space takes no program any more. */
+static void continues_after_encryption_in_place(void) {
+  fresh();
+  EXPECT(append_one(1) == MR_FLASH_OK && mr_flash_log_ahead(&log_) == MR_FLASH_OK);
+  nor.is_encrypted = nor.device.is_encrypted = 1;
+  nor.device.read(&nor, 0, saved, sizeof saved);
+  memcpy(cells, saved, sizeof cells);
+  EXPECT(open_log() == MR_FLASH_OK);
+  for (uint32_t term = 2; term < 1000; term++) EXPECT(mr_flash_log_hard_state(&log_, term, 0) == MR_FLASH_OK);
+  EXPECT(open_log() == MR_FLASH_OK && holds_entry(1, 1) && nor.violations == 0);
+}
+
 int main(void) {
   refuses_entries_when_full();
   refuses_too_many_entries();
@@ -252,6 +288,12 @@ int main(void) {
   believes_the_later_of_two();
   passes_over_worn_sectors();
   for (uint64_t seed = 1; seed <= 6; seed++) survives_a_storm(seed);
+  keeps_its_origin();
+  continues_after_encryption_in_place();
+  is_encrypted = 1;
+  takes_no_noise_for_an_empty_log();
+  refuses_entries_when_full();
+  for (uint64_t seed = 1; seed <= 2; seed++) survives_a_storm(seed);
   printf("flash log: %u bytes of RAM with the pools of this test\n", (unsigned)sizeof log_);
   return failures == 0 ? 0 : 1;
 }

@@ -2,6 +2,9 @@
 
 #include <string.h>
 
+/* A page. */
+#define LONGEST_PROGRAM 256u
+
 uint64_t nor_random(uint64_t *state) {
   *state ^= *state >> 12;
   *state ^= *state << 25;
@@ -15,18 +18,26 @@ static int powered(nor_model *nor) {
   return !nor->off;
 }
 
+static void apply_cipher(uint32_t address, uint8_t *bytes, uint32_t length) {
+  for (uint32_t i = 0; i < length; i++) bytes[i] ^= (uint8_t)((address + i) * UINT32_C(0x9e3779b1) >> 24);
+}
+
 static int nor_read(void *context, uint32_t address, void *into, uint32_t length) {
   const nor_model *nor = context;
   if (address + length > nor->device.sector_size * nor->device.sector_count) return -1;
   memcpy(into, nor->cells + address, length);
+  if (nor->is_encrypted) apply_cipher(address, into, length);
   return 0;
 }
 
 static int nor_program(void *context, uint32_t address, const void *bytes, uint32_t length) {
   nor_model *nor = context;
-  const uint8_t *from = bytes;
+  uint8_t from[LONGEST_PROGRAM];
   const uint32_t size = nor->device.sector_size;
   if (nor->off) return 0;
+  if (length > sizeof from) return -1;
+  memcpy(from, bytes, length);
+  if (nor->is_encrypted) apply_cipher(address, from, length);
   if (address % 16 != 0 || length % 16 != 0 || address / size != (address + length - 1) / size) nor->violations++;
   if (nor->weak[address / size]) nor->violations++;
   if (nor->watcher != NULL) nor->watcher(nor->watcher_context, nor, address, from, length);

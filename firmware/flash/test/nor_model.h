@@ -20,6 +20,8 @@ typedef void nor_watcher(void *context, nor_model *nor, uint32_t address, const 
 struct nor_model {
   mr_flash_device device;
   uint8_t *cells;
+  /* Whether the cells hold ciphertext, with a key for each address. The watcher sees the ciphertext. */
+  int is_encrypted;
   nor_watcher *watcher;
   void *watcher_context;
   uint64_t programs;
