@@ -34,7 +34,7 @@ static void set(uint8_t *block, uint32_t length, uint32_t in_use) {
 static uint32_t length_for(uint32_t bytes) { return (bytes + HEAD + UNIT - 1) / UNIT * UNIT; }
 
 void mr_heap_begin(mr_heap *heap, void *memory, uint32_t bytes) {
-  if (bytes > MR_HEAP_MOST + UNIT) bytes = MR_HEAP_MOST + UNIT;
+  if (bytes > MR_HEAP_MAX + UNIT) bytes = MR_HEAP_MAX + UNIT;
   heap->start = (uint8_t *)memory + HEAD;
   heap->end = heap->start + (bytes - UNIT) / UNIT * UNIT;
   heap->free = heap->start;
@@ -58,7 +58,7 @@ static void use(mr_heap *heap, uint8_t *block, uint32_t length, uint32_t wanted)
 }
 
 void *mr_heap_take(mr_heap *heap, uint32_t bytes) {
-  if (bytes > MR_HEAP_MOST - HEAD) return NULL;
+  if (bytes > MR_HEAP_MAX - HEAD) return NULL;
   const uint32_t wanted = length_for(bytes);
   int is_first = 1;
   for (uint8_t *block = heap->free; block < heap->end; block += length_of(block)) {

@@ -8,7 +8,7 @@
 #include <stdint.h>
 
 /* The most memory that one can have: lengths are kept in 15 bits, in units of 4 bytes. */
-#define MR_HEAP_MOST 131068u
+#define MR_HEAP_MAX 131068u
 
 /* Its fields are its own. */
 typedef struct mr_heap {
@@ -19,7 +19,7 @@ typedef struct mr_heap {
   uint8_t *reached;
 } mr_heap;
 
-/* Begins on memory that is aligned to 8; of more than MR_HEAP_MOST bytes the rest is left. */
+/* Begins on memory that is aligned to 8; of more than MR_HEAP_MAX bytes the rest is left. */
 void mr_heap_begin(mr_heap *heap, void *memory, uint32_t bytes);
 
 /* Takes a block, aligned to 4, and to 8 from 128 bytes on. NULL if there is no room. */

@@ -41,14 +41,14 @@ static void fill(block *one, uint32_t length, uint32_t step) {
 int main(void) {
   static block blocks[BLOCKS];
   mr_heap heap;
-  uint64_t chance = 5;
+  uint64_t random_state = 5;
   uint32_t refused = 0;
   mr_heap_begin(&heap, memory, sizeof memory);
   for (uint32_t step = 0; step < STEPS; step++) {
-    block *one = &blocks[mr_random(&chance) % BLOCKS];
-    const uint32_t length = mr_random(&chance) % (mr_random(&chance) % 8 == 0 ? 2000 : 60);
+    block *one = &blocks[mr_random(&random_state) % BLOCKS];
+    const uint32_t length = mr_random(&random_state) % (mr_random(&random_state) % 8 == 0 ? 2000 : 60);
     if (one->at != NULL) expect(is_whole(one, one->length), "what was written stays");
-    if (one->at != NULL && mr_random(&chance) % 3 != 0) {
+    if (one->at != NULL && mr_random(&random_state) % 3 != 0) {
       mr_heap_give(&heap, one->at);
       one->at = NULL;
       continue;

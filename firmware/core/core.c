@@ -40,7 +40,7 @@ static int32_t start_runtime(metalraft_core *core, const metalraft_core_options 
   RuntimeInitArgs arguments;
   memset(&arguments, 0, sizeof arguments);
   memset(&heap, 0, sizeof heap);
-  if (options->pool_bytes <= MR_HEAP_MOST) {
+  if (options->pool_bytes <= MR_HEAP_MAX) {
     mr_heap_begin(&heap, options->pool, options->pool_bytes);
     arguments.mem_alloc_type = Alloc_With_Allocator;
     arguments.mem_alloc_option.allocator.malloc_func = (void *)take;

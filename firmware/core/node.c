@@ -15,7 +15,7 @@ static uint32_t high(uint64_t value) {
 
 int32_t metalraft_core_create(metalraft_core *core, metalraft_core_node *node, const metalraft_plan *plan,
                               const metalraft_effects *effects, void *context) {
-  uint32_t words[METALRAFT_MOST_ARGUMENTS];
+  uint32_t words[METALRAFT_MAX_ARGUMENTS];
   memcpy(core->memory + core->plan_address, plan, METALRAFT_PLAN_SIZE);
   words[0] = core->plan_address;
   int32_t bytes = metalraft_call_export(core, plan->id, METALRAFT_EXPORT_planBytes, words, 1);
@@ -54,9 +54,9 @@ void metalraft_core_release(metalraft_core_node *node) {
 
 int32_t metalraft_core_call(metalraft_core_node *node, metalraft_export function, const uint32_t *words,
                             uint32_t count) {
-  uint32_t arguments[METALRAFT_MOST_ARGUMENTS];
-  if (count >= METALRAFT_MOST_ARGUMENTS) {
-    return metalraft_fault_raise_bytes(node->core, METALRAFT_FAULT_LENGTH, node->id, count, METALRAFT_MOST_ARGUMENTS);
+  uint32_t arguments[METALRAFT_MAX_ARGUMENTS];
+  if (count >= METALRAFT_MAX_ARGUMENTS) {
+    return metalraft_fault_raise_bytes(node->core, METALRAFT_FAULT_LENGTH, node->id, count, METALRAFT_MAX_ARGUMENTS);
   }
   arguments[0] = node->handle;
   if (count > 0) memcpy(arguments + 1, words, count * sizeof *words);

@@ -100,11 +100,11 @@ static void create(metalraft_driven *driven, const frame *request) {
 
 /* Takes a call's words, and its bytes into the inbox; answers how many words there are, and -1 if it is no call. */
 static int32_t take_call(metalraft_driven *driven, const frame *request, metalraft_core_node *node, uint32_t *function,
-                         uint32_t words[METALRAFT_MOST_ARGUMENTS]) {
+                         uint32_t words[METALRAFT_MAX_ARGUMENTS]) {
   uint32_t fixed[2];
   stream_take(driven, fixed, sizeof fixed);
   uint32_t count = fixed[1];
-  if (fixed[0] >= METALRAFT_EXPORT_COUNT || count + 3 > METALRAFT_MOST_ARGUMENTS) return -1;
+  if (fixed[0] >= METALRAFT_EXPORT_COUNT || count + 3 > METALRAFT_MAX_ARGUMENTS) return -1;
   uint32_t padded = (count + 1) / 2 * 2;
   uint32_t before = (uint32_t)sizeof fixed + padded * (uint32_t)sizeof words[0];
   if (request->length < before || request->length - before > node->inbox_bytes) return -1;
@@ -120,7 +120,7 @@ static int32_t take_call(metalraft_driven *driven, const frame *request, metalra
 }
 
 static void call(metalraft_driven *driven, const frame *request) {
-  uint32_t words[METALRAFT_MOST_ARGUMENTS];
+  uint32_t words[METALRAFT_MAX_ARGUMENTS];
   uint32_t function;
   metalraft_core_node *node = node_of(driven, request->node);
   if (node == NULL) return;

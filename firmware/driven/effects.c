@@ -35,12 +35,12 @@ static uint32_t high(uint64_t value) {
 }
 
 /* Most arguments of an import after the handle: writeSnapshot's, up to a whole frame word pair. */
-#define MOST_WORDS 10
+#define MAX_WORDS 10
 
 /* What follows the handle in the import's list, and the bytes that an address among them stands for. */
 typedef struct effect {
   uint32_t number;
-  uint32_t words[MOST_WORDS];
+  uint32_t words[MAX_WORDS];
   uint32_t count;
   const uint8_t *bytes;
   uint32_t length;

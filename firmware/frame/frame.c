@@ -19,7 +19,7 @@ static uint32_t checksum(const uint8_t *datagram, uint32_t length) {
 }
 
 uint32_t mr_frame_wrap(uint8_t *into, uint32_t capacity, const uint8_t *message, uint32_t length) {
-  if (length > MR_FRAME_MOST_MESSAGE || length + MR_FRAME_HEADER > capacity) return 0;
+  if (length > MR_FRAME_MAX_MESSAGE || length + MR_FRAME_HEADER > capacity) return 0;
   mr_put_u32(into, MAGIC);
   mr_put_u16(into + AT_VERSION, VERSION);
   mr_put_u16(into + AT_LENGTH, (uint16_t)length);

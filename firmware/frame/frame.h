@@ -18,7 +18,7 @@
 
 #define MR_FRAME_HEADER 12u
 /* What a datagram over IPv4 can carry, without the header. */
-#define MR_FRAME_MOST_MESSAGE (65507u - MR_FRAME_HEADER)
+#define MR_FRAME_MAX_MESSAGE (65507u - MR_FRAME_HEADER)
 
 typedef enum mr_frame_answer {
   MR_FRAME_OK = 0,

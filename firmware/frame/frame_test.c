@@ -50,7 +50,7 @@ int main(void) {
   bytes[4] = 2;
   expect(open_frame(bytes, size, 300) == MR_FRAME_OTHER_VERSION, "another version");
   expect(mr_frame_wrap(bytes, 15, message, 4) == 0, "no room");
-  expect(mr_frame_wrap(bytes, sizeof bytes, message, MR_FRAME_MOST_MESSAGE + 1) == 0, "longer than a datagram");
+  expect(mr_frame_wrap(bytes, sizeof bytes, message, MR_FRAME_MAX_MESSAGE + 1) == 0, "longer than a datagram");
   for (unsigned answer = 0; answer <= MR_FRAME_ANSWERS; answer++) {
     expect(strlen(mr_frame_text((mr_frame_answer)answer)) > 3, "a text for every answer");
   }

@@ -24,7 +24,7 @@ enum { ENVELOPE_PLAIN, ENVELOPE_REGISTER, ENVELOPE_COMMAND, ENVELOPE_KEEP_ALIVE,
 /* Commands, and what a transaction may ask (host/kv/command.ts). */
 enum { PUT, DELETE, GET, TXN };
 enum { VALUE, ABSENT, MOD_INDEX };
-#define MOST_PARTS 1024u
+#define MAX_PARTS 1024u
 
 /* A key's record: u16 length, key, u32 length, value, u64 index. */
 typedef struct record {
@@ -154,7 +154,7 @@ static int compare(const mr_kv *kv, kv_reader *reader) {
 
 static uint32_t parts(kv_reader *reader) {
   const uint32_t count = kv_u16(reader);
-  if (count > MOST_PARTS) reader->fault = 1;
+  if (count > MAX_PARTS) reader->fault = 1;
   return count;
 }
 

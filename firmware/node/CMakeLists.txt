@@ -16,14 +16,14 @@ foreach(part flash frame kv seal)
   endif()
 endforeach()
 
-add_library(mr_node STATIC asks.c console.c effects.c founders.c line.c members.c node.c peers.c pending.c
-  report.c snapshots.c wire.c)
-target_include_directories(mr_node PUBLIC ${CMAKE_CURRENT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR}/../include)
+add_library(mr_node STATIC rpc_server.c ../console/console.c effects.c bootstrap.c ../console/line.c members.c node.c ../net/peers.c pending.c
+  ../console/report.c snapshots.c wire.c)
+target_include_directories(mr_node PUBLIC ${CMAKE_CURRENT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR}/../include ../console ../net ../settings)
 target_link_libraries(mr_node PUBLIC mr_flash mr_frame mr_kv mr_seal)
 target_compile_options(mr_node PRIVATE -Wall -Wextra -Werror -pedantic)
 
 if(METALRAFT_TESTS)
-  add_executable(node_parts_test test/parts_test.c line.c peers.c)
+  add_executable(node_parts_test test/parts_test.c ../console/line.c ../net/peers.c)
   target_include_directories(node_parts_test PRIVATE . ../include)
   target_compile_options(node_parts_test PRIVATE -Wall -Wextra -Werror -pedantic)
   target_link_libraries(node_parts_test mr_flash mr_frame mr_kv mr_seal)

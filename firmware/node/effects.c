@@ -3,7 +3,7 @@
  * message that waits for it may leave at once.
  */
 #include "bytes.h"
-#include "node_internal.h"
+#include "internal.h"
 
 static int32_t stored(mr_node *node, int answer) {
   if (answer == MR_FLASH_OK) return METALRAFT_STORAGE_ANSWER_DURABLE;
@@ -106,7 +106,7 @@ static int32_t write_snapshot(void *context, uint64_t index, uint64_t term, uint
   if (answer == MR_FLASH_OK) answer = mr_flash_log_image_write(&node->log, (uint32_t)offset, bytes, length);
   if (answer != MR_FLASH_OK) {
     if (node->image_index != index || !node->image_is_lost) {
-      mr_node_say(node, "the leader's snapshot cannot be taken", mr_flash_text(answer));
+      mr_node_log(node, "the leader's snapshot cannot be taken", mr_flash_text(answer));
     }
     node->image_index = index;
     node->image_is_lost = 1;

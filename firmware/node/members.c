@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "bytes.h"
-#include "node_internal.h"
+#include "internal.h"
 
 /* Where the member lies, or the first with a higher id; whether it is that member. */
 static uint32_t find(const uint8_t *bytes, uint32_t length, uint32_t id, int *found) {

@@ -4,14 +4,14 @@
 #include <string.h>
 
 #include "bytes.h"
-#include "node_internal.h"
+#include "internal.h"
 
 #if METALRAFT_CONFIGURATION_SIZE + METALRAFT_BOARD_NODES * (METALRAFT_MEMBER_SIZE + METALRAFT_BOARD_ADDRESS) + \
         MR_KV_IMAGE_BYTES > MR_FLASH_IMAGE_BYTES
 #error "the store (MR_KV_BYTES) and the members do not fit a snapshot of MR_FLASH_PIECES * MR_FLASH_PIECE bytes: define more MR_FLASH_PIECES"
 #endif
 
-void mr_node_say(mr_node *node, const char *what, const char *why) {
+void mr_node_log(mr_node *node, const char *what, const char *why) {
   char line[MR_NODE_PROBLEM];
   snprintf(line, sizeof line, "%s: %s", what, why);
   node->platform->say(node->platform->context, line);
@@ -241,7 +241,7 @@ static int32_t until_next(const mr_node *node, uint64_t now) {
   return (int32_t)least;
 }
 
-int32_t mr_node_turn(mr_node *node) {
+int32_t mr_node_tick(mr_node *node) {
   const mr_platform *platform = node->platform;
   const uint64_t now = platform->now(platform->context);
   uint32_t taken = 0;

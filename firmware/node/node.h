@@ -3,7 +3,7 @@
  * on top of metalraft/core.h and a platform; one thread, nothing allocated.
  *
  *   mr_node_start   recovers from flash and joins; the core has been opened before
- *   mr_node_turn    again and again: takes what came in, flushes, sees to snapshots and flash
+ *   mr_node_tick    again and again: takes what came in, flushes, sees to snapshots and flash
  *   mr_node_stop    gives the arena back
  *
  * A node that has failed (a trap, a broken invariant, flash that is worn or full, a command that this board cannot apply)
@@ -13,7 +13,7 @@
 #ifndef MR_NODE_H
 #define MR_NODE_H
 
-#include "asks.h"
+#include "rpc.h"
 #include "flash_log.h"
 #include "frame.h"
 #include "kv.h"
@@ -131,7 +131,7 @@ typedef struct mr_node {
 int mr_node_start(mr_node *node, metalraft_core *core, const mr_platform *platform, const mr_node_options *options);
 
 /* One turn. Answers in how many ms the next one is due at the latest, 0 if at once; -1 if the node has failed. */
-int32_t mr_node_turn(mr_node *node);
+int32_t mr_node_tick(mr_node *node);
 
 /* Proposes a command; `done` hears what became of it. Answers OK, or the core's refusal. */
 int32_t mr_node_propose(mr_node *node, const uint8_t *command, uint32_t length, mr_node_done *done, void *context);

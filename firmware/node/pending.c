@@ -1,7 +1,7 @@
 /* Outcomes that are awaited: of commands, by their place in the log; of reads, by their ticket. */
 #include <string.h>
 
-#include "node_internal.h"
+#include "internal.h"
 
 static mr_pending *free_place(mr_node *node) {
   for (unsigned i = 0; i < MR_NODE_PENDING; i++) {

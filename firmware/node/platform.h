@@ -1,5 +1,5 @@
 /*
- * What a port supplies to a node: a clock, chance, datagrams, flash, and somewhere to say things. No function may call
+ * What a port supplies to a node: a clock, randomness, datagrams, flash, and somewhere to say things. No function may call
  * the node.
  */
 #ifndef MR_PLATFORM_H

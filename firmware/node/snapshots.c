@@ -3,7 +3,7 @@
  * the configuration in wire form and then the store's snapshot, as on every host.
  */
 #include "bytes.h"
-#include "node_internal.h"
+#include "internal.h"
 
 uint32_t mr_configuration_length(const uint8_t *bytes, uint32_t length) {
   if (length < METALRAFT_CONFIGURATION_SIZE) return 0;
@@ -59,7 +59,7 @@ static void install(mr_node *node) {
   if (node->core.state->role == METALRAFT_ROLE_LEADER || node->image_index <= node->log.state.snapshot_index) return;
   const int answer = mr_flash_log_image_finish(&node->log);
   if (answer != MR_FLASH_OK) {
-    mr_node_say(node, "the leader's snapshot cannot be kept", mr_flash_text(answer));
+    mr_node_log(node, "the leader's snapshot cannot be kept", mr_flash_text(answer));
     node->image_is_lost = 1;
     return;
   }

@@ -3,7 +3,7 @@
  * is decided here and nowhere else.
  */
 #include "bytes.h"
-#include "node_internal.h"
+#include "internal.h"
 
 void mr_node_send(mr_node *node, uint32_t to, const uint8_t *message, uint32_t length) {
   const mr_platform *platform = node->platform;
@@ -22,7 +22,7 @@ void mr_node_greet(mr_node *node, uint64_t now) {
   const mr_platform *platform = node->platform;
   uint8_t question[MR_SEAL_HANDSHAKE];
   if (node->options.seal == NULL) return;
-  for (uint32_t to; (to = mr_seal_ask(node->options.seal, now, question)) != 0;) {
+  for (uint32_t to; (to = mr_seal_handshake(node->options.seal, now, question)) != 0;) {
     platform->send(platform->context, to, question, sizeof question);
   }
 }

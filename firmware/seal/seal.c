@@ -95,7 +95,7 @@ static uint32_t ask(mr_seal *seal, mr_seal_peer *peer, uint64_t now, uint8_t *in
   return put_handshake(seal, ASK, &seal->keys[peer->asked_key], peer->id, peer->asked, nothing, into);
 }
 
-uint32_t mr_seal_ask(mr_seal *seal, uint64_t now, uint8_t into[MR_SEAL_HANDSHAKE]) {
+uint32_t mr_seal_handshake(mr_seal *seal, uint64_t now, uint8_t into[MR_SEAL_HANDSHAKE]) {
   for (uint32_t i = 0; i < MR_SEAL_PEERS; i++) {
     mr_seal_peer *peer = &seal->peers[i];
     if (!peer->is_wanted || (peer->is_asked && now - peer->asked_at < ASK_INTERVAL)) continue;

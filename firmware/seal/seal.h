@@ -8,7 +8,7 @@
  *   mr_seal_begin   once, with the cluster's keys and a seed
  *   mr_seal_wrap    makes the datagram of a message, if there is a session with its receiver
  *   mr_seal_open    takes a datagram
- *   mr_seal_ask     asks for the sessions that are missing; to be called on every turn
+ *   mr_seal_handshake     asks for the sessions that are missing; to be called on every turn
  */
 #ifndef MR_SEAL_H
 #define MR_SEAL_H
@@ -128,7 +128,7 @@ int mr_seal_has_session(const mr_seal *seal, uint32_t peer);
 void mr_seal_want(mr_seal *seal, uint32_t peer);
 
 /* Makes the next question that is due. Answers which node it is for; 0 if none is due. */
-uint32_t mr_seal_ask(mr_seal *seal, uint64_t now, uint8_t into[MR_SEAL_HANDSHAKE]);
+uint32_t mr_seal_handshake(mr_seal *seal, uint64_t now, uint8_t into[MR_SEAL_HANDSHAKE]);
 
 /* Makes the datagram of a message; `into` must not overlap it. Answers its length; 0 if it does not fit, or if there is no
  * session yet: then one is wanted, and the message is lost, as datagrams may be. */

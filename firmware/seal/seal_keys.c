@@ -12,7 +12,7 @@
 /* What is signed. */
 typedef struct text {
   uint32_t length;
-  uint8_t bytes[SEAL_MOST_SIGNED];
+  uint8_t bytes[SEAL_MAX_SIGNED];
 } text;
 
 static void add(text *into, const void *bytes, uint32_t length) {
@@ -34,9 +34,9 @@ static void begin(text *into, const char *label, uint64_t cluster) {
 }
 
 int seal_hmac(const uint8_t key[MR_SEAL_KEY], const void *bytes, uint32_t length, uint8_t hash[SEAL_HASH]) {
-  uint8_t inner[BLOCK + SEAL_MOST_SIGNED];
+  uint8_t inner[BLOCK + SEAL_MAX_SIGNED];
   uint8_t outer[BLOCK + SEAL_HASH];
-  if (length > SEAL_MOST_SIGNED) return 0;
+  if (length > SEAL_MAX_SIGNED) return 0;
   for (uint32_t i = 0; i < BLOCK; i++) {
     const uint8_t byte = i < MR_SEAL_KEY ? key[i] : 0;
     inner[i] = byte ^ 0x36;

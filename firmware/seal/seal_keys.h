@@ -7,7 +7,7 @@
 
 #define SEAL_HASH 32u
 /* Bytes that may be signed at once: the longest are those of a session, 65. */
-#define SEAL_MOST_SIGNED 72u
+#define SEAL_MAX_SIGNED 72u
 
 /* What two nodes agreed on: the key, who asked, who agreed, and the random numbers of both. */
 typedef struct seal_agreement {
@@ -24,7 +24,7 @@ const char *seal_read_keys(mr_seal *seal, const char *given);
 /* NULL if this node does not have it. */
 const mr_seal_key *seal_find_key(const mr_seal *seal, uint32_t id);
 
-/* HMAC-SHA-256 (RFC 2104) of at most SEAL_MOST_SIGNED bytes. */
+/* HMAC-SHA-256 (RFC 2104) of at most SEAL_MAX_SIGNED bytes. */
 int seal_hmac(const uint8_t key[MR_SEAL_KEY], const void *bytes, uint32_t length, uint8_t hash[SEAL_HASH]);
 
 /* Draws a random number that was never drawn before (seal_random.c). */

@@ -16,12 +16,12 @@
 /* ms after which a node asks again. */
 #define HASTE 100u
 #define DATAGRAM 128u
-#define MOST_SENT 64u
+#define MAX_SENT 64u
 
 static const char key[] = "0707070707070707070707070707070707070707070707070707070707070707";
 static const char new_key[] = "0808080808080808080808080808080808080808080808080808080808080808";
 static int failures;
-static uint64_t chance = 7;
+static uint64_t random_state = 7;
 /* The random numbers of the two nodes, when a vector wants certain ones. */
 static const uint8_t *scripted;
 
@@ -33,7 +33,7 @@ static void expect(int holds, const char *what) {
 
 int seal_draw(mr_seal *seal, uint8_t into[MR_SEAL_RANDOM]) {
   if (scripted != NULL) memcpy(into, scripted + (seal->id - 1) * MR_SEAL_RANDOM, MR_SEAL_RANDOM);
-  else for (uint32_t i = 0; i < MR_SEAL_RANDOM; i++) into[i] = (uint8_t)mr_random(&chance);
+  else for (uint32_t i = 0; i < MR_SEAL_RANDOM; i++) into[i] = (uint8_t)mr_random(&random_state);
   return 1;
 }
 
@@ -47,7 +47,7 @@ typedef struct pair {
   uint64_t now;
   mr_seal ends[2];
   uint32_t sent_count;
-  datagram sent[MOST_SENT];
+  datagram sent[MAX_SENT];
   uint32_t heard_count;
   char heard[DATAGRAM];
 } pair;
@@ -70,7 +70,7 @@ static void deliver(pair *both, uint32_t to, const uint8_t *bytes, uint32_t leng
   datagram taken = {length, {0}};
   if (length == 0) return;
   memcpy(taken.bytes, bytes, length);
-  if (both->sent_count < MOST_SENT) both->sent[both->sent_count++] = taken;
+  if (both->sent_count < MAX_SENT) both->sent[both->sent_count++] = taken;
   const mr_seal_answer answer = mr_seal_open(&both->ends[to], taken.bytes, length, &opened);
   if (answer == MR_SEAL_MESSAGE) {
     both->heard_count++;
@@ -83,7 +83,7 @@ static void deliver(pair *both, uint32_t to, const uint8_t *bytes, uint32_t leng
 
 static void ask(pair *both, uint32_t from) {
   uint8_t question[MR_SEAL_HANDSHAKE];
-  if (mr_seal_ask(&both->ends[from], both->now, question) == 0) return;
+  if (mr_seal_handshake(&both->ends[from], both->now, question) == 0) return;
   deliver(both, 1 - from, question, sizeof question);
 }
 
@@ -141,7 +141,7 @@ static void test_crossing(void) {
   make_pair(&both, key, key);
   mr_seal_want(&both.ends[0], 2);
   mr_seal_want(&both.ends[1], 1);
-  expect(mr_seal_ask(&both.ends[0], 0, first) == 2 && mr_seal_ask(&both.ends[1], 0, second) == 1, "both ask");
+  expect(mr_seal_handshake(&both.ends[0], 0, first) == 2 && mr_seal_handshake(&both.ends[1], 0, second) == 1, "both ask");
   expect(mr_seal_open(&both.ends[1], first, sizeof first, &two) == MR_SEAL_SPOKEN, "the second agrees");
   expect(mr_seal_open(&both.ends[0], second, sizeof second, &one) == MR_SEAL_SPOKEN, "the first agrees");
   const mr_seal_opened agreed = one;
@@ -186,12 +186,12 @@ static void test_forgeries(void) {
   send_text(&outdated, 0, "another life");
   const uint32_t known = both.sent_count, all = known + outdated.sent_count;
   for (uint32_t i = 0; i < FORGERIES; i++) {
-    const uint32_t chosen = mr_random(&chance) % all;
+    const uint32_t chosen = mr_random(&random_state) % all;
     datagram taken = chosen < known ? both.sent[chosen] : outdated.sent[chosen - known];
-    const uint32_t at = mr_random(&chance) % taken.length;
-    if (i % 4 == 1) taken.bytes[at] ^= (uint8_t)(1u << mr_random(&chance) % 8);
+    const uint32_t at = mr_random(&random_state) % taken.length;
+    if (i % 4 == 1) taken.bytes[at] ^= (uint8_t)(1u << mr_random(&random_state) % 8);
     if (i % 4 == 2) taken.length = at;
-    for (uint32_t j = at; i % 4 == 3 && j < taken.length; j++) taken.bytes[j] = (uint8_t)mr_random(&chance);
+    for (uint32_t j = at; i % 4 == 3 && j < taken.length; j++) taken.bytes[j] = (uint8_t)mr_random(&random_state);
     if (mr_seal_open(&both.ends[i / 4 % 2], taken.bytes, taken.length, &opened) != MR_SEAL_MESSAGE) continue;
     expect(0, "a datagram that was forged, changed, cut, repeated or outdated got through");
     return;
@@ -255,7 +255,7 @@ static void test_vectors(const char *path) {
   expect(mr_seal_begin(&one, 1, cluster, keys, seed) == NULL && mr_seal_begin(&two, 2, cluster, keys, seed) == NULL,
          "the vectors' key is taken");
   mr_seal_want(&one, 2);
-  expect(mr_seal_ask(&one, 0, made[0]) == 2 && memcmp(made[0], wanted[0], lengths[0]) == 0, "the question is the vectors'");
+  expect(mr_seal_handshake(&one, 0, made[0]) == 2 && memcmp(made[0], wanted[0], lengths[0]) == 0, "the question is the vectors'");
   expect(mr_seal_open(&two, made[0], lengths[0], &opened) == MR_SEAL_SPOKEN && opened.reply_length == lengths[1] &&
              memcmp(opened.reply, wanted[1], lengths[1]) == 0,
          "the agreement is the vectors'");

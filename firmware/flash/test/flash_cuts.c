@@ -13,15 +13,15 @@
 #include "log_model.h"
 #include "nor_model.h"
 
-#define MOST_BYTES (256u * 1024u)
+#define MAX_BYTES (256u * 1024u)
 /* One cut in so many is gone on from: chance decides which. */
 #define GO_ON_EVERY 61u
 
-static uint8_t cells[MOST_BYTES], copy[MOST_BYTES];
+static uint8_t cells[MAX_BYTES], copy[MAX_BYTES];
 static nor_model nor, after;
 static mr_flash_log live, recovered;
 static mr_flash_config config = {UINT64_C(0x1122334455667788), 3, 0, 0};
-static uint64_t chance = 1;
+static uint64_t random_state = 1;
 
 /* The model before and after the operation under way. */
 static log_model before, then;
@@ -30,7 +30,7 @@ static uint32_t step;
 
 static uint64_t cuts_in_programs, cuts_at_boundaries, cuts_in_erases, gone_on;
 
-static uint32_t draw(uint32_t count) { return (uint32_t)(nor_random(&chance) >> 33) % count; }
+static uint32_t draw(uint32_t count) { return (uint32_t)(nor_random(&random_state) >> 33) % count; }
 
 static void fail(const char *what, const char *detail) {
   fprintf(stderr, "operation %llu: %s: %s\n", (unsigned long long)operation, what, detail);
@@ -146,7 +146,7 @@ static void do_append(void) {
   uint32_t length = 0;
   const uint32_t count = 1 + draw(4);
   for (uint32_t i = 0; i < count; i++) {
-    const uint64_t seed = nor_random(&chance) >> 8;
+    const uint64_t seed = nor_random(&random_state) >> 8;
     length += model_entry(seed, seed % 7 + 1, run + length, config.max_entry);
     model_append(&then, seed);
   }
@@ -169,7 +169,7 @@ static void do_snapshot(void) {
   const uint64_t held = before.state.last - before.state.compacted;
   const int own = held > 0 && draw(8) != 0;
   const uint64_t index = own ? before.state.last - draw((uint32_t)held) : before.state.last + draw(3);
-  const uint64_t seed = nor_random(&chance) >> 8;
+  const uint64_t seed = nor_random(&random_state) >> 8;
   uint64_t term = own ? before.seeds[index % MR_FLASH_ENTRIES] % 7 + 1 : 9;
   if (index < before.state.snapshot_index || index == 0) return;
   expect_ok(mr_flash_log_image_begin(&live, index, term), "begin");
@@ -219,8 +219,8 @@ int main(int argc, char **argv) {
   const uint32_t count = (uint32_t)strtoul(argv[4], NULL, 10);
   config.max_entry = (uint32_t)strtoul(argv[5], NULL, 10);
   config.image_bytes = (uint32_t)strtoul(argv[6], NULL, 10);
-  chance = strtoull(argv[7], NULL, 10) * 2 + 1;
-  if (size * count > MOST_BYTES || count > NOR_MOST_SECTORS || config.max_entry > MODEL_ENTRY_BYTES) return 2;
+  random_state = strtoull(argv[7], NULL, 10) * 2 + 1;
+  if (size * count > MAX_BYTES || count > NOR_MAX_SECTORS || config.max_entry > MODEL_ENTRY_BYTES) return 2;
   nor_init(&nor, cells, size, count);
   nor.is_encrypted = argc == 9;
   if (nor.is_encrypted) expect_ok(mr_flash_log_format(&nor.device), "formatting");

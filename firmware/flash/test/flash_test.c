@@ -211,7 +211,7 @@ static void count_tails(void *context, nor_model *model, uint32_t address, const
 /* Power is lost after a few operations, again and again, on a log that is as full as it may be; now and then it lasts a
  * little longer. */
 static void survives_a_storm(uint64_t seed) {
-  uint64_t chance = seed, cuts = 0, tails = 0, dropped = 0, fewest = SECTORS;
+  uint64_t random_state = seed, cuts = 0, tails = 0, dropped = 0, fewest = SECTORS;
   fresh();
   uint64_t held = 0;
   while (append_one(held + 1) == MR_FLASH_OK) held++;
@@ -219,7 +219,7 @@ static void survives_a_storm(uint64_t seed) {
   nor.watcher_context = &tails;
   uint32_t term = 1, asked = 1;
   for (; cuts < 4000; cuts++) {
-    nor.power = 1 + nor_random(&chance) % (nor_random(&chance) % 16 == 0 ? 60 : 5);
+    nor.power = 1 + nor_random(&random_state) % (nor_random(&random_state) % 16 == 0 ? 60 : 5);
     nor.off = 0;
     const int answer = open_log();
     if (!EXPECT(answer == MR_FLASH_OK && log_.state.last == held)) return;

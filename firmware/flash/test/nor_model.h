@@ -10,7 +10,7 @@
 
 #include "flash_device.h"
 
-#define NOR_MOST_SECTORS 64u
+#define NOR_MAX_SECTORS 64u
 
 typedef struct nor_model nor_model;
 
@@ -33,11 +33,11 @@ struct nor_model {
   /* Operations until power is lost; 0 for never. Afterwards nothing changes the cells any more. */
   uint64_t power;
   int off;
-  uint32_t erase_counts[NOR_MOST_SECTORS];
+  uint32_t erase_counts[NOR_MAX_SECTORS];
   /* Sectors whose cells no longer clear bits. */
-  uint8_t worn[NOR_MOST_SECTORS];
+  uint8_t worn[NOR_MAX_SECTORS];
   /* Sectors whose erase lost power. */
-  uint8_t weak[NOR_MOST_SECTORS];
+  uint8_t weak[NOR_MAX_SECTORS];
 };
 
 void nor_init(nor_model *nor, uint8_t *cells, uint32_t sector_size, uint32_t sector_count);

@@ -91,7 +91,7 @@ typedef struct metalraft_effects {
 typedef enum metalraft_export { METALRAFT_EXPORTS(METALRAFT_EXPORT_NUMBER) METALRAFT_EXPORT_COUNT } metalraft_export;
 
 /* Most words that an export takes. */
-#define METALRAFT_MOST_ARGUMENTS 16
+#define METALRAFT_MAX_ARGUMENTS 16
 
 /* How to open a core. Everything pointed at must outlive it. */
 typedef struct metalraft_core_options {

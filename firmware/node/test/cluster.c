@@ -13,7 +13,7 @@
 /* Datagrams that wait at once: no board sends more than its window to each of the others. */
 #define WAITING 64u
 /* Turns until a cluster has settled: a bound on boards that never stop talking. */
-#define MOST_TURNS 10000u
+#define MAX_TICKS 10000u
 #define CLUSTER 7u
 
 typedef struct datagram {
@@ -224,12 +224,12 @@ mr_node *cluster_board(uint32_t id) { return &board_of(id)->node; }
 
 /* A turn; answers whether the board has more to do at once. */
 static int turn(board *own) {
-  const int32_t wait = mr_node_turn(&own->node);
+  const int32_t wait = mr_node_tick(&own->node);
   if (wait < 0) cluster_give_up(own->node.problem);
   return wait == 0 || own->inbox.count > 0;
 }
 
-void cluster_turn(uint32_t id) { turn(board_of(id)); }
+void cluster_tick(uint32_t id) { turn(board_of(id)); }
 
 void cluster_settle(void) {
   uint32_t turns = 0;
@@ -237,7 +237,7 @@ void cluster_settle(void) {
     more = 0;
     for (uint32_t i = 0; i < CLUSTER_BOARDS; i++) {
       if (boards[i].id == 0) continue;
-      if (turns++ == MOST_TURNS) cluster_give_up("the boards do not settle");
+      if (turns++ == MAX_TICKS) cluster_give_up("the boards do not settle");
       more |= turn(&boards[i]);
     }
     for (uint32_t i = 0; i < CLUSTER_BOARDS; i++) more |= boards[i].inbox.count > 0;

@@ -9,7 +9,7 @@
 #include "nor_model.h"
 
 #define CLUSTER_BOARDS 4u
-#define CLUSTER_SECTORS NOR_MOST_SECTORS
+#define CLUSTER_SECTORS NOR_MAX_SECTORS
 /* In ms. */
 #define CLUSTER_HEARTBEAT 100u
 /* Entries that are kept before a snapshot. */
@@ -36,7 +36,7 @@ void cluster_listen(cluster_tap *tap);
 void cluster_throw_in(uint32_t to, const uint8_t *bytes, uint32_t length);
 
 /* One turn of a board. */
-void cluster_turn(uint32_t id);
+void cluster_tick(uint32_t id);
 /* Turns all boards until nothing is under way and none of them has anything to do. */
 void cluster_settle(void);
 /* Lets time pass, by a heartbeat interval. */

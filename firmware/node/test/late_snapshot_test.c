@@ -24,7 +24,7 @@ enum { LEADER = 1, LATE = 2, OTHER = 3, ADDED = 4, MEMBERS = 3 };
 /* Heartbeats until what has to come has come: a bound. */
 #define PATIENCE 100u
 /* Batches until all have the snapshots that they should have: a bound, of three times the 256 entries. */
-#define MOST_BATCHES 192u
+#define MAX_BATCHES 192u
 
 static int failures;
 
@@ -84,7 +84,7 @@ static void start_boards(void) {
   }
   await_leader(LEADER);
   for (uint32_t i = 0; cluster_board(LATE)->counts.snapshots == 0 || missing() > MISSING; i++) {
-    if (i == MOST_BATCHES) cluster_give_up("the boards take no snapshots");
+    if (i == MAX_BATCHES) cluster_give_up("the boards take no snapshots");
     propose_batch();
   }
 }
@@ -97,7 +97,7 @@ static void miss_snapshot(void) {
   const uint64_t last = log->last;
   cluster_hold_up(LEADER, LATE);
   for (uint32_t i = 0; log->snapshot_index == before || log->last <= last + METALRAFT_BOARD_WINDOW_ENTRIES; i++) {
-    if (i == MOST_BATCHES) cluster_give_up("the leader takes no further snapshot");
+    if (i == MAX_BATCHES) cluster_give_up("the leader takes no further snapshot");
     propose_batch();
   }
   cluster_mend();
@@ -108,13 +108,13 @@ static void miss_snapshot(void) {
 static void deliver_late(uint64_t commit) {
   for (uint32_t i = 0; !cluster_waits(LATE, METALRAFT_MESSAGE_KIND_INSTALL_SNAPSHOT); i++) {
     if (i == PATIENCE) cluster_give_up("no snapshot is sent");
-    cluster_turn(LATE);
-    cluster_turn(OTHER);
+    cluster_tick(LATE);
+    cluster_tick(OTHER);
     cluster_pass();
-    cluster_turn(LEADER);
+    cluster_tick(LEADER);
   }
   cluster_let_go(commit);
-  cluster_turn(LATE);
+  cluster_tick(LATE);
 }
 
 static int is_alike(uint32_t id) {

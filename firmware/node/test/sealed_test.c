@@ -11,7 +11,7 @@
 
 #define MEMBERS 3u
 #define FORGERIES 100000u
-#define MOST_RECORDED 512u
+#define MAX_RECORDED 512u
 /* Heartbeats until what has to come has come: a bound. */
 #define PATIENCE 100u
 #define CLUSTER 7u
@@ -24,13 +24,13 @@ typedef struct recorded {
   uint8_t bytes[MR_SEAL_BYTES + MR_NODE_MESSAGE];
 } recorded;
 
-static recorded records[MOST_RECORDED];
+static recorded records[MAX_RECORDED];
 static uint32_t record_count;
-static uint64_t chance = 11;
+static uint64_t random_state = 11;
 
 static void record(uint32_t to, const uint8_t *bytes, uint32_t length) {
   if (!mr_seal_is_sealed(bytes, length)) cluster_give_up("a board sends what is not sealed");
-  if (record_count == MOST_RECORDED) return;
+  if (record_count == MAX_RECORDED) return;
   recorded *one = &records[record_count++];
   one->to = to;
   one->length = length;
@@ -84,17 +84,17 @@ static uint32_t make_plain(uint32_t to, uint8_t *into, uint32_t capacity) {
 }
 
 static void throw_in_one(uint32_t number) {
-  recorded one = records[mr_random(&chance) % record_count];
-  const uint32_t at = mr_random(&chance) % one.length;
+  recorded one = records[mr_random(&random_state) % record_count];
+  const uint32_t at = mr_random(&random_state) % one.length;
   switch (number % 5) {
     case 1:
-      one.bytes[at] ^= (uint8_t)(1u << mr_random(&chance) % 8);
+      one.bytes[at] ^= (uint8_t)(1u << mr_random(&random_state) % 8);
       break;
     case 2:
       one.length = at;
       break;
     case 3:
-      for (uint32_t i = at; i < one.length; i++) one.bytes[i] = (uint8_t)mr_random(&chance);
+      for (uint32_t i = at; i < one.length; i++) one.bytes[i] = (uint8_t)mr_random(&random_state);
       break;
     case 4:
       one.length = make_plain(one.to, one.bytes, sizeof one.bytes);
@@ -128,7 +128,7 @@ int main(void) {
   uint64_t dropped = 0;
   for (uint32_t number = 0; number < FORGERIES;) {
     for (uint32_t i = 0; i < MR_NODE_DATAGRAMS && number < FORGERIES; i++) throw_in_one(number++);
-    for (uint32_t id = 1; id <= MEMBERS; id++) cluster_turn(id);
+    for (uint32_t id = 1; id <= MEMBERS; id++) cluster_tick(id);
   }
   if (heard() != before) cluster_give_up("a stranger's datagram reached a core");
   for (uint32_t id = 1; id <= MEMBERS; id++) dropped += cluster_board(id)->counts.dropped;

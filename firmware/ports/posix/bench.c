@@ -13,7 +13,7 @@ enum { NODES = 3, LEADER = 1 };
 enum { LOG_BYTES = 1 << 20 };
 
 /* Flushes that one turn of a node may take; one is enough, and another at most. */
-enum { MOST_FLUSHES = 4 };
+enum { MAX_FLUSHES = 4 };
 
 /* Pre-vote, vote, probe and the first commit take a round each. */
 enum { ELECTION_ROUNDS = 8 };
@@ -137,7 +137,7 @@ static const metalraft_effects EFFECTS = {
 static void turn(void) {
   for (int i = 0; i < NODES; i++) {
     int32_t status = METALRAFT_STATUS_MORE;
-    for (int j = 0; j < MOST_FLUSHES && status == METALRAFT_STATUS_MORE; j++) {
+    for (int j = 0; j < MAX_FLUSHES && status == METALRAFT_STATUS_MORE; j++) {
       status = metalraft_flush(&nodes[i].node, now);
       expect(status, "flush");
     }

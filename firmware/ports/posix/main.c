@@ -12,10 +12,10 @@
 #include <unistd.h>
 
 /* Longest module that a file may hold: far above the core's size. */
-#define MOST_MODULE_BYTES (1024 * 1024)
+#define MAX_MODULE_BYTES (1024 * 1024)
 
 static uint64_t pool[METALRAFT_POOL_BYTES / sizeof(uint64_t)];
-static uint8_t module_file[MOST_MODULE_BYTES];
+static uint8_t module_file[MAX_MODULE_BYTES];
 static metalraft_driven driven;
 
 static int32_t read_some(void *context, uint8_t *into, uint32_t capacity) {
@@ -50,7 +50,7 @@ static int find_module(const char *path, metalraft_core_options *core) {
   int is_sound = !ferror(file) && length < sizeof module_file;
   fclose(file);
   if (!is_sound) {
-    fprintf(stderr, "metalraft-posix: cannot read %s, or it is longer than %d bytes\n", path, MOST_MODULE_BYTES - 1);
+    fprintf(stderr, "metalraft-posix: cannot read %s, or it is longer than %d bytes\n", path, MAX_MODULE_BYTES - 1);
     return -1;
   }
   core->module = module_file;

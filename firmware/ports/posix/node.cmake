@@ -4,7 +4,7 @@ function(metalraft_posix_node)
   # The second is for the tests: it fails when it is told to (node_main.c).
   foreach(program metalraft-node metalraft-node-faults)
     add_executable(${program}
-      ports/posix/node_main.c ports/posix/node_options.c ports/posix/datagrams.c ports/posix/flash_file.c
+      ports/posix/node_main.c settings/flags.c net/udp.c ports/posix/flash_file.c
       ports/posix/secrets.c)
     target_compile_options(${program} PRIVATE -Wall -Wextra -Werror)
     target_compile_definitions(${program} PRIVATE _POSIX_C_SOURCE=200809L)

@@ -12,28 +12,28 @@
 #include <unistd.h>
 
 #include "console.h"
-#include "datagrams.h"
+#include "udp.h"
 #include "flash_file.h"
 #include "line.h"
 #include "metalraft/module.h"
 #include "metalraft/sizes.h"
 #include "node.h"
-#include "node_options.h"
+#include "flags.h"
 #include "random.h"
 #include "secrets.h"
 
 /* Traps in a row, without a turn in between that did something, after which it is given up. */
-#define MOST_RESTARTS 3
+#define MAX_RESTARTS 3
 
 static uint64_t pool[METALRAFT_POOL_BYTES / sizeof(uint64_t)];
 static metalraft_core core;
 static mr_node node;
 static mr_console console;
-static posix_node_options options;
+static mr_flags options;
 static posix_datagrams datagrams;
 static posix_flash flash;
 static mr_seal seal;
-static uint64_t chance;
+static uint64_t random_state;
 static mr_line line;
 
 static uint64_t now(void *context) {
@@ -45,7 +45,7 @@ static uint64_t now(void *context) {
 
 static uint32_t random_bits(void *context) {
   (void)context;
-  return mr_random(&chance);
+  return mr_random(&random_state);
 }
 
 static uint32_t receive(void *context, uint8_t *into, uint32_t capacity) {
@@ -161,7 +161,7 @@ static int take_input(void) {
 static int run(uint64_t *turns) {
   struct pollfd waits[2] = {{STDIN_FILENO, POLLIN, 0}, {datagrams.socket, POLLIN, 0}};
   for (;;) {
-    const int32_t wait = mr_node_turn(&node);
+    const int32_t wait = mr_node_tick(&node);
     if (wait < 0) return 0;
     (*turns)++;
     if (poll(waits, 2, (int)wait) < 0 && errno != EINTR) return 0;
@@ -172,7 +172,7 @@ static int run(uint64_t *turns) {
 /* Runs the node, from its flash again when the core trapped. Answers the process's exit status. */
 static int live(void) {
   char started[200];
-  for (int restarts = 0; restarts < MOST_RESTARTS; restarts++) {
+  for (int restarts = 0; restarts < MAX_RESTARTS; restarts++) {
     uint64_t turns = 0;
     if (open_core() != 0 || start_node() != 0) return 1;
     mr_console_init(&console, &node, print, NULL);
@@ -194,16 +194,16 @@ static int live(void) {
 
 static void seed_chance(void) {
   const int file = open("/dev/urandom", O_RDONLY);
-  if (file < 0 || read(file, &chance, sizeof chance) != (ssize_t)sizeof chance) chance = (uint64_t)time(NULL);
+  if (file < 0 || read(file, &random_state, sizeof random_state) != (ssize_t)sizeof random_state) random_state = (uint64_t)time(NULL);
   if (file >= 0) close(file);
-  chance = chance * 2 + 1 + options.plan.id;
-  if (chance == 0) chance = 1;
+  random_state = chance * 2 + 1 + options.plan.id;
+  if (random_state == 0) random_state = 1;
 }
 
 int main(int count, char **arguments) {
-  const int read_answer = posix_read_node_options(&options, count, arguments);
+  const int read_answer = mr_flags_parse(&options, count, arguments);
   if (read_answer != 0) {
-    if (read_answer > 0) fputs(posix_node_usage, stdout);
+    if (read_answer > 0) fputs(mr_flags_usage, stdout);
     return read_answer > 0 ? 0 : 2;
   }
   const char *problem = options.datagram_key == NULL ? NULL : posix_begin_seal(&seal, &options);

@@ -9,9 +9,9 @@
 #include <string.h>
 
 /* Arenas of at most this: linear memory is addressed by 32 bits, and WAMR maps it as one piece. */
-#define MOST_ARENA_BYTES 1073741824L
+#define MAX_ARENA_BYTES 1073741824L
 /* Of the benchmark: some minutes. */
-#define MOST_COMMITS 100000000L
+#define MAX_COMMITS 100000000L
 
 const char posix_usage[] =
     "usage: metalraft-posix driven|bench [options]\n"
@@ -66,10 +66,10 @@ static int read_option(posix_options *options, const char *name, const char *val
     return -1;
   }
   posix_bench *bench = &options->bench;
-  if (strcmp(name, "--arena") == 0) return read_number(name, value, 1024, MOST_ARENA_BYTES, &options->arena_bytes);
+  if (strcmp(name, "--arena") == 0) return read_number(name, value, 1024, MAX_ARENA_BYTES, &options->arena_bytes);
   if (strcmp(name, "--payload") == 0) return read_number(name, value, 1, POSIX_BENCH_PAYLOAD, &bench->payload);
   if (strcmp(name, "--batch") == 0) return read_number(name, value, 1, POSIX_BENCH_BATCH, &bench->batch);
-  if (strcmp(name, "--commits") == 0) return read_number(name, value, 1, MOST_COMMITS, &bench->commits);
+  if (strcmp(name, "--commits") == 0) return read_number(name, value, 1, MAX_COMMITS, &bench->commits);
   fprintf(stderr, "metalraft-posix: unknown option \"%s\"\n\n%s", name, posix_usage);
   return -1;
 }

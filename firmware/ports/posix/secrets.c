@@ -14,7 +14,7 @@ static size_t read_file(const char *path, void *into, size_t capacity) {
   return length;
 }
 
-const char *posix_begin_seal(mr_seal *seal, const posix_node_options *options) {
+const char *posix_begin_seal(mr_seal *seal, const mr_flags *options) {
   char keys[MR_SEAL_KEYS_TEXT];
   uint8_t seed[MR_SEAL_KEY];
   errno = 0;

@@ -2,10 +2,10 @@
 #ifndef POSIX_SECRETS_H
 #define POSIX_SECRETS_H
 
-#include "node_options.h"
+#include "flags.h"
 #include "seal.h"
 
 /* Begins with the keys that the options name. Answers NULL, or what is wrong. */
-const char *posix_begin_seal(mr_seal *seal, const posix_node_options *options);
+const char *posix_begin_seal(mr_seal *seal, const mr_flags *options);
 
 #endif

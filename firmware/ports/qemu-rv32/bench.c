@@ -22,14 +22,14 @@
 #include <string.h>
 
 /* This node's id; the others follow. Most members, and how many there are unless stated. */
-enum { SELF = 1, MOST_MEMBERS = 5, MEMBERS = 3 };
+enum { SELF = 1, MAX_MEMBERS = 5, MEMBERS = 3 };
 
 /* Proposals before the count begins, so that all state is in its steady form, and proposals counted, but for what is left of
  * them when batches do not divide them. */
 enum { WARM_UP = 32, PROPOSALS = 256 };
 
 /* Most proposals before a flush. */
-enum { MOST_BATCH = 64 };
+enum { MAX_BATCH = 64 };
 
 /* Bytes of a proposal. */
 enum { PAYLOAD = 16 };
@@ -40,7 +40,7 @@ enum { LINE_BYTES = 200 };
 static const metalraft_plan PLAN = {
     .cluster = 1,
     .id = SELF,
-    .nodes = MOST_MEMBERS,
+    .nodes = MAX_MEMBERS,
     .window_entries = 64,
     .window_bytes = 8192,
     .max_message = 1400,
@@ -62,7 +62,7 @@ typedef struct bench_world {
   struct {
     metalraft_header header;
     metalraft_append append;
-  } messages[MOST_MEMBERS + 1];
+  } messages[MAX_MEMBERS + 1];
   uint64_t applied;
 } bench_world;
 
@@ -208,9 +208,9 @@ static const metalraft_effects EFFECTS = {
 
 /* Lets out all that is due; here one flush is enough, and another at most. */
 static void flush(uint64_t now) {
-  enum { MOST_FLUSHES = 2 };
+  enum { MAX_FLUSHES = 2 };
   int32_t status = METALRAFT_STATUS_MORE;
-  for (int i = 0; i < MOST_FLUSHES && status == METALRAFT_STATUS_MORE; i++) {
+  for (int i = 0; i < MAX_FLUSHES && status == METALRAFT_STATUS_MORE; i++) {
     status = metalraft_flush(&world.node, now);
     expect(status, "flush");
   }
@@ -266,7 +266,7 @@ static void open_node(size_t pool_bytes, size_t stack_bytes) {
   };
   struct {
     metalraft_configuration head;
-    metalraft_member members[MOST_MEMBERS];
+    metalraft_member members[MAX_MEMBERS];
   } configuration = {.head = {.count = world.members}};
   for (uint32_t i = 0; i < world.members; i++) {
     configuration.members[i] = (metalraft_member){.id = i + 1, .roles = METALRAFT_MEMBER_ROLE_VOTER};
@@ -280,19 +280,19 @@ static void open_node(size_t pool_bytes, size_t stack_bytes) {
 
 /* Wins an election, and commits the entry that a new leader begins with. */
 static void become_leader(uint64_t now) {
-  enum { MOST_ROUNDS = 8 };
+  enum { MAX_ROUNDS = 8 };
   expect(metalraft_timer(&world.node, now, METALRAFT_TIMER_KIND_ELECTION), "timer");
   flush(now);
-  for (int round = 0; round < MOST_ROUNDS; round++) let_all_answer(now);
+  for (int round = 0; round < MAX_ROUNDS; round++) let_all_answer(now);
   if (world.node.state->role != METALRAFT_ROLE_LEADER) fail("not elected");
 }
 
 static void commit(uint32_t batch, uint64_t now) {
-  enum { MOST_ROUNDS = 4 };
+  enum { MAX_ROUNDS = 4 };
   static const uint8_t COMMAND[PAYLOAD] = "sixteen bytes..";
   for (uint32_t i = 0; i < batch; i++) expect(metalraft_propose(&world.node, COMMAND, sizeof COMMAND), "propose");
   flush(now);
-  for (int round = 0; round < MOST_ROUNDS && world.applied != world.node.state->last; round++) let_all_answer(now);
+  for (int round = 0; round < MAX_ROUNDS && world.applied != world.node.state->last; round++) let_all_answer(now);
   if (world.applied != world.node.state->last) fail("not committed");
 }
 
@@ -302,8 +302,8 @@ int main(void) {
   char line[LINE_BYTES];
   options_read(options, OPTIONS);
   const board_option *members = &options[MEMBERS_OPTION];
-  world.members = members->value == NULL ? MEMBERS : options_number(members, MOST_MEMBERS);
-  const uint32_t batch = options_number(&options[BATCH_OPTION], MOST_BATCH);
+  world.members = members->value == NULL ? MEMBERS : options_number(members, MAX_MEMBERS);
+  const uint32_t batch = options_number(&options[BATCH_OPTION], MAX_BATCH);
   const uint32_t batches = PROPOSALS / batch;
 
   const uint64_t begin = board_instructions();

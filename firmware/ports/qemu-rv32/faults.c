@@ -10,7 +10,7 @@
 #include <string.h>
 
 /* What a call takes of the stack, at least, and more calls than a stack of a board holds. */
-enum { FRAME_BYTES = 128, MOST_CALLS = 1 << 20 };
+enum { FRAME_BYTES = 128, MAX_CALLS = 1 << 20 };
 
 static const uint8_t in_flash[] = "a constant";
 
@@ -22,7 +22,7 @@ static void write_to(volatile uint8_t *place) {
 static int sink(int depth) {
   volatile uint8_t frame[FRAME_BYTES];
   frame[0] = (uint8_t)depth;
-  return depth == MOST_CALLS ? 0 : sink(depth + 1) + frame[0];
+  return depth == MAX_CALLS ? 0 : sink(depth + 1) + frame[0];
 }
 
 /* Jumps to data. */

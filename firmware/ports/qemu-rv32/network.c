@@ -10,13 +10,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "machine.h"
+#include "devices.h"
 #include "peers.h"
 #include "virtio_net.h"
 
 /* "255.255.255.255:65535" and its end. */
 #define ADDRESS_TEXT 22u
-#define MOST_PORT 65535
+#define MAX_PORT 65535
 
 static struct netif card;
 static struct udp_pcb *port_of_node;
@@ -82,7 +82,7 @@ const char *network_open(uint16_t port) {
 
 /* Keeps the table of hardware addresses fresh. */
 static void keep_time(void) {
-  const uint64_t now = machine_now();
+  const uint64_t now = devices_now();
   if (now - arp_at < ARP_TMR_INTERVAL) return;
   arp_at = now;
   etharp_tmr();
@@ -106,7 +106,7 @@ uint32_t network_receive(uint8_t *into, uint32_t capacity) {
   return taken;
 }
 
-void network_heard(uint32_t member) {
+void network_note_sender(uint32_t member) {
   mr_peers_guess(&peers, member, source_host, source_port);
 }
 
@@ -150,7 +150,7 @@ int network_locate(uint32_t member, const uint8_t *address, uint32_t length) {
   if (colon == NULL) return 0;
   *colon = '\0';
   const unsigned long port = strtoul(colon + 1, &end, 10);
-  if (*end != '\0' || port == 0 || port > MOST_PORT || !ip4addr_aton(text, &host)) return 0;
+  if (*end != '\0' || port == 0 || port > MAX_PORT || !ip4addr_aton(text, &host)) return 0;
   if (ip4_addr_isloopback(&host)) host = *netif_ip4_gw(&card);
   return mr_peers_set(&peers, member, ip4_addr_get_u32(&host), (uint16_t)port);
 }

@@ -13,7 +13,7 @@
 const char *network_open(uint16_t port);
 
 uint32_t network_receive(uint8_t *into, uint32_t capacity);
-void network_heard(uint32_t member);
+void network_note_sender(uint32_t member);
 void network_send(uint32_t to, const uint8_t *datagram, uint32_t length);
 void network_reply(const uint8_t *datagram, uint32_t length);
 uint32_t network_sender(void);

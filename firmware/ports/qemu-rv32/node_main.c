@@ -11,12 +11,12 @@
 
 #include "board.h"
 #include "line.h"
-#include "machine.h"
+#include "devices.h"
 #include "metalraft/module.h"
 #include "metalraft/sizes.h"
 #include "network.h"
 #include "node.h"
-#include "node_options.h"
+#include "flags.h"
 #include "nor_flash.h"
 #include "options.h"
 #include "random.h"
@@ -30,7 +30,7 @@
 
 /* Five members with an address for HTTP each, and the other flags. */
 #define COMMAND_LINE_BYTES 640u
-#define MOST_WORDS 24
+#define MAX_WORDS 24
 
 /* Between a trap and the restart, in ms: time to read why, and no hot loop if it traps each time. */
 #define RESTART_DELAY 1000u
@@ -39,18 +39,18 @@ static metalraft_core core;
 static mr_node node;
 static mr_console console;
 static mr_line line;
-static uint64_t chance;
+static uint64_t random_state;
 /* Placed by memory.ld: what the network takes is told apart. */
 static mr_seal seal __attribute__((section(".bss.network_seal")));
 
 static uint64_t now(void *context) {
   (void)context;
-  return machine_now();
+  return devices_now();
 }
 
 static uint32_t random_bits(void *context) {
   (void)context;
-  return mr_random(&chance);
+  return mr_random(&random_state);
 }
 
 static uint32_t receive(void *context, uint8_t *into, uint32_t capacity) {
@@ -60,7 +60,7 @@ static uint32_t receive(void *context, uint8_t *into, uint32_t capacity) {
 
 static void heard(void *context, uint32_t member) {
   (void)context;
-  network_heard(member);
+  network_note_sender(member);
 }
 
 static void send_to(void *context, uint32_t to, const uint8_t *datagram, uint32_t length) {
@@ -127,18 +127,18 @@ static void begin_seal(const metalraft_plan *plan, const char *file) {
 }
 
 /* Reads the settings. What is wrong with them ends the emulation: nobody can change them while it runs. */
-static void read_settings(posix_node_options *options) {
+static void read_settings(mr_flags *options) {
   char text[COMMAND_LINE_BYTES];
-  char *words[MOST_WORDS] = {"metalraft-board", "--listen", "0.0.0.0:" TEXT(PORT), "--flash", "pflash"};
+  char *words[MAX_WORDS] = {"metalraft-board", "--listen", "0.0.0.0:" TEXT(PORT), "--flash", "pflash"};
   int count = 5;
   char *rest = text;
   if (!semihosting_command_line(text, sizeof text)) options_refuse("the command line is too long", "");
   strtok_r(text, " ", &rest);
   for (char *word; (word = strtok_r(NULL, " ", &rest)) != NULL;) {
-    if (count == MOST_WORDS) options_refuse("too many settings from here on: ", word);
+    if (count == MAX_WORDS) options_refuse("too many settings from here on: ", word);
     words[count++] = word;
   }
-  if (posix_read_node_options(options, count, words) != 0) {
+  if (mr_flags_parse(options, count, words) != 0) {
     console_finish();
     semihosting_exit(BOARD_USAGE);
   }
@@ -165,7 +165,7 @@ static const char *open_core(uint32_t id) {
   return node.problem;
 }
 
-static const char *start_node(const posix_node_options *options) {
+static const char *start_node(const mr_flags *options) {
   char report[MR_REPORT_LINE];
   const mr_node_options wanted = {
       .plan = options->plan,
@@ -182,10 +182,10 @@ static const char *start_node(const posix_node_options *options) {
 }
 
 static const char *start(void) {
-  posix_node_options options;
-  machine_open();
+  mr_flags options;
+  devices_open();
   read_settings(&options);
-  chance = machine_date() * 2 + 1 + (uint64_t)options.plan.id * UINT64_C(0x9e3779b97f4a7c14);
+  random_state = devices_date() * 2 + 1 + (uint64_t)options.plan.id * UINT64_C(0x9e3779b97f4a7c14);
   const char *problem = nor_flash_open();
   if (problem == NULL && options.format && mr_flash_log_format(&nor_flash) != MR_FLASH_OK) {
     problem = "the flash cannot be erased";
@@ -198,7 +198,7 @@ static const char *start(void) {
 
 __attribute__((noreturn)) static void restart(void) {
   console_finish();
-  machine_restart();
+  devices_restart();
 }
 
 /* Where the command of the typed line begins: after its tag, if it has one. */
@@ -233,7 +233,7 @@ static void take_input(void) {
 /* The node has failed for good: that is the answer to every line. */
 __attribute__((noreturn)) static void stay(const char *problem) {
   for (;;) {
-    machine_wait(UINT32_MAX);
+    devices_wait(UINT32_MAX);
     for (int byte; (byte = console_read()) >= 0;) {
       if (mr_line_take(&line, (char)byte) == MR_LINE_OPEN) continue;
       char *word = command();
@@ -246,9 +246,9 @@ __attribute__((noreturn)) static void stay(const char *problem) {
 /* Runs until the node fails; answers why. */
 static const char *run(void) {
   for (;;) {
-    const int32_t wait = mr_node_turn(&node);
+    const int32_t wait = mr_node_tick(&node);
     if (wait < 0) return node.problem;
-    if (wait > 0) machine_wait((uint32_t)wait);
+    if (wait > 0) devices_wait((uint32_t)wait);
     network_woke();
     take_input();
   }
@@ -259,7 +259,7 @@ int main(void) {
   if (problem == NULL) problem = run();
   console_write("metalraft: stopped: ", problem);
   if (core.fault.kind != METALRAFT_FAULT_TRAP && core.fault.kind != METALRAFT_FAULT_INVARIANT) stay(problem);
-  const uint64_t until = machine_now() + RESTART_DELAY;
-  while (machine_now() < until) machine_wait(RESTART_DELAY);
+  const uint64_t until = devices_now() + RESTART_DELAY;
+  while (devices_now() < until) devices_wait(RESTART_DELAY);
   restart();
 }

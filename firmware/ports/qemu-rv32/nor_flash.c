@@ -3,7 +3,7 @@
 #include <stddef.h>
 #include <string.h>
 
-#include "machine.h"
+#include "devices.h"
 
 #define BANK UINT32_C(0x22000000)
 #define BLOCK UINT32_C(0x40000)
@@ -39,18 +39,18 @@ static uint32_t place_of(uint32_t address) {
 
 /* Waits until both chips are done. Answers 0, or -1 if one failed. */
 static int wait_at(uint32_t place) {
-  const uint64_t until = machine_now() + PATIENCE;
+  const uint64_t until = devices_now() + PATIENCE;
   for (;;) {
-    const uint32_t status = *machine_register(place);
+    const uint32_t status = *devices_register(place);
     if ((status & BOTH(DONE)) == BOTH(DONE)) return (status & BOTH(FAILED)) == 0 ? 0 : -1;
-    if (machine_now() > until) return -1;
+    if (devices_now() > until) return -1;
   }
 }
 
 /* The chips go back to being read as memory. */
 static void end(uint32_t place, int answer) {
-  if (answer != 0) *machine_register(place) = BOTH(CLEAR_STATUS);
-  *machine_register(place) = BOTH(READ_ARRAY);
+  if (answer != 0) *devices_register(place) = BOTH(CLEAR_STATUS);
+  *devices_register(place) = BOTH(READ_ARRAY);
 }
 
 static int read_at(void *context, uint32_t address, void *into, uint32_t length) {
@@ -68,15 +68,15 @@ static int read_at(void *context, uint32_t address, void *into, uint32_t length)
 }
 
 static int program_piece(uint32_t place, const uint8_t *from, uint32_t length) {
-  *machine_register(place) = BOTH(PROGRAM_BUFFER);
+  *devices_register(place) = BOTH(PROGRAM_BUFFER);
   if (wait_at(place) != 0) return -1;
-  *machine_register(place) = BOTH(length / 4 - 1);
+  *devices_register(place) = BOTH(length / 4 - 1);
   for (uint32_t at = 0; at < length; at += 4) {
     uint32_t word;
     memcpy(&word, from + at, sizeof word);
-    *machine_register(place + at) = word;
+    *devices_register(place + at) = word;
   }
-  *machine_register(place) = BOTH(CONFIRM);
+  *devices_register(place) = BOTH(CONFIRM);
   return wait_at(place);
 }
 
@@ -101,8 +101,8 @@ static int program(void *context, uint32_t address, const void *bytes, uint32_t 
 static int erase(void *context, uint32_t sector) {
   const uint32_t place = place_of(sector * NOR_FLASH_SECTOR);
   (void)context;
-  *machine_register(place) = BOTH(ERASE);
-  *machine_register(place) = BOTH(CONFIRM);
+  *devices_register(place) = BOTH(ERASE);
+  *devices_register(place) = BOTH(CONFIRM);
   const int answer = wait_at(place);
   end(place, answer);
   return answer;
@@ -118,9 +118,9 @@ const mr_flash_device nor_flash = {
 
 const char *nor_flash_open(void) {
   char letters[3];
-  *machine_register(BANK + 4 * QUERY_AT) = BOTH(QUERY);
-  for (uint32_t i = 0; i < sizeof letters; i++) letters[i] = (char)*machine_register(BANK + 4 * (LETTERS + i));
-  const uint32_t buffer = *machine_register(BANK + 4 * BUFFER_SIZE) & 0xffu;
+  *devices_register(BANK + 4 * QUERY_AT) = BOTH(QUERY);
+  for (uint32_t i = 0; i < sizeof letters; i++) letters[i] = (char)*devices_register(BANK + 4 * (LETTERS + i));
+  const uint32_t buffer = *devices_register(BANK + 4 * BUFFER_SIZE) & 0xffu;
   end(BANK, 0);
   if (memcmp(letters, "QRY", sizeof letters) != 0) return "no flash answers: give the emulator -drive if=pflash,unit=1";
   if (UINT32_C(1) << buffer < PIECE) return "the flash's buffer is smaller than this driver was built for";

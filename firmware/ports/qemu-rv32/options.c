@@ -10,7 +10,7 @@
 enum { COMMAND_LINE_BYTES = 512 };
 
 /* More digits than that do not count bytes of this machine. */
-enum { MOST_DIGITS = 9 };
+enum { MAX_DIGITS = 9 };
 
 void options_refuse(const char *problem, const char *value) {
   board_print("metalraft: ");
@@ -45,7 +45,7 @@ size_t options_number(const board_option *option, size_t most) {
   if (option->value == NULL) return most;
   for (int i = 0; option->value[i] != 0; i++) {
     const char digit = option->value[i];
-    if (i == MOST_DIGITS || digit < '0' || digit > '9') options_refuse("not a number: ", option->value);
+    if (i == MAX_DIGITS || digit < '0' || digit > '9') options_refuse("not a number: ", option->value);
     number = number * 10 + (size_t)(digit - '0');
   }
   if (number == 0 || number > most) options_refuse("out of range: ", option->value);

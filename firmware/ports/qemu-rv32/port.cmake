@@ -119,8 +119,8 @@ endfunction()
 function(metalraft_node)
   metalraft_node_parts()
   metalraft_lwip()
-  metalraft_link(metalraft-node ${NODE_RAM} ${NODE_STACK} ${BOARD}/node_main.c ${BOARD}/machine.c ${BOARD}/network.c
-    ${BOARD}/nor_flash.c ${BOARD}/virtio_net.c ${CMAKE_SOURCE_DIR}/ports/posix/node_options.c)
+  metalraft_link(metalraft-node ${NODE_RAM} ${NODE_STACK} ${BOARD}/node_main.c ${BOARD}/devices.c ${BOARD}/network.c
+    ${BOARD}/nor_flash.c ${BOARD}/virtio_net.c ${CMAKE_SOURCE_DIR}/settings/flags.c)
   target_include_directories(metalraft-node PRIVATE ${CMAKE_SOURCE_DIR}/ports/posix)
   # The console prints numbers of 64 bits, which the C library's smallest printf leaves out.
   target_link_options(metalraft-node PRIVATE -DPICOLIBC_FLOAT_PRINTF_SCANF -Wl,--defsym=DEVICES=0x00101000)

@@ -26,7 +26,7 @@ static uint64_t agree(void) {
   mr_seal_opened first, second;
   const uint64_t begin = board_instructions();
   mr_seal_want(&one, 2);
-  if (mr_seal_ask(&one, 0, datagram) != 2) fail();
+  if (mr_seal_handshake(&one, 0, datagram) != 2) fail();
   if (mr_seal_open(&two, datagram, MR_SEAL_HANDSHAKE, &first) != MR_SEAL_SPOKEN) fail();
   if (mr_seal_open(&one, first.reply, first.reply_length, &second) != MR_SEAL_SPOKEN) fail();
   if (mr_seal_open(&two, second.reply, second.reply_length, &first) != MR_SEAL_SPOKEN) fail();

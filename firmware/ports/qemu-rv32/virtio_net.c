@@ -2,7 +2,7 @@
 
 #include <stddef.h>
 
-#include "machine.h"
+#include "devices.h"
 
 #define CARD UINT32_C(0x10001000)
 
@@ -89,21 +89,21 @@ static uint32_t free_slots;
 static uint32_t room;
 
 static volatile uint32_t *at(uint32_t offset) {
-  return machine_register(CARD + offset);
+  return devices_register(CARD + offset);
 }
 
 static void offer(queue *to, uint32_t number, uint32_t slot) {
   to->offered.slots[to->offered.count % SLOTS] = (uint16_t)slot;
-  machine_fence();
+  devices_fence();
   to->offered.count = (uint16_t)(to->offered.count + 1u);
-  machine_fence();
+  devices_fence();
   if ((to->used.flags & NO_NOTIFY) == 0) *at(NOTIFY) = number;
 }
 
 /* The slot that the device handed back next, or SLOTS. It stays until `seen` is raised. */
 static uint32_t used_slot(const queue *from) {
   if (from->used.count == (uint16_t)from->seen) return SLOTS;
-  machine_fence();
+  devices_fence();
   return from->used.entries[from->seen % SLOTS].slot;
 }
 

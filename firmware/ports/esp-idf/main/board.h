@@ -3,7 +3,7 @@
 #define ESP_BOARD_H
 
 #include "metalraft/sizes.h"
-#include "node_options.h"
+#include "flags.h"
 #include "sdkconfig.h"
 
 /* The runtime's pool. Linear memory is taken from the heap, once, before Wi-Fi cuts that into pieces. */

@@ -29,7 +29,7 @@
 #include "wifi.h"
 
 /* The longest that a line of the console or the LED waits, in ms. */
-#define MOST_WAIT 20
+#define MAX_WAIT 20
 /* For tasks of lower priority, the console's among them, when a flood leaves no other pause, in us: a tick. */
 #define BREATH 1000
 
@@ -46,7 +46,7 @@ static uint64_t pool[BOARD_POOL / sizeof(uint64_t)];
 static metalraft_core core;
 static mr_node node;
 static mr_console console;
-static posix_node_options options;
+static mr_flags options;
 static posix_datagrams datagrams;
 static mr_flash_device flash;
 static mr_seal seal;
@@ -109,7 +109,7 @@ static int read_settings(void) {
   char *words[] = {"metalraft", "--listen", listen_on,   "--flash", FLASH_PARTITION_NAME, "--id", id,
                    "--cluster", cluster,    "--election-timeout",   timeout,              "--members", members};
   const int count = (int)(sizeof words / sizeof words[0]);
-  return posix_read_node_options(&options, members[0] == '\0' ? count - 2 : count, words);
+  return mr_flags_parse(&options, members[0] == '\0' ? count - 2 : count, words);
 }
 
 /* With a key, datagrams are sealed. To be called once Wi-Fi runs: the chip's chance comes from the radio. */
@@ -167,7 +167,7 @@ static void wait_for_datagram(int32_t most) {
     usleep(BREATH);
     return;
   }
-  struct timeval patience = {0, (most < MOST_WAIT ? most : MOST_WAIT) * 1000};
+  struct timeval patience = {0, (most < MAX_WAIT ? most : MAX_WAIT) * 1000};
   FD_ZERO(&sockets);
   FD_SET(datagrams.socket, &sockets);
   (void)select(datagrams.socket + 1, &sockets, NULL, NULL, &patience);
@@ -177,7 +177,7 @@ static void wait_for_datagram(int32_t most) {
 static const char *run(void) {
   static char line[MR_CONSOLE_LINE];
   for (;;) {
-    const int32_t wait = mr_node_turn(&node);
+    const int32_t wait = mr_node_tick(&node);
     if (wait < 0) return node.problem;
     led_turn(now(NULL));
     if (mailbox_take(line, sizeof line)) mr_console_line(&console, line);

@@ -22,9 +22,9 @@
 #include "nvs_flash.h"
 
 #define SECTOR 4096u
-#define MOST_COMMANDS 16
-#define MOST_HANDLERS 4
-#define MOST_WORDS 32
+#define MAX_COMMANDS 16
+#define MAX_HANDLERS 4
+#define MAX_WORDS 32
 
 /* FAKE_PARTITION_BYTES comes from partitions.csv. */
 static uint8_t cells[FAKE_PARTITION_BYTES];
@@ -120,7 +120,7 @@ static struct {
   int32_t id;
   esp_event_handler_t handler;
   void *context;
-} handlers[MOST_HANDLERS];
+} handlers[MAX_HANDLERS];
 static int handler_count;
 static char wifi_calls[256];
 
@@ -143,7 +143,7 @@ void fake_wifi_lose(void) { tell(WIFI_EVENT, WIFI_EVENT_STA_DISCONNECTED, NULL);
 esp_err_t esp_event_loop_create_default(void) { return ESP_OK; }
 
 esp_err_t esp_event_handler_register(esp_event_base_t base, int32_t id, esp_event_handler_t handler, void *arg) {
-  if (handler_count == MOST_HANDLERS) return ESP_FAIL;
+  if (handler_count == MAX_HANDLERS) return ESP_FAIL;
   handlers[handler_count].base = base;
   handlers[handler_count].id = id;
   handlers[handler_count].handler = handler;
@@ -205,21 +205,21 @@ esp_err_t nvs_flash_erase(void) {
   return ESP_OK;
 }
 
-static esp_console_cmd_t commands[MOST_COMMANDS];
+static esp_console_cmd_t commands[MAX_COMMANDS];
 static int command_count;
 
 esp_err_t esp_console_cmd_register(const esp_console_cmd_t *cmd) {
-  if (command_count == MOST_COMMANDS) return ESP_FAIL;
+  if (command_count == MAX_COMMANDS) return ESP_FAIL;
   commands[command_count++] = *cmd;
   return ESP_OK;
 }
 
 esp_err_t esp_console_run(const char *cmdline, int *cmd_ret) {
   char line[1024];
-  char *words[MOST_WORDS];
+  char *words[MAX_WORDS];
   int count = 0;
   snprintf(line, sizeof line, "%s", cmdline);
-  for (char *word = strtok(line, " "); word != NULL && count < MOST_WORDS; word = strtok(NULL, " ")) {
+  for (char *word = strtok(line, " "); word != NULL && count < MAX_WORDS; word = strtok(NULL, " ")) {
     words[count++] = word;
   }
   if (count == 0) return ESP_ERR_INVALID_ARG;

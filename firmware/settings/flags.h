@@ -11,7 +11,7 @@
 #define POSIX_CONFIGURATION \
   (METALRAFT_CONFIGURATION_SIZE + METALRAFT_BOARD_NODES * (METALRAFT_MEMBER_SIZE + METALRAFT_BOARD_ADDRESS))
 
-typedef struct posix_node_options {
+typedef struct mr_flags {
   metalraft_plan plan;
   const char *listen;
   const char *flash;
@@ -22,11 +22,11 @@ typedef struct posix_node_options {
   /* The members to begin with, in wire form; 0 bytes for a node that will be added to a running cluster. */
   uint64_t configuration[POSIX_CONFIGURATION / 8];
   uint32_t configuration_length;
-} posix_node_options;
+} mr_flags;
 
-extern const char posix_node_usage[];
+extern const char mr_flags_usage[];
 
 /* Answers 0; -1 after it has said what is wrong; 1 if help is wanted. */
-int posix_read_node_options(posix_node_options *options, int count, char **arguments);
+int mr_flags_parse(mr_flags *options, int count, char **arguments);
 
 #endif

@@ -1,4 +1,4 @@
-#include "datagrams.h"
+#include "udp.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,4 +1,4 @@
-#include "node_options.h"
+#include "flags.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -9,7 +9,7 @@
 #include "node.h"
 #include "peers.h"
 
-const char posix_node_usage[] =
+const char mr_flags_usage[] =
     "usage: metalraft-node --id N --cluster N --listen HOST:PORT --flash FILE [options]\n"
     "\n"
     "  --id N                  this node's id, 1 to 4294967295\n"
@@ -65,7 +65,7 @@ static int complain_of(const char *member, const char *why) {
 }
 
 /* Adds a member, "ID=HOST:PORT", after those with lower ids. */
-static int add_member(posix_node_options *options, const char *text) {
+static int add_member(mr_flags *options, const char *text) {
   char id_text[16];
   uint64_t id;
   const char *equals = strchr(text, '=');
@@ -112,7 +112,7 @@ static char *cut_member(char *member) {
   return NULL;
 }
 
-static int add_members(posix_node_options *options, const char *value) {
+static int add_members(mr_flags *options, const char *value) {
   char text[MEMBERS_TEXT];
   if (strlen(value) >= sizeof text) return complain_of(value, "that is more than all members with the longest addresses take");
   snprintf(text, sizeof text, "%s", value);
@@ -134,7 +134,7 @@ static int is_option(const char *name) {
   return 0;
 }
 
-static int read_option(posix_node_options *options, const char *name, const char *value) {
+static int read_option(mr_flags *options, const char *name, const char *value) {
   uint64_t number;
   if (strcmp(name, "--listen") == 0) {
     options->listen = value;
@@ -159,7 +159,7 @@ static int read_option(posix_node_options *options, const char *name, const char
   return 0;
 }
 
-int posix_read_node_options(posix_node_options *options, int count, char **arguments) {
+int mr_flags_parse(mr_flags *options, int count, char **arguments) {
   memset(options, 0, sizeof *options);
   set_plan(&options->plan);
   for (int i = 1; i < count; i++) {
@@ -173,7 +173,7 @@ int posix_read_node_options(posix_node_options *options, int count, char **argum
       continue;
     }
     if (!is_option(arguments[i])) {
-      fprintf(stderr, "metalraft-node: unknown option \"%s\"\n\n%s", arguments[i], posix_node_usage);
+      fprintf(stderr, "metalraft-node: unknown option \"%s\"\n\n%s", arguments[i], mr_flags_usage);
       return -1;
     }
     if (i + 1 == count) return complain(arguments[i], "", "followed by a value");
@@ -181,7 +181,7 @@ int posix_read_node_options(posix_node_options *options, int count, char **argum
     i++;
   }
   if (options->plan.id == 0 || options->plan.cluster == 0 || options->listen == NULL || options->flash == NULL) {
-    fprintf(stderr, "metalraft-node: --id, --cluster, --listen and --flash are needed\n\n%s", posix_node_usage);
+    fprintf(stderr, "metalraft-node: --id, --cluster, --listen and --flash are needed\n\n%s", mr_flags_usage);
     return -1;
   }
   if (options->unsealed_too && options->datagram_key == NULL) {

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "bytes.h"
-#include "node_internal.h"
+#include "internal.h"
 
 /* Whether both configurations have the same members in the same roles. Their addresses may differ. */
 static int is_same_group(const uint8_t *one, const uint8_t *other) {
@@ -32,7 +32,7 @@ int mr_node_takes_founders(mr_node *node) {
   if (kept == 0 || (kept == length && memcmp(node->core.inbox, given, length) == 0)) return 0;
   /* Until it has voted or heard of a leader, nobody counts on it. */
   if ((state->term == 0 && state->last == 0) || is_same_group(node->core.inbox, given)) return 1;
-  mr_node_say(node, "the members to begin with are others than at the first start, which changes nothing",
+  mr_node_log(node, "the members to begin with are others than at the first start, which changes nothing",
               "use add and remove on the leader");
   return 0;
 }

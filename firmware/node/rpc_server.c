@@ -1,11 +1,11 @@
-#include "asks.h"
+#include "rpc.h"
 
 #include <stdio.h>
 #include <string.h>
 
 #include "bytes.h"
 #include "console.h"
-#include "node_internal.h"
+#include "internal.h"
 
 /* What an ask says of itself; `ask` is what is kept of it. */
 typedef struct asked {
@@ -96,7 +96,7 @@ static void tell_limit(mr_node *node, uint32_t from) {
   node->limit_term = node->core.state->term;
   snprintf(what, sizeof what, "what node %lu writes is refused", (unsigned long)from);
   snprintf(why, sizeof why, "start it with --store-bytes %lu, as much as boards hold", (unsigned long)MR_KV_BYTES);
-  mr_node_say(node, what, why);
+  mr_node_log(node, what, why);
 }
 
 /* Does what is asked for the first time. */

@@ -7,7 +7,7 @@
 extern const metalraft_effects mr_node_effects;
 
 /* A line for people. */
-void mr_node_say(mr_node *node, const char *what, const char *why);
+void mr_node_log(mr_node *node, const char *what, const char *why);
 
 /* The node fails: the first reason stays. */
 void mr_node_fail(mr_node *node, const char *what, const char *why);

@@ -1,4 +1,4 @@
-#include "machine.h"
+#include "devices.h"
 
 #include <stddef.h>
 #include <stdio.h>
@@ -48,24 +48,24 @@ static volatile uint8_t *console_register(uint32_t number) {
 }
 
 static void let_wake(uint32_t source) {
-  *machine_register(INTERRUPT_PRIORITY + 4 * source) = 1;
-  *machine_register(INTERRUPT_ENABLE) |= UINT32_C(1) << source;
+  *devices_register(INTERRUPT_PRIORITY + 4 * source) = 1;
+  *devices_register(INTERRUPT_ENABLE) |= UINT32_C(1) << source;
 }
 
 static void set_timer(uint64_t at) {
   /* Never below both the old and the new time on the way. */
-  *machine_register(TIMER_AT + 4) = UINT32_MAX;
-  *machine_register(TIMER_AT) = (uint32_t)at;
-  *machine_register(TIMER_AT + 4) = (uint32_t)(at >> 32);
+  *devices_register(TIMER_AT + 4) = UINT32_MAX;
+  *devices_register(TIMER_AT) = (uint32_t)at;
+  *devices_register(TIMER_AT + 4) = (uint32_t)(at >> 32);
 }
 
-void machine_open(void) {
+void devices_open(void) {
   *console_register(FORMAT) = EIGHT_BITS;
   *console_register(QUEUES) = 0;
   *console_register(INTERRUPT_ON) = ON_DATA;
-  *machine_register(INTERRUPT_THRESHOLD) = 0;
-  let_wake(MACHINE_NETWORK);
-  let_wake(MACHINE_CONSOLE);
+  *devices_register(INTERRUPT_THRESHOLD) = 0;
+  let_wake(DEVICES_NETWORK);
+  let_wake(DEVICES_CONSOLE);
   set_timer(UINT64_MAX);
   __asm__ volatile(".option push\n.option arch, +zicsr\ncsrw mie, %0\n.option pop" ::"r"(WAKING));
 }
@@ -73,20 +73,20 @@ void machine_open(void) {
 static uint64_t ticks(void) {
   uint32_t high, low;
   do {
-    high = *machine_register(TIMER_NOW + 4);
-    low = *machine_register(TIMER_NOW);
-  } while (high != *machine_register(TIMER_NOW + 4));
+    high = *devices_register(TIMER_NOW + 4);
+    low = *devices_register(TIMER_NOW);
+  } while (high != *devices_register(TIMER_NOW + 4));
   return (uint64_t)high << 32 | low;
 }
 
-uint64_t machine_now(void) {
+uint64_t devices_now(void) {
   return ticks() / TICKS_PER_MS;
 }
 
-uint64_t machine_date(void) {
+uint64_t devices_date(void) {
   /* Reading the low half keeps the high one for the next read. */
-  const uint32_t low = *machine_register(DATE);
-  return (uint64_t)*machine_register(DATE + 4) << 32 | low;
+  const uint32_t low = *devices_register(DATE);
+  return (uint64_t)*devices_register(DATE + 4) << 32 | low;
 }
 
 /* Gives the console what it takes at once. Answers whether that was all. */
@@ -98,19 +98,19 @@ static int let_out(void) {
   return 1;
 }
 
-void machine_wait(uint32_t ms) {
+void devices_wait(uint32_t ms) {
   if (!let_out() && ms > CONSOLE_PAUSE) ms = CONSOLE_PAUSE;
   set_timer(ticks() + ms * TICKS_PER_MS);
   __asm__ volatile("wfi" ::: "memory");
   set_timer(UINT64_MAX);
   /* What has woken the hart is taken back, and may wake it again. */
-  for (uint32_t source; (source = *machine_register(INTERRUPT_CLAIM)) != 0;) {
-    *machine_register(INTERRUPT_CLAIM) = source;
+  for (uint32_t source; (source = *devices_register(INTERRUPT_CLAIM)) != 0;) {
+    *devices_register(INTERRUPT_CLAIM) = source;
   }
 }
 
 /* The emulator's own reset would leave start.S's memory protection on, and that locks out the code which runs first then. */
-void machine_restart(void) {
+void devices_restart(void) {
   _start();
 }
 
@@ -124,11 +124,11 @@ static void put(const char *text) {
 
 /* Whether there is room for so many bytes, or comes to be. */
 static int has_room(size_t length) {
-  const uint64_t until = machine_now() + LINE_PATIENCE;
+  const uint64_t until = devices_now() + LINE_PATIENCE;
   for (;;) {
     (void)let_out();
     if (length <= CONSOLE_BYTES - (put_in - taken_out)) return 1;
-    if (length > CONSOLE_BYTES || machine_now() >= until) return 0;
+    if (length > CONSOLE_BYTES || devices_now() >= until) return 0;
   }
 }
 
@@ -141,8 +141,8 @@ void console_write(const char *start, const char *text) {
 }
 
 void console_finish(void) {
-  const uint64_t until = machine_now() + CONSOLE_PATIENCE;
-  while (!let_out() && machine_now() < until) continue;
+  const uint64_t until = devices_now() + CONSOLE_PATIENCE;
+  while (!let_out() && devices_now() < until) continue;
 }
 
 /* What printf and its like write to: only what is wrong with the settings, before the node runs. */
