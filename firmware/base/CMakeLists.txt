@@ -1,11 +1,11 @@
-# Numbers in bytes, CRC32C, SHA-256, and a heap. Builds alone, or as a part.
+# Numbers in bytes, configurations, CRC32C, SHA-256, and a heap. Builds alone, or as a part.
 cmake_minimum_required(VERSION 3.16)
 project(metalraft_base C)
 set(CMAKE_C_STANDARD 99)
 set(CMAKE_C_EXTENSIONS OFF)
 
-add_library(mr_base STATIC crc32c.c heap.c sha256.c)
-target_include_directories(mr_base PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
+add_library(mr_base STATIC configuration.c crc32c.c heap.c sha256.c)
+target_include_directories(mr_base PUBLIC ${CMAKE_CURRENT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR}/../include)
 target_compile_options(mr_base PRIVATE -Wall -Wextra -Werror -pedantic)
 
 option(METALRAFT_TESTS "Build the tests" ON)

@@ -1,14 +1,21 @@
 #include "console.h"
 
+#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "bytes.h"
-#include "metalraft/sizes.h"
+#include "configuration.h"
+#include "kv_machine.h"
 #include "peers.h"
 
-#define TEXT_OF(value) #value
-#define TEXT(value) TEXT_OF(value)
+/* The longest result of a query that is shown. */
+#define QUERY_RESULT_BYTES 256u
+
+/* A response that is being written. It is too long once `used` has reached the size of `text`. */
+typedef struct response {
+  size_t used;
+  char text[MR_CONSOLE_RESPONSE];
+} response;
 
 void mr_console_init(mr_console *console, mr_node *node, void (*print)(void *context, const char *line),
                      void *context) {
@@ -18,175 +25,179 @@ void mr_console_init(mr_console *console, mr_node *node, void (*print)(void *con
   console->context = context;
 }
 
-static void answer(mr_console *console, const char *tag, const char *text) {
-  char line[MR_CONSOLE_ANSWER];
-  snprintf(line, sizeof line, "%s%s%s", tag, tag[0] == '\0' ? "" : " ", text);
-  console->print(console->context, line);
+__attribute__((format(printf, 2, 3))) static void append(response *line, const char *format, ...) {
+  va_list arguments;
+  if (line->used >= sizeof line->text) return;
+  va_start(arguments, format);
+  line->used += (size_t)vsnprintf(line->text + line->used, sizeof line->text - line->used, format, arguments);
+  va_end(arguments);
 }
 
-static const char *refusal(int32_t status) {
-  switch (status) {
-    case METALRAFT_STATUS_NOT_LEADER:
-      return "refused: not the leader";
-    case METALRAFT_STATUS_BUSY:
-      return "refused: busy, try again";
-    case METALRAFT_STATUS_TOO_LARGE:
-      return "refused: too long";
-    case METALRAFT_STATUS_UNKNOWN_NODE:
-      return "refused: there is no such member";
-    case METALRAFT_STATUS_CHANGE_PENDING:
-      return "refused: another change is under way, try again";
-    case METALRAFT_STATUS_BAD_CONFIGURATION:
-      return "refused: the member is there already, or there is no room for more than " TEXT(METALRAFT_BOARD_NODES);
-    case METALRAFT_STATUS_NO_VOTER:
-      return "refused: no voter would be left";
-    case METALRAFT_STATUS_STOPPED:
-      return "refused: the node has stopped";
-    default:
-      return "refused: not now, try again";
+static void begin(response *line, const char *tag) {
+  line->used = 0;
+  append(line, "%s%s", tag, tag[0] == '\0' ? "" : " ");
+}
+
+/* Appends bytes as text that stays one line. */
+static void append_bytes(response *line, const uint8_t *bytes, uint32_t length) {
+  for (uint32_t i = 0; i < length; i++) {
+    const int is_control = bytes[i] < ' ' ? bytes[i] != '\t' : bytes[i] == 0x7f;
+    append(line, is_control ? "\\x%02x" : "%c", bytes[i]);
   }
 }
 
-static mr_console_wait *wait_for(mr_console *console, const char *tag, const char *key) {
+static void respond(mr_console *console, const char *tag, const char *start, const char *text) {
+  response line;
+  begin(&line, tag);
+  append(&line, "%s%s", start, text);
+  console->print(console->context, line.text);
+}
+
+static void refuse(mr_console *console, const char *tag, const char *reason) { respond(console, tag, "refused: ", reason); }
+
+static void respond_with(mr_console *console, const char *tag, int32_t status) {
+  if (status == METALRAFT_STATUS_OK) respond(console, tag, "ok", "");
+  else refuse(console, tag, mr_status_text(status));
+}
+
+static const mr_kv *store_of(const mr_console *console) { return mr_kv_of(console->node->options.machine); }
+
+/* Takes a request; NULL after a refusal if there is none. */
+static mr_console_request *open_request(mr_console *console, const char *tag) {
   for (unsigned i = 0; i < MR_NODE_PENDING; i++) {
-    mr_console_wait *place = &console->waiting[i];
-    if (place->in_use) continue;
-    place->in_use = 1;
-    place->console = console;
-    snprintf(place->tag, sizeof place->tag, "%s", tag);
-    snprintf(place->key, sizeof place->key, "%s", key);
-    return place;
+    mr_console_request *request = &console->requests[i];
+    if (request->console != NULL) continue;
+    request->console = console;
+    snprintf(request->tag, sizeof request->tag, "%s", tag);
+    return request;
   }
+  respond_with(console, tag, METALRAFT_STATUS_BUSY);
   return NULL;
 }
 
-static void command_done(void *context, uint64_t index, int result) {
-  mr_console_wait *place = context;
-  const int is_done = result == MR_KV_APPLIED || result == MR_KV_ABSENT;
-  char text[64];
-  if (index == 0) snprintf(text, sizeof text, "unknown: it was lost, or may yet take effect");
-  else if (is_done) snprintf(text, sizeof text, "ok %llu", (unsigned long long)index);
-  else snprintf(text, sizeof text, "refused: %s", mr_kv_text(result));
-  place->in_use = 0;
-  answer(place->console, place->tag, text);
+/* Frees a request, and returns its console. Its tag and key stay until the next line. */
+static mr_console *close_request(mr_console_request *request) {
+  mr_console *console = request->console;
+  request->console = NULL;
+  return console;
 }
 
-static void propose(mr_console *console, const char *tag, const uint8_t *command, uint32_t length) {
-  if (length == 0) {
-    answer(console, tag, "refused: a key, and what fits a line");
-    return;
+static void close_if_refused(mr_console_request *request, int32_t status) {
+  if (status != METALRAFT_STATUS_OK) respond_with(close_request(request), request->tag, status);
+}
+
+static void command_done(void *context, const mr_completion *completion) {
+  mr_console_request *request = context;
+  mr_console *console = close_request(request);
+  const int is_ok = completion->code == 0 || (store_of(console) != NULL && completion->code == MR_KV_ABSENT);
+  response line;
+  begin(&line, request->tag);
+  if (completion->outcome == METALRAFT_UNKNOWN) {
+    append(&line, "unknown: it was lost, or may yet take effect");
+  } else if (completion->status != METALRAFT_STATUS_OK) {
+    append(&line, "refused: %s", mr_status_text(completion->status));
+  } else if (!is_ok) {
+    append(&line, "refused: %s", mr_node_code_text(console->node, completion->code));
+  } else {
+    append(&line, "ok %llu%s", (unsigned long long)completion->index, completion->length == 0 ? "" : " ");
+    append_bytes(&line, completion->result, completion->length);
   }
-  mr_console_wait *place = wait_for(console, tag, "");
-  const int32_t status = place == NULL ? METALRAFT_STATUS_BUSY
-                                       : mr_node_propose(console->node, command, length, command_done, place);
-  if (status == METALRAFT_STATUS_OK) return;
-  if (place != NULL) place->in_use = 0;
-  answer(console, tag, refusal(status));
+  console->print(console->context, line.text);
 }
 
-/* Writes a value as text that stays one line. Answers 0 if it does not fit. */
-static int write_value(char *into, size_t capacity, const uint8_t *value, uint32_t length) {
-  size_t used = 0;
-  for (uint32_t i = 0; i < length; i++) {
-    const int is_control = value[i] < ' ' ? value[i] != '\t' : value[i] == 0x7f;
-    if (used + (is_control ? 4 : 1) >= capacity) return 0;
-    if (is_control) used += (size_t)snprintf(into + used, capacity - used, "\\x%02x", value[i]);
-    else into[used++] = (char)value[i];
-  }
-  into[used] = '\0';
-  return 1;
+static void propose(mr_console *console, const char *tag, const void *command, uint32_t length) {
+  mr_console_request *request = open_request(console, tag);
+  if (request != NULL) close_if_refused(request, mr_node_submit(console->node, command, length, command_done, request));
 }
 
-static void show(mr_console *console, const char *tag, const char *key) {
+/* `put`; without a value, `delete`. Not inlined, as some below: the other commands do without its buffer. */
+__attribute__((noinline)) static void write_key(mr_console *console, const char *tag, const char *key, const char *value) {
+  uint8_t command[MR_CONSOLE_LINE + 16];
+  const uint32_t length = value == NULL
+                              ? mr_kv_encode_delete(command, sizeof command, key)
+                              : mr_kv_encode_put(command, sizeof command, key, (const uint8_t *)value, (uint32_t)strlen(value));
+  if (length == 0) refuse(console, tag, "a key, and what fits a line");
+  else propose(console, tag, command, length);
+}
+
+static void append_value(response *line, const mr_kv *kv, const char *key) {
+  const size_t start = line->used;
   const uint8_t *value;
   uint32_t length;
   uint64_t index;
-  char text[MR_CONSOLE_ANSWER - MR_CONSOLE_TAG];
-  if (!mr_kv_get(&console->node->kv, (const uint8_t *)key, (uint32_t)strlen(key), &value, &length, &index)) {
-    answer(console, tag, "none");
+  if (!mr_kv_get(kv, (const uint8_t *)key, (uint32_t)strlen(key), &value, &length, &index)) {
+    append(line, "none");
     return;
   }
-  const size_t head = (size_t)snprintf(text, sizeof text, "value %llu ", (unsigned long long)index);
-  if (!write_value(text + head, sizeof text - head, value, length)) {
-    snprintf(text, sizeof text, "refused: the value has %lu bytes, too many for a line: read it on a server",
-             (unsigned long)length);
-  }
-  answer(console, tag, text);
+  append(line, "value %llu ", (unsigned long long)index);
+  append_bytes(line, value, length);
+  if (line->used < sizeof line->text) return;
+  line->used = start;
+  append(line, "refused: the value has %lu bytes, too many for a line: read it on a server", (unsigned long)length);
 }
 
-static void read_ready(void *context, int answered) {
-  mr_console_wait *place = context;
-  place->in_use = 0;
-  if (answered) show(place->console, place->tag, place->key);
-  else answer(place->console, place->tag, "refused: no leader confirmed it");
+__attribute__((noinline)) static void append_result(response *line, mr_node *node, const char *query) {
+  const size_t start = line->used;
+  uint8_t bytes[QUERY_RESULT_BYTES];
+  metalraft_buffer result = {bytes, sizeof bytes, 0};
+  const int32_t code = mr_node_query(node, (const uint8_t *)query, (uint32_t)strlen(query), &result);
+  if (code == 0) {
+    append(line, "value ");
+    append_bytes(line, bytes, result.length);
+  }
+  if (code == 0 && line->used < sizeof line->text) return;
+  line->used = start;
+  append(line, "refused: %s", code == 0 ? "the result is too long for a line" : mr_node_code_text(node, code));
+}
+
+__attribute__((noinline)) static void show(mr_console *console, const char *tag, const char *key) {
+  response line;
+  begin(&line, tag);
+  if (store_of(console) != NULL) append_value(&line, store_of(console), key);
+  else append_result(&line, console->node, key);
+  console->print(console->context, line.text);
+}
+
+static void read_done(void *context, const mr_completion *completion) {
+  mr_console_request *request = context;
+  mr_console *console = close_request(request);
+  if (completion->outcome == METALRAFT_DONE) show(console, request->tag, request->key);
+  else respond_with(console, request->tag, completion->status);
 }
 
 static void read_key(mr_console *console, const char *tag, const char *key) {
   if (strlen(key) >= MR_CONSOLE_KEY) {
-    answer(console, tag, "refused: get takes keys of at most 63 bytes: local takes longer ones");
+    respond(console, tag, store_of(console) != NULL ? "refused: get takes keys" : "refused: query takes texts",
+            " of at most 63 bytes: local takes longer ones");
     return;
   }
-  mr_console_wait *place = wait_for(console, tag, key);
-  const int32_t status = place == NULL
-                             ? METALRAFT_STATUS_BUSY
-                             : mr_node_read(console->node, METALRAFT_READ_KIND_INDEX, read_ready, place);
-  if (status == METALRAFT_STATUS_OK) return;
-  if (place != NULL) place->in_use = 0;
-  answer(console, tag, refusal(status));
+  mr_console_request *request = open_request(console, tag);
+  if (request == NULL) return;
+  memcpy(request->key, key, strlen(key) + 1);
+  close_if_refused(request, mr_node_read(console->node, METALRAFT_READ_KIND_INDEX, read_done, request));
 }
 
-void mr_console_status(const mr_node *node, char *text, uint32_t capacity) {
-  static const char *const roles[] = {"FOLLOWER", "PRE_CANDIDATE", "CANDIDATE", "LEADER"};
-  const metalraft_node *state = node->core.state;
-  uint8_t digest[MR_SHA256_BYTES];
-  char hex[MR_SHA256_HEX], core[MR_SHA256_HEX];
-  mr_kv_digest(&node->kv, digest);
-  mr_sha256_hex(digest, hex);
-  mr_sha256_hex(node->core.core->sha256, core);
-  snprintf(text, capacity,
-           "{\"id\":%lu,\"role\":\"%s\",\"term\":%llu,\"leader\":%lu,\"commit\":%llu,\"applied\":%llu,\"last\":%llu,"
-           "\"snapshot\":%llu,\"keys\":%lu,\"digest\":\"%s\",\"erases\":%lu,\"snapshots\":%llu,\"installs\":%llu,"
-           "\"core\":\"%s\"}",
-           (unsigned long)node->options.plan.id, roles[state->role & 3u], (unsigned long long)state->term,
-           (unsigned long)state->leader, (unsigned long long)state->commit, (unsigned long long)state->applied,
-           (unsigned long long)state->last, (unsigned long long)state->snapshot_index,
-           (unsigned long)mr_kv_count(&node->kv), hex, (unsigned long)node->log.erases,
-           (unsigned long long)node->counts.snapshots, (unsigned long long)node->counts.installs, core);
+__attribute__((noinline)) static void show_status(mr_console *console, const char *tag) {
+  response line;
+  begin(&line, tag);
+  mr_node_status(console->node, line.text + line.used);
+  console->print(console->context, line.text);
 }
 
-static void show_status(mr_console *console, const char *tag) {
-  char text[MR_CONSOLE_LINE - MR_CONSOLE_TAG];
-  mr_console_status(console->node, text, sizeof text);
-  answer(console, tag, text);
-}
-
-static void show_members(mr_console *console, const char *tag) {
+__attribute__((noinline)) static void show_members(mr_console *console, const char *tag) {
   const metalraft_node *state = console->node->core.state;
-  const uint8_t *at = (const uint8_t *)state + state->configuration_offset + METALRAFT_CONFIGURATION_SIZE;
-  char text[MR_CONSOLE_LINE - MR_CONSOLE_TAG] = "";
+  response line;
+  begin(&line, tag);
   for (uint32_t i = 0; i < state->members; i++) {
-    const uint32_t roles = at[METALRAFT_MEMBER_OFFSET_ROLES];
-    const uint32_t length = at[METALRAFT_MEMBER_OFFSET_ADDRESS_LENGTH];
-    const size_t used = strlen(text);
-    snprintf(text + used, sizeof text - used, "%s%lu %s %.*s", i == 0 ? "" : ", ", (unsigned long)mr_get_u32(at),
-             (roles & METALRAFT_MEMBER_ROLE_LEARNER) != 0 ? "learner" : "voter", (int)length,
-             (const char *)at + METALRAFT_MEMBER_SIZE);
-    at += METALRAFT_MEMBER_SIZE + (length + 7u) / 8u * 8u;
+    const uint8_t *member = mr_configuration_at((const uint8_t *)state + state->configuration_offset, i);
+    append(&line, "%s%lu %s %.*s", i == 0 ? "" : ", ", (unsigned long)mr_member_id(member),
+           (mr_member_roles(member) & METALRAFT_MEMBER_ROLE_LEARNER) != 0 ? "learner" : "voter",
+           (int)mr_member_address_length(member), (const char *)mr_member_address(member));
   }
-  answer(console, tag, text);
+  console->print(console->context, line.text);
 }
 
-static void tell(mr_console *console, const char *tag, int32_t status) {
-  answer(console, tag, status == METALRAFT_STATUS_OK ? "ok" : refusal(status));
-}
-
-static void transfer(mr_console *console, const char *tag, uint32_t target) {
-  mr_node *node = console->node;
-  const uint64_t now = node->platform->now(node->platform->context);
-  tell(console, tag, metalraft_transfer(&node->core, now, target));
-}
-
-/* Reads an id; answers whether the text is a number that may be one. */
+/* Parses an id. Returns whether the text is a number that may be one. */
 static int read_id(const char *text, uint32_t *id) {
   uint64_t number = 0;
   const char *at = text;
@@ -209,56 +220,89 @@ static char *cut_word(char **rest) {
   return word;
 }
 
-/* transfer, remove, add and learner: ID, and the address of a node that is new. */
+/* Refuses an address that cannot be a member's. Returns whether it can. */
+static int check_address(mr_console *console, const char *tag, const char *address) {
+  if (strlen(address) > console->node->options.plan.address_bytes) {
+    refuse(console, tag, "the address is longer than the plan's address_bytes: build all boards with more METALRAFT_BOARD_ADDRESS");
+    return 0;
+  }
+  if (mr_peers_is_address(address)) return 1;
+  refuse(console, tag, "an address is HOST:PORT, that of a server HOST:PORT,http=HOST:PORT");
+  return 0;
+}
+
+/* transfer, remove, add and learner: an id, and the address of a node that is new. */
 static void change(mr_console *console, const char *tag, const char *verb, char *rest) {
-  static const char long_address[] =
-      "refused: the address is longer than the plan's address_bytes: build all boards with more METALRAFT_BOARD_ADDRESS";
   mr_node *node = console->node;
   uint32_t id = 0;
   trim_end(rest);
   const int is_transfer = strcmp(verb, "transfer") == 0;
   const int is_new = verb[0] == 'a' || verb[0] == 'l';
   const char *text = is_new ? cut_word(&rest) : rest;
-  /* Without an id, or with 0, the leader chooses who follows it. */
+  /* Without an id, or with 0, the leader chooses its successor. */
   const int is_open = is_transfer && *text == '\0';
   if (!is_open && (!read_id(text, &id) || (id == 0 && !is_transfer))) {
-    answer(console, tag, "refused: an id is a number from 1 to 4294967295");
+    refuse(console, tag, "an id is a number from 1 to 4294967295");
   } else if (is_transfer) {
-    transfer(console, tag, id);
+    respond_with(console, tag, metalraft_transfer(&node->core, node->platform->now(node->platform->context), id));
   } else if (!is_new) {
-    tell(console, tag, mr_node_remove(node, id));
-  } else if (strlen(rest) > node->options.plan.address_bytes) {
-    answer(console, tag, long_address);
-  } else if (!mr_peers_is_address(rest)) {
-    answer(console, tag, "refused: an address is HOST:PORT, that of a server HOST:PORT,http=HOST:PORT");
-  } else {
-    tell(console, tag, mr_node_add(node, id, rest, verb[0] == 'a'));
+    respond_with(console, tag, mr_node_remove(node, id));
+  } else if (check_address(console, tag, rest)) {
+    respond_with(console, tag, mr_node_add(node, id, rest, verb[0] == 'a'));
   }
 }
 
+static void join_done(void *context, const mr_completion *completion) {
+  mr_console_request *request = context;
+  mr_console *console = close_request(request);
+  if (completion->outcome != METALRAFT_UNKNOWN) respond_with(console, request->tag, completion->status);
+  else respond(console, request->tag, "unknown: ", "no leader has confirmed it. Check the key, and try again");
+}
+
+static void join(mr_console *console, const char *tag, char *rest) {
+  trim_end(rest);
+  const char *address = cut_word(&rest);
+  const char *own = rest[0] != '\0' ? rest : console->own_address;
+  if (!check_address(console, tag, address)) return;
+  if (own == NULL || strncmp(own, "0.0.0.0:", 8) == 0) {
+    refuse(console, tag, "this node does not know its own address: type join ADDRESS OWN_ADDRESS");
+    return;
+  }
+  mr_console_request *request = check_address(console, tag, own) ? open_request(console, tag) : NULL;
+  if (request != NULL) close_if_refused(request, mr_node_join(console->node, address, own, join_done, request));
+}
+
+static int is_word(const char *word, const char *wanted) { return strcmp(word, wanted) == 0; }
+
+#define CLUSTER_COMMANDS "transfer ID, add ID ADDRESS, learner ID ADDRESS, remove ID, join ADDRESS"
+
+static void store_line(mr_console *console, const char *tag, const char *verb, char *rest) {
+  if (is_word(verb, "put")) {
+    const char *key = cut_word(&rest);
+    write_key(console, tag, key, rest);
+  } else if (is_word(verb, "delete")) write_key(console, tag, rest, NULL);
+  else if (is_word(verb, "get")) read_key(console, tag, rest);
+  else refuse(console, tag, "there are status, members, put KEY VALUE, delete KEY, get KEY, local KEY, " CLUSTER_COMMANDS);
+}
+
+static void machine_line(mr_console *console, const char *tag, const char *verb, const char *rest) {
+  if (is_word(verb, "propose")) propose(console, tag, rest, (uint32_t)strlen(rest));
+  else if (is_word(verb, "query")) read_key(console, tag, rest);
+  else refuse(console, tag, "there are status, members, propose TEXT, query TEXT, local TEXT, " CLUSTER_COMMANDS);
+}
+
 void mr_console_line(mr_console *console, char *line) {
-  static const char usage[] =
-      "refused: there are status, members, put KEY VALUE, delete KEY, get KEY, local KEY, transfer ID, add ID ADDRESS, "
-      "learner ID ADDRESS, remove ID";
-  uint8_t command[MR_CONSOLE_LINE + 16];
   char *rest = line;
   const char *tag = line[0] == '#' ? cut_word(&rest) : "";
   const char *verb = cut_word(&rest);
-  if (strlen(tag) >= MR_CONSOLE_TAG) answer(console, tag, "refused: a tag has at most 15 characters");
-  else if (!console->node->running) answer(console, tag, refusal(METALRAFT_STATUS_STOPPED));
-  else if (strcmp(verb, "status") == 0) show_status(console, tag);
-  else if (strcmp(verb, "members") == 0) show_members(console, tag);
-  else if (strcmp(verb, "transfer") == 0 || strcmp(verb, "remove") == 0 || strcmp(verb, "add") == 0 ||
-           strcmp(verb, "learner") == 0) {
-    change(console, tag, verb, rest);
-  } else if (strcmp(verb, "put") == 0) {
-    const char *key = cut_word(&rest);
-    const uint32_t length = (uint32_t)strlen(rest);
-    const uint32_t bytes = mr_kv_encode_put(command, sizeof command, key, (const uint8_t *)rest, length);
-    propose(console, tag, command, bytes);
-  } else if (strcmp(verb, "delete") == 0) {
-    propose(console, tag, command, mr_kv_encode_delete(command, sizeof command, rest));
-  } else if (strcmp(verb, "get") == 0) read_key(console, tag, rest);
-  else if (strcmp(verb, "local") == 0) show(console, tag, rest);
-  else answer(console, tag, usage);
+  const int is_change = is_word(verb, "transfer") || is_word(verb, "remove") || is_word(verb, "add") || is_word(verb, "learner");
+  if (strlen(tag) >= MR_CONSOLE_TAG) refuse(console, tag, "a tag has at most 15 characters");
+  else if (!console->node->running) respond_with(console, tag, METALRAFT_STATUS_STOPPED);
+  else if (is_word(verb, "status")) show_status(console, tag);
+  else if (is_word(verb, "members")) show_members(console, tag);
+  else if (is_change) change(console, tag, verb, rest);
+  else if (is_word(verb, "join")) join(console, tag, rest);
+  else if (is_word(verb, "local")) show(console, tag, rest);
+  else if (store_of(console) != NULL) store_line(console, tag, verb, rest);
+  else machine_line(console, tag, verb, rest);
 }

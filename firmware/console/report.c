@@ -1,12 +1,15 @@
 #include "report.h"
 
 #include <stdio.h>
+#include <string.h>
+
+#include "sha256.h"
 
 void mr_report_core(const metalraft_core *core, uint32_t id, char text[MR_REPORT_LINE]) {
   char digest[MR_SHA256_HEX];
   mr_sha256_hex(core->sha256, digest);
-  snprintf(text, MR_REPORT_LINE, "node %lu, core %s, %s interpreter", (unsigned long)id, digest,
-           metalraft_core_interpreter());
+  const char *kind = strcmp(mr_engine_name(), "wasm2c") == 0 ? "engine" : "interpreter";
+  snprintf(text, MR_REPORT_LINE, "node %lu, core %s, %s %s", (unsigned long)id, digest, mr_engine_name(), kind);
 }
 
 void mr_report_log(const mr_node *node, char text[MR_REPORT_LINE]) {

@@ -1,4 +1,4 @@
-/* What a board says when it starts, the same on all ports. */
+/* The lines that a board logs when it starts, the same on all ports. */
 #ifndef MR_REPORT_H
 #define MR_REPORT_H
 

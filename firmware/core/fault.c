@@ -10,7 +10,7 @@
 static const char *const sentences[] = {
     [METALRAFT_FAULT_NONE] = "nothing is wrong",
     [METALRAFT_FAULT_DIGEST] = "the module is not the one this firmware was built for: build it again with this module",
-    [METALRAFT_FAULT_MODULE] = "WAMR cannot run the module",
+    [METALRAFT_FAULT_MODULE] = "the engine cannot run the module",
     [METALRAFT_FAULT_ABI] = "the module's ABI is not the one this firmware speaks: take both from one version",
     [METALRAFT_FAULT_PLAN] = "the plan is outside of the core's limits (docs/abi.md)",
     [METALRAFT_FAULT_ARENA] = "the plan does not fit the memory for arenas: plan less, or raise METALRAFT_ARENA_BYTES",

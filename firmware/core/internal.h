@@ -18,8 +18,4 @@ int32_t metalraft_fault_raise_bytes(metalraft_core *core, metalraft_fault_kind k
 int32_t metalraft_call_export(metalraft_core *core, uint32_t node, metalraft_export function, uint32_t *words,
                               uint32_t count);
 
-/* Takes bytes of linear memory, aligned to 8 and filled with 0; answers the address, 0 when there is no room. */
-uint32_t metalraft_take_memory(metalraft_core *core, uint32_t bytes);
-void metalraft_give_memory(metalraft_core *core, uint32_t address);
-
 #endif

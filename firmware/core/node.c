@@ -16,13 +16,13 @@ static uint32_t high(uint64_t value) {
 int32_t metalraft_core_create(metalraft_core *core, metalraft_core_node *node, const metalraft_plan *plan,
                               const metalraft_effects *effects, void *context) {
   uint32_t words[METALRAFT_MAX_ARGUMENTS];
-  memcpy(core->memory + core->plan_address, plan, METALRAFT_PLAN_SIZE);
+  memcpy(core->instance.memory + core->plan_address, plan, METALRAFT_PLAN_SIZE);
   words[0] = core->plan_address;
   int32_t bytes = metalraft_call_export(core, plan->id, METALRAFT_EXPORT_planBytes, words, 1);
   if (bytes == METALRAFT_FAULT) return bytes;
   if (bytes < 0) return metalraft_fault_raise(core, METALRAFT_FAULT_PLAN, plan->id, "planBytes refused it");
 
-  uint32_t arena = metalraft_take_memory(core, (uint32_t)bytes);
+  uint32_t arena = mr_instance_allocate(&core->instance, (uint32_t)bytes);
   if (arena == 0) {
     return metalraft_fault_raise_bytes(core, METALRAFT_FAULT_ARENA, plan->id, (uint32_t)bytes, core->arena_bytes);
   }
@@ -31,7 +31,7 @@ int32_t metalraft_core_create(metalraft_core *core, metalraft_core_node *node, c
   words[2] = core->plan_address;
   int32_t status = metalraft_call_export(core, plan->id, METALRAFT_EXPORT_init, words, 3);
   if (status != METALRAFT_STATUS_OK) {
-    metalraft_give_memory(core, arena);
+    mr_instance_free(&core->instance, arena);
     return status == METALRAFT_FAULT ? status : metalraft_fault_raise(core, METALRAFT_FAULT_PLAN, plan->id, "init refused it");
   }
   node->core = core;
@@ -39,16 +39,16 @@ int32_t metalraft_core_create(metalraft_core *core, metalraft_core_node *node, c
   node->context = context;
   node->handle = arena;
   node->bytes = (uint32_t)bytes;
-  node->state = (const metalraft_node *)(const void *)(core->memory + arena);
+  node->state = (const metalraft_node *)(const void *)(core->instance.memory + arena);
   node->inbox_address = arena + node->state->inbox_offset;
   node->inbox_bytes = plan->max_message;
-  node->inbox = core->memory + node->inbox_address;
+  node->inbox = core->instance.memory + node->inbox_address;
   node->id = plan->id;
   return METALRAFT_STATUS_OK;
 }
 
 void metalraft_core_release(metalraft_core_node *node) {
-  metalraft_give_memory(node->core, node->handle);
+  mr_instance_free(&node->core->instance, node->handle);
   memset(node, 0, sizeof *node);
 }
 

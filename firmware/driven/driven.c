@@ -44,14 +44,14 @@ static void put_state(metalraft_driven *driven, const metalraft_core_node *node)
 static void digest_arena(const metalraft_core_node *node, uint32_t lanes[2]) {
   metalraft_driven_digest digest;
   digest_begin(&digest);
-  digest_add(&digest, node->core->memory + node->handle, node->bytes);
+  digest_add(&digest, node->core->instance.memory + node->handle, node->bytes);
   lanes[0] = digest.a;
   lanes[1] = digest.b;
 }
 
 static void hello(metalraft_driven *driven) {
   const uint32_t versions[2] = {METALRAFT_DRIVEN_PROTOCOL, METALRAFT_NODE_FORMAT_ABI_VERSION};
-  const char *interpreter = metalraft_core_interpreter();
+  const char *interpreter = mr_engine_name();
   uint32_t names = (uint32_t)(strlen(interpreter) + 1 + sizeof export_names + strlen(driven_import_names));
   const reply answer = {METALRAFT_STATUS_OK, 0, {0, 0}};
   put_reply(driven, 0, &answer, (uint32_t)sizeof versions + METALRAFT_SHA256_BYTES + names);
@@ -154,7 +154,7 @@ static void peek(metalraft_driven *driven, const frame *request) {
   }
   const reply answer = {METALRAFT_STATUS_OK, 0, {0, 0}};
   put_reply(driven, request->node, &answer, place[1]);
-  stream_put(driven, node->core->memory + node->handle + place[0], place[1]);
+  stream_put(driven, node->core->instance.memory + node->handle + place[0], place[1]);
   stream_put_padding(driven, place[1]);
 }
 

@@ -8,8 +8,9 @@ if(NOT TARGET mr_base)
   add_subdirectory(../base ${CMAKE_CURRENT_BINARY_DIR}/base)
 endif()
 
-add_library(mr_kv STATIC kv.c kv_reader.c)
+add_library(mr_kv STATIC kv.c kv_machine.c kv_reader.c)
 target_include_directories(mr_kv PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
+target_include_directories(mr_kv PRIVATE ../flash)
 target_link_libraries(mr_kv PUBLIC mr_base)
 target_compile_options(mr_kv PRIVATE -Wall -Wextra -Werror -pedantic)
 

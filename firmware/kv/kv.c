@@ -260,7 +260,7 @@ int mr_kv_restore(mr_kv *kv, const uint8_t *image, uint32_t length) {
   }
   if (reader.fault || reader.at != length) return MR_KV_REJECTED;
   if (length > MR_KV_IMAGE_BYTES) return MR_KV_FULL;
-  memcpy(kv->image, image, length);
+  memmove(kv->image, image, length);
   kv->length = length;
   return MR_KV_APPLIED;
 }
@@ -310,6 +310,10 @@ const char *mr_kv_text(int answer) {
       return "no session and no idempotency key is kept where a board is a member";
     case MR_KV_OVER_LIMIT:
       return "the store is full";
+    case MR_KV_VALUE_TOO_LONG:
+      return "the value is longer than the buffer for it";
+    case MR_KV_FOREIGN:
+      return "it is not one of the key-value store: erase the log of the other machine, if that is not needed";
     case MR_KV_FULL:
       return "the store is full on this node: build it with more MR_KV_BYTES, or go on without it from a "
              "server: recover, serve --keep-entries 0, snapshot, add (docs/firmware.md, \"A store too large for boards\")";

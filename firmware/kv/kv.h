@@ -43,10 +43,14 @@
 /* A command of a client's session, or with an idempotency key: nothing is kept for clients, on no member of a cluster with a
  * board (NO_SESSIONS of host/session/limits.ts). Nothing changed but the log time. */
 #define MR_KV_UNKEPT 5
+/* A query whose value does not fit the buffer for the result. */
+#define MR_KV_VALUE_TOO_LONG 6
 /* The command would need more than MR_KV_BYTES, and has no limit that would have kept it within. */
 #define MR_KV_FULL (-1)
 /* A snapshot of a store that keeps sessions or idempotency keys: it comes from a cluster of servers alone. */
 #define MR_KV_UNSUPPORTED (-2)
+/* A snapshot of another machine. */
+#define MR_KV_FOREIGN (-3)
 
 typedef struct mr_kv {
   /* Bytes of the snapshot in use, its head included. */

@@ -1,98 +1,128 @@
 #include "udp.h"
 
+#include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <netdb.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/socket.h>
 #include <unistd.h>
 
-/* Reads "host:port". Answers NULL, or what is wrong. */
-static const char *resolve(const char *text, struct sockaddr_in *address) {
-  char host[POSIX_ADDRESS];
-  const char *colon = strrchr(text, ':');
-  if (colon == NULL || (size_t)(colon - text) >= sizeof host) return "write host:port";
-  /* The system would take the rest of a division by 65536. */
-  const size_t digits = strspn(colon + 1, "0123456789");
-  if (digits == 0 || digits > 5 || colon[1 + digits] != '\0' || strtoul(colon + 1, NULL, 10) > UINT16_MAX) {
-    return "a port is a number up to 65535";
+#include "resolver.h"
+
+/* Splits "host:port". Returns NULL, or the problem. */
+static const char *split(const char *text, size_t length, char host[MR_RESOLVER_HOST], uint16_t *port) {
+  size_t digits_at = length;
+  uint32_t number = 0;
+  while (digits_at > 0 && text[digits_at - 1] != ':') digits_at--;
+  if (digits_at == 0 || digits_at > MR_RESOLVER_HOST) return "write host:port";
+  for (size_t i = digits_at; i < length && number <= UINT16_MAX; i++) {
+    number = text[i] >= '0' && text[i] <= '9' ? number * 10 + (uint32_t)(text[i] - '0') : UINT32_MAX;
   }
-  memcpy(host, text, (size_t)(colon - text));
-  host[colon - text] = '\0';
-  const struct addrinfo hints = {.ai_family = AF_INET, .ai_socktype = SOCK_DGRAM};
-  struct addrinfo *found = NULL;
-  const int answer = getaddrinfo(host, colon + 1, &hints, &found);
-  if (answer != 0) return gai_strerror(answer);
-  memcpy(address, found->ai_addr, sizeof *address);
-  freeaddrinfo(found);
+  if (digits_at == length || number > UINT16_MAX) return "a port is a number up to 65535";
+  memcpy(host, text, digits_at - 1);
+  host[digits_at - 1] = '\0';
+  *port = htons((uint16_t)number);
   return NULL;
 }
 
-const char *posix_datagrams_open(posix_datagrams *datagrams, const char *address) {
-  struct sockaddr_in own;
-  socklen_t length = sizeof own;
-  memset(datagrams, 0, sizeof *datagrams);
-  const char *problem = resolve(address, &own);
-  if (problem != NULL) return problem;
-  datagrams->socket = socket(AF_INET, SOCK_DGRAM, 0);
-  if (datagrams->socket < 0) return strerror(errno);
-  if (fcntl(datagrams->socket, F_SETFL, O_NONBLOCK) != 0) return strerror(errno);
-  if (bind(datagrams->socket, (const struct sockaddr *)&own, sizeof own) != 0) {
+static const char *bind_socket(mr_udp *udp, struct sockaddr_in *own) {
+  socklen_t length = sizeof *own;
+  if (fcntl(udp->socket, F_SETFL, O_NONBLOCK) != 0) return strerror(errno);
+  if (bind(udp->socket, (const struct sockaddr *)own, sizeof *own) != 0) {
     return errno == EADDRINUSE ? "the port is taken: stop the process that has it, or give another" : strerror(errno);
   }
-  if (getsockname(datagrams->socket, (struct sockaddr *)&own, &length) != 0) return strerror(errno);
-  datagrams->port = ntohs(own.sin_port);
+  if (getsockname(udp->socket, (struct sockaddr *)own, &length) != 0) return strerror(errno);
+  udp->port = ntohs(own->sin_port);
   return NULL;
 }
 
-uint32_t posix_receive(posix_datagrams *datagrams, uint8_t *into, uint32_t capacity) {
+const char *mr_udp_open(mr_udp *udp, const char *address, void (*log)(void *context, const char *line)) {
+  char host[MR_RESOLVER_HOST];
+  struct sockaddr_in own = {.sin_family = AF_INET};
+  uint32_t ip = 0;
+  *udp = (mr_udp){.socket = -1, .log = log};
+  const char *problem = split(address, strlen(address), host, &own.sin_port);
+  if (problem != NULL) return problem;
+  if (inet_pton(AF_INET, host, &ip) != 1 && !mr_resolve(host, &ip)) return "the name is not known: write an IPv4 address";
+  own.sin_addr.s_addr = ip;
+  udp->socket = socket(AF_INET, SOCK_DGRAM, 0);
+  problem = udp->socket < 0 ? strerror(errno) : bind_socket(udp, &own);
+  if (problem != NULL) mr_udp_close(udp);
+  return problem;
+}
+
+void mr_udp_close(mr_udp *udp) {
+  mr_resolver_cancel_all();
+  if (udp->socket >= 0) close(udp->socket);
+  udp->socket = -1;
+}
+
+static void take_lookups(mr_udp *udp) {
+  char line[MR_RESOLVER_HOST + 80];
+  for (mr_lookup lookup; mr_resolver_take(&lookup);) {
+    if (lookup.is_found) {
+      mr_peers_set(&udp->peers, lookup.member, lookup.ip, lookup.port);
+      continue;
+    }
+    snprintf(line, sizeof line, "the name of node %lu, \"%s\", is not found; trying again", (unsigned long)lookup.member,
+             lookup.host);
+    udp->log(udp, line);
+  }
+}
+
+uint32_t mr_udp_receive(void *context, uint8_t *into, uint32_t capacity) {
+  mr_udp *udp = context;
   ssize_t length;
-  /* An empty datagram is as none: the next turn finds what comes after it. */
+  /* An empty datagram is as none: the next tick finds what comes after it. */
   do {
-    socklen_t size = sizeof datagrams->source;
-    length = recvfrom(datagrams->socket, into, capacity, 0, (struct sockaddr *)&datagrams->source, &size);
+    socklen_t size = sizeof udp->source;
+    length = recvfrom(udp->socket, into, capacity, 0, (struct sockaddr *)&udp->source, &size);
   } while (length < 0 && errno == EINTR);
+  if (length < 0) take_lookups(udp);
   return length < 0 ? 0 : (uint32_t)length;
 }
 
-void posix_heard(posix_datagrams *datagrams, uint32_t member) {
-  mr_peers_guess(&datagrams->peers, member, datagrams->source.sin_addr.s_addr, datagrams->source.sin_port);
+void mr_udp_note_sender(void *context, uint32_t member) {
+  mr_udp *udp = context;
+  mr_peers_guess(&udp->peers, member, udp->source.sin_addr.s_addr, udp->source.sin_port);
 }
 
-static void send_there(posix_datagrams *datagrams, const struct sockaddr_in *address, const uint8_t *datagram,
-                       uint32_t length) {
-  /* What the system does not take is lost, as on any network. */
-  (void)sendto(datagrams->socket, datagram, length, 0, (const struct sockaddr *)address, sizeof *address);
+/* What the system does not take is lost, as on any network. */
+static void send_to(mr_udp *udp, const struct sockaddr_in *address, const uint8_t *datagram, uint32_t length) {
+  (void)sendto(udp->socket, datagram, length, 0, (const struct sockaddr *)address, sizeof *address);
 }
 
-void posix_reply(posix_datagrams *datagrams, const uint8_t *datagram, uint32_t length) {
-  send_there(datagrams, &datagrams->source, datagram, length);
+void mr_udp_reply(void *context, const uint8_t *datagram, uint32_t length) {
+  mr_udp *udp = context;
+  send_to(udp, &udp->source, datagram, length);
 }
 
-uint32_t posix_sender(const posix_datagrams *datagrams) {
-  return mr_peers_at(&datagrams->peers, datagrams->source.sin_addr.s_addr, datagrams->source.sin_port);
+uint32_t mr_udp_last_sender(void *context) {
+  const mr_udp *udp = context;
+  return mr_peers_at(&udp->peers, udp->source.sin_addr.s_addr, udp->source.sin_port);
 }
 
-void posix_send(posix_datagrams *datagrams, uint32_t to, const uint8_t *datagram, uint32_t length) {
-  const mr_peer *peer = mr_peers_find(&datagrams->peers, to);
+void mr_udp_send(void *context, uint32_t to, const uint8_t *datagram, uint32_t length) {
+  mr_udp *udp = context;
+  const mr_peer *peer = mr_peers_find(&udp->peers, to);
   if (peer == NULL) return;
-  const struct sockaddr_in address = {
-      .sin_family = AF_INET, .sin_port = peer->port, .sin_addr = {.s_addr = peer->host}};
-  send_there(datagrams, &address, datagram, length);
+  const struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = peer->port, .sin_addr = {.s_addr = peer->host}};
+  send_to(udp, &address, datagram, length);
 }
 
-int posix_locate(posix_datagrams *datagrams, uint32_t member, const uint8_t *address, uint32_t length) {
-  char text[POSIX_ADDRESS];
-  struct sockaddr_in found;
+int mr_udp_locate(void *context, uint32_t member, const uint8_t *address, uint32_t length) {
+  mr_udp *udp = context;
+  mr_lookup lookup = {.member = member};
+  mr_resolver_cancel(member);
   if (length == 0) {
-    mr_peers_forget(&datagrams->peers, member);
+    mr_peers_forget(&udp->peers, member);
     return 1;
   }
-  if (length >= sizeof text) return 0;
-  memcpy(text, address, length);
-  text[length] = '\0';
-  text[strcspn(text, ",")] = '\0';
-  if (resolve(text, &found) != NULL) return 0;
-  return mr_peers_set(&datagrams->peers, member, found.sin_addr.s_addr, found.sin_port);
+  const uint8_t *comma = memchr(address, ',', length);
+  if (split((const char *)address, comma == NULL ? length : (size_t)(comma - address), lookup.host, &lookup.port) != NULL) {
+    return 0;
+  }
+  if (inet_pton(AF_INET, lookup.host, &lookup.ip) != 1) return mr_resolver_add(&lookup);
+  return mr_peers_set(&udp->peers, member, lookup.ip, lookup.port);
 }

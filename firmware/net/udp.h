@@ -1,6 +1,10 @@
-/* A node's datagrams over a UDP socket (IPv4). */
-#ifndef POSIX_DATAGRAMS_H
-#define POSIX_DATAGRAMS_H
+/*
+ * A node's datagrams over a UDP socket (IPv4), for systems with sockets and POSIX threads. The functions are those of
+ * node/platform.h, with an mr_udp for their context. Host names are looked up on another thread, so a slow name server does
+ * not delay the node. A program has one socket.
+ */
+#ifndef MR_UDP_H
+#define MR_UDP_H
 
 #include <netinet/in.h>
 #include <stdint.h>
@@ -9,27 +13,30 @@
 
 #include "peers.h"
 
-/* "host:port", the host a name of at most 253 characters. */
-#define POSIX_ADDRESS 280u
-
-typedef struct posix_datagrams {
+typedef struct mr_udp {
   int socket;
   uint16_t port;
   mr_peers peers;
-  /* Where the datagram taken last came from. */
+  /* The source of the last datagram. */
   struct sockaddr_in source;
-} posix_datagrams;
+  /* Reports a name that was not found. */
+  void (*log)(void *context, const char *line);
+} mr_udp;
 
-/* Binds to "host:port"; port 0 lets the system choose. Answers NULL, or what is wrong. */
-const char *posix_datagrams_open(posix_datagrams *datagrams, const char *address);
+/* Binds to "host:port"; with port 0 the system chooses one. Returns NULL, or the problem. */
+const char *mr_udp_open(mr_udp *udp, const char *address, void (*log)(void *context, const char *line));
+void mr_udp_close(mr_udp *udp);
 
-/* The functions of a platform. */
-uint32_t posix_receive(posix_datagrams *datagrams, uint8_t *into, uint32_t capacity);
-void posix_heard(posix_datagrams *datagrams, uint32_t member);
-void posix_send(posix_datagrams *datagrams, uint32_t to, const uint8_t *datagram, uint32_t length);
-void posix_reply(posix_datagrams *datagrams, const uint8_t *datagram, uint32_t length);
-uint32_t posix_sender(const posix_datagrams *datagrams);
-/* The address ends at a comma: what other hosts know besides follows it. Answers 0 if it cannot be used. */
-int posix_locate(posix_datagrams *datagrams, uint32_t member, const uint8_t *address, uint32_t length);
+uint32_t mr_udp_receive(void *udp, uint8_t *into, uint32_t capacity);
+void mr_udp_note_sender(void *udp, uint32_t member);
+void mr_udp_send(void *udp, uint32_t to, const uint8_t *datagram, uint32_t length);
+void mr_udp_reply(void *udp, const uint8_t *datagram, uint32_t length);
+uint32_t mr_udp_last_sender(void *udp);
+int mr_udp_locate(void *udp, uint32_t member, const uint8_t *address, uint32_t length);
+
+/* The fields of an mr_platform that a socket supplies. */
+#define MR_UDP_PLATFORM(udp)                                                                            \
+  .context = (udp), .receive = mr_udp_receive, .note_sender = mr_udp_note_sender, .send = mr_udp_send, \
+  .reply = mr_udp_reply, .last_sender = mr_udp_last_sender, .locate = mr_udp_locate
 
 #endif

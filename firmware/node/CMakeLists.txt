@@ -1,5 +1,5 @@
-# The run loop of a board's node. Its header metalraft/core.h is the embedding's; what links it brings that library. Built
-# alone it has the tests of all parts below it, which need no WAMR.
+# A board's node, with its settings and its console. The embedding of the core (metalraft/core.h) comes from the program that
+# links it. Built alone, it has the tests of all parts that need no engine.
 cmake_minimum_required(VERSION 3.16)
 project(metalraft_node C)
 set(CMAKE_C_STANDARD 99)
@@ -16,16 +16,15 @@ foreach(part flash frame kv seal)
   endif()
 endforeach()
 
-add_library(mr_node STATIC rpc_server.c ../console/console.c effects.c bootstrap.c ../console/line.c members.c node.c ../net/peers.c pending.c
-  ../console/report.c snapshots.c wire.c)
-target_include_directories(mr_node PUBLIC ${CMAKE_CURRENT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR}/../include ../console ../net ../settings)
+include(${CMAKE_CURRENT_LIST_DIR}/../cmake/sources.cmake)
+add_library(mr_node STATIC ${METALRAFT_NODE_SOURCES} ../settings/flags.c)
+target_include_directories(mr_node PUBLIC ${METALRAFT_INCLUDE_DIRS})
 target_link_libraries(mr_node PUBLIC mr_flash mr_frame mr_kv mr_seal)
 target_compile_options(mr_node PRIVATE -Wall -Wextra -Werror -pedantic)
 
 if(METALRAFT_TESTS)
-  add_executable(node_parts_test test/parts_test.c ../console/line.c ../net/peers.c)
-  target_include_directories(node_parts_test PRIVATE . ../include)
+  add_executable(node_parts_test test/parts_test.c)
   target_compile_options(node_parts_test PRIVATE -Wall -Wextra -Werror -pedantic)
-  target_link_libraries(node_parts_test mr_flash mr_frame mr_kv mr_seal)
+  target_link_libraries(node_parts_test mr_node)
   add_test(NAME node_parts COMMAND node_parts_test)
 endif()

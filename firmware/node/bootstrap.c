@@ -1,49 +1,143 @@
 /*
- * The members that a cluster begins with. No entry of the log says who they are, so flash keeps them, as an image at index 0: a
- * node that took others for them when it starts again could lead without a majority.
+ * The start from flash, and the founding of a cluster.
+ *
+ * No entry of the log names the initial members, so flash keeps them as an image at index 0: a node that took others at a later
+ * start could lead without a majority. Their digest is the cluster's origin, which outlasts that image in the log's headers, and
+ * which nodes compare (hello.c):
+ *
+ *   | 16 bits of the ids and roles | 16 bits of the whole list, with addresses |
  */
+#include <stdio.h>
 #include <string.h>
 
-#include "bytes.h"
+#include "crc32c.h"
 #include "internal.h"
 
-/* Whether both configurations have the same members in the same roles. Their addresses may differ. */
+#define IDS_HALF UINT32_C(0xffff0000)
+
+static uint32_t half_of(uint32_t crc) { return crc % UINT16_MAX + 1; }
+
+static uint32_t origin_of(const uint8_t *configuration) {
+  uint32_t ids = 0;
+  for (uint32_t i = 0; i < mr_configuration_count(configuration); i++) {
+    ids = mr_crc32c(ids, mr_configuration_at(configuration, i), METALRAFT_MEMBER_OFFSET_ROLES + 1);
+  }
+  return half_of(ids) << 16 | half_of(mr_crc32c(0, configuration, mr_configuration_length(configuration, UINT32_MAX)));
+}
+
+/* Whether both have the same members in the same roles. Their addresses may differ. */
 static int is_same_group(const uint8_t *one, const uint8_t *other) {
-  const uint32_t count = mr_get_u32(one);
-  if (mr_get_u32(other) != count) return 0;
-  one += METALRAFT_CONFIGURATION_SIZE;
-  other += METALRAFT_CONFIGURATION_SIZE;
-  for (uint32_t i = 0; i < count; i++) {
-    const int has_same_roles = one[METALRAFT_MEMBER_OFFSET_ROLES] == other[METALRAFT_MEMBER_OFFSET_ROLES];
-    if (mr_get_u32(one) != mr_get_u32(other) || !has_same_roles) return 0;
-    one += mr_member_size(one);
-    other += mr_member_size(other);
+  if (mr_configuration_count(one) != mr_configuration_count(other)) return 0;
+  for (uint32_t i = 0; i < mr_configuration_count(one); i++) {
+    const uint8_t *member = mr_configuration_at(one, i);
+    const uint8_t *found = mr_configuration_find(other, mr_member_id(member));
+    if (found == NULL || mr_member_roles(found) != mr_member_roles(member)) return 0;
   }
   return 1;
 }
 
-int mr_node_takes_founders(mr_node *node) {
+/* Until a node has voted or heard of a leader, nobody counts on it. */
+static int is_unused(const mr_node *node) { return node->log.state.term == 0 && node->log.state.last == 0; }
+
+/* Whether the node begins with the members of its options, and not with those on flash. */
+static int takes_given_members(mr_node *node) {
   const uint8_t *given = node->options.bootstrap;
   const uint32_t length = node->options.bootstrap_length;
-  const mr_flash_state *state = &node->log.state;
-  if (length == 0 || state->snapshot_index > 0) return 0;
-  if (state->snapshot_id == 0) return 1;
-  const uint32_t kept = mr_node_image_configuration(node);
+  if (length == 0 || node->log.state.snapshot_index > 0) return 0;
+  if (node->log.state.snapshot_id == 0) return 1;
+  const uint32_t kept = mr_snapshot_configuration(node);
   if (kept == 0 || (kept == length && memcmp(node->core.inbox, given, length) == 0)) return 0;
-  /* Until it has voted or heard of a leader, nobody counts on it. */
-  if ((state->term == 0 && state->last == 0) || is_same_group(node->core.inbox, given)) return 1;
-  mr_node_log(node, "the members to begin with are others than at the first start, which changes nothing",
-              "use add and remove on the leader");
-  return 0;
+  return is_unused(node) || is_same_group(node->core.inbox, given);
 }
 
-int mr_node_keep_founders(mr_node *node) {
-  int answer = mr_flash_log_image_begin(&node->log, 0, 0);
-  if (answer == MR_FLASH_OK) {
-    answer = mr_flash_log_image_write(&node->log, 0, node->options.bootstrap, node->options.bootstrap_length);
+/* Sets the origin of a new cluster. A log of release 0.1 gets the half that is certain: its addresses may have been changed. */
+static int settle_origin(mr_node *node, int takes_given) {
+  const mr_flash_state *state = &node->log.state;
+  const int has_initial_image = state->snapshot_id != 0 && state->snapshot_index == 0 && mr_snapshot_configuration(node) > 0;
+  if (takes_given && is_unused(node)) return mr_flash_log_set_origin(&node->log, origin_of(node->options.bootstrap));
+  if (!has_initial_image || (node->log.origin != 0 && !is_unused(node))) return MR_FLASH_OK;
+  return mr_flash_log_set_origin(&node->log, origin_of(node->core.inbox) & (is_unused(node) ? UINT32_MAX : IDS_HALF));
+}
+
+int mr_bootstrap_is_apart(const mr_node *node) {
+  uint32_t strangers = 0;
+  for (uint32_t i = 0; i < node->other_count; i++) strangers += mr_node_member(node, node->other_members[i]) == NULL;
+  return 2 * strangers > node->other_count;
+}
+
+/* Notes initial members that are not those with which the log began. */
+static void note_other_members(mr_node *node) {
+  const uint8_t *given = node->options.bootstrap;
+  const uint32_t founded = node->log.origin & IDS_HALF;
+  if (node->options.bootstrap_length == 0 || founded == 0 || founded == (origin_of(given) & IDS_HALF)) return;
+  for (; node->other_count < mr_configuration_count(given) && node->other_count < METALRAFT_BOARD_NODES; node->other_count++) {
+    node->other_members[node->other_count] = mr_member_id(mr_configuration_at(given, node->other_count));
   }
-  if (answer == MR_FLASH_OK) {
-    answer = mr_flash_log_image_write(&node->log, node->options.bootstrap_length, node->kv.image, node->kv.length);
+  if (mr_bootstrap_is_apart(node)) {
+    mr_node_log(node, "%s. Until then it does not lead", mr_status_text(MR_STATUS_FOUNDED_APART));
+  } else if (node->log.state.snapshot_index == 0) {
+    mr_node_log(node, "the members to begin with are others than at the first start, which changes nothing: use add and remove "
+                      "on the leader");
   }
-  return answer == MR_FLASH_OK ? mr_flash_log_image_finish(&node->log) : answer;
+}
+
+static int fail_on_flash(mr_node *node, int code) {
+  mr_node_fail(node, "flash", mr_flash_text(code));
+  return -1;
+}
+
+static int check_member_count(mr_node *node) {
+  const uint32_t count = mr_configuration_count(node->options.bootstrap);
+  const uint32_t limit = node->options.plan.nodes;
+  char why[64];
+  if (count <= limit) return 0;
+  snprintf(why, sizeof why, "%lu, and this board is built for %lu", (unsigned long)count, (unsigned long)limit);
+  mr_node_fail(node, "too many members to begin with (METALRAFT_BOARD_NODES)", why);
+  return -1;
+}
+
+/* Hands the core its hard state, its snapshot or the given members, and its entries. Returns 0 or -1. */
+static int restore_core(mr_node *node, int takes_given) {
+  const mr_flash_state *state = &node->log.state;
+  const int has_snapshot = state->snapshot_id != 0 && !takes_given;
+  /* A snapshot of a later term may have become durable before the term did; no vote was given in it. */
+  if (has_snapshot && state->snapshot_term > state->term) {
+    const int code = mr_flash_log_hard_state(&node->log, state->snapshot_term, 0);
+    if (code != MR_FLASH_OK) return fail_on_flash(node, code);
+  }
+  int32_t status = metalraft_restore_hard_state(&node->core, state->term, state->vote);
+  uint64_t index = has_snapshot ? state->snapshot_index : 0;
+  if (status == METALRAFT_STATUS_OK && has_snapshot) {
+    const uint32_t length = mr_snapshot_configuration(node);
+    const uint64_t compacted = state->compacted < index ? state->compacted : index;
+    status = metalraft_restore_snapshot(&node->core, index, state->snapshot_term, compacted, node->core.inbox, length);
+  } else if (status == METALRAFT_STATUS_OK && takes_given) {
+    status = metalraft_restore_snapshot(&node->core, 0, 0, 0, node->options.bootstrap, node->options.bootstrap_length);
+  }
+  for (; status == METALRAFT_STATUS_OK && index < state->last; index++) {
+    const int bytes = mr_flash_log_read(&node->log, index + 1, 1, node->core.inbox, node->core.inbox_bytes);
+    if (bytes < 0) return fail_on_flash(node, bytes);
+    status = metalraft_restore_entries(&node->core, node->core.inbox, (uint32_t)bytes);
+  }
+  if (status == METALRAFT_STATUS_OK) return 0;
+  mr_node_fail_with(node, "the core does not take what flash holds", status);
+  return -1;
+}
+
+int mr_bootstrap(mr_node *node) {
+  const int takes_given = takes_given_members(node);
+  if ((takes_given && check_member_count(node) != 0) || restore_core(node, takes_given) != 0) return -1;
+  /* Also where only the addresses change: the image shows whether this machine has written the log. */
+  const int has_state = node->log.state.snapshot_id != 0 && !(is_unused(node) && node->log.state.snapshot_index == 0);
+  if (has_state && mr_snapshot_restore(node) != 0) return -1;
+  int code = settle_origin(node, takes_given);
+  if (code == MR_FLASH_OK && takes_given) {
+    code = mr_snapshot_write(node, 0, 0, node->options.bootstrap, node->options.bootstrap_length);
+  } else if (code == MR_FLASH_OK && !has_state && node->log.state.snapshot_id != 0) {
+    /* An unused log may have been begun by another machine. */
+    code = mr_snapshot_write(node, 0, 0, node->core.inbox, mr_snapshot_configuration(node));
+  }
+  if (code != MR_FLASH_OK) return fail_on_flash(node, code);
+  note_other_members(node);
+  return 0;
 }

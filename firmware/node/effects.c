@@ -1,8 +1,7 @@
 /*
- * What the core lets out: to flash, to the network, to the store. Every write to flash is durable when it returns, so a
+ * The core's effects on flash, the network, the timers and the machine. Every write to flash is durable when it returns, so a
  * message that waits for it may leave at once.
  */
-#include "bytes.h"
 #include "internal.h"
 
 static int32_t stored(mr_node *node, int answer) {
@@ -45,14 +44,14 @@ static void send_message(void *context, uint32_t to, const uint8_t *message, uin
   mr_node *node = context;
   (void)barrier;
   node->counts.messages_out++;
-  mr_node_send(node, to, message, length);
+  if (mr_hello_may_send(node, to)) mr_wire_send(node, to, message, length);
 }
 
 static void arm(void *context, uint32_t kind, uint32_t delay, uint32_t jitter) {
   mr_node *node = context;
   const uint32_t random = node->platform->random(node->platform->context);
   if (kind >= MR_NODE_TIMERS) return;
-  node->deadlines[kind] = node->platform->now(node->platform->context) + delay + random % ((uint64_t)jitter + 1);
+  node->deadlines[kind] = mr_node_now(node) + delay + random % ((uint64_t)jitter + 1);
 }
 
 static void cancel(void *context, uint32_t kind) {
@@ -62,12 +61,18 @@ static void cancel(void *context, uint32_t kind) {
 
 static int32_t apply(void *context, uint64_t index, uint64_t term, const uint8_t *command, uint32_t length) {
   mr_node *node = context;
-  const int answer = mr_kv_apply(&node->kv, index, command, length);
-  if (answer < 0) {
-    mr_node_fail(node, "the store cannot apply a committed command", mr_kv_text(answer));
+  const metalraft_machine *machine = node->options.machine;
+  uint8_t bytes[METALRAFT_RESULT_BYTES];
+  metalraft_buffer result = {bytes, sizeof bytes, 0};
+  const int32_t code = machine->apply(machine->context, index, command, length, &result);
+  if (code < 0 || result.length > sizeof bytes) {
+    const char *why = code < 0 ? mr_node_code_text(node, code) : "its result is longer than METALRAFT_RESULT_BYTES";
+    mr_node_fail(node, "the machine cannot apply a committed command", why);
     return METALRAFT_STATUS_MACHINE_FAILED;
   }
-  mr_node_applied(node, index, term, answer);
+  const mr_completion completion = {METALRAFT_DONE, METALRAFT_STATUS_OK, index, code, result.length, bytes};
+  node->counts.changes++;
+  mr_pending_applied(node, term, &completion);
   return 0;
 }
 
@@ -79,7 +84,7 @@ static uint32_t configuration_of_image(mr_node *node) {
   uint32_t length = sizeof head;
   for (uint32_t left = mr_get_u32(head); left > 0; left--) {
     if (mr_flash_log_image_read(&node->log, length, member, sizeof member) != (int)sizeof member) return 0;
-    length += METALRAFT_MEMBER_SIZE + (member[METALRAFT_MEMBER_OFFSET_ADDRESS_LENGTH] + 7u) / 8u * 8u;
+    length += mr_member_size(member);
   }
   return length;
 }
@@ -106,7 +111,7 @@ static int32_t write_snapshot(void *context, uint64_t index, uint64_t term, uint
   if (answer == MR_FLASH_OK) answer = mr_flash_log_image_write(&node->log, (uint32_t)offset, bytes, length);
   if (answer != MR_FLASH_OK) {
     if (node->image_index != index || !node->image_is_lost) {
-      mr_node_log(node, "the leader's snapshot cannot be taken", mr_flash_text(answer));
+      mr_node_log(node, "the leader's snapshot cannot be taken: %s", mr_flash_text(answer));
     }
     node->image_index = index;
     node->image_is_lost = 1;
@@ -114,13 +119,12 @@ static int32_t write_snapshot(void *context, uint64_t index, uint64_t term, uint
   }
   node->image_is_whole = last != 0;
   node->image_index = index;
-  node->image_term = term;
   return 0;
 }
 
 static void reads(void *context, uint64_t ticket, uint64_t index, uint32_t answered) {
   (void)index;
-  mr_node_reads(context, ticket, answered);
+  mr_pending_reads(context, ticket, answered);
 }
 
 static void event(void *context, uint32_t kind, uint64_t first, uint64_t second) {

@@ -1,60 +1,116 @@
-/* What the files of the node share. */
+/* The functions that the node's files share, in layers: a file calls only those of the files above it. */
 #ifndef MR_NODE_INTERNAL_H
 #define MR_NODE_INTERNAL_H
 
+#include "configuration.h"
 #include "node.h"
 
-extern const metalraft_effects mr_node_effects;
+static inline uint64_t mr_node_now(const mr_node *node) { return node->platform->now(node->platform->context); }
 
-/* A line for people. */
-void mr_node_log(mr_node *node, const char *what, const char *why);
-
-/* The node fails: the first reason stays. */
-void mr_node_fail(mr_node *node, const char *what, const char *why);
-
-/* Sends a message, in whatever datagrams the cluster has, or drops it. */
-void mr_node_send(mr_node *node, uint32_t to, const uint8_t *message, uint32_t length);
-
-/* The message in the datagram that was taken; NULL if there is none for this node. */
-const uint8_t *mr_node_open(mr_node *node, uint32_t length, uint32_t *message_length);
-
-/* Asks other nodes for the sessions that sealed datagrams want. */
-void mr_node_greet(mr_node *node, uint64_t now);
-
-/* Tells the platform where the members of the configuration in force are. */
-void mr_node_locate(mr_node *node);
-
-/* After a flush: installs a leader's image, or takes a snapshot if one is due. Answers whether the core was told of one:
- * then it has something to let out. */
-int mr_node_snapshots(mr_node *node);
-
-/* Takes the state of the durable image in place of the store's. Answers 0 or -1. */
-int mr_node_load_image(mr_node *node);
-
-/* Bytes of the member of a configuration that begins here. */
-static inline uint32_t mr_member_size(const uint8_t *member) {
-  return METALRAFT_MEMBER_SIZE + (member[METALRAFT_MEMBER_OFFSET_ADDRESS_LENGTH] + 7u) / 8u * 8u;
+/* When a request that begins now is given up: after several elections. */
+static inline uint64_t mr_node_deadline(const mr_node *node) {
+  const uint64_t timeout = node->options.plan.election_timeout;
+  return mr_node_now(node) + 5 * (timeout < 1000 ? 1000 : timeout);
 }
 
-/* Whether the node begins with the members of its options, and not with what flash holds; says so if these are overruled. */
-int mr_node_takes_founders(mr_node *node);
+/* The configuration in force, in wire form. */
+static inline const uint8_t *mr_node_configuration(const mr_node *node) {
+  return (const uint8_t *)node->core.state + node->core.state->configuration_offset;
+}
 
-/* Makes them durable. Answers as the flash log does. */
-int mr_node_keep_founders(mr_node *node);
+/* The member of the configuration in force that has this id; NULL if there is none. */
+static inline const uint8_t *mr_node_member(const mr_node *node, uint32_t id) {
+  return node->core.state->members == 0 ? NULL : mr_configuration_find(mr_node_configuration(node), id);
+}
 
-/* Reads the configuration that the durable image begins with into the core's inbox; answers its length, 0 if none. */
-uint32_t mr_node_image_configuration(mr_node *node);
+/* ms after which a request is sent again: enough for a few commits on flash and a round trip over Wi-Fi. */
+#define MR_RPC_REPEAT 150u
 
-/* Whether a message for this node is no message of the core, but an ask (asks.h); and what is done about one. */
-int mr_node_is_ask(const uint8_t *message, uint32_t length);
-void mr_node_ask(mr_node *node, const uint8_t *message, uint32_t length);
+/* status.c */
 
-/* Forgets the asks of an earlier leadership. */
-void mr_node_forget_asks(mr_node *node);
+__attribute__((format(printf, 2, 3))) void mr_node_log(mr_node *node, const char *format, ...);
+/* Stops the node. The first reason stays. */
+void mr_node_fail(mr_node *node, const char *what, const char *why);
+/* The same for a status that the core returns only when something is wrong here. */
+void mr_node_fail_with(mr_node *node, const char *what, int32_t status);
 
-/* Outcomes. */
-void mr_node_applied(mr_node *node, uint64_t index, uint64_t term, int answer);
-void mr_node_reads(mr_node *node, uint64_t ticket, uint32_t answered);
-void mr_node_sweep(mr_node *node, int stopped);
+/* wire.c */
+
+/* Sends a message in the cluster's kind of datagram, or drops it. */
+void mr_wire_send(mr_node *node, uint32_t to, const uint8_t *message, uint32_t length);
+/* Sends a request or a response whose payload is no longer than an address or a result. */
+void mr_wire_send_rpc(mr_node *node, const mr_rpc *rpc);
+/* The response to a request, without a payload. */
+mr_rpc mr_wire_response(const mr_node *node, const mr_rpc *request, int32_t status);
+/* The message in the received datagram; NULL if there is none for this node. */
+const uint8_t *mr_wire_open(mr_node *node, uint32_t length, uint32_t *message_length);
+/* Counts the received datagram as dropped. */
+void mr_wire_drop(mr_node *node, const char *reason);
+/* Starts the handshakes that sealed datagrams need, and logs drops now and then. */
+void mr_wire_tick(mr_node *node, uint64_t now);
+
+/* hello.c */
+
+typedef enum mr_traffic { MR_TRAFFIC_RAFT, MR_TRAFFIC_REQUEST, MR_TRAFFIC_JOIN } mr_traffic;
+
+void mr_hello_send(mr_node *node, uint32_t peer);
+void mr_hello_receive(mr_node *node, const mr_rpc *rpc);
+/* Whether a message may go to a peer, and whether one from it counts. Both ask for its hello if that is not known. */
+int mr_hello_may_send(mr_node *node, uint32_t peer);
+int mr_hello_admits(mr_node *node, uint32_t peer, mr_traffic traffic);
+/* Whether a peer is known to run another machine. */
+int mr_hello_has_other_machine(mr_node *node, uint32_t peer);
+
+/* members.c */
+
+/* Gives the platform the addresses of the configuration in force. */
+void mr_members_locate(mr_node *node);
+
+/* pending.c */
+
+/* Proposes a command on the leader. Returns OK, or the core's refusal. */
+int32_t mr_pending_propose(mr_node *node, const uint8_t *command, uint32_t length, mr_node_done *done, void *context);
+void mr_pending_applied(mr_node *node, uint64_t term, const mr_completion *completion);
+void mr_pending_reads(mr_node *node, uint64_t ticket, uint32_t is_confirmed);
+/* Gives up those that the log has passed, or whose deadline is not after `now`. Returns the next deadline. */
+uint64_t mr_pending_expire(mr_node *node, uint64_t now);
+/* Forgets those with this function, without calling it. */
+void mr_pending_cancel(mr_node *node, mr_node_done *done);
+
+/* snapshots.c */
+
+/* Reads the configuration at the start of the durable image into the core's inbox. Returns its length; 0 if there is none. */
+uint32_t mr_snapshot_configuration(mr_node *node);
+/* Makes an image of a configuration and the machine's state durable. Returns the flash log's code. */
+int mr_snapshot_write(mr_node *node, uint64_t index, uint64_t term, const uint8_t *configuration, uint32_t length);
+/* Restores the machine from the durable image. Returns 0, or -1 after the node has failed. */
+int mr_snapshot_restore(mr_node *node);
+/* After a flush: installs a leader's image, or takes a snapshot if one is due. Returns whether the core was told of one. */
+int mr_snapshot_tick(mr_node *node);
+
+/* bootstrap.c */
+
+/* Hands the core and the machine what flash holds, or the initial members. Returns 0, or -1 after the node has failed. */
+int mr_bootstrap(mr_node *node);
+/* Whether the settings name a majority of members that the log does not have. Such a node must not lead. */
+int mr_bootstrap_is_apart(const mr_node *node);
+
+/* forwarder.c and join.c: a tick returns when the next one is due, or UINT64_MAX. */
+
+uint64_t mr_forwarder_tick(mr_node *node, uint64_t now);
+void mr_forwarder_receive(mr_node *node, const mr_rpc *response);
+void mr_forwarder_stop(mr_node *node);
+uint64_t mr_join_tick(mr_node *node, uint64_t now);
+void mr_join_receive(mr_node *node, const mr_rpc *rpc);
+void mr_join_stop(mr_node *node);
+
+/* rpc_server.c */
+
+/* Responds to STATUS, PROPOSE, RECONFIGURE and TRANSFER. */
+void mr_rpc_serve(mr_node *node, const mr_rpc *request);
+
+/* effects.c */
+
+extern const metalraft_effects mr_node_effects;
 
 #endif

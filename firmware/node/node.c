@@ -1,271 +1,187 @@
+/* The node's start, its tick and its stop. */
 #include "node.h"
 
-#include <stdio.h>
 #include <string.h>
 
-#include "bytes.h"
 #include "internal.h"
+#include "sha256.h"
 
-#if METALRAFT_CONFIGURATION_SIZE + METALRAFT_BOARD_NODES * (METALRAFT_MEMBER_SIZE + METALRAFT_BOARD_ADDRESS) + \
-        MR_KV_IMAGE_BYTES > MR_FLASH_IMAGE_BYTES
-#error "the store (MR_KV_BYTES) and the members do not fit a snapshot of MR_FLASH_PIECES * MR_FLASH_PIECE bytes: define more MR_FLASH_PIECES"
-#endif
+/* ms between two checks of the core's invariants at least: a check walks the window of the log. */
+#define CHECK_INTERVAL 1000u
+/* The longest time until the next tick, in ms. */
+#define MAX_WAIT 3600000u
 
-void mr_node_log(mr_node *node, const char *what, const char *why) {
-  char line[MR_NODE_PROBLEM];
-  snprintf(line, sizeof line, "%s: %s", what, why);
-  node->platform->say(node->platform->context, line);
-}
-
-void mr_node_fail(mr_node *node, const char *what, const char *why) {
-  if (node->problem[0] != '\0') return;
-  snprintf(node->problem, sizeof node->problem, "node %lu: %s%s%s", (unsigned long)node->options.plan.id, what,
-           why[0] == '\0' ? "" : ": ", why);
-  node->running = 0;
-}
-
-/* The core answered what it only answers when something is wrong here. */
-static void fail_by_status(mr_node *node, const char *what, int32_t status) {
-  char text[METALRAFT_FAULT_TEXT];
-  if (status == METALRAFT_FAULT) metalraft_fault_text(node->core.core, text, sizeof text);
-  else snprintf(text, sizeof text, "status %ld, reason %ld", (long)status, (long)node->core.state->failure);
-  mr_node_fail(node, what, text);
-}
-
-/* Whether the members to begin with fit the plan; the node fails if not. */
-static int founders_fit(mr_node *node) {
-  const uint32_t count = mr_get_u32(node->options.bootstrap);
-  const uint32_t most = node->options.plan.nodes;
-  char why[64];
-  if (count <= most) return 1;
-  snprintf(why, sizeof why, "%lu, and this board is built for %lu", (unsigned long)count, (unsigned long)most);
-  mr_node_fail(node, "too many members to begin with (METALRAFT_BOARD_NODES)", why);
-  return 0;
-}
-
-/* Hands the core what flash holds. Answers 0 or -1. */
-static int restore(mr_node *node) {
-  const mr_flash_state *state = &node->log.state;
-  const int takes_founders = mr_node_takes_founders(node);
-  if (takes_founders && !founders_fit(node)) return -1;
-  const int has_snapshot = state->snapshot_id != 0 && !takes_founders;
-  uint64_t term = state->term;
-  uint32_t vote = state->vote;
-  /* A snapshot of a later term may have become durable before the term did; no vote was given in it. */
-  if (has_snapshot && state->snapshot_term > term) {
-    term = state->snapshot_term;
-    vote = 0;
-    if (mr_flash_log_hard_state(&node->log, term, vote) != MR_FLASH_OK) return -1;
-  }
-  int32_t status = metalraft_restore_hard_state(&node->core, term, vote);
-  uint64_t index = has_snapshot ? state->snapshot_index : 0;
-  if (status == METALRAFT_STATUS_OK && has_snapshot) {
-    const uint32_t length = mr_node_image_configuration(node);
-    const uint64_t compacted = state->compacted < index ? state->compacted : index;
-    status = metalraft_restore_snapshot(&node->core, index, state->snapshot_term, compacted, node->core.inbox, length);
-  } else if (status == METALRAFT_STATUS_OK && takes_founders) {
-    status = metalraft_restore_snapshot(&node->core, 0, 0, 0, node->options.bootstrap, node->options.bootstrap_length);
-  }
-  while (status == METALRAFT_STATUS_OK && index < state->last) {
-    const int bytes = mr_flash_log_read(&node->log, index + 1, 1, node->core.inbox, node->core.inbox_bytes);
-    if (bytes < 0) {
-      mr_node_fail(node, "flash", mr_flash_text(bytes));
-      return -1;
-    }
-    status = metalraft_restore_entries(&node->core, node->core.inbox, (uint32_t)bytes);
-    index++;
-  }
-  if (status != METALRAFT_STATUS_OK) {
-    fail_by_status(node, "the core does not take what flash holds", status);
-    return -1;
-  }
-  if (takes_founders && mr_node_keep_founders(node) != MR_FLASH_OK) return -1;
-  return has_snapshot ? mr_node_load_image(node) : 0;
-}
-
-/* Opens the log with room for the plan's entries and for an image of the plan's configuration and the store. */
+/* Opens the log with room for the plan's entries, and for an image of its configuration and the machine's state. */
 static int open_log(mr_node *node) {
   const metalraft_plan *plan = &node->options.plan;
-  const uint32_t member = METALRAFT_MEMBER_SIZE + plan->address_bytes;
-  const uint32_t image = METALRAFT_CONFIGURATION_SIZE + plan->nodes * member + MR_KV_IMAGE_BYTES;
-  const mr_flash_config config = {plan->cluster, plan->id, plan->max_message, image};
-  return mr_flash_log_open(&node->log, node->platform->flash, &config);
+  const uint32_t configuration = METALRAFT_CONFIGURATION_SIZE + plan->nodes * (METALRAFT_MEMBER_SIZE + plan->address_bytes);
+  const uint32_t state = node->options.machine->max_snapshot_bytes;
+  if (state > MR_FLASH_IMAGE_BYTES - configuration) {
+    mr_node_fail(node, "the machine's snapshot and the members do not fit an image", "define more MR_FLASH_PIECES");
+    return -1;
+  }
+  const mr_flash_config config = {plan->cluster, plan->id, plan->max_message, configuration + state};
+  const int code = mr_flash_log_open(&node->log, node->platform->flash, &config);
+  if (code != MR_FLASH_OK) mr_node_fail(node, "flash", mr_flash_text(code));
+  return code == MR_FLASH_OK ? 0 : -1;
+}
+
+static int start_machine(mr_node *node) {
+  const metalraft_machine *machine = node->options.machine;
+  mr_sha256 hash;
+  if (machine == NULL || machine->name == NULL || machine->start == NULL || machine->apply == NULL ||
+      machine->query == NULL || machine->snapshot == NULL || machine->restore == NULL) {
+    mr_node_fail(node, "a machine needs name, start, apply, query, snapshot and restore", "");
+    return -1;
+  }
+  mr_sha256_begin(&hash);
+  mr_sha256_update(&hash, machine->name, strlen(machine->name));
+  mr_sha256_finish(&hash, node->machine_sha256);
+  const int32_t code = machine->start(machine->context);
+  if (code != 0) mr_node_fail(node, "the machine does not start", mr_node_code_text(node, code));
+  node->machine_is_started = code == 0;
+  return code == 0 ? 0 : -1;
+}
+
+static int start_core(mr_node *node, metalraft_core *core) {
+  if (metalraft_core_create(core, &node->core, &node->options.plan, &mr_node_effects, node) != METALRAFT_STATUS_OK) {
+    char text[METALRAFT_FAULT_TEXT];
+    metalraft_fault_text(core, text, sizeof text);
+    mr_node_fail(node, "the core makes no node", text);
+    return -1;
+  }
+  if (mr_bootstrap(node) != 0) return -1;
+  int32_t status = metalraft_observe(&node->core, node->options.event_mask | 1u << METALRAFT_EVENT_KIND_CONFIGURATION);
+  if (status == METALRAFT_STATUS_OK) status = metalraft_start(&node->core, mr_node_now(node));
+  if (status != METALRAFT_STATUS_OK) mr_node_fail_with(node, "the core does not start", status);
+  return status == METALRAFT_STATUS_OK ? 0 : -1;
 }
 
 int mr_node_start(mr_node *node, metalraft_core *core, const mr_platform *platform, const mr_node_options *options) {
   memset(node, 0, sizeof *node);
   node->platform = platform;
   node->options = *options;
-  mr_kv_init(&node->kv);
-  /* Drawn anew: a late answer to a read of an earlier life must match no ticket of this one. 32 + 20 bits: up to 2^52. */
+  /* Drawn anew: a late response to a read of an earlier incarnation must match no ticket of this one. 32 + 20 bits. */
   const uint64_t drawn = platform->random(platform->context);
   node->options.plan.incarnation = drawn << 20 | (platform->random(platform->context) >> 12);
-  if (options->plan.max_message > MR_NODE_MESSAGE) {
-    mr_node_fail(node, "the plan's maxMessage is above MR_NODE_MESSAGE", "");
+  if (options->plan.max_message > MR_NODE_MESSAGE) mr_node_fail(node, "the plan's maxMessage is above MR_NODE_MESSAGE", "");
+  if (node->problem[0] != '\0' || start_machine(node) != 0 || open_log(node) != 0 || start_core(node, core) != 0) {
+    mr_node_stop(node);
     return -1;
   }
-  const int opened = open_log(node);
-  if (opened != MR_FLASH_OK) {
-    mr_node_fail(node, "flash", mr_flash_text(opened));
-    return -1;
-  }
-  int32_t status = metalraft_core_create(core, &node->core, &node->options.plan, &mr_node_effects, node);
-  if (status != METALRAFT_STATUS_OK) {
-    char text[METALRAFT_FAULT_TEXT];
-    metalraft_fault_text(core, text, sizeof text);
-    mr_node_fail(node, "the core makes no node", text);
-    return -1;
-  }
-  if (restore(node) != 0) {
-    mr_node_fail(node, "flash", mr_flash_text(node->log.failure));
-    metalraft_core_release(&node->core);
-    return -1;
-  }
-  status = metalraft_observe(&node->core, options->event_mask | 1u << METALRAFT_EVENT_KIND_CONFIGURATION);
-  if (status == METALRAFT_STATUS_OK) status = metalraft_start(&node->core, platform->now(platform->context));
-  if (status != METALRAFT_STATUS_OK) {
-    fail_by_status(node, "the core does not start", status);
-    metalraft_core_release(&node->core);
-    return -1;
-  }
+  /* A board has no clock, but its log grows from one start to the next. Where it has not, the leader names a higher number. */
+  node->forwarder.incarnation = (node->log.state.last & UINT32_MAX) << 20 | (drawn & 0xfffffu);
   node->running = 1;
-  mr_node_locate(node);
+  mr_members_locate(node);
   return 0;
 }
 
-void mr_node_locate(mr_node *node) {
-  const uint8_t *at = (const uint8_t *)node->core.state + node->core.state->configuration_offset;
-  const uint32_t count = node->core.state->members;
-  const mr_platform *platform = node->platform;
-  uint32_t found[MR_NODE_MEMBERS];
-  uint32_t kept = 0;
-  at += METALRAFT_CONFIGURATION_SIZE;
-  for (uint32_t i = 0; i < count; i++) {
-    const uint32_t id = mr_get_u32(at);
-    const uint32_t length = at[METALRAFT_MEMBER_OFFSET_ADDRESS_LENGTH];
-    if (kept < MR_NODE_MEMBERS) found[kept++] = id;
-    if (length > 0) platform->locate(platform->context, id, at + METALRAFT_MEMBER_SIZE, length);
-    /* So that the first message finds a session. */
-    if (node->options.seal != NULL && !mr_seal_has_session(node->options.seal, id)) mr_seal_want(node->options.seal, id);
-    at += METALRAFT_MEMBER_SIZE + (length + 7u) / 8u * 8u;
-  }
-  for (uint32_t i = 0; i < node->member_count; i++) {
-    uint32_t j = 0;
-    while (j < kept && found[j] != node->members[i]) j++;
-    if (j == kept) platform->locate(platform->context, node->members[i], NULL, 0);
-  }
-  memcpy(node->members, found, kept * sizeof found[0]);
-  node->member_count = kept;
+static void take_rpc(mr_node *node, const mr_rpc *rpc) {
+  /* These three change nothing, and are for any node of the cluster. */
+  const int is_open = rpc->kind == MR_RPC_HELLO || rpc->kind == MR_RPC_DISCOVER || rpc->kind == MR_RPC_STATUS;
+  if (!is_open && !mr_hello_admits(node, rpc->peer, rpc->kind == MR_RPC_JOIN ? MR_TRAFFIC_JOIN : MR_TRAFFIC_REQUEST)) return;
+  if (rpc->kind == MR_RPC_HELLO) mr_hello_receive(node, rpc);
+  else if (rpc->kind == MR_RPC_DISCOVER || rpc->kind == MR_RPC_JOIN) mr_join_receive(node, rpc);
+  else if (!rpc->is_response) mr_rpc_serve(node, rpc);
+  else if (rpc->kind == MR_RPC_PROPOSE) mr_forwarder_receive(node, rpc);
 }
 
-/* Whether a message is of this cluster and for this node: what is not costs no crossing. */
-static int is_for_me(const mr_node *node, const uint8_t *message, uint32_t length) {
-  return length >= METALRAFT_HEADER_SIZE &&
-         mr_get_u64(message + METALRAFT_HEADER_OFFSET_CLUSTER) == node->options.plan.cluster &&
-         mr_get_u32(message + METALRAFT_HEADER_OFFSET_TO) == node->options.plan.id;
-}
-
-static void take_datagram(mr_node *node, uint64_t now, uint32_t length) {
-  uint32_t message_length;
-  const uint8_t *message = mr_node_open(node, length, &message_length);
+static void take_datagram(mr_node *node, uint64_t now, uint32_t datagram_length) {
+  uint32_t length;
+  mr_rpc rpc;
+  const uint8_t *message = mr_wire_open(node, datagram_length, &length);
   if (message == NULL) return;
-  if (!is_for_me(node, message, message_length)) {
-    node->counts.dropped++;
-    node->drop_reason = "of another cluster, or for another node";
-    return;
-  }
   node->counts.messages_in++;
-  node->platform->heard(node->platform->context, mr_get_u32(message + METALRAFT_HEADER_OFFSET_FROM));
-  if (mr_node_is_ask(message, message_length)) {
-    mr_node_ask(node, message, message_length);
+  if (mr_rpc_is_rpc(message)) {
+    if (mr_rpc_decode(message, length, &rpc)) take_rpc(node, &rpc);
+    else node->counts.refused++;
     return;
   }
-  const int32_t status = metalraft_receive(&node->core, now, message, message_length);
-  if (status == METALRAFT_FAULT) fail_by_status(node, "the core failed", status);
+  if (!mr_hello_admits(node, mr_get_u32(message + METALRAFT_HEADER_OFFSET_FROM), MR_TRAFFIC_RAFT)) return;
+  const int32_t status = metalraft_receive(&node->core, now, message, length);
+  if (status == METALRAFT_FAULT) mr_node_fail_with(node, "the core failed", status);
   else if (status < 0) node->counts.refused++;
-}
-
-/* Tells of datagrams that were dropped, now and then. */
-static void tell_drops(mr_node *node, uint64_t now) {
-  const uint64_t total = node->counts.dropped;
-  char line[160];
-  if (total == node->drops_told || (node->drops_told != 0 && now - node->drops_told_at < MR_NODE_DROPS_EVERY)) return;
-  snprintf(line, sizeof line, "datagrams dropped so far: %llu; the last one was %s", (unsigned long long)total,
-           node->drop_reason);
-  node->drops_told = total;
-  node->drops_told_at = now;
-  node->platform->say(node->platform->context, line);
 }
 
 static void fire_timers(mr_node *node, uint64_t now) {
   for (uint32_t kind = 0; kind < MR_NODE_TIMERS && node->running; kind++) {
     if (node->deadlines[kind] == 0 || node->deadlines[kind] > now) continue;
+    if (kind == METALRAFT_TIMER_KIND_ELECTION && mr_bootstrap_is_apart(node)) {
+      node->deadlines[kind] = now + node->options.plan.election_timeout;
+      continue;
+    }
     node->deadlines[kind] = 0;
     const int32_t status = metalraft_timer(&node->core, now, kind);
-    if (status == METALRAFT_FAULT) fail_by_status(node, "the core failed", status);
+    if (status == METALRAFT_FAULT) mr_node_fail_with(node, "the core failed", status);
   }
 }
 
-/* Answers whether more is due. */
+/* Returns whether more is due. */
 static int flush(mr_node *node, uint64_t now) {
   int32_t status = METALRAFT_STATUS_MORE;
   for (unsigned i = 0; i < MR_NODE_FLUSHES && status == METALRAFT_STATUS_MORE && node->running; i++) {
     status = metalraft_flush(&node->core, now);
-    if (status < 0) fail_by_status(node, "the core stopped", status);
+    if (status < 0) mr_node_fail_with(node, "the core stopped", status);
     if (!node->running) return 0;
-    if (node->configuration_changed) mr_node_locate(node);
+    if (node->configuration_changed) mr_members_locate(node);
     node->configuration_changed = 0;
-    if (mr_node_snapshots(node)) status = METALRAFT_STATUS_MORE;
+    if (mr_snapshot_tick(node)) status = METALRAFT_STATUS_MORE;
   }
-  mr_node_sweep(node, 0);
   return status == METALRAFT_STATUS_MORE;
 }
 
-/* Asks the core whether its rules hold, now and then: a node whose memory is damaged must not go on. */
-static void check(mr_node *node, uint64_t now) {
-  if (now - node->checked_at < MR_NODE_CHECK_EVERY) return;
+/* A node whose memory is damaged must not go on. */
+static void check_invariants(mr_node *node, uint64_t now) {
+  if (now - node->checked_at < CHECK_INTERVAL) return;
   node->checked_at = now;
   const int32_t status = metalraft_check(&node->core);
-  if (status != METALRAFT_STATUS_OK) fail_by_status(node, "the core failed", status);
+  if (status != METALRAFT_STATUS_OK) mr_node_fail_with(node, "the core failed", status);
 }
 
-/* ms until the next timer, at most an hour. */
-static int32_t until_next(const mr_node *node, uint64_t now) {
-  uint64_t least = 3600000;
+static uint64_t earlier(uint64_t one, uint64_t other) { return one < other ? one : other; }
+
+/* Advances the requests in flight, and returns when they or the timers are due next. */
+static uint64_t advance_requests(mr_node *node, uint64_t now) {
+  uint64_t due = earlier(now + MAX_WAIT, mr_forwarder_tick(node, now));
+  due = earlier(due, mr_join_tick(node, now));
+  due = earlier(due, mr_pending_expire(node, now));
   for (unsigned kind = 0; kind < MR_NODE_TIMERS; kind++) {
-    const uint64_t at = node->deadlines[kind];
-    if (at == 0) continue;
-    const uint64_t wait = at > now ? at - now : 0;
-    if (wait < least) least = wait;
+    if (node->deadlines[kind] != 0) due = earlier(due, node->deadlines[kind]);
   }
-  return (int32_t)least;
+  return due;
 }
 
 int32_t mr_node_tick(mr_node *node) {
   const mr_platform *platform = node->platform;
-  const uint64_t now = platform->now(platform->context);
+  const uint64_t now = mr_node_now(node);
   uint32_t taken = 0;
   for (; taken < MR_NODE_DATAGRAMS && node->running; taken++) {
     const uint32_t length = platform->receive(platform->context, node->datagram, sizeof node->datagram);
     if (length == 0) break;
     take_datagram(node, now, length);
   }
-  if (node->running) tell_drops(node, now);
   fire_timers(node, now);
-  const int more = node->running && flush(node, now);
-  if (node->running) mr_node_greet(node, now);
-  if (node->running) check(node, now);
-  if (node->running && !more && taken == 0 && !node->log.ready) {
-    const int answer = mr_flash_log_ahead(&node->log);
-    if (answer != MR_FLASH_OK) mr_node_fail(node, "flash", mr_flash_text(answer));
+  const int has_more = flush(node, now);
+  if (!node->running) return -1;
+  const uint64_t due = advance_requests(node, now);
+  mr_wire_tick(node, now);
+  check_invariants(node, now);
+  if (node->running && !has_more && taken == 0 && !node->log.ready) {
+    const int code = mr_flash_log_ahead(&node->log);
+    if (code != MR_FLASH_OK) mr_node_fail(node, "flash", mr_flash_text(code));
   }
   if (!node->running) return -1;
-  if (more || taken == MR_NODE_DATAGRAMS) return 0;
-  return until_next(node, platform->now(platform->context));
+  const uint64_t end = mr_node_now(node);
+  return has_more || taken == MR_NODE_DATAGRAMS || due <= end ? 0 : (int32_t)(due - end);
 }
 
 void mr_node_stop(mr_node *node) {
+  const metalraft_machine *machine = node->options.machine;
   node->running = 0;
-  mr_node_sweep(node, 1);
+  mr_forwarder_stop(node);
+  mr_join_stop(node);
+  mr_pending_expire(node, UINT64_MAX);
+  if (node->machine_is_started && machine->stop != NULL) machine->stop(machine->context);
+  node->machine_is_started = 0;
   if (node->core.core != NULL) metalraft_core_release(&node->core);
 }

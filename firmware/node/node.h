@@ -1,154 +1,246 @@
 /*
- * A node on a board: the core, a log on flash, datagrams, timers and the key-value store, run from one loop. Portable C99
- * on top of metalraft/core.h and a platform; one thread, nothing allocated.
+ * A node on a board: the core, a log on flash, datagrams, timers and a state machine, run from one loop. Portable C99 on top of
+ * metalraft/core.h and a platform. It has one thread, and allocates nothing.
  *
- *   mr_node_start   recovers from flash and joins; the core has been opened before
- *   mr_node_tick    again and again: takes what came in, flushes, sees to snapshots and flash
- *   mr_node_stop    gives the arena back
+ *   mr_node_start   recovers from flash; the core has been opened before
+ *   mr_node_tick    again and again: takes datagrams, fires timers, flushes, takes snapshots
+ *   mr_node_stop    releases the arena and the machine
  *
- * A node that has failed (a trap, a broken invariant, flash that is worn or full, a command that this board cannot apply)
- * says why in `problem` and takes nothing more. What it has acknowledged is on flash: stop it, open the core anew if it
+ * A node that has failed (a trap, a broken invariant, flash that is worn or full, a command that this board cannot apply) has the
+ * reason in `problem`, and does nothing more. Its flash holds all that it has acknowledged: stop it, reopen the core if that
  * trapped, and start it again.
  */
 #ifndef MR_NODE_H
 #define MR_NODE_H
 
-#include "rpc.h"
 #include "flash_log.h"
 #include "frame.h"
-#include "kv.h"
 #include "metalraft/core.h"
+#include "metalraft/machine.h"
 #include "metalraft/sizes.h"
 #include "platform.h"
+#include "rpc.h"
 #include "seal.h"
 
 /* The longest message, and with it the longest datagram: what fits Ethernet and Wi-Fi unfragmented. */
-#ifndef MR_NODE_MESSAGE
 #define MR_NODE_MESSAGE METALRAFT_BOARD_MESSAGE
-#endif
-/* Datagrams taken in one turn: a flood must not keep timers and flushes waiting. */
+/* Datagrams taken in one tick: a flood must not delay timers and flushes. */
 #define MR_NODE_DATAGRAMS 16u
-/* Flushes in one turn: each applies as much as the core lets out at once. */
+/* Flushes in one tick: each applies as much as the core lets out at once. */
 #define MR_NODE_FLUSHES 16u
-/* Commands of this node whose outcome is awaited. */
+/* Commands and reads in flight on this node. */
 #define MR_NODE_PENDING 8u
-/* Members whose addresses are followed. */
-#define MR_NODE_MEMBERS 16u
+/* Peers whose addresses and hellos are kept: the members, and a few that come or go. */
+#define MR_NODE_PEERS (METALRAFT_BOARD_NODES + 3u)
+/* Lanes of all requesters together: those of four servers. Further requests are refused as BUSY. */
+#define MR_NODE_LANES 16u
 /* Timer kinds of the core. */
 #define MR_NODE_TIMERS 2u
 #define MR_NODE_PROBLEM (METALRAFT_FAULT_TEXT + 80u)
-/* How often drops are told of, in ms. */
-#define MR_NODE_DROPS_EVERY 10000u
-/* At least so many ms between two looks at the core's invariants: a look walks the window of the log. */
-#define MR_NODE_CHECK_EVERY 1000u
-/*
- * RAM without core and flash's own pools, with the numbers above: 1436 datagram + 4118 + 4 store + 3 KiB flash log +
- * 8 * 40 pending + 16 * 40 asks + 16 * 8 members + 400 problem + some 300: about 10 KiB, 4 of them the store. Sessions of
- * sealed datagrams are the port's (seal.h).
- */
+/* Bytes of the status line, with the closing 0. */
+#define MR_NODE_STATUS 496u
 
-/* What became of a command: applied at `index` with this answer of mr_kv_apply, or, with `index` 0, lost to another
- * leader's entry (nothing was changed by it), or to a stop (then it may yet take effect). */
-typedef void mr_node_done(void *context, uint64_t index, int answer);
-/* A read may be answered from the store now (1) or is refused (0). */
-typedef void mr_node_ready(void *context, int answered);
+/* Statuses beside the core's. The node's settings name a majority of members that its log does not have (bootstrap.c). */
+#define MR_STATUS_FOUNDED_APART (-900)
+/* No member responded in time. */
+#define MR_STATUS_NO_RESPONSE (-901)
+/* The cluster runs another machine. */
+#define MR_STATUS_OTHER_MACHINE (-902)
+/* The node is a member already, and cannot join. */
+#define MR_STATUS_IS_MEMBER (-903)
+
+/* The end of a command, a read or a join. */
+typedef struct mr_completion {
+  metalraft_outcome outcome;
+  /* NOT_DONE: the reason, for mr_status_text. OK if the machine's `check` has refused the command with `code`. */
+  int32_t status;
+  /* A command that is DONE: its index, and what the machine returned. The result is valid only during the call. */
+  uint64_t index;
+  int32_t code;
+  uint32_t length;
+  const uint8_t *result;
+} mr_completion;
+
+/* Called once, maybe while the core flushes: it must not call the node, but for mr_node_query. */
+typedef void mr_node_done(void *context, const mr_completion *completion);
 
 typedef struct mr_node_options {
   metalraft_plan plan;
-  /* The configuration to begin with where flash holds none, in wire form; empty for a node that will be added. Flash keeps it
-   * from the first start on. */
+  const metalraft_machine *machine;
+  /* The initial members in wire form, for flash that holds none; empty for a node that will be added. */
   const uint8_t *bootstrap;
   uint32_t bootstrap_length;
-  /* For a cluster whose datagrams are sealed: begun with its keys. NULL for one without. */
+  /* For a cluster with a key; NULL for one without. */
   mr_seal *seal;
-  /* With it: speak without it to members that have no key yet, and listen to them. */
+  /* With a key: also exchange plain datagrams with members that have none yet. */
   int unsealed_too;
-  /* Kinds of events wanted and who hears of them; NULL for nobody. Not to call the node. */
+  /* The kinds of events that `observe` gets, if it is not NULL. It must not call the node. */
   uint32_t event_mask;
   void (*observe)(void *context, uint32_t kind, uint64_t first, uint64_t second);
   void *observer;
 } mr_node_options;
 
+/* A command in this node's log, or a read, that has not completed. Free if `done` is NULL. */
 typedef struct mr_pending {
   mr_node_done *done;
-  mr_node_ready *ready;
   void *context;
-  /* A command's place; or a read's ticket, with `term` 0. */
+  /* A command's position; or a read's ticket, with `term` 0. */
   uint64_t index;
   uint64_t term;
+  uint64_t deadline;
 } mr_pending;
+
+/* A peer's hello. Free if `id` is 0. */
+typedef struct mr_hello {
+  uint32_t id;
+  uint32_t origin;
+  uint8_t is_known;
+  uint8_t has_same_machine;
+  uint8_t is_reported;
+  /* Messages from the peer that were dropped because its hello is not known. */
+  uint8_t dropped;
+} mr_hello;
+
+/* The latest request on a requester's lane, and its response. Free if `peer` is 0. */
+typedef struct mr_lane {
+  uint64_t incarnation;
+  uint64_t index;
+  struct mr_node *node;
+  uint32_t peer;
+  uint32_t number;
+  int32_t status;
+  int32_t code;
+  uint8_t lane;
+  uint8_t kind;
+  uint8_t is_busy;
+  uint8_t length;
+  uint8_t result[METALRAFT_RESULT_BYTES];
+} mr_lane;
+
+/* The commands that wait for the leader, oldest first. Only the oldest is in flight, so they take effect in order. */
+typedef struct mr_forwarder {
+  struct {
+    mr_node_done *done;
+    void *context;
+    uint32_t length;
+    uint64_t deadline;
+  } queue[MR_NODE_PENDING];
+  uint32_t count;
+  /* How often the oldest was sent with its present number, to which leader of which term, and when it is sent next. */
+  uint32_t sent;
+  uint32_t leader;
+  uint32_t number;
+  uint64_t term;
+  uint64_t incarnation;
+  uint64_t send_at;
+  /* | head of a request | oldest command | next command | ... */
+  uint32_t used;
+  uint8_t bytes[MR_NODE_MESSAGE];
+} mr_forwarder;
+
+/* A request to be added to a cluster. There is none if `done` is NULL. */
+typedef struct mr_join {
+  mr_node_done *done;
+  void *context;
+  /* The member that is asked; 0 until the first one has told its id. */
+  uint32_t target;
+  uint64_t send_at;
+  uint64_t deadline;
+  char own_address[METALRAFT_BOARD_ADDRESS + 1];
+} mr_join;
 
 typedef struct mr_node_counts {
   uint64_t messages_in;
   uint64_t messages_out;
-  /* Datagrams dropped: no frames, damaged, forged, of another cluster or for another node. */
+  /* Datagrams that were dropped: no frames, damaged, forged, of another cluster or for another node. */
   uint64_t dropped;
   /* Messages that the core refused. */
   uint64_t refused;
   uint64_t snapshots;
   uint64_t installs;
+  /* Commands applied, and snapshots restored. */
+  uint64_t changes;
 } mr_node_counts;
 
-/* To be read: core, log.state, kv, counts, problem. */
+/* Others may read core, options, log.state, counts, problem and running. RAM: about 9 KiB, of which the log takes 3. */
 typedef struct mr_node {
   metalraft_core_node core;
   const mr_platform *platform;
   mr_node_options options;
   mr_flash_log log;
-  mr_kv kv;
   mr_node_counts counts;
   /* Why the node has failed; empty while it works. */
   char problem[MR_NODE_PROBLEM];
   int running;
-  /* A leader's image is whole, or was lost on this side: seen to at the end of the flush. */
+  int machine_is_started;
+  uint8_t machine_sha256[METALRAFT_SHA256_BYTES];
+  /* A leader's image is whole, or was lost on this side: handled at the end of the flush. */
   int image_is_whole;
   int image_is_lost;
   uint64_t image_index;
-  uint64_t image_term;
-  /* Whether another configuration came into force. */
   int configuration_changed;
   /* Why the last datagram was dropped. */
   const char *drop_reason;
-  uint64_t drops_told;
-  uint64_t drops_told_at;
+  uint64_t drops_logged;
+  uint64_t drops_logged_at;
   /* When each timer fires; 0 if it is not armed. */
   uint64_t deadlines[MR_NODE_TIMERS];
   uint64_t checked_at;
   mr_pending pending[MR_NODE_PENDING];
-  /* Of the leadership in this term. */
-  uint64_t asks_term;
-  /* The newest in which it was said that a server's limit of the store is too high. */
-  uint64_t limit_term;
-  mr_ask asks[MR_ASKS];
-  uint32_t members[MR_NODE_MEMBERS];
-  uint32_t member_count;
-  /* The one that was taken last, until something is sent: a message is handed to the core, or answered, before. */
+  /* The term to which the lanes belong, and the latest one in which a hint of the machine's `check` was logged. */
+  uint64_t lanes_term;
+  uint64_t hint_term;
+  mr_lane lanes[MR_NODE_LANES];
+  mr_forwarder forwarder;
+  mr_join join;
+  mr_hello hellos[MR_NODE_PEERS];
+  /* The members whose addresses the platform has. */
+  uint32_t located[MR_NODE_PEERS];
+  uint32_t located_count;
+  /* The initial members of the settings, if they are not those of the log. */
+  uint32_t other_members[METALRAFT_BOARD_NODES];
+  uint32_t other_count;
+  /* The last datagram that was received, until one is sent. */
   uint8_t datagram[MR_SEAL_BYTES + MR_NODE_MESSAGE];
 } mr_node;
 
-/* Recovers and joins. Answers 0, or -1 with the reason in `node->problem`. Everything pointed at must outlive it, but for the
- * configuration to begin with. */
+/* Recovers and starts. Returns 0, or -1 with the reason in `node->problem`. All that the options point to must outlive the node,
+ * but for the initial members. */
 int mr_node_start(mr_node *node, metalraft_core *core, const mr_platform *platform, const mr_node_options *options);
 
-/* One turn. Answers in how many ms the next one is due at the latest, 0 if at once; -1 if the node has failed. */
+/* Does what is due. Returns the ms after which the next tick is due at the latest, or -1 if the node has failed. */
 int32_t mr_node_tick(mr_node *node);
 
-/* Proposes a command; `done` hears what became of it. Answers OK, or the core's refusal. */
-int32_t mr_node_propose(mr_node *node, const uint8_t *command, uint32_t length, mr_node_done *done, void *context);
+/* Completes all that is in flight, and releases the arena and the machine. */
+void mr_node_stop(mr_node *node);
 
-/* Asks to read linearizably, with or without a lease (METALRAFT_READ_KIND_*): `ready` is called when the store may be
- * looked at, maybe at once. Answers OK, or the core's refusal. */
-int32_t mr_node_read(mr_node *node, uint32_t kind, mr_node_ready *ready, void *context);
+/*
+ * The next three return OK, and then call `done` within five election timeouts or five seconds, whichever is longer; or they
+ * return why nothing was done. A tick is due after each.
+ */
 
-/* Asks for one member more, a learner, with `promote` one that becomes a voter once it holds the log; or for one less. On
- * the leader. Answers OK once the change stands in the log, or the core's refusal. */
+/* Proposes a command, on any member: a follower forwards it to the leader. */
+int32_t mr_node_submit(mr_node *node, const uint8_t *command, uint32_t length, mr_node_done *done, void *context);
+
+/* Asks for a linearizable read (METALRAFT_READ_KIND_*). If it is DONE, `done` may query the machine. */
+int32_t mr_node_read(mr_node *node, uint32_t kind, mr_node_done *done, void *context);
+
+/* Asks the cluster of the member at `address` to add this node, which others reach at `own_address`. */
+int32_t mr_node_join(mr_node *node, const char *address, const char *own_address, mr_node_done *done, void *context);
+
+/* Queries the machine as it is on this node, and returns its code. */
+int32_t mr_node_query(mr_node *node, const uint8_t *query, uint32_t length, metalraft_buffer *result);
+
+/* On the leader: adds a learner, which with `promote` becomes a voter once it has the log; or removes a member. Returns OK once the
+ * change is in the log, or the core's refusal. */
 int32_t mr_node_add(mr_node *node, uint32_t id, const char *address, int promote);
 int32_t mr_node_remove(mr_node *node, uint32_t id);
 
-/* Gives the arena back; outcomes that are awaited are told as unknown. */
-void mr_node_stop(mr_node *node);
+/* Writes the node's status as a line of JSON. */
+void mr_node_status(const mr_node *node, char text[MR_NODE_STATUS]);
 
-/* Bytes of the configuration that begins here, in wire form; 0 if no whole one does. */
-uint32_t mr_configuration_length(const uint8_t *bytes, uint32_t length);
+/* The meaning of a status, and of a code of the node's machine. */
+const char *mr_status_text(int32_t status);
+const char *mr_node_code_text(const mr_node *node, int32_t code);
 
 #endif

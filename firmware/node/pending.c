@@ -1,66 +1,89 @@
-/* Outcomes that are awaited: of commands, by their place in the log; of reads, by their ticket. */
+/* The commands and reads in flight on this node: commands by their position in the log, reads by their ticket. */
 #include <string.h>
 
 #include "internal.h"
 
-static mr_pending *free_place(mr_node *node) {
+static const mr_completion confirmed = {.outcome = METALRAFT_DONE};
+static const mr_completion unconfirmed = {.outcome = METALRAFT_NOT_DONE, .status = METALRAFT_STATUS_NO_QUORUM};
+static const mr_completion unknown = {.outcome = METALRAFT_UNKNOWN};
+
+static mr_pending *free_slot(mr_node *node) {
   for (unsigned i = 0; i < MR_NODE_PENDING; i++) {
-    if (node->pending[i].done == NULL && node->pending[i].ready == NULL) return &node->pending[i];
+    if (node->pending[i].done == NULL) return &node->pending[i];
   }
   return NULL;
 }
 
-/* Frees the place before it tells, so that whoever hears of it may ask for the next thing. */
-static void tell(mr_pending *place, uint64_t index, int answer) {
-  const mr_pending told = *place;
-  memset(place, 0, sizeof *place);
-  if (told.done != NULL) told.done(told.context, index, answer);
-  if (told.ready != NULL) told.ready(told.context, answer);
+static int is_command(const mr_pending *slot) { return slot->done != NULL && slot->term != 0; }
+
+static int is_read(const mr_pending *slot) { return slot->done != NULL && slot->term == 0; }
+
+static void complete(mr_pending *slot, const mr_completion *completion) {
+  mr_node_done *done = slot->done;
+  slot->done = NULL;
+  done(slot->context, completion);
 }
 
-int32_t mr_node_propose(mr_node *node, const uint8_t *command, uint32_t length, mr_node_done *done, void *context) {
-  mr_pending *place = free_place(node);
+int32_t mr_pending_propose(mr_node *node, const uint8_t *command, uint32_t length, mr_node_done *done, void *context) {
+  mr_pending *slot = free_slot(node);
   if (!node->running) return METALRAFT_STATUS_STOPPED;
-  if (place == NULL) return METALRAFT_STATUS_BUSY;
+  if (slot == NULL) return METALRAFT_STATUS_BUSY;
   const int32_t status = metalraft_propose(&node->core, command, length);
   if (status != METALRAFT_STATUS_OK) return status;
-  *place = (mr_pending){done, NULL, context, node->core.state->last, node->core.state->term};
+  *slot = (mr_pending){done, context, node->core.state->last, node->core.state->term, mr_node_deadline(node)};
   return METALRAFT_STATUS_OK;
 }
 
-int32_t mr_node_read(mr_node *node, uint32_t kind, mr_node_ready *ready, void *context) {
-  mr_pending *place = free_place(node);
+int32_t mr_node_read(mr_node *node, uint32_t kind, mr_node_done *done, void *context) {
+  mr_pending *slot = free_slot(node);
   if (!node->running) return METALRAFT_STATUS_STOPPED;
-  if (place == NULL) return METALRAFT_STATUS_BUSY;
-  const int32_t status = metalraft_read(&node->core, node->platform->now(node->platform->context), kind);
+  if (slot == NULL) return METALRAFT_STATUS_BUSY;
+  const int32_t status = metalraft_read(&node->core, mr_node_now(node), kind);
   if (status == METALRAFT_STATUS_READY) {
-    ready(context, 1);
+    done(context, &confirmed);
     return METALRAFT_STATUS_OK;
   }
-  if (status != METALRAFT_STATUS_OK) return status;
-  *place = (mr_pending){NULL, ready, context, node->core.state->read_ticket, 0};
+  if (status != METALRAFT_STATUS_OK) return status == METALRAFT_STATUS_NOT_LEADER ? METALRAFT_STATUS_NO_QUORUM : status;
+  *slot = (mr_pending){done, context, node->core.state->read_ticket, 0, mr_node_deadline(node)};
   return METALRAFT_STATUS_OK;
 }
 
-void mr_node_applied(mr_node *node, uint64_t index, uint64_t term, int answer) {
+int32_t mr_node_query(mr_node *node, const uint8_t *query, uint32_t length, metalraft_buffer *result) {
+  const metalraft_machine *machine = node->options.machine;
+  result->length = 0;
+  return machine->query(machine->context, query, length, result);
+}
+
+void mr_pending_applied(mr_node *node, uint64_t term, const mr_completion *completion) {
+  /* Another leader's entry is committed in the command's place. */
+  static const mr_completion replaced = {.outcome = METALRAFT_NOT_DONE, .status = METALRAFT_STATUS_NO_QUORUM};
   for (unsigned i = 0; i < MR_NODE_PENDING; i++) {
-    mr_pending *place = &node->pending[i];
-    if (place->done == NULL || place->index != index) continue;
-    /* Another leader's entry stands where the command was. */
-    tell(place, place->term == term ? index : 0, answer);
+    mr_pending *slot = &node->pending[i];
+    if (is_command(slot) && slot->index == completion->index) complete(slot, slot->term == term ? completion : &replaced);
   }
 }
 
-void mr_node_reads(mr_node *node, uint64_t ticket, uint32_t answered) {
+void mr_pending_reads(mr_node *node, uint64_t ticket, uint32_t is_confirmed) {
   for (unsigned i = 0; i < MR_NODE_PENDING; i++) {
-    if (node->pending[i].ready != NULL && node->pending[i].index <= ticket) tell(&node->pending[i], 0, answered != 0);
+    mr_pending *slot = &node->pending[i];
+    if (is_read(slot) && slot->index <= ticket) complete(slot, is_confirmed ? &confirmed : &unconfirmed);
   }
 }
 
-void mr_node_sweep(mr_node *node, int stopped) {
+uint64_t mr_pending_expire(mr_node *node, uint64_t now) {
+  uint64_t next = UINT64_MAX;
   for (unsigned i = 0; i < MR_NODE_PENDING; i++) {
-    mr_pending *place = &node->pending[i];
-    const int passed = place->done != NULL && node->core.state != NULL && place->index <= node->core.state->applied;
-    if (stopped || passed) tell(place, 0, 0);
+    mr_pending *slot = &node->pending[i];
+    if (slot->done == NULL) continue;
+    const int is_over = slot->deadline <= now || (is_command(slot) && slot->index <= node->core.state->applied);
+    if (is_over) complete(slot, is_command(slot) ? &unknown : &unconfirmed);
+    else if (slot->deadline < next) next = slot->deadline;
+  }
+  return next;
+}
+
+void mr_pending_cancel(mr_node *node, mr_node_done *done) {
+  for (unsigned i = 0; i < MR_NODE_PENDING; i++) {
+    if (node->pending[i].done == done) node->pending[i].done = NULL;
   }
 }

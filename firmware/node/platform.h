@@ -1,7 +1,4 @@
-/*
- * What a port supplies to a node: a clock, randomness, datagrams, flash, and somewhere to say things. No function may call
- * the node.
- */
+/* The services that a port supplies to a node: clock, randomness, datagrams, flash and a log. None may block or call the node. */
 #ifndef MR_PLATFORM_H
 #define MR_PLATFORM_H
 
@@ -10,29 +7,28 @@
 #include "flash_device.h"
 
 typedef struct mr_platform {
-  /* Handed to every function. */
+  /* The first argument of every function. */
   void *context;
   /* Milliseconds of a clock that never goes back, below 2^53. */
   uint64_t (*now)(void *context);
-  /* 32 random bits: the jitter of timers. */
+  /* 32 random bits, for the jitter of timers and for incarnations. */
   uint32_t (*random)(void *context);
-  /* Takes one waiting datagram; answers its length, 0 if none waits. One that is longer than `capacity` may be cut. Must
-   * not block. */
+  /* Takes one waiting datagram, and returns its length; 0 if none waits. One that is longer than `capacity` may be cut. */
   uint32_t (*receive)(void *context, uint8_t *into, uint32_t capacity);
-  /* The datagram taken last came from this member, by what it says. A node that is being added has no configuration yet: it
-   * answers those who speak to it the way they came, unless `locate` has said where they are. */
-  void (*heard)(void *context, uint32_t member);
-  /* Sends a datagram to a member, or drops it. Must not block. */
+  /* The last datagram says that it is from this member. Its source is the member's address until `locate` gives one: a node that
+   * is being added has no configuration yet. */
+  void (*note_sender)(void *context, uint32_t member);
+  /* Sends a datagram to a member, or drops it. */
   void (*send)(void *context, uint32_t to, const uint8_t *datagram, uint32_t length);
-  /* For sealed datagrams: sends one back to where the datagram taken last came from. Must not block. */
+  /* Sends a datagram to the source of the last one. */
   void (*reply)(void *context, const uint8_t *datagram, uint32_t length);
-  /* For sealed datagrams: the member that is known to be where the datagram taken last came from; 0 if there is none. */
-  uint32_t (*sender)(void *context);
-  /* Where a member is to be found, in text that is the port's to read; told again when it changes. Length 0: it is no
-   * member any more. */
-  void (*locate)(void *context, uint32_t member, const uint8_t *address, uint32_t length);
-  /* A line for people, without a line's end. */
-  void (*say)(void *context, const char *line);
+  /* The member whose address is the source of the last datagram; 0 if there is none. */
+  uint32_t (*last_sender)(void *context);
+  /* Sets a member's address: "host:port" up to a comma. Length 0 forgets the member. Member 0 is the node that `join` names.
+   * Returns 0 if the address cannot be used. */
+  int (*locate)(void *context, uint32_t member, const uint8_t *address, uint32_t length);
+  /* Writes a line for people, which has no line end. */
+  void (*log)(void *context, const char *line);
   const mr_flash_device *flash;
 } mr_platform;
 

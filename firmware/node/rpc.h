@@ -1,69 +1,91 @@
 /*
- * What a member that serves clients, a Node server that shows a cluster of boards over HTTP, asks a board: to propose a
- * command, to change the members, to hand leadership over, how it is. Asks and answers are datagrams in the frames of
- * messages (frame.h) and begin with a message's header, with a magic of their own. Little-endian.
+ * Requests between members besides Raft's messages. They travel in the same frames (frame.h), and begin with a message's header
+ * that has a magic of its own. host/transport/udp/rpc-format.ts is the same format. Little-endian.
  *
  *   offset 0   u16  magic, the bytes "MQ"
  *          2   u8   version of the format, 1
- *          3   u8   kind; an answer has MR_ASK_ANSWER added
+ *          3   u8   kind; a response has MR_RPC_RESPONSE added
  *          4        as in a header: flags 0, length, from, to, group 0, cluster
- *         32   u64  ask: the term in which the receiver leads, 0 for STATUS; answer: the term of who answers
- *         40   u64  the asker's life: higher each time it starts
- *         48   u32  lane, 0 to MR_ASK_LANES - 1: on each, the asker awaits an answer before its next ask
- *         52   u32  number of the ask on its lane, from 1 on
+ *         32   u64  request: the term in which the receiver leads, or 0; response: the responder's term
+ *         40   u64  the requester's incarnation, which rises from one start to the next
+ *         48   u32  lane, below MR_RPC_LANES: a requester has one request in flight on each
+ *         52   u32  number of the request on its lane, from 1 on
+ *         56        a request's payload
  *
- * then follows, in an ask: PROPOSE the command; RECONFIGURE u64 index of the configuration that it changes, and the new one
- * in wire form; TRANSFER u32 target. In an answer:
+ * A response continues with
  *
- *         56   i32  status: the core's, MR_ASK_UNKNOWN or MR_ASK_OLD_LIFE
- *         60   i32  PROPOSE: what mr_kv_apply answered; MR_KV_OVER_LIMIT with index 0: the command's limit is above MR_KV_BYTES,
- *                   and it was not proposed
- *         64   u64  PROPOSE, RECONFIGURE: index of the entry; MR_ASK_OLD_LIFE: the life that is known
- *         72   u32  the leader, 0 if not known
+ *         56   i32  status: the core's, MR_RPC_UNKNOWN or MR_RPC_OLD_INCARNATION
+ *         60   i32  the machine's code
+ *         64   u64  index of the entry, 0 if the machine's `check` kept the command out; MR_RPC_OLD_INCARNATION: the known one
+ *         72   u32  the leader, 0 if it is not known
  *         76   u32  0
- *         80        STATUS: the console's status line
+ *         80        its payload
  *
- * A datagram may be lost or come twice, so an asker repeats an ask as it was until it is answered, and is answered as the
- * first time: an ask is done once. What was done is kept for the term of a leadership, and an ask of another term is
- * refused, so it is not done twice by a board that has forgotten either.
+ *   kind         request's payload                                    response's payload
+ *   STATUS                                                            the status line, JSON
+ *   PROPOSE      the command                                          the machine's result
+ *   RECONFIGURE  u64 index of the present configuration, the new one
+ *   TRANSFER     u32 target
+ *   HELLO        u32 origin, SHA-256 of the machine's name            the same of the responder (hello.c)
+ *   DISCOVER     24 zeros; `to` is 0, and the frame is never sealed   none: the header has the responder's id (join.c)
+ *   JOIN         the requester's address                              NOT_LEADER: the leader's address
+ *
+ * A datagram may be lost or duplicated, so a requester repeats a request unchanged until it has the response. The leader carries
+ * out PROPOSE, RECONFIGURE and TRANSFER once, and keeps each lane's latest response for its term. It refuses a request of another
+ * term, so a leader that has restarted does not carry one out twice either. The other kinds may be repeated without harm.
  */
-#ifndef MR_ASKS_H
-#define MR_ASKS_H
+#ifndef MR_RPC_H
+#define MR_RPC_H
 
 #include <stdint.h>
 
-#define MR_ASK_MAGIC 0x514du
-#define MR_ASK_VERSION 1u
-#define MR_ASK_ANSWER 0x80u
-#define MR_ASK_HEAD 56u
-#define MR_ASK_ANSWER_BYTES 80u
+#define MR_RPC_MAGIC 0x514du
+#define MR_RPC_VERSION 1u
+#define MR_RPC_RESPONSE 0x80u
+#define MR_RPC_REQUEST_BYTES 56u
+#define MR_RPC_RESPONSE_BYTES 80u
 
-enum { MR_ASK_STATUS = 1, MR_ASK_PROPOSE = 2, MR_ASK_RECONFIGURE = 3, MR_ASK_TRANSFER = 4 };
+enum {
+  MR_RPC_STATUS = 1,
+  MR_RPC_PROPOSE = 2,
+  MR_RPC_RECONFIGURE = 3,
+  MR_RPC_TRANSFER = 4,
+  MR_RPC_HELLO = 5,
+  MR_RPC_DISCOVER = 6,
+  MR_RPC_JOIN = 7
+};
 
-/* What else an answer's status may be: it may or may not have been done; and nothing was done, because a later life of the
- * asker has been heard of. */
-#define MR_ASK_UNKNOWN 1
-#define MR_ASK_OLD_LIFE 2
+/* The request may or may not have been carried out. */
+#define MR_RPC_UNKNOWN 1
+/* Nothing was done, because the leader knows a later incarnation of the requester. */
+#define MR_RPC_OLD_INCARNATION 2
 
-#define MR_ASK_LANES 4u
-/* Lanes of all askers: of four members that serve clients. More are refused as BUSY. */
-#define MR_ASKS 16u
+#define MR_RPC_LANES 4u
 
-struct mr_node;
-
-/* The newest ask on a lane, and what came of it. RAM: 40 bytes, 0.6 KiB in all. */
-typedef struct mr_ask {
-  struct mr_node *node;
-  /* 0: not in use. */
-  uint32_t from;
-  uint64_t life;
-  uint32_t number;
-  uint8_t lane;
-  uint8_t kind;
-  uint8_t is_busy;
-  int32_t status;
-  int32_t result;
+/* A request or a response. `peer` is the other side. */
+typedef struct mr_rpc {
+  uint64_t term;
+  uint64_t incarnation;
   uint64_t index;
-} mr_ask;
+  uint32_t peer;
+  uint32_t number;
+  int32_t status;
+  int32_t code;
+  uint32_t leader;
+  uint32_t length;
+  const uint8_t *payload;
+  uint8_t kind;
+  uint8_t lane;
+  uint8_t is_response;
+} mr_rpc;
+
+/* Whether a message with a whole header is a request or a response, and not one of the core. */
+int mr_rpc_is_rpc(const uint8_t *message);
+
+/* Returns 0 if the message is not of this format. The payload stays where it is. */
+int mr_rpc_decode(const uint8_t *message, uint32_t length, mr_rpc *rpc);
+
+/* Writes the head, and returns the length of the whole. The caller puts `rpc->length` bytes of payload after the head. */
+uint32_t mr_rpc_encode(uint8_t *message, uint64_t cluster, uint32_t from, const mr_rpc *rpc);
 
 #endif

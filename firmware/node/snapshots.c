@@ -1,55 +1,68 @@
 /*
  * Snapshots: this node's own, taken when the log has filled half of its room, and those that a leader sends. An image is
- * the configuration in wire form and then the store's snapshot, as on every host.
+ * the configuration in wire form and then the machine's snapshot, as on every host.
  */
-#include "bytes.h"
 #include "internal.h"
 
-uint32_t mr_configuration_length(const uint8_t *bytes, uint32_t length) {
-  if (length < METALRAFT_CONFIGURATION_SIZE) return 0;
-  const uint32_t count = mr_get_u32(bytes);
-  uint32_t at = METALRAFT_CONFIGURATION_SIZE;
-  for (uint32_t i = 0; i < count; i++) {
-    if (length - at < METALRAFT_MEMBER_SIZE) return 0;
-    const uint32_t address = (bytes[at + METALRAFT_MEMBER_OFFSET_ADDRESS_LENGTH] + 7u) / 8u * 8u;
-    if (length - at - METALRAFT_MEMBER_SIZE < address) return 0;
-    at += METALRAFT_MEMBER_SIZE + address;
+uint32_t mr_snapshot_configuration(mr_node *node) {
+  uint32_t length = node->core.inbox_bytes;
+  if (node->log.state.snapshot_length < length) length = node->log.state.snapshot_length;
+  if (mr_flash_log_image_read(&node->log, 0, node->core.inbox, length) != (int)length) return 0;
+  return mr_configuration_length(node->core.inbox, length);
+}
+
+typedef struct image_reader {
+  metalraft_reader reader;
+  mr_flash_log *log;
+  uint32_t offset;
+} image_reader;
+
+static int read_piece(metalraft_reader *reader, void *into, uint32_t length) {
+  image_reader *image = (image_reader *)(void *)reader;
+  if (mr_flash_log_image_read(image->log, image->offset, into, length) != (int)length) return -1;
+  image->offset += length;
+  return 0;
+}
+
+int mr_snapshot_restore(mr_node *node) {
+  const metalraft_machine *machine = node->options.machine;
+  const uint32_t offset = mr_snapshot_configuration(node);
+  image_reader image = {{read_piece, node->log.state.snapshot_length - offset}, &node->log, offset};
+  if (offset == 0) {
+    mr_node_fail(node, "flash", mr_flash_text(MR_FLASH_DAMAGED));
+    return -1;
   }
-  return at;
+  const int32_t code = machine->restore(machine->context, &image.reader);
+  node->counts.changes++;
+  if (code != 0) mr_node_fail(node, "the machine cannot take the snapshot", mr_node_code_text(node, code));
+  return code == 0 ? 0 : -1;
 }
 
-uint32_t mr_node_image_configuration(mr_node *node) {
-  uint32_t most = node->core.inbox_bytes;
-  if (node->log.state.snapshot_length < most) most = node->log.state.snapshot_length;
-  if (mr_flash_log_image_read(&node->log, 0, node->core.inbox, most) != (int)most) return 0;
-  return mr_configuration_length(node->core.inbox, most);
+typedef struct image_writer {
+  metalraft_writer writer;
+  mr_flash_log *log;
+  /* The first failure. */
+  int code;
+} image_writer;
+
+static void write_piece(metalraft_writer *writer, const void *bytes, uint32_t length) {
+  image_writer *image = (image_writer *)(void *)writer;
+  if (image->code == MR_FLASH_OK) image->code = mr_flash_log_image_write(image->log, image->log->incoming_length, bytes, length);
 }
 
-int mr_node_load_image(mr_node *node) {
-  const uint32_t offset = mr_node_image_configuration(node);
-  const uint32_t length = node->log.state.snapshot_length - offset;
-  int answer = offset == 0 ? MR_KV_REJECTED : MR_KV_APPLIED;
-  if (answer == MR_KV_APPLIED && length > MR_KV_IMAGE_BYTES) answer = MR_KV_FULL;
-  if (answer == MR_KV_APPLIED) {
-    const int got = mr_flash_log_image_read(&node->log, offset, node->kv.image, length);
-    answer = got == (int)length ? mr_kv_restore(&node->kv, node->kv.image, length) : MR_KV_REJECTED;
-  }
-  if (answer == MR_KV_APPLIED) return 0;
-  mr_node_fail(node, "the store cannot take the snapshot", mr_kv_text(answer));
-  return -1;
-}
-
-/* The bytes of the configuration in force. */
-static const uint8_t *configuration_in_force(const mr_node *node, uint32_t *length) {
-  const uint8_t *bytes = (const uint8_t *)node->core.state + node->core.state->configuration_offset;
-  *length = mr_configuration_length(bytes, node->core.inbox_bytes);
-  return bytes;
+int mr_snapshot_write(mr_node *node, uint64_t index, uint64_t term, const uint8_t *configuration, uint32_t length) {
+  const metalraft_machine *machine = node->options.machine;
+  image_writer image = {{write_piece}, &node->log, mr_flash_log_image_begin(&node->log, index, term)};
+  write_piece(&image.writer, configuration, length);
+  machine->snapshot(machine->context, &image.writer);
+  if (image.code == MR_FLASH_FULL) mr_node_fail(node, "the machine's snapshot is longer than its max_snapshot_bytes", "");
+  return image.code == MR_FLASH_OK ? mr_flash_log_image_finish(&node->log) : image.code;
 }
 
 /* Tells the core of the image on flash. */
 static int32_t tell_core(mr_node *node) {
   const mr_flash_state *state = &node->log.state;
-  const uint32_t length = mr_node_image_configuration(node);
+  const uint32_t length = mr_snapshot_configuration(node);
   return metalraft_snapshot(&node->core, state->snapshot_index, state->snapshot_term, node->core.inbox, length);
 }
 
@@ -59,7 +72,7 @@ static void install(mr_node *node) {
   if (node->core.state->role == METALRAFT_ROLE_LEADER || node->image_index <= node->log.state.snapshot_index) return;
   const int answer = mr_flash_log_image_finish(&node->log);
   if (answer != MR_FLASH_OK) {
-    mr_node_log(node, "the leader's snapshot cannot be kept", mr_flash_text(answer));
+    mr_node_log(node, "the leader's snapshot cannot be kept: %s", mr_flash_text(answer));
     node->image_is_lost = 1;
     return;
   }
@@ -68,7 +81,7 @@ static void install(mr_node *node) {
   const int32_t status = tell_core(node);
   if (status == METALRAFT_STATUS_OK && is_ahead) {
     node->counts.installs++;
-    mr_node_load_image(node);
+    mr_snapshot_restore(node);
   } else if (status != METALRAFT_STATUS_OK && status != METALRAFT_STATUS_STALE) {
     mr_node_fail(node, "the core refused a leader's snapshot", "");
   }
@@ -99,14 +112,11 @@ static int is_due(const mr_node *node) { return is_filled(node, node->log.incomi
 static void take(mr_node *node) {
   const uint64_t index = node->core.state->applied;
   uint64_t term;
-  uint32_t length;
-  const uint8_t *configuration = configuration_in_force(node, &length);
+  const uint8_t *configuration = mr_node_configuration(node);
+  const uint32_t length = mr_configuration_length(configuration, node->core.inbox_bytes);
   if (node->log.incoming_id != 0) node->image_is_lost = 1;
   int answer = mr_flash_log_term(&node->log, index, &term);
-  if (answer == MR_FLASH_OK) answer = mr_flash_log_image_begin(&node->log, index, term);
-  if (answer == MR_FLASH_OK) answer = mr_flash_log_image_write(&node->log, 0, configuration, length);
-  if (answer == MR_FLASH_OK) answer = mr_flash_log_image_write(&node->log, length, node->kv.image, node->kv.length);
-  if (answer == MR_FLASH_OK) answer = mr_flash_log_image_finish(&node->log);
+  if (answer == MR_FLASH_OK) answer = mr_snapshot_write(node, index, term, configuration, length);
   if (answer != MR_FLASH_OK) {
     mr_node_fail(node, "a snapshot could not be taken", mr_flash_text(answer));
     return;
@@ -115,7 +125,7 @@ static void take(mr_node *node) {
   if (tell_core(node) != METALRAFT_STATUS_OK) mr_node_fail(node, "the core refused this node's snapshot", "");
 }
 
-int mr_node_snapshots(mr_node *node) {
+int mr_snapshot_tick(mr_node *node) {
   int told = 0;
   if (node->image_is_whole) {
     install(node);

@@ -1,11 +1,14 @@
-/*
- * Datagrams of the node: plain frames, or sealed ones if the cluster has a key. Which of them leave and which are listened to
- * is decided here and nowhere else.
- */
-#include "bytes.h"
+/* The node's datagrams: plain frames, or sealed ones if the cluster has a key. Only this file decides which are sent and taken. */
+#include <string.h>
+
 #include "internal.h"
 
-void mr_node_send(mr_node *node, uint32_t to, const uint8_t *message, uint32_t length) {
+/* ms between two log lines about dropped datagrams. */
+#define DROP_LOG_INTERVAL 10000u
+#define MAX_SMALL_PAYLOAD \
+  (METALRAFT_BOARD_ADDRESS > METALRAFT_RESULT_BYTES ? METALRAFT_BOARD_ADDRESS : METALRAFT_RESULT_BYTES)
+
+void mr_wire_send(mr_node *node, uint32_t to, const uint8_t *message, uint32_t length) {
   const mr_platform *platform = node->platform;
   mr_seal *seal = node->options.seal;
   uint32_t bytes;
@@ -18,18 +21,42 @@ void mr_node_send(mr_node *node, uint32_t to, const uint8_t *message, uint32_t l
   if (bytes > 0) platform->send(platform->context, to, node->datagram, bytes);
 }
 
-void mr_node_greet(mr_node *node, uint64_t now) {
+void mr_wire_send_rpc(mr_node *node, const mr_rpc *rpc) {
   const mr_platform *platform = node->platform;
-  uint8_t question[MR_SEAL_HANDSHAKE];
-  if (node->options.seal == NULL) return;
-  for (uint32_t to; (to = mr_seal_handshake(node->options.seal, now, question)) != 0;) {
-    platform->send(platform->context, to, question, sizeof question);
+  uint8_t message[MR_RPC_RESPONSE_BYTES + MAX_SMALL_PAYLOAD];
+  if (rpc->length > MAX_SMALL_PAYLOAD) return;
+  const uint32_t length = mr_rpc_encode(message, node->options.plan.cluster, node->options.plan.id, rpc);
+  if (rpc->length > 0) memcpy(message + length - rpc->length, rpc->payload, rpc->length);
+  if (rpc->kind != MR_RPC_DISCOVER) {
+    mr_wire_send(node, rpc->peer, message, length);
+    return;
   }
+  const uint32_t bytes = mr_frame_wrap(node->datagram, sizeof node->datagram, message, length);
+  if (rpc->is_response) platform->reply(platform->context, node->datagram, bytes);
+  else platform->send(platform->context, 0, node->datagram, bytes);
 }
 
-static const uint8_t *drop(mr_node *node, const char *why) {
+mr_rpc mr_wire_response(const mr_node *node, const mr_rpc *request, int32_t status) {
+  return (mr_rpc){
+      .kind = request->kind,
+      .is_response = 1,
+      .peer = request->peer,
+      .term = node->core.state->term,
+      .incarnation = request->incarnation,
+      .lane = request->lane,
+      .number = request->number,
+      .status = status,
+      .leader = node->core.state->leader,
+  };
+}
+
+void mr_wire_drop(mr_node *node, const char *reason) {
   node->counts.dropped++;
-  node->drop_reason = why;
+  node->drop_reason = reason;
+}
+
+static const uint8_t *drop(mr_node *node, const char *reason) {
+  mr_wire_drop(node, reason);
   return NULL;
 }
 
@@ -38,7 +65,7 @@ static const uint8_t *open_sealed(mr_node *node, uint32_t length, uint32_t *mess
   mr_seal_opened opened;
   const mr_seal_answer answer = mr_seal_open(node->options.seal, node->datagram, length, &opened);
   if (answer == MR_SEAL_REFUSED) return drop(node, "forged, repeated, or sealed with a key that this node does not have");
-  if (answer == MR_SEAL_UNKNOWN) mr_seal_want(node->options.seal, platform->sender(platform->context));
+  if (answer == MR_SEAL_UNKNOWN) mr_seal_want(node->options.seal, platform->last_sender(platform->context));
   else if (opened.reply_length > 0) platform->reply(platform->context, opened.reply, opened.reply_length);
   if (answer != MR_SEAL_MESSAGE) return NULL;
   if (opened.length > node->options.plan.max_message) return drop(node, mr_frame_text(MR_FRAME_OVERSIZED));
@@ -48,13 +75,56 @@ static const uint8_t *open_sealed(mr_node *node, uint32_t length, uint32_t *mess
   return is_own ? opened.message : drop(node, "of a node that speaks for another");
 }
 
-const uint8_t *mr_node_open(mr_node *node, uint32_t length, uint32_t *message_length) {
+/* A session needs the peer's id, so the request for that id cannot be sealed. */
+static int is_discovery(const uint8_t *message, uint32_t length) {
+  return length >= METALRAFT_HEADER_SIZE && mr_rpc_is_rpc(message) &&
+         (message[METALRAFT_HEADER_OFFSET_KIND] & ~MR_RPC_RESPONSE) == MR_RPC_DISCOVER;
+}
+
+static const uint8_t *open_plain(mr_node *node, uint32_t length, uint32_t *message_length) {
   const uint8_t *message;
-  const int is_sealed = mr_seal_is_sealed(node->datagram, length);
-  if (is_sealed && node->options.seal != NULL) return open_sealed(node, length, message_length);
-  if (is_sealed) return drop(node, "encrypted, and this node has no key: give all members the same");
-  if (node->options.seal != NULL && !node->options.unsealed_too) return drop(node, "not encrypted, as this cluster's are");
   const mr_frame_answer answer =
       mr_frame_open(node->datagram, length, node->options.plan.max_message, &message, message_length);
+  if (answer == MR_FRAME_OK && is_discovery(message, *message_length)) return message;
+  if (node->options.seal != NULL && !node->options.unsealed_too) return drop(node, "not encrypted, as this cluster's are");
   return answer == MR_FRAME_OK ? message : drop(node, mr_frame_text(answer));
+}
+
+static int is_for_this_node(const mr_node *node, const uint8_t *message, uint32_t length) {
+  if (length < METALRAFT_HEADER_SIZE) return 0;
+  if (mr_get_u64(message + METALRAFT_HEADER_OFFSET_CLUSTER) != node->options.plan.cluster) return 0;
+  const uint32_t to = mr_get_u32(message + METALRAFT_HEADER_OFFSET_TO);
+  return to == node->options.plan.id || (to == 0 && is_discovery(message, length));
+}
+
+const uint8_t *mr_wire_open(mr_node *node, uint32_t length, uint32_t *message_length) {
+  const int is_sealed = mr_seal_is_sealed(node->datagram, length);
+  if (is_sealed && node->options.seal == NULL) {
+    return drop(node, "encrypted, and this node has no key: give all members the same");
+  }
+  const uint8_t *message = is_sealed ? open_sealed(node, length, message_length) : open_plain(node, length, message_length);
+  if (message == NULL) return NULL;
+  if (!is_for_this_node(node, message, *message_length)) return drop(node, "of another cluster, or for another node");
+  if (!is_discovery(message, *message_length)) {
+    node->platform->note_sender(node->platform->context, mr_get_u32(message + METALRAFT_HEADER_OFFSET_FROM));
+  }
+  return message;
+}
+
+static void log_drops(mr_node *node, uint64_t now) {
+  const uint64_t total = node->counts.dropped;
+  if (total == node->drops_logged || (node->drops_logged != 0 && now - node->drops_logged_at < DROP_LOG_INTERVAL)) return;
+  node->drops_logged = total;
+  node->drops_logged_at = now;
+  mr_node_log(node, "datagrams dropped so far: %llu; the last one was %s", (unsigned long long)total, node->drop_reason);
+}
+
+void mr_wire_tick(mr_node *node, uint64_t now) {
+  const mr_platform *platform = node->platform;
+  uint8_t handshake[MR_SEAL_HANDSHAKE];
+  log_drops(node, now);
+  if (node->options.seal == NULL) return;
+  for (uint32_t to; (to = mr_seal_handshake(node->options.seal, now, handshake)) != 0;) {
+    platform->send(platform->context, to, handshake, sizeof handshake);
+  }
 }

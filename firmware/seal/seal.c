@@ -34,6 +34,11 @@ const char *mr_seal_begin(mr_seal *seal, uint32_t id, uint64_t cluster, const ch
   return seal_read_keys(seal, keys);
 }
 
+const char *mr_seal_check_keys(const char *keys) {
+  mr_seal unused = {.key_count = 0};
+  return seal_read_keys(&unused, keys);
+}
+
 int mr_seal_is_sealed(const uint8_t *datagram, uint32_t length) {
   return length >= MR_SEAL_BYTES && mr_get_u32(datagram) == MAGIC;
 }

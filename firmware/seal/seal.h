@@ -118,6 +118,9 @@ typedef struct mr_seal_opened {
  */
 const char *mr_seal_begin(mr_seal *seal, uint32_t id, uint64_t cluster, const char *keys, const uint8_t seed[MR_SEAL_KEY]);
 
+/* Returns NULL, or what mr_seal_begin would find wrong with the keys. */
+const char *mr_seal_check_keys(const char *keys);
+
 /* Whether a datagram is a sealed one, by its first bytes. */
 int mr_seal_is_sealed(const uint8_t *datagram, uint32_t length);
 

@@ -8,24 +8,24 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { ROOT } from "./process.mjs";
 
-/** @typedef {"fast" | "classic"} Interpreter */
+/** @typedef {"fast" | "classic" | "wasm2c"} Engine */
 
 /** @typedef {"board" | "rig" | "bench" | "node" | "seal" | "faults" | "bounds"} Image What they are: see port.cmake. */
 
-/** @type {readonly Interpreter[]} */
-export const INTERPRETERS = ["fast", "classic"];
+/** @type {readonly Engine[]} */
+export const ENGINES = ["fast", "classic", "wasm2c"];
 
 /** For one run of the emulator, in ms: a bound on hanging; it takes a second. */
 const RUN_TIMEOUT = 20_000;
 
-/** Where the images of an interpreter are built (firmware.mjs). @param {Interpreter} interpreter */
-function folderOf(interpreter) {
-  return join(ROOT, "build", "firmware", `qemu-rv32-${interpreter}`);
+/** Where the images of an engine are built (firmware.mjs). @param {Engine} engine */
+function folderOf(engine) {
+  return join(ROOT, "build", "firmware", `qemu-rv32-${engine}`);
 }
 
-/** @param {Interpreter} interpreter @param {Image} image */
-export function imageFile(interpreter, image) {
-  return join(folderOf(interpreter), `metalraft-${image}.elf`);
+/** @param {Engine} engine @param {Image} image */
+export function imageFile(engine, image) {
+  return join(folderOf(engine), `metalraft-${image}.elf`);
 }
 
 /**
@@ -49,7 +49,7 @@ export function emulator(image, options = {}) {
 /**
  * What the benchmark's image prints.
  * @typedef {object} BoardReport
- * @property {string} interpreter
+ * @property {string} interpreter The engine.
  * @property {number} members
  * @property {number} payload Bytes of a proposal.
  * @property {number} batch Proposals before each flush.
@@ -78,12 +78,12 @@ function runImage(file, options) {
 
 /**
  * Runs the benchmark: a leader of some members commits proposals.
- * @param {Interpreter} interpreter
+ * @param {Engine} engine
  * @param {{ members?: number, batch?: number, pool?: number, stack?: number }} [options] See bench.c.
  * @returns {BoardReport | { problem: string }} A problem when it cannot be done, most likely for lack of memory.
  */
-export function runBench(interpreter, options = {}) {
-  const { lines, status } = runImage(imageFile(interpreter, "bench"), options);
+export function runBench(engine, options = {}) {
+  const { lines, status } = runImage(imageFile(engine, "bench"), options);
   if (status !== 0) return { problem: lines.at(-1) ?? "" };
   return Object.assign({}, ...lines.map((line) => JSON.parse(line)));
 }
@@ -97,11 +97,11 @@ export function runBench(interpreter, options = {}) {
  * @property {readonly { bytes: number, seal: number, open: number }[]} messages
  */
 
-/** The same with both interpreters. @param {Interpreter} interpreter @returns {SealCost} */
-export function sealCost(interpreter) {
-  const { lines, status } = runImage(imageFile(interpreter, "seal"), {});
+/** The same with all engines. @param {Engine} engine @returns {SealCost} */
+export function sealCost(engine) {
+  const { lines, status } = runImage(imageFile(engine, "seal"), {});
   if (status !== 0) throw new Error(`the benchmark of sealed datagrams failed: ${lines.at(-1)}`);
-  const { parts } = flashOf(readFileSync(join(folderOf(interpreter), "metalraft-node.map"), "utf8"));
+  const { parts } = flashOf(readFileSync(join(folderOf(engine), "metalraft-node.map"), "utf8"));
   return { ...JSON.parse(lines[0] ?? ""), flash: parts[SEAL] ?? 0 };
 }
 
@@ -109,7 +109,8 @@ const SEAL = "sealed datagrams (mbedTLS and what uses it)";
 
 /** Parts of an image by the files they come from; the first that fits, and the last always does. */
 const PARTS = /** @type {const} */ ([
-  { name: "the core (metalraft.wasm)", file: /metalraft_module/ },
+  { name: "the core (metalraft.wasm)", file: /metalraft_module|compiled_module_0/ },
+  { name: "compiled machines", file: /compiled_module_/ },
   { name: "WAMR", file: /libvmlib/ },
   { name: "compiler support (soft floats, 64-bit division)", file: /libgcc/ },
   { name: "C library", file: /lib[cm]\.a/ },
@@ -178,7 +179,7 @@ function sumOf(parts) {
 
 /**
  * @typedef {object} Sizes All in bytes, but for `instructions`.
- * @property {Interpreter} interpreter
+ * @property {Engine} engine
  * @property {{ total: number, parts: Record<string, number> }} flash
  * @property {{ total: number, parts: Record<string, number>, stackUsed: number }} ram For one node of a cluster of
  *   `RAM_MEMBERS`, its stack in it: what it works with, and would not work with less.
@@ -193,20 +194,20 @@ const RAM_MEMBERS = 5;
 /** Proposals before a flush when many come at once. */
 export const BATCH = 64;
 
-/** @param {Interpreter} interpreter @returns {Pick<Sizes, "instructions" | "batched">} */
-function commitCost(interpreter) {
+/** @param {Engine} engine @returns {Pick<Sizes, "instructions" | "batched">} */
+function commitCost(engine) {
   const instructionsOf = (/** @type {number} */ batch) => {
-    const report = runBench(interpreter, { batch });
+    const report = runBench(engine, { batch });
     if ("problem" in report) throw new Error(`the benchmark failed: ${report.problem}`);
     return report.instructions;
   };
   return { instructions: instructionsOf(1), batched: instructionsOf(BATCH) };
 }
 
-/** The images have to be there. @param {Interpreter} interpreter @returns {Sizes} */
-export function sizes(interpreter) {
-  const map = readFileSync(join(folderOf(interpreter), "metalraft-board.map"), "utf8");
-  const large = runBench(interpreter, { members: RAM_MEMBERS });
+/** The images have to be there. @param {Engine} engine @returns {Sizes} */
+export function sizes(engine) {
+  const map = readFileSync(join(folderOf(engine), "metalraft-board.map"), "utf8");
+  const large = runBench(engine, { members: RAM_MEMBERS });
   if ("problem" in large) throw new Error(`a node does not fit the board's RAM: ${large.problem}`);
   const pool = large.poolUsed;
   const parts = {
@@ -215,6 +216,6 @@ export function sizes(interpreter) {
     ".data and .bss": symbolOf(map, "bss_end") - symbolOf(map, "data_start"),
   };
   const ram = { total: sumOf(parts), parts, stackUsed: large.stackUsed };
-  const node = nodeSizesOf(readFileSync(join(folderOf(interpreter), "metalraft-node.map"), "utf8"), pool);
-  return { interpreter, flash: flashOf(map), ram, ...commitCost(interpreter), node };
+  const node = nodeSizesOf(readFileSync(join(folderOf(engine), "metalraft-node.map"), "utf8"), pool);
+  return { engine, flash: flashOf(map), ram, ...commitCost(engine), node };
 }

@@ -1,5 +1,5 @@
 /**
- * Builds the firmware's ports into build/firmware/<port>-<interpreter>/: finds the compilers and WAMR's sources, installs
+ * Builds the firmware's ports into build/firmware/<port>-<engine>/: finds the compilers and WAMR's sources, installs
  * what is missing where that is known to work (Debian, as root), and does nothing when nothing has changed.
  *
  *   node host/tools/firmware.mjs [image ...]
@@ -10,24 +10,25 @@
  */
 
 import { createHash } from "node:crypto";
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { basename, join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { crateFolder, findMbedtls } from "./firmware-crates.mjs";
+import { ENGINES } from "./firmware-rv32.mjs";
 import { answers, lackingOf, missingOf, quietly } from "./packages.mjs";
 import { progress, ROOT } from "./process.mjs";
 
+/** @import { Engine } from "./firmware-rv32.mjs" */
 /** @import { Tool } from "./packages.mjs" */
 
 /**
  * @typedef {object} Image
  * @property {string} name Its folder, too.
  * @property {string} port Folder of firmware/ports/.
- * @property {"fast" | "classic"} interpreter
+ * @property {Engine} engine
  * @property {readonly string[]} outputs Files in its folder.
  * @property {readonly Tool[]} tools
  * @property {readonly string[]} settings For cmake, besides those that all have.
- * @property {readonly string[]} borrowed Starts of the files that it takes from other ports.
  * @property {(() => Promise<readonly string[]>)} [found] Settings that take a look at what is installed.
  *
  * @typedef {object} Outcome
@@ -42,6 +43,12 @@ const RUSTUP = "curl --proto '=https' --tlsv1.2 -sSf https://sh.rustup.rs | sh -
 const MANIFEST = "firmware/ports/posix/Cargo.toml";
 const LWIP_MANIFEST = "firmware/ports/qemu-rv32/Cargo.toml";
 const FOLDER = "build/firmware";
+
+/** The sources of the machines that tests and examples run. The engine wasm2c has them compiled in. */
+const MACHINES = ["firmware/examples/thermostat.ts", "firmware/wasm/test/probe.ts"];
+
+/** @param {string} source */
+const machineFile = (source) => join(ROOT, FOLDER, "machines", `${basename(source, ".ts")}.wasm`);
 
 async function cargoIsThere() {
   if (wamrRootOfUser() !== undefined) return true;
@@ -83,31 +90,32 @@ function tools(...names) {
   return names.flatMap((name) => TOOLS[name] ?? []);
 }
 
-/** @param {"fast" | "classic"} interpreter @returns {Image} */
-function posix(interpreter) {
+/** @param {Engine} engine @returns {Image} */
+function posix(engine) {
   return {
-    name: `posix-${interpreter}`,
+    name: `posix-${engine}`,
     port: "posix",
-    interpreter,
+    engine,
     outputs: [
       "metalraft-posix",
       "metalraft-node",
       "metalraft-node-faults",
+      "metalraft-node-counter",
+      "metalraft-forwarding-test",
       "metalraft-late-snapshot-test",
       "metalraft-sealed-test",
     ],
     tools: tools("cmake", "make", "cc", "cargo"),
     settings: [],
-    borrowed: [],
   };
 }
 
-/** @param {"fast" | "classic"} interpreter @returns {Image} */
-function emulated(interpreter) {
+/** @param {Engine} engine @returns {Image} */
+function emulated(engine) {
   return {
-    name: `qemu-rv32-${interpreter}`,
+    name: `qemu-rv32-${engine}`,
     port: "qemu-rv32",
-    interpreter,
+    engine,
     outputs: [
       "metalraft-board.elf",
       "metalraft-rig.elf",
@@ -117,13 +125,12 @@ function emulated(interpreter) {
     ],
     tools: tools("cmake", "make", "riscv", "qemu", "cargo"),
     settings: [`-DCMAKE_TOOLCHAIN_FILE=${join(ROOT, "firmware/ports/qemu-rv32/toolchain.cmake")}`],
-    borrowed: ["posix/node_options"],
     found: async () => [`-DLWIP_ROOT=${join(await crateFolder(LWIP_MANIFEST, "lwip"), "src")}`],
   };
 }
 
 /** @type {readonly Image[]} */
-export const IMAGES = [posix("fast"), posix("classic"), emulated("fast"), emulated("classic")];
+export const IMAGES = [...ENGINES.map(posix), ...ENGINES.map(emulated)];
 
 /** @param {readonly Image[]} images @returns {readonly Tool[]} */
 function toolsOf(images) {
@@ -157,13 +164,18 @@ async function findWamr() {
 function fingerprint(image) {
   const hash = createHash("sha256").update(`${wamrRootOfUser()}\0${process.env["MBEDTLS_ROOT"]}`);
   const ports = join(ROOT, "firmware/ports");
-  const own = [image.port, "posix/Cargo", ...image.borrowed].map((start) => join(ports, start));
+  const own = [image.port, "posix/Cargo"].map((start) => join(ports, start));
   const files = readdirSync(join(ROOT, "firmware"), { recursive: true, encoding: "utf8", withFileTypes: true })
     .filter((entry) => entry.isFile() && !entry.name.endsWith(".md"))
     .map((entry) => join(entry.parentPath ?? entry.path, entry.name))
     .filter((file) => !file.startsWith(ports) || own.some((start) => file.startsWith(start)))
     .sort();
-  for (const file of [...files, join(ROOT, "build/metalraft.wasm")]) {
+  for (const file of [
+    ...files,
+    ...MACHINES.map(machineFile),
+    join(ROOT, "build/metalraft.wasm"),
+    join(ROOT, "host/tools/firmware-wasm2c.mjs"),
+  ]) {
     const content = readFileSync(file);
     hash.update(`${file}\0${content.length}\0`).update(content);
   }
@@ -177,6 +189,7 @@ function isFresh(image, content) {
   return (
     existsSync(stamp) &&
     readFileSync(stamp, "utf8") === content &&
+    statSync(join(folder, "CMakeCache.txt")).mtimeMs <= statSync(stamp).mtimeMs &&
     image.outputs.every((output) => existsSync(join(folder, output)))
   );
 }
@@ -192,18 +205,47 @@ export function wasMoved(folder) {
   return made !== undefined && made !== folder;
 }
 
+/** Builds the machines with the command, unless they are newer than all that they are made from. */
+async function buildMachines() {
+  const tools = ["host/machine", "firmware/wasm/assembly"].flatMap((folder) =>
+    readdirSync(join(ROOT, folder)).map((name) => `${folder}/${name}`),
+  );
+  const changed = Math.max(...[...MACHINES, ...tools].map((file) => statSync(join(ROOT, file)).mtimeMs));
+  mkdirSync(join(ROOT, FOLDER, "machines"), { recursive: true });
+  for (const source of MACHINES) {
+    const file = machineFile(source);
+    if (existsSync(file) && statSync(file).mtimeMs > changed) continue;
+    const { status, output } = await quietly(process.execPath, [
+      join(ROOT, "dist/host/cli/main.js"),
+      "machine",
+      "build",
+      join(ROOT, source),
+      "-o",
+      file,
+    ]);
+    if (status !== 0) throw new Error(output);
+  }
+}
+
 /** @param {Image} image @returns {Promise<Outcome>} */
 async function buildImage(image) {
   const { name } = image;
+  await buildMachines();
   const content = fingerprint(image);
   if (isFresh(image, content)) return { name, ok: true, output: "" };
   progress(`building ${FOLDER}/${name}`);
   const folder = join(ROOT, FOLDER, name);
   if (wasMoved(folder)) rmSync(folder, { recursive: true });
   mkdirSync(folder, { recursive: true });
-  const chosen = [`-DMETALRAFT_PORT=${image.port}`, `-DMETALRAFT_INTERPRETER=${image.interpreter}`];
+  const chosen = [
+    `-DMETALRAFT_PORT=${image.port}`,
+    `-DMETALRAFT_INTERPRETER=${image.engine}`,
+    `-DMETALRAFT_MACHINES=${MACHINES.map(machineFile).join(";")}`,
+  ];
   const sources = [`-DWAMR_ROOT=${await findWamr()}`, `-DMBEDTLS_ROOT=${await findMbedtls()}`];
   const settings = [...sources, ...chosen, ...image.settings, ...((await image.found?.()) ?? [])];
+  // Also resets a machine in C that was tried in this folder.
+  settings.push("-DMETALRAFT_MACHINE_SOURCES=");
   const configure = ["-S", join(ROOT, "firmware"), "-B", folder, ...settings];
   const configured = await quietly("cmake", configure);
   if (configured.status !== 0) return { name, ok: false, output: configured.output };

@@ -52,8 +52,9 @@ the rarer ones ${RARER_FAULTS.join(", ")}.
 Those of hosts, all of which are on by default, are ${HOST_FAULTS.join(", ")}.
 "drop:10" is the fault drop ten times as often, and "usual,drop:10" all usual ones, that one so often.
 The same seed, nodes, steps and faults give the same digest everywhere, if the core is the same; on every engine, too:
-v8 is this process's own, wamr and wamr-classic are WAMR's two interpreters in a process of their own, rv32 and
-rv32-classic the same on an emulated RISC-V microcontroller. All but v8 have to be built: node host/tools/firmware.mjs
+v8 is this process's own, wamr and wamr-classic are WAMR's two interpreters in a process of their own, wasm2c is
+the core translated to C, and rv32, rv32-classic and rv32-wasm2c are the same on an emulated RISC-V microcontroller.
+All but v8 have to be built: node host/tools/firmware.mjs
 Exit status 1: a rule was broken, or the answers that clients got are not linearizable; with --campaign, also a run that
 ended with an error, or a rare path that thousands of runs never reached; with --against, the two differ.`;
 

@@ -1,4 +1,4 @@
-/** The engines that can host the core here: this process's own, and WAMR in the processes that the firmware's ports
+/** The engines that can host the core here: this process's own, and WAMR and wasm2c in the processes that the firmware's ports
  * build. */
 
 import { existsSync, readFileSync } from "node:fs";
@@ -11,7 +11,7 @@ import { DrivenCore } from "./driven-core.js";
 import { V8Core } from "./v8-core.js";
 
 /** An engine's name, as `--core` takes it. */
-export type EngineName = "v8" | "wamr" | "wamr-classic" | "rv32" | "rv32-classic";
+export type EngineName = "v8" | "wamr" | "wamr-classic" | "wasm2c" | "rv32" | "rv32-classic" | "rv32-wasm2c";
 
 /** A core that must be closed after use. */
 export type OpenCore = CoreUnderTest & { close(): void };
@@ -49,11 +49,21 @@ function posix(image: string): Command {
 const PROCESSES: Readonly<Record<Exclude<EngineName, "v8">, Process>> = {
   wamr: { folder: "posix-fast", image: "metalraft-posix", command: posix },
   "wamr-classic": { folder: "posix-classic", image: "metalraft-posix", command: posix },
+  wasm2c: { folder: "posix-wasm2c", image: "metalraft-posix", command: posix },
+  "rv32-wasm2c": { folder: "qemu-rv32-wasm2c", image: "metalraft-rig.elf", command: emulated },
   rv32: { folder: "qemu-rv32-fast", image: "metalraft-rig.elf", command: emulated },
   "rv32-classic": { folder: "qemu-rv32-classic", image: "metalraft-rig.elf", command: emulated },
 };
 
-export const ENGINES: readonly EngineName[] = ["v8", "wamr", "wamr-classic", "rv32", "rv32-classic"];
+export const ENGINES: readonly EngineName[] = [
+  "v8",
+  "wamr",
+  "wamr-classic",
+  "wasm2c",
+  "rv32",
+  "rv32-classic",
+  "rv32-wasm2c",
+];
 
 /** The path of an image in a folder of build/firmware/; undefined when it was not built, or built with another core than the
  * shipped one. */

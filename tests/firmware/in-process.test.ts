@@ -11,7 +11,7 @@ import { describe, expect, it } from "vitest";
 /** For one run, in ms: a bound on hanging. */
 const RUN_TIMEOUT = 20_000;
 
-describe.each(["fast", "classic"])("boards on the %s interpreter", (interpreter) => {
+describe.each(["fast", "classic", "wasm2c"])("boards on the engine %s", (interpreter) => {
   const fileOf = (name: string) =>
     fileURLToPath(new URL(`../../build/firmware/posix-${interpreter}/metalraft-${name}-test`, import.meta.url));
   const run = (name: string) => spawnSync(fileOf(name), { encoding: "utf8", timeout: RUN_TIMEOUT });
@@ -25,6 +25,12 @@ describe.each(["fast", "classic"])("boards on the %s interpreter", (interpreter)
       expect(status).toBe(0);
     },
   );
+
+  it.skipIf(!existsSync(fileOf("forwarding")))("apply a command of any board as often as its outcome says", () => {
+    const { status, stderr, stdout } = run("forwarding");
+    expect([status, stderr]).toEqual([0, ""]);
+    expect(stdout).toMatch(/^\d{4} done, \d{3,} not done, \d{2,} unknown\n$/);
+  });
 
   it.skipIf(!existsSync(fileOf("sealed")))(
     "take none of 100,000 datagrams of a stranger who has recorded theirs",

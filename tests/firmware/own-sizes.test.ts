@@ -5,8 +5,12 @@ import { fileURLToPath } from "node:url";
 import { describe, expect, test } from "vitest";
 
 const FIRMWARE = fileURLToPath(new URL("../../firmware/", import.meta.url));
-const FOLDERS = ["include", "base", "flash", "frame", "kv", "seal", "node"].map((folder) => `-I${FIRMWARE}${folder}`);
-const SOURCES = ["node", "console"].map((name) => `${FIRMWARE}node/${name}.c`);
+const FOLDERS = ["include", "base", "flash", "frame", "kv", "seal", "net", "node", "settings", "console"].map(
+  (folder) => `-I${FIRMWARE}${folder}`,
+);
+const SOURCES = ["node/node", "node/wire", "kv/kv_machine", "settings/settings", "console/console"].map(
+  (name) => `${FIRMWARE}${name}.c`,
+);
 const hasCompiler = spawnSync("cc", ["--version"]).status === 0;
 
 /** Compiles without output; returns what the compiler said. */

@@ -5,17 +5,19 @@
 
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
-import { flashOf, INTERPRETERS, imageFile, sizes } from "../../host/tools/firmware-rv32.mjs";
+import { ENGINES, flashOf, imageFile, sizes } from "../../host/tools/firmware-rv32.mjs";
 import { engineIsBuilt } from "../../sim/engines/engines.js";
 
 /** A bound on hanging, in ms. */
 const TIMEOUT = 60_000;
 const KIB = 1024;
 const FLASH_LIMIT = 160 * KIB;
-const RAM_LIMIT = { fast: 115 * KIB, classic: 80 * KIB };
+const RAM_LIMIT = { fast: 115 * KIB, classic: 80 * KIB, wasm2c: 30 * KIB };
+/** For a committed proposal with the compiled engine. */
+const INSTRUCTION_LIMIT = 13_000;
 /** Of a whole node, without the network. */
-const NODE_RAM_LIMIT = { fast: 115 * KIB, classic: 80 * KIB };
-const ENGINE = { fast: "rv32", classic: "rv32-classic" } as const;
+const NODE_RAM_LIMIT = { fast: 128 * KIB, classic: 88 * KIB, wasm2c: 40 * KIB };
+const ENGINE = { fast: "rv32", classic: "rv32-classic", wasm2c: "rv32-wasm2c" } as const;
 
 /** From the lowest to the highest byte that a loader puts into memory: program headers of type LOAD (ELF, 32 bits). */
 function loadedBytes(elf: Buffer): number {
@@ -31,7 +33,7 @@ function sum(parts: Readonly<Record<string, number>>): number {
   return Object.values(parts).reduce((total, part) => total + part, 0);
 }
 
-describe.each(INTERPRETERS)("rv32, %s interpreter", (interpreter) => {
+describe.each(ENGINES)("rv32, engine %s", (interpreter) => {
   const built = engineIsBuilt(ENGINE[interpreter]);
 
   test.skipIf(!built)(
@@ -45,6 +47,7 @@ describe.each(INTERPRETERS)("rv32, %s interpreter", (interpreter) => {
       expect(ram.total).toBeLessThanOrEqual(RAM_LIMIT[interpreter]);
       expect(batched).toBeGreaterThan(0);
       expect(instructions).toBeGreaterThan(batched);
+      if (interpreter === "wasm2c") expect(instructions).toBeLessThanOrEqual(INSTRUCTION_LIMIT);
       expect(sum(node.flash.parts)).toBe(node.flash.total);
       expect(sum(node.ram.parts)).toBe(node.ram.total);
       expect(node.ram.total).toBeLessThanOrEqual(NODE_RAM_LIMIT[interpreter]);

@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { shippedCore } from "../../host/core/module.js";
 import { MICRO_CAPACITY } from "../../host/core/plan.js";
-import { emulator, type Image, INTERPRETERS, imageFile, runBench } from "../../host/tools/firmware-rv32.mjs";
+import { ENGINES, emulator, type Image, imageFile, runBench } from "../../host/tools/firmware-rv32.mjs";
 import { runSimulation } from "../../sim/core-world/run.js";
 import { DrivenCore } from "../../sim/engines/driven-core.js";
 import { engineIsBuilt, openCore } from "../../sim/engines/engines.js";
@@ -21,7 +21,7 @@ const USAGE = 2;
 const STREAM = 3;
 const FAULT = 70;
 
-const ENGINE = { fast: "rv32", classic: "rv32-classic" } as const;
+const ENGINE = { fast: "rv32", classic: "rv32-classic", wasm2c: "rv32-wasm2c" } as const;
 
 /** Long enough for elections, faults and snapshots in a world, and quick on a slow machine. */
 const STEPS = 600;
@@ -35,7 +35,7 @@ beforeAll(() => {
 });
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-describe.each(INTERPRETERS)("rv32, %s interpreter", (interpreter) => {
+describe.each(ENGINES)("rv32, engine %s", (interpreter) => {
   const built = engineIsBuilt(ENGINE[interpreter]);
   const board = imageFile(interpreter, "board");
 
@@ -55,7 +55,9 @@ describe.each(INTERPRETERS)("rv32, %s interpreter", (interpreter) => {
     const { status, complaint } = runOn(new Uint8Array(0), { report: 1 });
     expect(status).toBe(OK);
     const report = JSON.parse(complaint);
-    expect(report.poolUsed).toBeGreaterThan(shippedCore().bytes);
+    expect(report.poolUsed).toBeGreaterThan(
+      interpreter === "wasm2c" ? MICRO_CAPACITY.windowBytes : shippedCore().bytes,
+    );
     expect(report.stackUsed).toBeLessThan(report.stack);
     expect(report.static + report.stack + report.pool).toBeLessThanOrEqual(report.ram);
   });
@@ -89,9 +91,12 @@ describe.each(INTERPRETERS)("rv32, %s interpreter", (interpreter) => {
     expect(runOn(new Uint8Array(0), { do: "last" }, "faults")).toEqual({ status: OK, complaint: "" });
   });
 
-  test.skipIf(!built)("loads and stores trap where they reach beyond linear memory, and only there", () => {
-    expect(runOn(new Uint8Array(0), {}, "bounds")).toEqual({ status: OK, complaint: "" });
-  });
+  test.runIf(built && interpreter !== "wasm2c")(
+    "loads and stores trap where they reach beyond linear memory, and only there",
+    () => {
+      expect(runOn(new Uint8Array(0), {}, "bounds")).toEqual({ status: OK, complaint: "" });
+    },
+  );
 
   test.skipIf(!built)("a leader commits in the board's RAM", () => {
     const report = runBench(interpreter, { members: 5 });
@@ -100,8 +105,8 @@ describe.each(INTERPRETERS)("rv32, %s interpreter", (interpreter) => {
 
   test.skipIf(!built)("a pool or a stack that is too small is a fault that names itself and the core", () => {
     const { sha256 } = shippedCore();
-    expect(runBench(interpreter, { pool: 16384 })).toEqual({ problem: expect.stringContaining(sha256) });
-    const { problem } = runBench(interpreter, { stack: 512 }) as { problem: string };
+    expect(runBench(interpreter, { pool: 12_288 })).toEqual({ problem: expect.stringContaining(sha256) });
+    const { problem } = runBench(interpreter, { stack: interpreter === "wasm2c" ? 128 : 512 }) as { problem: string };
     expect(problem).toContain(sha256);
     expect(problem).toMatch(/node 1: the core trapped.*stack overflow/);
   });

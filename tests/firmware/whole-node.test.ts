@@ -7,11 +7,12 @@ import { shippedCore } from "../../host/core/module.js";
 import { eventually } from "../integration/harness.js";
 import { boardOf } from "./lone-board.js";
 
-describe.each(["classic", "fast"] as const)("a board with the %s interpreter", (interpreter) => {
+describe.each(["classic", "fast", "wasm2c"] as const)("a board with the engine %s", (interpreter) => {
   it.skipIf(whyNoBoards(interpreter) !== undefined)("goes on from its flash when its power was cut", async () => {
     const { board, leads, said } = await boardOf({ interpreter });
     await board.start();
-    expect(said[0]).toBe(`metalraft: node 1, core ${shippedCore().sha256}, ${interpreter} interpreter`);
+    const kind = interpreter === "wasm2c" ? "engine" : "interpreter";
+    expect(said[0]).toBe(`metalraft: node 1, core ${shippedCore().sha256}, ${interpreter} ${kind}`);
     await leads();
     const all = 16;
     for (let i = 0; i < all; i++) expect(await board.ask(`put key${i % 8} value-${i}`)).toMatch(/^ok \d+$/);

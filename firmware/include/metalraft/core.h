@@ -1,7 +1,7 @@
 /*
- * The embedding of the core under WAMR: loads the module, makes nodes in its linear memory, takes inputs and hands out
+ * The embedding of the core in an engine: loads the module, makes nodes in its linear memory, takes inputs and hands out
  * effects. Portable C99; it assumes a little-endian machine, one thread, and memory that the caller provides: one pool,
- * of which WAMR takes everything at the start and nothing afterwards.
+ * of which the engine takes everything at the start and nothing afterwards.
  *
  *   metalraft_core_open     once; refuses a module of another sha256 or ABI version
  *   metalraft_core_create   makes a node of a plan, refuses a plan that does not fit
@@ -15,6 +15,7 @@
 #ifndef METALRAFT_CORE_H
 #define METALRAFT_CORE_H
 
+#include "metalraft/engine.h"
 #include "metalraft_abi.h"
 
 #include <stdint.h>
@@ -29,7 +30,7 @@ typedef enum metalraft_fault_kind {
   METALRAFT_FAULT_NONE = 0,
   /* The module's sha256 is not the one that this firmware was built for. */
   METALRAFT_FAULT_DIGEST = 1,
-  /* WAMR cannot load or instantiate the module. */
+  /* The engine cannot load or instantiate the module. */
   METALRAFT_FAULT_MODULE = 2,
   /* The module speaks another version of the ABI. */
   METALRAFT_FAULT_ABI = 3,
@@ -45,7 +46,7 @@ typedef enum metalraft_fault_kind {
   METALRAFT_FAULT_LENGTH = 8
 } metalraft_fault_kind;
 
-#define METALRAFT_FAULT_DETAIL 128
+#define METALRAFT_FAULT_DETAIL MR_ENGINE_ERROR
 
 typedef struct metalraft_fault {
   metalraft_fault_kind kind;
@@ -95,38 +96,31 @@ typedef enum metalraft_export { METALRAFT_EXPORTS(METALRAFT_EXPORT_NUMBER) METAL
 
 /* How to open a core. Everything pointed at must outlive it. */
 typedef struct metalraft_core_options {
-  /* The module's bytes. The fast interpreter leaves them where they are (flash); the classic one copies them. */
+  /* The module's bytes. The fast interpreter leaves them where they are (flash); the classic one copies them.
+   * The compiled engine needs none, and `module_bytes` is 0. */
   const uint8_t *module;
   uint32_t module_bytes;
   /* The digest that the module must have. */
   const uint8_t *sha256;
-  /* All memory that WAMR gets, a multiple of 8 and aligned to 8; see sizes.h. */
+  /* All memory that the engine gets, a multiple of 8 and aligned to 8; see sizes.h. */
   uint8_t *pool;
   uint32_t pool_bytes;
   /* Bytes of linear memory for the arenas of all nodes. */
   uint32_t arena_bytes;
-  /* Bytes of the interpreter's stack. */
+  /* Bytes of stack for the core's calls. */
   uint32_t stack_bytes;
 } metalraft_core_options;
 
-struct WASMModuleCommon;
-struct WASMModuleInstanceCommon;
-struct WASMExecEnv;
-
 /* The module in its engine. Its fields are the embedding's own, but for `fault` and `sha256`. */
 typedef struct metalraft_core {
+  /* First, so that an import finds the core by its instance. */
+  mr_instance instance;
   metalraft_fault fault;
   /* Digest of the module as it was found, also when it was refused. */
   uint8_t sha256[METALRAFT_SHA256_BYTES];
-  int runtime_is_up;
-  struct WASMModuleCommon *module;
-  struct WASMModuleInstanceCommon *instance;
-  struct WASMExecEnv *environment;
+  int engine_is_started;
   void *functions[METALRAFT_EXPORT_COUNT];
-  /* Linear memory: never moves and never grows. */
-  uint8_t *memory;
-  uint32_t memory_bytes;
-  /* How much of it is for arenas, and where the plan of a node to be made is put. */
+  /* How much of linear memory is for arenas, and where the plan of a node to be made is put. */
   uint32_t arena_bytes;
   uint32_t plan_address;
   /* The node whose flush runs, or NULL. */
@@ -151,13 +145,8 @@ typedef struct metalraft_core_node {
   uint32_t id;
 } metalraft_core_node;
 
-/* "fast" or "classic": the interpreter that this was built with. */
-const char *metalraft_core_interpreter(void);
-
 /* Starts the runtime and the module in it. METALRAFT_FAULT: nothing is left open; `core->fault` says why. */
 int32_t metalraft_core_open(metalraft_core *core, const metalraft_core_options *options);
-/* The most of the pool that was in use. */
-uint32_t metalraft_core_pool_needed(void);
 /* Gives everything back. All nodes must have been released, or are lost. */
 void metalraft_core_close(metalraft_core *core);
 

@@ -8,4 +8,8 @@ extern const uint8_t metalraft_module[];
 extern const uint32_t metalraft_module_bytes;
 extern const uint8_t metalraft_module_sha256[32];
 
+/* The .wasm machine of an ESP-IDF project that names one. */
+extern const uint8_t metalraft_machine_file[];
+extern const uint32_t metalraft_machine_file_bytes;
+
 #endif

@@ -6,12 +6,12 @@
 
 #include "bytes.h"
 #include "metalraft/module.h"
-#include "metalraft/sizes.h"
+#include "settings.h"
 
 #define SECTOR 4096u
 #define DATAGRAM (MR_SEAL_BYTES + MR_NODE_MESSAGE)
 /* Datagrams that wait at once: no board sends more than its window to each of the others. */
-#define WAITING 64u
+#define WAITING 256u
 /* Turns until a cluster has settled: a bound on boards that never stop talking. */
 #define MAX_TICKS 10000u
 #define CLUSTER 7u
@@ -32,6 +32,8 @@ typedef struct queue {
 typedef struct board {
   uint32_t id;
   mr_node node;
+  mr_kv kv;
+  metalraft_machine machine;
   mr_platform platform;
   nor_model nor;
   uint8_t cells[SECTOR * CLUSTER_SECTORS];
@@ -51,6 +53,8 @@ static uint32_t held_from, held_to;
 static int is_holding;
 static const char *keys;
 static cluster_tap *tap;
+static cluster_copies *copies;
+static cluster_machine *make_machine;
 
 void cluster_give_up(const char *what) {
   fprintf(stderr, "%s\n", what);
@@ -93,7 +97,7 @@ static uint32_t receive(void *context, uint8_t *into, uint32_t capacity) {
   return length;
 }
 
-static void heard(void *context, uint32_t member) { (void)context, (void)member; }
+static void note_sender(void *context, uint32_t member) { (void)context, (void)member; }
 
 static uint32_t kind_of(const uint8_t *bytes) { return bytes[MR_FRAME_HEADER + METALRAFT_HEADER_OFFSET_KIND]; }
 
@@ -107,8 +111,12 @@ static int has_entries(const uint8_t *bytes) {
 static void send_to(void *context, uint32_t to, const uint8_t *bytes, uint32_t length) {
   const board *own = context;
   if (tap != NULL) tap(to, bytes, length);
-  if (!is_holding || own->id != held_from || to != held_to) put(&board_of(to)->inbox, own->id, bytes, length);
-  else if (has_entries(bytes)) put(&held, own->id, bytes, length);
+  if (!is_holding || own->id != held_from || to != held_to) {
+    uint32_t count = copies == NULL ? 1 : copies(own->id, to, bytes);
+    for (; count > 0 && board_of(to)->id != 0; count--) put(&board_of(to)->inbox, own->id, bytes, length);
+  } else if (has_entries(bytes)) {
+    put(&held, own->id, bytes, length);
+  }
 }
 
 static uint32_t sender(void *context) { return ((const board *)context)->source; }
@@ -118,11 +126,12 @@ static void reply(void *context, const uint8_t *bytes, uint32_t length) {
   if (to != 0) send_to(context, to, bytes, length);
 }
 
-static void locate(void *context, uint32_t member, const uint8_t *address, uint32_t length) {
+static int locate(void *context, uint32_t member, const uint8_t *address, uint32_t length) {
   (void)context, (void)member, (void)address, (void)length;
+  return 1;
 }
 
-static void say(void *context, const char *line) {
+static void log_line(void *context, const char *line) {
   fprintf(stderr, "board %lu: %s\n", (unsigned long)((const board *)context)->id, line);
 }
 
@@ -141,6 +150,8 @@ void cluster_open(void) {
   is_holding = 0;
   keys = NULL;
   tap = NULL;
+  copies = NULL;
+  make_machine = NULL;
   now = 1;
   if (metalraft_core_open(&core, &options) != METALRAFT_STATUS_OK) cluster_give_up(core.fault.detail);
 }
@@ -152,24 +163,9 @@ void cluster_close(void) {
   metalraft_core_close(&core);
 }
 
-/* The plan that ports make of MICRO_CAPACITY. */
 static metalraft_plan plan_of(uint32_t id) {
-  const metalraft_plan plan = {
-      .cluster = CLUSTER,
-      .id = id,
-      .nodes = METALRAFT_BOARD_NODES,
-      .window_entries = METALRAFT_BOARD_WINDOW_ENTRIES,
-      .window_bytes = METALRAFT_BOARD_WINDOW_BYTES,
-      .max_message = MR_NODE_MESSAGE,
-      .inflight_messages = 8,
-      .inflight_bytes = 8192,
-      .uncommitted_bytes = 4096,
-      .address_bytes = METALRAFT_BOARD_ADDRESS,
-      .election_timeout = 10 * CLUSTER_HEARTBEAT,
-      .election_jitter = 10 * CLUSTER_HEARTBEAT,
-      .heartbeat = CLUSTER_HEARTBEAT,
-      .keep_entries = CLUSTER_KEPT,
-  };
+  metalraft_plan plan = mr_board_plan(CLUSTER, id, 10 * CLUSTER_HEARTBEAT);
+  plan.keep_entries = CLUSTER_KEPT;
   return plan;
 }
 
@@ -184,8 +180,9 @@ static void start(board *own, uint32_t members) {
     mr_put_u32(member, i + 1);
     member[METALRAFT_MEMBER_OFFSET_ROLES] = METALRAFT_MEMBER_ROLE_VOTER;
   }
-  own->platform = (mr_platform){own,   tell_time, random_bits, receive, heard,           send_to,
-                                reply, sender,    locate,      say,     &own->nor.device};
+  own->platform = (mr_platform){own,   tell_time, random_bits, receive,  note_sender,     send_to,
+                                reply, sender,    locate,      log_line, &own->nor.device};
+  own->machine = make_machine == NULL ? mr_kv_machine(&own->kv) : make_machine(own->id);
   if (keys != NULL) {
     const uint8_t seed[MR_SEAL_KEY] = {(uint8_t)own->id, (uint8_t)++own->lives};
     const char *problem = mr_seal_begin(&own->seal, own->id, CLUSTER, keys, seed);
@@ -193,6 +190,7 @@ static void start(board *own, uint32_t members) {
   }
   const mr_node_options options = {
       .plan = plan_of(own->id),
+      .machine = &own->machine,
       .seal = keys == NULL ? NULL : &own->seal,
       .bootstrap = bytes,
       .bootstrap_length = members == 0 ? 0 : METALRAFT_CONFIGURATION_SIZE + members * METALRAFT_MEMBER_SIZE,
@@ -218,27 +216,33 @@ void cluster_seal(const char *with) { keys = with; }
 
 void cluster_listen(cluster_tap *heard_by) { tap = heard_by; }
 
+void cluster_disturb(cluster_copies *with) { copies = with; }
+
+void cluster_run(cluster_machine *with) { make_machine = with; }
+
 void cluster_throw_in(uint32_t to, const uint8_t *bytes, uint32_t length) { put(&board_of(to)->inbox, 0, bytes, length); }
 
 mr_node *cluster_board(uint32_t id) { return &board_of(id)->node; }
 
-/* A turn; answers whether the board has more to do at once. */
-static int turn(board *own) {
+const mr_kv *cluster_store(uint32_t id) { return &board_of(id)->kv; }
+
+/* A tick; answers whether the board has more to do at once. */
+static int tick(board *own) {
   const int32_t wait = mr_node_tick(&own->node);
   if (wait < 0) cluster_give_up(own->node.problem);
   return wait == 0 || own->inbox.count > 0;
 }
 
-void cluster_tick(uint32_t id) { turn(board_of(id)); }
+void cluster_tick(uint32_t id) { tick(board_of(id)); }
 
 void cluster_settle(void) {
-  uint32_t turns = 0;
+  uint32_t ticks = 0;
   for (int more = 1; more;) {
     more = 0;
     for (uint32_t i = 0; i < CLUSTER_BOARDS; i++) {
       if (boards[i].id == 0) continue;
-      if (turns++ == MAX_TICKS) cluster_give_up("the boards do not settle");
-      more |= turn(&boards[i]);
+      if (ticks++ == MAX_TICKS) cluster_give_up("the boards do not settle");
+      more |= tick(&boards[i]);
     }
     for (uint32_t i = 0; i < CLUSTER_BOARDS; i++) more |= boards[i].inbox.count > 0;
   }

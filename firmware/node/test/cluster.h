@@ -5,6 +5,7 @@
 #ifndef CLUSTER_H
 #define CLUSTER_H
 
+#include "kv_machine.h"
 #include "node.h"
 #include "nor_model.h"
 
@@ -26,6 +27,14 @@ void cluster_start(uint32_t id, uint32_t members, uint32_t sectors);
 /* Takes a board's power away and gives it back: its flash stays, and what waits for it is lost. */
 void cluster_restart(uint32_t id);
 mr_node *cluster_board(uint32_t id);
+const mr_kv *cluster_store(uint32_t id);
+
+/* Boards that are started from here on run such a machine, and not the store. */
+typedef metalraft_machine cluster_machine(uint32_t id);
+void cluster_run(cluster_machine *machine);
+/* Decides how often each datagram arrives. */
+typedef uint32_t cluster_copies(uint32_t from, uint32_t to, const uint8_t *bytes);
+void cluster_disturb(cluster_copies *copies);
 
 /* Boards that are started from here on seal their datagrams with these keys (seal.h). Links cannot be held up then. */
 void cluster_seal(const char *keys);
@@ -53,6 +62,6 @@ void cluster_let_go(uint64_t commit);
 int cluster_waits(uint32_t to, uint32_t kind);
 
 /* Says what is wrong, and ends the process. */
-void cluster_give_up(const char *what);
+__attribute__((noreturn)) void cluster_give_up(const char *what);
 
 #endif

@@ -36,9 +36,9 @@ static void expect(int holds, const char *what, int line) {
   failures++;
 }
 
-static void done(void *context, uint64_t index, int answer) {
+static void done(void *context, const mr_completion *completion) {
   (void)context;
-  if (index == 0 || answer != MR_KV_APPLIED) cluster_give_up("a command was not applied");
+  if (completion->outcome != METALRAFT_DONE || completion->code != MR_KV_APPLIED) cluster_give_up("a command was not applied");
 }
 
 /* Proposes commands, each with another value of one of a few keys, and lets them be committed. */
@@ -53,7 +53,7 @@ static void propose_batch(void) {
     snprintf(value, sizeof value, "%06lu", number);
     const uint32_t length =
         mr_kv_encode_put(command, sizeof command, key, (const uint8_t *)value, (uint32_t)strlen(value));
-    if (mr_node_propose(leader, command, length, done, NULL) != METALRAFT_STATUS_OK) cluster_give_up("refused");
+    if (mr_node_submit(leader, command, length, done, NULL) != METALRAFT_STATUS_OK) cluster_give_up("refused");
   }
   cluster_settle();
 }
@@ -119,9 +119,10 @@ static void deliver_late(uint64_t commit) {
 
 static int is_alike(uint32_t id) {
   const mr_node *board = cluster_board(id);
+  const mr_kv *store = cluster_store(id);
   const mr_node *leader = cluster_board(LEADER);
-  return board->core.state->applied == leader->core.state->applied && board->kv.length == leader->kv.length &&
-         memcmp(board->kv.image, leader->kv.image, leader->kv.length) == 0;
+  return board->core.state->applied == leader->core.state->applied && store->length == cluster_store(LEADER)->length &&
+         memcmp(store->image, cluster_store(LEADER)->image, store->length) == 0;
 }
 
 /* Index of the newest command in the store. */
@@ -145,7 +146,7 @@ static void expect_kept(void) {
   EXPECT(board->log.state.snapshot_index == cluster_board(LEADER)->log.state.snapshot_index);
   EXPECT(board->core.state->snapshot_index == board->log.state.snapshot_index);
   EXPECT(board->counts.installs == 0);
-  EXPECT(newest_in(&board->kv) == board->core.state->applied);
+  EXPECT(newest_in(cluster_store(LATE)) == board->core.state->applied);
 }
 
 /* The board leads, and a new one can only be sent what it has on flash. */

@@ -49,8 +49,8 @@ static mr_node *leader(void) {
   return NULL;
 }
 
-static void done(void *context, uint64_t index, int answer) {
-  *(int *)context = index != 0 && answer == MR_KV_APPLIED;
+static void done(void *context, const mr_completion *completion) {
+  *(int *)context = completion->outcome == METALRAFT_DONE && completion->code == MR_KV_APPLIED;
 }
 
 /* Proposes a command; it has to be applied everywhere. */
@@ -58,7 +58,7 @@ static void commit(const char *name) {
   uint8_t command[64];
   int is_done = 0;
   const uint32_t length = mr_kv_encode_put(command, sizeof command, name, (const uint8_t *)"value", 5);
-  if (mr_node_propose(leader(), command, length, done, &is_done) != METALRAFT_STATUS_OK) cluster_give_up("refused");
+  if (mr_node_submit(leader(), command, length, done, &is_done) != METALRAFT_STATUS_OK) cluster_give_up("refused");
   for (uint32_t beats = 0; beats < PATIENCE; beats++) {
     uint32_t have = 0;
     cluster_settle();
@@ -66,7 +66,7 @@ static void commit(const char *name) {
       const uint8_t *value;
       uint32_t bytes;
       uint64_t index;
-      have += mr_kv_get(&cluster_board(id)->kv, (const uint8_t *)name, (uint32_t)strlen(name), &value, &bytes, &index) != 0;
+      have += mr_kv_get(cluster_store(id), (const uint8_t *)name, (uint32_t)strlen(name), &value, &bytes, &index) != 0;
     }
     if (is_done && have == MEMBERS) return;
     cluster_pass();

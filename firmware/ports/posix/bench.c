@@ -195,6 +195,6 @@ void posix_run_bench(const metalraft_core_options *options, const posix_bench *b
   const uint64_t nanoseconds = commit(bench, commits);
   for (int i = 0; i < NODES; i++) expect(metalraft_check(&nodes[i].node), "check");
   printf("{\"interpreter\":\"%s\",\"payload\":%lu,\"batch\":%lu,\"commits\":%lu,\"nanoseconds\":%llu}\n",
-         metalraft_core_interpreter(), (unsigned long)bench->payload, (unsigned long)bench->batch,
+         mr_engine_name(), (unsigned long)bench->payload, (unsigned long)bench->batch,
          (unsigned long)commits, (unsigned long long)nanoseconds);
 }

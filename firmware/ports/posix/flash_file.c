@@ -88,6 +88,6 @@ const char *posix_flash_open(posix_flash *flash, const char *path) {
   if (flash->file < 0) return strerror(errno);
   if (fcntl(flash->file, F_SETLK, &lock) != 0) return "another process has it: stop that one, or give another file";
   flash->device = (mr_flash_device){flash,   POSIX_FLASH_SECTOR, POSIX_FLASH_SECTORS, read_at,
-                                    program, erase,              sync_file};
+                                    program, erase,              sync_file, 0};
   return fill(flash);
 }

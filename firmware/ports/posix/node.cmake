@@ -1,23 +1,33 @@
-# The node as a process.
+# A node as a process, with the key-value store or with the machine of some more sources.
+function(metalraft_posix_program NAME)
+  add_executable(${NAME} ports/posix/node_main.c ${ARGN})
+  target_link_libraries(${NAME} PRIVATE posix_node)
+  if(ARGN)
+    target_compile_definitions(${NAME} PRIVATE METALRAFT_APP_MACHINE)
+  endif()
+endfunction()
+
 function(metalraft_posix_node)
   metalraft_node_parts()
-  # The second is for the tests: it fails when it is told to (node_main.c).
-  foreach(program metalraft-node metalraft-node-faults)
-    add_executable(${program}
-      ports/posix/node_main.c settings/flags.c net/udp.c ports/posix/flash_file.c
-      ports/posix/secrets.c)
-    target_compile_options(${program} PRIVATE -Wall -Wextra -Werror)
-    target_compile_definitions(${program} PRIVATE _POSIX_C_SOURCE=200809L)
-    target_link_libraries(${program} PRIVATE mr_node metalraft)
-  endforeach()
+  add_library(posix_node STATIC ports/posix/flash_file.c ports/posix/secrets.c ${METALRAFT_SOCKET_SOURCES})
+  target_compile_options(posix_node PUBLIC -Wall -Wextra -Werror)
+  target_compile_definitions(posix_node PUBLIC _POSIX_C_SOURCE=200809L)
+  target_link_libraries(posix_node PUBLIC mr_node metalraft pthread)
+
+  metalraft_posix_program(metalraft-node ${METALRAFT_MACHINE_SOURCES})
+  metalraft_posix_program(metalraft-node-counter examples/counter.c)
+  # For the tests: it fails when it is told to (node_main.c).
+  metalraft_posix_program(metalraft-node-faults)
   target_compile_definitions(metalraft-node-faults PRIVATE METALRAFT_NODE_FAULTS=1)
 
   # Boards in one process, on the real core, with a network that a test moves by hand (tests/firmware/in-process.test.ts).
-  foreach(name late_snapshot sealed)
+  add_library(test_cluster STATIC node/test/cluster.c flash/test/nor_model.c)
+  target_include_directories(test_cluster PUBLIC flash/test)
+  target_compile_options(test_cluster PUBLIC -Wall -Wextra -Werror -pedantic)
+  target_link_libraries(test_cluster PUBLIC mr_node metalraft)
+  foreach(name forwarding late_snapshot sealed)
     string(REPLACE "_" "-" program metalraft-${name}-test)
-    add_executable(${program} node/test/${name}_test.c node/test/cluster.c flash/test/nor_model.c)
-    target_include_directories(${program} PRIVATE flash/test)
-    target_compile_options(${program} PRIVATE -Wall -Wextra -Werror -pedantic)
-    target_link_libraries(${program} PRIVATE mr_node metalraft)
+    add_executable(${program} node/test/${name}_test.c)
+    target_link_libraries(${program} PRIVATE test_cluster)
   endforeach()
 endfunction()

@@ -1,5 +1,5 @@
 /*
- * A node as a process: the core under WAMR, flash in a file, datagrams over UDP, a console on standard input. All memory
+ * A node as a process: the core in its engine, flash in a file, datagrams over UDP, a console on standard input. All memory
  * is static. When the core traps, it is opened anew and the node goes on from its flash; any other failure ends the
  * process, which says why.
  */
@@ -12,29 +12,32 @@
 #include <unistd.h>
 
 #include "console.h"
-#include "udp.h"
+#include "flags.h"
 #include "flash_file.h"
 #include "line.h"
 #include "metalraft/module.h"
 #include "metalraft/sizes.h"
 #include "node.h"
-#include "flags.h"
 #include "random.h"
 #include "secrets.h"
+#include "udp.h"
 
-/* Traps in a row, without a turn in between that did something, after which it is given up. */
+/* Traps in a row, without a tick in between that did something, after which it is given up. */
 #define MAX_RESTARTS 3
+/* The longest file that `metalraft machine build` makes. */
+#define MAX_MACHINE_BYTES 65536u
 
 static uint64_t pool[METALRAFT_POOL_BYTES / sizeof(uint64_t)];
 static metalraft_core core;
 static mr_node node;
 static mr_console console;
 static mr_flags options;
-static posix_datagrams datagrams;
+static mr_udp udp;
 static posix_flash flash;
 static mr_seal seal;
 static uint64_t random_state;
 static mr_line line;
+static const metalraft_machine *machine;
 
 static uint64_t now(void *context) {
   struct timespec time;
@@ -48,29 +51,9 @@ static uint32_t random_bits(void *context) {
   return mr_random(&random_state);
 }
 
-static uint32_t receive(void *context, uint8_t *into, uint32_t capacity) {
-  return posix_receive(context, into, capacity);
-}
-
-static void heard(void *context, uint32_t member) { posix_heard(context, member); }
-
-static void send_to(void *context, uint32_t to, const uint8_t *datagram, uint32_t length) {
-  posix_send(context, to, datagram, length);
-}
-
-static void reply(void *context, const uint8_t *datagram, uint32_t length) { posix_reply(context, datagram, length); }
-
-static uint32_t sender(void *context) { return posix_sender(context); }
-
-static void say(void *context, const char *text) {
+static void log_line(void *context, const char *text) {
   (void)context;
   fprintf(stderr, "metalraft-node %lu: %s\n", (unsigned long)options.plan.id, text);
-}
-
-static void locate(void *context, uint32_t member, const uint8_t *address, uint32_t length) {
-  if (member == options.plan.id || posix_locate(context, member, address, length)) return;
-  fprintf(stderr, "metalraft-node %lu: the address of node %lu, \"%.*s\", cannot be used\n",
-          (unsigned long)options.plan.id, (unsigned long)member, (int)length, (const char *)address);
 }
 
 static void print(void *context, const char *text) {
@@ -80,16 +63,10 @@ static void print(void *context, const char *text) {
 }
 
 static const mr_platform platform = {
-    .context = &datagrams,
+    MR_UDP_PLATFORM(&udp),
     .now = now,
     .random = random_bits,
-    .receive = receive,
-    .heard = heard,
-    .send = send_to,
-    .reply = reply,
-    .sender = sender,
-    .locate = locate,
-    .say = say,
+    .log = log_line,
     .flash = &flash.device,
 };
 
@@ -106,20 +83,21 @@ static int open_core(void) {
   };
   if (metalraft_core_open(&core, &wanted) == METALRAFT_STATUS_OK) return 0;
   metalraft_fault_text(&core, text, sizeof text);
-  say(NULL, text);
+  log_line(NULL, text);
   return -1;
 }
 
 static int start_node(void) {
   const mr_node_options wanted = {
       .plan = options.plan,
-      .bootstrap = (const uint8_t *)options.configuration,
-      .bootstrap_length = options.configuration_length,
+      .machine = machine,
+      .bootstrap = (const uint8_t *)options.members.words,
+      .bootstrap_length = options.members.length,
       .seal = options.datagram_key == NULL ? NULL : &seal,
       .unsealed_too = options.unsealed_too,
   };
   if (mr_node_start(&node, &core, &platform, &wanted) == 0) return 0;
-  say(NULL, node.problem);
+  log_line(NULL, node.problem);
   return -1;
 }
 
@@ -158,12 +136,12 @@ static int take_input(void) {
 }
 
 /* Runs until standard input ends or the node fails; answers whether it was the former. */
-static int run(uint64_t *turns) {
-  struct pollfd waits[2] = {{STDIN_FILENO, POLLIN, 0}, {datagrams.socket, POLLIN, 0}};
+static int run(uint64_t *ticks) {
+  struct pollfd waits[2] = {{STDIN_FILENO, POLLIN, 0}, {udp.socket, POLLIN, 0}};
   for (;;) {
     const int32_t wait = mr_node_tick(&node);
     if (wait < 0) return 0;
-    (*turns)++;
+    (*ticks)++;
     if (poll(waits, 2, (int)wait) < 0 && errno != EINTR) return 0;
     if ((waits[0].revents & (POLLIN | POLLHUP)) != 0 && !take_input()) return 1;
   }
@@ -173,31 +151,49 @@ static int run(uint64_t *turns) {
 static int live(void) {
   char started[200];
   for (int restarts = 0; restarts < MAX_RESTARTS; restarts++) {
-    uint64_t turns = 0;
+    uint64_t ticks = 0;
     if (open_core() != 0 || start_node() != 0) return 1;
     mr_console_init(&console, &node, print, NULL);
+    console.own_address = options.listen;
     snprintf(started, sizeof started, "{\"started\":%lu,\"port\":%u,\"interpreter\":\"%s\",\"term\":%llu,\"last\":%llu}",
-             (unsigned long)options.plan.id, datagrams.port, metalraft_core_interpreter(),
+             (unsigned long)options.plan.id, udp.port, mr_engine_name(),
              (unsigned long long)node.log.state.term, (unsigned long long)node.log.state.last);
     print(NULL, started);
-    const int is_over = run(&turns);
+    const int is_over = run(&ticks);
     const int trapped = core.fault.kind == METALRAFT_FAULT_TRAP || core.fault.kind == METALRAFT_FAULT_INVARIANT;
-    if (!is_over) say(NULL, node.problem);
+    if (!is_over) log_line(NULL, node.problem);
     mr_node_stop(&node);
     metalraft_core_close(&core);
     if (is_over || !trapped) return is_over ? 0 : 1;
-    if (turns > 1) restarts = 0;
+    if (ticks > 1) restarts = 0;
   }
-  say(NULL, "the core traps whenever it is started");
+  log_line(NULL, "the core traps whenever it is started");
   return 1;
 }
 
-static void seed_chance(void) {
+static void seed_random(void) {
   const int file = open("/dev/urandom", O_RDONLY);
   if (file < 0 || read(file, &random_state, sizeof random_state) != (ssize_t)sizeof random_state) random_state = (uint64_t)time(NULL);
   if (file >= 0) close(file);
-  random_state = chance * 2 + 1 + options.plan.id;
+  random_state = random_state * 2 + 1 + options.plan.id;
   if (random_state == 0) random_state = 1;
+}
+
+/* Sets `machine`. Returns NULL, or the problem with the file. */
+static const char *choose_machine(const char *path) {
+  static uint8_t bytes[MAX_MACHINE_BYTES + 1];
+#ifdef METALRAFT_APP_MACHINE
+  machine = metalraft_app_machine();
+#else
+  machine = metalraft_store_machine();
+#endif
+  if (path == NULL) return NULL;
+  FILE *file = fopen(path, "rb");
+  if (file == NULL) return strerror(errno);
+  const size_t length = fread(bytes, 1, sizeof bytes, file);
+  fclose(file);
+  machine = metalraft_wasm_machine(bytes, (uint32_t)length);
+  return length == sizeof bytes ? "the file is longer than a machine may be" : NULL;
 }
 
 int main(int count, char **arguments) {
@@ -211,6 +207,11 @@ int main(int count, char **arguments) {
     fprintf(stderr, "metalraft-node: --datagram-key %s: %s\n", options.datagram_key, problem);
     return 2;
   }
+  problem = choose_machine(options.machine);
+  if (problem != NULL) {
+    fprintf(stderr, "metalraft-node: --machine %s: %s\n", options.machine, problem);
+    return 2;
+  }
   problem = posix_flash_open(&flash, options.flash);
   if (problem != NULL) {
     fprintf(stderr, "metalraft-node: %s: %s\n", options.flash, problem);
@@ -220,11 +221,11 @@ int main(int count, char **arguments) {
     fprintf(stderr, "metalraft-node: %s cannot be erased\n", options.flash);
     return 1;
   }
-  problem = posix_datagrams_open(&datagrams, options.listen);
+  problem = mr_udp_open(&udp, options.listen, log_line);
   if (problem != NULL) {
     fprintf(stderr, "metalraft-node: cannot listen on %s: %s\n", options.listen, problem);
     return 1;
   }
-  seed_chance();
+  seed_random();
   return live();
 }

@@ -5,8 +5,13 @@ if(APPLE)
   set(WAMR_BUILD_PLATFORM darwin)
 endif()
 
-# Room for many nodes in one process. WAMR maps linear memory here, so that the arenas are not in its pool.
-add_compile_definitions(METALRAFT_ARENA_BYTES=16777216 METALRAFT_STACK_BYTES=65536 METALRAFT_POOL_BYTES=2097152)
+# Room for many nodes in one process. WAMR maps linear memory here; wasm2c has it in the pool.
+add_compile_definitions(METALRAFT_ARENA_BYTES=16777216 METALRAFT_STACK_BYTES=65536 METALRAFT_MACHINE_STACK_BYTES=16384)
+if(METALRAFT_INTERPRETER STREQUAL "wasm2c")
+  add_compile_definitions(METALRAFT_POOL_BYTES=18874368)
+else()
+  add_compile_definitions(METALRAFT_POOL_BYTES=2097152)
+endif()
 
 include(${CMAKE_CURRENT_LIST_DIR}/node.cmake)
 
@@ -14,7 +19,9 @@ function(metalraft_port)
   add_executable(metalraft-posix ports/posix/main.c ports/posix/options.c ports/posix/bench.c)
   target_compile_options(metalraft-posix PRIVATE -Wall -Wextra -Werror)
   target_compile_definitions(metalraft-posix PRIVATE _POSIX_C_SOURCE=200809L)
-  target_link_libraries(vmlib PUBLIC pthread m)
+  if(TARGET vmlib)
+    target_link_libraries(vmlib PUBLIC pthread m)
+  endif()
   target_link_libraries(metalraft-posix PRIVATE metalraft)
   metalraft_posix_node()
 endfunction()

@@ -320,10 +320,10 @@ int main(void) {
   snprintf(line, sizeof line,
            "{\"interpreter\":\"%s\",\"members\":%lu,\"payload\":%d,\"batch\":%lu,\"proposals\":%lu,\"instructions\":%lu,"
            "\"open\":%lu}\n",
-           metalraft_core_interpreter(), (unsigned long)world.members, PAYLOAD, (unsigned long)batch,
+           mr_engine_name(), (unsigned long)world.members, PAYLOAD, (unsigned long)batch,
            (unsigned long)(batches * batch), (unsigned long)(instructions / (batches * batch)),
            (unsigned long)(opened - begin));
   board_print(line);
-  board_report(metalraft_core_pool_needed());
+  board_report(mr_engine_pool_needed());
   return BOARD_OK;
 }

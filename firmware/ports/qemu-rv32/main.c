@@ -27,7 +27,7 @@ static metalraft_driven driven;
 
 static int32_t stream_read(void *context, uint8_t *into, uint32_t capacity) {
   driver_stream *stream = context;
-  stream->pool = metalraft_core_pool_needed();
+  stream->pool = mr_engine_pool_needed();
   return semihosting_read(stream->input, into, capacity);
 }
 

@@ -88,7 +88,8 @@ static void keep_time(void) {
   etharp_tmr();
 }
 
-uint32_t network_receive(uint8_t *into, uint32_t capacity) {
+uint32_t network_receive(void *context, uint8_t *into, uint32_t capacity) {
+  (void)context;
   uint32_t length;
   keep_time();
   wanted = into;
@@ -106,7 +107,8 @@ uint32_t network_receive(uint8_t *into, uint32_t capacity) {
   return taken;
 }
 
-void network_note_sender(uint32_t member) {
+void network_note_sender(void *context, uint32_t member) {
+  (void)context;
   mr_peers_guess(&peers, member, source_host, source_port);
 }
 
@@ -120,20 +122,24 @@ static void send_there(uint32_t to, uint16_t at_port, const uint8_t *datagram, u
   pbuf_free(packet);
 }
 
-void network_send(uint32_t to, const uint8_t *datagram, uint32_t length) {
+void network_send(void *context, uint32_t to, const uint8_t *datagram, uint32_t length) {
+  (void)context;
   const mr_peer *peer = mr_peers_find(&peers, to);
   if (peer != NULL) send_there(peer->host, peer->port, datagram, length);
 }
 
-void network_reply(const uint8_t *datagram, uint32_t length) {
+void network_reply(void *context, const uint8_t *datagram, uint32_t length) {
+  (void)context;
   send_there(source_host, source_port, datagram, length);
 }
 
-uint32_t network_sender(void) {
+uint32_t network_last_sender(void *context) {
+  (void)context;
   return mr_peers_at(&peers, source_host, source_port);
 }
 
-int network_locate(uint32_t member, const uint8_t *address, uint32_t length) {
+int network_locate(void *context, uint32_t member, const uint8_t *address, uint32_t length) {
+  (void)context;
   char text[ADDRESS_TEXT];
   char *end;
   ip4_addr_t host;

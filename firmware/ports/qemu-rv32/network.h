@@ -12,13 +12,13 @@
 /* Listens on a port. Answers NULL, or what is wrong. */
 const char *network_open(uint16_t port);
 
-uint32_t network_receive(uint8_t *into, uint32_t capacity);
-void network_note_sender(uint32_t member);
-void network_send(uint32_t to, const uint8_t *datagram, uint32_t length);
-void network_reply(const uint8_t *datagram, uint32_t length);
-uint32_t network_sender(void);
+uint32_t network_receive(void *context, uint8_t *into, uint32_t capacity);
+void network_note_sender(void *context, uint32_t member);
+void network_send(void *context, uint32_t to, const uint8_t *datagram, uint32_t length);
+void network_reply(void *context, const uint8_t *datagram, uint32_t length);
+uint32_t network_last_sender(void *context);
 /* An address is "IPv4:port", up to a comma. Answers 0 if it cannot be used. */
-int network_locate(uint32_t member, const uint8_t *address, uint32_t length);
+int network_locate(void *context, uint32_t member, const uint8_t *address, uint32_t length);
 
 /* To be called after each sleep. */
 void network_woke(void);

@@ -1,7 +1,7 @@
 /*
- * A whole node on the emulated board: the core under WAMR, the log on the emulated NOR flash, datagrams by lwIP, commands on
- * the serial console. Its settings are the flags of a node that runs as a process (posix/node_options.c), passed on by the
- * emulator; --listen and --flash are the board's own.
+ * A whole node on the emulated board: the core in its engine, the log on the emulated NOR flash, datagrams by lwIP, commands on
+ * the serial console. Its settings are the flags of a node that runs as a process (settings/flags.c), passed on by the
+ * emulator; --flash is the board's own, and --listen only says where others find it.
  *
  * When the core traps, the board says why and starts again from its log, as an ESP32 does. When the node stops for another
  * reason, starting again would not help: it says why, also to each line of the console, and stays.
@@ -10,13 +10,13 @@
 #include <string.h>
 
 #include "board.h"
-#include "line.h"
 #include "devices.h"
+#include "flags.h"
+#include "line.h"
 #include "metalraft/module.h"
 #include "metalraft/sizes.h"
 #include "network.h"
 #include "node.h"
-#include "flags.h"
 #include "nor_flash.h"
 #include "options.h"
 #include "random.h"
@@ -29,7 +29,7 @@
 #define TEXT(value) TEXT_OF(value)
 
 /* Five members with an address for HTTP each, and the other flags. */
-#define COMMAND_LINE_BYTES 640u
+#define COMMAND_LINE_BYTES 896u
 #define MAX_WORDS 24
 
 /* Between a trap and the restart, in ms: time to read why, and no hot loop if it traps each time. */
@@ -39,6 +39,10 @@ static metalraft_core core;
 static mr_node node;
 static mr_console console;
 static mr_line line;
+static const metalraft_machine *machine;
+static char own_address[sizeof "255.255.255.255:65535"];
+/* Bytes at the end of the pool that hold the file of a .wasm machine. */
+static size_t machine_bytes;
 static uint64_t random_state;
 /* Placed by memory.ld: what the network takes is told apart. */
 static mr_seal seal __attribute__((section(".bss.network_seal")));
@@ -53,56 +57,26 @@ static uint32_t random_bits(void *context) {
   return mr_random(&random_state);
 }
 
-static uint32_t receive(void *context, uint8_t *into, uint32_t capacity) {
-  (void)context;
-  return network_receive(into, capacity);
-}
-
-static void heard(void *context, uint32_t member) {
-  (void)context;
-  network_note_sender(member);
-}
-
-static void send_to(void *context, uint32_t to, const uint8_t *datagram, uint32_t length) {
-  (void)context;
-  network_send(to, datagram, length);
-}
-
-static void reply(void *context, const uint8_t *datagram, uint32_t length) {
-  (void)context;
-  network_reply(datagram, length);
-}
-
-static uint32_t sender(void *context) {
-  (void)context;
-  return network_sender();
-}
-
 static void print(void *context, const char *text) {
   (void)context;
   console_write("", text);
 }
 
-static void say(void *context, const char *text) {
+static void log_line(void *context, const char *text) {
   (void)context;
   console_write("metalraft: ", text);
-}
-
-static void locate(void *context, uint32_t member, const uint8_t *address, uint32_t length) {
-  if (member == node.options.plan.id || network_locate(member, address, length)) return;
-  say(context, "the address of a member cannot be used: an emulated board takes IPv4:port");
 }
 
 static const mr_platform platform = {
     .now = now,
     .random = random_bits,
-    .receive = receive,
-    .heard = heard,
-    .send = send_to,
-    .reply = reply,
-    .sender = sender,
-    .locate = locate,
-    .say = say,
+    .receive = network_receive,
+    .note_sender = network_note_sender,
+    .send = network_send,
+    .reply = network_reply,
+    .last_sender = network_last_sender,
+    .locate = network_locate,
+    .log = log_line,
     .flash = &nor_flash,
 };
 
@@ -126,8 +100,22 @@ static void begin_seal(const metalraft_plan *plan, const char *file) {
   if (problem != NULL) options_refuse("--datagram-key: ", problem);
 }
 
+/* A chip has a .wasm machine in its flash. This board's flash is write-protected, so the file takes the end of the pool. */
+static const metalraft_machine *choose_machine(const char *file) {
+#ifdef METALRAFT_APP_MACHINE
+  if (file == NULL) return metalraft_app_machine();
+#else
+  if (file == NULL) return metalraft_store_machine();
+#endif
+  uint8_t *pool = board_pool();
+  const int length = read_host_file(file, pool, board_pool_size() / 2);
+  if (length < 0 || (size_t)length == board_pool_size() / 2) options_refuse("--machine is not there, or too long: ", file);
+  machine_bytes = (size_t)length;
+  return metalraft_wasm_machine(memmove(pool + board_pool_size() - machine_bytes, pool, machine_bytes), (uint32_t)length);
+}
+
 /* Reads the settings. What is wrong with them ends the emulation: nobody can change them while it runs. */
-static void read_settings(mr_flags *options) {
+__attribute__((noinline)) static void read_settings(mr_flags *options) {
   char text[COMMAND_LINE_BYTES];
   char *words[MAX_WORDS] = {"metalraft-board", "--listen", "0.0.0.0:" TEXT(PORT), "--flash", "pflash"};
   int count = 5;
@@ -142,7 +130,9 @@ static void read_settings(mr_flags *options) {
     console_finish();
     semihosting_exit(BOARD_USAGE);
   }
-  /* Here, because the file's name ends with this function. */
+  /* Here, because the texts end with this function. */
+  snprintf(own_address, sizeof own_address, "%s", options->listen);
+  machine = choose_machine(options->machine);
   if (options->datagram_key != NULL) begin_seal(&options->plan, options->datagram_key);
 }
 
@@ -153,13 +143,13 @@ static const char *open_core(uint32_t id) {
       .module_bytes = metalraft_module_bytes,
       .sha256 = metalraft_module_sha256,
       .pool = board_pool(),
-      .pool_bytes = board_pool_size() / 8 * 8,
+      .pool_bytes = (board_pool_size() - machine_bytes) / 8 * 8,
       .arena_bytes = METALRAFT_ARENA_BYTES,
       .stack_bytes = METALRAFT_STACK_BYTES,
   };
   const int32_t status = metalraft_core_open(&core, &wanted);
   mr_report_core(&core, id, report);
-  say(NULL, report);
+  log_line(NULL, report);
   if (status == METALRAFT_STATUS_OK) return NULL;
   metalraft_fault_text(&core, node.problem, sizeof node.problem);
   return node.problem;
@@ -169,19 +159,21 @@ static const char *start_node(const mr_flags *options) {
   char report[MR_REPORT_LINE];
   const mr_node_options wanted = {
       .plan = options->plan,
-      .bootstrap = (const uint8_t *)options->configuration,
-      .bootstrap_length = options->configuration_length,
+      .machine = machine,
+      .bootstrap = (const uint8_t *)options->members.words,
+      .bootstrap_length = options->members.length,
       .seal = seal.key_count == 0 ? NULL : &seal,
       .unsealed_too = options->unsealed_too,
   };
   if (mr_node_start(&node, &core, &platform, &wanted) != 0) return node.problem;
   mr_console_init(&console, &node, print, NULL);
+  console.own_address = own_address;
   mr_report_log(&node, report);
-  say(NULL, report);
+  log_line(NULL, report);
   return NULL;
 }
 
-static const char *start(void) {
+__attribute__((noinline)) static const char *start(void) {
   mr_flags options;
   devices_open();
   read_settings(&options);
@@ -214,7 +206,7 @@ static int do_own(void) {
   char *word = command();
   const int is_restart = strcmp(word, "restart") == 0;
   if (!is_restart && strcmp(word, "memory") != 0) return 0;
-  if (!is_restart) board_describe(metalraft_core_pool_needed(), description);
+  if (!is_restart) board_describe(mr_engine_pool_needed(), description);
   *word = '\0';
   console_write(line.text, description);
   if (is_restart) restart();

@@ -1,4 +1,4 @@
-# The emulated board: WAMR, the core and its host in one image for QEMU, without an operating system. Needs
+# The emulated board: an engine, the core and its host in one image for QEMU, without an operating system. Needs
 #
 #   -DMETALRAFT_PORT=qemu-rv32 -DCMAKE_TOOLCHAIN_FILE=<this folder>/toolchain.cmake
 #
@@ -17,7 +17,9 @@ set(BOARD ${CMAKE_CURRENT_LIST_DIR})
 
 # RAM of the board: what the project allows itself. An image that needs more does not start.
 if(METALRAFT_INTERPRETER STREQUAL fast)
-  set(BOARD_RAM 110K)
+  set(BOARD_RAM 115K)
+elseif(METALRAFT_INTERPRETER STREQUAL "wasm2c")
+  set(BOARD_RAM 30K)
 else()
   set(BOARD_RAM 80K)
   # The classic interpreter finds the ends of blocks by reading on, and remembers them here. With 12 KB, it has room for those
@@ -25,12 +27,13 @@ else()
   add_compile_definitions(BLOCK_ADDR_CACHE_SIZE=512)
 endif()
 
-# RAM of a whole node, in which the network's has no part: some KiB more than it needs (sizes.mjs), because each byte that the
-# core grows by takes three with the fast interpreter.
+# RAM of a whole node, in which the network's has no part: what it needs with the store (sizes.mjs), and room for a .wasm machine.
 if(METALRAFT_INTERPRETER STREQUAL fast)
-  set(NODE_RAM 120K)
+  set(NODE_RAM 176K)
+elseif(METALRAFT_INTERPRETER STREQUAL "wasm2c")
+  set(NODE_RAM 72K)
 else()
-  set(NODE_RAM 80K)
+  set(NODE_RAM 144K)
 endif()
 
 # RAM for a simulated world: thirty-two nodes with windows of a quarter MiB. More of it takes longer to start, as the
@@ -46,12 +49,20 @@ set(BOUNDS_RAM 128K)
 set(NATIVE_STACK 4096)
 if(METALRAFT_INTERPRETER STREQUAL fast)
   set(INTERPRETER_STACK 3072)
+elseif(METALRAFT_INTERPRETER STREQUAL "wasm2c")
+  # Compiled code runs on the stack of C: these are its shares, for the core and for a machine.
+  set(INTERPRETER_STACK 1280)
+  add_compile_definitions(METALRAFT_MACHINE_STACK_BYTES=2048)
 else()
   set(INTERPRETER_STACK 4096)
 endif()
 
 # A whole node's stack of C: flash, the network, the console's line and printf come on top of the core.
-set(NODE_STACK 4096)
+if(METALRAFT_INTERPRETER STREQUAL "wasm2c")
+  set(NODE_STACK 6144)
+else()
+  set(NODE_STACK 4096)
+endif()
 
 set(CMAKE_C_FLAGS_RELEASE "-Os")
 add_compile_options(${METALRAFT_ARCH} ${METALRAFT_LIBC} -g -ffunction-sections -fdata-sections -fno-common -msave-restore)
@@ -85,7 +96,7 @@ include(${BOARD}/platform/interpreter.cmake)
 function(metalraft_link NAME RAM STACK)
   add_executable(${NAME} ${BOARD}/start.S ${BOARD}/board.c ${BOARD}/options.c ${BOARD}/semihosting.c ${ARGN})
   set_target_properties(${NAME} PROPERTIES SUFFIX .elf LINK_DEPENDS ${BOARD}/memory.ld)
-  target_include_directories(${NAME} PRIVATE ${BOARD} ${WAMR_ROOT}/core/iwasm/include)
+  target_include_directories(${NAME} PRIVATE ${BOARD})
   target_compile_options(${NAME} PRIVATE $<$<COMPILE_LANGUAGE:C>:${STRICT}>)
   target_link_options(${NAME} PRIVATE ${METALRAFT_ARCH} ${METALRAFT_LIBC} -nostartfiles -T ${BOARD}/memory.ld
     -Wl,--defsym=RAM_LENGTH=${RAM} -Wl,--defsym=STACK_LENGTH=${STACK} -Wl,--gc-sections -Wl,-Map=${NAME}.map)
@@ -120,8 +131,10 @@ function(metalraft_node)
   metalraft_node_parts()
   metalraft_lwip()
   metalraft_link(metalraft-node ${NODE_RAM} ${NODE_STACK} ${BOARD}/node_main.c ${BOARD}/devices.c ${BOARD}/network.c
-    ${BOARD}/nor_flash.c ${BOARD}/virtio_net.c ${CMAKE_SOURCE_DIR}/settings/flags.c)
-  target_include_directories(metalraft-node PRIVATE ${CMAKE_SOURCE_DIR}/ports/posix)
+    ${BOARD}/nor_flash.c ${BOARD}/virtio_net.c ${METALRAFT_MACHINE_SOURCES})
+  if(METALRAFT_MACHINE_SOURCES)
+    target_compile_definitions(metalraft-node PRIVATE METALRAFT_APP_MACHINE)
+  endif()
   # The console prints numbers of 64 bits, which the C library's smallest printf leaves out.
   target_link_options(metalraft-node PRIVATE -DPICOLIBC_FLOAT_PRINTF_SCANF -Wl,--defsym=DEVICES=0x00101000)
   target_link_libraries(metalraft-node PRIVATE mr_node metalraft lwip)
@@ -130,9 +143,13 @@ endfunction()
 function(metalraft_port)
   # Every call into the core and out of it passes by these two: 3 KB more, which save registers without further calls, save a
   # fiftieth of the time.
-  foreach(target vmlib metalraft)
-    target_compile_options(${target} PRIVATE -mno-save-restore)
-  endforeach()
+  target_compile_options(metalraft PRIVATE -mno-save-restore)
+  if(TARGET vmlib)
+    target_compile_options(vmlib PRIVATE -mno-save-restore)
+    metalraft_image(metalraft-bounds ${BOUNDS_RAM} bounds.c)
+  else()
+    target_compile_options(metalraft PRIVATE -O2)
+  endif()
   if(METALRAFT_INTERPRETER STREQUAL fast)
     metalraft_interpreter(vmlib "${INTERPRETER_OPTIONS}")
   endif()
@@ -141,7 +158,6 @@ function(metalraft_port)
   metalraft_image(metalraft-rig ${RIG_RAM} main.c METALRAFT_ARENA_BYTES=${RIG_ARENAS})
   metalraft_image(metalraft-bench ${BOARD_RAM} bench.c)
   metalraft_image(metalraft-faults ${BOARD_RAM} faults.c)
-  metalraft_image(metalraft-bounds ${BOUNDS_RAM} bounds.c)
   metalraft_node()
   metalraft_image(metalraft-seal ${BOARD_RAM} seal_bench.c)
   target_link_libraries(metalraft-seal PRIVATE mr_seal)

@@ -8,7 +8,7 @@
  */
 
 import { existsSync } from "node:fs";
-import { BATCH, INTERPRETERS, imageFile, sealCost, sizes } from "../../../host/tools/firmware-rv32.mjs";
+import { BATCH, ENGINES, imageFile, sealCost, sizes } from "../../../host/tools/firmware-rv32.mjs";
 
 /** The ESP32-C3's clock, for the estimate. */
 const CLOCK_MHZ = 160;
@@ -24,10 +24,10 @@ function table(title, { total, parts }) {
 }
 
 /** @param {import("../../../host/tools/firmware-rv32.mjs").Sizes} sizes */
-function text({ interpreter, flash, ram, instructions, batched, node }) {
+function text({ engine, flash, ram, instructions, batched, node }) {
   const perSecond = Math.round((CLOCK_MHZ * 1e6) / instructions);
   return [
-    `rv32imc, ${interpreter} interpreter`,
+    `rv32imc, engine ${engine}`,
     table(" flash", flash),
     table(" RAM, one node of a cluster of five", ram),
     `  of the stack were used at most ${ram.stackUsed} bytes`,
@@ -48,12 +48,12 @@ function sealText({ agree, flash, messages, ram }) {
   ].join("\n");
 }
 
-const lacking = INTERPRETERS.map((interpreter) => imageFile(interpreter, "bench")).filter((file) => !existsSync(file));
+const lacking = ENGINES.map((engine) => imageFile(engine, "bench")).filter((file) => !existsSync(file));
 if (lacking.length > 0) {
   process.stderr.write(`metalraft: not built yet: ${lacking.join(", ")}; run node host/tools/firmware.mjs\n`);
   process.exitCode = 1;
 } else {
-  const results = INTERPRETERS.map(sizes);
+  const results = ENGINES.map(sizes);
   const seal = sealCost("fast");
   const shown = process.argv.includes("--json")
     ? JSON.stringify([...results, seal])

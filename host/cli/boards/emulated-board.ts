@@ -5,7 +5,7 @@
 
 import { type ChildProcessByStdio, spawn } from "node:child_process";
 import { accessSync, closeSync, constants, existsSync, ftruncateSync, openSync, renameSync, writeSync } from "node:fs";
-import { delimiter, join } from "node:path";
+import { basename, delimiter, dirname, join, resolve } from "node:path";
 import { createInterface } from "node:readline";
 import type { Readable, Writable } from "node:stream";
 import * as v from "#included/valibot";
@@ -30,7 +30,7 @@ const PATIENCE_MS = 10_000;
 
 const statusSchema = v.object({ role: v.string(), term: v.number(), leader: v.number() });
 
-export type Interpreter = "fast" | "classic";
+export type Interpreter = "fast" | "classic" | "wasm2c";
 
 export interface EmulatedBoardOptions {
   readonly id: number;
@@ -41,12 +41,14 @@ export interface EmulatedBoardOptions {
   readonly flash: string;
   /** ID=host:port of all first members, with commas between them; a board without waits to be added. */
   readonly members?: string;
-  /** WAMR's; the classic one unless stated: it starts at once, while the fast one translates the core first. */
+  /** The engine; WAMR's classic interpreter unless stated: it starts at once, while the fast one translates the core first. */
   readonly interpreter?: Interpreter;
   /** ms; the board's own unless stated. */
   readonly electionTimeout?: number;
   /** File of the key with which datagrams are encrypted; without one they are not. Its path has no blanks. */
   readonly datagramKey?: string;
+  /** File of a .wasm machine, in place of the key-value store. Its name has no blanks. */
+  readonly machine?: string;
   /** A line that the board says by itself. */
   readonly onSay?: (line: string) => void;
 }
@@ -96,17 +98,18 @@ function quote(value: string): string {
 }
 
 /** The emulator's arguments. */
-function machine(options: EmulatedBoardOptions): string[] {
+function emulatorArguments(options: EmulatedBoardOptions): string[] {
   const { cluster, datagramKey, electionTimeout, flash, id, interpreter, members, port } = options;
-  const settings = ["metalraft", "--id", `${id}`, "--cluster", `${cluster}`];
+  const settings = ["metalraft", "--id", `${id}`, "--cluster", `${cluster}`, "--listen", `${LOOPBACK}:${port}`];
   if (members !== undefined) settings.push("--members", members);
   if (electionTimeout !== undefined) settings.push("--election-timeout", `${electionTimeout}`);
-  if (datagramKey !== undefined) settings.push("--datagram-key", datagramKey);
+  if (options.machine !== undefined) settings.push("--machine", basename(options.machine));
+  if (datagramKey !== undefined) settings.push("--datagram-key", resolve(datagramKey));
   const semihosting = ["enable=on", "target=native", ...settings.map((word) => `arg=${quote(word)}`)].join();
   return [
     ...["-M", "virt", "-m", "16M", "-cpu", "lowrisc-ibex", "-bios", "none", "-display", "none", "-monitor", "none"],
     ...["-device", `loader,file=${quote(findImage(interpreter) ?? "")}`, "-semihosting-config", semihosting],
-    ...["-drive", `if=pflash,unit=1,format=raw,file=${quote(flash)}`],
+    ...["-drive", `if=pflash,unit=1,format=raw,file=${quote(resolve(flash))}`],
     ...["-netdev", `user,id=net,ipv6=off,hostfwd=udp:${LOOPBACK}:${port}-${INNER}`],
     ...["-global", "virtio-mmio.force-legacy=false", "-device", "virtio-net-device,netdev=net,bus=virtio-mmio-bus.0"],
     ...["-chardev", "stdio,id=console,signal=off", "-serial", "chardev:console"],
@@ -147,9 +150,11 @@ export class EmulatedBoard {
     makeFlash(this.#options.flash);
     // Where that can be had, the board ends with this process however that ends.
     const bound = isOnPath("setpriv") ? ["setpriv", "--pdeathsig", "KILL"] : [];
-    const [program = "", ...args] = [...bound, EMULATOR, ...machine(this.#options)];
+    const [program = "", ...args] = [...bound, EMULATOR, ...emulatorArguments(this.#options)];
+    // The firmware splits its command line at blanks, which the machine's directory may have.
+    const cwd = this.#options.machine === undefined ? undefined : dirname(this.#options.machine);
     // A group of its own: Ctrl-C is for who has started it.
-    const started = spawn(program, args, { stdio: ["pipe", "pipe", "pipe"], detached: true });
+    const started = spawn(program, args, { stdio: ["pipe", "pipe", "pipe"], detached: true, cwd });
     this.#process = started;
     // What is typed when it has ended.
     started.stdin.on("error", () => undefined);

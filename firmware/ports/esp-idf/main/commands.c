@@ -1,68 +1,102 @@
-/* The console runs in a task of its own, which asks the node's thread. */
 #include "commands.h"
 
 #include <stdio.h>
 #include <string.h>
 
-#include "esp_console.h"
-#include "mailbox.h"
-#include "sdkconfig.h"
+#include "esp_random.h"
+#include "esp_system.h"
+#include "member.h"
+#include "metalraft.h"
+#include "stored_settings.h"
+#include "wifi.h"
 
-/* A line and its answer, and what printf takes. */
-#define STACK_BYTES 5120
+/* An id that is drawn has nine digits: no person chooses it, and two boards hardly draw the same. */
+#define MIN_DRAWN_ID 100000000u
+#define DRAWN_IDS 900000000u
 
-static int forward(int count, char **words) {
-  char line[MR_CONSOLE_LINE - MR_CONSOLE_TAG] = "";
-  char text[MR_CONSOLE_ANSWER];
-  size_t used = 0;
-  for (int i = 0; i < count; i++) {
-    const int bytes = snprintf(line + used, sizeof line - used, "%s%s", i == 0 ? "" : " ", words[i]);
-    used += (size_t)bytes;
-    if (used >= sizeof line) {
-      printf("refused: the line is too long\n");
-      return 1;
-    }
-  }
-  mailbox_ask(line, text, sizeof text);
-  printf("%s\n", text);
-  return strncmp(text, "refused", 7) == 0 ? 1 : 0;
+static const char help[] =
+    "setup, setup NAME VALUE, restart, join ADDRESS, erase log; status, members, transfer ID, add ID ADDRESS, learner ID ADDRESS, "
+    "remove ID; with the store put KEY VALUE, delete KEY, get KEY, local KEY; with another machine propose TEXT, query TEXT, "
+    "local TEXT";
+
+static void respond(const char *problem, const char *success) {
+  printf("%s%s\n", problem == NULL ? "" : "refused: ", problem == NULL ? success : problem);
 }
 
-static const esp_console_cmd_t commands[] = {
-    {.command = "status", .help = "role, term, indexes and the store's digest", .func = forward},
-    {.command = "members", .help = "the members of the cluster and their addresses", .func = forward},
-    {.command = "put", .help = "sets a key, on the leader", .hint = " KEY VALUE", .func = forward},
-    {.command = "delete", .help = "removes a key, on the leader", .hint = " KEY", .func = forward},
-    {.command = "get", .help = "reads a key, linearizably", .hint = " KEY", .func = forward},
-    {.command = "local", .help = "reads a key as this node has it", .hint = " KEY", .func = forward},
-    {.command = "transfer", .help = "hands over leadership; ID 0: to the best", .hint = " ID", .func = forward},
-    {.command = "add", .help = "adds a node, on the leader", .hint = " ID HOST:PORT", .func = forward},
-    {.command = "learner", .help = "adds a node that never votes", .hint = " ID HOST:PORT", .func = forward},
-    {.command = "remove", .help = "removes a member, on the leader", .hint = " ID", .func = forward},
-};
-
-/* The device that menuconfig names under "Channel for console output". */
-static esp_err_t open_repl(const esp_console_repl_config_t *config, esp_console_repl_t **repl) {
-#if defined(CONFIG_ESP_CONSOLE_USB_SERIAL_JTAG)
-  const esp_console_dev_usb_serial_jtag_config_t device = ESP_CONSOLE_DEV_USB_SERIAL_JTAG_CONFIG_DEFAULT();
-  return esp_console_new_repl_usb_serial_jtag(&device, config, repl);
-#elif defined(CONFIG_ESP_CONSOLE_UART_DEFAULT) || defined(CONFIG_ESP_CONSOLE_UART_CUSTOM)
-  const esp_console_dev_uart_config_t device = ESP_CONSOLE_DEV_UART_CONFIG_DEFAULT();
-  return esp_console_new_repl_uart(&device, config, repl);
-#else
-#error "the console has to be on a UART or on USB serial JTAG: menuconfig, Channel for console output"
-#endif
+/* The rest of a line that begins with a word; NULL if it begins with another. */
+static char *after(char *line, const char *word) {
+  const size_t length = strlen(word);
+  if (strncmp(line, word, length) != 0) return NULL;
+  if (line[length] == '\0') return line + length;
+  return line[length] == ' ' ? line + length + 1 : NULL;
 }
 
-const char *commands_start(void) {
-  esp_console_repl_config_t config = ESP_CONSOLE_REPL_CONFIG_DEFAULT();
-  esp_console_repl_t *repl = NULL;
-  config.prompt = "metalraft>";
-  config.task_stack_size = STACK_BYTES;
-  config.max_cmdline_length = MR_CONSOLE_LINE;
-  if (open_repl(&config, &repl) != ESP_OK) return "the console's device does not open";
-  for (size_t i = 0; i < sizeof commands / sizeof commands[0]; i++) {
-    if (esp_console_cmd_register(&commands[i]) != ESP_OK) return "no memory for the console's commands";
+static void show_settings(void) {
+  char value[SETTING_BYTES];
+  for (int which = 0; which < SETTING_COUNT; which++) {
+    const char *shown = settings_get((setting)which, value)[0] == '\0' ? "(none)" : value;
+    if (shown == value && settings_is_secret((setting)which)) shown = "(set)";
+    printf("%s %s%s", settings_name((setting)which), shown, which + 1 == SETTING_COUNT ? "\n" : "; ");
   }
-  return esp_console_start_repl(repl) == ESP_OK ? NULL : "the console does not start";
+}
+
+/* The value is the rest of the line, as it was typed. */
+static void set_up(char *rest) {
+  for (int which = 0; which < SETTING_COUNT; which++) {
+    const char *value = after(rest, settings_name((setting)which));
+    if (value == NULL) continue;
+    respond(settings_set((setting)which, value), "ok: it counts from the next restart on");
+    return;
+  }
+  respond("the settings are id, cluster, members, port, wifi, password and key", NULL);
+}
+
+static const char *start_with_drawn_id(void) {
+  char id[12], members[SETTING_BYTES];
+  if (settings_get(SETTING_MEMBERS, members)[0] != '\0') return "a board that joins has no initial members: type setup members";
+  snprintf(id, sizeof id, "%lu", (unsigned long)(MIN_DRAWN_ID + esp_random() % DRAWN_IDS));
+  const char *problem = settings_set(SETTING_ID, id);
+  return problem == NULL ? member_start() : problem;
+}
+
+static void join(char *address) {
+  char own[32];
+  metalraft_reply reply = {.result = NULL};
+  address[strcspn(address, " ")] = '\0';
+  const char *problem = wifi_address(own, sizeof own, (uint16_t)settings_number(SETTING_PORT));
+  if (address[0] == '\0') problem = "type join HOST:PORT, with the address of a member";
+  if (problem == NULL && settings_number(SETTING_ID) == 0) problem = start_with_drawn_id();
+  const metalraft_outcome outcome = problem == NULL ? metalraft_replica_join(address, own, &reply) : METALRAFT_NOT_DONE;
+  if (outcome == METALRAFT_DONE) printf("ok: this is node %lu\n", (unsigned long)settings_number(SETTING_ID));
+  else if (outcome == METALRAFT_UNKNOWN) printf("unknown: no leader has confirmed it. Check the key, and try again\n");
+  else respond(problem == NULL ? reply.reason : problem, NULL);
+}
+
+/* The id goes first: a board must never start under its old id with an empty log. */
+static const char *erase_log(void) {
+  metalraft_replica_stop();
+  const char *problem = settings_set(SETTING_ID, "0");
+  if (problem == NULL) problem = settings_set(SETTING_MEMBERS, "");
+  return problem == NULL ? metalraft_replica_erase(MEMBER_PARTITION) : problem;
+}
+
+void commands_run(char *line) {
+  static char response[METALRAFT_RESPONSE_BYTES];
+  char *rest;
+  if (strcmp(line, "help") == 0) {
+    respond(NULL, help);
+  } else if (strcmp(line, "restart") == 0) {
+    respond(NULL, "ok");
+    esp_restart();
+  } else if (strcmp(line, "erase log") == 0) {
+    respond(erase_log(), "ok: this board has no log, no id and no members any more");
+  } else if ((rest = after(line, "setup")) != NULL) {
+    if (rest[0] == '\0') show_settings();
+    else set_up(rest);
+  } else if ((rest = after(line, "join")) != NULL) {
+    join(rest);
+  } else {
+    metalraft_replica_console(line, response);
+    respond(NULL, response);
+  }
 }

@@ -1,8 +1,8 @@
-/* The console's commands: those of firmware/node/console.h, and `help`. */
+/* The console's commands: help, setup, join, erase and restart here, and all others by the component. */
 #ifndef ESP_COMMANDS_H
 #define ESP_COMMANDS_H
 
-/* Starts the console on the device that is configured for it. Answers NULL, or what is wrong. */
-const char *commands_start(void);
+/* Carries out a line, which it changes, and prints one line in response. */
+void commands_run(char *line);
 
 #endif

@@ -1,7 +1,9 @@
 #include "led.h"
 
+#include <stdint.h>
+
 #include "driver/gpio.h"
-#include "metalraft_abi.h"
+#include "esp_timer.h"
 #include "sdkconfig.h"
 
 #ifdef CONFIG_METALRAFT_LED_ACTIVE_LOW
@@ -10,45 +12,30 @@
 #define LEVEL_LIT 1
 #endif
 
-/* How long a blink is, in ms: the eye sees it, and a busy cluster's still differ from each other. */
-#define BLINK 40
+/* The length of a blink, in us: the eye sees it, and those of a busy cluster are still apart. */
+#define BLINK 40000
 
-const uint32_t led_events = UINT32_C(1) << METALRAFT_EVENT_KIND_ROLE | UINT32_C(1) << METALRAFT_EVENT_KIND_COMMIT;
-
-static int leads;
-static int blinks;
-/* When the blink was first seen; 0 until then, for an event brings no time. */
-static uint64_t blink_begins;
-
-static void show(int lit) {
-  if (CONFIG_METALRAFT_LED_PIN < 0) return;
-  gpio_set_level((gpio_num_t)CONFIG_METALRAFT_LED_PIN, lit ? LEVEL_LIT : !LEVEL_LIT);
-}
+static volatile bool is_set;
+static volatile bool wants_blink;
+static int64_t blink_end;
 
 void led_open(void) {
   if (CONFIG_METALRAFT_LED_PIN < 0) return;
   gpio_reset_pin((gpio_num_t)CONFIG_METALRAFT_LED_PIN);
   gpio_set_direction((gpio_num_t)CONFIG_METALRAFT_LED_PIN, GPIO_MODE_OUTPUT);
-  show(0);
+  led_tick();
 }
 
-static void begin_blink(void) {
-  blinks = 1;
-  blink_begins = 0;
-}
+void led_set(bool is_lit) { is_set = is_lit; }
 
-void led_observe(void *context, uint32_t kind, uint64_t first, uint64_t second) {
-  (void)context;
-  (void)second;
-  if (kind == METALRAFT_EVENT_KIND_ROLE) leads = first == METALRAFT_ROLE_LEADER;
-  else if (!blinks) begin_blink();
-  show(leads != blinks);
-}
+void led_blink(void) { wants_blink = true; }
 
-void led_turn(uint64_t now) {
-  if (!blinks) return;
-  if (blink_begins == 0) blink_begins = now;
-  if (now - blink_begins < BLINK) return;
-  blinks = 0;
-  show(leads);
+void led_tick(void) {
+  const int64_t now = esp_timer_get_time();
+  if (wants_blink && now > blink_end + BLINK) {
+    wants_blink = false;
+    blink_end = now + BLINK;
+  }
+  const bool is_lit = is_set != (now < blink_end);
+  if (CONFIG_METALRAFT_LED_PIN >= 0) gpio_set_level((gpio_num_t)CONFIG_METALRAFT_LED_PIN, is_lit ? LEVEL_LIT : !LEVEL_LIT);
 }

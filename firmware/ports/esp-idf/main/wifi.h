@@ -1,14 +1,14 @@
-/* Wi-Fi as a station, and IP. */
+/* Wi-Fi as a station. Both functions return NULL, or the problem. */
 #ifndef ESP_WIFI_STATION_H
 #define ESP_WIFI_STATION_H
 
-/* How long the board waits for an address before it goes on without, in s. */
-#define WIFI_PATIENCE 30
+#include <stddef.h>
+#include <stdint.h>
 
-/*
- * Joins the network and waits for an address; goes on trying in the background, for as long as the board runs, when
- * there is none in time or the network is lost. Answers NULL, or what is wrong with the driver or its settings.
- */
+/* Starts the driver, and does not wait for the network. The board tries to join it for as long as it runs. */
 const char *wifi_start(void);
+
+/* Writes the board's address as "IP:PORT". */
+const char *wifi_address(char *text, size_t capacity, uint16_t port);
 
 #endif

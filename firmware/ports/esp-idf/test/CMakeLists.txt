@@ -1,55 +1,54 @@
-# Builds the project's own component, by its own main/CMakeLists.txt, for a PC: against the stubs of this folder and a
-# WAMR that has been built. tests/firmware/esp-idf.test.ts says where things are:
-#   WAMR_INCLUDE   folder of wasm_export.h        WAMR_LIBRARY   libvmlib.a of the same interpreter
-#   MBEDTLS_LIBRARY  libmr_mbedtls.a, and MBEDTLS_ROOT, the folder of its include/
-#   SDKCONFIG      folder of sdkconfig.h          PARTITION      bytes of the log's partition
-#   TRAP_STACK     bytes of an interpreter's stack that is too small
+# Builds the component and the example, by their own CMakeLists.txt, for a PC: against the stubs of this folder and a WAMR that
+# has been built. tests/firmware/esp-idf/fakes.ts says where things are:
+#   WAMR_INCLUDE     folder of wasm_export.h      WAMR_LIBRARY   libvmlib.a of the fast interpreter
+#   MBEDTLS_LIBRARY  libmr_mbedtls.a              MBEDTLS_ROOT   the folder of its include/
+#   SDKCONFIG        folder of sdkconfig.h and sdkconfig.cmake
+#   PARTITION        bytes of the log's partition
 cmake_minimum_required(VERSION 3.16)
-project(metalraft_esp_idf_test C ASM)
+project(metalraft_esp_idf_test C)
 set(CMAKE_C_STANDARD 99)
 set(CMAKE_C_EXTENSIONS ON)
-set(CONFIG_WAMR_INTERP_FAST y)
+include(${SDKCONFIG}/sdkconfig.cmake)
 
-# ESP-IDF's function, as far as main/ uses it.
+# ESP-IDF's functions, as far as they are used.
 function(idf_component_register)
-  cmake_parse_arguments(PART "" "" "SRCS;INCLUDE_DIRS;EMBED_FILES" ${ARGN})
-  set(embedded "")
-  foreach(file ${PART_EMBED_FILES})
-    get_filename_component(name ${file} NAME)
-    string(MAKE_C_IDENTIFIER ${name} symbol)
-    set(source ${CMAKE_CURRENT_BINARY_DIR}/${name}.S)
-    file(WRITE ${source} ".section .rodata\n.global _binary_${symbol}_start\n_binary_${symbol}_start:\n"
-      ".incbin \"${file}\"\n.global _binary_${symbol}_end\n_binary_${symbol}_end:\n"
-      ".section .note.GNU-stack,\"\",%progbits\n")
-    list(APPEND embedded ${source})
-  endforeach()
-  add_library(main_component STATIC ${PART_SRCS} ${embedded})
-  target_include_directories(main_component PUBLIC ${PART_INCLUDE_DIRS} ${CMAKE_SOURCE_DIR}/stubs ${SDKCONFIG}
-    ${WAMR_INCLUDE} ${MBEDTLS_ROOT}/include)
-  # Pointers are twice as long as on a board, and so is what holds them.
-  target_compile_definitions(main_component PRIVATE _GNU_SOURCE
-    BOARD_POOL=2097152 BOARD_INTERPRETER_STACK=65536 BOARD_THREAD_STACK=262144
-    MBEDTLS_CONFIG_FILE="${CMAKE_SOURCE_DIR}/../../../seal/mbedtls_parts.h")
-  target_compile_options(main_component PRIVATE $<$<COMPILE_LANGUAGE:C>:-O1 -Wall -Wextra -Werror>
-    # Calls keep the names that the sources have.
-    $<$<COMPILE_LANGUAGE:C>:-fno-builtin>)
-  set(COMPONENT_LIB main_component PARENT_SCOPE)
+  cmake_parse_arguments(PART "" "" "SRCS;INCLUDE_DIRS;PRIV_INCLUDE_DIRS;PRIV_REQUIRES" ${ARGN})
+  get_filename_component(name ${CMAKE_CURRENT_SOURCE_DIR} NAME)
+  add_library(${name} STATIC ${PART_SRCS})
+  target_include_directories(${name} PUBLIC ${PART_INCLUDE_DIRS} PRIVATE ${PART_PRIV_INCLUDE_DIRS})
+  # Calls keep the names that the sources have.
+  target_compile_options(${name} PRIVATE -fno-builtin -U_FORTIFY_SOURCE)
+  set(COMPONENT_LIB ${name} PARENT_SCOPE)
+endfunction()
+function(idf_build_set_property property value)
+  add_compile_definitions(${value})
+endfunction()
+function(idf_build_get_property variable property)
+  set(${variable} ${SDKCONFIG} PARENT_SCOPE)
 endfunction()
 
+include(../components/metalraft/project_include.cmake)
+include_directories(stubs ${SDKCONFIG} ${WAMR_INCLUDE} ${MBEDTLS_ROOT}/include)
+add_compile_options(-Wall -Wextra -Werror)
+# Pointers are twice as long as on a board, and so are the stacks.
+add_compile_definitions(_GNU_SOURCE CONSOLE_STACK=262144 RESTART_DELAY=0 METALRAFT_MACHINE_STACK_BYTES=16384
+  FAKE_PARTITION_BYTES=${PARTITION} MBEDTLS_CONFIG_FILE="${CMAKE_SOURCE_DIR}/../../../seal/mbedtls_parts.h")
+
+add_subdirectory(../components/metalraft metalraft)
 add_subdirectory(../main main)
+target_compile_definitions(metalraft PRIVATE METALRAFT_STACK_BYTES=65536)
+target_link_libraries(metalraft PUBLIC ${WAMR_LIBRARY} ${MBEDTLS_LIBRARY} pthread m)
+target_link_libraries(main PUBLIC metalraft)
 
-function(add_smoke name)
-  add_executable(${name} smoke.c fakes.c ${ARGN})
-  target_compile_definitions(${name} PRIVATE _GNU_SOURCE FAKE_PARTITION_BYTES=${PARTITION})
-  target_compile_options(${name} PRIVATE -Wall -Wextra -Werror)
-  target_link_libraries(${name} PRIVATE main_component ${WAMR_LIBRARY} ${MBEDTLS_LIBRARY} pthread m)
-endfunction()
+add_executable(example fakes.c)
+target_link_libraries(example PRIVATE main)
 
-add_smoke(smoke)
+# The example with a stack on which the core traps.
+add_executable(example_trap fakes.c ../components/metalraft/replica.c)
+target_include_directories(example_trap PRIVATE $<TARGET_PROPERTY:metalraft,INCLUDE_DIRECTORIES>)
+target_compile_definitions(example_trap PRIVATE METALRAFT_STACK_BYTES=1024)
+target_link_libraries(example_trap PRIVATE main)
 
-# The same with an interpreter's stack on which the core traps.
-add_smoke(smoke_trap ../main/main.c)
-get_target_property(definitions main_component COMPILE_DEFINITIONS)
-list(FILTER definitions INCLUDE REGEX "^METALRAFT_")
-target_compile_definitions(smoke_trap PRIVATE ${definitions}
-  BOARD_POOL=2097152 BOARD_INTERPRETER_STACK=${TRAP_STACK} BOARD_THREAD_STACK=262144 BOARD_RESTART_DELAY=0)
+# Another project, with an app_main and a machine of its own.
+add_executable(own_project fakes.c own_project.c ../../../examples/counter.c)
+target_link_libraries(own_project PRIVATE metalraft)

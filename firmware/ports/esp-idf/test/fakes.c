@@ -1,17 +1,26 @@
 /*
- * ESP-IDF on a PC, as far as the port uses it: a partition in RAM that clears bits as flash does, Wi-Fi that finds its
- * network at once, a console whose lines the smoke program types.
+ * ESP-IDF on a PC, as far as the component and the example use it: a partition and NVS in files, Wi-Fi, a LED, a slow name server,
+ * and a UART on standard input. The environment says what kind of board it is:
+ *
+ *   FAKE_FLASH       the file of the partition; NVS is beside it
+ *   FAKE_ENCRYPTED   flash encryption is on
+ *   FAKE_NO_NETWORK  the Wi-Fi network is never found
+ *
+ * A typed line that begins with "!" is for the fakes: !led, !wifi, !lose, !break. The end of the input cuts the power.
  */
-#include "fakes.h"
-
+#include <fcntl.h>
+#include <netdb.h>
+#include <poll.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "driver/gpio.h"
-#include "esp_console.h"
+#include "driver/uart.h"
 #include "esp_log.h"
 #include "esp_netif.h"
 #include "esp_partition.h"
@@ -22,37 +31,48 @@
 #include "nvs_flash.h"
 
 #define SECTOR 4096u
-#define MAX_COMMANDS 16
 #define MAX_HANDLERS 4
-#define MAX_WORDS 32
+#define MAX_NVS_ENTRIES 16
+/* The exit status of a restart. */
+#define RESTARTED 3
+
+typedef struct nvs_entry {
+  char key[16];
+  char value[512];
+} nvs_entry;
 
 /* FAKE_PARTITION_BYTES comes from partitions.csv. */
-static uint8_t cells[FAKE_PARTITION_BYTES];
+static uint8_t *cells;
+static nvs_entry *nvs;
 static volatile int is_broken;
-static const esp_partition_t partition = {.type = ESP_PARTITION_TYPE_DATA,
-                                          .subtype = ESP_PARTITION_SUBTYPE_DATA_UNDEFINED,
-                                          .address = 0x200000,
-                                          .size = FAKE_PARTITION_BYTES,
-                                          .erase_size = SECTOR,
-                                          .label = "raftlog"};
+static esp_partition_t partition = {.type = ESP_PARTITION_TYPE_DATA,
+                                    .subtype = ESP_PARTITION_SUBTYPE_DATA_UNDEFINED,
+                                    .address = 0x200000,
+                                    .size = FAKE_PARTITION_BYTES,
+                                    .erase_size = SECTOR,
+                                    .label = "raftlog"};
 
-int fake_partition_load(const char *path) {
-  memset(cells, 0xff, sizeof cells);
-  FILE *file = fopen(path, "rb");
-  if (file == NULL) return 0;
-  const size_t got = fread(cells, 1, sizeof cells, file);
-  fclose(file);
-  return got == sizeof cells ? 0 : -1;
+/* Maps a file, which is made and filled if it is not there. */
+static void *map_file(const char *suffix, size_t bytes, int fill) {
+  char path[1024];
+  snprintf(path, sizeof path, "%s%s", getenv("FAKE_FLASH"), suffix);
+  const int is_new = access(path, F_OK) != 0;
+  const int file = open(path, O_RDWR | O_CREAT, 0600);
+  void *memory = ftruncate(file, (off_t)bytes) == 0 ? mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_SHARED, file, 0) : MAP_FAILED;
+  if (memory == MAP_FAILED) exit(2);
+  return is_new ? memset(memory, fill, bytes) : memory;
 }
 
-int fake_partition_save(const char *path) {
-  FILE *file = fopen(path, "wb");
-  if (file == NULL) return -1;
-  const size_t put = fwrite(cells, 1, sizeof cells, file);
-  return fclose(file) == 0 && put == sizeof cells ? 0 : -1;
-}
+void app_main(void);
 
-void fake_partition_break(void) { is_broken = 1; }
+int main(void) {
+  cells = map_file("", FAKE_PARTITION_BYTES, 0xff);
+  nvs = map_file(".nvs", MAX_NVS_ENTRIES * sizeof *nvs, 0);
+  partition.encrypted = getenv("FAKE_ENCRYPTED") != NULL;
+  setvbuf(stdout, NULL, _IOLBF, 0);
+  app_main();
+  for (;;) pause();
+}
 
 const esp_partition_t *esp_partition_find_first(esp_partition_type_t type, esp_partition_subtype_t subtype,
                                                 const char *label) {
@@ -61,30 +81,38 @@ const esp_partition_t *esp_partition_find_first(esp_partition_type_t type, esp_p
 }
 
 static esp_err_t check(const esp_partition_t *wanted, size_t offset, size_t size) {
-  if (wanted != &partition || offset > sizeof cells) return ESP_ERR_INVALID_ARG;
-  return size > sizeof cells - offset ? ESP_ERR_INVALID_SIZE : ESP_OK;
+  if (wanted != &partition || offset > partition.size) return ESP_ERR_INVALID_ARG;
+  return size > partition.size - offset ? ESP_ERR_INVALID_SIZE : ESP_OK;
+}
+
+static uint8_t key_at(size_t offset) { return partition.encrypted ? (uint8_t)((uint32_t)offset * 0x9e3779b1u >> 24) : 0; }
+
+esp_err_t esp_partition_read_raw(const esp_partition_t *from, size_t src_offset, void *dst, size_t size) {
+  const esp_err_t error = check(from, src_offset, size);
+  if (error == ESP_OK) memcpy(dst, cells + src_offset, size);
+  return error;
 }
 
 esp_err_t esp_partition_read(const esp_partition_t *from, size_t src_offset, void *dst, size_t size) {
-  const esp_err_t answer = check(from, src_offset, size);
-  if (answer == ESP_OK) memcpy(dst, cells + src_offset, size);
-  return answer;
+  const esp_err_t error = esp_partition_read_raw(from, src_offset, dst, size);
+  for (size_t i = 0; error == ESP_OK && i < size; i++) ((uint8_t *)dst)[i] ^= key_at(src_offset + i);
+  return error;
 }
 
 /* Stricter than a chip that is not encrypted: whole units of 16 bytes. */
 esp_err_t esp_partition_write(const esp_partition_t *to, size_t dst_offset, const void *src, size_t size) {
   const uint8_t *bytes = src;
-  const esp_err_t answer = check(to, dst_offset, size);
-  if (answer != ESP_OK) return answer;
+  const esp_err_t error = check(to, dst_offset, size);
+  if (error != ESP_OK) return error;
   if (dst_offset % 16 != 0 || size % 16 != 0) return ESP_ERR_INVALID_ARG;
   if (is_broken) return ESP_FAIL;
-  for (size_t i = 0; i < size; i++) cells[dst_offset + i] &= bytes[i];
+  for (size_t i = 0; i < size; i++) cells[dst_offset + i] &= bytes[i] ^ key_at(dst_offset + i);
   return ESP_OK;
 }
 
 esp_err_t esp_partition_erase_range(const esp_partition_t *of, size_t offset, size_t size) {
-  const esp_err_t answer = check(of, offset, size);
-  if (answer != ESP_OK) return answer;
+  const esp_err_t error = check(of, offset, size);
+  if (error != ESP_OK) return error;
   if (offset % SECTOR != 0 || size % SECTOR != 0) return ESP_ERR_INVALID_ARG;
   if (is_broken) return ESP_FAIL;
   memset(cells + offset, 0xff, size);
@@ -94,9 +122,6 @@ esp_err_t esp_partition_erase_range(const esp_partition_t *of, size_t offset, si
 static volatile int led_direction;
 static volatile int led_level;
 static volatile int led_changes;
-
-int fake_led_level(void) { return led_level; }
-int fake_led_changes(void) { return led_changes; }
 
 esp_err_t gpio_reset_pin(gpio_num_t pin) { return pin >= 0 ? ESP_OK : ESP_ERR_INVALID_ARG; }
 
@@ -136,9 +161,10 @@ static void tell(esp_event_base_t base, int32_t id, void *data) {
   }
 }
 
-const char *fake_wifi_calls(void) { return wifi_calls; }
-
-void fake_wifi_lose(void) { tell(WIFI_EVENT, WIFI_EVENT_STA_DISCONNECTED, NULL); }
+static void disconnect(uint8_t reason) {
+  wifi_event_sta_disconnected_t event = {.reason = reason};
+  tell(WIFI_EVENT, WIFI_EVENT_STA_DISCONNECTED, &event);
+}
 
 esp_err_t esp_event_loop_create_default(void) { return ESP_OK; }
 
@@ -192,8 +218,8 @@ esp_err_t esp_wifi_connect(void) {
   static int attempts;
   ip_event_got_ip_t got = {.ip_info = {{0x0100007f}, {0xff}, {0}}, .ip_changed = true};
   note("connect");
-  if (attempts++ == 0) tell(WIFI_EVENT, WIFI_EVENT_STA_DISCONNECTED, NULL);
-  else tell(IP_EVENT, IP_EVENT_STA_GOT_IP, &got);
+  if (attempts++ == 0) disconnect(WIFI_REASON_NO_AP_FOUND);
+  else if (getenv("FAKE_NO_NETWORK") == NULL) tell(IP_EVENT, IP_EVENT_STA_GOT_IP, &got);
   return ESP_OK;
 }
 
@@ -205,44 +231,86 @@ esp_err_t nvs_flash_erase(void) {
   return ESP_OK;
 }
 
-static esp_console_cmd_t commands[MAX_COMMANDS];
-static int command_count;
+esp_err_t nvs_open(const char *name, nvs_open_mode_t mode, nvs_handle_t *handle) {
+  (void)name;
+  *handle = mode;
+  return nvs_state;
+}
 
-esp_err_t esp_console_cmd_register(const esp_console_cmd_t *cmd) {
-  if (command_count == MAX_COMMANDS) return ESP_FAIL;
-  commands[command_count++] = *cmd;
+/* The entry of a key, or the first free one. */
+static nvs_entry *entry_of(const char *key) {
+  nvs_entry *entry = nvs;
+  while (entry->key[0] != '\0' && strcmp(entry->key, key) != 0) entry++;
+  return entry;
+}
+
+esp_err_t nvs_get_str(nvs_handle_t handle, const char *key, char *value, size_t *length) {
+  const nvs_entry *entry = entry_of(key);
+  (void)handle;
+  if (entry->key[0] == '\0') return ESP_ERR_NVS_NOT_FOUND;
+  return (size_t)snprintf(value, *length, "%s", entry->value) < *length ? ESP_OK : ESP_ERR_INVALID_SIZE;
+}
+
+esp_err_t nvs_set_str(nvs_handle_t handle, const char *key, const char *value) {
+  nvs_entry *entry = entry_of(key);
+  if (handle != NVS_READWRITE) return ESP_FAIL;
+  snprintf(entry->key, sizeof entry->key, "%s", key);
+  snprintf(entry->value, sizeof entry->value, "%s", value);
   return ESP_OK;
 }
 
-esp_err_t esp_console_run(const char *cmdline, int *cmd_ret) {
-  char line[1024];
-  char *words[MAX_WORDS];
-  int count = 0;
-  snprintf(line, sizeof line, "%s", cmdline);
-  for (char *word = strtok(line, " "); word != NULL && count < MAX_WORDS; word = strtok(NULL, " ")) {
-    words[count++] = word;
+esp_err_t nvs_commit(nvs_handle_t handle) { return handle == NVS_READWRITE ? ESP_OK : ESP_FAIL; }
+
+void nvs_close(nvs_handle_t handle) { (void)handle; }
+
+const char *esp_err_to_name(esp_err_t code) { return code == ESP_OK ? "ESP_OK" : "ESP_FAIL"; }
+
+/* The name "late" is 127.0.0.1 at the second attempt. A look-up of any other name never ends. */
+int getaddrinfo(const char *name, const char *service, const struct addrinfo *hints, struct addrinfo **found) {
+  static struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr = {0x0100007f}};
+  static struct addrinfo result = {.ai_addr = (struct sockaddr *)&address};
+  static int attempts;
+  (void)service, (void)hints;
+  while (strcmp(name, "late") != 0) pause();
+  *found = &result;
+  return attempts++ == 0 ? EAI_FAIL : 0;
+}
+
+void freeaddrinfo(struct addrinfo *found) { (void)found; }
+
+esp_err_t uart_driver_install(uart_port_t port, int rx_bytes, int tx_bytes, int queue_size, QueueHandle_t *queue, int flags) {
+  (void)tx_bytes, (void)queue_size, (void)queue, (void)flags;
+  return port == 0 && rx_bytes > 128 ? ESP_OK : ESP_ERR_INVALID_ARG;
+}
+
+static char next_byte(void) {
+  char byte;
+  if (read(STDIN_FILENO, &byte, 1) != 1) _exit(0);
+  return byte;
+}
+
+static void take_line_for_fakes(void) {
+  char line[16] = "";
+  for (char byte, *at = line; (byte = next_byte()) != '\r' && at < line + sizeof line - 1;) *at++ = byte;
+  if (strcmp(line, "lose") == 0) disconnect(WIFI_REASON_AUTH_FAIL);
+  if (strcmp(line, "break") == 0) is_broken = 1;
+  if (strcmp(line, "led") == 0) printf("%d after %d\n", led_level, led_changes);
+  else printf("%s\n", wifi_calls);
+}
+
+int uart_read_bytes(uart_port_t port, void *into, uint32_t length, TickType_t ticks) {
+  static char last = '\n';
+  struct pollfd input = {STDIN_FILENO, POLLIN, 0};
+  (void)port, (void)length;
+  if (poll(&input, 1, (int)ticks) <= 0) return 0;
+  const char byte = next_byte();
+  if (byte == '!' && last == '\n') {
+    take_line_for_fakes();
+    return 0;
   }
-  if (count == 0) return ESP_ERR_INVALID_ARG;
-  for (int i = 0; i < command_count; i++) {
-    if (strcmp(commands[i].command, words[0]) != 0) continue;
-    *cmd_ret = commands[i].func(count, words);
-    return ESP_OK;
-  }
-  return ESP_ERR_NOT_FOUND;
+  *(char *)into = last = byte;
+  return 1;
 }
-
-static esp_err_t new_repl(esp_console_repl_t **repl) {
-  static esp_console_repl_t console;
-  *repl = &console;
-  return ESP_OK;
-}
-
-esp_err_t esp_console_new_repl_uart(const esp_console_dev_uart_config_t *dev_config,
-                                    const esp_console_repl_config_t *repl_config, esp_console_repl_t **ret_repl) {
-  return dev_config->baud_rate > 0 && repl_config->task_stack_size > 0 ? new_repl(ret_repl) : ESP_ERR_INVALID_ARG;
-}
-
-esp_err_t esp_console_start_repl(esp_console_repl_t *repl) { return repl != NULL ? ESP_OK : ESP_ERR_INVALID_ARG; }
 
 void fake_log(char level, const char *tag, const char *format, ...) {
   char line[1024];
@@ -260,7 +328,8 @@ int64_t esp_timer_get_time(void) {
 }
 
 uint32_t esp_random(void) {
-  static uint32_t state = 2463534242u;
+  static uint32_t state;
+  if (state == 0) state = (uint32_t)getpid() * 2654435761u | 1;
   state ^= state << 13;
   state ^= state >> 17;
   state ^= state << 5;
@@ -272,4 +341,4 @@ void esp_fill_random(void *buf, size_t len) {
   for (size_t i = 0; i < len; i++) bytes[i] = (uint8_t)esp_random();
 }
 
-void esp_restart(void) { exit(3); }
+void esp_restart(void) { _exit(RESTARTED); }

@@ -12,3 +12,4 @@ char *strerror(int error);
 size_t strlen(const char *text);
 int strncmp(const char *left, const char *right, size_t length);
 char *strrchr(const char *text, int character);
+void *memchr(const void *bytes, int byte, size_t length);

@@ -13,3 +13,12 @@ typedef union {
 } wifi_config_t;
 typedef enum { WIFI_EVENT_STA_START = 2, WIFI_EVENT_STA_DISCONNECTED = 5 } wifi_event_t;
 ESP_EVENT_DECLARE_BASE(WIFI_EVENT);
+typedef enum {
+  WIFI_REASON_4WAY_HANDSHAKE_TIMEOUT = 15,
+  WIFI_REASON_NO_AP_FOUND = 201,
+  WIFI_REASON_AUTH_FAIL = 202,
+  WIFI_REASON_HANDSHAKE_TIMEOUT = 204
+} wifi_err_reason_t;
+typedef struct {
+  uint8_t reason;
+} wifi_event_sta_disconnected_t;

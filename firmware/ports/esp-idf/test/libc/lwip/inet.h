@@ -6,3 +6,4 @@ struct in_addr {
 };
 uint16_t lwip_htons(uint16_t number);
 #define ntohs(number) lwip_htons(number)
+#define htons(number) lwip_htons(number)

@@ -25,3 +25,4 @@ int bind(int socket, const struct sockaddr *name, socklen_t length);
 int getsockname(int socket, struct sockaddr *name, socklen_t *length);
 ssize_t recvfrom(int socket, void *into, size_t length, int flags, struct sockaddr *from, socklen_t *from_length);
 ssize_t sendto(int socket, const void *bytes, size_t length, int flags, const struct sockaddr *to, socklen_t to_length);
+int inet_pton(int family, const char *text, void *address);

@@ -1,0 +1,31 @@
+# The portable sources, for the firmware's own builds and for the ESP-IDF component.
+
+get_filename_component(METALRAFT_FIRMWARE ${CMAKE_CURRENT_LIST_DIR}/.. ABSOLUTE)
+
+function(metalraft_paths NAME)
+  list(TRANSFORM ARGN PREPEND ${METALRAFT_FIRMWARE}/ OUTPUT_VARIABLE paths)
+  set(${NAME} ${paths} PARENT_SCOPE)
+endfunction()
+
+metalraft_paths(METALRAFT_INCLUDE_DIRS include base flash frame kv seal net node settings console)
+
+# The parts that also build alone, each with its own CMakeLists.txt.
+metalraft_paths(METALRAFT_PART_SOURCES
+  base/configuration.c base/crc32c.c base/heap.c base/sha256.c
+  flash/flash_format.c flash/flash_log.c flash/flash_recovery.c flash/flash_ring.c flash/flash_state.c flash/flash_walk.c
+  frame/frame.c
+  kv/kv.c kv/kv_machine.c kv/kv_reader.c
+  seal/seal.c seal/seal_keys.c seal/seal_random.c)
+
+metalraft_paths(METALRAFT_CORE_SOURCES core/core.c core/fault.c core/natives.c core/node.c)
+
+metalraft_paths(METALRAFT_NODE_SOURCES
+  net/peers.c
+  node/bootstrap.c node/effects.c node/forwarder.c node/hello.c node/join.c node/members.c node/node.c node/pending.c
+  node/rpc.c node/rpc_server.c node/snapshots.c node/status.c node/wire.c
+  wasm/wasm_machine.c
+  settings/settings.c
+  console/console.c console/line.c console/report.c)
+
+# For systems with sockets and POSIX threads.
+metalraft_paths(METALRAFT_SOCKET_SOURCES net/resolver.c net/udp.c)

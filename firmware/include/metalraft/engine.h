@@ -1,0 +1,90 @@
+/*
+ * The engine that runs WebAssembly modules: the core, and a machine that is a .wasm file. engine/wamr.c interprets them;
+ * engine/wasm2c.c runs the C that they were translated to at build time. A program has one engine, and uses it from one thread.
+ */
+#ifndef METALRAFT_ENGINE_H
+#define METALRAFT_ENGINE_H
+
+#include <stdint.h>
+
+/* Bytes of an engine's error text, with the closing 0. */
+#define MR_ENGINE_ERROR 128u
+
+typedef struct mr_instance_options {
+  /* The module. The compiled engine finds its code by the digest, and does not look at the bytes. */
+  const uint8_t *bytes;
+  uint32_t length;
+  const uint8_t *sha256;
+  /* The stack that its calls may take: the interpreter's own, or a part of the caller's. */
+  uint32_t stack_bytes;
+  /* Linear memory for mr_instance_allocate, after the module's own data. */
+  uint32_t heap_bytes;
+} mr_instance_options;
+
+/* A module with its memory. It must not move while it is open. */
+typedef struct mr_instance {
+  /* Linear memory never moves and never grows. */
+  uint8_t *memory;
+  uint32_t memory_bytes;
+  /* The engine's own. */
+  void *code;
+  void *module;
+  void *state;
+  void *environment;
+} mr_instance;
+
+typedef enum mr_call_result {
+  MR_CALL_RETURNED,
+  /* The module's code trapped, as it does on every engine. */
+  MR_CALL_TRAPPED,
+  /* This engine ran out of stack, where another one may not. */
+  MR_CALL_EXHAUSTED
+} mr_call_result;
+
+/* A function that modules import. Its first parameter is an environment for mr_instance_of; the others are words. */
+typedef struct mr_import {
+  const char *name;
+  void *function;
+  const char *signature;
+  void *unused;
+} mr_import;
+
+/* "fast" or "classic" for WAMR's interpreters, or "wasm2c". */
+const char *mr_engine_name(void);
+
+/* Starts the engine on a pool, aligned to 8, from which it takes all memory. Returns whether it started. */
+int mr_engine_start(uint8_t *pool, uint32_t pool_bytes);
+void mr_engine_stop(void);
+
+/* The size of the smallest pool that would have been enough so far. */
+uint32_t mr_engine_pool_needed(void);
+
+/* Takes memory from the pool; NULL if there is no room. */
+void *mr_engine_allocate(uint32_t bytes);
+void mr_engine_free(void *block);
+
+/* Offers the functions of an import module. The engine keeps the table, and may sort it. Returns whether it had room. */
+int mr_engine_register(const char *module, mr_import *imports, uint32_t count);
+
+/* Returns 0, or -1 with the reason in `error`. Either way, mr_instance_close releases what was taken. */
+int mr_instance_open(mr_instance *instance, const mr_instance_options *options, char error[MR_ENGINE_ERROR]);
+void mr_instance_close(mr_instance *instance);
+
+/* An exported function; NULL if there is none of that name. */
+void *mr_instance_function(mr_instance *instance, const char *name);
+
+/* Calls a function. `words` has the arguments, and afterwards the result in front. If it does not return, `error` says why. */
+mr_call_result mr_instance_call(mr_instance *instance, void *function, uint32_t *words, uint32_t count,
+                                char error[MR_ENGINE_ERROR]);
+
+/* For imports: the instance that calls. */
+mr_instance *mr_instance_of(void *environment);
+
+/* For imports: ends the call with a trap. It may return: then the import must do so too, and its result is ignored. */
+void mr_instance_trap(mr_instance *instance, const char *reason);
+
+/* Takes linear memory, aligned to 8 and filled with 0. Returns its address, or 0 if there is no room. */
+uint32_t mr_instance_allocate(mr_instance *instance, uint32_t bytes);
+void mr_instance_free(mr_instance *instance, uint32_t address);
+
+#endif

@@ -1,0 +1,96 @@
+/*
+ * The machine trait: the application's replicated state machine.
+ *
+ * Every member applies the same commands in the same order. So `apply` may depend only on the state, the command and its index:
+ * no clock, no randomness, no I/O. All functions run on the node's thread, one at a time, and must not call the node.
+ *
+ * A function returns a code. 0 is success. A positive code is a result like any other, and is the same on all members. A negative
+ * code says that this member cannot continue, and stops it.
+ */
+#ifndef METALRAFT_MACHINE_H
+#define METALRAFT_MACHINE_H
+
+#include <stdint.h>
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* The longest result of a command. A leader keeps the latest results, for members that repeat a forwarded command. */
+#define METALRAFT_RESULT_BYTES 64u
+
+/* Room for a result. `length` is 0 at the call. */
+typedef struct metalraft_buffer {
+  uint8_t *bytes;
+  uint32_t capacity;
+  uint32_t length;
+} metalraft_buffer;
+
+/* Takes a snapshot in pieces of any size: writer->write(writer, bytes, length). */
+typedef struct metalraft_writer {
+  void (*write)(struct metalraft_writer *writer, const void *bytes, uint32_t length);
+} metalraft_writer;
+
+/* Hands out a snapshot of `length` bytes in pieces: reader->read(reader, into, length) returns 0, or -1 beyond the end. */
+typedef struct metalraft_reader {
+  int (*read)(struct metalraft_reader *reader, void *into, uint32_t length);
+  uint32_t length;
+} metalraft_reader;
+
+typedef struct metalraft_machine {
+  /* Members refuse each other unless their machines have the same name. Put a version in it, such as "thermostat 2". */
+  const char *name;
+  /* The longest snapshot. Flash keeps room for two. */
+  uint32_t max_snapshot_bytes;
+  /* The first argument of every function. */
+  void *context;
+  /* Sets the initial state. Called at every start of the node. */
+  int32_t (*start)(void *context);
+  /* Applies a committed command. A command that makes no sense gets a positive code. */
+  int32_t (*apply)(void *context, uint64_t index, const uint8_t *command, uint32_t length, metalraft_buffer *result);
+  /* Reads the state, and does not change it. */
+  int32_t (*query)(void *context, const uint8_t *query, uint32_t length, metalraft_buffer *result);
+  /* Writes the state. Equal states must give equal bytes: their SHA-256 is the digest that members show. */
+  void (*snapshot)(void *context, metalraft_writer *writer);
+  /* Replaces the state. Any code but 0 stops the member. */
+  int32_t (*restore)(void *context, metalraft_reader *reader);
+
+  /* The rest may be NULL. */
+
+  /* Releases what `start` took. */
+  void (*stop)(void *context);
+  /* The meaning of a code, for people. */
+  const char *(*describe)(void *context, int32_t code);
+  /* Lets the leader keep a forwarded command out of the log: returns a positive code, and sets a hint for the operator. */
+  int32_t (*check)(void *context, const uint8_t *command, uint32_t length, const char **hint);
+  /* The number of items in the state, which `status` shows as "keys". */
+  uint32_t (*count)(void *context);
+} metalraft_machine;
+
+/* The name of the key-value store, the only machine that members without a hello run (node/hello.c). */
+#define METALRAFT_STORE_NAME "kv"
+
+/* What became of a command. */
+typedef enum metalraft_outcome {
+  /* It is committed and was applied, once. */
+  METALRAFT_DONE = 0,
+  /* It has not taken effect and never will: it is safe to repeat. */
+  METALRAFT_NOT_DONE = 1,
+  /* It may have taken effect, or may yet. */
+  METALRAFT_UNKNOWN = 2
+} metalraft_outcome;
+
+/* The key-value store of `metalraft serve`, with room for 4 KiB. A program has one. */
+const metalraft_machine *metalraft_store_machine(void);
+
+/* A file from `metalraft machine build`, whose bytes must stay where they are. A program has one. */
+const metalraft_machine *metalraft_wasm_machine(const uint8_t *bytes, uint32_t length);
+
+/* The machine of a program that is built with METALRAFT_MACHINE_SOURCES, for Linux and the emulated board. */
+const metalraft_machine *metalraft_app_machine(void);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif

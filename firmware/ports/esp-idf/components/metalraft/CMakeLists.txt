@@ -1,0 +1,44 @@
+# The component: the portable firmware, and its thread and partition. It works from its place in a built clone of MetalRaft.
+
+include(${CMAKE_CURRENT_LIST_DIR}/../../../../cmake/sources.cmake)
+
+idf_component_register(
+  SRCS calls.c flash_partition.c replica.c
+    ${METALRAFT_PART_SOURCES} ${METALRAFT_CORE_SOURCES} ${METALRAFT_NODE_SOURCES} ${METALRAFT_SOCKET_SOURCES}
+  INCLUDE_DIRS include ${METALRAFT_FIRMWARE}/include
+  PRIV_INCLUDE_DIRS ${METALRAFT_INCLUDE_DIRS}
+  PRIV_REQUIRES esp_partition esp_timer lwip mbedtls pthread vfs)
+
+if(NOT CONFIG_MBEDTLS_CHACHAPOLY_C)
+  message(FATAL_ERROR "MetalRaft needs ChaCha20-Poly1305: add CONFIG_MBEDTLS_CHACHA20_C=y, CONFIG_MBEDTLS_POLY1305_C=y and "
+    "CONFIG_MBEDTLS_CHACHAPOLY_C=y to sdkconfig.defaults, or set them in menuconfig under mbedTLS")
+endif()
+
+set(module ${METALRAFT_FIRMWARE}/../build/metalraft.wasm)
+if(NOT EXISTS ${module})
+  message(FATAL_ERROR "${module} is not there: make it with npm run build, in MetalRaft's folder")
+endif()
+
+if(CONFIG_METALRAFT_ENGINE_WASM2C)
+  set(engine wasm2c)
+elseif(CONFIG_WAMR_INTERP_FAST)
+  set(engine fast)
+else()
+  set(engine classic)
+endif()
+
+include(${METALRAFT_FIRMWARE}/cmake/engine.cmake)
+set(machine "")
+if(NOT "${CONFIG_METALRAFT_MACHINE_FILE}" STREQUAL "")
+  idf_build_get_property(project_dir PROJECT_DIR)
+  get_filename_component(machine "${CONFIG_METALRAFT_MACHINE_FILE}" ABSOLUTE BASE_DIR ${project_dir})
+  if(NOT EXISTS ${machine})
+    message(FATAL_ERROR "${machine} is not there: make it with metalraft machine build")
+  endif()
+  metalraft_embed(${COMPONENT_LIB} metalraft_machine_file ${machine})
+  target_compile_definitions(${COMPONENT_LIB} PRIVATE METALRAFT_HAS_MACHINE_FILE)
+endif()
+metalraft_engine(${COMPONENT_LIB} ${engine} ${module} ${machine})
+
+# Also in a project that is built for debugging, where a commit would take half as long again.
+target_compile_options(${COMPONENT_LIB} PRIVATE -O2)

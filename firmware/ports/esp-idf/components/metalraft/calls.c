@@ -1,0 +1,168 @@
+/* The calls of metalraft.h that the member's thread carries out for another task. */
+#include <pthread.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "kv.h"
+#include "replica.h"
+
+typedef char sizes_agree[METALRAFT_LINE_BYTES == MR_CONSOLE_LINE && METALRAFT_RESPONSE_BYTES == MR_CONSOLE_RESPONSE ? 1 : -1];
+
+typedef struct request {
+  replica_call call;
+  mr_node *node;
+  /* A command, a query, a value or a line; and a key or this member's address. */
+  const void *bytes;
+  uint32_t length;
+  const char *text;
+  metalraft_reply *reply;
+  metalraft_outcome outcome;
+} request;
+
+static request *request_of(replica_call *call, mr_console *console) {
+  request *own = (request *)(void *)call;
+  own->node = console->node;
+  return own;
+}
+
+static void set_code(request *own, int32_t code) {
+  own->reply->code = code;
+  if (code != 0) own->reply->reason = mr_node_code_text(own->node, code);
+}
+
+static void done(void *context, const mr_completion *completion) {
+  request *own = context;
+  metalraft_reply *reply = own->reply;
+  own->outcome = completion->outcome;
+  reply->index = completion->index;
+  reply->length = completion->length < reply->capacity ? completion->length : reply->capacity;
+  if (reply->length > 0) memcpy(reply->result, completion->result, reply->length);
+  set_code(own, completion->code);
+  if (completion->outcome == METALRAFT_UNKNOWN) reply->reason = "it was lost, or may yet take effect";
+  else if (completion->status != METALRAFT_STATUS_OK) reply->reason = mr_status_text(completion->status);
+  replica_complete(&own->call);
+}
+
+static void complete_if_refused(request *own, int32_t status) {
+  const mr_completion refused = {.outcome = METALRAFT_NOT_DONE, .status = status};
+  if (status != METALRAFT_STATUS_OK) done(own, &refused);
+}
+
+static void clear(metalraft_reply *reply) {
+  *reply = (metalraft_reply){.result = reply->result, .capacity = reply->capacity, .reason = ""};
+}
+
+static metalraft_outcome perform(request own) {
+  metalraft_reply unwanted = {.result = NULL};
+  if (own.reply == NULL) own.reply = &unwanted;
+  clear(own.reply);
+  const char *refusal = replica_run(&own.call);
+  if (refusal == NULL) return own.outcome;
+  own.reply->reason = refusal;
+  return METALRAFT_NOT_DONE;
+}
+
+static void run_propose(replica_call *call, mr_console *console) {
+  request *own = request_of(call, console);
+  complete_if_refused(own, mr_node_submit(own->node, own->bytes, own->length, done, own));
+}
+
+metalraft_outcome metalraft_replica_propose(const void *command, uint32_t length, metalraft_reply *reply) {
+  return perform((request){.call = {.run = run_propose}, .bytes = command, .length = length, .reply = reply});
+}
+
+/* A put; without a value, a delete. The command is made here, on the larger stack. */
+static void run_write(replica_call *call, mr_console *console) {
+  uint8_t command[MR_NODE_MESSAGE];
+  request *own = request_of(call, console);
+  const uint32_t length = own->bytes == NULL ? mr_kv_encode_delete(command, sizeof command, own->text)
+                                             : mr_kv_encode_put(command, sizeof command, own->text, own->bytes, own->length);
+  complete_if_refused(own, length == 0 ? METALRAFT_STATUS_TOO_LARGE : mr_node_submit(own->node, command, length, done, own));
+}
+
+metalraft_outcome metalraft_store_put(const char *key, const void *value, uint32_t length, metalraft_reply *reply) {
+  const void *bytes = length == 0 ? "" : value;
+  return perform((request){.call = {.run = run_write}, .bytes = bytes, .length = length, .text = key, .reply = reply});
+}
+
+metalraft_outcome metalraft_store_delete(const char *key, metalraft_reply *reply) {
+  return perform((request){.call = {.run = run_write}, .text = key, .reply = reply});
+}
+
+static void query(request *own) {
+  metalraft_buffer result = {own->reply->result, own->reply->capacity, 0};
+  set_code(own, mr_node_query(own->node, own->bytes, own->length, &result));
+  own->reply->length = result.length;
+  own->outcome = METALRAFT_DONE;
+}
+
+static void read_done(void *context, const mr_completion *completion) {
+  request *own = context;
+  if (completion->outcome != METALRAFT_DONE) {
+    done(own, completion);
+    return;
+  }
+  query(own);
+  replica_complete(&own->call);
+}
+
+static void run_read(replica_call *call, mr_console *console) {
+  request *own = request_of(call, console);
+  complete_if_refused(own, mr_node_read(own->node, METALRAFT_READ_KIND_INDEX, read_done, own));
+}
+
+static void run_local(replica_call *call, mr_console *console) {
+  query(request_of(call, console));
+  replica_complete(call);
+}
+
+metalraft_outcome metalraft_replica_query(const void *input, uint32_t length, metalraft_consistency consistency,
+                                          metalraft_reply *reply) {
+  const bool is_local = consistency == METALRAFT_LOCAL;
+  request own = {.call = {.run = is_local ? run_local : run_read}, .bytes = input, .length = length, .reply = reply};
+  mr_console *console = replica_own_console();
+  if (!is_local || console == NULL || reply == NULL) return perform(own);
+  clear(reply);
+  query(request_of(&own.call, console));
+  return METALRAFT_DONE;
+}
+
+static void run_join(replica_call *call, mr_console *console) {
+  request *own = request_of(call, console);
+  complete_if_refused(own, mr_node_join(own->node, own->bytes, own->text, done, own));
+}
+
+metalraft_outcome metalraft_replica_join(const char *address, const char *own_address, metalraft_reply *reply) {
+  return perform((request){.call = {.run = run_join}, .bytes = address, .text = own_address, .reply = reply});
+}
+
+static void print(void *context, const char *line) {
+  request *own = context;
+  snprintf(own->reply->result, own->reply->capacity, "%s", line);
+  replica_complete(&own->call);
+}
+
+static void run_line(replica_call *call, mr_console *console) {
+  char line[MR_CONSOLE_LINE];
+  request *own = request_of(call, console);
+  console->print = print;
+  console->context = own;
+  memcpy(line, own->bytes, own->length + 1);
+  mr_console_line(console, line);
+}
+
+void metalraft_replica_console(const char *line, char response[METALRAFT_RESPONSE_BYTES]) {
+  /* One line at a time: the console has one place for its responses. */
+  static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+  metalraft_reply reply = {.result = response, .capacity = METALRAFT_RESPONSE_BYTES};
+  request own = {.call = {.run = run_line}, .bytes = line, .length = (uint32_t)strlen(line), .reply = &reply};
+  const char *refusal = "the line is too long";
+  if (replica_own_console() != NULL) {
+    refusal = replica_run(&own.call);
+  } else if (own.length < METALRAFT_LINE_BYTES) {
+    pthread_mutex_lock(&lock);
+    refusal = replica_run(&own.call);
+    pthread_mutex_unlock(&lock);
+  }
+  if (refusal != NULL) snprintf(response, METALRAFT_RESPONSE_BYTES, "refused: %s", refusal);
+}

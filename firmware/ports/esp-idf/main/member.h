@@ -1,0 +1,11 @@
+/* This board's member of the cluster, started from the settings. */
+#ifndef ESP_MEMBER_H
+#define ESP_MEMBER_H
+
+/* The label of the log's partition in partitions.csv. */
+#define MEMBER_PARTITION "raftlog"
+
+/* Returns NULL, or the problem. */
+const char *member_start(void);
+
+#endif

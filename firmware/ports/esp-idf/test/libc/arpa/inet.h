@@ -1,0 +1,2 @@
+#pragma once
+#include "lwip/inet.h"

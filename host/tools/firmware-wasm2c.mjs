@@ -1,0 +1,92 @@
+/**
+ * Translates a module to one file of C for the firmware's compiled engine (firmware/engine/wasm2c.c). The build runs it:
+ *
+ *   node host/tools/firmware-wasm2c.mjs MODULE.wasm SYMBOL OUTPUT.c
+ *
+ * The pinned wasm2c of the package `wabt` does the translation. Its accesses to memory add and compare in 64 bits, which is slow on
+ * a microcontroller, so they are replaced with the macros of firmware/engine/wasm-rt.h. An access that is left over is an error.
+ */
+
+import { execFileSync } from "node:child_process";
+import { createHash } from "node:crypto";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { createRequire } from "node:module";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+
+const WASM2C = join(dirname(createRequire(import.meta.url).resolve("wabt")), "bin/wasm2c");
+const MEMORY = "&instance->w2c_memory";
+const ACCESS = String.raw`i(32|64)_(load|store)(8|16|32)?(?:_([su]))?\(${MEMORY}, \(u64\)\((\w+)\)(?: \+ (\d+)u?)?(?:, (\w+))?\)`;
+/** A function of the module: its head with its locals, and its statements. */
+const FUNCTION = /^ {2}FUNC_PROLOGUE;\n([\s\S]*?)^}/gm;
+
+/** @param {string} file @param {string} name The module's name in C. @returns {{ header: string, source: string }} */
+function runWasm2c(file, name) {
+  const folder = mkdtempSync(join(tmpdir(), "metalraft-wasm2c-"));
+  try {
+    execFileSync(process.execPath, [WASM2C, file, "-n", name, "-o", join(folder, "module.c")], { stdio: "inherit" });
+    return {
+      header: readFileSync(join(folder, "module.h"), "utf8"),
+      source: readFileSync(join(folder, "module.c"), "utf8").replace('#include "module.h"', ""),
+    };
+  } finally {
+    rmSync(folder, { recursive: true, force: true });
+  }
+}
+
+/** @param {string} statements The body of a function, after its prologue. */
+function rewriteFunction(statements) {
+  const rewritten = statements
+    .replaceAll(new RegExp(ACCESS, "g"), (_, width, kind, bits = width, sign = "u", address, offset = 0, value) => {
+      const cell = `MR_MEMORY(${sign}${bits}, ${address}, ${offset}u)`;
+      return kind === "store" ? `${cell} = (u${bits})${value}` : `(u${width})(${sign}${width})${cell}`;
+    })
+    .replaceAll(`memory_copy(${MEMORY}, ${MEMORY}, `, "MR_COPY(")
+    .replaceAll(`memory_fill(${MEMORY}, `, "MR_FILL(");
+  const left = /^.*(w2c_memory|CALL_INDIRECT).*$/m.exec(rewritten);
+  if (left !== null) throw new Error(`the compiled engine does not have this instruction: ${left[0].trim()}`);
+  return `  ${/\(instance[,)]|\(instance->Z_/.test(rewritten) ? "MR_PROLOGUE" : "MR_LEAF_PROLOGUE"};\n${rewritten}}`;
+}
+
+/** The module's entry in the engine's list: firmware/engine/compiled.h.
+ * @param {string} name @param {string} header @param {string} source @param {Uint8Array} bytes */
+function describeModule(name, header, source, bytes) {
+  const dataBytes = /w2c___heap_base = (\d+)u;/.exec(source)?.[1];
+  if (dataBytes === undefined) throw new Error("the module exports no __heap_base");
+  const exported = [...header.matchAll(new RegExp(String.raw`^(u32|void) Z_${name}Z_(\w+)\((.*)\);$`, "gm"))];
+  const calls = exported.map(([, type, id, parameters = ""]) => {
+    const words = parameters.split(", ").map((_, at) => (at === 0 ? "&state" : `words[${at - 1}]`));
+    const call = `Z_${name}Z_${id}(${words.join(", ")})`;
+    return `static u32 call_${id}(const u32 *words) { return ${type === "void" ? `${call}, 0` : call}; }`;
+  });
+  const importModules = header.match(/^struct Z_\w+_instance_t;$/gm) ?? [];
+  return `
+static Z_${name}_instance_t state;
+${calls.join("\n")}
+static const mr_compiled_export exports[] = {${exported.map(([, , id]) => `{"${id}", call_${id}}, `).join("")}{0, 0}};
+static void instantiate(mr_instance *owner) {
+  state.w2c_memory = (wasm_rt_memory_t){owner->memory, owner->memory_bytes};
+  Z_${name}_instantiate(&state${", (void *)owner".repeat(importModules.length)});
+}
+const mr_compiled_module ${name} = {{${[...createHash("sha256").update(bytes).digest()]}}, ${dataBytes}, instantiate, exports};
+`;
+}
+
+/** @param {string} file @param {string} name */
+function translate(file, name) {
+  const { header, source } = runWasm2c(file, name);
+  const imports = WebAssembly.Module.imports(new WebAssembly.Module(readFileSync(file)));
+  return [
+    "/* Made by host/tools/firmware-wasm2c.mjs. */\n#undef NDEBUG\n#define NDEBUG",
+    ...imports.map(({ module, name: id }) => `#define Z_${module}Z_${id} mr_import_${module}_${id}`),
+    header,
+    source.replaceAll(FUNCTION, (_, statements) => rewriteFunction(statements)),
+    describeModule(name, header, source, readFileSync(file)),
+  ].join("\n");
+}
+
+const [file, name, output] = process.argv.slice(2);
+if (file === undefined || name === undefined || output === undefined) {
+  throw new Error("usage: firmware-wasm2c.mjs MODULE.wasm SYMBOL OUTPUT.c");
+}
+writeFileSync(output, translate(file, name));

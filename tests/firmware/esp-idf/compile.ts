@@ -1,0 +1,75 @@
+/**
+ * Compiles the component and the example as ESP-IDF does, but against stubs: of ESP-IDF's
+ * headers and of the C library's and lwIP's as ESP-IDF has them. The headers of this machine are out of reach.
+ */
+
+import { spawnSync } from "node:child_process";
+import { mkdtempSync } from "node:fs";
+import { join } from "node:path";
+import { crateFolder } from "../../../host/tools/firmware-crates.mjs";
+import { PROJECT, SOURCES, type Target, writeSdkconfig } from "./project.js";
+
+const FIRMWARE = join(PROJECT, "../..");
+const TEST = join(PROJECT, "test");
+const HEADERS_MANIFEST = "firmware/ports/esp-idf/test/Cargo.toml";
+
+/** The flags of ESP-IDF's project.cmake that decide what is an error, and stricter ones. */
+const FLAGS = ["-std=gnu17", "-D_GNU_SOURCE", "-DESP_PLATFORM", "-Wall", "-Wextra", "-Werror"];
+
+const PORTABLE = ["include", "base", "flash", "frame", "kv", "seal", "net", "node", "settings", "console"];
+const INCLUDES = [join(PROJECT, "components/metalraft/include"), ...PORTABLE.map((folder) => join(FIRMWARE, folder))];
+/** The portable files that use the system's sockets and threads. */
+const SOCKETS = ["net/resolver.c", "net/udp.c"].map((file) => join(FIRMWARE, file));
+
+function ask(argument: string): string {
+  return spawnSync("cc", [argument], { encoding: "utf8" }).stdout.trim();
+}
+
+export interface Compilation {
+  readonly target: Target;
+  readonly settings: Readonly<Record<string, string>>;
+  readonly folder: string;
+  /** Folders with headers that come before the stubs, and headers that come before everything. */
+  readonly before?: readonly string[];
+  readonly after?: readonly string[];
+  readonly prelude?: string;
+}
+
+/** Lets the compiler read the port's own sources, which depend on settings and target; answers what it complains about. */
+export function compile({ after = [], before = [], folder, prelude, settings, target }: Compilation): string {
+  const place = mkdtempSync(join(folder, `${target}-`));
+  writeSdkconfig(place, target, settings);
+  const folders = [place, ...before, join(TEST, "stubs"), ...after, ...INCLUDES];
+  const system = ["-nostdinc", "-isystem", join(TEST, "libc"), "-isystem", ask("-print-file-name=include")];
+  const first = prelude === undefined ? [] : ["-include", prelude];
+  const all = [
+    ...FLAGS,
+    "-fsyntax-only",
+    ...system,
+    ...first,
+    ...folders.map((path) => `-I${path}`),
+    ...SOURCES,
+    ...SOCKETS,
+  ];
+  return spawnSync("cc", all, { encoding: "utf8" }).stderr;
+}
+
+/** What the crate has of ESP-IDF's real headers, for `compile`. */
+export async function realHeaders(target: Target): Promise<Pick<Compilation, "after" | "before" | "prelude">> {
+  const crate = await crateFolder(HEADERS_MANIFEST, "esp-wifi-sys");
+  return {
+    before: [join(crate, "headers"), join(crate, "headers/local"), join(TEST, "real")],
+    after: [join(crate, "include"), join(crate, "include", target)],
+    prelude: join(TEST, "real/prelude.h"),
+  };
+}
+
+/** Names that the objects of some libraries take from elsewhere, but for those of the compiler and its C library's own. */
+export function symbolsTaken(libraries: readonly string[]): string[] {
+  const namesOf = (which: string) => {
+    const lines = spawnSync("nm", [which, ...libraries], { encoding: "utf8" }).stdout.split("\n");
+    return new Set(lines.map((line) => line.trim().split(" ").at(-1) ?? ""));
+  };
+  const own = namesOf("--defined-only");
+  return [...namesOf("--undefined-only")].filter((name) => /^[a-zA-Z]\w*$/.test(name) && !own.has(name)).sort();
+}

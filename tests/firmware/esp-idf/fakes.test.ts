@@ -1,0 +1,268 @@
+/** The component and its example, built by their own CMakeLists.txt, on fakes of ESP-IDF: firmware/ports/esp-idf/test/. */
+
+import { execFileSync, spawn } from "node:child_process";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { createInterface } from "node:readline";
+import { setTimeout as sleep } from "node:timers/promises";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { shippedCore } from "../../../host/core/module.js";
+import { freePorts } from "../../integration/ports.js";
+import { symbolsTaken } from "./compile.js";
+import { BUILT, PROJECT, partition, rootOf, writeSdkconfig } from "./project.js";
+
+const WAMR = rootOf("WAMR");
+/** The presets. Sizes are those for a PC's pointers. */
+const CHOSEN = {
+  METALRAFT_WIFI_SSID: '"a network"',
+  METALRAFT_ELECTION_TIMEOUT: "200",
+  METALRAFT_LED_PIN: "5",
+  METALRAFT_DATAGRAM_KEY: `"${"5e".repeat(32)}"`,
+  METALRAFT_POOL_KIB: "2048",
+  METALRAFT_THREAD_STACK: "262144",
+  ESP_CONSOLE_UART_DEFAULT: "y",
+  ESP_CONSOLE_UART_NUM: "0",
+};
+/** The exit status of the fakes when the board restarts. */
+const RESTARTED = 3;
+const STORED = "ok: it counts from the next restart on";
+
+let folder = "";
+let boards = 0;
+
+/** The environment of fakes.c. */
+type Hardware = Readonly<Record<string, string>> & { readonly FAKE_FLASH: string };
+
+function newHardware(kind: Readonly<Record<string, string>> = {}): Hardware {
+  return { ...kind, FAKE_FLASH: join(folder, `${++boards}.flash`) };
+}
+
+class FakeBoard {
+  log = "";
+  readonly ended: Promise<number | null>;
+  readonly #input: NodeJS.WritableStream;
+  readonly #responses: AsyncIterator<string>;
+
+  constructor(
+    readonly hardware: Hardware,
+    program = "example",
+  ) {
+    const child = spawn(join(folder, "build", program), [], { env: hardware });
+    onTestFinished(() => void child.kill("SIGKILL"));
+    this.#input = child.stdin;
+    // A line may be typed after the board has ended.
+    this.#input.on("error", () => undefined);
+    this.#responses = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
+    child.stderr.on("data", (text: Buffer) => {
+      this.log += text.toString();
+    });
+    this.ended = new Promise((resolve) => child.once("close", resolve));
+  }
+
+  /** Types a line; resolves with its response, or "gone". */
+  async type(line: string): Promise<string> {
+    this.#input.write(`${line}\r\n`);
+    const { done, value } = await this.#responses.next();
+    return done === true ? "gone" : value;
+  }
+
+  /** Types a line until its response matches. */
+  async until(line: string, wanted: RegExp): Promise<string> {
+    for (; ; await sleep(10)) {
+      const response = await this.type(line);
+      if (wanted.test(response) || response === "gone") return response;
+    }
+  }
+
+  /** Stores settings, and restarts. */
+  async setUp(settings: Readonly<Record<string, string | number>>, program?: string): Promise<FakeBoard> {
+    for (const [name, value] of Object.entries(settings))
+      expect(await this.type(`setup ${name} ${value}`)).toBe(STORED);
+    expect(await this.type("restart")).toBe("ok");
+    expect(await this.ended).toBe(RESTARTED);
+    return new FakeBoard(this.hardware, program);
+  }
+
+  /** Cuts the power, and gives it back. */
+  async powerCycle(): Promise<FakeBoard> {
+    this.#input.end();
+    await this.ended;
+    return new FakeBoard(this.hardware);
+  }
+}
+
+/** A board that is set up as a cluster of one. */
+async function loneBoard(hardware = newHardware(), program?: string): Promise<{ board: FakeBoard; port: number }> {
+  const [port = 0] = await freePorts(1);
+  return { board: await new FakeBoard(hardware).setUp({ id: 1, port, members: `1=127.0.0.1:${port}` }, program), port };
+}
+
+describe.skipIf(WAMR === undefined)("on fakes of ESP-IDF", () => {
+  beforeAll(() => {
+    folder = mkdtempSync(join(tmpdir(), "metalraft-esp-idf-"));
+    writeSdkconfig(folder, "esp32c3", CHOSEN);
+    const settings = {
+      WAMR_INCLUDE: join(WAMR ?? "", "core/iwasm/include"),
+      WAMR_LIBRARY: join(BUILT, "libvmlib.a"),
+      MBEDTLS_ROOT: rootOf("MBEDTLS"),
+      MBEDTLS_LIBRARY: join(BUILT, "parts/seal/libmr_mbedtls.a"),
+      SDKCONFIG: folder,
+      PARTITION: partition("raftlog").size,
+    };
+    const given = Object.entries(settings).map(([name, value]) => `-D${name}=${value}`);
+    const build = join(folder, "build");
+    execFileSync("cmake", ["-S", join(PROJECT, "test"), "-B", build, ...given], { stdio: "pipe" });
+    execFileSync("cmake", ["--build", build, "--parallel", "2"], { stdio: "pipe" });
+  }, 300_000);
+  afterAll(() => rmSync(folder, { recursive: true, force: true }));
+
+  it("the sources take from elsewhere what the port's README lists, and nothing else", () => {
+    const rows = readFileSync(join(PROJECT, "README.md"), "utf8").matchAll(/^\| (`\w+`(?:, `\w+`)*) \| `.+\.h` \|/gm);
+    const listed = [...rows].flatMap(([, names = ""]) => names.replaceAll("`", "").split(", "));
+    const libraries = ["main", "metalraft"].map((name) => join(folder, `build/${name}/lib${name}.a`));
+    expect(listed.sort()).toEqual(symbolsTaken(libraries));
+  });
+
+  it("another project uses the component from several tasks, with its own app_main and machine", async () => {
+    expect(await new FakeBoard(newHardware(), "own_project").type("")).toBe("passed");
+  });
+
+  it("a board with the defaults founds no cluster", async () => {
+    const board = new FakeBoard(newHardware());
+    expect(await board.type("put a b")).toBe("refused: the member is not started");
+    expect(board.log).toContain("this board has no id yet: type setup, or join ADDRESS");
+    expect(await board.type("setup")).toBe(
+      "id 0; cluster 1; members (none); port 7400; wifi a network; password (none); key (set)",
+    );
+  });
+
+  it("setup refuses what cannot work, and stores a value as it was typed", async () => {
+    const board = new FakeBoard(newHardware());
+    for (const line of [
+      "id x",
+      "id -1",
+      "id 4294967296",
+      "cluster 0",
+      "port 0",
+      "members 1=a",
+      "key 12",
+      "colour red",
+    ]) {
+      expect(await board.type(`setup ${line}`), line).toMatch(/^refused: /);
+    }
+    const again = await board.setUp({ wifi: 'Caf\u00e9 "a\\b"' });
+    expect(await again.type("!wifi")).toBe('init mode config:Caf\u00e9 "a\\b":0 awake start connect connect');
+  });
+
+  it("a board leads, and keeps quotes, backslashes and any number of words", async () => {
+    const { board } = await loneBoard();
+    const value = `{"a": "b\\c"}  ${"word ".repeat(60)}.`;
+    expect(await board.type(`put key ${value}`)).toMatch(/^ok \d+$/);
+    expect((await board.type("get key")).replace(/^value \d+ /, "")).toBe(value);
+    expect(await board.type("put typo abx\u00e9\b\u007fc")).toMatch(/^ok/);
+    expect(await board.type("get typo")).toMatch(/^value \d+ abc$/);
+    expect(await board.type(`put long ${"x".repeat(600)}`)).toBe("refused: the line is too long");
+    expect(await board.type("get long")).toBe("none");
+    expect(board.log).toContain(`node 1, core ${shippedCore().sha256}, fast interpreter`);
+    expect(board.log).toContain("this board's address is 127.0.0.1");
+  });
+
+  it.each([
+    ["plain", {}],
+    ["encrypted", { FAKE_ENCRYPTED: "1" }],
+  ])(
+    "a board finds its log on %s flash after a loss of power",
+    async (kind, environment) => {
+      const { board } = await loneBoard(newHardware(environment));
+      // More than half of the log, so that a snapshot is taken.
+      for (let i = 0; i < 300; i++) expect(await board.type(`put key${i % 8} value-${i}`)).toMatch(/^ok \d+$/);
+      expect(JSON.parse(await board.type("status")).snapshots).toBeGreaterThan(0);
+      const again = await board.powerCycle();
+      expect(await again.type("put one more")).toMatch(/^ok/);
+      for (let i = 292; i < 300; i++) expect(await again.type(`get key${i % 8}`)).toMatch(new RegExp(` value-${i}$`));
+      expect(readFileSync(board.hardware.FAKE_FLASH).includes("value-299")).toBe(kind === "plain");
+    },
+    60_000,
+  );
+
+  it("boards with one image join by the address of any member, and write on each", async () => {
+    const { board: first, port } = await loneBoard();
+    const [second = 0, third = 0] = await freePorts(2);
+    expect(await first.type("put a 1")).toMatch(/^ok/);
+    for (const [own, member] of [
+      [second, port],
+      [third, second],
+    ] as const) {
+      const board = await new FakeBoard(newHardware()).setUp({ port: own });
+      expect(await board.type(`join 127.0.0.1:${member}`)).toMatch(/^ok: this is node \d{9}$/);
+      await board.until("members", new RegExp(`voter 127.0.0.1:${own}`));
+      await board.until(`put by ${own}`, /^ok/);
+      expect(await first.until("get by", /^value/)).toMatch(new RegExp(` ${own}$`));
+      expect(await board.type("local a")).toMatch(/^value \d+ 1$/);
+    }
+  }, 60_000);
+
+  it("erase log also takes the id away", async () => {
+    const { board } = await loneBoard();
+    expect(await board.type("put a secret")).toMatch(/^ok/);
+    expect(await board.type("erase log")).toMatch(/^ok/);
+    expect(readFileSync(board.hardware.FAKE_FLASH).includes("secret")).toBe(false);
+    expect(await board.type("setup")).toMatch(/^id 0; cluster 1; members \(none\)/);
+  });
+
+  it("a board runs at once without its network, and logs the driver's reasons", async () => {
+    const { board } = await loneBoard(newHardware({ FAKE_NO_NETWORK: "1" }));
+    expect(await board.type("put a b")).toMatch(/^ok/);
+    const calls = await board.type("!wifi");
+    expect(await board.type("!lose")).toBe(`${calls} connect`);
+    expect(await board.type("join 127.0.0.1:9")).toMatch(/^refused: this board is not in a network/);
+    await expect.poll(() => board.log).toMatch(/reason 201: it is not found.*reason 202: check the password/s);
+  });
+
+  it("a name that is not found holds nothing up, and is tried again", async () => {
+    const { board: leader } = await loneBoard();
+    const [port = 0] = await freePorts(1);
+    const learner = await new FakeBoard(newHardware()).setUp({ id: 2, port });
+    await leader.until(`learner 2 late:${port}`, /^ok/);
+    expect(await leader.type("put a 1")).toMatch(/^ok/);
+    await learner.until("local a", /^value/);
+    expect(leader.log).toContain('the name of node 2, "late", is not found; trying again');
+    expect(await leader.type("learner 3 endless:7400")).toBe("ok");
+    expect(await leader.type("put a 2")).toMatch(/^ok/);
+  }, 60_000);
+
+  it("the LED is lit while the board leads, and blinks", async () => {
+    const { board } = await loneBoard();
+    const changes = Number((await board.until("!led", /^1 /)).split(" ").at(-1));
+    await board.type("put a b");
+    expect(await board.until("!led", new RegExp(`^1 after (?!${changes}$)`))).toBe(`1 after ${changes + 2}`);
+  });
+
+  it("a board stops when its flash fails, and says so on the console", async () => {
+    const { board } = await loneBoard();
+    await board.type("put a b");
+    await board.type("!break");
+    expect(await board.type("put a c")).toMatch(/^unknown/);
+    expect(await board.until("status", /^refused/)).toMatch(/^refused: node 1: flash: .*replace it/);
+  });
+
+  it.each([{}, { FAKE_ENCRYPTED: "1" }])(
+    "a board leaves a partition alone that holds something else: %j",
+    async (kind) => {
+      const hardware = newHardware(kind);
+      const other = Buffer.alloc(partition("raftlog").size, "a file system, say");
+      writeFileSync(hardware.FAKE_FLASH, other);
+      const { board } = await loneBoard(hardware);
+      expect(await board.type("status")).toMatch(/^refused: node 1: flash: .*format it/);
+      expect(readFileSync(hardware.FAKE_FLASH).equals(other)).toBe(true);
+    },
+  );
+
+  it("a board says why and restarts when the core traps", async () => {
+    const { board } = await loneBoard(newHardware(), "example_trap");
+    expect(await board.ended).toBe(RESTARTED);
+    expect(board.log).toMatch(/node 1: .*trapped.*stack overflow/);
+    expect(board.log).toContain(shippedCore().sha256);
+  });
+});

@@ -1,0 +1,113 @@
+/** The ESP-IDF project, without ESP-IDF: its settings and partitions add up, and its sources compile for every target. */
+
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { compile, realHeaders } from "./compile.js";
+import {
+  defaultsOf,
+  OWN_KCONFIG,
+  PROJECT,
+  partition,
+  partitions,
+  rootOf,
+  SOURCES,
+  symbolsOf,
+  TARGETS,
+} from "./project.js";
+
+const WAMR = rootOf("WAMR");
+const SECTOR = 4096;
+const MIB = 1024 * 1024;
+
+/** Settings of ESP-IDF's own that the project sets: which of its components' Kconfig files has each. */
+const ESP_IDF = {
+  PARTITION_TABLE_CUSTOM: "partition_table/Kconfig.projbuild",
+  PARTITION_TABLE_CUSTOM_FILENAME: "partition_table/Kconfig.projbuild",
+  ESPTOOLPY_FLASHSIZE_4MB: "esptool_py/Kconfig.projbuild",
+  COMPILER_OPTIMIZATION_PERF: "../Kconfig",
+  FREERTOS_HZ: "freertos/Kconfig",
+  LWIP_UDP_RECVMBOX_SIZE: "lwip/Kconfig",
+  MBEDTLS_CHACHA20_C: "mbedtls/Kconfig",
+  MBEDTLS_CHACHAPOLY_C: "mbedtls/Kconfig",
+  MBEDTLS_POLY1305_C: "mbedtls/Kconfig",
+  ESP_DEFAULT_CPU_FREQ_MHZ_160: "esp_system/port/soc/<target>/Kconfig.cpu",
+  ESP_DEFAULT_CPU_FREQ_MHZ_240: "esp_system/port/soc/<target>/Kconfig.cpu",
+};
+
+const CONSOLES = ["ESP_CONSOLE_UART_DEFAULT", "ESP_CONSOLE_USB_SERIAL_JTAG"];
+
+const UART = { ESP_CONSOLE_UART_DEFAULT: "y", ESP_CONSOLE_UART_NUM: "0" };
+
+let folder = "";
+beforeAll(() => {
+  folder = mkdtempSync(join(tmpdir(), "metalraft-esp-idf-"));
+});
+afterAll(() => rmSync(folder, { recursive: true, force: true }));
+
+describe("the partitions", () => {
+  it("follow the partition table, on their boundaries, one after the other, within 4 MiB", () => {
+    let end = 0x9000;
+    for (const { name, offset, size, type } of partitions()) {
+      expect([name, offset % (type === "app" ? 0x10000 : SECTOR), size % SECTOR]).toEqual([name, 0, 0]);
+      expect([name, offset]).toEqual([name, end]);
+      end = offset + size;
+    }
+    expect(end).toBeLessThanOrEqual(4 * MIB);
+    for (const target of TARGETS) expect(defaultsOf(target).get("ESPTOOLPY_FLASHSIZE_4MB")).toBe("y");
+  });
+
+  it("have the log's under the name and type that the sources look for", () => {
+    const header = readFileSync(join(PROJECT, "main/member.h"), "utf8");
+    const name = /MEMBER_PARTITION "(\w+)"/.exec(header)?.[1] ?? "";
+    expect(partition(name)).toMatchObject({ type: "data", subtype: "undefined" });
+  });
+
+  it("keep the log where boards have it, and have what flash encryption needs", () => {
+    expect(partition("raftlog")).toMatchObject({ offset: 0x200000, size: 0x40000, flags: "encrypted" });
+    expect(partition("nvs_keys")).toMatchObject({ subtype: "nvs_keys", flags: "encrypted" });
+  });
+});
+
+describe.each(TARGETS)("the settings for %s", (target) => {
+  it("are ones that exist", () => {
+    const unknown = [...defaultsOf(target).keys()].filter((name) => !name.startsWith("WAMR_") && !(name in ESP_IDF));
+    expect(unknown).toEqual([]);
+  });
+
+  it.skipIf(WAMR === undefined)("name WAMR's options, and leave none on that the core does not need", () => {
+    const kconfig = readFileSync(join(WAMR ?? "", "build-scripts/esp-idf/wamr/Kconfig"), "utf8");
+    const known = symbolsOf(kconfig);
+    const own = [...defaultsOf(target)].filter(([name]) => name.startsWith("WAMR_"));
+    expect(own.filter(([name]) => !known.has(name))).toEqual([]);
+    const isOnByItself = [...kconfig.matchAll(/config (WAMR_ENABLE_\w+)\n\s+bool .*\n\s+default y/g)];
+    const on = isOnByItself.flatMap(([, name = ""]) => (defaultsOf(target).get(name) === "n" ? [] : [name]));
+    expect(on).toEqual(["WAMR_ENABLE_INTERP"]);
+  });
+
+  it("are all that the sources ask for", () => {
+    const files = [...SOURCES, join(PROJECT, "components/metalraft/CMakeLists.txt")];
+    const text = files.map((file) => readFileSync(file, "utf8")).join("\n");
+    const others = [
+      ...CONSOLES,
+      ...Object.keys({ ...ESP_IDF, ...UART }),
+      "ESP_CONSOLE_UART_CUSTOM",
+      "WAMR_INTERP_FAST",
+    ];
+    const known = new Set([...symbolsOf(OWN_KCONFIG), ...others]);
+    const asked = [...text.matchAll(/\bCONFIG_(\w+)/g)].map(([, name]) => name as string);
+    expect(asked.filter((name) => !known.has(name))).toEqual([]);
+    for (const name of symbolsOf(OWN_KCONFIG)) expect(asked).toContain(name);
+  });
+
+  it.skipIf(WAMR === undefined).each(CONSOLES)("compile, with the console on %s", (device) => {
+    const settings = { ...UART, ESP_CONSOLE_UART_DEFAULT: "n", [device]: "y" };
+    expect(compile({ target, settings, folder })).toBe("");
+  });
+
+  it.skipIf(WAMR === undefined)("compile against the headers of ESP-IDF that a crate carries", async () => {
+    const real = await realHeaders(target);
+    expect(compile({ target, settings: UART, folder, ...real })).toBe("");
+  });
+});

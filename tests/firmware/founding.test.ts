@@ -1,0 +1,124 @@
+/** Boards as processes: who is admitted to a cluster, how a board joins, and a machine in C. */
+
+import { dirname, join } from "node:path";
+import { describe, expect, it } from "vitest";
+import { BOARD, Board, type BoardOptions, boardIsBuilt } from "../integration/board.js";
+import { eventually, temporaryFolder } from "../integration/harness.js";
+import { freePorts } from "../integration/ports.js";
+
+const COUNTER = join(dirname(BOARD), "metalraft-node-counter");
+
+/** The options of boards 1 to `count`, without members, and a list of some of them as members. */
+async function layout(count: number) {
+  const folder = temporaryFolder();
+  const ports = await freePorts(count);
+  const address = (id: number) => `127.0.0.1:${ports[id - 1]}`;
+  return {
+    address,
+    members: (...ids: number[]) => ids.map((id) => `${id}=${address(id)}`).join(),
+    options: (id: number) => ({ id, cluster: 1n, port: ports[id - 1] ?? 0, flash: join(folder, `${id}`) }),
+  };
+}
+
+async function started(options: BoardOptions): Promise<Board> {
+  const board = new Board(options);
+  await board.start();
+  return board;
+}
+
+/** Types a line until its response matches. */
+function until(board: Board, line: string, wanted: RegExp): Promise<string> {
+  return eventually(line, async () => {
+    const response = await board.ask(line);
+    return wanted.test(response) ? response : undefined;
+  });
+}
+
+function logs(board: Board, text: string): Promise<boolean> {
+  return eventually(text, () => board.log.includes(text) || undefined);
+}
+
+describe.skipIf(!boardIsBuilt)("boards", { timeout: 60_000 }, () => {
+  it.each([1, 300])(
+    "refuse one that was tried alone for %i writes, and it acknowledges nothing more",
+    async (writes) => {
+      const { members, options } = await layout(3);
+      const tried = await started({ ...options(1), members: members(1) });
+      for (let i = 0; i < writes; i++) await until(tried, "put mode test", /^ok/);
+      await tried.kill();
+      const start = (id: number) => started({ ...options(id), members: members(1, 2, 3) });
+      const [one, two, three] = await Promise.all([start(1), start(2), start(3)]);
+      await until(two, "put mode heat", /^ok/);
+      expect(await until(three, "get mode", /^value/)).toMatch(/ heat$/);
+      expect(await one.ask("put mode off")).toMatch(/^refused: this node was founded with other members/);
+      expect(await one.ask("get mode")).toMatch(/^refused/);
+      await logs(one, "is refused: it was founded with other members");
+      await logs(two, "node 1 is refused: it was founded with other members");
+    },
+  );
+
+  it("refuse one of another cluster that has the same ids", async () => {
+    const [first, second] = [await layout(2), await layout(2)];
+    const pair = ({ members, options }: typeof first) => {
+      const start = (id: number) => started({ ...options(id), members: members(1, 2) });
+      return Promise.all([start(1), start(2)]);
+    };
+    const [[a1, a2], [b1, b2]] = [await pair(first), await pair(second)];
+    await until(a1, "put cluster a", /^ok/);
+    await until(b1, "put cluster b", /^ok/);
+    await Promise.all([a2.kill(), b2.kill()]);
+    const moved = await started({ ...second.options(2), flash: first.options(2).flash, members: second.members(1, 2) });
+    await logs(moved, "node 1 is refused");
+    await logs(b1, "node 2 is refused");
+  });
+
+  it("take a list of members that has followed their changes", async () => {
+    const { address, members, options } = await layout(3);
+    const one = await started({ ...options(1), members: members(1) });
+    for (const id of [2, 3]) {
+      await until(await started(options(id)), `join ${address(1)}`, /^ok/);
+      await until(one, "members", new RegExp(`${id} voter`));
+    }
+    await one.kill();
+    await until(await started({ ...options(1), members: members(1, 2, 3) }), "put a b", /^ok/);
+  });
+
+  it("pass their origin on to one that joins, which then refuses another cluster", async () => {
+    const { address, members, options } = await layout(3);
+    const one = await started({ ...options(1), members: members(1) });
+    const other = await started({ ...options(3), members: members(3) });
+    const two = await started(options(2));
+    await until(one, `learner 2 ${address(2)}`, /^ok/);
+    await until(two, "put a b", /^ok/);
+    expect(await two.ask(`join ${address(3)}`)).toMatch(/^refused: this node has members already/);
+    await two.kill();
+    await two.start();
+    await until(other, `learner 2 ${address(2)}`, /^ok/);
+    await logs(two, "node 3 is refused");
+  });
+
+  it("let nobody join under a voter's id, or with another machine", async () => {
+    const { address, members, options } = await layout(3);
+    const one = await started({ ...options(1), members: members(1) });
+    const twin = await started({ ...options(2), id: 1 });
+    expect(await twin.ask(`join ${address(1)}`)).toMatch(/^refused: the member is there already/);
+    const counter = await started({ ...options(3), program: COUNTER });
+    expect(await counter.ask(`join ${address(1)}`)).toBe("refused: the cluster runs another machine");
+    await logs(one, 'node 3 is refused: it runs another machine than this node\'s, "kv"');
+    expect(await one.ask("members")).toBe(`1 voter ${address(1)}`);
+  });
+
+  it("run a machine in C, and return its result on the board that was asked", async () => {
+    const { members, options } = await layout(3);
+    const boards = await Promise.all(
+      [1, 2, 3].map((id) => started({ ...options(id), members: members(1, 2, 3), program: COUNTER })),
+    );
+    for (const board of boards) {
+      const [, count] = / (\d+)$/.exec(await until(board, "propose up", /^ok \d+ \d+$/)) ?? [];
+      for (const reader of boards) expect(await until(reader, "query", /^value/)).toBe(`value ${count}`);
+      expect(await until(board, "propose down", /^refused: the machine/)).toBe(
+        "refused: the machine returned an error",
+      );
+    }
+  });
+});
