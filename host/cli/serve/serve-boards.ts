@@ -5,8 +5,8 @@
  */
 
 import type { Command } from "#included/commander";
+import { BOARD_CAPACITY } from "../../boards/plan.js";
 import { Configuration, EntryFrame, Member, MessageFormat } from "../../core/abi.js";
-import { MICRO_CAPACITY } from "../../core/plan.js";
 import type { BoardPlan } from "../../server/cluster/boards.js";
 import { formatMemberAddress } from "../../server/cluster/member-address.js";
 import { MAX_UDP_MESSAGE_BYTES, UDP_FRAME_HEADER_BYTES } from "../../transport/udp/udp-frame.js";
@@ -16,8 +16,6 @@ import { UsageError } from "../process/output.js";
 
 export const TRANSPORTS = ["tcp", "udp"] as const;
 
-/** The plan of boards, but for the times and for the entries kept before a snapshot. */
-export const BOARD_CAPACITY = { ...MICRO_CAPACITY, addressBytes: 64 };
 /** Bytes of a board's store. */
 export const BOARD_STORE_BYTES = 4096;
 /** Its longest datagram. */

@@ -1,15 +1,17 @@
 /**
- * Members without HTTP: boards, which are reached over UDP (udp-ask.ts). If a board leads, a node that serves clients
+ * Members without HTTP: boards, which are reached over UDP (rpc-format.ts). If a board leads, a node that serves clients
  * sends it the requests that it would forward to another leader, and finds the outcome in its own log.
  */
 
 import * as v from "#included/valibot";
 import { reasonOf } from "../../base/fs-errors.js";
+import { LeaderService } from "../../boards/leader-service.js";
 import { MemberRole, StatusCode } from "../../core/abi.js";
 import { encodeConfiguration, type MemberInfo } from "../../core/configuration.js";
 import { statusName } from "../../core/node.js";
 import type { Capacity } from "../../core/plan.js";
 import type { KvCommand } from "../../kv/command.js";
+import type { KvResult } from "../../kv/machine.js";
 import type { KvStoreResult } from "../../kv/store.js";
 import {
   BadChangeError,
@@ -26,8 +28,8 @@ import { type ChangePlan, rolesOf } from "../../node/membership/change-plan.js";
 import type { RaftNode } from "../../node/raft-node.js";
 import { plainRefusal } from "../../node/refusal.js";
 import { formatCluster } from "../../transport/tcp/hello.js";
-import { type AskAnswer, AskKind, AskStatus } from "../../transport/udp/udp-ask.js";
-import type { AskOptions, UdpAsker } from "../../transport/udp/udp-asker.js";
+import type { RequestOptions, RpcClient } from "../../transport/udp/rpc-client.js";
+import { RpcKind, type RpcResponse, RpcStatus } from "../../transport/udp/rpc-format.js";
 import { HttpError, outcomeUnknown } from "../net/http/http-error.js";
 import { MEMBERS_PATH } from "./admin-body.js";
 
@@ -98,12 +100,15 @@ export interface BoardPlan {
   readonly unsealedToo: boolean;
 }
 
-type AskingNode = Pick<RaftNode<unknown>, "configuration" | "maxCommandBytes" | "status">;
+type AskingNode = Pick<
+  RaftNode<KvResult>,
+  "addMember" | "members" | "roles" | "propose" | "configuration" | "maxCommandBytes" | "status"
+>;
 
 export interface BoardsOptions {
   readonly node: AskingNode;
   readonly cluster: bigint;
-  readonly asker: Pick<UdpAsker, "ask" | "leaderChanged" | "close">;
+  readonly asker: Pick<RpcClient, "request" | "onRequest" | "send" | "leaderChanged" | "close">;
 }
 
 export class Boards {
@@ -113,11 +118,15 @@ export class Boards {
 
   constructor(options: BoardsOptions) {
     this.#options = options;
+    const { asker, node } = options;
+    const propose = async (command: Uint8Array) => boardResultOf(await node.propose(command));
+    const service = new LeaderService({ node, propose, send: (to, message) => asker.send(to, message) });
+    asker.onRequest((request) => service.serve(request));
   }
 
   /** Lets the leading board propose a command; resolves with its outcome there. @throws {RaftError | Refusal} if it did not */
   async propose(command: Uint8Array, asked: KvCommand, timeout: number): Promise<KvStoreResult> {
-    const { index, result } = await this.#ask({ kind: AskKind.PROPOSE, payload: command, timeout });
+    const { code: result, index } = await this.#ask({ kind: RpcKind.PROPOSE, payload: command, timeout });
     if (result === Applied.OVER_LIMIT && index === NOT_PROPOSED) throw new HttpError(507, "full", HOLDS_LESS, true);
     if (result === Applied.OVER_LIMIT) return { kind: "full", index };
     const reason = `the board answers ${result} to the command`;
@@ -146,7 +155,7 @@ export class Boards {
     const payload = new Uint8Array(8 + bytes.length);
     new DataView(payload.buffer).setBigUint64(0, BigInt(base), true);
     payload.set(bytes, 8);
-    const { index } = await this.#ask({ kind: AskKind.RECONFIGURE, payload, timeout });
+    const { index } = await this.#ask({ kind: RpcKind.RECONFIGURE, payload, timeout });
     const { node } = this.#options;
     if (!members.some((member) => member.id === node.status.id && stays(member))) {
       // Reported at once: this node will not learn more later.
@@ -167,7 +176,7 @@ export class Boards {
     const before = { ...node.status };
     const payload = new Uint8Array(4);
     new DataView(payload.buffer).setUint32(0, to, true);
-    await this.#ask({ kind: AskKind.TRANSFER, payload, timeout });
+    await this.#ask({ kind: RpcKind.TRANSFER, payload, timeout });
     const isDone = () => node.status.term > before.term && node.status.leader !== 0;
     if (!(await until(isDone, timeout - (performance.now() - begun)))) {
       throw new TransferFailedError(
@@ -181,9 +190,18 @@ export class Boards {
   /** The status of a board. @throws {SilentBoardError | StoppedError} */
   async status(id: number, timeout: number): Promise<BoardBody> {
     const { asker, cluster } = this.#options;
-    const outcome = await asker.ask({ to: id, kind: AskKind.STATUS, term: 0, timeout: Math.min(timeout, GREETING_MS) });
-    if (outcome.kind !== "answered") throw new SilentBoardError(id);
-    const { last: lastIndex, snapshot: snapshotIndex, ...rest } = readLine(id, outcome.answer.text);
+    const outcome = await asker.request({
+      to: id,
+      kind: RpcKind.STATUS,
+      term: 0,
+      timeout: Math.min(timeout, GREETING_MS),
+    });
+    if (outcome.kind !== "responded") throw new SilentBoardError(id);
+    const {
+      last: lastIndex,
+      snapshot: snapshotIndex,
+      ...rest
+    } = readLine(id, new TextDecoder().decode(outcome.response.payload));
     return { cluster: formatCluster(cluster), ...rest, lastIndex, snapshotIndex };
   }
 
@@ -198,7 +216,7 @@ export class Boards {
   }
 
   /** Sends a request to the leader; resolves with the answer if it was carried out. */
-  async #ask(asked: Pick<AskOptions, "kind" | "payload" | "timeout">): Promise<AskAnswer> {
+  async #ask(asked: Pick<RequestOptions, "kind" | "payload" | "timeout">): Promise<RpcResponse> {
     const { asker, node } = this.#options;
     const { leader, term } = node.status;
     if (leader === 0 || leader === node.status.id) throw new NotLeaderError(leader);
@@ -208,17 +226,17 @@ export class Boards {
       this.#greeted = { leader, term };
     }
     const timeout = Math.max(1, asked.timeout - (performance.now() - begun));
-    const outcome = await asker.ask({ ...asked, to: leader, term, timeout });
+    const outcome = await asker.request({ ...asked, to: leader, term, timeout });
     if (outcome.kind === "busy" || (outcome.kind === "silent" && outcome.sent === 0)) throw new BusyError();
     if (outcome.kind === "silent") throw new OutcomeUnknownError(`node ${leader}, a board, gave no answer in time`);
-    const { answer, sent } = outcome;
+    const { response: answer, sent } = outcome;
     if (answer.status !== StatusCode.OK) throw this.#refusal(answer, sent, asked.payload?.length ?? 0);
     return answer;
   }
 
-  #refusal({ from, leader, status }: AskAnswer, sent: number, length: number): RaftError {
+  #refusal({ from, leader, status }: RpcResponse, sent: number, length: number): RaftError {
     switch (status) {
-      case AskStatus.UNKNOWN:
+      case RpcStatus.UNKNOWN:
         return new OutcomeUnknownError(`leadership changed before node ${from}, a board, knew what became of it`);
       case StatusCode.NOT_LEADER:
         // A board that has lost its memory may have carried out the first attempt.
@@ -239,6 +257,16 @@ export class Boards {
         );
     }
   }
+}
+
+/** The code and the index that a board's store would have for a command that a board has forwarded. */
+function boardResultOf(result: KvResult): { code: number; index: number } {
+  if (!("index" in result)) return { code: Applied.UNKEPT, index: NOT_PROPOSED };
+  const { index } = result;
+  if (result.kind === "full") return { code: Applied.OVER_LIMIT, index };
+  if (result.kind === "delete") return { code: result.existed ? Applied.APPLIED : Applied.ABSENT, index };
+  if (result.kind === "txn") return { code: result.succeeded ? Applied.APPLIED : Applied.UNEQUAL, index };
+  return { code: result.kind === "put" || result.kind === "get" ? Applied.APPLIED : Applied.REJECTED, index };
 }
 
 /** Whether it is still a member after the change, and not only until the joint configuration ends. */

@@ -10,7 +10,7 @@ import type { SocketAddress } from "../../transport/address.js";
 import type { Notice } from "../../transport/notice.js";
 import type { TransportStats } from "../../transport/stats.js";
 import type { Credentials } from "../../transport/tls/credentials.js";
-import type { UdpAsker } from "../../transport/udp/udp-asker.js";
+import type { RpcClient } from "../../transport/udp/rpc-client.js";
 import type { MemberClient } from "./member-client.js";
 import type { ServerRuntime } from "./runtime.js";
 
@@ -70,5 +70,5 @@ export interface PeerNetwork {
   /** The last measured round trip to a member, in ms. */
   readonly roundTrip?: (peer: NodeId) => number | undefined;
   /** Over UDP: sends requests to boards. */
-  readonly asker?: UdpAsker;
+  readonly asker?: RpcClient;
 }

@@ -5,8 +5,8 @@ import { RealTimers } from "../../timer/real.js";
 import type { SocketAddress } from "../../transport/address.js";
 import { MemoryNetwork, MemoryTransport } from "../../transport/memory.js";
 import { emptyStats } from "../../transport/tcp/context.js";
+import { RpcClient } from "../../transport/udp/rpc-client.js";
 import { KeyFile } from "../../transport/udp/seal/keys.js";
-import { UdpAsker } from "../../transport/udp/udp-asker.js";
 import { MemberTransport, MemberUdpTransport } from "../cluster/member-address.js";
 import type {
   DatagramOptions,
@@ -60,7 +60,12 @@ function overUdp(options: PeerNetworkOptions, { host, port }: SocketAddress, dat
     { id, cluster, host, port, onNotice, maxMessageBytes, keys, unsealedToo },
     addressOf,
   );
-  const asker = new UdpAsker({ id, cluster, life: Date.now(), send: (to, message) => transport.send(to, message) });
-  transport.onAsk((message) => asker.received(message));
+  const asker = new RpcClient({
+    id,
+    cluster,
+    incarnation: Date.now(),
+    send: (to, message) => transport.send(to, message),
+  });
+  transport.onRpc((message) => asker.received(message));
   return { transport, memberClient: new HttpMemberClient(credentials), stats: () => transport.stats, asker };
 }

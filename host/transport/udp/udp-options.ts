@@ -29,6 +29,8 @@ export interface UdpTransportOptions {
   readonly keys?: KeySource | undefined;
   /** With keys: speak without them to members that have none yet, and listen to them. False unless stated. */
   readonly unsealedToo?: boolean | undefined;
+  /** Among boards with a machine of their own: its name. Only peers with the same one are admitted. Default: the key-value store. */
+  readonly machine?: string | undefined;
   /** Hears what an operator should know. May be called from inside `send` and must not throw. */
   readonly onNotice?: (notice: Notice) => void;
 }
@@ -56,7 +58,7 @@ export function emptyUdpStats(): UdpStats {
 }
 
 /** The options with their defaults. */
-export type UdpLimits = Required<Omit<UdpTransportOptions, "onNotice" | "keys" | "unsealedToo">>;
+export type UdpLimits = Required<Omit<UdpTransportOptions, "onNotice" | "keys" | "machine" | "unsealedToo">>;
 
 const MAX_NODE_ID = 0xffffffff;
 const MAX_PORT = 65535;
@@ -68,7 +70,13 @@ const DEFAULTS = {
 };
 
 /** The options asked for, and the defaults of the others. @throws TransportError that names an option out of its range. */
-export function resolveUdpOptions({ keys, onNotice: _, unsealedToo: __, ...asked }: UdpTransportOptions): UdpLimits {
+export function resolveUdpOptions({
+  keys,
+  onNotice: _,
+  unsealedToo: __,
+  machine: ___,
+  ...asked
+}: UdpTransportOptions): UdpLimits {
   const options = { ...DEFAULTS, ...asked };
   const ranges = [
     ["id", 1, MAX_NODE_ID],

@@ -2,7 +2,7 @@
  * Transport over UDP, for clusters with microcontrollers in them: one message a datagram, in the frames of the firmware
  * (udp-frame.ts). With keys they are encrypted and authenticated (seal/); without, nothing is.
  *
- * Boards also answer requests from servers (udp-ask.ts), in the same frames.
+ * Members also exchange requests (rpc-format.ts) and hellos (hello.ts), in the same frames.
  *
  * There are no connections and no acknowledgements: what is lost is lost, and the core sends again. A message must fit
  * a datagram, and should fit what the network carries without fragmentation (about 1,400 bytes): set the plan's
@@ -20,10 +20,11 @@ import { formatAddress, parseAddress, type SocketAddress } from "../address.js";
 import { Names } from "../names.js";
 import { NoticeGate } from "../notice.js";
 import { otherCluster } from "../tcp/hello.js";
+import { Hellos } from "./hello.js";
+import { decodeRequest, decodeResponse, encodeResponse, isRpc, RESPONSE_HEAD_BYTES, RpcKind } from "./rpc-format.js";
 import { sealedKind } from "./seal/format.js";
 import { Sealer } from "./seal/sealer.js";
-import { isAsk } from "./udp-ask.js";
-import { decodeDatagram, encodeDatagram } from "./udp-frame.js";
+import { decodeDatagram, encodeDatagram, UDP_FRAME_HEADER_BYTES } from "./udp-frame.js";
 import {
   emptyUdpStats,
   resolveUdpOptions,
@@ -61,6 +62,7 @@ export class UdpTransport implements Transport {
   readonly #gate: NoticeGate;
   readonly #sealer: Sealer | undefined;
   readonly #unsealedToo: boolean;
+  readonly #hellos: Hellos;
   readonly #names = new Names();
   readonly #socket: Socket;
   readonly #peers = new Map<NodeId, Peer>();
@@ -68,7 +70,7 @@ export class UdpTransport implements Transport {
   readonly #strangers = new Map<NodeId, Endpoint>();
   readonly #stats: UdpStats = emptyUdpStats();
   #events: TransportEvents | undefined;
-  #heard: ((bytes: Uint8Array) => void) | undefined;
+  #onRpc: ((bytes: Uint8Array) => void) | undefined;
   #started = false;
   #stopped: Promise<void> | undefined;
   #boundPort: number | undefined;
@@ -77,9 +79,11 @@ export class UdpTransport implements Transport {
   constructor(options: UdpTransportOptions) {
     this.#options = resolveUdpOptions(options);
     this.#gate = new NoticeGate(options.onNotice, this.#options.noticeIntervalMs, () => performance.now());
-    const { cluster, id, keys, unsealedToo = false } = options;
+    const { cluster, id, keys, machine, unsealedToo = false } = options;
     this.#sealer = keys === undefined ? undefined : new Sealer({ id, cluster, keys, now: () => performance.now() });
     this.#unsealedToo = unsealedToo;
+    const onRefused = (peer: NodeId, reason: string) => this.#gate.tell("refused", reason, peer);
+    this.#hellos = new Hellos({ id, cluster, machine, onRefused, send: (to, message) => this.#send(to, message) });
     this.#socket = createSocket({ type: isIPv6(this.#options.host) ? "udp6" : "udp4" });
     this.#socket.on("message", (datagram, from) => this.#received(datagram, from));
   }
@@ -106,10 +110,10 @@ export class UdpTransport implements Transport {
     return formatAddress(this.#options.host, this.#boundPort);
   }
 
-  /** Sets the function that receives boards' answers to requests (udp-ask.ts). `bytes` is valid only during the
+  /** Sets the function that receives the requests and responses of boards (rpc-format.ts). `bytes` is valid only during the
    * call. */
-  onAsk(heard: (bytes: Uint8Array) => void): void {
-    this.#heard = heard;
+  onRpc(receive: (bytes: Uint8Array) => void): void {
+    this.#onRpc = receive;
   }
 
   /** A copy of the counters as they are now. */
@@ -161,6 +165,10 @@ export class UdpTransport implements Transport {
   }
 
   send(to: NodeId, bytes: Uint8Array): void {
+    if (this.#hellos.admits(to)) this.#send(to, bytes);
+  }
+
+  #send(to: NodeId, bytes: Uint8Array): void {
     if (this.#boundPort === undefined || this.#stopped !== undefined) return;
     const peer = this.#peers.get(to);
     const stranger = this.#strangers.get(to);
@@ -185,7 +193,7 @@ export class UdpTransport implements Transport {
   /** Closes the socket without waiting for messages to be sent. May be called again, and at any time. */
   stop(): Promise<void> {
     this.#events = undefined;
-    this.#heard = undefined;
+    this.#onRpc = undefined;
     this.#peers.clear();
     this.#strangers.clear();
     this.#names.close();
@@ -215,6 +223,7 @@ export class UdpTransport implements Transport {
 
   #received(datagram: Buffer, from: RemoteInfo): void {
     this.#stats.bytesIn += datagram.length;
+    if (this.#respondToDiscovery(datagram, from)) return;
     const message = this.#unwrap(datagram, from);
     if (message === undefined) return;
     if (typeof message === "string") {
@@ -230,9 +239,27 @@ export class UdpTransport implements Transport {
     }
     this.#stats.messagesIn += 1;
     const view = viewOf(message);
-    this.#remember(view.getUint32(Header.from, true), from);
-    if (isAsk(view)) this.#heard?.(message);
-    else this.#events?.message(message);
+    const sender = view.getUint32(Header.from, true);
+    this.#remember(sender, from);
+    if (isRpc(view)) this.#receivedRpc(sender, message);
+    else if (this.#hellos.admits(sender)) this.#events?.message(message);
+  }
+
+  #receivedRpc(sender: NodeId, message: Uint8Array): void {
+    const request = decodeRequest(message);
+    const rpc = request ?? decodeResponse(message);
+    if (rpc?.kind === RpcKind.HELLO) this.#hellos.receive(rpc, request !== undefined);
+    else if (this.#hellos.admits(sender, rpc?.kind === RpcKind.JOIN)) this.#onRpc?.(message);
+  }
+
+  /** Tells a board that wants to join this node's id, without which it can seal nothing. The response is no longer than the request. */
+  #respondToDiscovery(datagram: Buffer, { address: ip, port }: RemoteInfo): boolean {
+    if (datagram.length !== UDP_FRAME_HEADER_BYTES + RESPONSE_HEAD_BYTES || this.#onRpc === undefined) return false;
+    const message = decodeDatagram(datagram, RESPONSE_HEAD_BYTES);
+    const request = typeof message === "string" ? undefined : decodeRequest(message);
+    if (request?.kind !== RpcKind.DISCOVER || request.cluster !== this.#options.cluster) return false;
+    this.#transmit(request.from, { ip, port }, encodeDatagram(encodeResponse(request, this.#options.id, {})));
+    return true;
   }
 
   /** The message in a datagram, or what is wrong with it; undefined if it was not meant to carry one. */

@@ -2,8 +2,9 @@
 
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
+import { BOARD_CAPACITY } from "../../../../host/boards/plan.js";
 import { member } from "../../../../host/cli/flags/flags.js";
-import { BOARD_CAPACITY, BOARD_STORE_BYTES, planBoards } from "../../../../host/cli/serve/serve-boards.js";
+import { BOARD_STORE_BYTES, planBoards } from "../../../../host/cli/serve/serve-boards.js";
 import { CoreInstance } from "../../../../host/core/instance.js";
 import { shippedCore } from "../../../../host/core/module.js";
 import { planBytes } from "../../../../host/core/node.js";

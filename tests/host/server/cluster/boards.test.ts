@@ -4,8 +4,8 @@ import { describe, expect, it } from "vitest";
 import { MemberRole, StatusCode } from "../../../../host/core/abi.js";
 import type { KvCommand } from "../../../../host/kv/command.js";
 import { Boards, SilentBoardError } from "../../../../host/server/cluster/boards.js";
-import { type AskAnswer, AskKind, AskStatus } from "../../../../host/transport/udp/udp-ask.js";
-import type { AskOptions, AskOutcome } from "../../../../host/transport/udp/udp-asker.js";
+import type { RequestOptions, RequestOutcome } from "../../../../host/transport/udp/rpc-client.js";
+import { RpcKind, type RpcResponse, RpcStatus } from "../../../../host/transport/udp/rpc-format.js";
 
 const LINE = {
   ...{ id: 2, role: "LEADER", term: 5, leader: 2, commit: 9, applied: 9, last: 9, snapshot: 4, keys: 3 },
@@ -14,36 +14,57 @@ const LINE = {
 const PUT = { kind: "put", key: "k", value: new Uint8Array(1) } as const;
 const TIMEOUT = 300;
 
-type Told = Partial<AskAnswer> | Exclude<AskOutcome, { kind: "answered" }>;
+type Told = Partial<RpcResponse> | Exclude<RequestOutcome, { kind: "responded" }>;
 
 /** Node 1, which follows board 2 in term 5; the board says how it is, and then answers with what is given. */
 function world(told: Told, { sent = 1, greets = true, text = JSON.stringify(LINE) } = {}) {
-  const asked: AskOptions[] = [];
+  const asked: RequestOptions[] = [];
   const status = { id: 1, leader: 2, term: 5 };
   const configuration = { members: [], joint: false, pending: false, index: 0 };
-  const answered = (kind: number, fields: Partial<AskAnswer>): AskOutcome => ({
-    ...{ kind: "answered", sent },
-    answer: {
-      ...{ kind, from: 2, term: 5, life: 1, lane: 0, number: 1, status: 0, result: 0, index: 7, leader: 2, text: "" },
+  const answered = (kind: number, fields: Partial<RpcResponse>): RequestOutcome => ({
+    kind: "responded",
+    sent,
+    response: {
+      kind,
+      cluster: 77n,
+      from: 2,
+      to: 1,
+      term: 5,
+      incarnation: 1,
+      lane: 0,
+      number: 1,
+      status: 0,
+      code: 0,
+      index: 7,
+      leader: 2,
+      payload: new Uint8Array(0),
       ...fields,
     },
   });
   const boards = new Boards({
     node: {
       maxCommandBytes: 1296,
+      members: () => [],
+      roles: () => 0,
+      addMember: () => Promise.reject(),
+      propose: () => Promise.reject(),
       status: status as never,
       configuration: () => configuration as never,
     },
     cluster: 77n,
     asker: {
-      ask: async (options) => {
+      onRequest: () => undefined,
+      send: () => undefined,
+      request: async (options) => {
         asked.push(options);
-        if (options.kind !== AskKind.STATUS) {
+        if (options.kind !== RpcKind.STATUS) {
           return "kind" in told && typeof told.kind === "string"
-            ? (told as AskOutcome)
-            : answered(options.kind, told as AskAnswer);
+            ? (told as RequestOutcome)
+            : answered(options.kind, told as RpcResponse);
         }
-        return greets ? answered(options.kind, { text }) : { kind: "silent", sent: 3 };
+        return greets
+          ? answered(options.kind, { payload: new TextEncoder().encode(text) })
+          : { kind: "silent", sent: 3 };
       },
       leaderChanged: () => undefined,
       close: () => undefined,
@@ -63,11 +84,11 @@ describe("a command that a board proposes", () => {
     [{ kind: "txn", compare: [], then: [] }, 0, { kind: "txn", index: 7, succeeded: true }],
     [{ kind: "txn", compare: [], then: [] }, 2, { kind: "txn", index: 7, succeeded: false }],
   ])("%j that came to %i", async (command, result, expected) => {
-    const { asked, boards } = world({ result });
+    const { asked, boards } = world({ code: result });
     expect(await boards.propose(new Uint8Array(9), command, TIMEOUT)).toEqual(expected);
     expect(asked.map(({ kind, term, to }) => [kind, term, to])).toEqual([
-      [AskKind.STATUS, 0, 2],
-      [AskKind.PROPOSE, 5, 2],
+      [RpcKind.STATUS, 0, 2],
+      [RpcKind.PROPOSE, 5, 2],
     ]);
   });
 
@@ -75,7 +96,7 @@ describe("a command that a board proposes", () => {
     ["NotLeaderError", { status: StatusCode.NOT_LEADER }, 1, true],
     // Its first copy may have been done before the board lost its memory.
     ["OutcomeUnknownError", { status: StatusCode.NOT_LEADER }, 2, false],
-    ["OutcomeUnknownError", { status: AskStatus.UNKNOWN }, 1, false],
+    ["OutcomeUnknownError", { status: RpcStatus.UNKNOWN }, 1, false],
     ["OutcomeUnknownError", { kind: "silent", sent: 4 }, 1, false],
     ["BusyError", { kind: "silent", sent: 0 }, 1, true],
     ["BusyError", { kind: "busy" }, 1, true],
@@ -90,7 +111,7 @@ describe("a command that a board proposes", () => {
   });
 
   it("is refused if this server takes the boards' stores for larger than they are", async () => {
-    const { boards } = world({ result: 3, index: 0 });
+    const { boards } = world({ code: 3, index: 0 });
     const refused = { status: 507, error: "full", message: expect.stringContaining("--store-bytes") };
     await expect(boards.propose(new Uint8Array(9), PUT, TIMEOUT)).rejects.toMatchObject(refused);
   });
@@ -98,7 +119,7 @@ describe("a command that a board proposes", () => {
   it("is not sent to one that does not say how it is", async () => {
     const { asked, boards } = world({}, { greets: false });
     await expect(boards.propose(new Uint8Array(9), PUT, TIMEOUT)).rejects.toThrow(SilentBoardError);
-    expect(asked.map(({ kind }) => kind)).toEqual([AskKind.STATUS]);
+    expect(asked.map(({ kind }) => kind)).toEqual([RpcKind.STATUS]);
   });
 
   it("is not sent where nobody leads, nor to this node", async () => {

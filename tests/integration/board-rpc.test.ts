@@ -8,13 +8,13 @@ import { encodeConfiguration } from "../../host/core/configuration.js";
 import { encodeCommand, encodeLimited } from "../../host/kv/command.js";
 import { encodeEnvelope } from "../../host/session/envelope.js";
 import {
-  type Ask,
-  type AskAnswer,
-  AskKind,
-  AskStatus,
-  decodeAnswer,
-  encodeAsk,
-} from "../../host/transport/udp/udp-ask.js";
+  decodeResponse,
+  encodeRequest,
+  RpcKind,
+  type RpcRequest,
+  type RpcResponse,
+  RpcStatus,
+} from "../../host/transport/udp/rpc-format.js";
 import { decodeDatagram, encodeDatagram } from "../../host/transport/udp/udp-frame.js";
 import { Board, boardIsBuilt } from "./board.js";
 import { eventually, temporaryFolder } from "./harness.js";
@@ -27,7 +27,7 @@ const SILENCE_MS = 150;
 const ASKER = 9;
 
 class Lone {
-  readonly answers: AskAnswer[] = [];
+  readonly answers: RpcResponse[] = [];
 
   private constructor(
     readonly board: Board,
@@ -36,7 +36,7 @@ class Lone {
   ) {
     socket.on("message", (datagram) => {
       const message = decodeDatagram(datagram, 2000);
-      const answer = typeof message === "string" ? undefined : decodeAnswer(message);
+      const answer = typeof message === "string" ? undefined : decodeResponse(message);
       if (answer !== undefined) this.answers.push(answer);
     });
   }
@@ -67,22 +67,31 @@ class Lone {
     this.socket.send(encodeDatagram(message), this.port, HOST);
   }
 
-  ask(fields: Partial<Ask>): void {
-    const usual = { kind: AskKind.PROPOSE, cluster: CLUSTER, from: ASKER, to: 1, term: 1, life: 5, lane: 0, number: 1 };
-    this.send(encodeAsk({ ...usual, payload: put("k", "v"), ...fields }));
+  ask(fields: Partial<RpcRequest>): void {
+    const usual = {
+      kind: RpcKind.PROPOSE,
+      cluster: CLUSTER,
+      from: ASKER,
+      to: 1,
+      term: 1,
+      incarnation: 5,
+      lane: 0,
+      number: 1,
+    };
+    this.send(encodeRequest({ ...usual, payload: put("k", "v"), ...fields }));
   }
 
   /** Asks, and waits for one more answer. */
-  async asked(fields: Partial<Ask>): Promise<AskAnswer> {
+  async asked(fields: Partial<RpcRequest>): Promise<RpcResponse> {
     const { lane = 0, number = 1 } = fields;
     const count = this.answers.length;
     this.ask(fields);
-    const isIts = (answer: AskAnswer) => answer.lane === lane && answer.number === number;
+    const isIts = (answer: RpcResponse) => answer.lane === lane && answer.number === number;
     return await eventually("an answer", () => this.answers.slice(count).find(isIts));
   }
 
   /** What came within a while. */
-  async heard(): Promise<readonly AskAnswer[]> {
+  async heard(): Promise<readonly RpcResponse[]> {
     const count = this.answers.length;
     await new Promise((resolve) => setTimeout(resolve, SILENCE_MS));
     return this.answers.slice(count);
@@ -100,11 +109,11 @@ describe.skipIf(!boardIsBuilt)("an ask", () => {
     const first = await lone.asked({ term });
     expect(first).toMatchObject({
       status: StatusCode.OK,
-      result: 0,
+      code: 0,
       from: 1,
       leader: 1,
       term,
-      life: 5,
+      incarnation: 5,
       lane: 0,
       number: 1,
     });
@@ -120,16 +129,16 @@ describe.skipIf(!boardIsBuilt)("an ask", () => {
     expect((await lone.asked({ term, lane: 3, number: 1 })).index).toBe(first.index + 3);
   });
 
-  it("of an earlier life is not done, and hears of the later one", async () => {
+  it("of an earlier incarnation is not done, and hears of the later one", async () => {
     const lone = await Lone.start();
     const term = await lone.term();
-    const { index } = await lone.asked({ term, life: 6, number: 4 });
-    expect(await lone.asked({ term, life: 5, number: 9 })).toMatchObject({
-      status: AskStatus.OLD_LIFE,
+    const { index } = await lone.asked({ term, incarnation: 6, number: 4 });
+    expect(await lone.asked({ term, incarnation: 5, number: 9 })).toMatchObject({
+      status: RpcStatus.OLD_INCARNATION,
       index: 6,
       number: 9,
     });
-    expect((await lone.asked({ term, life: 7, number: 1 })).index).toBe(index + 1);
+    expect((await lone.asked({ term, incarnation: 7, number: 1 })).index).toBe(index + 1);
   });
 
   it("is refused in a term in which the board does not lead, before and after a restart", async () => {
@@ -161,7 +170,7 @@ describe.skipIf(!boardIsBuilt)("an ask", () => {
     const lone = await Lone.start();
     const term = await lone.term();
     const before = await lone.board.status();
-    const refused = { status: StatusCode.OK, result: 3, index: 0 };
+    const refused = { status: StatusCode.OK, code: 3, index: 0 };
     const plain = encodeEnvelope({ kind: "plain", time: 1, command: put("k", "v", 4097) });
     expect(await lone.asked({ term, payload: put("k", "v", 4097) })).toMatchObject(refused);
     expect(await lone.asked({ term, number: 2, payload: plain })).toMatchObject(refused);
@@ -186,7 +195,7 @@ describe.skipIf(!boardIsBuilt)("an ask", () => {
     const lone = await Lone.start();
     const term = await lone.term();
     const [, row = ""] = /voter (\S+)/.exec(await lone.board.ask("members")) ?? [];
-    const kind = AskKind.RECONFIGURE;
+    const kind = RpcKind.RECONFIGURE;
     const wanted = encodeConfiguration([
       { id: 1, address: row },
       { id: 2, roles: MemberRole.LEARNER, address: `${HOST}:9` },
@@ -205,7 +214,7 @@ describe.skipIf(!boardIsBuilt)("an ask", () => {
     );
     expect(await lone.asked({ term, kind, number: 4, payload: payload(0) })).toMatchObject({ status: 0, index: 2 });
     expect(await lone.board.ask("members")).toBe(`1 voter ${row}, 2 learner ${HOST}:9`);
-    const transfer = { term, kind: AskKind.TRANSFER, number: 5 };
+    const transfer = { term, kind: RpcKind.TRANSFER, number: 5 };
     expect((await lone.asked({ ...transfer, payload: new Uint8Array(4) })).status).toBe(StatusCode.UNKNOWN_NODE);
     expect((await lone.asked({ ...transfer, number: 6, payload: new Uint8Array(5) })).status).toBe(
       StatusCode.UNKNOWN_NODE,
@@ -214,15 +223,24 @@ describe.skipIf(!boardIsBuilt)("an ask", () => {
 
   it("tells how the board is, whoever leads", async () => {
     const lone = await Lone.start();
-    const answer = await lone.asked({ kind: AskKind.STATUS, term: 0, payload: new Uint8Array(0) });
-    expect(JSON.parse(answer.text)).toEqual(await lone.board.status());
+    const answer = await lone.asked({ kind: RpcKind.STATUS, term: 0, payload: new Uint8Array(0) });
+    expect(JSON.parse(new TextDecoder().decode(answer.payload))).toEqual(await lone.board.status());
   });
 
   it("that is none is passed over", async () => {
     const lone = await Lone.start();
     const term = await lone.term();
-    const usual = { cluster: CLUSTER, from: ASKER, to: 1, term, life: 5, lane: 0, number: 1, payload: put("k", "v") };
-    const good = encodeAsk({ ...usual, kind: AskKind.PROPOSE });
+    const usual = {
+      cluster: CLUSTER,
+      from: ASKER,
+      to: 1,
+      term,
+      incarnation: 5,
+      lane: 0,
+      number: 1,
+      payload: put("k", "v"),
+    };
+    const good = encodeRequest({ ...usual, kind: RpcKind.PROPOSE });
     const changed = (at: number, byte: number) => {
       const copy = good.slice();
       copy[at] = byte;

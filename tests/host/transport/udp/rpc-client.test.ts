@@ -3,13 +3,19 @@
 
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { Header } from "../../../../host/core/abi.js";
-import { ASK_LANES, type AskAnswer, AskKind, AskStatus, decodeAnswer } from "../../../../host/transport/udp/udp-ask.js";
-import { type AskOutcome, UdpAsker } from "../../../../host/transport/udp/udp-asker.js";
+import { type RequestOutcome, RpcClient } from "../../../../host/transport/udp/rpc-client.js";
+import {
+  decodeResponse,
+  RPC_LANES,
+  RpcKind,
+  type RpcResponse,
+  RpcStatus,
+} from "../../../../host/transport/udp/rpc-format.js";
 
 const CLUSTER = 7n;
 const BOARD = 2;
 const SERVER = 1;
-/** A life of the asker. */
+/** A incarnation of the asker. */
 const LIFE = 1000;
 
 beforeEach(() => void vi.useFakeTimers());
@@ -37,7 +43,7 @@ function answerTo(
 }
 
 interface Row {
-  life: number;
+  incarnation: number;
   number: number;
   answer: Uint8Array | undefined;
 }
@@ -45,20 +51,25 @@ interface Row {
 /** Does every ask once, and answers it when it is told to. */
 class FakeBoard {
   readonly done: string[] = [];
-  readonly asker: UdpAsker;
+  readonly asker: RpcClient;
   readonly rows = new Map<number, Row>();
   /** How many of the datagrams to come are lost on their way. */
   losing = 0;
   /** Answers at once. */
   prompt = true;
 
-  constructor(life = LIFE) {
-    this.asker = new UdpAsker({ id: SERVER, cluster: CLUSTER, life, send: (_to, message) => this.receive(message) });
+  constructor(incarnation = LIFE) {
+    this.asker = new RpcClient({
+      id: SERVER,
+      cluster: CLUSTER,
+      incarnation,
+      send: (_to, message) => this.receive(message),
+    });
   }
 
-  propose(command: string, timeout = 5000): Promise<AskOutcome> {
+  propose(command: string, timeout = 5000): Promise<RequestOutcome> {
     const payload = new TextEncoder().encode(command);
-    return this.asker.ask({ to: BOARD, kind: AskKind.PROPOSE, term: 3, payload, timeout });
+    return this.asker.request({ to: BOARD, kind: RpcKind.PROPOSE, term: 3, payload, timeout });
   }
 
   receive(ask: Uint8Array): void {
@@ -67,20 +78,20 @@ class FakeBoard {
       return;
     }
     const view = new DataView(ask.buffer);
-    const [life, lane, number] = [
+    const [incarnation, lane, number] = [
       Number(view.getBigUint64(40, true)),
       view.getUint32(48, true),
       view.getUint32(52, true),
     ];
     const row = this.rows.get(lane);
-    if (row !== undefined && life < row.life) {
-      this.reply(answerTo(ask, { status: AskStatus.OLD_LIFE, index: row.life }));
-    } else if (row !== undefined && life === row.life && number <= row.number) {
+    if (row !== undefined && incarnation < row.incarnation) {
+      this.reply(answerTo(ask, { status: RpcStatus.OLD_INCARNATION, index: row.incarnation }));
+    } else if (row !== undefined && incarnation === row.incarnation && number <= row.number) {
       if (number === row.number) this.reply(row.answer);
     } else {
       this.done.push(new TextDecoder().decode(ask.subarray(56)));
       const answer = answerTo(ask, { index: this.done.length });
-      this.rows.set(lane, { life, number, answer: this.prompt ? answer : undefined });
+      this.rows.set(lane, { incarnation, number, answer: this.prompt ? answer : undefined });
       if (this.prompt) this.reply(answer);
       else this.late.push([lane, answer]);
     }
@@ -107,9 +118,9 @@ class FakeBoard {
   }
 }
 
-function indexOf(outcome: AskOutcome): number {
-  if (outcome.kind !== "answered") throw new Error(`${outcome.kind}, and not answered`);
-  return outcome.answer.index;
+function indexOf(outcome: RequestOutcome): number {
+  if (outcome.kind !== "responded") throw new Error(`${outcome.kind}, and not answered`);
+  return outcome.response.index;
 }
 
 describe("an ask", () => {
@@ -117,9 +128,9 @@ describe("an ask", () => {
     const board = new FakeBoard();
     const outcome = await board.propose("a");
     expect(outcome).toMatchObject({
-      kind: "answered",
+      kind: "responded",
       sent: 1,
-      answer: { from: BOARD, leader: BOARD, status: 0, index: 1 },
+      response: { from: BOARD, leader: BOARD, status: 0, index: 1 },
     });
   });
 
@@ -145,12 +156,12 @@ describe("an ask", () => {
   it("is given up in time, and says whether it was sent", async () => {
     const board = new FakeBoard();
     board.losing = 1000;
-    const outcomes = Array.from({ length: ASK_LANES + 1 }, (_, n) => board.propose(`${n}`, n < ASK_LANES ? 400 : 300));
+    const outcomes = Array.from({ length: RPC_LANES + 1 }, (_, n) => board.propose(`${n}`, n < RPC_LANES ? 400 : 300));
     await vi.advanceTimersByTimeAsync(400);
     const sent = (await Promise.all(outcomes)).map((outcome) =>
       outcome.kind === "silent" ? outcome.sent > 0 : undefined,
     );
-    expect(sent).toEqual([...Array(ASK_LANES).fill(true), false]);
+    expect(sent).toEqual([...Array(RPC_LANES).fill(true), false]);
     await vi.advanceTimersByTimeAsync(1000);
     expect(vi.getTimerCount()).toBe(0);
   });
@@ -158,9 +169,9 @@ describe("an ask", () => {
   it("waits for a lane, and goes in order", async () => {
     const board = new FakeBoard();
     board.prompt = false;
-    const names = Array.from({ length: ASK_LANES + 3 }, (_, n) => `${n}`);
+    const names = Array.from({ length: RPC_LANES + 3 }, (_, n) => `${n}`);
     const outcomes = names.map((name) => board.propose(name));
-    expect(board.done).toEqual(names.slice(0, ASK_LANES));
+    expect(board.done).toEqual(names.slice(0, RPC_LANES));
     for (const _ of names) {
       board.finish();
       await vi.advanceTimersByTimeAsync(0);
@@ -175,16 +186,16 @@ describe("an ask", () => {
     const outcomes = Array.from({ length: 200 }, (_, n) => board.propose(`${n}`, 100));
     await vi.advanceTimersByTimeAsync(100);
     const busy = (await Promise.all(outcomes)).filter(({ kind }) => kind === "busy");
-    expect(busy).toHaveLength(200 - ASK_LANES - 128);
+    expect(busy).toHaveLength(200 - RPC_LANES - 128);
   });
 
-  it("goes on in a higher life when the board knows a later one, and is done once", async () => {
+  it("goes on in a higher incarnation when the board knows a later one, and is done once", async () => {
     const board = new FakeBoard();
-    board.rows.set(0, { life: LIFE + 5, number: 9, answer: undefined });
+    board.rows.set(0, { incarnation: LIFE + 5, number: 9, answer: undefined });
     expect(indexOf(await board.propose("a"))).toBe(1);
     expect(indexOf(await board.propose("b"))).toBe(2);
     expect(board.done).toEqual(["a", "b"]);
-    expect(board.rows.get(0)?.life).toBe(LIFE + 6);
+    expect(board.rows.get(0)?.incarnation).toBe(LIFE + 6);
   });
 
   it("is not waited for much longer once another leads", async () => {
@@ -208,7 +219,7 @@ describe("an ask", () => {
       copy[at] = byte;
       return copy;
     };
-    // Magic, version, kind, length, sender, life, lane, number.
+    // Magic, version, kind, length, sender, incarnation, lane, number.
     const wrong = [
       [0, 0],
       [2, 9],
@@ -230,15 +241,21 @@ it("an answer is read field by field", () => {
   const view = new DataView(ask.buffer);
   view.setUint16(0, 0x514d, true);
   view.setUint8(2, 1);
-  view.setUint8(3, AskKind.STATUS);
+  view.setUint8(3, RpcKind.STATUS);
   view.setUint32(16, BOARD, true);
   view.setBigUint64(32, 8n, true);
   view.setBigUint64(40, 9n, true);
   view.setUint32(48, 1, true);
   view.setUint32(52, 2, true);
-  expect(decodeAnswer(answerTo(ask, { status: -32, result: 3, index: 4, text: "{}" }))).toEqual({
-    ...{ kind: AskKind.STATUS, from: BOARD, term: 8, life: 9, lane: 1, number: 2 },
-    ...{ status: -32, result: 3, index: 4, leader: BOARD, text: "{}" },
-  } satisfies AskAnswer);
-  expect(decodeAnswer(ask)).toBeUndefined();
+  expect(decodeResponse(answerTo(ask, { status: -32, result: 3, index: 4, text: "{}" }))).toEqual({
+    ...{ kind: RpcKind.STATUS, from: BOARD, term: 8, incarnation: 9, lane: 1, number: 2 },
+    status: -32,
+    code: 3,
+    index: 4,
+    leader: BOARD,
+    cluster: expect.any(BigInt),
+    to: expect.any(Number),
+    payload: new TextEncoder().encode("{}"),
+  } satisfies RpcResponse);
+  expect(decodeResponse(ask)).toBeUndefined();
 });
