@@ -51,6 +51,12 @@ export const COMMANDS: readonly Listing[] = [
   },
   {
     group: RUN,
+    name: "machine",
+    summary: "build a state machine as a .wasm file, for Node, the simulator and boards",
+    load: async () => (await import("./machine/machine.js")).machineCommand(),
+  },
+  {
+    group: RUN,
     name: "certs",
     summary: "make certificates, with which nodes and clients speak TLS",
     load: async () => (await import("./certs/certs.js")).certsCommand(),

@@ -1,10 +1,12 @@
 /** `metalraft boards`: a cluster of emulated microcontrollers, and a server that shows it over HTTP. */
 
+import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { createInterface } from "node:readline";
 import { Command } from "#included/commander";
 import { reasonOf } from "../../base/fs-errors.js";
 import { shippedCore } from "../../core/module.js";
+import { loadMachine } from "../../machine/wasm-machine.js";
 import { lockFolder } from "../../storage/lock/folder-lock.js";
 import { makeFolders } from "../../storage/wal/node-file-system.js";
 import { LOOPBACK } from "../cluster/cluster-folder.js";
@@ -12,12 +14,15 @@ import { folderPath, port } from "../flags/flags.js";
 import { say, tell, UsageError } from "../process/output.js";
 import { onStopSignals } from "../process/stop-signals.js";
 import { whyNoBoards } from "./emulated-board.js";
-import { type BoardsPlan, settleBoards } from "./plan.js";
+import { type BoardsPlan, machineFile, settleBoards } from "./plan.js";
 import { BoardsRun, INPUT_HELP } from "./run.js";
+
+const DATA = ".metalraft/boards";
 
 const HELP = `
 Examples:
   metalraft boards                          three boards, data in .metalraft/boards/
+  metalraft boards --machine thermostat.wasm
   metalraft boards --http-port 9001
   curl -X PUT --data-binary hello http://127.0.0.1:8101/v1/kv/greeting
 
@@ -28,18 +33,19 @@ Each board runs the firmware on an emulated rv32imc, the instruction set of an E
 Ctrl-C takes the power of all of them away. Started again, they go on from their flash.`;
 
 interface BoardsFlags {
-  readonly data: string;
+  readonly data?: string;
+  readonly machine?: string;
   readonly httpPort?: number;
   readonly datagramKey?: string;
 }
 
 export function boardsCommand(): Command {
   return new Command("boards")
+    .option("--machine <file>", "run this file from metalraft machine build, and not the key-value store")
     .option(
       "--data <folder>",
-      "where the boards' flash and the server's data are kept",
+      `where the boards' flash and the server's data are kept (default: ${DATA}, or one for each machine)`,
       folderPath,
-      ".metalraft/boards",
     )
     .option("--http-port <port>", "where the server listens (default: as last time, or from 8101)", port)
     .option("--datagram-key <file>", "encrypt datagrams with the key in this file (metalraft certs makes one)")
@@ -47,19 +53,27 @@ export function boardsCommand(): Command {
     .action(runBoards);
 }
 
-async function runBoards({ data: folder, ...wishes }: BoardsFlags): Promise<void> {
+async function runBoards({ data, machine: file, ...settings }: BoardsFlags): Promise<void> {
   const problem = whyNoBoards();
   if (problem !== undefined) throw new UsageError(problem);
+  if (file !== undefined && settings.httpPort !== undefined) {
+    throw new UsageError("only the key-value store is served over HTTP: leave out --http-port with --machine");
+  }
+  const sha256 = file === undefined ? undefined : await checkMachine(file);
+  const folder = data ?? (sha256 === undefined ? DATA : `${DATA}-${sha256.slice(0, 8)}`);
   makeFolders(resolve(folder));
   const lock = lockFolder(folder);
   const stop = onStopSignals(() => process.exit(1));
   try {
-    const plan = await settleBoards(folder, wishes);
+    const plan = await settleBoards(folder, {
+      ...settings,
+      machine: file === undefined ? undefined : readFileSync(file),
+    });
     const run = new BoardsRun({ folder, plan, onSay: (board, line) => tell(`board ${board}: ${line}`) });
     try {
       const signal = await Promise.race([run.start(), stop.requested]);
       if (signal !== undefined) return;
-      for (const line of await describe(run, plan)) say(line);
+      for (const line of await describe(run, plan, machineFile(folder) !== undefined)) say(line);
       const input = createInterface({ input: process.stdin });
       input.on("line", (line) => void answer(run, line));
       await stop.requested;
@@ -74,6 +88,15 @@ async function runBoards({ data: folder, ...wishes }: BoardsFlags): Promise<void
   }
 }
 
+/** @returns the file's SHA-256 */
+async function checkMachine(file: string): Promise<string> {
+  try {
+    return (await loadMachine(file)).program.sha256;
+  } catch (error) {
+    throw new UsageError(reasonOf(error));
+  }
+}
+
 async function answer(run: BoardsRun, line: string): Promise<void> {
   if (line.trim() === "") return;
   try {
@@ -83,9 +106,22 @@ async function answer(run: BoardsRun, line: string): Promise<void> {
   }
 }
 
-async function describe(run: BoardsRun, { boards, datagramKey, server }: BoardsPlan): Promise<string[]> {
+async function describe(
+  run: BoardsRun,
+  { boards, datagramKey, server }: BoardsPlan,
+  hasMachine: boolean,
+): Promise<string[]> {
   const leader = await run.leader();
   const http = `http://${LOOPBACK}:${server.http}`;
+  const withStore = [
+    `  server ${server.id}  ${http}  shows what the boards hold`,
+    `try:  curl -X PUT --data-binary hello ${http}/v1/kv/greeting`,
+    `      curl ${http}/v1/boards/${leader?.id ?? boards[0]?.id}`,
+  ];
+  const withMachine = [
+    `  node ${server.id}    udp ${LOOPBACK}:${server.port}  runs the same machine in this process`,
+    `try:  1 propose COMMAND, and then ${server.id} query`,
+  ];
   return [
     `${boards.length} emulated boards run core ${shippedCore().sha256.slice(0, 16)}`,
     ...(datagramKey === undefined ? [] : [`  datagrams are encrypted with the key in ${datagramKey}`]),
@@ -93,9 +129,7 @@ async function describe(run: BoardsRun, { boards, datagramKey, server }: BoardsP
       const role = id === leader?.id ? `  leads (term ${leader.term})` : "";
       return `  board ${id}   udp ${LOOPBACK}:${udp}${role}`;
     }),
-    `  server ${server.id}  ${http}  shows what the boards hold`,
-    `try:  curl -X PUT --data-binary hello ${http}/v1/kv/greeting`,
-    `      curl ${http}/v1/boards/${leader?.id ?? boards[0]?.id}`,
+    ...(hasMachine ? withMachine : withStore),
     "or type:",
     ...INPUT_HELP.map((line) => `  ${line}`),
     "Ctrl-C switches all off; their flash stays.",

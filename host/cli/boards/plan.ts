@@ -4,10 +4,12 @@
  *   boards.json    the cluster's id, and the ports, which are in the boards' logs and so stay; and where the key for
  *                  datagrams is, if there is one
  *   board-N.flash  the flash of board N
+ *   machine.wasm   the machine that they run, unless that is the key-value store
  *   server/        the storage of the server that shows the boards over HTTP, and server.log
  */
 
 import { randomBytes } from "node:crypto";
+import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import * as v from "#included/valibot";
 import { reasonOf } from "../../base/fs-errors.js";
@@ -18,6 +20,7 @@ import { readPlanFile } from "../cluster/plan-file.js";
 import { findFreePorts, isFree, isUdpFree } from "../cluster/ports.js";
 import { UsageError } from "../process/output.js";
 
+const MACHINE_FILE = "machine.wasm";
 const BOARDS = 3;
 const FIRST_HTTP_PORT = 8101;
 const FIRST_UDP_PORT = 7401;
@@ -38,6 +41,12 @@ export function flashFile(folder: string, board: number): string {
   return join(folder, `board-${board}.flash`);
 }
 
+/** The folder's machine; undefined if its boards run the key-value store. */
+export function machineFile(folder: string): string | undefined {
+  const file = join(folder, MACHINE_FILE);
+  return existsSync(file) ? file : undefined;
+}
+
 const planFile = (folder: string): string => join(folder, "boards.json");
 
 export async function savePlan(folder: string, plan: BoardsPlan): Promise<void> {
@@ -53,22 +62,38 @@ export function firstMembers({ boards, server }: BoardsPlan, board: number): str
 }
 
 /** What a command line may say about them. */
-export interface BoardsWishes {
+export interface BoardsSettings {
   readonly httpPort?: number;
   /** File of the key with which datagrams are encrypted; the one of last time unless given. */
   readonly datagramKey?: string;
+  /** The file of a .wasm machine; the one of last time unless given. */
+  readonly machine?: Uint8Array | undefined;
 }
 
 /** Finds the boards of a folder, or plans three on ports that are free.
  * @throws {UsageError} when a port that they had is taken, or when there is no key in the file */
-export async function settleBoards(folder: string, { datagramKey, httpPort }: BoardsWishes): Promise<BoardsPlan> {
+export async function settleBoards(
+  folder: string,
+  { datagramKey, httpPort, machine }: BoardsSettings,
+): Promise<BoardsPlan> {
   const found = readPlan(folder);
+  settleMachine(folder, machine, found === undefined);
   const before = found ?? (await newPlan(httpPort));
   if (found !== undefined) await expectPorts(folder, found, httpPort);
   const plan = datagramKey === undefined ? before : { ...before, datagramKey: resolve(datagramKey) };
   if (plan.datagramKey !== undefined) expectKey(plan.datagramKey);
   if (plan !== found) await savePlan(folder, plan);
   return plan;
+}
+
+function settleMachine(folder: string, machine: Uint8Array | undefined, isNew: boolean): void {
+  const file = join(folder, MACHINE_FILE);
+  if (isNew && machine === undefined) rmSync(file, { force: true });
+  if (machine === undefined) return;
+  if (isNew) writeFileSync(file, machine, { flush: true });
+  else if (!existsSync(file) || !readFileSync(file).equals(machine)) {
+    throw new UsageError(`the boards in ${folder} run another machine: give another --data, or delete the folder`);
+  }
 }
 
 /** The boards could only say later what is wrong with the file. */

@@ -1,20 +1,15 @@
 /** The boards and the server of `metalraft boards` while they run, and what is typed for them. */
 
-import { join } from "node:path";
 import { LOOPBACK } from "../cluster/cluster-folder.js";
-import { ClusterNode } from "../cluster/cluster-node.js";
 import { clusterId } from "../flags/flags.js";
 import { UsageError } from "../process/output.js";
 import { EmulatedBoard } from "./emulated-board.js";
-import { type BoardsPlan, firstMembers, flashFile, freeUdpPorts, savePlan } from "./plan.js";
+import { type NodeMember, startMachineMember, startServerMember } from "./node-member.js";
+import { type BoardsPlan, firstMembers, flashFile, freeUdpPorts, machineFile, savePlan } from "./plan.js";
 
 /** ms that the boards may take to elect a leader and to take the server in. */
 const START_TIMEOUT_MS = 60_000;
 const PAUSE_MS = 100;
-/** ms that the server may take to stop. */
-const STOP_PATIENCE_MS = 10_000;
-/** The times of boards, for the server. */
-const TIMES = ["--election-timeout", "1000", "--election-jitter", "1000", "--heartbeat", "100"];
 
 export const INPUT_HELP = [
   "N COMMAND   type a command on the console of board N, such as: 2 status",
@@ -34,7 +29,7 @@ export class BoardsRun {
   readonly #options: BoardsRunOptions;
   readonly #boards = new Map<number, EmulatedBoard>();
   #plan: BoardsPlan;
-  #server: ClusterNode | undefined;
+  #member: NodeMember | undefined;
 
   constructor(options: BoardsRunOptions) {
     this.#options = options;
@@ -45,8 +40,14 @@ export class BoardsRun {
   async start(): Promise<void> {
     const { boards } = this.#plan;
     await Promise.all(boards.map(({ id, port }) => this.#add(id, port, firstMembers(this.#plan, id)).start()));
-    this.#startServer();
-    await this.#takeServerIn();
+    const { folder, onSay } = this.#options;
+    const machine = machineFile(folder);
+    const log = (line: string) => onSay(this.#plan.server.id, line);
+    this.#member =
+      machine === undefined
+        ? startServerMember(folder, this.#plan)
+        : await startMachineMember(folder, this.#plan, machine, log);
+    await this.#addMember(this.#member);
   }
 
   /** Who leads; undefined while nobody does. */
@@ -62,8 +63,10 @@ export class BoardsRun {
   async type(line: string): Promise<string> {
     const [, word = "", rest = ""] = /^\s*(\S*)\s*(.*?)\s*$/.exec(line) ?? [];
     if (word === "new" && rest === "") return this.#addOne();
+    if (word === `${this.#plan.server.id}` && this.#member?.ask !== undefined)
+      return `${word}: ${await this.#member.ask(rest)}`;
     const board = this.#boards.get(Number(word === "on" || word === "off" ? rest : word));
-    if (board === undefined || rest === "") return [...this.#objection(word, rest), ...INPUT_HELP].join("\n");
+    if (board === undefined || rest === "") return [...this.#complaint(word, rest), ...INPUT_HELP].join("\n");
     if (word === "off") await board.kill();
     else if (word === "on" && !board.runs) await board.start();
     if (word === "on" || word === "off") return `board ${board.id} is ${word}`;
@@ -71,7 +74,7 @@ export class BoardsRun {
   }
 
   /** Why nothing can be done with what was typed; nothing if it asks for help. */
-  #objection(word: string, rest: string): string[] {
+  #complaint(word: string, rest: string): string[] {
     if (word === "help") return [];
     const id = word === "on" || word === "off" ? rest : word;
     const isBoard = this.#boards.has(Number(id));
@@ -81,15 +84,13 @@ export class BoardsRun {
 
   /** Ends all. What was acknowledged stays. */
   async stop(): Promise<void> {
-    await Promise.all([
-      this.#server?.stop(STOP_PATIENCE_MS),
-      ...[...this.#boards.values()].map((board) => board.kill()),
-    ]);
+    await Promise.all([this.#member?.stop(), ...[...this.#boards.values()].map((board) => board.kill())]);
   }
 
   #add(id: number, port: number, members?: string): EmulatedBoard {
     const { folder, onSay } = this.#options;
     const { datagramKey } = this.#plan;
+    const machine = machineFile(folder);
     const board = new EmulatedBoard({
       id,
       cluster: clusterId(this.#plan.cluster),
@@ -97,6 +98,7 @@ export class BoardsRun {
       flash: flashFile(folder, id),
       ...(members === undefined ? {} : { members }),
       ...(datagramKey === undefined ? {} : { datagramKey }),
+      ...(machine === undefined ? {} : { machine }),
       onSay: (line) => onSay(id, line),
     });
     this.#boards.set(id, board);
@@ -115,35 +117,18 @@ export class BoardsRun {
     return `board ${id} waits to be added. Type: ${leader} add ${id} ${LOOPBACK}:${port}`;
   }
 
-  #startServer(): void {
-    const { folder } = this.#options;
-    const { cluster, datagramKey, server } = this.#plan;
-    const sealed = datagramKey === undefined ? [] : ["--datagram-key", datagramKey];
-    const places = ["--listen", `${LOOPBACK}:${server.port}`, "--http", `${LOOPBACK}:${server.http}`];
-    const own = ["--id", `${server.id}`, "--cluster", cluster, "--data", join(folder, "server")];
-    this.#server = new ClusterNode({
-      id: server.id,
-      args: ["serve", ...own, "--transport", "udp", "--join", ...places, ...sealed, ...TIMES],
-      logFile: join(folder, "server.log"),
-      onReport: () => undefined,
-      onEnd: () => undefined,
-    });
-  }
-
-  /** Has the leading board add the server, which gets no vote, and waits until it follows. */
-  async #takeServerIn(): Promise<void> {
+  /** Has the leading board add the Node member, which gets no vote, and waits until it follows. */
+  async #addMember(member: NodeMember): Promise<void> {
     const { server } = this.#plan;
-    const address = `${LOOPBACK}:${server.port},http=${LOOPBACK}:${server.http}`;
     const deadline = performance.now() + START_TIMEOUT_MS;
-    while (this.#server?.leader === 0) {
-      if (!this.#server.running) throw new UsageError(`the server has ended:\n${this.#server.tail().join("\n")}`);
+    while (!member.hasLeader()) {
       if (performance.now() > deadline)
         throw new UsageError(`the boards have no leader after ${START_TIMEOUT_MS / 1000} s`);
       const leader = await this.leader();
       const board = this.#boards.get(leader?.id ?? 0);
       const members = await board?.ask("members");
-      const isMember = members?.split(", ").some((member) => member.startsWith(`${server.id} `));
-      if (isMember === false) await board?.ask(`learner ${server.id} ${address}`);
+      const isMember = members?.split(", ").some((listed) => listed.startsWith(`${server.id} `));
+      if (isMember === false) await board?.ask(`learner ${server.id} ${member.address}`);
       await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
     }
   }

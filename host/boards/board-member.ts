@@ -1,0 +1,255 @@
+/**
+ * A Node process as a member of a cluster of boards that run a `.wasm` machine. It has the boards' datagrams, plan, commands and
+ * snapshots, which have no sessions: so, as on a board, a command's outcome may be unknown. Its log is on a disk.
+ */
+
+import { createHash } from "node:crypto";
+import { setTimeout as sleep } from "node:timers/promises";
+import { expectNodeId, expectObject, expectText } from "../base/checks.js";
+import { StatusCode } from "../core/abi.js";
+import { MAX_INPUT_BYTES } from "../machine/layout.js";
+import { CallCode, MachineTrapError, type WasmProgram } from "../machine/program.js";
+import { type Data, fromBytes, type SameKind, toBytes, type WasmMachine } from "../machine/wasm-machine.js";
+import { BusyError, NotLeaderError, OutcomeUnknownError, RaftError, StoppedError } from "../node/errors.js";
+import type { RaftNodeOptions } from "../node/options.js";
+import { RaftNode } from "../node/raft-node.js";
+import { DiskSnapshotStore } from "../storage/snapshot/disk.js";
+import { WalStorage } from "../storage/wal/wal.js";
+import { RealTimers } from "../timer/real.js";
+import type { EntryPosition, StateMachine } from "../traits/machine.js";
+import type { NodeId } from "../traits/transport.js";
+import { parseAddress } from "../transport/address.js";
+import type { Notice } from "../transport/notice.js";
+import { RpcClient } from "../transport/udp/rpc-client.js";
+import { RpcKind, RpcStatus } from "../transport/udp/rpc-format.js";
+import { KeyFile } from "../transport/udp/seal/keys.js";
+import { UdpTransport } from "../transport/udp/udp.js";
+import { LeaderService } from "./leader-service.js";
+import { BOARD_CAPACITY } from "./plan.js";
+
+/** ms between two attempts while there is no leader, or it is busy. */
+const RETRY_MS = 50;
+
+export interface BoardMemberOptions extends Pick<RaftNodeOptions<unknown>, "onFailure" | "onLeader"> {
+  readonly id: NodeId;
+  /** The boards' cluster id. Default 1, as theirs. */
+  readonly cluster?: bigint;
+  /** "host:port" of this member's UDP socket. */
+  readonly listen: string;
+  /** The directory for the log and the snapshots; created if necessary. */
+  readonly data: string;
+  /** The initial members by id, as the boards have them. Without this, the member waits to be added. */
+  readonly members?: Readonly<Record<NodeId, string>>;
+  /** The file of the cluster's key for datagrams. */
+  readonly keyFile?: string;
+  /** The boards' election timeout in ms. Default 1000, as theirs. */
+  readonly electionTimeout?: number;
+  /** The state has changed, up to this index. */
+  readonly onChange?: (index: number) => void;
+  readonly onNotice?: (notice: Notice) => void;
+}
+
+/** What a command came to, as boards tell each other. */
+interface Applied {
+  readonly index: number;
+  readonly code: number;
+  readonly payload: Uint8Array;
+}
+
+/** The machine with the boards' snapshot: the SHA-256 of its file, and then its state. */
+class BoardMachine implements StateMachine<Applied> {
+  readonly state: Uint8Array;
+  readonly #sha256: Buffer;
+
+  constructor(
+    readonly program: WasmProgram,
+    private readonly changed: () => void,
+  ) {
+    this.state = program.initialState();
+    this.#sha256 = Buffer.from(program.sha256, "hex");
+  }
+
+  apply(command: Uint8Array, { index }: EntryPosition): Applied {
+    this.changed();
+    try {
+      return { index, code: CallCode.OK, payload: this.program.apply(this.state, command, index) };
+    } catch (error) {
+      if (error instanceof MachineTrapError) return { index, code: error.code, payload: new Uint8Array(0) };
+      throw error;
+    }
+  }
+
+  snapshot(): Uint8Array {
+    return Buffer.concat([this.#sha256, this.state]);
+  }
+
+  restore(snapshot: Uint8Array): void {
+    const { length } = this.#sha256;
+    if (snapshot.length !== length + this.state.length || !this.#sha256.equals(snapshot.subarray(0, length))) {
+      throw new Error(
+        "the snapshot is that of another machine: go back to that one, or join with an empty directory and a new id",
+      );
+    }
+    this.state.set(snapshot.subarray(length));
+    this.changed();
+  }
+}
+
+export class BoardMember {
+  /** The node below, for its status and for changes of members. */
+  readonly node: RaftNode<Applied>;
+  readonly #machine: BoardMachine;
+  readonly #rpc: RpcClient;
+  /** ms that a call may take, as on a board. */
+  readonly #timeout: number;
+
+  /** Use {@link startBoardMember}. */
+  constructor(machine: WasmMachine, options: BoardMemberOptions) {
+    const {
+      cluster = 1n,
+      data,
+      electionTimeout = 1000,
+      id,
+      keyFile,
+      members = {},
+      onChange,
+      onFailure,
+      onLeader,
+      onNotice,
+    } = options;
+    const transport = new UdpTransport({
+      ...parseAddress(options.listen),
+      id,
+      cluster,
+      machine: `wasm ${machine.program.sha256}`,
+      maxMessageBytes: BOARD_CAPACITY.maxMessage,
+      keys: keyFile === undefined ? undefined : new KeyFile(keyFile),
+      ...(onNotice && { onNotice }),
+    });
+    const send = (to: NodeId, message: Uint8Array) => transport.send(to, message);
+    let isNotifying = false;
+    this.#machine = new BoardMachine(machine.program, () => {
+      if (isNotifying || onChange === undefined) return;
+      isNotifying = true;
+      setImmediate(() => {
+        isNotifying = false;
+        onChange(this.node.status.applied);
+      });
+    });
+    this.#timeout = 5 * Math.max(electionTimeout, 1000);
+    this.#rpc = new RpcClient({ id, cluster, send, incarnation: Date.now() });
+    this.node = new RaftNode({
+      id,
+      cluster,
+      members: Object.entries(members).map(([member, address]) => ({ id: Number(member), address })),
+      joins: options.members === undefined,
+      machine: this.#machine,
+      transport,
+      storage: new WalStorage({ folder: data }),
+      snapshots: new DiskSnapshotStore({ folder: data }),
+      timers: new RealTimers(),
+      capacity: {
+        ...BOARD_CAPACITY,
+        electionTimeout,
+        electionJitter: electionTimeout,
+        heartbeat: Math.ceil(electionTimeout / 10),
+      },
+      proposalTimeout: this.#timeout,
+      onLeader: (leader, term) => {
+        if (leader !== 0) this.#rpc.leaderChanged(term);
+        onLeader?.(leader, term);
+      },
+      ...(onFailure && { onFailure }),
+    });
+    const service = new LeaderService({ node: this.node, send, propose: (command) => this.node.propose(command) });
+    this.#rpc.onRequest((request) => service.serve(request));
+    transport.onRpc((message) => this.#rpc.received(message));
+  }
+
+  /** The SHA-256 of the state in hexadecimal, as in a board's `status`. */
+  get digest(): string {
+    return createHash("sha256").update(this.#machine.snapshot()).digest("hex");
+  }
+
+  /**
+   * Proposes a command, whichever member leads.
+   * @returns the result, as text if the command is
+   * @throws {MachineTrapError} if the machine trapped
+   * @throws {RaftError} whose `definite` says whether the command certainly did not take effect
+   * @example await member.propose("set 21.5");
+   */
+  async propose<Input extends Data>(command: Input): Promise<SameKind<Input>> {
+    const bytes = toBytes(command);
+    if (bytes.length > MAX_INPUT_BYTES) throw new MachineTrapError(CallCode.INPUT_TOO_LONG);
+    const { code, payload } = await this.#retry((timeout) =>
+      this.node.isLeader ? this.node.propose(bytes) : this.#forward(bytes, timeout),
+    );
+    if (code !== CallCode.OK) throw new MachineTrapError(code);
+    return fromBytes(command, payload);
+  }
+
+  /**
+   * Queries the machine: linearizably, or as this member has it.
+   * @throws {MachineTrapError | RaftError}
+   * @example await member.query("", { consistency: "local" });
+   */
+  async query<Input extends Data>(
+    query: Input,
+    { consistency }: { readonly consistency?: "linearizable" | "local" } = {},
+  ): Promise<SameKind<Input>> {
+    const bytes = toBytes(query);
+    if (consistency !== "local") await this.#retry(() => this.node.read("index"));
+    return fromBytes(query, this.#machine.program.query(this.#machine.state, bytes));
+  }
+
+  /** Hands over the leadership, and stops. It stays a member. @example await member.stop(); */
+  async stop(): Promise<void> {
+    await this.node.close({ handOver: true }).finally(() => this.#rpc.close());
+  }
+
+  /** Repeats an attempt for as long as it certainly has had no effect. */
+  async #retry<Result>(attempt: (timeout: number) => Promise<Result>): Promise<Result> {
+    for (const deadline = performance.now() + this.#timeout; ; await sleep(RETRY_MS)) {
+      try {
+        if (!this.node.status.running) throw new StoppedError("the member has stopped");
+        return await attempt(Math.max(deadline - performance.now(), RETRY_MS));
+      } catch (error) {
+        const passes = error instanceof RaftError && error.definite && !(error instanceof StoppedError);
+        if (!passes || performance.now() >= deadline) throw error;
+      }
+    }
+  }
+
+  async #forward(payload: Uint8Array, timeout: number): Promise<Applied> {
+    const { leader, term } = this.node.status;
+    if (leader === 0) throw new NotLeaderError(0);
+    const outcome = await this.#rpc.request({ to: leader, kind: RpcKind.PROPOSE, term, payload, timeout });
+    if (outcome.kind === "busy" || outcome.sent === 0) throw new BusyError();
+    if (outcome.kind === "silent") throw new OutcomeUnknownError(`node ${leader} did not respond in time`);
+    const { response, sent } = outcome;
+    if (response.status === StatusCode.OK) return response;
+    // A leader that has restarted may have carried out an earlier copy.
+    if (response.status === RpcStatus.UNKNOWN || (response.status === StatusCode.NOT_LEADER && sent > 1)) {
+      throw new OutcomeUnknownError(`node ${leader} lost its leadership before it knew the outcome`);
+    }
+    throw response.status === StatusCode.NOT_LEADER ? new NotLeaderError(response.leader) : new BusyError();
+  }
+}
+
+/**
+ * Starts a member of a cluster of boards. It does not wait for a leader: commands and queries do.
+ * @example
+ * const member = await startBoardMember(await loadMachine("thermostat.wasm"), { id: 4, listen: "192.168.1.10:7400", data: "data/4" });
+ * // On the leading board: learner 4 192.168.1.10:7400
+ * await member.propose("set 21.5");
+ */
+export async function startBoardMember(machine: WasmMachine, options: BoardMemberOptions): Promise<BoardMember> {
+  if (machine?.program === undefined) throw new TypeError("boards run .wasm machines: give the result of loadMachine");
+  expectObject("the options of startBoardMember", options);
+  expectNodeId("id", options.id);
+  expectText("listen", options.listen);
+  expectText("data", options.data);
+  const member = new BoardMember(machine, options);
+  await member.node.start();
+  return member;
+}

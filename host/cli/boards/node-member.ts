@@ -1,0 +1,86 @@
+/** The Node member of `metalraft boards`: a server beside the key-value store, or a member in this process beside a `.wasm` machine. */
+
+import { join } from "node:path";
+import { reasonOf } from "../../base/fs-errors.js";
+import { type BoardMember, startBoardMember } from "../../boards/board-member.js";
+import { loadMachine } from "../../machine/wasm-machine.js";
+import { RaftError } from "../../node/errors.js";
+import { LOOPBACK } from "../cluster/cluster-folder.js";
+import { ClusterNode } from "../cluster/cluster-node.js";
+import { clusterId } from "../flags/flags.js";
+import { UsageError } from "../process/output.js";
+import type { BoardsPlan } from "./plan.js";
+
+/** ms that the server may take to stop. */
+const STOP_TIMEOUT_MS = 10_000;
+/** The times of boards, for the server. */
+const TIMES = ["--election-timeout", "1000", "--election-jitter", "1000", "--heartbeat", "100"];
+
+export interface NodeMember {
+  /** Its address in the configuration. */
+  readonly address: string;
+  /** Whether it follows a leader. @throws {UsageError} if it has ended */
+  hasLeader(): boolean;
+  /** Carries out a line as a board's console does. A server has no console. */
+  ask?(line: string): Promise<string>;
+  stop(): Promise<unknown>;
+}
+
+export function startServerMember(folder: string, { cluster, datagramKey, server }: BoardsPlan): NodeMember {
+  const sealed = datagramKey === undefined ? [] : ["--datagram-key", datagramKey];
+  const places = ["--listen", `${LOOPBACK}:${server.port}`, "--http", `${LOOPBACK}:${server.http}`];
+  const own = ["--id", `${server.id}`, "--cluster", cluster, "--data", join(folder, "server")];
+  const node = new ClusterNode({
+    id: server.id,
+    args: ["serve", ...own, "--transport", "udp", "--join", ...places, ...sealed, ...TIMES],
+    logFile: join(folder, "server.log"),
+    onReport: () => undefined,
+    onEnd: () => undefined,
+  });
+  return {
+    address: `${LOOPBACK}:${server.port},http=${LOOPBACK}:${server.http}`,
+    hasLeader() {
+      if (!node.running) throw new UsageError(`the server has ended:\n${node.tail().join("\n")}`);
+      return node.leader !== 0;
+    },
+    stop: () => node.stop(STOP_TIMEOUT_MS),
+  };
+}
+
+export async function startMachineMember(
+  folder: string,
+  plan: BoardsPlan,
+  file: string,
+  log: (line: string) => void,
+): Promise<NodeMember> {
+  const { datagramKey, server } = plan;
+  const address = `${LOOPBACK}:${server.port}`;
+  const member = await startBoardMember(await loadMachine(file), {
+    id: server.id,
+    cluster: clusterId(plan.cluster),
+    listen: address,
+    data: join(folder, "server"),
+    ...(datagramKey === undefined ? {} : { keyFile: datagramKey }),
+    onFailure: (error) => log(error.message),
+  });
+  return {
+    address,
+    hasLeader: () => member.node.status.leader !== 0,
+    ask: (line) => consoleLine(member, line).catch(failureLine),
+    stop: () => member.stop(),
+  };
+}
+
+async function consoleLine(member: BoardMember, line: string): Promise<string> {
+  const [, verb, text = ""] = /^(\S*) ?(.*)$/.exec(line) ?? [];
+  if (verb === "propose") return `ok ${await member.propose(text)}`;
+  if (verb === "query") return `value ${await member.query(text)}`;
+  if (verb === "local") return `value ${await member.query(text, { consistency: "local" })}`;
+  if (verb !== "status") return "refused: there are status, propose TEXT, query TEXT, local TEXT";
+  const { applied, commit, id, leader, role, term } = member.node.status;
+  return JSON.stringify({ id, role, term, leader, commit, applied, digest: member.digest });
+}
+
+function failureLine(error: unknown): string {
+  return `${error instanceof RaftError && !error.definite ? "unknown" : "refused"}: ${reasonOf(error)}`;
+}
