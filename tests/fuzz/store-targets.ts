@@ -3,7 +3,7 @@
 import { equal } from "node:assert/strict";
 import { encodeCommand } from "../../host/kv/command.js";
 import { KvMachine, KvSessionsError, KvSnapshotError } from "../../host/kv/machine.js";
-import { encodeRequest, NOBODY, REQUEST_LEVEL, type StoreRequest } from "../../host/kv/request.js";
+import { CLUSTER_VERSION, encodeRequest, NOBODY, type StoreRequest } from "../../host/kv/request.js";
 import { encodeEnvelope } from "../../host/session/envelope.js";
 import { accepts, chunksOf, type Target } from "./fuzzer.js";
 
@@ -23,7 +23,7 @@ const PLAIN = [
 
 const ALL = [
   ...PLAIN,
-  request({ kind: "level", level: REQUEST_LEVEL }),
+  request({ kind: "clusterVersion", version: CLUSTER_VERSION }),
   request({ kind: "grant", id: 7n, ttl: 60 }),
   request({ kind: "put", request: { key, value, lease: 7n } }),
   request({
