@@ -17,7 +17,7 @@ import type { Violate } from "../host-world/nodes/applied-log.js";
 import { Asker, type KvCluster, type KvLife, type Outcome } from "./asker.js";
 import { commandOf, toldOf, type WriteCall } from "./calls.js";
 import type { ClientCounts, SessionCounts } from "./counts.js";
-import { SessionClient } from "./session-client.js";
+import { SessionClient } from "../clients/session-client.js";
 
 /** What all clients of a run share. */
 export interface Crowd {

@@ -8,7 +8,7 @@ import { NO_SESSIONS } from "../../host/session/limits.js";
 import type { HostMachine } from "../../sim/host-world/kv/checked-kv-machine.js";
 import { missedBy, noSessionCounts } from "../../sim/real-time/counts.js";
 import { runRealTime } from "../../sim/real-time/index.js";
-import { SessionClient } from "../../sim/real-time/session-client.js";
+import { SessionClient } from "../../sim/clients/session-client.js";
 import { withMachine } from "./host-sabotage.js";
 
 type InEnvelope = Extract<KvResult, { readonly kind: "session" }>;

@@ -9,8 +9,8 @@ import type { KvStoreResult } from "../../host/kv/store.js";
 import { ClientSession } from "../../host/session/client.js";
 import { encodeEnvelope } from "../../host/session/envelope.js";
 import type { Violate } from "../host-world/nodes/applied-log.js";
-import type { Asker, Insisted, Outcome } from "./asker.js";
-import type { SessionCounts } from "./counts.js";
+import type { Asker, Insisted, Outcome } from "../real-time/asker.js";
+import type { SessionCounts } from "../real-time/counts.js";
 
 /** How many of the newest commands in its session a client can repeat. */
 const MAX_REPEATABLE = 4;
