@@ -1,6 +1,7 @@
 /**
- * A client's operations in its session and under idempotency keys. It repeats a command on any node until it gets an
- * answer. The machine must apply it once, and always answer with that result. The answers are checked here.
+ * The session client of the host world and of runs in real time: commands in a session and under idempotency keys. It
+ * repeats a command until it gets an answer. The machine must apply the command once, and always answer with that
+ * result. The answers are checked here.
  */
 
 import { isDeepStrictEqual } from "node:util";
@@ -8,9 +9,55 @@ import type { KvResult } from "../../host/kv/machine.js";
 import type { KvStoreResult } from "../../host/kv/store.js";
 import { ClientSession } from "../../host/session/client.js";
 import { encodeEnvelope } from "../../host/session/envelope.js";
-import type { Violate } from "../host-world/nodes/applied-log.js";
-import type { Asker, Insisted, Outcome } from "../real-time/asker.js";
-import type { SessionCounts } from "../real-time/counts.js";
+
+/** The result of a request. */
+export type Outcome<T> =
+  | { readonly kind: "ok"; readonly value: T }
+  /** Either nothing happened and nothing will, or nobody knows. */
+  | { readonly kind: "failed" | "unknown" };
+
+/** The result of a request that was repeated until it was answered. */
+export type Insisted<T> = Outcome<T> & {
+  /** An earlier attempt may have had an effect. */
+  readonly isUncertain: boolean;
+};
+
+export interface SessionCounts {
+  /** Sessions that clients opened. */
+  opened: number;
+  /** Those that replaced an earlier session of the same client, which was closed or had expired. */
+  reopened: number;
+  closed: number;
+  /** Writes in a session, and under an idempotency key. */
+  writes: number;
+  keyed: number;
+  /** How often a command in a session or under a key was proposed again although it might have been applied, and how
+   * often on another node. */
+  retried: number;
+  moved: number;
+  /** Writes that had already been applied when they were proposed again: the answer is the stored one. */
+  replayed: number;
+  /** Writes that were answered, and sent again later. */
+  repeated: number;
+  /** Registrations and writes that the machine refused: the session had expired, the table of keys was full, or nothing
+   * is stored at all. */
+  refused: number;
+}
+
+export function noSessionCounts(): SessionCounts {
+  return {
+    opened: 0,
+    reopened: 0,
+    closed: 0,
+    writes: 0,
+    keyed: 0,
+    retried: 0,
+    moved: 0,
+    replayed: 0,
+    repeated: 0,
+    refused: 0,
+  };
+}
 
 /** How many of the newest commands in its session a client can repeat. */
 const MAX_REPEATABLE = 4;
@@ -18,8 +65,13 @@ const MAX_REPEATABLE = 4;
 export interface SessionClientOptions {
   /** The client's name for reports. */
   readonly id: number;
-  readonly asker: Pick<Asker, "insist">;
-  readonly judge: Violate;
+  /** Proposes an envelope on one node after the other, until it is answered or the client gives up. */
+  readonly asker: { insist(envelope: Uint8Array): Promise<Insisted<KvResult>> };
+  /** The clock for time stamps, in whole ms. All clients read the same one. */
+  readonly now: () => number;
+  readonly violate: (rule: string, detail: string) => void;
+  /** A rare path was reached. */
+  readonly probe?: (name: string) => void;
   readonly counts: SessionCounts;
   /** Whether the machines store anything for clients; if not, everything must be refused. */
   readonly isKept: boolean;
@@ -41,7 +93,7 @@ export class SessionClient {
   readonly #options: SessionClientOptions;
   #session: ClientSession | undefined;
   #registrations = 0;
-  readonly #answered: Answered[] = [];
+  #answered: Answered[] = [];
 
   constructor(options: SessionClientOptions) {
     this.#options = options;
@@ -54,7 +106,7 @@ export class SessionClient {
   /** Opens a session. @returns whether there is one now */
   async register(): Promise<boolean> {
     const { counts, isKept } = this.#options;
-    const outcome = await this.#insist(encodeEnvelope({ kind: "register", time: now() }));
+    const outcome = await this.#insist(encodeEnvelope({ kind: "register", time: this.#options.now() }));
     if (outcome.kind !== "ok") return false;
     const { answer, index } = outcome.value;
     if (isKept && answer.kind === "registered" && answer.session === index) {
@@ -62,7 +114,7 @@ export class SessionClient {
       counts.opened++;
       if (++this.#registrations > 1) counts.reopened++;
     } else if (!isKept && answer.kind === "refused" && answer.refusal === "no sessions") counts.refused++;
-    else this.#judge("sessions", `registers at index ${index}, and is answered ${JSON.stringify(answer)}`);
+    else this.#violate("sessions", `registers at index ${index}, and is answered ${JSON.stringify(answer)}`);
     return this.isOpen;
   }
 
@@ -70,13 +122,19 @@ export class SessionClient {
   async close(): Promise<void> {
     const session = this.#open();
     this.#session = undefined;
-    const outcome = await this.#insist(session.close(now()));
+    const outcome = await this.#insist(session.close(this.#options.now()));
     if (outcome.kind !== "ok") return;
     const { answer } = outcome.value;
     // It may have expired, or an earlier attempt may have closed it.
     const isGone = answer.kind === "refused" && answer.refusal === "unknown session";
     if (isGone || (answer.kind === "closed" && answer.session === session.id)) this.#options.counts.closed++;
-    else this.#judge("sessions", `closes session ${session.id}, and is answered ${JSON.stringify(answer)}`);
+    else this.#violate("sessions", `closes session ${session.id}, and is answered ${JSON.stringify(answer)}`);
+  }
+
+  /** The cluster was recovered with its log up to an index. The session is gone, and so are later commands. */
+  recovered(kept: number): void {
+    this.#session = undefined;
+    this.#answered = this.#answered.filter(({ result }) => result.index <= kept);
   }
 
   /** A command in the session. */
@@ -84,7 +142,7 @@ export class SessionClient {
     this.#options.counts.writes++;
     const session = this.#open();
     const sequence = session.begin();
-    const envelope = session.encode(sequence, command, now());
+    const envelope = session.encode(sequence, command, this.#options.now());
     const outcome = this.#resultOf(await this.#insist(envelope));
     session.end(sequence);
     if (outcome.kind === "ok") this.#answered.push({ envelope, result: outcome.value });
@@ -95,14 +153,14 @@ export class SessionClient {
   /** A command under an idempotency key, which belongs to no other command. */
   async writeKeyed(key: string, command: Uint8Array): Promise<Enveloped> {
     this.#options.counts.keyed++;
-    const envelope = encodeEnvelope({ kind: "keyed", time: now(), key, command });
+    const envelope = encodeEnvelope({ kind: "keyed", time: this.#options.now(), key, command });
     return { ...this.#resultOf(await this.#insist(envelope)), envelope };
   }
 
   /**
    * Repeats one of the newest answered commands, like a message that was delayed for long. The only allowed results are
    * the same answer, or a refusal because it was acknowledged or its session no longer exists.
-   * @param draw returns true once in this many times
+   * @param draw returns a number below its bound
    */
   async repeat(draw: (bound: number) => number): Promise<void> {
     const answered = this.#answered[draw(this.#answered.length)];
@@ -114,9 +172,10 @@ export class SessionClient {
     const { answer, index: at } = outcome.value;
     const isRefused = answer.kind === "refused" && ["already acknowledged", "unknown session"].includes(answer.refusal);
     const isSame = answer.kind === "applied" && answer.replayed && isDeepStrictEqual(answer.result, result);
-    if (!isRefused && !isSame) {
+    if (isRefused) this.#options.probe?.(`repeated: ${answer.refusal}`);
+    else if (!isSame) {
       const what = `has its command of index ${result.index} come again at ${at}, and is answered ${JSON.stringify(answer)}`;
-      this.#judge("exactly once", what);
+      this.#violate("exactly once", what);
     }
   }
 
@@ -131,17 +190,21 @@ export class SessionClient {
     }
     if (answer.kind !== "applied") return this.#contradicted(answer.kind);
     const { counts, isKept } = this.#options;
-    if (!isKept) this.#judge("sessions", "has an answer kept, where none are");
-    if (answer.replayed) counts.replayed++;
-    if (answer.replayed && !isUncertain) this.#judge("answers", "asked once, and is answered as if it had before");
+    if (!isKept) this.#violate("sessions", "has an answer kept, where none are");
+    if (answer.replayed) {
+      counts.replayed++;
+      this.#options.probe?.("answers given again");
+    }
+    if (answer.replayed && !isUncertain) this.#violate("answers", "asked once, and is answered as if it had before");
     return { kind: "ok", value: answer.result };
   }
 
   /** An expired session no longer exists; a full table has room again after some time. */
   #refused({ reason, refusal }: Refusal): void {
     this.#options.counts.refused++;
+    this.#options.probe?.(`refused: ${refusal}`);
     if (refusal === "unknown session") this.#session = undefined;
-    else if (refusal !== "too many keys") this.#judge("sessions", `is refused: ${refusal}: ${reason}`);
+    else if (refusal !== "too many keys") this.#violate("sessions", `is refused: ${refusal}: ${reason}`);
   }
 
   async #insist(envelope: Uint8Array): Promise<Insisted<InEnvelope>> {
@@ -152,7 +215,7 @@ export class SessionClient {
   }
 
   #contradicted(kind: string): Insisted<never> {
-    this.#judge("answers", `sent an envelope, and is answered "${kind}"`);
+    this.#violate("answers", `sent an envelope, and is answered "${kind}"`);
     return { kind: "unknown", isUncertain: true };
   }
 
@@ -161,12 +224,7 @@ export class SessionClient {
     return this.#session;
   }
 
-  #judge(rule: string, detail: string): void {
-    this.#options.judge(rule, `client ${this.#options.id} ${detail}`);
+  #violate(rule: string, detail: string): void {
+    this.#options.violate(rule, `client ${this.#options.id} ${detail}`);
   }
-}
-
-/** The clock for the envelopes' time stamps, in ms: all clients read the same one. */
-function now(): number {
-  return Math.floor(performance.now());
 }

@@ -5,9 +5,9 @@ import type { KvResult } from "../../host/kv/machine.js";
 import { NotLeaderError, RaftError } from "../../host/node/errors.js";
 import type { NodeId } from "../../host/traits/transport.js";
 import type { Random } from "../base/random.js";
+import type { Insisted, Outcome, SessionCounts } from "../clients/session-client.js";
 import type { CheckedKvMachine } from "../host-world/kv/checked-kv-machine.js";
 import type { Life, RealTimeCluster } from "./cluster.js";
-import type { SessionCounts } from "./counts.js";
 import { pause, within } from "./waiting.js";
 
 export type KvCluster = RealTimeCluster<KvResult, CheckedKvMachine>;
@@ -24,18 +24,6 @@ const IMPATIENCE = 5;
 const ELSEWHERE = { first: 4, again: 2 } as const;
 /** Longest pause between two attempts, in ms. */
 const LONGEST_BACKOFF = 20;
-
-/** The result of a request. */
-export type Outcome<T> =
-  | { readonly kind: "ok"; readonly value: T }
-  /** Either nothing happened and nothing will, or nobody knows. */
-  | { readonly kind: "failed" | "unknown" };
-
-/** The result of a request that was repeated until it was answered. */
-export type Insisted<T> = Outcome<T> & {
-  /** An earlier attempt may have had an effect. */
-  readonly isUncertain: boolean;
-};
 
 export class Asker {
   readonly #cluster: KvCluster;

@@ -11,13 +11,13 @@ import type { KvStoreResult } from "../../host/kv/store.js";
 import type { ReadConsistency } from "../../host/node/raft-node.js";
 import type { Random } from "../base/random.js";
 import type { Call, History, Result, Value } from "../checkers/history.js";
+import { type Outcome, SessionClient } from "../clients/session-client.js";
 import type { CheckedKvMachine, KvAppliedLog } from "../host-world/kv/checked-kv-machine.js";
 import { textOf } from "../host-world/kv/values.js";
 import type { Violate } from "../host-world/nodes/applied-log.js";
-import { Asker, type KvCluster, type KvLife, type Outcome } from "./asker.js";
+import { Asker, type KvCluster, type KvLife } from "./asker.js";
 import { commandOf, toldOf, type WriteCall } from "./calls.js";
 import type { ClientCounts, SessionCounts } from "./counts.js";
-import { SessionClient } from "../clients/session-client.js";
 
 /** What all clients of a run share. */
 export interface Crowd {
@@ -55,7 +55,14 @@ export class KvClient {
     this.#crowd = crowd;
     this.#id = id;
     this.#asker = new Asker(cluster, random, counts);
-    this.#session = new SessionClient({ id, asker: this.#asker, judge, counts, isKept });
+    this.#session = new SessionClient({
+      id,
+      asker: this.#asker,
+      violate: judge,
+      counts,
+      isKept,
+      now: () => Math.floor(performance.now()),
+    });
   }
 
   /** Sends one request, if any node is up. */

@@ -1,5 +1,9 @@
 /** Results of the clients in a run in real time, and what every run must reach to show anything about sessions. */
 
+import type { SessionCounts } from "../clients/session-client.js";
+
+export { noSessionCounts, type SessionCounts } from "../clients/session-client.js";
+
 export interface ClientCounts {
   /** Operations that were answered. */
   answered: number;
@@ -7,35 +11,6 @@ export interface ClientCounts {
   failed: number;
   /** With an unknown outcome. */
   unknown: number;
-}
-
-export interface SessionCounts {
-  /** Sessions that clients opened. */
-  opened: number;
-  /** Those that replaced an earlier session of the same client, which was closed or had expired. */
-  reopened: number;
-  closed: number;
-  /** Writes in a session, and under an idempotency key. */
-  writes: number;
-  keyed: number;
-  /** How often a command in a session or under a key was proposed again although it might have been applied, and how
-   * often on another node. */
-  retried: number;
-  moved: number;
-  /** Writes that had already been applied when they were proposed again: the answer is the stored one. */
-  replayed: number;
-  /** Writes that were answered, and sent again later. */
-  repeated: number;
-  /** Registrations and writes that the machine refused: the session had expired, the table of keys was full, or nothing
-   * is stored at all. */
-  refused: number;
-}
-
-export function noSessionCounts(): SessionCounts {
-  return {
-    ...{ opened: 0, reopened: 0, closed: 0, writes: 0, keyed: 0 },
-    ...{ retried: 0, moved: 0, replayed: 0, repeated: 0, refused: 0 },
-  };
 }
 
 /** What clients always reach, whatever the faults: where sessions are kept, and where they are refused. */

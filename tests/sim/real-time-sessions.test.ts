@@ -5,10 +5,10 @@ import { KvMachine, type KvResult } from "../../host/kv/machine.js";
 import type { SessionRefusal } from "../../host/session/answers.js";
 import { decodeEnvelope, encodePlain } from "../../host/session/envelope.js";
 import { NO_SESSIONS } from "../../host/session/limits.js";
+import { SessionClient } from "../../sim/clients/session-client.js";
 import type { HostMachine } from "../../sim/host-world/kv/checked-kv-machine.js";
 import { missedBy, noSessionCounts } from "../../sim/real-time/counts.js";
 import { runRealTime } from "../../sim/real-time/index.js";
-import { SessionClient } from "../../sim/clients/session-client.js";
 import { withMachine } from "./host-sabotage.js";
 
 type InEnvelope = Extract<KvResult, { readonly kind: "session" }>;
@@ -117,7 +117,11 @@ function scripted(isKept: boolean, ...script: readonly (InEnvelope["answer"] | "
   };
   const counts = noSessionCounts();
   const judge = (rule: string) => broken.push(rule);
-  return { broken, client: new SessionClient({ id: 1, asker: { insist }, judge, counts, isKept }), counts };
+  return {
+    broken,
+    client: new SessionClient({ id: 1, asker: { insist }, violate: judge, counts, isKept, now: () => 0 }),
+    counts,
+  };
 }
 
 describe("a client judges what it is answered", () => {

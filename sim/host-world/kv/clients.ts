@@ -4,15 +4,12 @@
  * lease, on any node. It repeats what it safely can, on other nodes, until it is answered or loses patience.
  */
 
-import { isDeepStrictEqual } from "node:util";
 import { encodeCommand, type KvCommand } from "../../../host/kv/command.js";
 import type { KvResult } from "../../../host/kv/machine.js";
 import type { KvStoreResult } from "../../../host/kv/store.js";
 import { NotLeaderError, RaftError } from "../../../host/node/errors.js";
-import type { SessionRefusal } from "../../../host/session/answers.js";
-import { ClientSession } from "../../../host/session/client.js";
-import { encodeEnvelope } from "../../../host/session/envelope.js";
 import type { Result, Value } from "../../checkers/history.js";
+import { type Insisted, noSessionCounts, type Outcome, SessionClient } from "../../clients/session-client.js";
 import type { Rng } from "../kernel/rng.js";
 import type { NodeContext, SimulatedHost } from "../nodes/context.js";
 import { checkLoss } from "../nodes/definite-answers.js";
@@ -31,37 +28,22 @@ const MAX_HASTE = 50;
 const ATTEMPTS = 12;
 /** One request in this many repeats one of the newest answered commands in the client's session. */
 const REPEATS = 12;
-const MAX_REPEATABLE = 4;
-/** Allowed answers to a repeated command: the client has acknowledged it, or its session is gone. */
-const REPEAT_REFUSALS: readonly SessionRefusal[] = ["already acknowledged", "unknown session"];
-
-/** A command of a session that was answered. */
-interface Answered {
-  readonly envelope: Uint8Array;
-  readonly result: KvStoreResult;
-}
 
 type Manner = "session" | "keyed" | "plain";
 const MANNERS: readonly Manner[] = ["session", "session", "session", "keyed", "plain"];
 type ReadKind = "log" | "index" | "lease" | "local";
 const READS: readonly ReadKind[] = ["log", "index", "index", "lease", "local"];
 
-type Outcome<T> =
-  | { readonly kind: "ok"; readonly value: T }
-  | { readonly kind: "failed" }
-  | { readonly kind: "unknown" };
-
 export class Client {
   /** What the client is doing, for reports; undefined if it waits for nothing. */
   doing: string | undefined;
   private readonly world: NodeContext;
   readonly #random: Rng;
-  #session: ClientSession | undefined;
+  readonly #session: SessionClient;
   /** The node that was named as the leader. */
   #hint = 0;
   #values = 0;
   #lastSeen: Value = null;
-  #answered: Answered[] = [];
 
   constructor(
     private readonly kv: KvContext,
@@ -69,6 +51,15 @@ export class Client {
   ) {
     this.world = kv.world;
     this.#random = kv.world.fork();
+    this.#session = new SessionClient({
+      id,
+      asker: { insist: (envelope) => this.#propose(envelope, true, ATTEMPTS) },
+      now: () => kv.world.milliseconds,
+      violate: (rule, detail) => kv.world.violate(rule, detail),
+      probe: (name) => kv.world.probe(name),
+      counts: noSessionCounts(),
+      isKept: true,
+    });
   }
 
   /** Sends requests until told to stop. */
@@ -84,8 +75,7 @@ export class Client {
   /** The cluster was replaced by another one. As the manual says, the client no longer uses its old session, and
    * abandons its pending request. It may repeat only commands that the new cluster contains. */
   meets({ beginning }: Generation): void {
-    this.#session = undefined;
-    this.#answered = this.#answered.filter(({ result }) => result.index <= beginning.kept);
+    this.#session.recovered(beginning.kept);
   }
 
   /** Reads a key linearizably, until it is answered. */
@@ -104,8 +94,10 @@ export class Client {
   async #request(): Promise<void> {
     const random = this.#random;
     const { keys } = this.kv;
-    const answered = random.oneIn(REPEATS) ? this.#answered[random.below(this.#answered.length)] : undefined;
-    if (answered !== undefined) return this.#repeat(answered);
+    if (random.oneIn(REPEATS)) {
+      this.doing = "a command that was answered before";
+      return this.#session.repeat((bound) => random.below(bound));
+    }
     const key = keys[random.below(keys.length)] ?? "";
     if (random.oneIn(3)) {
       const kind = READS[random.below(READS.length)] ?? "log";
@@ -142,14 +134,16 @@ export class Client {
     command: KvCommand,
     manner: Manner,
   ): Promise<void> {
-    if (manner === "session" && !(await this.#register())) return;
+    if (manner === "session" && !this.#session.isOpen) {
+      this.doing = "a registration";
+      if (!(await this.#session.register())) return;
+    }
     this.doing = `${call.kind} of ${key}, ${manner}`;
     const { history } = this.kv.current;
     const handle = history.begin(this.id, { key, ...call });
     const outcome = await this.#once(encodeCommand(command), manner);
-    if (outcome.kind === "failed") history.failed(handle);
-    else if (outcome.kind === "unknown") history.unknown(handle);
-    else history.ok(handle, this.#resultOf(outcome.value));
+    if (outcome.kind === "ok") history.ok(handle, this.#resultOf(outcome.value));
+    else history[outcome.kind](handle);
     this.world.probe(`${manner} writes ${outcome.kind}`);
   }
 
@@ -169,74 +163,15 @@ export class Client {
       this.world.applications.acknowledged(outcome.value.index, command);
       return { kind: "ok", value: outcome.value };
     }
-    const time = this.world.milliseconds;
-    if (manner === "keyed") {
-      const envelope = encodeEnvelope({ kind: "keyed", time, key: `${this.id}-${this.#values}-${time}`, command });
-      return this.#answer(await this.#propose(envelope, true, ATTEMPTS), envelope);
-    }
-    const session = this.#session;
-    if (session === undefined) return { kind: "failed" };
-    const sequence = session.begin();
-    const envelope = session.encode(sequence, command, time);
-    const outcome = await this.#propose(envelope, true, ATTEMPTS);
-    session.end(sequence);
-    const answer = this.#answer(outcome, envelope);
-    if (answer.kind === "ok") this.#answered.push({ envelope, result: answer.value });
-    if (this.#answered.length > MAX_REPEATABLE) this.#answered.shift();
-    return answer;
-  }
-
-  /** Repeats an answered command, like a message that was delayed for long. The only allowed results are the same
-   * answer, or a refusal because it was acknowledged or its session no longer exists. */
-  async #repeat({ envelope, result }: Answered): Promise<void> {
-    this.doing = "a command that was answered before";
-    const outcome = await this.#propose(envelope, true, ATTEMPTS);
-    if (outcome.kind !== "ok") return;
-    const { value } = outcome;
-    const answer = value.kind === "session" ? value.answer : undefined;
-    const isRefused = answer?.kind === "refused" && REPEAT_REFUSALS.includes(answer.refusal);
-    const isSame = answer?.kind === "applied" && answer.replayed && isDeepStrictEqual(answer.result, result);
-    if (isRefused) this.world.probe(`repeated: ${answer.refusal}`);
-    else if (!isSame) {
-      const what = `client ${this.id} had its command of index ${result.index} answered again, at index ${value.index}`;
-      this.world.violate("exactly once", `${what}: ${JSON.stringify(answer)}`);
-    }
-  }
-
-  /** What the session machine's answer means to the client. */
-  #answer(outcome: Outcome<KvResult> & { readonly uncertain?: boolean }, envelope: Uint8Array): Outcome<KvStoreResult> {
-    if (outcome.kind !== "ok") return outcome;
-    if (outcome.value.kind !== "session") return this.#contradicted(outcome.value);
-    const { answer } = outcome.value;
-    if (answer.kind === "applied") {
-      if (answer.replayed) this.world.probe("answers given again");
-      this.world.applications.acknowledged(answer.result.index, envelope);
-      return { kind: "ok", value: answer.result };
-    }
-    if (answer.kind !== "refused") return this.#contradicted(outcome.value);
-    this.world.probe(`refused: ${answer.refusal}`);
-    if (answer.refusal === "unknown session") this.#session = undefined;
-    else if (answer.refusal !== "too many keys") {
-      this.world.violate("sessions", `client ${this.id}: ${answer.refusal}: ${answer.reason}`);
-    }
-    return { kind: outcome.uncertain === true ? "unknown" : "failed" };
+    const key = `${this.id}-${this.#values}-${this.world.milliseconds}`;
+    const outcome = await (manner === "keyed" ? this.#session.writeKeyed(key, command) : this.#session.write(command));
+    if (outcome.kind === "ok") this.world.applications.acknowledged(outcome.value.index, outcome.envelope);
+    return outcome;
   }
 
   #contradicted(result: KvResult): Outcome<never> {
     this.world.violate("answers", `client ${this.id} was answered as somebody else: ${result.kind}`);
     return { kind: "unknown" };
-  }
-
-  /** Opens a session, if there is none. */
-  async #register(): Promise<boolean> {
-    if (this.#session !== undefined) return true;
-    this.doing = "a registration";
-    const envelope = encodeEnvelope({ kind: "register", time: this.world.milliseconds });
-    const outcome = await this.#propose(envelope, true, ATTEMPTS);
-    if (outcome.kind !== "ok" || outcome.value.kind !== "session") return false;
-    const { answer } = outcome.value;
-    if (answer.kind === "registered") this.#session = new ClientSession(answer.session);
-    return answer.kind === "registered";
   }
 
   async #read(key: string, kind: Exclude<ReadKind, "local">, attempts: number): Promise<Value | undefined> {
@@ -271,11 +206,7 @@ export class Client {
     });
   }
 
-  #propose(
-    command: Uint8Array,
-    repeatable: boolean,
-    attempts: number,
-  ): Promise<Outcome<KvResult> & { readonly uncertain?: boolean }> {
+  #propose(command: Uint8Array, repeatable: boolean, attempts: number): Promise<Insisted<KvResult>> {
     return this.#attempt(repeatable, attempts, async (host) => {
       const node = this.kv.processAt(host)?.node;
       if (node === undefined) throw new NotLeaderError(0);
@@ -288,8 +219,8 @@ export class Client {
     repeatable: boolean,
     attempts: number,
     ask: (host: SimulatedHost) => Promise<T>,
-  ): Promise<Outcome<T> & { readonly uncertain?: boolean }> {
-    let uncertain = false;
+  ): Promise<Insisted<T>> {
+    let isUncertain = false;
     const { generation } = this.world;
     for (let attempt = 0; attempt < attempts || this.world.isPatient; attempt++) {
       const host = this.#target();
@@ -297,18 +228,18 @@ export class Client {
         const isHasty = !this.world.isPatient && this.#random.oneIn(HASTE);
         const patience = isHasty ? 1 + this.#random.below(MAX_HASTE) : PATIENCE;
         const outcome = await this.world.within(patience, () => ask(host));
-        if (outcome.kind === "ok") return { ...outcome, uncertain };
-        if (this.world.generation !== generation) return { kind: "unknown" };
+        if (outcome.kind === "ok") return { ...outcome, isUncertain };
+        if (this.world.generation !== generation) return { kind: "unknown", isUncertain: true };
         this.#hint = 0;
         if (outcome.kind === "error" && outcome.error instanceof NotLeaderError) this.#hint = outcome.error.leader;
         const isKnown = outcome.kind === "error" && outcome.error instanceof RaftError && outcome.error.definite;
-        if (!isKnown) uncertain = true;
-        if (uncertain && !repeatable) break;
+        if (!isKnown) isUncertain = true;
+        if (isUncertain && !repeatable) break;
       }
       await this.world.sleep(1 + this.#random.below(BACKOFF));
-      if (this.world.generation !== generation) return { kind: "unknown" };
+      if (this.world.generation !== generation) return { kind: "unknown", isUncertain: true };
     }
-    return { kind: uncertain ? "unknown" : "failed" };
+    return { kind: isUncertain ? "unknown" : "failed", isUncertain };
   }
 
   #target(): SimulatedHost | undefined {
