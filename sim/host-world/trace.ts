@@ -74,6 +74,7 @@ const settingsSchema = v.object({
       neighbours: v.pipe(whole, v.maxValue(MAX_HOSTS)),
       users: v.boolean(),
       large: v.boolean(),
+      tickTime: v.pipe(positive, v.maxValue(MAX_DRAWN)),
       watchers: clientCount,
       lessees: clientCount,
       lockers: clientCount,

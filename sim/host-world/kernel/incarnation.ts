@@ -25,6 +25,8 @@ export interface IncarnationOptions {
   readonly rate: number;
   /** The error of its machine's time of day at present, in ms; 0 by default. */
   readonly skew?: () => number;
+  /** Longest time between requesting a tick and that tick, in microseconds; that of an idle process by default. */
+  readonly tickTime?: number;
   /** Whether its disk has a long unsynced write. */
   readonly isTearable: () => boolean;
   /** Called before each of its events. */
@@ -93,8 +95,8 @@ export class Incarnation implements Process, Runtime {
   // Runtime
 
   nextTurn(task: () => void): void {
-    const { queue, random } = this.#options;
-    this.#lastTurn = Math.max(this.#lastTurn, queue.now + 1 + random.below(TURN_TIME));
+    const { queue, random, tickTime = TURN_TIME } = this.#options;
+    this.#lastTurn = Math.max(this.#lastTurn, queue.now + 1 + random.below(tickTime));
     this.at(this.#lastTurn, EventLabel.TURN, task);
   }
 

@@ -112,6 +112,7 @@ export class ServerHost implements ChaosTarget, Addressee {
       queue: world.queue,
       random: world.fork(),
       rate: this.#rate,
+      tickTime: world.settings.servers.tickTime,
       skew: () => this.skew,
       isTearable: () => volume.isTearable,
       onEvent: () => world.touched(this),

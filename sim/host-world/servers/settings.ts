@@ -14,6 +14,8 @@ export interface ServerScenario {
   readonly users: boolean;
   /** Whether a member gives up its state before it loads a leader's snapshot, as it does with a large store. */
   readonly large: boolean;
+  /** Longest wait for the next tick, in microseconds. A busy event loop lets requests in between two parts of a job. */
+  readonly tickTime: number;
   /** The numbers of clients that watch, hold leases, and compete for a lock. */
   readonly watchers: number;
   readonly lessees: number;

@@ -62,6 +62,7 @@ export function drawServerSwarm(seed: number): ServerWorldSettings & { readonly 
       deployment: pick(DEPLOYMENTS),
       neighbours,
       users: random.oneIn(2),
+      tickTime: pick([60, 3000, 10_000]),
       large: random.oneIn(4),
       // The end of a lease shows in a watch.
       watchers: pick(lessees > 0 ? [1, 4] : [0, 4, 8]),

@@ -53,7 +53,11 @@ export class WatchClient extends Workload {
       for (const line of lines) if (line !== "") this.#received(JSON.parse(line).result ?? {});
     };
     const body = JSON.stringify({ create_request: { ...ALL_KEYS, start_revision: from } });
-    await this.api.request("POST", "/v3/watch", { body, onChunk, timeout: 1 + this.random.below(MAX_STAY_MS) });
+    await this.api.request("POST", "/v3/watch", {
+      body,
+      onChunk,
+      timeout: 1 + this.random.below(MAX_STAY_MS >> this.random.below(5)),
+    });
   }
 
   #received({ compact_revision: compacted = "0", events = [] }: EtcdJson): void {

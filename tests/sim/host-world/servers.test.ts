@@ -22,6 +22,7 @@ const PLAIN: ServerScenario = {
   neighbours: 0,
   users: false,
   large: false,
+  tickTime: 60,
   watchers: 1,
   lessees: 0,
   lockers: 0,
