@@ -1,7 +1,4 @@
-/**
- * How the server's parts let somebody follow a request on its way: through this node, to the leader, into the log and back.
- * host/server/tracing/ does that. It is loaded only if traces are wanted; otherwise there is no tracer, and nothing is done.
- */
+/** The interface by which the server's parts trace requests. host/server/tracing/ implements it, and is loaded only with `--otlp`. */
 
 import type { IncomingHttpHeaders } from "node:http";
 import type { KvResult } from "../kv/machine.js";
@@ -10,7 +7,7 @@ import type { NodeId } from "../traits/transport.js";
 import type { SocketAddress } from "../transport/address.js";
 import type { HttpRequest } from "./net/http/message.js";
 
-/** Follows requests. Each method returns undefined for a request that is not part of a recorded trace. */
+/** Traces requests. Each method returns undefined for a request that is not part of a recorded trace. */
 export interface Tracer {
   readonly stats: TracerStats;
   /** A request has arrived that is no call of gRPC. @param route the path of its route, without anything that a client chooses */
@@ -44,13 +41,13 @@ export interface ForwardedSpan {
   end(outcome: number | string): void;
 }
 
-/** The ms that a message to a member and its answer take on the line, as last measured; undefined if nobody knows. */
+/** The ms that a message to a member and its response take on the line, as last measured; undefined if nobody knows. */
 export type RoundTrip = (member: NodeId) => number | undefined;
 
 /** What a request can change about a node, other than its store. */
 export type Change = "members" | "leader" | "snapshot";
 
-/** Follows requests, and writes through the log. */
+/** Traces requests, and writes through the log. */
 export interface NodeTracing {
   readonly tracer: Tracer;
   /** Trace of the request that is being served right here. */

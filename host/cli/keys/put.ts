@@ -4,7 +4,7 @@ import { Command } from "#included/commander";
 import * as v from "#included/valibot";
 import { readFile } from "../../base/text-file.js";
 import type { KeyClient } from "../../client/key-client.js";
-import { KEY_PREFIX, keyProblem } from "../../server/net/http/request-target.js";
+import { KEY_PREFIX, checkKey } from "../../server/net/http/request-target.js";
 import { type AdminFlags, addAdminFlags } from "../admin/flags.js";
 import { wholeNumber } from "../flags/flags.js";
 import { say, sayJson, UsageError } from "../process/output.js";
@@ -51,7 +51,7 @@ async function runPut(key: string, value: string | undefined, flags: PutFlags): 
   if (ifAbsent && ifRevision !== undefined) {
     throw new UsageError("--if-absent and --if-revision exclude each other: give one of them", "usage");
   }
-  const problem = keyProblem(key);
+  const problem = checkKey(key);
   if (problem !== undefined) throw new UsageError(problem, "bad request");
   const client = keyClientOf(flags);
   const bytes = await contentOf(value, file);

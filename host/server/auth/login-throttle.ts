@@ -11,7 +11,7 @@
 import { StoreError } from "../../kv/errors.js";
 import { SYSTEM_RUNTIME } from "../environment/runtime.js";
 import type { Caller } from "../net/caller.js";
-import { neighbourhood } from "../net/client-subnet.js";
+import { subnetOf } from "../net/client-subnet.js";
 import { RecentAddresses } from "../net/recent-addresses.js";
 import { Digests } from "./digests.js";
 
@@ -50,7 +50,7 @@ export class LoginThrottle {
 
   /** @param shown all that decides whether the password is right: when the user changes, it is another attempt */
   of({ address = "unknown", via }: Pick<Caller, "address" | "via">, shown: readonly string[]): Attempt {
-    const subnet = neighbourhood(via ?? address);
+    const subnet = subnetOf(via ?? address);
     // A claimed address counts apart from the real one, which its claimant could otherwise lock out.
     const source = via === undefined ? address : `${address} via ${subnet}`;
     const guess = JSON.stringify([source, ...shown]);

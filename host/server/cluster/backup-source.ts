@@ -7,7 +7,7 @@ import type { KvMachine } from "../../kv/machine.js";
 import type { EntryPosition } from "../../traits/machine.js";
 import { type ServerRuntime, SYSTEM_RUNTIME } from "../environment/runtime.js";
 import { HttpError } from "../net/http/http-error.js";
-import { ReadOn } from "../net/http/read-on.js";
+import { IdleLimit } from "../net/http/read-on.js";
 import { type AdministeredNode, isWitness } from "./served-node.js";
 
 export interface BackupSourceOptions {
@@ -19,7 +19,7 @@ export interface BackupSourceOptions {
 /** The image of a snapshot. Its pieces may be read later, while the node continues to work, but not much later. */
 export interface Backup extends EntryPosition {
   /** The store keeps its history until this is read to its end, or `return` is called. */
-  readonly image: ReadOn;
+  readonly image: IdleLimit;
 }
 
 export class BackupSource {
@@ -59,7 +59,7 @@ export class BackupSource {
     const { machine, node } = this.options;
     const { applied, term } = node.status;
     const head = encodeConfiguration(node.configuration().members);
-    return { index: applied, term, image: new ReadOn(concatenated([head], machine.snapshot()), this.#runtime) };
+    return { index: applied, term, image: new IdleLimit(concatenated([head], machine.snapshot()), this.#runtime) };
   }
 }
 

@@ -1,7 +1,4 @@
-/**
- * What a caller says and shows of who they are, whatever protocol they speak. What is true of it, the service finds out
- * (identities.ts).
- */
+/** The credentials of a caller, from the headers and the certificate of any protocol. The authenticator verifies them. */
 
 import type { IncomingHttpHeaders } from "node:http";
 import type { Socket } from "node:net";

@@ -1,4 +1,4 @@
-/** What counts as one address: an address of IPv4, and a network of 64 bits of IPv6, of which a household has all. */
+/** The subnet by which limits count a client: its IPv4 address, or its IPv6 network of 64 bits. */
 
 import { RecentAddresses } from "./recent-addresses.js";
 
@@ -7,7 +7,7 @@ const GROUPS = 4;
 /** Every request asks for one, and most come from a few addresses. */
 const known = new RecentAddresses<string>();
 
-export function neighbourhood(address = "unknown"): string {
+export function subnetOf(address = "unknown"): string {
   const before = known.get(address);
   if (before !== undefined) return before;
   const found = find(address);

@@ -6,7 +6,7 @@
 
 import { readFileSync } from "node:fs";
 import type { Socket } from "node:net";
-import { isLoopback, neighbourhood } from "./client-subnet.js";
+import { isLoopback, subnetOf } from "./client-subnet.js";
 
 /** The maximum number of places, whatever the process may open: a connection costs memory, too. */
 const MAX_PLACES = 8192;
@@ -19,7 +19,7 @@ const USUAL_DESCRIPTORS = 1024;
 const GRPC_SHARE = 0.75;
 
 /** Places for clients in a process that may open this many descriptors. */
-export function placesFor(descriptors: number): number {
+export function maxConnectionsFor(descriptors: number): number {
   const left = Math.max(descriptors - RESERVED_DESCRIPTORS, Math.floor(descriptors / 2));
   return Math.min(MAX_PLACES, left);
 }
@@ -63,11 +63,11 @@ export class ConnectionLimiter {
   #used = 0;
   #grpc = 0;
 
-  constructor(private readonly most = placesFor(descriptorLimit())) {}
+  constructor(private readonly most = maxConnectionsFor(descriptorLimit())) {}
 
   /** Adds a connection. @returns false if all places are in use */
   take(socket: Socket): boolean {
-    const address = neighbourhood(socket.remoteAddress);
+    const address = subnetOf(socket.remoteAddress);
     const share = isLoopback(socket.remoteAddress) ? this.most : this.most * ADDRESS_SHARE;
     if ((this.#taken.get(address) ?? 0) >= share && !this.#makeRoom(address)) return false;
     if (this.#places.size >= this.most && !this.#makeRoom()) return false;
@@ -82,7 +82,7 @@ export class ConnectionLimiter {
   }
 
   /** It continues as another socket, which will close it. */
-  goesOnAs(socket: Socket, other: Socket): void {
+  replace(socket: Socket, other: Socket): void {
     const place = this.#places.get(socket);
     if (place === undefined) return;
     this.#leave(socket);
@@ -96,7 +96,7 @@ export class ConnectionLimiter {
   }
 
   /** It uses gRPC. @returns false if too many do */
-  speaksGrpc(socket: Socket): boolean {
+  admitGrpc(socket: Socket): boolean {
     if (this.#grpc >= this.most * GRPC_SHARE) return false;
     const place = this.#places.get(socket);
     if (place === undefined) return false;

@@ -183,13 +183,13 @@ export class ClientListener {
     return new Acceptor({
       credentials: security.credentials,
       minVersion: "TLSv1.2",
-      // Clients that offer both get more answers a second with HTTP/2: one connection carries all (R23).
+      // Clients that offer both get more responses a second with HTTP/2: one connection carries all (R23).
       protocols: ["h2", "http/1.1"],
       patience: this.#timeouts.headers,
       onSecure: (secure: TLSSocket, accepted) => {
         this.#handshakes.delete(accepted);
         secure.disableRenegotiation();
-        this.#places.goesOnAs(accepted, secure);
+        this.#places.replace(accepted, secure);
         this.#serve(secure, secure.alpnProtocol === "h2" ? "http/2" : "http/1.1");
       },
       // An alert has told the client why.
@@ -206,7 +206,7 @@ export class ClientListener {
   #callsOf(socket: Socket): CallHandler | undefined {
     const { onCall, security } = this.#options;
     if (onCall === undefined || !isTrusted(security, socket)) return undefined;
-    if (this.#places.speaksGrpc(socket)) return onCall;
+    if (this.#places.admitGrpc(socket)) return onCall;
     socket.destroy();
     return () => undefined;
   }

@@ -1,12 +1,9 @@
-/**
- * Limits how many requests one address may make, over all its connections, so that one client leaves the others their share. This
- * machine is not limited, nor are the other nodes, which pass on requests of many clients.
- */
+/** The rate limiter: a token bucket for each subnet. Loopback is exempt, and so are other nodes, which forward for many clients. */
 
 import type { IncomingHttpHeaders } from "node:http";
 import type { Socket } from "node:net";
 import { isFromNode } from "./caller.js";
-import { isLoopback, neighbourhood } from "./client-subnet.js";
+import { isLoopback, subnetOf } from "./client-subnet.js";
 import { RecentAddresses } from "./recent-addresses.js";
 
 /** Requests a second from one address. A client needs several connections to get there. */
@@ -38,7 +35,7 @@ export class RateLimiter {
 
   /** Counts a request. @returns false if it is one too many */
   take(address: string | undefined): boolean {
-    const name = neighbourhood(address);
+    const name = subnetOf(address);
     const at = this.now();
     const most = this.rate * BURST_S;
     const before = this.#allowances.get(name) ?? { requests: most, at };

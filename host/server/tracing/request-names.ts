@@ -1,7 +1,4 @@
-/**
- * What requests are called in traces, by OpenTelemetry's semantic conventions for HTTP. Keys of users are in paths and in
- * queries, so neither appears.
- */
+/** Span names and paths of requests, by OpenTelemetry's semantic conventions for HTTP. Users' keys are redacted. */
 
 import { JSON_PATHS } from "../api/etcd/json-paths.js";
 import { CLUSTER_PATH } from "../cluster/cluster-body.js";

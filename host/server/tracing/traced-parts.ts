@@ -1,4 +1,4 @@
-/** A node and its parts that tell a trail of each write that is followed. They do what the original ones do. */
+/** Wrappers of the node, its storage and its transport that report the progress of traced writes. */
 
 import { Append, AppendReply, Header, MessageFlag, MessageKind } from "../../core/abi.js";
 import { EVENT_LOOP, RaftNode, type RaftNodeOptions, type ReadConsistency } from "../../node/raft-node.js";

@@ -1,4 +1,4 @@
-/** What a call that failed ends with: codes and texts are those of etcd, because its clients tell errors apart by them. */
+/** The store's errors as gRPC statuses. Codes and texts are etcd's, because its clients tell errors apart by them. */
 
 import { StoreError, type StoreErrorName } from "../../../kv/errors.js";
 import { Code, RpcError } from "../../net/grpc/status.js";

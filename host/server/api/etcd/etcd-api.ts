@@ -1,4 +1,4 @@
-/** etcd's v3 API on the store: its services over gRPC, as JSON, and what else clients ask of a member. */
+/** etcd's v3 API: its services over gRPC, its JSON gateway, and its routes for version and health. */
 
 import { StoreError } from "../../../kv/errors.js";
 import type { ServerRuntime } from "../../environment/runtime.js";
@@ -17,7 +17,7 @@ import { authMethods } from "./services/auth.js";
 import { clusterMethods } from "./services/cluster.js";
 import { Context, type ContextOptions } from "./services/context.js";
 import { electionMethods } from "./services/election.js";
-import { guardStart } from "./services/gate-guard.js";
+import { guardReadiness } from "./services/gate-guard.js";
 import { healthMethods } from "./services/health.js";
 import { kvMethods } from "./services/kv.js";
 import { LeaderGuard } from "./services/leader-guard.js";
@@ -35,11 +35,11 @@ const JSON_BYTES_PER_BYTE = 2;
 export interface EtcdApiOptions extends ContextOptions, MaintenanceOptions {
   readonly maxCommandBytes: number;
   readonly runtime?: ServerRuntime | undefined;
-  /** Follows calls. */
+  /** Traces calls. */
   readonly tracer?: Tracer | undefined;
   /** Limits the calls that one address may make over gRPC. */
   readonly rates?: RateLimiter | undefined;
-  /** A call over gRPC with one answer has ended; `status` is what it would be over HTTP. */
+  /** A call over gRPC with one response has ended; `status` is what it would be over HTTP. */
   readonly onCall?: ((path: string, status: number, seconds: number) => void) | undefined;
   /** The store, or the limit on calls, refused a request. */
   readonly onRefused?: ((reason: HttpErrorName) => void) | undefined;
@@ -66,7 +66,7 @@ export class EtcdApi {
       ...lockMethods(context),
       ...electionMethods(context),
       ...authMethods(context),
-    ].map((method) => guardStart(guard.guard(guardAccess(method, context)), context));
+    ].map((method) => guardReadiness(guard.guard(guardAccess(method, context)), context));
     const errorOf = (error: unknown) => {
       if (error instanceof StoreError && error.code !== "ErrInternal") onRefused?.(toRefusal(error).error);
       return toRpcError(context.reasonOf(error), onError);
@@ -81,7 +81,7 @@ export class EtcdApi {
       budget: store.budget,
       runtime: options.runtime,
       onTooMany: () => onRefused?.("busy"),
-      onAnswered: (path, code, seconds) => onCall?.(path, HTTP_STATUS[code], seconds),
+      onResponded: (path, code, seconds) => onCall?.(path, HTTP_STATUS[code], seconds),
     });
     this.#json = new JsonGateway({ methods, maxBytes: maxMessageBytes * JSON_BYTES_PER_BYTE, errorOf });
     store.whenRemoved(() => this.close());
@@ -91,7 +91,7 @@ export class EtcdApi {
   /** Serves a call over gRPC. */
   readonly handleCall: CallHandler = (request, response) => this.#grpc.handle(request, response);
 
-  /** Ends all watches. Other calls under way end by themselves. */
+  /** Ends all watches. Other calls in flight end by themselves. */
   close(): void {
     this.#json.close(STOPPED);
     this.#grpc.close(STOPPED);

@@ -1,7 +1,4 @@
-/**
- * The same methods as JSON over HTTP, as etcd's gateway has them: the request is the body, and the answer, or each of
- * them in an object of its own, is what comes back.
- */
+/** etcd's JSON gateway: the gRPC methods as JSON over HTTP. A streaming method responds with one JSON object a line. */
 
 import type { DescMessage } from "#included/protobuf";
 import { reasonOf } from "../../../base/fs-errors.js";
@@ -10,7 +7,7 @@ import { Call } from "../../net/grpc/call.js";
 import { FanOut, type Method } from "../../net/grpc/method.js";
 import { Code, HTTP_STATUS, RpcError } from "../../net/grpc/status.js";
 import { HttpError } from "../../net/http/http-error.js";
-import { longJsonAnswer } from "../../net/http/long-answer.js";
+import { longJsonResponse } from "../../net/http/long-answer.js";
 import type { HttpResponse } from "../../net/http/message.js";
 import { type Answer, jsonAnswer } from "../../net/http/response.js";
 import type { RequestContext, Route } from "../../net/http/route.js";
@@ -51,7 +48,7 @@ export class JsonGateway {
       name: "v3",
       path,
       access: "store",
-      methods: { POST: (exchange) => this.#serve(exchange, path) },
+      methods: { POST: (context) => this.#serve(context, path) },
     }));
   }
 
@@ -60,19 +57,19 @@ export class JsonGateway {
     for (const call of this.#streaming) call.end(reason);
   }
 
-  async #serve(exchange: RequestContext, prefix: string): Promise<Answer> {
-    const { caller, deadline, response, target } = exchange;
+  async #serve(context: RequestContext, prefix: string): Promise<Answer> {
+    const { caller, deadline, response, target } = context;
     const method = this.#methods.get(target.path.slice(prefix.length));
-    if (method === undefined) return errorAnswer(new RpcError(Code.NOT_FOUND, "Not Found"));
+    if (method === undefined) return gatewayError(new RpcError(Code.NOT_FOUND, "Not Found"));
     const patience = method.kind === "unary" ? deadline : undefined;
     const call = new Call({ caller, deadline: patience, requiresLeader: false, response });
     try {
-      const body = await exchange.readBody({ what: "the JSON", maxBytes: this.#options.maxBytes });
+      const body = await context.readBody({ what: "the JSON", maxBytes: this.#options.maxBytes });
       const request = requestOf(method, body.toString("utf8"));
       if (method.kind === "unary") {
         const result = await method.run(request, call);
         if (isLong(method.response, result)) {
-          return await longJsonAnswer(
+          return await longJsonResponse(
             longJson(method.response, result),
             response,
             {},
@@ -86,7 +83,7 @@ export class JsonGateway {
     } catch (error) {
       // The body could not be read: that is answered as on all paths.
       if (error instanceof HttpError) throw error;
-      return errorAnswer(this.#options.errorOf(error));
+      return gatewayError(this.#options.errorOf(error));
     } finally {
       this.#streaming.delete(call);
     }
@@ -147,7 +144,7 @@ async function* only<T>(item: T): AsyncGenerator<T> {
   yield item;
 }
 
-function errorAnswer(error: RpcError): Answer {
+function gatewayError(error: RpcError): Answer {
   return jsonAnswer(HTTP_STATUS[error.code], errorJson(error));
 }
 

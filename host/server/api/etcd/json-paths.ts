@@ -1,4 +1,4 @@
-/** Where etcd's gateway has each method: what follows "/v3/", and the method's path in gRPC. */
+/** The paths of etcd's JSON gateway below "/v3/", with the gRPC path of each method. */
 
 const KV = "/etcdserverpb.KV";
 const LEASE = "/etcdserverpb.Lease";

@@ -24,7 +24,7 @@ import {
 } from "../../cluster/administration.js";
 import type { Outcome } from "../../cluster/leader-router.js";
 import { badRequest } from "../../net/http/http-error.js";
-import { problemIn } from "../../net/http/json-problem.js";
+import { describeIssue } from "../../net/http/json-problem.js";
 import { expectParameters, memberId } from "../../net/http/request-target.js";
 import { type Answer, jsonAnswer } from "../../net/http/response.js";
 import type { RequestContext, Route } from "../../net/http/route.js";
@@ -176,5 +176,5 @@ function parse<Output>(schema: v.GenericSchema<unknown, Output>, body: Buffer): 
   const result = v.safeParse(schema, json);
   if (result.success) return result.output;
   const [issue] = result.issues;
-  throw badRequest(`${v.getDotPath(issue) === null ? "the body: " : ""}${problemIn(issue)}`);
+  throw badRequest(`${v.getDotPath(issue) === null ? "the body: " : ""}${describeIssue(issue)}`);
 }

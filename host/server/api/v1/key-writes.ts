@@ -8,7 +8,7 @@ import type { KvStoreResult } from "../../../kv/store.js";
 import type { TxnRequest } from "../../../kv/types.js";
 import type { ForwardedRequest } from "../../cluster/forwarder.js";
 import { badRequest, HttpError, storeFull } from "../../net/http/http-error.js";
-import { longJsonAnswer } from "../../net/http/long-answer.js";
+import { longJsonResponse } from "../../net/http/long-answer.js";
 import type { RequestContext } from "../../net/http/request-context.js";
 import { expectParameters, keyOf } from "../../net/http/request-target.js";
 import { type Answer, jsonAnswer, refusalAnswer } from "../../net/http/response.js";
@@ -134,7 +134,7 @@ async function transactRichly(store: StoreService, request: TxnRequest, exchange
   refuseIdempotencyKey(exchange);
   const { caller, deadline, signal } = exchange;
   const done = await withStore(() => store.txn(request, { caller, deadline, signal }));
-  return longJsonAnswer(resultJson(done, request, done.header.revision), exchange.response);
+  return longJsonResponse(resultJson(done, request, done.header.revision), exchange.response);
 }
 
 /** The original request, to be forwarded to another node. */

@@ -7,8 +7,8 @@
 import * as v from "#included/valibot";
 import { reasonOf } from "../../../base/fs-errors.js";
 import { badRequest, HttpError } from "../../net/http/http-error.js";
-import { problemIn } from "../../net/http/json-problem.js";
-import { longJsonAnswer } from "../../net/http/long-answer.js";
+import { describeIssue } from "../../net/http/json-problem.js";
+import { longJsonResponse } from "../../net/http/long-answer.js";
 import { expectParameters, KEY_PREFIX, keyOf } from "../../net/http/request-target.js";
 import { type Answer, jsonAnswer } from "../../net/http/response.js";
 import type { RequestContext, Route } from "../../net/http/route.js";
@@ -69,7 +69,7 @@ function parseGrant(body: Uint8Array): v.InferOutput<typeof grantSchema> {
   try {
     const result = v.safeParse(grantSchema, JSON.parse(new TextDecoder().decode(body)));
     if (result.success) return result.output;
-    reason = problemIn(result.issues[0]);
+    reason = describeIssue(result.issues[0]);
   } catch (error) {
     reason = reasonOf(error);
   }
@@ -103,7 +103,7 @@ function jsonWithList<Item>(
     }
     yield "]}";
   }
-  return longJsonAnswer(texts(), response);
+  return longJsonResponse(texts(), response);
 }
 
 async function keepAlive(

@@ -7,9 +7,9 @@ import { NO_END, prefixEnd } from "../../../kv/key-range.js";
 import type { KeyRange, RangeResult } from "../../../kv/types.js";
 import { joined, writePieces } from "../../net/backpressure.js";
 import { badRequest, HttpError, unavailable } from "../../net/http/http-error.js";
-import { longJsonAnswer } from "../../net/http/long-answer.js";
+import { longJsonResponse } from "../../net/http/long-answer.js";
 import type { HttpResponse } from "../../net/http/message.js";
-import { ANY_LENGTH, CONSISTENCIES, expectParameters, keyProblem } from "../../net/http/request-target.js";
+import { ANY_LENGTH, CONSISTENCIES, checkKey, expectParameters } from "../../net/http/request-target.js";
 import type { Answer } from "../../net/http/response.js";
 import type { RequestContext, Route } from "../../net/http/route.js";
 import type { StoreService } from "../../service/store-service.js";
@@ -65,7 +65,7 @@ async function list(store: StoreService, local: LocalState, exchange: RequestCon
   const headers = isLocal ? local.headers() : {};
   const { header, kvs, more } = await withStore(() => store.range(request, options));
   const revision = request.revision === 0 ? header.revision : request.revision;
-  return longJsonAnswer(pageTexts(revision, { kvs, more }, withValues), exchange.response, headers);
+  return longJsonResponse(pageTexts(revision, { kvs, more }, withValues), exchange.response, headers);
 }
 
 /** The JSON of the keys that fit into one answer: at least one. */
@@ -229,7 +229,7 @@ function rangeOf(query: URLSearchParams): KeyRange {
   const key = query.get("key");
   if (key !== null) {
     if (query.has("prefix")) throw badRequest("key and prefix are both given: give one of them");
-    const problem = keyProblem(key, ANY_LENGTH);
+    const problem = checkKey(key, ANY_LENGTH);
     if (problem !== undefined) throw badRequest(problem);
     return { key: Buffer.from(key) };
   }

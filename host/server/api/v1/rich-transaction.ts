@@ -21,7 +21,7 @@ import type {
   TxnResult,
 } from "../../../kv/types.js";
 import { badRequest } from "../../net/http/http-error.js";
-import { problemIn } from "../../net/http/json-problem.js";
+import { describeIssue } from "../../net/http/json-problem.js";
 import { entryTexts } from "./entry-json.js";
 import { base64, newKey as newKeyText, text } from "./txn-json.js";
 
@@ -89,7 +89,7 @@ export function richTransaction(body: Uint8Array): TxnRequest | undefined {
 /** What a transaction asks for, whether or not it has fields of its own. @throws {Refusal} */
 export function requestIn(json: unknown): TxnRequest {
   const result = v.safeParse(transaction, json);
-  if (!result.success) throw badRequest(problemIn(result.issues[0]));
+  if (!result.success) throw badRequest(describeIssue(result.issues[0]));
   const { compare, else: failure, then: success } = result.output;
   return { compare: compare.map(toCompare), success: success.map(toOperation), failure: failure.map(toOperation) };
 }

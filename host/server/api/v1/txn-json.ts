@@ -13,8 +13,8 @@ import * as v from "#included/valibot";
 import { reasonOf } from "../../../base/fs-errors.js";
 import { type KvCompare, type KvOperation, MAX_KEY_BYTES } from "../../../kv/command.js";
 import { badRequest } from "../../net/http/http-error.js";
-import { problemIn } from "../../net/http/json-problem.js";
-import { ANY_LENGTH, keyProblem } from "../../net/http/request-target.js";
+import { describeIssue } from "../../net/http/json-problem.js";
+import { ANY_LENGTH, checkKey } from "../../net/http/request-target.js";
 
 const BASE64 = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/;
 
@@ -22,7 +22,7 @@ function keyUpTo(bytes: number) {
   return v.pipe(
     v.string(),
     v.rawCheck(({ dataset, addIssue }) => {
-      const problem = dataset.typed ? keyProblem(dataset.value, bytes) : undefined;
+      const problem = dataset.typed ? checkKey(dataset.value, bytes) : undefined;
       if (problem !== undefined) addIssue({ message: problem });
     }),
   );
@@ -81,7 +81,7 @@ export function parseTransaction(body: Uint8Array): Transaction {
     throw badRequest(`the body is not JSON: ${reasonOf(error)}`);
   }
   const result = v.safeParse(transaction, json);
-  if (!result.success) throw badRequest(problemIn(result.issues[0]));
+  if (!result.success) throw badRequest(describeIssue(result.issues[0]));
   const { compare, then } = result.output;
   return { compare: compare.map(toCompare), then: then.map(toOperation) };
 }

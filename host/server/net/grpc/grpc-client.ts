@@ -32,7 +32,7 @@ export class GrpcClient {
   readonly #session: ClientHttp2Session;
   /** Why the connection was lost; undefined while it is there, or if nobody said why. */
   #loss: string | undefined;
-  /** Under way. */
+  /** In flight. */
   #calls = 0;
 
   /** Sent with every call. */
@@ -42,7 +42,7 @@ export class GrpcClient {
   constructor(url: string, tls: SecureClientSessionOptions = {}, headers: Readonly<Record<string, string>> = {}) {
     this.#headers = headers;
     this.#session = connect(url, tls);
-    // Whoever has a call under way is told by that, and whoever makes one later.
+    // Whoever has a call in flight is told by that, and whoever makes one later.
     this.#session.on("error", (error) => {
       this.#loss = error.message;
     });
@@ -53,7 +53,7 @@ export class GrpcClient {
     return this.#session.destroyed || this.#session.closed;
   }
 
-  /** From now on, the connection is given up if nothing comes for as long while a call is under way. @param patience in ms */
+  /** From now on, the connection is given up if nothing comes for as long while a call is in flight. @param patience in ms */
   endIfSilent(patience: number): void {
     this.#session.setTimeout(patience, () => {
       if (this.#calls > 0) this.#session.destroy(new Error(`no answer for ${patience / 1000} s`));
@@ -68,7 +68,7 @@ export class GrpcClient {
     this.#headers = { token };
   }
 
-  /** A call with one request and one answer. @throws {RpcError} */
+  /** A call with one request and one response. @throws {RpcError} */
   async call<Service extends DescService, Name extends MethodName<Service>>(
     service: Service,
     name: Name,

@@ -37,7 +37,7 @@ export interface GrpcServerOptions {
   /** Traces unary calls. */
   readonly tracer?: Tracer | undefined;
   /** A unary call has ended. */
-  readonly onAnswered?: ((path: string, code: Code, seconds: number) => void) | undefined;
+  readonly onResponded?: ((path: string, code: Code, seconds: number) => void) | undefined;
 }
 
 type Unary = Method & { readonly kind: "unary" };
@@ -78,7 +78,7 @@ export class GrpcServer {
 
   async #serve(method: Method, request: Http2Request, response: Http2Response, stream: GrpcStream): Promise<void> {
     const { headers, socket } = request;
-    const { onAnswered, tracer } = this.#options;
+    const { onResponded, tracer } = this.#options;
     const begun = this.#runtime.now();
     const timeout = timeoutOf(request);
     const call = new Call({
@@ -101,7 +101,7 @@ export class GrpcServer {
     const serve = () => this.#serveUnary(method, stream, call);
     await (span?.run(serve) ?? serve()).finally(cancelTimer);
     span?.end(stream.code);
-    onAnswered?.(method.path, stream.code, (this.#runtime.now() - begun) / 1000);
+    onResponded?.(method.path, stream.code, (this.#runtime.now() - begun) / 1000);
   }
 
   async #serveUnary({ request, response, run }: Unary, stream: GrpcStream, call: Call): Promise<void> {

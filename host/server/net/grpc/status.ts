@@ -1,4 +1,4 @@
-/** How a call ends, as gRPC has it. */
+/** gRPC's status codes, and the error that carries one. */
 
 export const Code = {
   OK: 0,

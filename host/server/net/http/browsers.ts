@@ -1,4 +1,4 @@
-/** What browsers do by themselves, and what keeps that from harming anyone. */
+/** Protection against cross-site requests, and against the password dialog of browsers. */
 
 import { HttpError } from "./http-error.js";
 import type { HttpRequest } from "./message.js";
@@ -12,7 +12,7 @@ const CHALLENGE = "www-authenticate";
 
 /**
  * A browser adds the user's password or certificate to each request, also to those that a page of another site makes. Such a page
- * cannot read the answers, but it could change something.
+ * cannot read the responses, but it could change something.
  * @throws {HttpError} if it tries
  */
 export function refuseForeignPage({ headers }: Asked): void {

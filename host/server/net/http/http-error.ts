@@ -4,7 +4,7 @@
  * may not have taken effect.
  */
 
-/** The short names of refusals, for programs. */
+/** The short names of errors, for programs. */
 export type HttpErrorName =
   | "bad request"
   | "no certificate"
@@ -52,7 +52,7 @@ export class HttpError extends Error {
     readonly error: HttpErrorName,
     message: string,
     readonly definite: boolean,
-    /** Further headers of the answer. */
+    /** Further headers of the response. */
     readonly headers: Readonly<Record<string, string>> = {},
   ) {
     super(message);
@@ -104,7 +104,7 @@ export function unavailable(error: HttpErrorName, message: string): HttpError {
 
 const DOUBT = ". It may or may not have taken effect: ";
 
-/** 504: it may have happened, or still may. @param reason may be the message of such a refusal, of this node or another one */
+/** 504: it may have happened, or still may. @param reason may be the message of such an error, of this node or another one */
 export function outcomeUnknown(reason: string, hint: string): HttpError {
   const [cause] = reason.split(DOUBT);
   return new HttpError(504, "outcome unknown", `${cause}${DOUBT}${hint}`, false);

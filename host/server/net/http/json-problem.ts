@@ -1,11 +1,11 @@
-/** What is wrong with JSON that a client sent, for people. */
+/** Error messages for JSON bodies that fail their schema. */
 
 import * as v from "#included/valibot";
 
 type Issue = v.BaseIssue<unknown>;
 
 /** Where it is, and what. */
-export function problemIn(issue: Issue): string {
+export function describeIssue(issue: Issue): string {
   const wrong = wrongValueIn(issue);
   const path = [issue, ...(wrong === undefined ? [] : [wrong])].flatMap((one) => v.getDotPath(one) ?? []).join(".");
   const message = messageOf(wrong ?? issue);

@@ -1,4 +1,4 @@
-/** Answers in JSON that may take too long to be made at once. */
+/** Long JSON responses, which are made and sent in pieces. */
 
 import { joined, sendPieces } from "../backpressure.js";
 import type { HttpResponse } from "./message.js";
@@ -8,11 +8,11 @@ import { type Answer, jsonAnswer } from "./response.js";
 const USUAL_RETAINED_BYTES = 1 << 20;
 
 /**
- * Returns a short answer for the caller to send. Sends a long one itself, as fast as the client reads it, and returns it without a body.
+ * Returns a short response for the caller to send. Sends a long one itself, as fast as the client reads it, and returns it without a body.
  * @param texts the JSON, in parts that take little time to make
  * @param retained the bytes that `texts` holds in memory
  */
-export async function longJsonAnswer(
+export async function longJsonResponse(
   texts: Iterable<string>,
   response: HttpResponse,
   more: Answer["headers"] = {},

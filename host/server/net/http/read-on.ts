@@ -8,7 +8,7 @@ const MAX_IDLE_MINUTES = 5;
 const MINUTE_MS = 60_000;
 
 /** Passes pieces on while their reader keeps asking for them. Then it closes their source, for which the store keeps its history. */
-export class ReadOn implements IterableIterator<Uint8Array, undefined> {
+export class IdleLimit implements IterableIterator<Uint8Array, undefined> {
   #pieces: Iterator<Uint8Array> | undefined;
   #idleMinutes = 0;
   readonly #stopChecks: () => void;

@@ -1,4 +1,4 @@
-/** A request until it is answered: its target, its time limit, its client, and the memory for its body. */
+/** The context of a request in flight: its target, deadline, caller and body. */
 
 import type { MemoryBudget } from "../../../base/memory-budget.js";
 import { FORWARDED_HEADER, TIMEOUT_HEADER } from "../../cluster/forwarder.js";
@@ -18,14 +18,14 @@ export interface RequestContextOptions {
 
 export class RequestContext {
   readonly started: number;
-  /** The request's method, but GET for HEAD, which gets the same answer without the body. */
+  /** The request's method, but GET for HEAD, which gets the same response without the body. */
   readonly method: string;
   /** Path and query as received. */
   readonly url: string;
   readonly target: Target;
   /** Id of the node that forwarded it; undefined if it came from a client. */
   readonly forwardedBy: string | undefined;
-  /** The deadline for the answer, by the runtime's `now()`. */
+  /** The deadline for the response, by the runtime's `now()`. */
   readonly deadline: number;
   /** What the client says of who it is. */
   readonly caller: Caller;
@@ -49,7 +49,7 @@ export class RequestContext {
     this.#body = new RequestBody(request, budget);
   }
 
-  /** Begins an answer whose length is not known. @returns whether its body may follow: HEAD wants none */
+  /** Begins a response whose length is not known. @returns whether its body may follow: HEAD wants none */
   begin(headers: Readonly<Record<string, string>>): boolean {
     const { response } = this;
     response.writeHead(200, headers);
@@ -66,7 +66,7 @@ export class RequestContext {
     return this.request.method === "HEAD";
   }
 
-  /** Whether the client has disconnected, so that the answer is no longer needed. */
+  /** Whether the client has disconnected, so that the response is no longer needed. */
   get isGone(): boolean {
     return this.response.closed;
   }
@@ -89,7 +89,7 @@ export class RequestContext {
 
   /**
    * Reads the whole body. Its memory is accounted for until the request is answered.
-   * @throws {Refusal} if it is longer than allowed, cut short, or there is no room for it now
+   * @throws {HttpError} if it is longer than allowed, cut short, or there is no room for it now
    */
   readBody(limits: BodyLimits): Promise<Buffer> {
     return this.#body.read(limits);

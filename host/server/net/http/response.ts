@@ -1,4 +1,4 @@
-/** The answer to a request, and how it is sent. */
+/** Responses that are sent whole, with their standard headers. */
 
 import { DEFINITE_HEADER } from "../../cluster/forwarder.js";
 import { type HttpError, RETRY_AFTER_SECONDS } from "./http-error.js";

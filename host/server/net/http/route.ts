@@ -1,4 +1,4 @@
-/** Routes: which path and method lead to which handler. */
+/** Routes, and the lookup of a handler by path and method. */
 
 import { HttpError, methodNotAllowed } from "./http-error.js";
 import type { RequestContext } from "./request-context.js";
@@ -6,7 +6,7 @@ import type { Answer } from "./response.js";
 
 export type { RequestContext } from "./request-context.js";
 
-export type Handler = (exchange: RequestContext) => Promise<Answer> | Answer;
+export type Handler = (context: RequestContext) => Promise<Answer> | Answer;
 
 /** Who may use a resource where the cluster has users. */
 export type RouteAccess =

@@ -94,7 +94,7 @@ export class Http1Server {
   };
 }
 
-interface Exchange {
+interface InFlight {
   readonly message: IncomingMessage;
   readonly outgoing: ServerResponse;
   readonly request: Http1Request;
@@ -103,7 +103,7 @@ interface Exchange {
 
 class Http1Connection {
   /** The latest request, until its response has closed. */
-  #current: Exchange | undefined;
+  #current: InFlight | undefined;
   /** The responses to pipelined requests. */
   readonly #queued = new Set<ServerResponse>();
   /** When the header or body that is arriving began; undefined between requests. */
@@ -126,14 +126,14 @@ class Http1Connection {
     return this.#current === undefined;
   }
 
-  begin(exchange: Exchange, isLast: () => boolean): void {
-    const { outgoing } = exchange;
+  begin(latest: InFlight, isLast: () => boolean): void {
+    const { outgoing } = latest;
     if (this.#current !== undefined) this.#queued.add(outgoing);
-    this.#current = exchange;
+    this.#current = latest;
     this.#since = performance.now();
-    exchange.response.once("close", () => {
+    latest.response.once("close", () => {
       this.#queued.delete(outgoing);
-      if (this.#current !== exchange) return;
+      if (this.#current !== latest) return;
       this.#current = undefined;
       this.#since = undefined;
       this.#consumed = this.socket.bytesRead;

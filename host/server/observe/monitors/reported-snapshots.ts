@@ -1,4 +1,4 @@
-/** Snapshots on disk, with a word about each that is complete. */
+/** A snapshot store on disk that reports each completed snapshot. */
 
 import { DiskSnapshotStore, type DiskSnapshotStoreOptions } from "../../../storage/snapshot/disk.js";
 import type { SnapshotInfo, SnapshotWriter } from "../../../storage/snapshot/store.js";

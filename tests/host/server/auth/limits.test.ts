@@ -8,7 +8,7 @@ import { LoginThrottle } from "../../../../host/server/auth/login-throttle.js";
 import { MAX_WAITING, MAX_WAITING_PER_SUBNET, Passwords } from "../../../../host/server/auth/passwords.js";
 import { TokenCache } from "../../../../host/server/auth/token-cache.js";
 import { bearerOf, tokenOf } from "../../../../host/server/auth/tokens.js";
-import { neighbourhood } from "../../../../host/server/net/client-subnet.js";
+import { subnetOf } from "../../../../host/server/net/client-subnet.js";
 import { RateLimiter } from "../../../../host/server/net/rate-limiter.js";
 import { serveEtcd } from "../api/etcd/served.js";
 
@@ -134,9 +134,9 @@ test("calls over gRPC beyond the limit end with the error that clients know", as
 });
 
 test("a network of IPv6 counts as one address, and so does IPv4 in either form", () => {
-  expect(neighbourhood("2001:db8::1")).toBe(neighbourhood("2001:db8:0:0:ffff::2"));
-  expect(neighbourhood("2001:db8::1")).not.toBe(neighbourhood("2001:db8:0:1::1"));
-  expect(neighbourhood("::ffff:10.0.0.1")).toBe("10.0.0.1");
+  expect(subnetOf("2001:db8::1")).toBe(subnetOf("2001:db8:0:0:ffff::2"));
+  expect(subnetOf("2001:db8::1")).not.toBe(subnetOf("2001:db8:0:1::1"));
+  expect(subnetOf("::ffff:10.0.0.1")).toBe("10.0.0.1");
 });
 
 test("a token ends after an hour, and is worth nothing with another secret", () => {

@@ -5,7 +5,7 @@ import { readFileSync } from "node:fs";
 import { connect as connectHttp2 } from "node:http2";
 import { connect, Socket } from "node:net";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { ConnectionLimiter, placesFor } from "../../../../host/server/net/connection-limiter.js";
+import { ConnectionLimiter, maxConnectionsFor } from "../../../../host/server/net/connection-limiter.js";
 import type { HttpResponse } from "../../../../host/server/net/http/message.js";
 import { ClientListener, type ClientListenerOptions } from "../../../../host/server/net/listener.js";
 import { RateLimiter } from "../../../../host/server/net/rate-limiter.js";
@@ -185,7 +185,7 @@ test("closing does not wait for clients that say nothing", async () => {
 });
 
 test("clients leave descriptors for Raft and the disk", () => {
-  expect([64, 256, 1024, 1_048_576].map(placesFor)).toEqual([32, 128, 624, 8192]);
+  expect([64, 256, 1024, 1_048_576].map(maxConnectionsFor)).toEqual([32, 128, 624, 8192]);
 });
 
 /** A connection that seems to come from this address. */
@@ -198,7 +198,7 @@ test("one address cannot take all places, except on this machine", () => {
   const busy = (remoteAddress: string) => {
     const taken = socketFrom(remoteAddress);
     const isIn = places.take(taken);
-    if (isIn) places.speaksGrpc(taken);
+    if (isIn) places.admitGrpc(taken);
     return isIn;
   };
   expect([1, 2, 3, 4, 5].map(() => busy("10.0.0.1"))).toEqual([true, true, true, true, false]);

@@ -1,4 +1,4 @@
-/** Who may call which method where the cluster has users. Those that name keys or users are decided by the service, one by one. */
+/** The authorization of administrative methods. The store's service authorizes those that name keys or users. */
 
 import { LOGIN, ROOT_ROLE } from "../../../auth/required-permissions.js";
 import type { Call } from "../../../net/grpc/call.js";

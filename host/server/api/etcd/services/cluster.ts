@@ -1,4 +1,4 @@
-/** etcd's service "Cluster": who the members are. */
+/** etcd's service "Cluster": listing and changing the members. */
 
 import { TransportError } from "../../../../traits/transport.js";
 import { parseAddress } from "../../../../transport/address.js";
@@ -55,7 +55,7 @@ class Cluster {
     await resultOf(this.administration.change(this.context.asked(call, method, target, body), edit));
   }
 
-  /** With all members, as every answer has them. */
+  /** With all members, as every response has them. */
   async answer(call: Call) {
     const { members } = await resultOf(this.administration.members(this.context.asked(call, "GET", MEMBERS_PATH)));
     const { header } = this.context.store.status();

@@ -1,4 +1,4 @@
-/** What every translator needs. */
+/** The state that all etcd services share: the store, response headers, and the limits of a call. */
 
 import { StoreError } from "../../../../kv/errors.js";
 import type { Header } from "../../../../kv/types.js";

@@ -1,4 +1,4 @@
-/** etcd's service "Election": one among many clients is elected, and says a value that all can see. */
+/** etcd's service "Election": leader election among clients, with a value that the leader publishes. */
 
 import type { Header, KeyValue } from "../../../../kv/types.js";
 import type { Call } from "../../../net/grpc/call.js";

@@ -1,7 +1,4 @@
-/**
- * Calls begin once this node can serve them: see service/gate.ts. Those that it never can send clients to
- * another node.
- */
+/** The readiness check before each call. A node that cannot become ready sends clients to another one. */
 
 import { StoreError } from "../../../../kv/errors.js";
 import type { Call } from "../../../net/grpc/call.js";
@@ -16,7 +13,7 @@ const ABOUT_ONE_NODE = "/etcdserverpb.Maintenance/";
 /** The leader does these, whichever node is asked, or there is nothing to do. */
 const WITHOUT_STATE = /^\/etcdserverpb\.(Cluster\/|Maintenance\/(Alarm|Defragment|Downgrade|MoveLeader)$)/;
 
-export function guardStart(method: Method, context: Context): Method {
+export function guardReadiness(method: Method, context: Context): Method {
   const { path } = method;
   if (path === ALWAYS) return method;
   const { store } = context;

@@ -1,4 +1,4 @@
-/** gRPC's health check. Load balancers and probes do not log in, and want an answer at once: nothing guards it. */
+/** gRPC's health check. It has no guards: load balancers and probes do not log in, and want a response at once. */
 
 import { sleep } from "../../../environment/runtime.js";
 import { implement, type Method } from "../../../net/grpc/method.js";

@@ -1,6 +1,6 @@
-/** Does things side by side, and hands on what they come to in the order in which they were asked for. */
+/** A concurrent map over an async iterable, with its results in the order of the items. */
 
-/** @param most how many may be under way; further items are not taken before */
+/** @param most how many may be in flight; further items are not taken before */
 export async function* inOrder<Item, Result>(
   items: AsyncIterable<Item>,
   most: number,

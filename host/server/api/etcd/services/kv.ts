@@ -66,7 +66,7 @@ function changes({ results }: TxnResult): boolean {
   );
 }
 
-/** The answer to an operation says the revision that it saw or made, and of a transaction inside nothing. */
+/** The response to an operation says the revision that it saw or made, and of a transaction inside nothing. */
 class OperationHeaders {
   constructor(private revision: number) {}
   #hasChanged = false;

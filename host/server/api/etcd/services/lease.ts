@@ -1,4 +1,4 @@
-/** etcd's service "Lease": keys that go when nobody keeps them alive. */
+/** etcd's service "Lease": granting, renewing and revoking leases. */
 
 import { implement, type Method } from "../../../net/grpc/method.js";
 import { LeaseService } from "../messages.js";
@@ -6,7 +6,7 @@ import type { Context } from "./context.js";
 import { inOrder } from "./in-order.js";
 import { saturate } from "./requests.js";
 
-/** Renewals of one client that are under way at a time: those that come together share an entry of the log. */
+/** Renewals of one client that are in flight at a time: those that come together share an entry of the log. */
 const RENEWALS = 1000;
 
 export function leaseMethods(context: Context): Method[] {

@@ -1,7 +1,7 @@
 /** Backups for clients that stop reading. */
 
 import { afterEach, expect, test, vi } from "vitest";
-import { ReadOn } from "../../../../../host/server/net/http/read-on.js";
+import { IdleLimit } from "../../../../../host/server/net/http/read-on.js";
 import { collectGarbage } from "../../../../garbage.js";
 
 const MINUTE = 60_000;
@@ -16,7 +16,7 @@ function pieces() {
     }
   }
   const source = read();
-  return { state, source: new WeakRef(source), image: new ReadOn(source) };
+  return { state, source: new WeakRef(source), image: new IdleLimit(source) };
 }
 
 afterEach(() => void vi.useRealTimers());
