@@ -1,6 +1,5 @@
 /** The pending requests of this node's clients: each waits until its log entry is applied here. */
 
-import { IdMap } from "../../base/id-map.js";
 import { StoreError } from "../../kv/errors.js";
 import type { StoreOutcome } from "../../kv/executor.js";
 import type { Pin } from "../../kv/mvcc/key-history.js";
@@ -24,7 +23,7 @@ interface Waiting {
 }
 
 export class PendingRequests {
-  readonly #waiting = new IdMap<Waiting>();
+  readonly #waiting = new Map<number, Waiting>();
   readonly #node: number;
   #last: number;
 
@@ -83,7 +82,7 @@ export class PendingRequests {
 
   /** Nothing is applied here any more. */
   stop(): void {
-    for (const [number] of this.#waiting.entries()) {
+    for (const number of this.#waiting.keys()) {
       this.#end(number)?.reject(new StoreError("ErrStopped", "this node was removed from the cluster", false));
     }
   }
