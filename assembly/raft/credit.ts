@@ -120,11 +120,13 @@ function adaptCredit(n: Node, peer: Peer, took: u32, bytes: u32, length: u32): v
   peer.messageBytes = max(messageBytes, isLate ? MIN_CREDIT : peer.messageBytes);
   peer.capacity = max(capacity, isLate ? MIN_CREDIT : peer.capacity);
   // A burst fills only the queue. Followers may share the leader's uplink, and get their bursts at once, except after a drain.
-  const queue = target + 1 - min(peer.loneRoundTrip, target);
+  let queue = target + 1 - min(peer.loneRoundTrip, target);
+  // The end of a burst may wait for the disk twice.
+  if (peer.loneRoundTrip - peer.latency > plan.electionTimeout / 8) queue /= 2;
   const whole = low((<u64>peer.capacity * queue) / (target + 1));
   const share = max((<u64>bytes * queue) / ((took + 1) * max(n.members - 1, 1)), isLate ? 0 : <u64>peer.burst);
   peer.burst = max(low(min(share, <u64>whole)), MIN_CREDIT);
-  peer.credit = min(peer.capacity, max(max(peer.credit, capacity), bytes + (wasDrained ? whole : peer.burst)));
+  peer.credit = min(peer.capacity, max(capacity, wasDrained ? bytes + whole : max(peer.credit, bytes + peer.burst)));
 }
 
 /** Updates the estimates of the line with a message that took `took` ms. Returns the target, in ms. */
