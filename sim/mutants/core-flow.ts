@@ -53,8 +53,8 @@ export const FLOW_MUTANTS: readonly Mutant[] = [
     name: "shared-append-ignores-credit",
     rule: "An Append that was made for a fast follower goes to a slow one only if it fits that one's credit.",
     file: OUTBOX,
-    text: " & (bytes <= messageLimit(peer))",
-    instead: "",
+    text: "(bytes <= messageLimit(peer))",
+    instead: "(bytes <= planOf(n).maxMessage)",
   },
   {
     name: "long-chunk-on-a-slow-line",

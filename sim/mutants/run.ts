@@ -24,6 +24,9 @@ import { compileQuickly, inWorkshop, prepareHosts, takeOrigin } from "./workshop
 /** Enough for nearly all that more of them find, in well under a minute. */
 const USUAL_RUNS: HuntRuns = { seeds: 250, worlds: 115 };
 
+/** Runs before the contract, unless checks are named. They catch most mutants of the core in less time than the contract takes to start. */
+const GLANCE: HuntRuns = { seeds: 25, worlds: 0 };
+
 const USAGE = `usage: npm run mutants -- [options]
 
   --only TEXT     only mutants whose name has this text in it; may be given several times
@@ -125,6 +128,10 @@ async function ask<C extends CheckName>(
 function huntCore(mutant: Mutant | undefined, origin: string, options: Options): Promise<Map<CheckName, Finding>> {
   return inWorkshop(async (folder) => {
     const module = await compileQuickly(folder, origin, mutant);
+    if (mutant !== undefined && !options.all && options.checks.length === CHECKS.length) {
+      const glance = await askAboutCore("simulator", { folder, module, origin }, GLANCE);
+      if (glance.outcome === "caught") return new Map([["simulator", glance]]);
+    }
     return ask(options, CORE_CHECKS, (check) => askAboutCore(check, { folder, module, origin }, options.runs));
   });
 }
