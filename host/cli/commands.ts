@@ -59,7 +59,7 @@ export const COMMANDS: readonly Listing[] = [
     group: RUN,
     name: "certs",
     summary: "make certificates, with which nodes and clients speak TLS",
-    load: async () => (await import("./certs/certs.js")).certsCommand(),
+    load: async () => (await import("./admin/certs.js")).certsCommand(),
   },
   {
     group: KEYS,
@@ -203,7 +203,7 @@ export const COMMANDS: readonly Listing[] = [
     group: LOOK,
     name: "check",
     summary: "search everything that can happen in a small cluster, on the compiled core",
-    load: async () => (await import("../../sim/cli/check.js")).checkCommand(),
+    load: async () => (await import("../../sim/cli/check/check.js")).checkCommand(),
   },
   {
     group: LOOK,

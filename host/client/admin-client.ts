@@ -15,7 +15,7 @@ import {
   MISDIRECTED,
   membersSchema,
   refusalSchema,
-} from "../server/cluster/admin-body.js";
+} from "./admin-body.js";
 import { TIMEOUT_HEADER } from "../server/cluster/forwarder.js";
 import { TransportError } from "../traits/transport.js";
 import { formatAddress, parseAddress, type SocketAddress } from "../transport/address.js";

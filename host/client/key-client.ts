@@ -7,7 +7,7 @@
 import type { IncomingMessage, OutgoingHttpHeaders } from "node:http";
 import * as v from "#included/valibot";
 import { UsageError } from "../base/usage-error.js";
-import { MEMBERS_PATH, MISDIRECTED, membersSchema, refusalSchema } from "../server/cluster/admin-body.js";
+import { MEMBERS_PATH, MISDIRECTED, membersSchema, refusalSchema } from "./admin-body.js";
 import { TIMEOUT_HEADER } from "../server/cluster/forwarder.js";
 import { formatAddress, type SocketAddress } from "../transport/address.js";
 import {

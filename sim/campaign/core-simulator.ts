@@ -2,7 +2,7 @@
 
 import { runSimulation } from "../core-world/run.js";
 import { runTimed } from "../core-world/timed/run.js";
-import type { Verdict } from "../core-world/verdict.js";
+import type { Verdict } from "../core-world/checks/verdict.js";
 import type { CoreUnderTest } from "../engines/core-under-test.js";
 import { drawTrace, formatTrace, recordRun, shrinkTrace, type Trace } from "../trace/index.js";
 import type { Broken, Simulator } from "./simulator.js";

@@ -5,7 +5,7 @@
  */
 
 import type { Random } from "../base/random.js";
-import { type Fault, WEIGHTS, type Weights } from "../core-world/faults.js";
+import { type Fault, WEIGHTS, type Weights } from "../core-world/faults/faults.js";
 import { type Membership, ROOMY_CAPACITY, type SettingsOptions, TINY_CAPACITY } from "../core-world/settings.js";
 
 type Capacity = typeof TINY_CAPACITY;

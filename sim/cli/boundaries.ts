@@ -4,7 +4,7 @@ import type { Command } from "#included/commander";
 import { wholeNumber } from "../../host/cli/flags/flags.js";
 import { say, sayJson, tell } from "../../host/cli/process/output.js";
 import { shellWord } from "../../host/cli/process/shell-word.js";
-import { type BoundaryFailure, type BoundaryReport, DENSE_WEIGHTS, tryBoundaries } from "../core-world/boundaries.js";
+import { type BoundaryFailure, type BoundaryReport, DENSE_WEIGHTS, tryBoundaries } from "../campaign/boundaries.js";
 import { weightsOf } from "../index.js";
 import { writeTrace } from "../trace/index.js";
 import { onCore, openAny } from "./core.js";

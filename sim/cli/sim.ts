@@ -16,7 +16,7 @@ import {
 } from "../index.js";
 import { boundaries, boundariesOptions } from "./boundaries.js";
 import { campaign, campaignOptions } from "./campaign.js";
-import { type HostFlags, simulateHosts } from "./host.js";
+import { type HostFlags, simulateHosts } from "./host/host.js";
 import { checkFlags } from "./modes.js";
 import { expectWritable } from "./outputs.js";
 import { realTimeOptions, runInRealTime } from "./real-time.js";

@@ -15,7 +15,7 @@ import { Rules } from "../checkers/invariants.js";
 import type { CoreUnderTest } from "../engines/core-under-test.js";
 import { type Action, ActionLog } from "./action.js";
 import type { Surroundings } from "./context.js";
-import type { Disk } from "./disk.js";
+import type { Disk } from "./node/disk.js";
 import { RecordingMachine, type SimMachine } from "./machine.js";
 import { Network } from "./network.js";
 import { NodeJudge } from "./node/judge.js";

@@ -7,7 +7,7 @@ import { toText } from "../base/bytes.js";
 import type { CoreState } from "../engines/core-under-test.js";
 import { Action } from "./action.js";
 import type { Cluster } from "./cluster.js";
-import { damage } from "./damage.js";
+import { damage } from "./faults/damage.js";
 import { type Envelope, isOfThisVersion, kindOf, type Link } from "./network.js";
 import type { SimNode } from "./sim-node.js";
 import type { Step, Tap } from "./step.js";

@@ -8,8 +8,8 @@ import type { Plan } from "../../host/core/plan.js";
 import { voterSets } from "../base/messages.js";
 import type { NodeUnderTest } from "../engines/core-under-test.js";
 import type { Surroundings } from "./context.js";
-import { Disk } from "./disk.js";
-import { EffectGate } from "./effect-gate.js";
+import { Disk } from "./node/disk.js";
+import { EffectGate } from "./node/effect-gate.js";
 import type { SimMachine } from "./machine.js";
 import { type Envelope, kindOf } from "./network.js";
 import { NodeCounts } from "./node/counts.js";
@@ -17,7 +17,7 @@ import { type FailingEffect, NodeEffects, UNARMED } from "./node/effects.js";
 import { NodeLog } from "./node/log.js";
 import { NodeReads } from "./node/reads.js";
 import { NodeSnapshots } from "./node/snapshots.js";
-import { Outbox } from "./outbox.js";
+import { Outbox } from "./node/outbox.js";
 
 export { FailingEffect, TIMER_KINDS, UNARMED } from "./node/effects.js";
 

@@ -1,7 +1,7 @@
 /** Compares two runs: where the first thing differs. Digests grow with all that happens, so that they never meet again. */
 
 import { type History, Moment } from "./history.js";
-import { describeMoment } from "./step-text.js";
+import { describeMoment } from "./text/step-text.js";
 
 export interface Parting {
   /** The last position at which all was the same; that of the shorter run if the other only goes on. */

@@ -9,7 +9,7 @@ import { type SimNode, UNARMED } from "../core-world/sim-node.js";
 import type { Step, Tap } from "../core-world/step.js";
 import type { World } from "../core-world/world.js";
 import { Fate, History, LIST_EVERY, LinkState, MessageColumn, Moment, NodeBit, NodeColumn } from "./history.js";
-import { STEP_TICKS } from "./scene.js";
+import { STEP_TICKS } from "./scene/scene.js";
 import { Table } from "./table.js";
 
 /** What is news when it changes. */

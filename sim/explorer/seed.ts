@@ -1,7 +1,7 @@
 /** Runs of the simulator's random driver, as `metalraft sim --seed` takes them. */
 
 import { RandomDriver } from "../core-world/driver/driver.js";
-import { parseFaultMix, weightsOf } from "../core-world/fault-mix.js";
+import { parseFaultMix, weightsOf } from "../core-world/faults/fault-mix.js";
 import { openRun, type SettingsOptions, settle } from "../core-world/settings.js";
 import type { CoreUnderTest } from "../engines/core-under-test.js";
 import { Line } from "./line.js";

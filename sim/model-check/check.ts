@@ -8,10 +8,10 @@ import { type CoreModule, shippedCore } from "../../host/core/module.js";
 import { Explorer } from "./explorer.js";
 import { type CheckOptions, DEFAULT_OPTIONS } from "./options.js";
 import { Control, SearchWorker, Stop, type WorkerResult } from "./search.js";
-import { reserveTables, type SharedTables } from "./tables.js";
+import { reserveTables, type SharedTables } from "./tables/tables.js";
 import { type Trace, traceTo } from "./trace.js";
 import type { WorkerTask } from "./worker.js";
-import { WorldTable } from "./world-table.js";
+import { WorldTable } from "./tables/world-table.js";
 
 /** Why a search ended. */
 export type Ending = "complete" | "violation" | "memory" | "time";

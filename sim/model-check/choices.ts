@@ -3,12 +3,12 @@
 import { MessageKind, Role } from "../../host/core/abi.js";
 import { initialRoles, targets } from "./configurations.js";
 import { InputKind, makeInput } from "./input.js";
-import { Local, type LocalFormat } from "./local-state.js";
+import { Local, type LocalFormat } from "./local/local-state.js";
 import { LogConfigurations } from "./log-configurations.js";
 import type { Messages } from "./messages.js";
 import { type CheckOptions, mayCampaign } from "./options.js";
 import type { Paths } from "./paths.js";
-import type { SharedTable } from "./shared-table.js";
+import type { SharedTable } from "./tables/shared-table.js";
 
 export class Choices {
   readonly #configurations: LogConfigurations;

@@ -9,19 +9,19 @@ import { Choices } from "./choices.js";
 import { initialRoles, renameRoles } from "./configurations.js";
 import { isCrash } from "./input.js";
 import { Judge } from "./judge.js";
-import { LocalModel } from "./local-model.js";
-import { Local, type Renaming } from "./local-state.js";
+import { LocalModel } from "./local/local-model.js";
+import { Local, type Renaming } from "./local/local-state.js";
 import { MessageSets, Messages } from "./messages.js";
 import { type Change, type MoveList, MoveLists } from "./move-lists.js";
 import type { CheckOptions } from "./options.js";
 import type { Outcome } from "./outcome.js";
 import { EMPTY, Paths } from "./paths.js";
-import { CRASH_WEIGHT, progressOf } from "./progress.js";
-import { SharedTable } from "./shared-table.js";
-import { isSpent } from "./standing.js";
+import { CRASH_WEIGHT, progressOf } from "./local/progress.js";
+import { SharedTable } from "./tables/shared-table.js";
+import { isSpent } from "./local/standing.js";
 import { Steps } from "./steps.js";
 import { renamings, Symmetry } from "./symmetry.js";
-import type { SharedTables } from "./tables.js";
+import type { SharedTables } from "./tables/tables.js";
 import { RuleBroken } from "./violation.js";
 import {
   committedTerm,

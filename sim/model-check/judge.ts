@@ -6,12 +6,12 @@
 
 import { Role } from "../../host/core/abi.js";
 import { describeRoles, initialRoles } from "./configurations.js";
-import { Local, type LocalFormat } from "./local-state.js";
+import { Local, type LocalFormat } from "./local/local-state.js";
 import { LogConfigurations } from "./log-configurations.js";
 import type { CheckOptions } from "./options.js";
-import { PairMap } from "./pair-map.js";
+import { PairMap } from "./tables/pair-map.js";
 import { EMPTY, type Paths } from "./paths.js";
-import type { SharedTable } from "./shared-table.js";
+import type { SharedTable } from "./tables/shared-table.js";
 import { RuleBroken, reportBroken } from "./violation.js";
 
 /** What the rules look at in a node's state. */

@@ -7,10 +7,10 @@ import { Append, AppendReply, Entry, EntryKind, Header, MessageFormat, MessageKi
 import { entrySizeOf } from "../../host/core/entry.js";
 import { describeMessage } from "../base/messages.js";
 import { renameMembers } from "./configurations.js";
-import type { Renaming } from "./local-state.js";
-import { PairMap } from "./pair-map.js";
-import type { SharedTable } from "./shared-table.js";
-import { isSpent } from "./standing.js";
+import type { Renaming } from "./local/local-state.js";
+import { PairMap } from "./tables/pair-map.js";
+import type { SharedTable } from "./tables/shared-table.js";
+import { isSpent } from "./local/standing.js";
 
 /** Longest message of a search, in words. */
 const MESSAGE_WORDS = 256;

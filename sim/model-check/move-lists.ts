@@ -3,7 +3,7 @@
 import { MessageKind } from "../../host/core/abi.js";
 import type { MessageSets, Messages } from "./messages.js";
 import type { Outcome } from "./outcome.js";
-import { PairMap } from "./pair-map.js";
+import { PairMap } from "./tables/pair-map.js";
 import type { Move, Steps } from "./steps.js";
 
 /** Most lists of moves that a worker remembers. */

@@ -7,9 +7,9 @@
 import { Entry, EntryKind } from "../../host/core/abi.js";
 import { entrySizeOf } from "../../host/core/entry.js";
 import { renameMembers } from "./configurations.js";
-import type { Renaming } from "./local-state.js";
-import { PairMap } from "./pair-map.js";
-import type { SharedTable } from "./shared-table.js";
+import type { Renaming } from "./local/local-state.js";
+import { PairMap } from "./tables/pair-map.js";
+import type { SharedTable } from "./tables/shared-table.js";
 
 /** The empty log. */
 export const EMPTY = 0;

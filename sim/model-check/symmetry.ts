@@ -4,7 +4,7 @@
  * of them are looked at.
  */
 
-import type { Renaming } from "./local-state.js";
+import type { Renaming } from "./local/local-state.js";
 import type { MessageSets } from "./messages.js";
 import type { Steps } from "./steps.js";
 import { committedTerm, committedTip, packCommitted, reorderBudgets, worldWidth } from "./world.js";

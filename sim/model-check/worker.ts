@@ -4,7 +4,7 @@ import { parentPort, workerData } from "node:worker_threads";
 import type { CoreModule } from "../../host/core/module.js";
 import type { CheckOptions } from "./options.js";
 import { SearchWorker } from "./search.js";
-import type { SharedTables } from "./tables.js";
+import type { SharedTables } from "./tables/tables.js";
 
 /** What a worker is started with. */
 export interface WorkerTask {

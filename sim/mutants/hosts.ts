@@ -1,9 +1,9 @@
 /** All mutants of the hosts. */
 
-import { NODE_MUTANTS } from "./hosts-node.js";
-import { SERVER_MUTANTS } from "./hosts-server.js";
-import { STORAGE_MUTANTS } from "./hosts-storage.js";
-import { STORE_MUTANTS } from "./hosts-store.js";
+import { NODE_MUTANTS } from "./hosts/node.js";
+import { SERVER_MUTANTS } from "./hosts/server.js";
+import { STORAGE_MUTANTS } from "./hosts/storage.js";
+import { STORE_MUTANTS } from "./hosts/store.js";
 import type { HostMutant } from "./mutant.js";
 
 export const HOST_MUTANTS: readonly HostMutant[] = [

@@ -9,7 +9,7 @@
 
 import { Role, RoleName } from "../../host/core/abi.js";
 import { describeMessage } from "../base/messages.js";
-import { DAMAGE_NAMES } from "../core-world/damage.js";
+import { DAMAGE_NAMES } from "../core-world/faults/damage.js";
 import type { SimNode } from "../core-world/sim-node.js";
 import type { Step } from "../core-world/step.js";
 import type { World } from "../core-world/world.js";

@@ -4,7 +4,7 @@
 
 import * as v from "#included/valibot";
 import { linesOf } from "../../host/base/text.js";
-import { type Draw, FAULTS, LATER_DRAWS, RARER_FAULTS, WEIGHTS } from "../core-world/faults.js";
+import { type Draw, FAULTS, LATER_DRAWS, RARER_FAULTS, WEIGHTS } from "../core-world/faults/faults.js";
 import { MEMBERSHIPS, MOST_NODES, type Settings } from "../core-world/settings.js";
 import { type Step, stepSchema, type TraceStep } from "../core-world/step.js";
 import {

@@ -3,7 +3,7 @@
 import { MemberRole, MessageKindName, ReadKindName, TimerKindName } from "../../host/core/abi.js";
 import { toBytes } from "../base/bytes.js";
 import { membersOf } from "../base/messages.js";
-import { DAMAGE_NAMES } from "../core-world/damage.js";
+import { DAMAGE_NAMES } from "../core-world/faults/damage.js";
 import type { Hindrance } from "../core-world/network.js";
 import { FailingEffect } from "../core-world/sim-node.js";
 import type { Step } from "../core-world/step.js";

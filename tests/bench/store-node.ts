@@ -3,7 +3,7 @@
 import { join } from "node:path";
 import { pino } from "#included/pino";
 import { TimeSlicer } from "../../host/base/time-slicer.js";
-import { findFreePorts } from "../../host/cli/cluster/ports.js";
+import { findFreePorts } from "../../host/cli/process/ports.js";
 import type { PutRequest, TxnOperation } from "../../host/kv/types.js";
 import { DEFAULT_SNAPSHOT_BYTES, DEFAULT_SNAPSHOT_ENTRIES } from "../../host/node/options.js";
 import { Server } from "../../host/server/server.js";

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { shippedCore } from "../../host/core/module.js";
-import { LINEARIZABILITY } from "../../sim/core-world/verdict.js";
+import { LINEARIZABILITY } from "../../sim/core-world/checks/verdict.js";
 import { V8Core } from "../../sim/engines/v8-core.js";
 import { Api } from "../../sim/explorer/api.js";
 import { Session } from "../../sim/explorer/session.js";

@@ -5,7 +5,7 @@
  */
 
 import { createServer } from "node:net";
-import { isFree, isUdpFree } from "../../host/cli/cluster/ports.js";
+import { isFree, isUdpFree } from "../../host/cli/process/ports.js";
 
 const HOST = "127.0.0.1";
 /** Below the ranges from which systems take ports for outgoing connections, so that a node that is down does not lose its

@@ -4,8 +4,8 @@
  * takes nothing away.
  */
 
-import { type BoundaryOptions, DENSE_WEIGHTS } from "../../sim/core-world/boundaries.js";
-import { WEIGHTS, type Weights } from "../../sim/core-world/faults.js";
+import { type BoundaryOptions, DENSE_WEIGHTS } from "../../sim/campaign/boundaries.js";
+import { WEIGHTS, type Weights } from "../../sim/core-world/faults/faults.js";
 import { ROOMY_CAPACITY, runSimulation, TINY_CAPACITY } from "../../sim/core-world/run.js";
 import { V8Core } from "../../sim/engines/v8-core.js";
 

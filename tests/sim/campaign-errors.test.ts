@@ -10,7 +10,7 @@ import { coreSimulator } from "../../sim/campaign/core-simulator.js";
 import { SIMULATOR_ERROR } from "../../sim/campaign/index.js";
 import { MAX_FAILURES, sharedWords, takeSeeds, takeUnfinished } from "../../sim/campaign/seeds.js";
 import type { Simulator, Sums } from "../../sim/campaign/simulator.js";
-import { ELECTABILITY } from "../../sim/core-world/liveness.js";
+import { ELECTABILITY } from "../../sim/core-world/checks/liveness.js";
 import type { CoreUnderTest } from "../../sim/engines/core-under-test.js";
 import { V8Core } from "../../sim/engines/v8-core.js";
 import { parseTrace, replayTrace } from "../../sim/trace/index.js";

@@ -8,8 +8,8 @@ import { shippedCore } from "../../host/core/module.js";
 import { Explorer } from "../../sim/model-check/explorer.js";
 import { type CheckOptions, DEFAULT_OPTIONS } from "../../sim/model-check/options.js";
 import { SearchWorker } from "../../sim/model-check/search.js";
-import { reserveTables } from "../../sim/model-check/tables.js";
-import { WorldTable } from "../../sim/model-check/world-table.js";
+import { reserveTables } from "../../sim/model-check/tables/tables.js";
+import { WorldTable } from "../../sim/model-check/tables/world-table.js";
 import { byExtent } from "../extent.js";
 
 /** A bound on hanging, in ms. */

@@ -7,7 +7,7 @@ import { UsageError } from "../../host/cli/process/output.js";
 import { checkFlags, KNOWN_FLAGS } from "../../sim/cli/modes.js";
 import { repeat } from "../../sim/cli/run.js";
 import { simCommand } from "../../sim/cli/sim.js";
-import { parseFaultMix } from "../../sim/core-world/fault-mix.js";
+import { parseFaultMix } from "../../sim/core-world/faults/fault-mix.js";
 import { runCli, temporaryFolder } from "../integration/harness.js";
 
 /** Reads a command line and does nothing but check it. */

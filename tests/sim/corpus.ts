@@ -7,7 +7,7 @@
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import * as v from "#included/valibot";
 import { drawSwarm } from "../../sim/campaign/index.js";
-import { type Draw, FAULTS, LATER_DRAWS, WEIGHTS } from "../../sim/core-world/faults.js";
+import { type Draw, FAULTS, LATER_DRAWS, WEIGHTS } from "../../sim/core-world/faults/faults.js";
 import { MEMBERSHIPS, runSimulation, type SimulationResult, TINY_CAPACITY } from "../../sim/core-world/run.js";
 import type { SettingsOptions } from "../../sim/core-world/settings.js";
 

@@ -4,7 +4,7 @@ import { beforeEach, describe, expect, it } from "vitest";
 import { EMPTY_LOG, type LogPath, LogTree } from "../../sim/base/log-tree.js";
 import { encodeEntries } from "../../sim/base/messages.js";
 import { InvariantViolation } from "../../sim/base/violation.js";
-import { Disk } from "../../sim/core-world/disk.js";
+import { Disk } from "../../sim/core-world/node/disk.js";
 
 let tree: LogTree;
 let disk: Disk;

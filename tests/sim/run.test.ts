@@ -5,9 +5,9 @@ import { Digest } from "../../sim/base/digest.js";
 import { FaultListError, MAX_FACTOR } from "../../sim/base/fault-list.js";
 import { Random } from "../../sim/base/random.js";
 import { checkLinearizable } from "../../sim/checkers/linearizability/linearizability.js";
-import { Clients, RegisterMachine } from "../../sim/core-world/clients.js";
-import { formatFaultMix, parseFaultMix, weightsOf } from "../../sim/core-world/fault-mix.js";
-import { FAULTS, USUAL_FAULTS, WEIGHTS } from "../../sim/core-world/faults.js";
+import { Clients, RegisterMachine } from "../../sim/core-world/clients/clients.js";
+import { formatFaultMix, parseFaultMix, weightsOf } from "../../sim/core-world/faults/fault-mix.js";
+import { FAULTS, USUAL_FAULTS, WEIGHTS } from "../../sim/core-world/faults/faults.js";
 import {
   ROOMY_CAPACITY,
   runSimulation,

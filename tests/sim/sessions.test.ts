@@ -6,7 +6,7 @@ import { SessionTable } from "../../host/session/session-table.js";
 import { drawSwarm } from "../../sim/campaign/index.js";
 import { ExactlyOnce } from "../../sim/checkers/exactly-once.js";
 import { checkLinearizable } from "../../sim/checkers/linearizability/linearizability.js";
-import { type Fault, USUAL_FAULTS } from "../../sim/core-world/faults.js";
+import { type Fault, USUAL_FAULTS } from "../../sim/core-world/faults/faults.js";
 import { runSimulation, type SimulationOptions } from "../../sim/core-world/run.js";
 import { openRun, settle } from "../../sim/core-world/settings.js";
 import { V8Core } from "../../sim/engines/v8-core.js";

@@ -8,7 +8,7 @@ import { Command } from "#included/commander";
 import * as v from "#included/valibot";
 import { refusedWith, requestTo, whyUnanswered } from "../../client/admin-client.js";
 import { BACKUP_PATH, INDEX_HEADER, TERM_HEADER } from "../../server/api/v1/backup-routes.js";
-import { refusalSchema } from "../../server/cluster/admin-body.js";
+import { refusalSchema } from "../../client/admin-body.js";
 import type { SnapshotInfo } from "../../storage/snapshot/store.js";
 import { FileWriter } from "../../storage/snapshot/writer.js";
 import { CheckedFileSystem } from "../../storage/wal/checked-file-system.js";

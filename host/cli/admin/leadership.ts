@@ -8,7 +8,7 @@ import {
   TRANSFER_PATH,
   type TransferredBody,
   transferredSchema,
-} from "../../server/cluster/admin-body.js";
+} from "../../client/admin-body.js";
 import { expectLeader } from "../../server/desired-state/goals.js";
 import { Attempts, obstacleOf, see } from "../../server/desired-state/pursue.js";
 import { nodeId } from "../flags/flags.js";

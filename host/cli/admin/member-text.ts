@@ -1,6 +1,6 @@
 /** Formats members for people. */
 
-import type { MemberBody, MembersBody } from "../../server/cluster/admin-body.js";
+import type { MemberBody, MembersBody } from "../../client/admin-body.js";
 
 /** Rows under headings, in columns. */
 export function columns(rows: readonly (readonly string[])[]): string[] {

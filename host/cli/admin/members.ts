@@ -2,7 +2,7 @@
 
 import { Command } from "#included/commander";
 import { AdminClient } from "../../client/admin-client.js";
-import type { MembersBody } from "../../server/cluster/admin-body.js";
+import type { MembersBody } from "../../client/admin-body.js";
 import { absent, expectMembers, present, promoted, replaced, type Wanted } from "../../server/desired-state/goals.js";
 import { Attempts, type Goal, pursue, see } from "../../server/desired-state/pursue.js";
 import { type MemberFlag, member, nodeId, priority } from "../flags/flags.js";

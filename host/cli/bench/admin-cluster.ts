@@ -3,7 +3,7 @@
 import { Agent, request } from "node:http";
 import { LOOPBACK, logFile, storageFolder } from "../cluster/cluster-folder.js";
 import { ClusterNode } from "../cluster/cluster-node.js";
-import { findFreePorts } from "../cluster/ports.js";
+import { findFreePorts } from "../process/ports.js";
 import { UsageError } from "../process/output.js";
 import { makeTemporaryFolder, removeTemporary } from "../process/temporary-folder.js";
 

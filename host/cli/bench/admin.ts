@@ -11,7 +11,7 @@ import {
   type MembersBody,
   TRANSFER_PATH,
   type TransferredBody,
-} from "../../server/cluster/admin-body.js";
+} from "../../client/admin-body.js";
 import { AdminCluster, MEMBERS, SPARE } from "./admin-cluster.js";
 import { type BenchResult, timed } from "./result.js";
 

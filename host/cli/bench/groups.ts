@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { GROUP_CAPACITY } from "../../groups/capacity.js";
 import { LOOPBACK } from "../cluster/cluster-folder.js";
-import { findFreePorts } from "../cluster/ports.js";
+import { findFreePorts } from "../process/ports.js";
 import { tell, UsageError } from "../process/output.js";
 import { makeTemporaryFolder, removeTemporary } from "../process/temporary-folder.js";
 import type { Answer, Ask, Load, Question, Reply, Status } from "./groups-protocol.js";

@@ -17,7 +17,7 @@ import { replaceFile } from "../../storage/replace-file.js";
 import { KeyFile } from "../../transport/udp/seal/keys.js";
 import { LOOPBACK } from "../cluster/cluster-folder.js";
 import { readPlanFile } from "../cluster/plan-file.js";
-import { findFreePorts, isFree, isUdpFree } from "../cluster/ports.js";
+import { findFreePorts, isFree, isUdpFree } from "../process/ports.js";
 import { UsageError } from "../process/output.js";
 
 const MACHINE_FILE = "machine.wasm";

@@ -13,7 +13,7 @@ import { replaceFile } from "../../storage/replace-file.js";
 import { makeFolders } from "../../storage/wal/node-file-system.js";
 import { tell, UsageError } from "../process/output.js";
 import { readPlanFile } from "./plan-file.js";
-import { findFreePorts, isFree } from "./ports.js";
+import { findFreePorts, isFree } from "../process/ports.js";
 
 /** The cluster is for trying things out, so it is not offered to the network. */
 export const LOOPBACK = "127.0.0.1";

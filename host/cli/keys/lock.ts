@@ -6,7 +6,7 @@ import { reasonOf } from "../../base/fs-errors.js";
 import { type AdminFlags, addAdminFlags } from "../admin/flags.js";
 import { wholeNumber } from "../flags/flags.js";
 import { tell, UsageError } from "../process/output.js";
-import { runProgram, statusOf } from "./child.js";
+import { runProgram, statusOf } from "../process/child.js";
 import { keyClientOf } from "./connect.js";
 import { HeldLease } from "./held-lease.js";
 import { type Turn, waitForTurn } from "./turn.js";

@@ -20,7 +20,7 @@ import { formatCluster } from "../../transport/cluster-identity.js";
 import { Credentials } from "../../transport/tls/credentials.js";
 import { restoreFolder } from "../admin/restore.js";
 import { holderOf } from "../certs/certs-folder.js";
-import { allInterfaces, checkPorts } from "../cluster/ports.js";
+import { allInterfaces, checkPorts } from "../process/ports.js";
 import { clusterId, folderPath, port, wholeNumber } from "../flags/flags.js";
 import { addNodeFlags, checkNodeFlags, type NodeFlags } from "../flags/node-flags.js";
 import { addTlsFlags, credentialFiles, type TlsFlags } from "../flags/tls-flags.js";

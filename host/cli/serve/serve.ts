@@ -4,7 +4,7 @@ import { Command } from "#included/commander";
 import { logInAs } from "../../client/admin-client.js";
 import { readIdentity } from "../../server/lifecycle/data-dir.js";
 import { formatCluster } from "../../transport/tcp/hello.js";
-import { checkPorts } from "../cluster/ports.js";
+import { checkPorts } from "../process/ports.js";
 import { addConfigFlag } from "../flags/configuration.js";
 import {
   address,

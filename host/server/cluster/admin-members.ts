@@ -3,7 +3,7 @@
 import { MemberRole } from "../../core/abi.js";
 import type { MemberInfo } from "../../core/configuration.js";
 import { badRequest, HttpError } from "../net/http/http-error.js";
-import type { MemberBody, MemberChange, MembersBody, NewMember, WantedMember } from "./admin-body.js";
+import type { MemberBody, MemberChange, MembersBody, NewMember, WantedMember } from "../../client/admin-body.js";
 import { formatMemberAddress, MAX_ADDRESS_BYTES, parseMemberAddress } from "./member-address.js";
 import type { AdministeredNode } from "./served-node.js";
 

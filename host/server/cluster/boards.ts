@@ -31,7 +31,7 @@ import { formatCluster } from "../../transport/tcp/hello.js";
 import type { RequestOptions, RpcClient } from "../../transport/udp/rpc-client.js";
 import { RpcKind, type RpcResponse, RpcStatus } from "../../transport/udp/rpc-format.js";
 import { HttpError, outcomeUnknown } from "../net/http/http-error.js";
-import { MEMBERS_PATH } from "./admin-body.js";
+import { MEMBERS_PATH } from "../../client/admin-body.js";
 
 /**
  * How long a board may take for its status before it gets a request, in ms: a dead one must not use up the request's

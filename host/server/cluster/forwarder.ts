@@ -15,7 +15,7 @@ import {
 import { type Caller, callerHeaders, FORWARDED_HEADER } from "../net/caller.js";
 import { HttpError, type HttpErrorName } from "../net/http/http-error.js";
 import type { Tracer } from "../tracer.js";
-import { MISDIRECTED } from "./admin-body.js";
+import { MISDIRECTED } from "../../client/admin-body.js";
 import { clusterHeaders } from "./cluster-check.js";
 
 export { FORWARDED_HEADER };

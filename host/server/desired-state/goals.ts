@@ -2,7 +2,7 @@
 
 import { UsageError } from "../../base/usage-error.js";
 import type { AdminRequest } from "../../client/admin-client.js";
-import { MEMBERS_PATH, type MemberBody, type MembersBody, type NewMember } from "../../server/cluster/admin-body.js";
+import { MEMBERS_PATH, type MemberBody, type MembersBody, type NewMember } from "../../client/admin-body.js";
 import type { Goal, Step } from "./pursue.js";
 
 const DONE: Step = { kind: "done" };

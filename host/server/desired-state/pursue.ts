@@ -12,7 +12,7 @@ import {
   failureOf,
   MIN_WRITE_MS,
 } from "../../client/admin-client.js";
-import type { MembersBody } from "../../server/cluster/admin-body.js";
+import type { MembersBody } from "../../client/admin-body.js";
 import { type ServerRuntime, SYSTEM_RUNTIME, sleep } from "../environment/runtime.js";
 
 /** ms between two checks: doubles from the first to the second. */

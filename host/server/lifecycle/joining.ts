@@ -9,7 +9,7 @@ import { AdminClient, type Exchange, failureOf, parseBody } from "../../client/a
 import type { Runtime } from "../../node/runtime.js";
 import type { Transport } from "../../traits/transport.js";
 import { formatAddress, type SocketAddress } from "../../transport/address.js";
-import { MEMBERS_PATH, membersSchema } from "../cluster/admin-body.js";
+import { MEMBERS_PATH, membersSchema } from "../../client/admin-body.js";
 import { SYSTEM_RUNTIME, sleep } from "../environment/runtime.js";
 
 const POLL_INTERVAL_MS = 250;

@@ -10,7 +10,7 @@ import { MemberRole } from "../../core/abi.js";
 import { SERVER_CAPACITY } from "../../core/plan.js";
 import type { SocketAddress } from "../../transport/address.js";
 import { NO_IDENTITY } from "../../transport/cluster-identity.js";
-import type { MembersBody, NewMember } from "../cluster/admin-body.js";
+import type { MembersBody, NewMember } from "../../client/admin-body.js";
 import { parseMemberAddress } from "../cluster/member-address.js";
 import { httpAddressIn } from "../cluster/served-node.js";
 import { absent, present, replaced } from "../desired-state/goals.js";

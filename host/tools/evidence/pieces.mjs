@@ -64,7 +64,7 @@ export const PIECES = [
     title: "The model checker's searches",
     isOfCore: true,
     produce: async ({ jobs, run, scratch }) => {
-      const { WORLDS } = await import(new URL("../../../dist/sim/cli/worlds.js", import.meta.url).href);
+      const { WORLDS } = await import(new URL("../../../dist/sim/cli/check/worlds.js", import.meta.url).href);
       const reports = [];
       for (let world = 0; world < WORLDS.length; world++) {
         const flags = `--world ${world} --json --no-self-check --minutes 600 --jobs ${jobs}`.split(" ");

@@ -5,11 +5,11 @@
  */
 
 import type { Random } from "../../base/random.js";
-import { type Act, type DrawCounts, type Lot, WeightedChoice } from "../../base/weighted-choice.js";
+import { type Act, type DrawCounts, type Lot, WeightedChoice } from "./weighted-choice.js";
 import { Agenda } from "../agenda.js";
-import type { Clients } from "../clients.js";
-import { type Draw, type Fault, WEIGHTS, type Weights } from "../faults.js";
-import { JudgedActions } from "../judged-actions.js";
+import type { Clients } from "../clients/clients.js";
+import { type Draw, type Fault, WEIGHTS, type Weights } from "../faults/faults.js";
+import { JudgedActions } from "../checks/judged-actions.js";
 import type { SimNode } from "../sim-node.js";
 import type { World } from "../world.js";
 import { RandomCrashes } from "./crashes.js";
@@ -23,7 +23,7 @@ import { RandomReplacement } from "./replacement.js";
 import { RandomRequests } from "./requests.js";
 import { RandomTimers } from "./timers.js";
 
-export type { DrawCounts } from "../../base/weighted-choice.js";
+export type { DrawCounts } from "./weighted-choice.js";
 
 /** With more messages under way than this, the driver only delivers: a network that loses nothing is bounded, too. */
 const MAX_UNDER_WAY = 256;

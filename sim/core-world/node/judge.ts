@@ -7,9 +7,9 @@ import { MemberRole, Role } from "../../../host/core/abi.js";
 import type { LogTree } from "../../base/log-tree.js";
 import { membersOf, voterSets } from "../../base/messages.js";
 import type { Rules } from "../../checkers/invariants.js";
-import { judgeMemory } from "../bounded-memory.js";
+import { judgeMemory } from "../checks/bounded-memory.js";
 import type { Surroundings } from "../context.js";
-import type { Disk } from "../disk.js";
+import type { Disk } from "./disk.js";
 import type { OperationCounts } from "../operation-counts.js";
 import type { SimNode } from "../sim-node.js";
 

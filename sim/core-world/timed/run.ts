@@ -4,7 +4,7 @@ import { EventKind } from "../../../host/core/abi.js";
 import type { Capacity } from "../../../host/core/plan.js";
 import { Random } from "../../base/random.js";
 import type { CoreUnderTest } from "../../engines/core-under-test.js";
-import { firstBroken } from "../verdict.js";
+import { firstBroken } from "../checks/verdict.js";
 import { type Experiment, KIB, OpaqueMachine, pick, type Setup } from "./experiment.js";
 import { entryFlow, snapshotFlow, thinLines } from "./flow.js";
 import { lastingFaults } from "./lasting-faults.js";

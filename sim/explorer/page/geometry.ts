@@ -1,6 +1,6 @@
 /** Where things stand in the picture of the cluster. */
 
-import type { NodeView } from "../scene.js";
+import type { NodeView } from "../scene/scene.js";
 
 export interface Point {
   readonly x: number;

@@ -1,7 +1,7 @@
 /** What the signs of the picture mean, and what keys do. */
 
 import { useRef, useState } from "preact/hooks";
-import type { MessageName } from "../message-fields.js";
+import type { MessageName } from "../text/message-fields.js";
 import type { Core } from "./client.js";
 import { SHAPES } from "./cluster/messages.js";
 

@@ -2,7 +2,7 @@
 
 import { memo } from "preact/compat";
 import { useEffect, useRef } from "preact/hooks";
-import type { EntryView, NodeView, Scene } from "../scene.js";
+import type { EntryView, NodeView, Scene } from "../scene/scene.js";
 import { nodeIn, type Selection } from "./player.js";
 
 /** Width of an entry with its gap, and of what stands before them, in px. */

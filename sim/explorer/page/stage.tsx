@@ -2,7 +2,7 @@
 
 import { useCallback } from "preact/hooks";
 import type { Action } from "../actions.js";
-import type { Scene } from "../scene.js";
+import type { Scene } from "../scene/scene.js";
 import { Branches } from "./branches.js";
 import { Cluster } from "./cluster/cluster.js";
 import { Logs } from "./logs.js";
@@ -14,7 +14,7 @@ import { Steps } from "./panel/steps.js";
 import { ViolationPanel } from "./panel/violation-panel.js";
 import { WhyPanel } from "./panel/why-panel.js";
 import { nodeIn, type Player, type PlayerState, type Selection } from "./player.js";
-import { Timeline } from "./timeline.js";
+import { Timeline } from "./timeline/timeline.js";
 import { Tour } from "./tour/tour.js";
 import { Transport } from "./transport.js";
 

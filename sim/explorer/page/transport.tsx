@@ -1,6 +1,6 @@
 /** Runs time, stops it, and goes through it step by step. */
 
-import type { Scene } from "../scene.js";
+import type { Scene } from "../scene/scene.js";
 import { type Player, SPEEDS } from "./player.js";
 
 interface Props {

@@ -1,10 +1,10 @@
 /** Why an entry is committed: who asked for it, and who had it on disk when. */
 
 import { EntryKind, MessageKind, Role } from "../../../host/core/abi.js";
-import { entryText } from "../entry-text.js";
+import { entryText } from "../text/entry-text.js";
 import { MessageColumn, NodeColumn } from "../history.js";
 import { listOf } from "../lists.js";
-import { readMatch } from "../message-fields.js";
+import { readMatch } from "../text/message-fields.js";
 import type { Cause } from "./explanation.js";
 import type { Heard, Past } from "./past.js";
 

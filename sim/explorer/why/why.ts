@@ -3,7 +3,7 @@
 import { Role } from "../../../host/core/abi.js";
 import { NodeBit, NodeColumn } from "../history.js";
 import type { Line } from "../line.js";
-import { describeMoment } from "../step-text.js";
+import { describeMoment } from "../text/step-text.js";
 import { whyCommitted } from "./commit.js";
 import { campaign, whyFollows, whyLeads, whyVoted } from "./election.js";
 import type { Cause, Explanation, Topic } from "./explanation.js";

@@ -5,7 +5,7 @@ import { chmodSync, chownSync, copyFileSync, readFileSync, rmSync, statSync, wri
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { makeAuthority } from "../../../host/cli/certs/certificate.js";
-import { certsCommand } from "../../../host/cli/certs/certs.js";
+import { certsCommand } from "../../../host/cli/admin/certs.js";
 import { makeCertificates } from "../../../host/cli/certs/certs-folder.js";
 import { TestAuthority } from "../transport/certificates.js";
 import { newNode } from "../transport/peers.js";

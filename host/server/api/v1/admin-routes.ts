@@ -13,7 +13,7 @@ import {
   TRANSFER_PATH,
   transferSchema,
   wantedMembersSchema,
-} from "../../cluster/admin-body.js";
+} from "../../../client/admin-body.js";
 import { exactly, membersBody, withChange, withMember, withoutMember } from "../../cluster/admin-members.js";
 import {
   Administration,

@@ -9,7 +9,7 @@ import type { NodeStatus } from "../../../node/raft-node.js";
 import type { WalStats } from "../../../storage/wal/wal.js";
 import { formatCluster, NO_IDENTITY } from "../../../transport/cluster-identity.js";
 import type { TransportStats } from "../../../transport/stats.js";
-import type { MemberBody } from "../../cluster/admin-body.js";
+import type { MemberBody } from "../../../client/admin-body.js";
 import { membersBody } from "../../cluster/admin-members.js";
 import { type Boards, SilentBoardError } from "../../cluster/boards.js";
 import { type AdministeredNode, isWitness } from "../../cluster/served-node.js";

@@ -1,7 +1,7 @@
 /** The picture of the cluster: nodes, links, and the messages between them. */
 
 import { useEffect, useRef, useState } from "preact/hooks";
-import type { Scene } from "../../scene.js";
+import type { Scene } from "../../scene/scene.js";
 import { frameFor, HEIGHT, type Place, placesOf } from "../geometry.js";
 import { nodeIn, type Selection } from "../player.js";
 import { Links } from "./links.js";

@@ -1,6 +1,6 @@
 /** The links between nodes: faint where they are well, broken where they are cut. */
 
-import type { LinkView, NodeView } from "../../scene.js";
+import type { LinkView, NodeView } from "../../scene/scene.js";
 import { between, type Point } from "../geometry.js";
 
 interface Props {

@@ -1,6 +1,6 @@
 /** A node in the picture: who it is, what it does, and how long its patience lasts. */
 
-import type { NodeView } from "../../scene.js";
+import type { NodeView } from "../../scene/scene.js";
 import { type Place, RADIUS } from "../geometry.js";
 
 const RING = RADIUS + 7;

@@ -1,7 +1,7 @@
 /** A running cluster as the picture shows one. Nobody sees its messages and timers, so it has none. */
 
 import type { ClusterBody } from "../../../../host/server/cluster/cluster-body.js";
-import type { NodeView, RoleWord } from "../../scene.js";
+import type { NodeView, RoleWord } from "../../scene/scene.js";
 import type { Picture } from "../cluster/cluster.js";
 
 const ROLES: Readonly<Record<string, RoleWord>> = {

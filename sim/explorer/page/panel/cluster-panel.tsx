@@ -3,7 +3,7 @@
 import { useState } from "preact/hooks";
 import type { Action } from "../../actions.js";
 import { listOf } from "../../lists.js";
-import type { NodeView, Scene } from "../../scene.js";
+import type { NodeView, Scene } from "../../scene/scene.js";
 
 interface Props {
   readonly scene: Scene;

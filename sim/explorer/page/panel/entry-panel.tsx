@@ -1,7 +1,7 @@
 /** What there is to know of an entry: what it says, and who has it. */
 
 import { listOf } from "../../lists.js";
-import type { EntryView, Scene } from "../../scene.js";
+import type { EntryView, Scene } from "../../scene/scene.js";
 import { type Asking, WhyButton } from "./why-button.js";
 
 interface Props extends Asking {

@@ -1,7 +1,7 @@
 /** What there is to know of a message, and what can befall it. */
 
 import type { Action } from "../../actions.js";
-import type { Scene } from "../../scene.js";
+import type { Scene } from "../../scene/scene.js";
 import { SHAPES } from "../cluster/messages.js";
 
 interface Props {

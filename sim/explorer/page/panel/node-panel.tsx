@@ -2,7 +2,7 @@
 
 import type { ComponentChildren } from "preact";
 import type { Action } from "../../actions.js";
-import type { NodeView, Scene } from "../../scene.js";
+import type { NodeView, Scene } from "../../scene/scene.js";
 import { wordFor } from "../cluster/node.js";
 import { useInSight } from "./in-sight.js";
 import { type Asking, WhyButton } from "./why-button.js";

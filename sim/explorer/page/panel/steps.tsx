@@ -2,7 +2,7 @@
 
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { Told } from "../../api.js";
-import type { Scene } from "../../scene.js";
+import type { Scene } from "../../scene/scene.js";
 import type { Player } from "../player.js";
 
 /** Height of a row, in px, as in panel.css: two lines of text. */

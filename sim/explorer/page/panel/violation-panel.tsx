@@ -1,7 +1,7 @@
 /** A broken rule: what it says, what contradicts it, and what can be done now. */
 
 import { sentenceOf } from "../../rules.js";
-import type { ViolationView } from "../../scene.js";
+import type { ViolationView } from "../../scene/scene.js";
 import type { Player } from "../player.js";
 import { useInSight } from "./in-sight.js";
 

@@ -1,6 +1,6 @@
 /** The tour: ten scenes, from one node to new members, each finished by doing the thing. */
 
-import type { Scene } from "../../scene.js";
+import type { Scene } from "../../scene/scene.js";
 import { isCutOff, type Lesson, leaderIn, members, type Task } from "./lesson.js";
 
 const isDown = (scene: Scene) => members(scene).some((node) => !node.up);

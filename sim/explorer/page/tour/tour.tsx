@@ -1,7 +1,7 @@
 /** The tour: one scene after the other, each with something to do. */
 
 import { useEffect, useRef, useState } from "preact/hooks";
-import type { Scene } from "../../scene.js";
+import type { Scene } from "../../scene/scene.js";
 import type { Player } from "../player.js";
 import { LESSONS } from "./lessons.js";
 

@@ -2,7 +2,7 @@
 
 import { Server } from "node:net";
 import { afterEach, expect, test, vi } from "vitest";
-import { allInterfaces } from "../../../../host/cli/cluster/ports.js";
+import { allInterfaces } from "../../../../host/cli/process/ports.js";
 
 afterEach(() => {
   vi.restoreAllMocks();

@@ -1,7 +1,7 @@
 /** Which changes the commands ask for, one after the other, until the members are as they were asked to be. */
 
 import { expect, test } from "vitest";
-import type { MemberBody, MembersBody, NewMember } from "../../../../host/server/cluster/admin-body.js";
+import type { MemberBody, MembersBody, NewMember } from "../../../../host/client/admin-body.js";
 import { absent, expectMembers, present, promoted, replaced } from "../../../../host/server/desired-state/goals.js";
 import type { Goal } from "../../../../host/server/desired-state/pursue.js";
 

@@ -1,7 +1,7 @@
 /** How the members of a cluster follow the pods of a StatefulSet. */
 
 import { expect, test } from "vitest";
-import type { MemberBody } from "../../../../host/server/cluster/admin-body.js";
+import type { MemberBody } from "../../../../host/client/admin-body.js";
 import { joined } from "../../../../host/server/pod/membership.js";
 import { StatefulSet } from "../../../../host/server/pod/stateful-set.js";
 

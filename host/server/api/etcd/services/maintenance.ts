@@ -1,6 +1,6 @@
 /** etcd's service "Maintenance": how a member is, and what looks after it. */
 
-import { TRANSFER_PATH } from "../../../cluster/admin-body.js";
+import { TRANSFER_PATH } from "../../../../client/admin-body.js";
 import type { Administration } from "../../../cluster/administration.js";
 import type { BackupSource } from "../../../cluster/backup-source.js";
 import { implement, type Method } from "../../../net/grpc/method.js";

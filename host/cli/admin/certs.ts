@@ -1,0 +1,101 @@
+/** `metalraft certs`: an authority, and certificates for the nodes and clients of a cluster. */
+
+import { isIP } from "node:net";
+import { Command, InvalidArgumentError } from "#included/commander";
+import { nodeId, wholeNumber } from "../flags/flags.js";
+import { say, sayJson } from "../process/output.js";
+import { type CertifiedNode, CLIENT, holdersIn, makeCertificates } from "../certs/certs-folder.js";
+
+const DEFAULT_NODES = 3;
+const MAX_NODES = 64;
+const DEFAULT_DAYS = 365;
+const MAX_DAYS = 3650;
+/**
+ * Labels of up to 63 characters (RFC 1034, 3.5), with underscores as in the names of containers. The first may be a wildcard. The last
+ * is no number: otherwise it is an address with a mistake in it.
+ */
+const HOST_NAME = /^(?=.{1,253}$)(?!(.*\.)?\d+$)(\*\.)?(\w([\w-]{0,61}\w)?\.)*\w([\w-]{0,61}\w)?$/;
+/** A file's name too. */
+const CLIENT_NAME = /^[\w@][\w.@-]{0,63}$/;
+/** Files that are there for others, whatever the case of their letters: some disks do not tell it apart. */
+const OTHERS_NAME = /^(ca|nodes|node-\d+)$|-key$/i;
+
+const EXAMPLES = `
+Examples:
+  metalraft certs                                    for nodes 1 to 3 on this machine, and for a client
+  metalraft certs --node 1=10.0.0.1 --node 2=10.0.0.2,n2.example.org
+  metalraft certs --node "*=*.raft.example.org"      for nodes whose ids are not known yet, as those of metalraft pod
+  metalraft serve --certs certs ...                  a node takes node-N.pem and its key
+  metalraft status --certs certs --node 10.0.0.1:8101
+  curl --cacert certs/ca.pem --cert certs/client.pem --key certs/client-key.pem https://localhost:8101/v1/status
+
+Given again, it renews the certificates with the authority and for the names that are there; running nodes take them within a
+second. Whoever has ca-key.pem can make further nodes: keep it away from them.`;
+
+interface CertsFlags {
+  readonly folder: string;
+  readonly nodes?: number;
+  readonly node?: readonly CertifiedNode[];
+  readonly client?: readonly string[];
+  readonly days: number;
+  readonly json?: boolean;
+}
+
+export function certsCommand(): Command {
+  return new Command("certs")
+    .option("--folder <folder>", "where the files are, and go", "certs")
+    .option(
+      "--nodes <n>",
+      `for nodes 1 to n (default: those of the folder, or ${DEFAULT_NODES})`,
+      wholeNumber(1, MAX_NODES),
+    )
+    .option(
+      "--node <id=host,...>",
+      "for this node, or * for any, which is reached at these names or addresses; may be given again",
+      node,
+    )
+    .option(
+      "--client <name>",
+      `for a client of this name; may be given again (default: those of the folder, or ${CLIENT})`,
+      client,
+    )
+    .option("--days <n>", "how long they are valid", wholeNumber(1, MAX_DAYS), DEFAULT_DAYS)
+    .option("--json", "end with one JSON object on standard output")
+    .addHelpText("after", EXAMPLES)
+    .action(runCerts);
+}
+
+function runCerts({ client, days, folder, json, node: named = [], nodes }: CertsFlags): void {
+  const there = holdersIn(folder);
+  const local = Array.from({ length: nodes ?? DEFAULT_NODES }, (_, i): CertifiedNode => {
+    return there.nodes.find(({ id }) => id === i + 1) ?? { id: i + 1, hosts: [] };
+  });
+  const usual = there.nodes.length > 0 ? there.nodes : local;
+  const others = nodes !== undefined ? local : named.length > 0 ? [] : usual;
+  const wanted = [...others.filter(({ id }) => named.every((one) => one.id !== id)), ...named];
+  const clients = client ?? (there.clients.length > 0 ? there.clients : [CLIENT]);
+  const files = makeCertificates(folder, { nodes: wanted, clients, days });
+  if (json === true) sayJson({ files });
+  else for (const file of files) say(file);
+}
+
+function node(text: string, earlier: readonly CertifiedNode[] = []): readonly CertifiedNode[] {
+  const [id = "", rest = ""] = text.split("=");
+  const hosts = rest.split(",");
+  if (!hosts.every((host) => (isIP(host) !== 0 && !host.includes("%")) || HOST_NAME.test(host))) {
+    throw new InvalidArgumentError(
+      "Write ID=host,host, with names or IP addresses, such as 2=10.0.0.2,n2.example.org.",
+    );
+  }
+  const own = id === "*" ? id : nodeId(id);
+  const before = earlier.find((one) => one.id === own)?.hosts ?? [];
+  return [...earlier.filter((one) => one.id !== own), { id: own, hosts: [...before, ...hosts] }];
+}
+
+function client(text: string, earlier: readonly string[] = []): readonly string[] {
+  if (!CLIENT_NAME.test(text)) throw new InvalidArgumentError("Give a name of letters, digits and _.-@, up to 64.");
+  if (!OTHERS_NAME.test(text)) return [...earlier, text];
+  throw new InvalidArgumentError(
+    "This is a file of a node, of the authority, or of another client's key: choose another name.",
+  );
+}

@@ -1,0 +1,227 @@
+/** `metalraft check`: the model checker. */
+
+import { Command, InvalidArgumentError, Option } from "#included/commander";
+import { wholeNumber } from "../../../host/cli/flags/flags.js";
+import { say, sayJson, tell, UsageError } from "../../../host/cli/process/output.js";
+import {
+  AssumptionBroken,
+  type CheckOptions,
+  type CheckResult,
+  check,
+  DEFAULT_OPTIONS,
+  MAX_COMMAND,
+  MAX_FAULTS,
+  MAX_JOBS,
+  MAX_LOG,
+  MAX_TERM,
+  MAX_UNDER_WAY,
+  MOST_NODES,
+  type Trace,
+} from "../../model-check/index.js";
+import { Progress } from "../progress.js";
+import { sumChecks, WORLDS } from "./worlds.js";
+
+const EXAMPLES = `
+Examples:
+  metalraft check                                          three nodes, one term, one entry: seconds
+  metalraft check --nodes 2 --max-term 2 --max-log 1 --crashes 1
+  metalraft check --crashes 1                               three nodes, each crashes once
+  metalraft check --max-log 3 --membership joint --storage sync
+  metalraft check --max-term 2 --crashes 1 --under-way 1 --no-self-check
+  metalraft check --max-term 2 --max-log 2 --crashes 1 --storage sync --no-self-check --jobs 2 --memory 9000
+
+Messages get lost, overtake each other and, with --duplicates any, arrive any number of times: what can happen
+when one is lost can also happen when it is late forever.
+Exit status 1: a rule was broken, or the search ended before everything was found.`;
+
+const COMMAND_HELP = `length of a command; one of ${MAX_COMMAND} bytes is alone in its message`;
+/** Least memory for a search, in MiB. */
+const MIN_MEMORY = 1;
+/** Most memory, in MiB: the longest of the tables is then about as long as an array can be. */
+const MAX_MEMORY = 32_768;
+const MAX_MINUTES = 60 * 24 * 30;
+
+interface CheckFlags extends CheckOptions {
+  readonly json?: boolean;
+  readonly verbose: boolean;
+  readonly world?: number;
+  readonly sum?: string;
+}
+
+export function checkCommand(): Command {
+  const {
+    changes,
+    commandBytes,
+    crashes,
+    duplicates,
+    jobs,
+    maxLog,
+    maxTerm,
+    membership,
+    memory,
+    minutes,
+    nodes,
+    storage,
+    underWay,
+  } = DEFAULT_OPTIONS;
+  const voterCount = wholeNumber(1, MOST_NODES);
+  return new Command("check")
+    .option("--nodes <n>", "how many nodes", wholeNumber(1, MOST_NODES), nodes)
+    .option("--max-term <n>", "highest term that anybody campaigns for", wholeNumber(1, MAX_TERM), maxTerm)
+    .option("--campaigns <ids>", "the one node that campaigns for each term, with commas between (default: any)", ids)
+    .option("--max-log <n>", "longest log", wholeNumber(1, MAX_LOG), maxLog)
+    .option("--command-bytes <n>", COMMAND_HELP, wholeNumber(1, MAX_COMMAND), commandBytes)
+    .option("--crashes <n>", "crashes with a restart, of each node", wholeNumber(0, MAX_FAULTS), crashes)
+    .option(
+      "--duplicates <n>",
+      "messages that arrive again, in a whole run: a number, or any",
+      countOrAny(MAX_FAULTS),
+      duplicates,
+    )
+    .addOption(
+      new Option("--storage <mode>", "whether writes are durable later or at once")
+        .choices(["async", "sync"])
+        .default(storage),
+    )
+    .option(
+      "--under-way <n>",
+      "with async: most flushes of a node whose writes are under way, or any",
+      countOrAny(MAX_UNDER_WAY, 1),
+      underWay,
+    )
+    .addOption(
+      new Option("--membership <mode>", "which changes of members leaders are asked for")
+        .choices(["none", "single", "joint"])
+        .default(membership),
+    )
+    .option("--changes <n>", "most changes of members in a log", wholeNumber(0, MAX_LOG), changes)
+    .option("--voters <n>", "how many of the nodes vote at the start, the others learn (default: all)", voterCount)
+    .option("--unreachable", "hosts report members as unreachable", false)
+    .option("--no-symmetry", "tell apart what differs only in the names of the nodes")
+    .option("--no-reductions", "take every step by itself, and drop no message that is spent")
+    .option("--no-self-check", "do not test what the search rests on")
+    .option("--jobs <n>", "workers", wholeNumber(1, MAX_JOBS), jobs)
+    .option("--memory <MiB>", "most memory", wholeNumber(MIN_MEMORY, MAX_MEMORY), memory)
+    .option("--minutes <n>", "most time", wholeNumber(1, MAX_MINUTES), minutes)
+    .option("--verbose", "also print the speed of the search", false)
+    .option("--json", "end with one JSON object on standard output")
+    .option("--world <n>", "a world of docs/model-checking.md, instead of bounds", wholeNumber(0, WORLDS.length - 1))
+    .option("--sum <file>", "make one report of what --json wrote on several machines (-: standard input)")
+    .addHelpText("after", EXAMPLES)
+    .action(runCheck);
+}
+
+async function runCheck({ json, sum, verbose, world, ...given }: CheckFlags, command: Command): Promise<void> {
+  if (sum !== undefined) return await sumChecks(sum, json === true);
+  const options = world === undefined ? given : { ...given, ...boundsOf(world, command) };
+  requireVoters(options);
+  requireCampaigns(options);
+  const progress = new Progress();
+  const onProgress = (states: number, depth: number) => progress.update(undefined, `${states} states, depth ${depth}`);
+  const result = await checked(options, onProgress).finally(() => progress.clear());
+  if (json === true) sayJson(result);
+  else for (const line of describe(result, verbose)) say(line);
+  if (result.violation !== null) for (const line of describeTrace(result.violation)) tell(line);
+  if (!result.complete) process.exitCode = 1;
+}
+
+/** Flags that are no bounds of a world. */
+const APART = ["json", "verbose", "world", "jobs", "memory", "minutes", "selfCheck", "symmetry", "reductions"];
+
+/** @throws {UsageError} when a bound was given, too */
+function boundsOf(world: number, command: Command): Partial<CheckOptions> {
+  const names = command.options.map((option) => option.attributeName());
+  const bound = names.find((name) => !APART.includes(name) && command.getOptionValueSource(name) === "cli");
+  if (bound !== undefined)
+    throw new UsageError(`--world ${world} has bounds of its own: leave out ${flagOf(bound, command)}`);
+  return WORLDS[world] ?? {};
+}
+
+function flagOf(name: string, command: Command): string {
+  return command.options.find((option) => option.attributeName() === name)?.long ?? name;
+}
+
+/** @throws {UsageError} when more nodes vote than there are */
+function requireVoters({ nodes, voters }: CheckOptions): void {
+  if ((voters ?? nodes) > nodes) throw new UsageError(`--voters is ${voters}, and there are ${nodes} nodes (--nodes)`);
+}
+
+/** @throws {UsageError} when there is not one of the nodes for each term */
+function requireCampaigns({ campaigns = null, maxTerm, nodes }: CheckOptions): void {
+  if (campaigns === null) return;
+  const stranger = campaigns.find((node) => node > nodes);
+  if (stranger !== undefined) throw new UsageError(`--campaigns names node ${stranger}, and there are ${nodes}`);
+  if (campaigns.length === maxTerm) return;
+  throw new UsageError(
+    `--campaigns has ${campaigns.length} nodes: one for each term up to --max-term, here ${maxTerm}`,
+  );
+}
+
+async function checked(
+  options: CheckOptions,
+  onProgress: (states: number, depth: number) => void,
+): Promise<CheckResult> {
+  try {
+    return await check(options, undefined, onProgress);
+  } catch (error) {
+    if (!(error instanceof AssumptionBroken)) throw error;
+    throw new Error(`the search cannot be trusted with this core: ${error.message}`);
+  }
+}
+
+function describe(result: CheckResult, verbose: boolean): string[] {
+  const { depth, ended, states, transitions, wallMs } = result;
+  const outcome = {
+    complete: "complete: nothing is left to find",
+    violation: "ended at a broken rule",
+    memory: "NOT complete: the memory is used up (--memory)",
+    time: "NOT complete: the time is up (--minutes)",
+  }[ended];
+  return [
+    ...describeWorld(result),
+    `${states} states, ${transitions} transitions, depth ${depth}, in ${wallMs} ms`,
+    ...(verbose ? [`${result.statesPerSecond} states and ${result.transitionsPerSecond} transitions a second`] : []),
+    `core ${result.sha256}`,
+    outcome,
+    `${result.violations} violations`,
+  ];
+}
+
+/** What could happen in the search. */
+function describeWorld(result: CheckResult): string[] {
+  const { changes, crashes, drop, duplicates, maxLog, maxTerm, membership, nodes, voters } = result;
+  const storage = result.storage === "sync" ? "sync" : `async (${result.underWay} flushes under way)`;
+  const { campaigns, commandBytes } = result;
+  const campaigning = campaigns === null ? "" : ` (campaigns of ${campaigns.join(", ")})`;
+  const long = commandBytes === 1 ? "" : ` (commands of ${commandBytes} bytes)`;
+  const members = membership === "none" ? "no changes" : `${changes} changes (${membership})`;
+  const off = [
+    result.unreachable ? "" : "no reports of unreachable members",
+    result.symmetry ? "" : "no symmetry",
+    result.reductions ? "" : "no reductions",
+    result.selfCheck ? "" : "no self-check",
+  ].filter((text) => text !== "");
+  return [
+    `${nodes} nodes, term up to ${maxTerm}${campaigning}, log up to ${maxLog}${long}, ${crashes} crashes a node, ${storage} storage`,
+    `messages dropped ${drop}, duplicated ${duplicates}; ${voters} voters at the start, ${[members, ...off].join(", ")}`,
+  ];
+}
+
+function describeTrace({ detail, rule, steps }: Trace): string[] {
+  return [`${rule}: ${detail}`, ...steps.map((step, i) => `  ${i + 1}. ${step}`)];
+}
+
+function ids(text: string): number[] {
+  return text.split(",").map(wholeNumber(1, MOST_NODES));
+}
+
+function countOrAny(most: number, least = 0): (text: string) => number | "any" {
+  return (text) => {
+    if (text === "any") return "any";
+    try {
+      return wholeNumber(least, most)(text);
+    } catch {
+      throw new InvalidArgumentError(`Give a whole number from ${least} to ${most}, or any.`);
+    }
+  };
+}

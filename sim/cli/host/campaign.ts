@@ -1,0 +1,33 @@
+/** `metalraft sim --host --campaign`: many runs of complete nodes, a report, and a folder with the failures. */
+
+import { runHostCampaign } from "../../host-world/index.js";
+import { firstSeed } from "../campaign.js";
+import { CampaignReport, type ReportFlags } from "../campaign-report.js";
+import { moduleOf } from "../core.js";
+import { describeCampaign } from "./report.js";
+import type { SimFlags } from "../sim-flags.js";
+
+/** So many runs inject every fault and reach every rare path. */
+const SUFFICIENT_RUNS = 3000;
+
+export async function hostCampaign(
+  flags: ReportFlags & Pick<SimFlags, "jobs" | "seed" | "servers" | "share">,
+): Promise<void> {
+  const { core, jobs, minutes, runs, servers } = flags;
+  const seed = firstSeed(flags);
+  const report = new CampaignReport(flags, {
+    command: `metalraft sim --host${servers ? " --servers" : ""}`,
+    parts: "faults",
+    prefix: "host-",
+    hasPage: false,
+    sufficientRuns: SUFFICIENT_RUNS,
+  });
+  const result = await runHostCampaign({ seed, runs, minutes, jobs, servers }, moduleOf(core), (tally, news) =>
+    report.progress(tally.runs, `${tally.events} events`, news),
+  );
+  report.end(
+    result,
+    describeCampaign(result, flags.verbose),
+    result.missed.map((missed) => `never injected, or never reached: ${missed}`),
+  );
+}

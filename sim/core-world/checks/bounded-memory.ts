@@ -1,0 +1,55 @@
+/**
+ * What a node makes others keep stays within bounds that follow from its plan. This is checked after each flush. The
+ * core has no allocator, so only what its host keeps for it could grow: messages that wait for writes, reads that
+ * wait for an answer, and entries that clients wait for.
+ *
+ * The node does not decide how long a disk takes. So messages may wait as long as writes do, and each input during
+ * that time may add one for each peer: an answer, or what a timer sends. Beyond that, one in-flight window of
+ * messages may wait, and no more.
+ */
+
+import { EntryFrame, MessageKind } from "../../../host/core/abi.js";
+import type { SimNode } from "../sim-node.js";
+
+/** Messages to a peer beyond those of its in-flight window: one of each kind. */
+const KINDS = Object.keys(MessageKind).length;
+/** Reads that wait on a node: several times the number of clients in a run, each of which waits for one answer. */
+const MAX_READS = 256;
+const RULE = "bounded memory";
+
+export function judgeMemory(node: SimNode): void {
+  judgeMessages(node);
+  const { around, core, id, pendingReads, plan } = node;
+  if (pendingReads.count > MAX_READS) around.report(RULE, `${pendingReads.count} reads wait on node ${id}`);
+  const { commit, last } = core.state;
+  // Commands fill the window. A change of members, of which only one can be pending, makes room for itself there. It
+  // pushes out as many of the shortest entries as fit into its place.
+  const room = plan.windowEntries + plan.maxMessage / EntryFrame.HEADER;
+  if (!node.leads || last - commit <= room) return;
+  const own = ownUncommitted(node);
+  if (own > room) {
+    around.report(RULE, `leader ${id} took ${own} entries that are not committed, and has room for ${room}`);
+  }
+}
+
+function judgeMessages({ around, disk, held, heldInputs, id, plan, sent }: SimNode): void {
+  const window = plan.inflightMessages + KINDS;
+  const peers = plan.nodes - 1;
+  if (sent > peers * window) {
+    around.report(RULE, `node ${id} sends ${sent} messages at once, where ${peers * window} may be`);
+  }
+  const [oldest] = held;
+  if (oldest === undefined) return;
+  if (oldest.awaits <= disk.done) around.report(RULE, `node ${id} holds a message that waits for nothing`);
+  const most = peers * (window + heldInputs);
+  if (held.length > most) around.report(RULE, `node ${id} holds ${held.length} messages, where ${most} may be`);
+}
+
+/** How many entries of a leader's own term are not committed: those that it accepted. */
+function ownUncommitted({ around, core, disk }: SimNode): number {
+  const { commit, term } = core.state;
+  const { written } = disk;
+  let index = written.last;
+  while (index > commit && around.tree.term(written.at(index)) === term) index--;
+  return written.last - index;
+}

@@ -1,0 +1,82 @@
+/**
+ * What nodes know of clients with sessions: the envelopes that they accepted, by their index in the log, and the
+ * clocks for their time stamps. A crash loses both.
+ */
+
+import { LogClock } from "../../../host/session/log-clock.js";
+import type { SimMachine } from "../machine.js";
+import type { SimNode } from "../sim-node.js";
+
+/** An envelope that a node accepted. */
+export interface Attempt {
+  readonly client: number;
+  /** 0 for a registration. */
+  readonly session: number;
+  /** 0 if it contains no command. */
+  readonly sequence: number;
+  readonly term: number;
+}
+
+export class SessionAttempts {
+  /** Attempts on each node, by their index in the log. */
+  readonly #atNode: Map<number, Attempt>[] = [];
+  /** The clock with which each node stamps envelopes, since its last start. */
+  readonly #clocks: (LogClock | undefined)[] = [];
+
+  constructor(nodes: number) {
+    for (let id = 1; id <= nodes; id++) this.#atNode[id] = new Map();
+  }
+
+  /** A node accepted an envelope, at an index of its log. */
+  taken(node: number, index: number, attempt: Attempt): void {
+    this.#mapOf(node).set(index, attempt);
+  }
+
+  /** A node applied the entry (index, term). Returns the attempt in it; null if this node accepted none there. */
+  applied(node: number, index: number, term: number): Attempt | null {
+    const attempt = this.#mapOf(node).get(index);
+    if (attempt === undefined) return null;
+    this.#mapOf(node).delete(index);
+    // Another entry is committed at its index, and its client is on another node: there is no answer.
+    return attempt.term === term ? attempt : null;
+  }
+
+  /** The attempts that are in a node's log and not yet applied there. */
+  *underWay({ around, core, disk, id }: SimNode): Generator<Attempt> {
+    for (const [index, attempt] of this.#mapOf(id)) {
+      const { applied } = core.state;
+      if (index > applied && around.tree.term(disk.written.at(index)) === attempt.term) yield attempt;
+    }
+  }
+
+  /** The time stamp of a node for an envelope, in ms. */
+  now(node: SimNode): number {
+    const { machine } = node;
+    if (!hasLogTime(machine)) throw new TypeError(`node ${node.id} keeps no sessions`);
+    const clock =
+      this.#clocks[node.id] ??
+      new LogClock(
+        () => machine.logTime,
+        () => node.clock,
+      );
+    this.#clocks[node.id] = clock;
+    return clock.now();
+  }
+
+  /** A node crashed: its clients get no answer. */
+  crashed(node: number): void {
+    this.#mapOf(node).clear();
+    this.#clocks[node] = undefined;
+  }
+
+  #mapOf(node: number): Map<number, Attempt> {
+    const map = this.#atNode[node];
+    if (map === undefined) throw new RangeError(`there is no node ${node}`);
+    return map;
+  }
+}
+
+/** Whether a machine has sessions: then it knows the latest time stamp in its log, in ms. */
+function hasLogTime(machine: SimMachine): machine is SimMachine & { readonly logTime: number } {
+  return "logTime" in machine;
+}

@@ -1,0 +1,165 @@
+/**
+ * Stands between a core and its node. It lets effects through, counts them, and closes for good after the one after
+ * which the node dies. Later effects reach neither the node's disk nor its network, machine or observer. The core is
+ * told that its storage failed, so that its flush ends, and is then dropped. This works on every engine, without
+ * unwinding its stack.
+ */
+
+import { SnapshotAnswer, StorageAnswer } from "../../../host/core/abi.js";
+import type { CoreEffects, Region } from "../../engines/core-under-test.js";
+
+/** Kinds of effects: the imports of the core. */
+export const EFFECT_KINDS = [
+  "hardState",
+  "truncate",
+  "append",
+  "compact",
+  "read",
+  "send",
+  "arm",
+  "cancel",
+  "apply",
+  "readSnapshot",
+  "writeSnapshot",
+  "reads",
+  "event",
+] as const satisfies readonly (keyof CoreEffects)[];
+export type EffectKind = (typeof EFFECT_KINDS)[number];
+
+/** The index of each kind in EFFECT_KINDS. */
+const Place = {
+  hardState: 0,
+  truncate: 1,
+  append: 2,
+  compact: 3,
+  read: 4,
+  send: 5,
+  arm: 6,
+  cancel: 7,
+  apply: 8,
+  readSnapshot: 9,
+  writeSnapshot: 10,
+  reads: 11,
+  event: 12,
+} as const satisfies Record<EffectKind, number>;
+
+/** What a node's disk keeps when the node dies. */
+export interface Death {
+  /** The maximum number of writes under way that survive; the oldest do. */
+  readonly keep: number;
+  /** How many entries of the next write survive, if it is an append. */
+  readonly torn: number;
+}
+
+/** The answer of a machine that did not apply. */
+const NOT_APPLIED = -1;
+const NONE: Death = { keep: 0, torn: 0 };
+
+export class EffectGate implements CoreEffects {
+  /** The kind of the last effect before the latest death, or before the planned one; null if there was none. */
+  last: EffectKind | null = null;
+  /** What the disk keeps. */
+  death = NONE;
+  /** Effects that may still go through; infinite unless a death is planned. */
+  #left = Number.POSITIVE_INFINITY;
+  /** Effects that went through, by the index of their kind: they are counted all the time, and needed rarely. */
+  readonly #counts = new Float64Array(EFFECT_KINDS.length);
+
+  constructor(readonly to: CoreEffects) {}
+
+  /** Effects that went through since the node was created, by kind. */
+  get passed(): Readonly<Record<EffectKind, number>> {
+    const counts = EFFECT_KINDS.map((kind, i) => [kind, this.#counts[i] as number] as const);
+    return Object.fromEntries(counts) as Record<EffectKind, number>;
+  }
+
+  /** Whether the node dies, now that no more effects may go through. */
+  get isShut(): boolean {
+    return this.#left === 0;
+  }
+
+  /**
+   * The node dies after the n-th effect from here on, or before the first effect of its next flush if `effects` is 0.
+   */
+  dieAfter(effects: number, death: Death): void {
+    this.#left = effects;
+    this.last = null;
+    this.death = death;
+  }
+
+  /** Cancels the planned death. */
+  open(): void {
+    this.#left = Number.POSITIVE_INFINITY;
+  }
+
+  hardState(term: number, vote: number): number {
+    return this.#passes(Place.hardState) ? this.to.hardState(term, vote) : StorageAnswer.FAILED;
+  }
+  truncate(from: number): number {
+    return this.#passes(Place.truncate) ? this.to.truncate(from) : StorageAnswer.FAILED;
+  }
+  append(first: number, count: number, lastTerm: number, memory: Region, offset: number, length: number): number {
+    return this.#passes(Place.append)
+      ? this.to.append(first, count, lastTerm, memory, offset, length)
+      : StorageAnswer.FAILED;
+  }
+  compact(index: number): number {
+    return this.#passes(Place.compact) ? this.to.compact(index) : StorageAnswer.FAILED;
+  }
+  read(index: number, count: number, memory: Region, offset: number, capacity: number): number {
+    return this.#passes(Place.read) ? this.to.read(index, count, memory, offset, capacity) : StorageAnswer.FAILED;
+  }
+  send(to: number, memory: Region, offset: number, length: number, barrier: boolean): void {
+    if (this.#passes(Place.send)) this.to.send(to, memory, offset, length, barrier);
+  }
+  arm(kind: number, delay: number, jitter: number): void {
+    if (this.#passes(Place.arm)) this.to.arm(kind, delay, jitter);
+  }
+  cancel(kind: number): void {
+    if (this.#passes(Place.cancel)) this.to.cancel(kind);
+  }
+  apply(index: number, term: number, memory: Region, offset: number, length: number): number {
+    return this.#passes(Place.apply) ? this.to.apply(index, term, memory, offset, length) : NOT_APPLIED;
+  }
+  readSnapshot(
+    index: number,
+    place: number,
+    memory: Region,
+    offset: number,
+    capacity: number,
+    witness: boolean,
+  ): number {
+    return this.#passes(Place.readSnapshot)
+      ? this.to.readSnapshot(index, place, memory, offset, capacity, witness)
+      : SnapshotAnswer.FAILED;
+  }
+  writeSnapshot(
+    index: number,
+    term: number,
+    place: number,
+    memory: Region,
+    offset: number,
+    length: number,
+    last: boolean,
+  ): number {
+    return this.#passes(Place.writeSnapshot)
+      ? this.to.writeSnapshot(index, term, place, memory, offset, length, last)
+      : SnapshotAnswer.FAILED;
+  }
+  reads(ticket: number, index: number, answered: boolean): void {
+    if (this.#passes(Place.reads)) this.to.reads(ticket, index, answered);
+  }
+  event(kind: number, first: number, second: number): void {
+    if (this.#passes(Place.event)) this.to.event(kind, first, second);
+  }
+
+  #passes(kind: number): boolean {
+    if (this.#left === 0) return false;
+    this.#counts[kind] = (this.#counts[kind] as number) + 1;
+    if (this.#left < Number.POSITIVE_INFINITY) {
+      this.#left--;
+      this.last = EFFECT_KINDS[kind] ?? null;
+    }
+    return true;
+  }
+}

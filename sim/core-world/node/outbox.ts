@@ -1,0 +1,63 @@
+/**
+ * The messages of a simulated node on their way to the network. Some wait until the disk writes before them are
+ * durable. Each is checked when it leaves.
+ */
+
+import type { Region } from "../../engines/core-under-test.js";
+import type { SimulatedNode } from "../context.js";
+import { judgeLeaving } from "./leaving.js";
+import type { Envelope } from "../network.js";
+
+export class Outbox {
+  /** Messages that wait for writes to become durable, oldest first. */
+  readonly held: Envelope[] = [];
+  /** Inputs that were flushed while messages waited. */
+  heldInputs = 0;
+  /** Messages that the latest flush sent, including those that had to wait. */
+  sent = 0;
+
+  constructor(readonly node: SimulatedNode) {}
+
+  /** A flush begins, after this number of inputs. */
+  begins(inputs: number): void {
+    this.heldInputs = this.held.length === 0 ? 0 : this.heldInputs + inputs;
+    this.sent = 0;
+  }
+
+  /** The node crashed: waiting messages are lost. */
+  lost(): void {
+    const { pool } = this.node.around.network;
+    for (const envelope of this.held) pool.release(envelope);
+    this.held.length = 0;
+    this.heldInputs = 0;
+  }
+
+  /** Sends a message; with a barrier, only once everything written so far is durable. */
+  send(to: number, memory: Region, offset: number, length: number, barrier: boolean): void {
+    const { around, disk, id } = this.node;
+    this.sent++;
+    const envelope = around.network.pool.fill(id, to, memory, offset, length, barrier);
+    if (barrier && disk.done < disk.issued) {
+      envelope.awaits = disk.issued;
+      this.held.push(envelope);
+    } else {
+      this.#leave(envelope);
+    }
+  }
+
+  /** Sends the messages whose writes are durable now. */
+  letGo(): void {
+    const { disk } = this.node;
+    while (this.held.length > 0) {
+      const envelope = this.held[0] as Envelope;
+      if (envelope.awaits > disk.done) return;
+      this.held.shift();
+      this.#leave(envelope);
+    }
+  }
+
+  #leave(envelope: Envelope): void {
+    judgeLeaving(this.node, envelope);
+    this.node.around.network.send(envelope);
+  }
+}

@@ -1,0 +1,152 @@
+/**
+ * Lets a world go on as a real one does: messages arrive after a while, writes become durable, timers fire when their time
+ * has come. What comes next follows from the world and its history alone, so that the same run goes on in the same way.
+ */
+
+import type { Envelope } from "../../core-world/network.js";
+import { kindOf } from "../../core-world/network.js";
+import { type SimNode, TIMER_KINDS, UNARMED } from "../../core-world/sim-node.js";
+import type { Step } from "../../core-world/step.js";
+import { MessageColumn, Moment, NodeColumn } from "../history.js";
+import type { Line } from "../line.js";
+import { nextChange } from "../operator.js";
+import { LATENCY, SPREAD, WRITE_TIME } from "./stage.js";
+
+/** Ms from one thing that the operator does to the next. */
+const OPERATOR_PAUSE = 500;
+
+/** Something that happens by itself, and when. */
+interface Due {
+  readonly at: number;
+  readonly step: Step;
+}
+
+/** How long a message is under way: always the same for the same one. */
+export function latencyOf(serial: number): number {
+  return LATENCY + ((Math.imul(serial, 0x9e3779b1) >>> 16) % SPREAD);
+}
+
+export class Director {
+  constructor(readonly line: Line) {}
+
+  /** True time that has passed in the world, in ms. */
+  get now(): number {
+    const { history } = this.line;
+    return history.moment(history.length, Moment.ELAPSED);
+  }
+
+  /** Lets everything happen that is due up to a time. Answers whether that time was reached: a broken rule ends a run, and
+   * so do more steps than may be taken at once. */
+  run(until: number, mostSteps: number): boolean {
+    const { history } = this.line;
+    for (const end = history.length + mostSteps; history.length < end; ) {
+      if (this.line.isOver) return true;
+      const next = this.next();
+      if (next === null || next.at > until) return true;
+      this.#take(next);
+    }
+    return false;
+  }
+
+  /** Lets things happen until so many steps are taken. The time that passes before something happens is a step of its own, and
+   * may be the last one. */
+  goTo(length: number): void {
+    const { history } = this.line;
+    while (history.length < length) {
+      const next = this.line.isOver ? null : this.next();
+      if (next === null) return;
+      if (history.length + 1 === length && Math.floor(next.at) > this.now) this.pass(next.at);
+      else this.#take(next);
+    }
+  }
+
+  /** Lets the next thing happen; false if nothing ever does. */
+  step(): boolean {
+    const next = this.line.isOver ? null : this.next();
+    if (next === null) return false;
+    this.#take(next);
+    return true;
+  }
+
+  /** Lets time pass up to a moment, without anything happening. */
+  pass(until: number): void {
+    const ms = Math.floor(until) - this.now;
+    if (ms > 0) this.line.do({ do: "ADVANCE", node: 0, ms });
+  }
+
+  /** What happens next. Of things at the same time the first named here comes first. */
+  next(): Due | null {
+    let first: Due | null = null;
+    for (const due of this.#candidates()) if (first === null || due.at < first.at) first = due;
+    return first;
+  }
+
+  #take({ at, step }: Due): void {
+    this.pass(at);
+    if (this.line.isOver) return;
+    if (!this.line.do(step)) throw new Error(`what is due makes no sense: ${JSON.stringify(step)}`);
+    const wish = step.do === "RECONFIGURE" ? this.line.history.wishes.at(-1)?.wish : undefined;
+    if (wish !== undefined) this.line.want(wish);
+  }
+
+  *#candidates(): Generator<Due> {
+    const { nodes, network } = this.line.world;
+    const { paused } = this.line;
+    for (const node of nodes) if (node.isUp && !paused.has(node.id)) yield* this.#ofHost(node);
+    for (const { from, messages, to } of network.links) {
+      const [oldest] = messages;
+      if (oldest === undefined || paused.has(to)) continue;
+      const step = { do: "DELIVER", from, to, kind: kindOf(oldest), nth: oldest.nth, at: 0 } as const;
+      yield { at: this.#arrival(oldest), step };
+    }
+    for (const node of nodes) if (node.isUp && !paused.has(node.id)) yield* this.#ofTimers(node);
+    yield* this.#ofOperator();
+  }
+
+  *#ofHost(node: SimNode): Generator<Due> {
+    const { disk, id, snapshots } = node;
+    if (node.core.state.failure !== 0) return;
+    if (disk.pending.length > 0) {
+      yield { at: this.#written(id), step: { do: "DURABLE", node: id, count: disk.pending.length } };
+    }
+    if (snapshots.isComplete) yield { at: this.now, step: { do: "INSTALL", node: id } };
+    else if (snapshots.isUntold) yield { at: this.now, step: { do: "TELL", node: id } };
+  }
+
+  *#ofTimers(node: SimNode): Generator<Due> {
+    // One that knows no members campaigns for nobody.
+    if (node.core.state.failure !== 0 || node.core.state.members === 0) return;
+    for (let timer = 0; timer < TIMER_KINDS; timer++) {
+      const deadline = node.deadlines[timer] ?? UNARMED;
+      if (deadline === UNARMED) continue;
+      yield { at: this.now + Math.max(0, deadline - node.clock), step: { do: "TIMER", node: node.id, timer } };
+    }
+  }
+
+  /** The operator looks again after a while. */
+  *#ofOperator(): Generator<Due> {
+    const { history, world } = this.line;
+    const latest = history.wishes.at(-1);
+    if (latest === undefined) return;
+    const step = nextChange(world, latest.wish);
+    const at = history.moment(latest.since, Moment.ELAPSED) + OPERATOR_PAUSE;
+    if (step !== null && step !== "later") yield { at: Math.max(this.now, at), step };
+  }
+
+  #arrival({ serial }: Envelope): number {
+    const { history } = this.line;
+    const left = Math.max(history.message(serial, MessageColumn.LEFT), history.message(serial, MessageColumn.FREED));
+    return Math.max(this.now, history.moment(left, Moment.ELAPSED) + latencyOf(serial));
+  }
+
+  /** When the oldest write under way becomes durable. */
+  #written(id: number): number {
+    const { history } = this.line;
+    const rows = history.nodes[id];
+    if (rows === undefined) return this.now;
+    let row = rows.length - 1;
+    while (row > 0 && rows.at(row - 1, NodeColumn.WRITES) > 0) row--;
+    const since = history.moment(rows.at(row, NodeColumn.SINCE), Moment.ELAPSED);
+    return Math.max(this.now, since + WRITE_TIME);
+  }
+}

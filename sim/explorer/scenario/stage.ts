@@ -1,0 +1,59 @@
+/** The worlds that people steer: times that an eye can follow, and room for two more nodes than there are members. */
+
+import { expectWhole } from "../../../host/base/checks.js";
+import type { Capacity } from "../../../host/core/plan.js";
+import { WEIGHTS } from "../../core-world/faults/faults.js";
+import type { Settings } from "../../core-world/settings.js";
+
+/** Times in ms of the world. A message takes from LATENCY to LATENCY + SPREAD, a write WRITE_TIME. */
+export const LATENCY = 160;
+export const SPREAD = 80;
+export const WRITE_TIME = 60;
+
+const CAPACITY: Capacity = {
+  nodes: 5,
+  windowEntries: 64,
+  windowBytes: 8192,
+  maxMessage: 1024,
+  inflightMessages: 8,
+  inflightBytes: 4096,
+  uncommittedBytes: 4096,
+  addressBytes: 0,
+  electionTimeout: 1600,
+  electionJitter: 1600,
+  heartbeat: 500,
+  keepEntries: 0,
+  leaseDrift: 0,
+  quiesceRounds: 0,
+};
+
+/** Nodes that belong to no cluster at first, and can be added. */
+export const SPARES = 2;
+/** Most nodes that a stage begins with. */
+export const MAX_ON_STAGE = 7;
+/** Steps that a steered run is said to have; its trace has those that it has. */
+const STEPS = 1_000_000;
+
+export interface Stage {
+  /** 1 to MAX_ON_STAGE. */
+  readonly nodes: number;
+  readonly seed: number;
+}
+
+/** @throws {RangeError} for a number of nodes that the stage has no room for */
+export function settingsOf({ nodes, seed }: Stage): Settings {
+  expectWhole("nodes", nodes, 1, MAX_ON_STAGE);
+  return {
+    seed,
+    nodes,
+    steps: STEPS,
+    // What these allow: writes take time, and a disk may be lost, for which there are spare nodes.
+    faults: ["durability", "disk"],
+    weights: WEIGHTS,
+    capacity: { ...CAPACITY, nodes: Math.max(CAPACITY.nodes, nodes + SPARES) },
+    membership: "voters",
+    askInvariants: true,
+    liveness: false,
+    sessions: false,
+  };
+}

@@ -1,0 +1,60 @@
+/**
+ * Stories: what a person did in a cluster, and when. All else follows from it, so that a story fits into a link. It is told
+ * again by letting the same cluster go on and doing the same things at the same steps.
+ */
+
+import * as v from "#included/valibot";
+import type { Action } from "../actions.js";
+import { MAX_ON_STAGE, type Stage } from "./stage.js";
+
+const whole = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
+const node = v.pipe(whole, v.minValue(1));
+const ids = v.pipe(v.array(node), v.maxLength(64));
+
+const actionSchema = v.variant("do", [
+  v.object({ do: v.literal("write"), node, text: v.optional(v.pipe(v.string(), v.maxLength(200))) }),
+  v.object({ do: v.literal("read"), node }),
+  v.object({ do: v.picklist(["stop", "crash", "restart", "lose disk", "snapshot", "fire timer"]), node }),
+  v.object({ do: v.literal("pause"), node, on: v.boolean() }),
+  v.object({ do: v.picklist(["cut off", "connect"]), node }),
+  v.object({ do: v.picklist(["cut", "heal"]), from: node, to: node }),
+  v.object({ do: v.picklist(["heal all", "recover"]) }),
+  v.object({ do: v.literal("transfer"), node, target: whole }),
+  v.object({ do: v.literal("lie"), node }),
+  v.object({ do: v.picklist(["deliver", "lose", "repeat", "hold up", "let go"]), serial: node }),
+  v.object({ do: v.literal("members"), voters: ids, learners: ids }),
+]);
+
+/** Something that was done: how many steps there were before and after it, and how late it was, in ms. */
+export interface Deed {
+  readonly after: number;
+  readonly upTo: number;
+  readonly at: number;
+  readonly action: Action;
+}
+
+const storySchema = v.object({
+  /** What the core's sha256 begins with. */
+  core: v.string(),
+  stage: v.object({ nodes: v.pipe(node, v.maxValue(MAX_ON_STAGE)), seed: whole }),
+  deeds: v.pipe(v.array(v.object({ after: whole, upTo: whole, at: whole, action: actionSchema })), v.maxLength(10_000)),
+  /** Steps that it has in all, and the digest that is known to come of them. */
+  length: whole,
+  digest: v.string(),
+});
+
+export interface Story {
+  readonly core: string;
+  readonly stage: Stage;
+  readonly deeds: readonly Deed[];
+  readonly length: number;
+  readonly digest: string;
+}
+
+/** @throws {Error} that says what is wrong with it */
+export function parseStory(text: string): Story {
+  const result = v.safeParse(storySchema, JSON.parse(text));
+  if (result.success) return result.output as Story;
+  const [issue] = result.issues;
+  throw new Error(`the link holds no story: ${v.getDotPath(issue) ?? ""} ${issue.message}`);
+}

@@ -1,0 +1,112 @@
+/** What the picture shows at one moment. It says nothing of where it comes from: a run here, a trace, or a running cluster. */
+
+import type { MessageName } from "../text/message-fields.js";
+
+/** What a step of a run takes in which no time counts, in ms of the picture. */
+export const STEP_TICKS = 100;
+
+export type RoleWord = "follower" | "pre-candidate" | "candidate" | "leader";
+
+/** An entry in a node's log. */
+export interface EntryView {
+  readonly index: number;
+  readonly term: number;
+  readonly kind: "command" | "start" | "members";
+  readonly text: string;
+  /** On this node's disk, where a crash leaves it. */
+  readonly durable: boolean;
+  /** Known to this node to be committed. */
+  readonly committed: boolean;
+  readonly applied: boolean;
+}
+
+export interface NodeView {
+  readonly id: number;
+  readonly up: boolean;
+  readonly lost: boolean;
+  readonly paused: boolean;
+  /** In the configuration of whoever leads. */
+  readonly member: boolean;
+  readonly learner: boolean;
+  readonly witness: boolean;
+  /** Why its core stopped; null while it works. */
+  readonly failure: string | null;
+  readonly role: RoleWord;
+  readonly term: number;
+  /** Whom it gave its vote in this term; 0 if nobody. */
+  readonly vote: number;
+  readonly leader: number;
+  readonly commit: number;
+  readonly applied: number;
+  readonly last: number;
+  readonly durable: number;
+  /** The last index that its snapshot covers; 0 without one. */
+  readonly snapshot: number;
+  /** The first index that its log still has. */
+  readonly first: number;
+  /** Writes under way to its disk. */
+  readonly writes: number;
+  readonly reads: number;
+  readonly transferTarget: number;
+  /** The timer that fires next: which, and the ms left of how many. */
+  readonly timer: { readonly kind: "election" | "heartbeat"; readonly left: number; readonly of: number } | null;
+  /** Its log within the window. */
+  readonly entries: readonly EntryView[];
+  /** What its state machine holds, if that was asked for. */
+  readonly state: readonly (readonly [key: string, value: string])[];
+}
+
+export interface MessageView {
+  readonly serial: number;
+  readonly from: number;
+  readonly to: number;
+  readonly name: MessageName;
+  readonly term: number;
+  /** Ticks at which it leaves and arrives. */
+  readonly leaves: number;
+  readonly arrives: number;
+  readonly fate: "under way" | "waits for the disk" | "held up" | "lost";
+}
+
+export interface LinkView {
+  readonly from: number;
+  readonly to: number;
+  readonly state: "cut" | "hindered";
+}
+
+export interface ViolationView {
+  readonly at: number;
+  readonly rule: string;
+  readonly detail: string;
+}
+
+export interface Scene {
+  /** Which of the runs it belongs to that were opened since the page was loaded. */
+  readonly run: number;
+  readonly position: number;
+  /** Steps that there are. */
+  readonly length: number;
+  readonly tick: number;
+  /** Of all that has happened up to here: 16 hexadecimal digits, as the simulator's command prints them. */
+  readonly digest: string;
+  /** Whether time goes on after the last step; a trace ends there until it is continued. */
+  readonly steered: boolean;
+  /** When something changes next; infinite if nobody knows yet. */
+  readonly nextTick: number;
+  readonly endTick: number;
+  readonly nodes: readonly NodeView[];
+  readonly messages: readonly MessageView[];
+  readonly links: readonly LinkView[];
+  readonly committed: number;
+  /** Who votes, as whoever leads has it; in a joint configuration the new voters. */
+  readonly voters: readonly number[];
+  /** Whether two majorities are needed: of the old voters and of the new ones. */
+  readonly isJoint: boolean;
+  /** The window of the logs: first and last index. */
+  readonly window: readonly [first: number, last: number];
+  /** What happened last. */
+  readonly step: string;
+  /** Things worth telling that happened up to here, and in all. */
+  readonly news: readonly [here: number, all: number];
+  readonly violation: ViolationView | null;
+}

@@ -1,0 +1,26 @@
+/** Mutants of the store's service. */
+
+import type { HostMutant } from "../mutant.js";
+
+const WORLD = ["tests/sim/host-world/servers.test.ts"];
+
+export const STORE_MUTANTS: readonly HostMutant[] = [
+  {
+    name: "watch-misses-the-first-event",
+    rule: "A watch that is told of a change goes on with that very change.",
+    file: "host/server/service/watch/watch-batch.ts",
+    text: "    const position = watch.position ?? positionOf(watch, space);",
+    instead: "    const position = watch.taken > 0 ? watch.position : history.position(history.revision);",
+    tests: WORLD,
+    servers: true,
+  },
+  {
+    name: "lease-ends-early",
+    rule: "A lease lives for its whole time after each renewal.",
+    file: "host/server/service/lease/lessor.ts",
+    text: "start + ttl * 1000;",
+    instead: "start + ttl * 100;",
+    tests: WORLD,
+    servers: true,
+  },
+];
