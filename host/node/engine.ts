@@ -22,7 +22,7 @@ import { Applier } from "./applier.js";
 import { Barrier } from "./barrier.js";
 import { checkOptions } from "./check-options.js";
 import type { NodeContext } from "./context.js";
-import { DiskMonitor } from "./disk-monitor.js";
+import { DiskMonitor } from "./monitors/disk-monitor.js";
 import { makeEffects } from "./effects.js";
 import { NodeFailedError, OutcomeUnknownError, type RaftError, StoppedError, TooLargeError } from "./errors.js";
 import { Changes } from "./membership/changes.js";
@@ -35,11 +35,11 @@ import {
   type RaftNodeOptions,
 } from "./options.js";
 import { expectFirst, isFromAnotherCluster, settleOwner } from "./owner.js";
-import { PendingProposals } from "./pending.js";
-import { PromiseMonitor } from "./promise-monitor.js";
-import { ProposalBatching } from "./proposal-batching.js";
-import { CommittedLog } from "./proposal-outcome.js";
-import { Reads } from "./reads.js";
+import { PendingProposals } from "./proposals/pending.js";
+import { PromiseMonitor } from "./monitors/promise-monitor.js";
+import { ProposalBatching } from "./proposals/proposal-batching.js";
+import { CommittedLog } from "./proposals/proposal-outcome.js";
+import { Reads } from "./reads/reads.js";
 import { type FoundSnapshot, findSnapshot, restoreCore } from "./recovery.js";
 import { refusal } from "./refusal.js";
 import { Healer } from "./repair/healer.js";

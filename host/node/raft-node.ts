@@ -19,14 +19,14 @@ import {
   type RemovalOptions,
 } from "./membership/membership.js";
 import { DEFAULT_CHANGE_TIMEOUT, type RaftNodeOptions } from "./options.js";
-import type { ReadConsistency } from "./reads.js";
+import type { ReadConsistency } from "./reads/reads.js";
 import type { NodeHealth } from "./repair/healer.js";
 import { membersOf, type NodeReport, type NodeStatus, stalenessOf, statusOf } from "./status.js";
 
 export type { ChangeOptions, NewMember, ReconfigureOptions, RemovalOptions } from "./membership/membership.js";
 export type { NodeNotice, RaftNodeOptions, SnapshotThresholds } from "./options.js";
 export type { Progress } from "./peers.js";
-export type { ReadConsistency } from "./reads.js";
+export type { ReadConsistency } from "./reads/reads.js";
 export type { NodeHealth } from "./repair/healer.js";
 export type { Corruption } from "./repair/state-comparison.js";
 export { EVENT_LOOP, type Runtime } from "./runtime.js";

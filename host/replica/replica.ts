@@ -6,7 +6,7 @@ import { TimeSlicer } from "../base/time-slicer.js";
 import { SERVER_CAPACITY } from "../core/plan.js";
 import { closeAll } from "../node/engine.js";
 import { NodeFailedError, StoppedError } from "../node/errors.js";
-import { IdentityMonitor } from "../node/identity-monitor.js";
+import { IdentityMonitor } from "../node/monitors/identity-monitor.js";
 import { RaftNode, type RaftNodeOptions } from "../node/raft-node.js";
 import type { NodeId } from "../traits/transport.js";
 import type { Callers, Replica, ReplicaMembers } from "./api.js";

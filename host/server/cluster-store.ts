@@ -3,7 +3,7 @@
 import { guarded, guardOf } from "../kv/guard.js";
 import type { KvMachine, KvResult } from "../kv/machine.js";
 import { encodeRequest, IDENTITY_VERSION, NOBODY } from "../kv/request.js";
-import { IdentityMonitor } from "../node/identity-monitor.js";
+import { IdentityMonitor } from "../node/monitors/identity-monitor.js";
 import type { RaftNode } from "../node/raft-node.js";
 import type { SocketAddress } from "../transport/address.js";
 import type { CredentialSource } from "../transport/tls/credentials.js";

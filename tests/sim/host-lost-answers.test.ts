@@ -2,7 +2,7 @@
 
 import { afterEach, describe, expect, it, vi } from "vitest";
 import { LostError } from "../../host/node/errors.js";
-import { PendingProposals } from "../../host/node/pending.js";
+import { PendingProposals } from "../../host/node/proposals/pending.js";
 import { drawNodeSwarm, runHostWorld } from "../../sim/host-world/index.js";
 import { huntInWorlds, namedWorlds } from "../../sim/mutants/worlds.js";
 import { byExtent } from "../extent.js";

@@ -1,6 +1,6 @@
 /** The two servers of an import, and what their errors mean on the command line. */
 
-import type { GrpcClient } from "../../server/net/grpc/grpc-client.js";
+import type { GrpcClient } from "../../server/api/etcd/grpc-client.js";
 import { RpcError } from "../../server/net/grpc/status.js";
 import { meaningOf, type WaysIn } from "../process/etcd-refusals.js";
 import { UsageError } from "../process/output.js";

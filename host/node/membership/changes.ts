@@ -13,7 +13,7 @@ import {
 } from "../../core/configuration.js";
 import type { NodeContext } from "../context.js";
 import { BadConfigurationError, LostError, OutcomeUnknownError, type RaftError, StoppedError } from "../errors.js";
-import type { CommittedLog } from "../proposal-outcome.js";
+import type { CommittedLog } from "../proposals/proposal-outcome.js";
 import { refusal } from "../refusal.js";
 import { EVENT_LOOP, type Runtime } from "../runtime.js";
 import { type ChangePlan, isVoter } from "./change-plan.js";

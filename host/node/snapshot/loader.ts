@@ -12,7 +12,7 @@ import type { MakesRoom, RestoresInPieces, SnapshotSink, StateMachine } from "..
 import { StorageError } from "../../traits/storage.js";
 import type { NodeId } from "../../traits/transport.js";
 import { SnapshotError, StoppedError } from "../errors.js";
-import type { PromiseMonitor } from "../promise-monitor.js";
+import type { PromiseMonitor } from "../monitors/promise-monitor.js";
 
 /** Bytes read at a time, and of these, how many the machine gets at a time: a short step. In a new process, its code is not compiled
  * yet, so it begins with fewer, and each step has a few more. */

@@ -17,7 +17,7 @@ import type { Applier } from "../applier.js";
 import type { NodeContext } from "../context.js";
 import { type RaftError, SnapshotError } from "../errors.js";
 import type { SnapshotThresholds } from "../options.js";
-import type { PromiseMonitor } from "../promise-monitor.js";
+import type { PromiseMonitor } from "../monitors/promise-monitor.js";
 import { isRestorable, needsRoom, type PreparedSnapshot, StatePreparation } from "./loader.js";
 import { SnapshotSchedule } from "./policy.js";
 import { SnapshotReceiver } from "./receiver.js";

@@ -4,7 +4,7 @@
  */
 
 import { crc32c } from "@node-rs/crc32";
-import type { IdentityStore } from "../../node/identity-monitor.js";
+import type { IdentityStore } from "../../node/monitors/identity-monitor.js";
 import { type OwnerNote, StorageError } from "../../traits/storage.js";
 import type { NodeId } from "../../traits/transport.js";
 

@@ -1,6 +1,6 @@
 /** The cluster record: the facts about its cluster that a node must know before it has read its log. */
 
-import type { IdentityStore } from "../../node/identity-monitor.js";
+import type { IdentityStore } from "../../node/monitors/identity-monitor.js";
 
 export interface ClusterRecord extends IdentityStore {
   /** Makes older releases, which lack this cluster version, refuse the data directory. Durable when it resolves. */

@@ -10,13 +10,13 @@ import { ALL_KEYS, APP, ApiClient, fromBase64, ROOT, revisionOf } from "./api-cl
 import { type Backup, takeBackup } from "./backup.js";
 import type { ServerContext } from "./context.js";
 import { type Program, ServerHost } from "./host.js";
-import { Intruder } from "./intruder.js";
-import { LeaseClient, LockClient } from "./lease-clients.js";
+import { Intruder } from "./clients/intruder.js";
+import { LeaseClient, LockClient } from "./clients/lease-clients.js";
 import { NameService } from "./name-service.js";
 import { Observations } from "./observations.js";
-import { RegisterClient, registerKeys } from "./register-client.js";
-import { WatchClient } from "./watch-client.js";
-import type { Workload, WorkloadParts } from "./workload.js";
+import { RegisterClient, registerKeys } from "./clients/register-client.js";
+import { WatchClient } from "./clients/watch-client.js";
+import type { Workload, WorkloadParts } from "./clients/workload.js";
 
 /** ms between two checks of the operator. */
 const POLL_MS = 200;

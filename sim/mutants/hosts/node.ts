@@ -6,7 +6,7 @@ const BARRIER = "host/node/barrier.ts";
 const CORE_NODE = "host/core/node.ts";
 const DIALING = "host/node/membership/peer-sync.ts";
 const EFFECTS = "host/node/effects.ts";
-const PENDING = "host/node/pending.ts";
+const PENDING = "host/node/proposals/pending.ts";
 const RECOVERY = "host/node/recovery.ts";
 const SNAPSHOTS = "host/node/snapshot/snapshots.ts";
 const STOPPED_NODE = "host/node/stopped-node.ts";
@@ -81,7 +81,7 @@ export const NODE_MUTANTS: readonly HostMutant[] = [
   {
     name: "reads-answered-before-they-are-told",
     rule: "A read is answered when the core says so.",
-    file: "host/node/reads.ts",
+    file: "host/node/reads/reads.ts",
     text: "    const batch = makeBatch(core.readTicket);\n",
     instead: "    const batch = makeBatch(core.readTicket);\n    batch.resolve();\n",
     tests: READ_TESTS,
@@ -89,7 +89,7 @@ export const NODE_MUTANTS: readonly HostMutant[] = [
   {
     name: "refused-reads-answered",
     rule: "A read that the core refuses is not answered.",
-    file: "host/node/reads.ts",
+    file: "host/node/reads/reads.ts",
     text: "else batch?.reject(new ReadRefusedError());",
     instead: "else batch?.resolve();",
     tests: READ_TESTS,
@@ -97,7 +97,7 @@ export const NODE_MUTANTS: readonly HostMutant[] = [
   {
     name: "reads-join-a-round-that-is-under-way",
     rule: "A read does not join those whose round has begun.",
-    file: "host/node/reads.ts",
+    file: "host/node/reads/reads.ts",
     text: "  endTurn(): void {\n    this.#indexBatch = undefined;\n",
     instead: "  endTurn(): void {\n",
     tests: READ_TESTS,
@@ -105,7 +105,7 @@ export const NODE_MUTANTS: readonly HostMutant[] = [
   {
     name: "lease-kept-over-inputs",
     rule: "A lease that was found is not relied upon after the next input.",
-    file: "host/node/reads.ts",
+    file: "host/node/reads/reads.ts",
     text: "  disturb(): void {\n    this.#leaseAt = NEVER;",
     instead: "  disturb(): void {",
     tests: [...READ_TESTS, GUARDS],

@@ -10,7 +10,7 @@ import { ManualTimers, MemoryNetwork, MemoryStorage, MemoryTransport, WalStorage
 import type { Applier } from "../../../host/node/applier.js";
 import { Barrier } from "../../../host/node/barrier.js";
 import { makeEffects } from "../../../host/node/effects.js";
-import type { Reads } from "../../../host/node/reads.js";
+import type { Reads } from "../../../host/node/reads/reads.js";
 import type { Snapshots } from "../../../host/node/snapshot/snapshots.js";
 import { MemoryCluster, text, until } from "../memory-cluster.js";
 import { drawFrom, FaultyDisk } from "../storage/faulty-disk.js";

@@ -14,8 +14,8 @@ import {
 } from "../../../host/index.js";
 import type { NodeContext } from "../../../host/node/context.js";
 import { LostError } from "../../../host/node/errors.js";
-import { PendingProposals } from "../../../host/node/pending.js";
-import { Reads } from "../../../host/node/reads.js";
+import { PendingProposals } from "../../../host/node/proposals/pending.js";
+import { Reads } from "../../../host/node/reads/reads.js";
 import { SnapshotReceiver } from "../../../host/node/snapshot/receiver.js";
 import { Recorder } from "../memory-cluster.js";
 

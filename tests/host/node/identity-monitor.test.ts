@@ -1,7 +1,7 @@
 /** How a node gets the identity of its cluster. */
 
 import { expect, onTestFinished, test, vi } from "vitest";
-import { IdentityMonitor, type IdentityMonitorOptions } from "../../../host/node/identity-monitor.js";
+import { IdentityMonitor, type IdentityMonitorOptions } from "../../../host/node/monitors/identity-monitor.js";
 import { EVENT_LOOP } from "../../../host/node/runtime.js";
 import { encodeIdentity } from "../../../host/transport/cluster-identity.js";
 

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { Role } from "../../../host/core/abi.js";
-import { GATHER_MS, ProposalBatching } from "../../../host/node/proposal-batching.js";
+import { GATHER_MS, ProposalBatching } from "../../../host/node/proposals/proposal-batching.js";
 
 function setUp(role: number = Role.LEADER) {
   const core = { role, commit: 0, durable: 0, applied: 0, last: 0 };

@@ -13,7 +13,7 @@ import {
   WatchService,
 } from "../../../host/server/api/etcd/messages.js";
 import { startServer } from "../../../host/server/index.js";
-import { GrpcClient } from "../../../host/server/net/grpc/grpc-client.js";
+import { GrpcClient } from "../../../host/server/api/etcd/grpc-client.js";
 
 const ALL = { key: Buffer.from("key/"), rangeEnd: Buffer.from("key0") };
 const ALL_IN_JSON = { key: ALL.key.toString("base64"), range_end: ALL.rangeEnd.toString("base64") };

@@ -3,7 +3,7 @@
 import { spawn } from "node:child_process";
 import { expect, onTestFinished, test } from "vitest";
 import { startServer } from "../../../host/server/index.js";
-import { GrpcClient } from "../../../host/server/net/grpc/grpc-client.js";
+import { GrpcClient } from "../../../host/server/api/etcd/grpc-client.js";
 import { eventually, temporaryFolder } from "../harness.js";
 import { freePort } from "../ports.js";
 import { compareServers } from "./compare.js";

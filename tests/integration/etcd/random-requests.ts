@@ -10,7 +10,7 @@ import {
   type RequestOp,
   type TxnRequest,
 } from "../../../host/server/api/etcd/messages.js";
-import type { GrpcClient } from "../../../host/server/net/grpc/grpc-client.js";
+import type { GrpcClient } from "../../../host/server/api/etcd/grpc-client.js";
 import type { Draft } from "../../../host/server/net/protobuf/codec.js";
 
 const KEYS = ["a", "a/1", "a/2", "b", "c", "\0"];

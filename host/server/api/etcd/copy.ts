@@ -1,6 +1,6 @@
 /** Copies keys and leases from one server that speaks etcd's API to another. */
 
-import type { GrpcClient } from "../../net/grpc/grpc-client.js";
+import type { GrpcClient } from "./grpc-client.js";
 import { RpcError } from "../../net/grpc/status.js";
 import { type KeyValue, KVService, LeaseService } from "./messages.js";
 

@@ -5,7 +5,7 @@ import { TIME_SLICER } from "../../../../host/base/time-slicer.js";
 import { MemberRole, Role, StatusCode } from "../../../../host/core/abi.js";
 import { encodeConfiguration } from "../../../../host/core/configuration.js";
 import type { NodeContext } from "../../../../host/node/context.js";
-import { PromiseMonitor } from "../../../../host/node/promise-monitor.js";
+import { PromiseMonitor } from "../../../../host/node/monitors/promise-monitor.js";
 import { Snapshots } from "../../../../host/node/snapshot/snapshots.js";
 import { MemorySnapshotStore } from "../../../../host/storage/snapshot/memory.js";
 import { Recorder, until } from "../../memory-cluster.js";

@@ -7,7 +7,7 @@ import { expect, test } from "vitest";
 import { makeCertificates } from "../../../../host/cli/certs/certs-folder.js";
 import { StoreError } from "../../../../host/kv/errors.js";
 import { KVService } from "../../../../host/server/api/etcd/messages.js";
-import { GrpcClient } from "../../../../host/server/net/grpc/grpc-client.js";
+import { GrpcClient } from "../../../../host/server/api/etcd/grpc-client.js";
 import { checkNodeIdentity } from "../../../../host/transport/tls/node-name.js";
 import { eventually } from "../../../integration/harness.js";
 import { TestAuthority } from "../../transport/certificates.js";

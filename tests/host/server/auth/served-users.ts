@@ -3,7 +3,7 @@
 import { onTestFinished } from "vitest";
 import { AuthService, PermissionType } from "../../../../host/server/api/etcd/messages.js";
 import { startServer } from "../../../../host/server/index.js";
-import { GrpcClient } from "../../../../host/server/net/grpc/grpc-client.js";
+import { GrpcClient } from "../../../../host/server/api/etcd/grpc-client.js";
 
 export const bytes = (text: string): Uint8Array => Buffer.from(text);
 export const ROOT_PASSWORD = "toor";

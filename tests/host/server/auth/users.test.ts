@@ -13,7 +13,7 @@ import {
   WatchService,
 } from "../../../../host/server/api/etcd/messages.js";
 import { startServer } from "../../../../host/server/index.js";
-import { GrpcClient } from "../../../../host/server/net/grpc/grpc-client.js";
+import { GrpcClient } from "../../../../host/server/api/etcd/grpc-client.js";
 import { AS_ROOT, basic, bytes, ServedUsers } from "./served-users.js";
 
 test("where there are users, nobody else reads or writes, over any protocol", async () => {

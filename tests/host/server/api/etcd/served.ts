@@ -2,7 +2,7 @@
 
 import { onTestFinished } from "vitest";
 import { EtcdApi, type EtcdApiOptions } from "../../../../../host/server/api/etcd/etcd-api.js";
-import { GrpcClient } from "../../../../../host/server/net/grpc/grpc-client.js";
+import { GrpcClient } from "../../../../../host/server/api/etcd/grpc-client.js";
 import { ClientListener } from "../../../../../host/server/net/listener.js";
 import { memoryStore } from "../../../../../host/server/service/memory-store.js";
 

@@ -16,7 +16,7 @@ import {
   MaintenanceService,
 } from "../../../../../host/server/api/etcd/messages.js";
 import { type MemoryServer, startServer } from "../../../../../host/server/index.js";
-import { GrpcClient } from "../../../../../host/server/net/grpc/grpc-client.js";
+import { GrpcClient } from "../../../../../host/server/api/etcd/grpc-client.js";
 import { Code } from "../../../../../host/server/net/grpc/status.js";
 import { SnapshotFile } from "../../../../../host/storage/snapshot/file.js";
 import { splitImage } from "../../../../../host/storage/snapshot/image.js";

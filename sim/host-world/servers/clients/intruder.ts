@@ -1,7 +1,7 @@
 /** A client without a login, in a cluster that has users. Members must refuse it, also those that have just joined. */
 
-import { base64 } from "./api-client.js";
-import type { Addressee, Endpoint } from "./context.js";
+import { base64 } from "../api-client.js";
+import type { Addressee, Endpoint } from "../context.js";
 import { Workload, type WorkloadParts } from "./workload.js";
 
 /** Requests that only the cluster as a whole can answer. */

@@ -8,10 +8,10 @@
  * A restored or recovered node starts with a new identity on its disk. As leader, it replaces the logged one.
  */
 
-import { decodeIdentity, drawIdentity, encodeIdentity, NO_IDENTITY } from "../transport/cluster-identity.js";
-import { RequestKind } from "../transport/requests/peer-requests.js";
-import type { RaftNode } from "./raft-node.js";
-import type { Runtime } from "./runtime.js";
+import { decodeIdentity, drawIdentity, encodeIdentity, NO_IDENTITY } from "../../transport/cluster-identity.js";
+import { RequestKind } from "../../transport/requests/peer-requests.js";
+import type { RaftNode } from "../raft-node.js";
+import type { Runtime } from "../runtime.js";
 
 /** ms between two attempts: doubles from the first value to the second. */
 const MIN_BACKOFF_MS = 5;

@@ -1,7 +1,7 @@
 /** Notices methods of a state machine that return promises. The node does not wait for them, so what they do later may come after the
  * next command. */
 
-import type { NodeNotice } from "./options.js";
+import type { NodeNotice } from "../options.js";
 
 export class PromiseMonitor {
   readonly #notice: (notice: NodeNotice) => void;

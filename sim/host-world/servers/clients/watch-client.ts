@@ -3,8 +3,8 @@
  * every revision once, whole and in order.
  */
 
-import { ALL_KEYS, type EtcdJson, fromBase64, revisionOf } from "./api-client.js";
-import type { Change } from "./observations.js";
+import { ALL_KEYS, type EtcdJson, fromBase64, revisionOf } from "../api-client.js";
+import type { Change } from "../observations.js";
 import { Workload } from "./workload.js";
 
 /** ms for which it stays at one member, at most. */

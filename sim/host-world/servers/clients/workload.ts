@@ -1,9 +1,9 @@
 /** The base of the simulated clients: a loop of operations that ends when faults stop or the cluster is lost. */
 
-import type { Rng } from "../kernel/rng.js";
-import type { ApiClient } from "./api-client.js";
-import type { ServerContext } from "./context.js";
-import type { Observations } from "./observations.js";
+import type { Rng } from "../../kernel/rng.js";
+import type { ApiClient } from "../api-client.js";
+import type { ServerContext } from "../context.js";
+import type { Observations } from "../observations.js";
 
 export interface WorkloadParts {
   readonly world: ServerContext;

@@ -11,8 +11,8 @@
  *   - a log that holds an entry of a term also holds all earlier ones of that term's leader (Log Matching).
  */
 
-import type { CoreNode } from "../core/node.js";
-import type { EntryPosition } from "../traits/machine.js";
+import type { CoreNode } from "../../core/node.js";
+import type { EntryPosition } from "../../traits/machine.js";
 
 /** Whether no log that holds `committed` can hold `entry`. */
 export function excludes(committed: EntryPosition, entry: EntryPosition): boolean {

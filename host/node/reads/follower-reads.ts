@@ -3,7 +3,7 @@
  * which hold up the event loops of both nodes.
  */
 
-import { READ_LATER, type Storage } from "../traits/storage.js";
+import { READ_LATER, type Storage } from "../../traits/storage.js";
 
 /** When a turn has read so many bytes, the rest waits for the next one. */
 export const TURN_BYTES = 512 << 10;

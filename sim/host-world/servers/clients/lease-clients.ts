@@ -1,7 +1,7 @@
 /** The clients that depend on leases: a lessee, whose lease must never end early, and a contender for a lock. */
 
-import { base64 } from "./api-client.js";
-import type { LeaseClaim } from "./observations.js";
+import { base64 } from "../api-client.js";
+import type { LeaseClaim } from "../observations.js";
 import { Workload } from "./workload.js";
 
 /** In seconds. The longer ones outlast the grace of a new leader. */

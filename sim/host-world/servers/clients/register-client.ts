@@ -1,7 +1,7 @@
 /** A client that reads and writes single keys through both APIs. Its history must be linearizable. */
 
-import type { Call, Result } from "../../checkers/history.js";
-import { base64, fromBase64, revisionOf } from "./api-client.js";
+import type { Call, Result } from "../../../checkers/history.js";
+import { base64, fromBase64, revisionOf } from "../api-client.js";
 import { Workload } from "./workload.js";
 
 /** Attempts of a write with an idempotency key. They take less time than the key is promised to be kept. */

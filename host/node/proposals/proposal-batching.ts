@@ -5,9 +5,9 @@
  * write, a sync and a message to each follower. A client that is alone never waits, and followers far away add no more than that.
  */
 
-import { Role } from "../core/abi.js";
-import type { CoreNode } from "../core/node.js";
-import type { Runtime } from "./runtime.js";
+import { Role } from "../../core/abi.js";
+import type { CoreNode } from "../../core/node.js";
+import type { Runtime } from "../runtime.js";
 
 /** A few times as long as a sync takes on a good disk. */
 export const GATHER_MS = 2;

@@ -3,10 +3,10 @@
  * one round of heartbeats.
  */
 
-import { ReadKind, Role, StatusCode } from "../core/abi.js";
-import type { NodeContext } from "./context.js";
-import { type RaftError, ReadRefusedError } from "./errors.js";
-import { refusal } from "./refusal.js";
+import { ReadKind, Role, StatusCode } from "../../core/abi.js";
+import type { NodeContext } from "../context.js";
+import { type RaftError, ReadRefusedError } from "../errors.js";
+import { refusal } from "../refusal.js";
 
 /**
  * How a read is made linearizable. "index": a round of heartbeats confirms the leader (ReadIndex, thesis 6.4). "lease":

@@ -4,11 +4,11 @@
  * good. Nothing less proves that (see fate.ts).
  */
 
-import type { EntryPosition } from "../traits/machine.js";
-import { type Deadline, DeadlineQueue } from "./deadline-queue.js";
-import { LostError, OutcomeUnknownError, type RaftError } from "./errors.js";
+import type { EntryPosition } from "../../traits/machine.js";
+import { type Deadline, DeadlineQueue } from "../deadline-queue.js";
+import { LostError, OutcomeUnknownError, type RaftError } from "../errors.js";
 import { excludes } from "./proposal-outcome.js";
-import { EVENT_LOOP, type Runtime } from "./runtime.js";
+import { EVENT_LOOP, type Runtime } from "../runtime.js";
 
 interface Pending<Result> {
   readonly resolve: (result: Result) => void;

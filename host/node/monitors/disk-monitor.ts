@@ -6,7 +6,7 @@
  * hears from a majority, steps down. When the disk resumes, the node speaks again and follows.
  */
 
-import type { Storage } from "../traits/storage.js";
+import type { Storage } from "../../traits/storage.js";
 
 /** Election timeouts without progress after which a disk counts as hanging. */
 const PATIENCE = 3;
