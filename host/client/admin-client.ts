@@ -7,6 +7,10 @@ import { type ClientRequest, request as httpRequest, type IncomingMessage, type 
 import * as v from "#included/valibot";
 import { codeOf, reasonOf } from "../base/fs-errors.js";
 import { UsageError } from "../base/usage-error.js";
+import { TransportError } from "../traits/transport.js";
+import { formatAddress, parseAddress, type SocketAddress } from "../transport/address.js";
+import { Dialer } from "../transport/dialer.js";
+import type { CredentialSource } from "../transport/tls/credentials.js";
 import {
   type ErrorBody,
   IDENTITY_HEADER,
@@ -16,11 +20,7 @@ import {
   membersSchema,
   refusalSchema,
 } from "./admin-body.js";
-import { TIMEOUT_HEADER } from "../server/cluster/forwarder.js";
-import { TransportError } from "../traits/transport.js";
-import { formatAddress, parseAddress, type SocketAddress } from "../transport/address.js";
-import { Dialer } from "../transport/dialer.js";
-import type { CredentialSource } from "../transport/tls/credentials.js";
+import { TIMEOUT_HEADER } from "./headers.js";
 
 /** Longest answer that is read, in bytes: a configuration has at most 64 members of a few hundred bytes. */
 export const MAX_RESPONSE_BYTES = 1 << 20;

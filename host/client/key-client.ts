@@ -7,9 +7,8 @@
 import type { IncomingMessage, OutgoingHttpHeaders } from "node:http";
 import * as v from "#included/valibot";
 import { UsageError } from "../base/usage-error.js";
-import { MEMBERS_PATH, MISDIRECTED, membersSchema, refusalSchema } from "./admin-body.js";
-import { TIMEOUT_HEADER } from "../server/cluster/forwarder.js";
 import { formatAddress, type SocketAddress } from "../transport/address.js";
+import { MEMBERS_PATH, MISDIRECTED, membersSchema, refusalSchema } from "./admin-body.js";
 import {
   addressesIn,
   identityHeaders,
@@ -20,6 +19,7 @@ import {
   requestTo,
   whyUnanswered,
 } from "./admin-client.js";
+import { TIMEOUT_HEADER } from "./headers.js";
 
 /** Longest silence of a node, in ms: longer than its default limit for a request. */
 const ANSWER_TIMEOUT_MS = 10_000;

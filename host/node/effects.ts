@@ -10,8 +10,8 @@ import type { NodeId, Transport } from "../traits/transport.js";
 import type { Applier } from "./applier.js";
 import type { Barrier } from "./barrier.js";
 import type { DiskMonitor } from "./monitors/disk-monitor.js";
-import { FollowerReads, type NodeTurns } from "./reads/follower-reads.js";
 import { ReadAhead } from "./read-ahead.js";
+import { FollowerReads, type NodeTurns } from "./reads/follower-reads.js";
 import type { Reads } from "./reads/reads.js";
 import type { Snapshots } from "./snapshot/snapshots.js";
 

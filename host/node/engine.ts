@@ -22,12 +22,13 @@ import { Applier } from "./applier.js";
 import { Barrier } from "./barrier.js";
 import { checkOptions } from "./check-options.js";
 import type { NodeContext } from "./context.js";
-import { DiskMonitor } from "./monitors/disk-monitor.js";
 import { makeEffects } from "./effects.js";
 import { NodeFailedError, OutcomeUnknownError, type RaftError, StoppedError, TooLargeError } from "./errors.js";
 import { Changes } from "./membership/changes.js";
 import { PeerSync } from "./membership/peer-sync.js";
 import { Transfers } from "./membership/transfers.js";
+import { DiskMonitor } from "./monitors/disk-monitor.js";
+import { PromiseMonitor } from "./monitors/promise-monitor.js";
 import {
   DEFAULT_PROPOSAL_TIMEOUT,
   DEFAULT_TRANSFER_TIMEOUT,
@@ -36,7 +37,6 @@ import {
 } from "./options.js";
 import { expectFirst, isFromAnotherCluster, settleOwner } from "./owner.js";
 import { PendingProposals } from "./proposals/pending.js";
-import { PromiseMonitor } from "./monitors/promise-monitor.js";
 import { ProposalBatching } from "./proposals/proposal-batching.js";
 import { CommittedLog } from "./proposals/proposal-outcome.js";
 import { Reads } from "./reads/reads.js";

@@ -33,3 +33,9 @@ export function toText(bytes: Uint8Array): string {
 export function toBytes(text: string): Uint8Array {
   return Uint8Array.from(atob(text), (character) => character.charCodeAt(0));
 }
+
+/** Bytes, seen both as bytes and as signed little-endian words of the same buffer. */
+export interface Region {
+  readonly bytes: Uint8Array;
+  readonly words: Int32Array;
+}

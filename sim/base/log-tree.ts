@@ -9,7 +9,7 @@
 
 import { Entry, EntryFrame, EntryKind } from "../../host/core/abi.js";
 import { entrySizeOf } from "../../host/core/entry.js";
-import type { Region } from "../engines/core-under-test.js";
+import type { Region } from "./bytes.js";
 import type { Report } from "./violation.js";
 
 /** The id of the empty log. */

@@ -281,3 +281,15 @@ export function voterSets(
   }
   return [incoming, outgoing];
 }
+
+/** "1:voter 2:learner". */
+export function describeConfiguration(configuration: Uint8Array): string {
+  return membersOf(configuration)
+    .map(({ id, roles }) => `${id}:${describeRoles(roles)}`)
+    .join(" ");
+}
+
+function describeRoles(roles: number): string {
+  const names = Object.entries(MemberRole).filter(([, bit]) => (roles & bit) !== 0);
+  return names.map(([name]) => name.toLowerCase()).join("+");
+}

@@ -13,18 +13,18 @@
  */
 
 import { Random } from "../base/random.js";
+import { judge, type Verdict } from "../core-world/checks/verdict.js";
+import { WEIGHTS, type Weights } from "../core-world/faults/faults.js";
+import { EFFECT_KINDS, type EffectKind } from "../core-world/node/effect-gate.js";
+import type { SimulationOptions } from "../core-world/run.js";
+import type { Settings } from "../core-world/settings.js";
+import type { Step, TraceStep } from "../core-world/step.js";
+import type { World } from "../core-world/world.js";
 import type { CoreUnderTest } from "../engines/core-under-test.js";
 import { V8Core } from "../engines/v8-core.js";
 import { recordRun } from "../trace/record.js";
 import { Replay } from "../trace/replay.js";
 import type { Trace } from "../trace/trace.js";
-import { EFFECT_KINDS, type EffectKind } from "../core-world/node/effect-gate.js";
-import { WEIGHTS, type Weights } from "../core-world/faults/faults.js";
-import type { SimulationOptions } from "../core-world/run.js";
-import type { Settings } from "../core-world/settings.js";
-import type { Step, TraceStep } from "../core-world/step.js";
-import { judge, type Verdict } from "../core-world/checks/verdict.js";
-import type { World } from "../core-world/world.js";
 
 /** How often each action is drawn by default: so that much happens in few steps. */
 export const DENSE_WEIGHTS: Weights = { ...WEIGHTS, snapshot: 40, time: 90, membership: 8, transfer: 6 };

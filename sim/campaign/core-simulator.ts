@@ -1,8 +1,8 @@
 /** The simulator of the core, as campaigns use it: each seed stands for a swarm of its own, and some for a timed run too. */
 
+import type { Verdict } from "../core-world/checks/verdict.js";
 import { runSimulation } from "../core-world/run.js";
 import { runTimed } from "../core-world/timed/run.js";
-import type { Verdict } from "../core-world/checks/verdict.js";
 import type { CoreUnderTest } from "../engines/core-under-test.js";
 import { drawTrace, formatTrace, recordRun, shrinkTrace, type Trace } from "../trace/index.js";
 import type { Broken, Simulator } from "./simulator.js";

@@ -5,7 +5,14 @@
  */
 
 import { Random } from "../base/random.js";
-import { type Draw, type Fault, RARER_FAULTS, USUAL_FAULTS, WEIGHTS, type Weights } from "../core-world/faults/faults.js";
+import {
+  type Draw,
+  type Fault,
+  RARER_FAULTS,
+  USUAL_FAULTS,
+  WEIGHTS,
+  type Weights,
+} from "../core-world/faults/faults.js";
 import { ROOMY_CAPACITY, type SettingsOptions, TINY_CAPACITY } from "../core-world/settings.js";
 import { drawMix, MIX_NAMES, type MixName } from "./mixes.js";
 

@@ -7,10 +7,10 @@ import type { Random } from "../base/random.js";
 import type { Report } from "../base/violation.js";
 import type { Rules } from "../checkers/invariants.js";
 import type { CoreUnderTest, NodeUnderTest } from "../engines/core-under-test.js";
-import type { Disk } from "./node/disk.js";
 import type { SimMachine } from "./machine.js";
 import type { Network } from "./network.js";
 import type { NodeCounts } from "./node/counts.js";
+import type { Disk } from "./node/disk.js";
 
 /** A node, as seen by its parts and by the world's rules. */
 export interface SimulatedNode {

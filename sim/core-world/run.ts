@@ -3,12 +3,12 @@
 import { EventKindName } from "../../host/core/abi.js";
 import type { CoreUnderTest } from "../engines/core-under-test.js";
 import { V8Core } from "../engines/v8-core.js";
+import { judge, type Verdict } from "./checks/verdict.js";
 import { type DrawCounts, RandomDriver } from "./driver/driver.js";
-import type { Fault } from "./faults/faults.js";
 import { type InjectedCounts, injectedIn } from "./driver/injected.js";
+import type { Fault } from "./faults/faults.js";
 import { type Membership, type OpenRun, openRun, type SettingsOptions, settle } from "./settings.js";
 import type { Tap } from "./step.js";
-import { judge, type Verdict } from "./checks/verdict.js";
 
 export {
   MEMBERSHIPS,

@@ -9,9 +9,9 @@ import type { Capacity } from "../../host/core/plan.js";
 import { Random } from "../base/random.js";
 import type { CoreUnderTest } from "../engines/core-under-test.js";
 import { Clients, RegisterMachine } from "./clients/clients.js";
-import { type Draw, type Fault, RARER_FAULTS, USUAL_FAULTS, WEIGHTS, type Weights } from "./faults/faults.js";
 import { SessionClients } from "./clients/session-clients.js";
 import { SessionRegisterMachine } from "./clients/session-machine.js";
+import { type Draw, type Fault, RARER_FAULTS, USUAL_FAULTS, WEIGHTS, type Weights } from "./faults/faults.js";
 import { World } from "./world.js";
 
 /** Number of clients in a run; each waits for its answer before its next request. */

@@ -8,16 +8,16 @@ import type { Plan } from "../../host/core/plan.js";
 import { voterSets } from "../base/messages.js";
 import type { NodeUnderTest } from "../engines/core-under-test.js";
 import type { Surroundings } from "./context.js";
-import { Disk } from "./node/disk.js";
-import { EffectGate } from "./node/effect-gate.js";
 import type { SimMachine } from "./machine.js";
 import { type Envelope, kindOf } from "./network.js";
 import { NodeCounts } from "./node/counts.js";
+import { Disk } from "./node/disk.js";
+import { EffectGate } from "./node/effect-gate.js";
 import { type FailingEffect, NodeEffects, UNARMED } from "./node/effects.js";
 import { NodeLog } from "./node/log.js";
+import { Outbox } from "./node/outbox.js";
 import { NodeReads } from "./node/reads.js";
 import { NodeSnapshots } from "./node/snapshots.js";
-import { Outbox } from "./node/outbox.js";
 
 export { FailingEffect, TIMER_KINDS, UNARMED } from "./node/effects.js";
 

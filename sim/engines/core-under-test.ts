@@ -6,12 +6,9 @@
  */
 
 import type { Plan } from "../../host/core/plan.js";
+import type { Region } from "../base/bytes.js";
 
-/** Bytes, seen both as bytes and as signed little-endian words of the same buffer. */
-export interface Region {
-  readonly bytes: Uint8Array;
-  readonly words: Int32Array;
-}
+export type { Region };
 
 /**
  * What a flush emits, in the order of the durability contract. Bytes are given as a region, an offset that is a

@@ -2,8 +2,8 @@
 
 import { ReadKind, Role, TimerKind } from "../../host/core/abi.js";
 import { toText } from "../base/bytes.js";
-import { kindOf } from "../core-world/network.js";
 import { COMMAND_BYTES, KEYS } from "../core-world/clients/register-command.js";
+import { kindOf } from "../core-world/network.js";
 import { UNARMED } from "../core-world/sim-node.js";
 import type { Step } from "../core-world/step.js";
 import { MessageColumn } from "./history.js";

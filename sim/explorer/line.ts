@@ -6,9 +6,9 @@
 import { InvariantViolation } from "../base/violation.js";
 import { checkLinearizable } from "../checkers/linearizability/linearizability.js";
 import { recover } from "../core-world/checks/liveness.js";
+import { LINEARIZABILITY } from "../core-world/checks/verdict.js";
 import type { OpenRun, Settings } from "../core-world/settings.js";
 import type { Step, TraceStep } from "../core-world/step.js";
-import { LINEARIZABILITY } from "../core-world/checks/verdict.js";
 import type { World } from "../core-world/world.js";
 import type { CoreUnderTest } from "../engines/core-under-test.js";
 import { Replay } from "../trace/replay.js";

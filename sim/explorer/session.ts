@@ -8,13 +8,13 @@ import type { CoreUnderTest } from "../engines/core-under-test.js";
 import { CHANGED } from "../trace/json-lines.js";
 import type { Trace } from "../trace/trace.js";
 import { type Action, remarkOn, stepsOf } from "./actions.js";
-import { Director } from "./scenario/director.js";
 import { Moment } from "./history.js";
 import { Line } from "./line.js";
 import { nextChange } from "./operator.js";
-import { runSeed, type Seed } from "./seed.js";
+import { Director } from "./scenario/director.js";
 import { type Stage, settingsOf } from "./scenario/stage.js";
 import type { Deed, Story } from "./scenario/story.js";
+import { runSeed, type Seed } from "./seed.js";
 
 /** Steps that one look may let happen: a long pause of the page must not end in a long wait. */
 const MAX_STEPS_PER_LOOK = 2000;

@@ -9,9 +9,9 @@ import { Explorer } from "./explorer.js";
 import { type CheckOptions, DEFAULT_OPTIONS } from "./options.js";
 import { Control, SearchWorker, Stop, type WorkerResult } from "./search.js";
 import { reserveTables, type SharedTables } from "./tables/tables.js";
+import { WorldTable } from "./tables/world-table.js";
 import { type Trace, traceTo } from "./trace.js";
 import type { WorkerTask } from "./worker.js";
-import { WorldTable } from "./tables/world-table.js";
 
 /** Why a search ended. */
 export type Ending = "complete" | "violation" | "memory" | "time";

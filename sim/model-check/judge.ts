@@ -9,8 +9,8 @@ import { describeRoles, initialRoles } from "./configurations.js";
 import { Local, type LocalFormat } from "./local/local-state.js";
 import { LogConfigurations } from "./log-configurations.js";
 import type { CheckOptions } from "./options.js";
-import { PairMap } from "./tables/pair-map.js";
 import { EMPTY, type Paths } from "./paths.js";
+import { PairMap } from "./tables/pair-map.js";
 import type { SharedTable } from "./tables/shared-table.js";
 import { RuleBroken, reportBroken } from "./violation.js";
 

@@ -8,9 +8,9 @@ import { entrySizeOf } from "../../host/core/entry.js";
 import { describeMessage } from "../base/messages.js";
 import { renameMembers } from "./configurations.js";
 import type { Renaming } from "./local/local-state.js";
+import { isSpent } from "./local/standing.js";
 import { PairMap } from "./tables/pair-map.js";
 import type { SharedTable } from "./tables/shared-table.js";
-import { isSpent } from "./local/standing.js";
 
 /** Longest message of a search, in words. */
 const MESSAGE_WORDS = 256;

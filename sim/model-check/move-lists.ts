@@ -3,8 +3,8 @@
 import { MessageKind } from "../../host/core/abi.js";
 import type { MessageSets, Messages } from "./messages.js";
 import type { Outcome } from "./outcome.js";
-import { PairMap } from "./tables/pair-map.js";
 import type { Move, Steps } from "./steps.js";
+import { PairMap } from "./tables/pair-map.js";
 
 /** Most lists of moves that a worker remembers. */
 const MAX_LISTS = 1 << 20;

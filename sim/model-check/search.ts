@@ -8,13 +8,13 @@
  */
 
 import type { CoreModule } from "../../host/core/module.js";
-import { Agenda } from "./tables/agenda.js";
 import { Explorer } from "./explorer.js";
 import type { CheckOptions } from "./options.js";
+import { Agenda } from "./tables/agenda.js";
 import { MemoryExhausted } from "./tables/shared-table.js";
 import type { SharedTables } from "./tables/tables.js";
-import type { RuleBroken } from "./violation.js";
 import { NO_PARENT, WorldTable } from "./tables/world-table.js";
+import type { RuleBroken } from "./violation.js";
 
 /** Words of the control buffer. */
 export const Control = { STOP: 0, DEPTH: 1 } as const;

@@ -4,11 +4,11 @@ import type { Choices } from "./choices.js";
 import { interrupted } from "./input.js";
 import type { LocalModel } from "./local/local-model.js";
 import type { Renaming } from "./local/local-state.js";
+import { SelfCheck } from "./local/self-check.js";
+import { standingOf, UNKNOWN } from "./local/standing.js";
 import type { MessageSets, Messages } from "./messages.js";
 import type { Outcome } from "./outcome.js";
-import { SelfCheck } from "./local/self-check.js";
 import type { SharedTable } from "./tables/shared-table.js";
-import { standingOf, UNKNOWN } from "./local/standing.js";
 
 /** Most words of a record. */
 const RECORD_WORDS = 4096;

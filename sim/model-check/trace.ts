@@ -7,8 +7,8 @@
 import type { Explorer } from "./explorer.js";
 import { describeInput, messageOf } from "./input.js";
 import type { Change } from "./move-lists.js";
-import type { RuleBroken } from "./violation.js";
 import { NO_PARENT, type WorldTable } from "./tables/world-table.js";
+import type { RuleBroken } from "./violation.js";
 
 /** What led to a broken rule. */
 export interface Trace {

@@ -6,14 +6,14 @@
 import { Role } from "../../host/core/abi.js";
 import { toBytes } from "../base/bytes.js";
 import { Random } from "../base/random.js";
-import { DAMAGE_NAMES } from "../core-world/faults/damage.js";
 import { JudgedActions } from "../core-world/checks/judged-actions.js";
+import { judge, type Standing, type Verdict } from "../core-world/checks/verdict.js";
+import { DAMAGE_NAMES } from "../core-world/faults/damage.js";
 import { mayAskFor, mayLoseDisk } from "../core-world/lost-disks.js";
 import { type Envelope, kindOf, type Link } from "../core-world/network.js";
 import { type OpenRun, openRun } from "../core-world/settings.js";
 import { type SimNode, UNARMED } from "../core-world/sim-node.js";
 import type { Step, StepName, Tap, TraceStep } from "../core-world/step.js";
-import { judge, type Standing, type Verdict } from "../core-world/checks/verdict.js";
 import type { World } from "../core-world/world.js";
 import type { CoreUnderTest } from "../engines/core-under-test.js";
 import { CHANGED, TraceError } from "./json-lines.js";

@@ -1,8 +1,8 @@
 /** Steps in words. */
 
-import { MemberRole, MessageKindName, ReadKindName, TimerKindName } from "../../host/core/abi.js";
+import { MessageKindName, ReadKindName, TimerKindName } from "../../host/core/abi.js";
 import { toBytes } from "../base/bytes.js";
-import { membersOf } from "../base/messages.js";
+import { describeConfiguration } from "../base/messages.js";
 import { DAMAGE_NAMES } from "../core-world/faults/damage.js";
 import type { Hindrance } from "../core-world/network.js";
 import { FailingEffect } from "../core-world/sim-node.js";
@@ -114,16 +114,4 @@ function describeHindrance(hindrance: Hindrance): string {
   if (room !== 0) parts.push(`has room for ${room}, and then loses the ${losesOldest ? "oldest" : "newest"}`);
   if (otherVersion) parts.push("is of another version");
   return parts.length === 0 ? "is well" : parts.join(", ");
-}
-
-/** "1:voter 2:learner". */
-export function describeConfiguration(configuration: Uint8Array): string {
-  return membersOf(configuration)
-    .map(({ id, roles }) => `${id}:${describeRoles(roles)}`)
-    .join(" ");
-}
-
-function describeRoles(roles: number): string {
-  const names = Object.entries(MemberRole).filter(([, bit]) => (roles & bit) !== 0);
-  return names.map(([name]) => name.toLowerCase()).join("+");
 }

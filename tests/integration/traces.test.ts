@@ -3,8 +3,8 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { KVService } from "../../host/server/api/etcd/messages.js";
 import { GrpcClient } from "../../host/server/api/etcd/grpc-client.js";
+import { KVService } from "../../host/server/api/etcd/messages.js";
 import { loadedWith } from "../structure/import-graph.js";
 import { type TakenSpan, TestCollector, treeOf } from "./collector.js";
 import { CliProcess, eventually, runCli, ServeCluster, temporaryFolder } from "./harness.js";

@@ -8,8 +8,8 @@ import {
   type BoundaryReport,
   tryBoundaries,
 } from "../../sim/campaign/boundaries.js";
-import { EFFECT_KINDS, type EffectKind } from "../../sim/core-world/node/effect-gate.js";
 import { type Fault, USUAL_FAULTS, WEIGHTS } from "../../sim/core-world/faults/faults.js";
+import { EFFECT_KINDS, type EffectKind } from "../../sim/core-world/node/effect-gate.js";
 import { runSimulation } from "../../sim/core-world/run.js";
 import { openRun, settle } from "../../sim/core-world/settings.js";
 import type { CoreUnderTest, NodeUnderTest } from "../../sim/engines/core-under-test.js";

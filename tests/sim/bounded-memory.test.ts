@@ -2,9 +2,9 @@
 
 import { describe, expect, it } from "vitest";
 import { MessageKind, ReadKind } from "../../host/core/abi.js";
-import type { Fault } from "../../sim/core-world/faults/faults.js";
 import { JudgedActions } from "../../sim/core-world/checks/judged-actions.js";
 import { recover } from "../../sim/core-world/checks/liveness.js";
+import type { Fault } from "../../sim/core-world/faults/faults.js";
 import { runSimulation } from "../../sim/core-world/run.js";
 import { openRun, settle, TINY_CAPACITY } from "../../sim/core-world/settings.js";
 import type { SimNode } from "../../sim/core-world/sim-node.js";

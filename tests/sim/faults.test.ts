@@ -4,10 +4,13 @@ import { describe, expect, it } from "vitest";
 import { MemberRole, MessageFormat, MessageKind, Role, StatusCode } from "../../host/core/abi.js";
 import { encodeVoteRequest, membersOf } from "../../sim/base/messages.js";
 import { Agenda } from "../../sim/core-world/agenda.js";
-import { DAMAGE_NAMES } from "../../sim/core-world/faults/damage.js";
+import { recover } from "../../sim/core-world/checks/liveness.js";
+import { judge } from "../../sim/core-world/checks/verdict.js";
 import { RandomDriver } from "../../sim/core-world/driver/driver.js";
+import { INJECTED_FAULTS, injectedIn } from "../../sim/core-world/driver/injected.js";
 import { RandomNetwork } from "../../sim/core-world/driver/network.js";
 import { RandomProcess } from "../../sim/core-world/driver/process.js";
+import { DAMAGE_NAMES } from "../../sim/core-world/faults/damage.js";
 import {
   FAULTS,
   type Fault,
@@ -16,14 +19,11 @@ import {
   USUAL_FAULTS,
   WEIGHTS,
 } from "../../sim/core-world/faults/faults.js";
-import { INJECTED_FAULTS, injectedIn } from "../../sim/core-world/driver/injected.js";
-import { recover } from "../../sim/core-world/checks/liveness.js";
 import { keepsMajority, mayLoseDisk } from "../../sim/core-world/lost-disks.js";
 import { type Hindrance, Network, OTHER_VERSION, UNHINDERED } from "../../sim/core-world/network.js";
 import { ROOMY_CAPACITY, runSimulation, type SimulationOptions, TINY_CAPACITY } from "../../sim/core-world/run.js";
 import { openRun, type SettingsOptions, settle } from "../../sim/core-world/settings.js";
 import { FailingEffect } from "../../sim/core-world/sim-node.js";
-import { judge } from "../../sim/core-world/checks/verdict.js";
 import type { World } from "../../sim/core-world/world.js";
 import type { CoreUnderTest, NodeUnderTest } from "../../sim/engines/core-under-test.js";
 import { V8Core } from "../../sim/engines/v8-core.js";

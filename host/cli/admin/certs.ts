@@ -2,9 +2,9 @@
 
 import { isIP } from "node:net";
 import { Command, InvalidArgumentError } from "#included/commander";
+import { type CertifiedNode, CLIENT, holdersIn, makeCertificates } from "../certs/certs-folder.js";
 import { nodeId, wholeNumber } from "../flags/flags.js";
 import { say, sayJson } from "../process/output.js";
-import { type CertifiedNode, CLIENT, holdersIn, makeCertificates } from "../certs/certs-folder.js";
 
 const DEFAULT_NODES = 3;
 const MAX_NODES = 64;

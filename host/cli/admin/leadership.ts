@@ -1,7 +1,6 @@
 /** `metalraft transfer` and `metalraft snapshot`: requests to a running cluster that do not change its members. */
 
 import { Command } from "#included/commander";
-import { AdminClient, askNode, failureOf, MIN_WRITE_MS, parseBody } from "../../client/admin-client.js";
 import {
   SNAPSHOT_PATH,
   snapshotTakenSchema,
@@ -9,6 +8,7 @@ import {
   type TransferredBody,
   transferredSchema,
 } from "../../client/admin-body.js";
+import { AdminClient, askNode, failureOf, MIN_WRITE_MS, parseBody } from "../../client/admin-client.js";
 import { expectLeader } from "../../server/desired-state/goals.js";
 import { Attempts, obstacleOf, see } from "../../server/desired-state/pursue.js";
 import { nodeId } from "../flags/flags.js";

@@ -1,8 +1,8 @@
 /** `metalraft members`, `add`, `remove`, `replace` and `promote`: the members of a cluster. */
 
 import { Command } from "#included/commander";
-import { AdminClient } from "../../client/admin-client.js";
 import type { MembersBody } from "../../client/admin-body.js";
+import { AdminClient } from "../../client/admin-client.js";
 import { absent, expectMembers, present, promoted, replaced, type Wanted } from "../../server/desired-state/goals.js";
 import { Attempts, type Goal, pursue, see } from "../../server/desired-state/pursue.js";
 import { type MemberFlag, member, nodeId, priority } from "../flags/flags.js";

@@ -5,12 +5,12 @@ import { Command } from "#included/commander";
 import { MemberRole } from "../../core/abi.js";
 import { StoppedNode, type StoppedState } from "../../node/stopped-node.js";
 import { formatMemberAddress } from "../../server/cluster/member-address.js";
+import { memberInfo } from "../../server/lifecycle/cluster-spec.js";
 import { readIdentity, writeIdentity } from "../../server/lifecycle/data-dir.js";
 import { drawIdentity, formatCluster } from "../../transport/cluster-identity.js";
 import { clusterId, folderPath, formatMember, type MemberFlag, memberList, nodeId } from "../flags/flags.js";
 import { say, sayJson, tell, UsageError } from "../process/output.js";
 import { shellWord } from "../process/shell-word.js";
-import { memberInfo } from "../serve/serve-plan.js";
 import { copyFolder } from "./folder-copy.js";
 
 const EXAMPLES = `

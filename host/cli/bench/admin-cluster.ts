@@ -3,8 +3,8 @@
 import { Agent, request } from "node:http";
 import { LOOPBACK, logFile, storageFolder } from "../cluster/cluster-folder.js";
 import { ClusterNode } from "../cluster/cluster-node.js";
-import { findFreePorts } from "../process/ports.js";
 import { UsageError } from "../process/output.js";
+import { findFreePorts } from "../process/ports.js";
 import { makeTemporaryFolder, removeTemporary } from "../process/temporary-folder.js";
 
 export const MEMBERS = [1, 2, 3];

@@ -6,12 +6,7 @@
  * leader.
  */
 
-import {
-  MEMBERS_PATH,
-  type MembersBody,
-  TRANSFER_PATH,
-  type TransferredBody,
-} from "../../client/admin-body.js";
+import { MEMBERS_PATH, type MembersBody, TRANSFER_PATH, type TransferredBody } from "../../client/admin-body.js";
 import { AdminCluster, MEMBERS, SPARE } from "./admin-cluster.js";
 import { type BenchResult, timed } from "./result.js";
 

@@ -17,8 +17,8 @@ import { replaceFile } from "../../storage/replace-file.js";
 import { KeyFile } from "../../transport/udp/seal/keys.js";
 import { LOOPBACK } from "../cluster/cluster-folder.js";
 import { readPlanFile } from "../cluster/plan-file.js";
-import { findFreePorts, isFree, isUdpFree } from "../process/ports.js";
 import { UsageError } from "../process/output.js";
+import { findFreePorts, isFree, isUdpFree } from "../process/ports.js";
 
 const MACHINE_FILE = "machine.wasm";
 const BOARDS = 3;

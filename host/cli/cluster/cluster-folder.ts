@@ -12,8 +12,8 @@ import * as v from "#included/valibot";
 import { replaceFile } from "../../storage/replace-file.js";
 import { makeFolders } from "../../storage/wal/node-file-system.js";
 import { tell, UsageError } from "../process/output.js";
-import { readPlanFile } from "./plan-file.js";
 import { findFreePorts, isFree } from "../process/ports.js";
+import { readPlanFile } from "./plan-file.js";
 
 /** The cluster is for trying things out, so it is not offered to the network. */
 export const LOOPBACK = "127.0.0.1";

@@ -6,8 +6,6 @@ import { formatAddress, parseAddress, type SocketAddress } from "../../transport
 import { type MemberFlag, member, type ServiceAddress } from "../flags/flags.js";
 import { UsageError } from "../process/output.js";
 
-export { memberInfo } from "../../server/lifecycle/cluster-spec.js";
-
 /** Hosts that mean all interfaces; nobody can connect to these. */
 const ALL_INTERFACES = ["0.0.0.0", "::"];
 

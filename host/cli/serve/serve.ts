@@ -4,7 +4,6 @@ import { Command } from "#included/commander";
 import { logInAs } from "../../client/admin-client.js";
 import { readIdentity } from "../../server/lifecycle/data-dir.js";
 import { formatCluster } from "../../transport/tcp/hello.js";
-import { checkPorts } from "../process/ports.js";
 import { addConfigFlag } from "../flags/configuration.js";
 import {
   address,
@@ -22,6 +21,7 @@ import { addTlsFlags, expectNoTls, type TlsFlags } from "../flags/tls-flags.js";
 import { checkTracingFlags } from "../flags/tracing-flags.js";
 import { addUserFlags, loginOf, type UserFlags } from "../flags/user-flags.js";
 import { sayJson, UsageError } from "../process/output.js";
+import { checkPorts } from "../process/ports.js";
 import { identify, planStart } from "./restart.js";
 import { addTransportFlags, planBoards, type TransportFlags } from "./serve-boards.js";
 import type { ServeAddressFlags } from "./serve-plan.js";

@@ -7,8 +7,8 @@
 import type { EntryPosition } from "../../traits/machine.js";
 import { type Deadline, DeadlineQueue } from "../deadline-queue.js";
 import { LostError, OutcomeUnknownError, type RaftError } from "../errors.js";
-import { excludes } from "./proposal-outcome.js";
 import { EVENT_LOOP, type Runtime } from "../runtime.js";
+import { excludes } from "./proposal-outcome.js";
 
 interface Pending<Result> {
   readonly resolve: (result: Result) => void;

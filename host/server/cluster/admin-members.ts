@@ -1,9 +1,9 @@
 /** Members in the form of the administration's JSON, and in that of the configuration. */
 
+import type { MemberBody, MemberChange, MembersBody, NewMember, WantedMember } from "../../client/admin-body.js";
 import { MemberRole } from "../../core/abi.js";
 import type { MemberInfo } from "../../core/configuration.js";
 import { badRequest, HttpError } from "../net/http/http-error.js";
-import type { MemberBody, MemberChange, MembersBody, NewMember, WantedMember } from "../../client/admin-body.js";
 import { formatMemberAddress, MAX_ADDRESS_BYTES, parseMemberAddress } from "./member-address.js";
 import type { AdministeredNode } from "./served-node.js";
 

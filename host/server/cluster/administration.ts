@@ -3,6 +3,7 @@
  * gets the request.
  */
 
+import { type ChangedBody, MEMBERS_PATH, type MembersBody, type TransferredBody } from "../../client/admin-body.js";
 import {
   BadChangeError,
   BadConfigurationError,
@@ -17,7 +18,6 @@ import {
 } from "../../node/errors.js";
 import { planChange } from "../../node/membership/change-plan.js";
 import { HttpError, type HttpErrorName } from "../net/http/http-error.js";
-import { type ChangedBody, MEMBERS_PATH, type MembersBody, type TransferredBody } from "../../client/admin-body.js";
 import { type Edited, membersBody } from "./admin-members.js";
 import type { Boards } from "./boards.js";
 import type { ForwardedRequest } from "./forwarder.js";

@@ -6,6 +6,7 @@
 import * as v from "#included/valibot";
 import { reasonOf } from "../../base/fs-errors.js";
 import { LeaderService } from "../../boards/leader-service.js";
+import { MEMBERS_PATH } from "../../client/admin-body.js";
 import { MemberRole, StatusCode } from "../../core/abi.js";
 import { encodeConfiguration, type MemberInfo } from "../../core/configuration.js";
 import { statusName } from "../../core/node.js";
@@ -31,7 +32,6 @@ import { formatCluster } from "../../transport/tcp/hello.js";
 import type { RequestOptions, RpcClient } from "../../transport/udp/rpc-client.js";
 import { RpcKind, type RpcResponse, RpcStatus } from "../../transport/udp/rpc-format.js";
 import { HttpError, outcomeUnknown } from "../net/http/http-error.js";
-import { MEMBERS_PATH } from "../../client/admin-body.js";
 
 /**
  * How long a board may take for its status before it gets a request, in ms: a dead one must not use up the request's

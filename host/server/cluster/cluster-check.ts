@@ -3,10 +3,10 @@
  * name servers give out former addresses, at which another cluster may listen by now.
  */
 
+import { IDENTITY_HEADER, MISDIRECTED } from "../../client/admin-body.js";
 import { type ClusterIds, checkCluster, formatCluster, NO_IDENTITY } from "../../transport/cluster-identity.js";
 import { ACCESS_PATH, LEVEL_PATH, MEMBER_PATH } from "../net/http/forwarded-paths.js";
 import { badRequest, HttpError } from "../net/http/http-error.js";
-import { IDENTITY_HEADER, MISDIRECTED } from "../../client/admin-body.js";
 
 const CLUSTER_HEADER = "metalraft-cluster";
 /** Questions that a node may ask before it knows the identity: while it joins, or after it has missed the upgrade. */

@@ -3,6 +3,8 @@
  * nothing happened; and no response after something was sent, so the outcome is unknown.
  */
 
+import { MISDIRECTED } from "../../client/admin-body.js";
+import { DEFINITE_HEADER, TIMEOUT_HEADER } from "../../client/headers.js";
 import type { SocketAddress } from "../../transport/address.js";
 import type { ClusterIds } from "../../transport/cluster-identity.js";
 import type { CredentialSource } from "../../transport/tls/credentials.js";
@@ -15,15 +17,10 @@ import {
 import { type Caller, callerHeaders, FORWARDED_HEADER } from "../net/caller.js";
 import { HttpError, type HttpErrorName } from "../net/http/http-error.js";
 import type { Tracer } from "../tracer.js";
-import { MISDIRECTED } from "../../client/admin-body.js";
 import { clusterHeaders } from "./cluster-check.js";
 
-export { FORWARDED_HEADER };
+export { DEFINITE_HEADER, FORWARDED_HEADER, TIMEOUT_HEADER };
 
-/** How long the forwarding node will wait, in ms. */
-export const TIMEOUT_HEADER = "metalraft-timeout";
-/** "true" or "false": the `definite` of a refusal. */
-export const DEFINITE_HEADER = "metalraft-definite";
 /**
  * The client's name for one write, which is then applied once however often it is sent. Other services use this
  * header, too.

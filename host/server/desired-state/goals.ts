@@ -1,8 +1,8 @@
 /** Desired states of the members, each as a function from the present members to the next change. */
 
 import { UsageError } from "../../base/usage-error.js";
-import type { AdminRequest } from "../../client/admin-client.js";
 import { MEMBERS_PATH, type MemberBody, type MembersBody, type NewMember } from "../../client/admin-body.js";
+import type { AdminRequest } from "../../client/admin-client.js";
 import type { Goal, Step } from "./pursue.js";
 
 const DONE: Step = { kind: "done" };

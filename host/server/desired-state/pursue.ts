@@ -4,6 +4,7 @@
  */
 
 import { sentence, UsageError } from "../../base/usage-error.js";
+import type { MembersBody } from "../../client/admin-body.js";
 import {
   type AdminClient,
   type AdminReply,
@@ -12,7 +13,6 @@ import {
   failureOf,
   MIN_WRITE_MS,
 } from "../../client/admin-client.js";
-import type { MembersBody } from "../../client/admin-body.js";
 import { type ServerRuntime, SYSTEM_RUNTIME, sleep } from "../environment/runtime.js";
 
 /** ms between two checks: doubles from the first to the second. */

@@ -5,11 +5,11 @@
 
 import type { Logger } from "#included/pino";
 import { UsageError } from "../../base/usage-error.js";
+import { MEMBERS_PATH, membersSchema } from "../../client/admin-body.js";
 import { AdminClient, type Exchange, failureOf, parseBody } from "../../client/admin-client.js";
 import type { Runtime } from "../../node/runtime.js";
 import type { Transport } from "../../traits/transport.js";
 import { formatAddress, type SocketAddress } from "../../transport/address.js";
-import { MEMBERS_PATH, membersSchema } from "../../client/admin-body.js";
 import { SYSTEM_RUNTIME, sleep } from "../environment/runtime.js";
 
 const POLL_INTERVAL_MS = 250;

@@ -4,8 +4,8 @@ import { runHostCampaign } from "../../host-world/index.js";
 import { firstSeed } from "../campaign.js";
 import { CampaignReport, type ReportFlags } from "../campaign-report.js";
 import { moduleOf } from "../core.js";
-import { describeCampaign } from "./report.js";
 import type { SimFlags } from "../sim-flags.js";
+import { describeCampaign } from "./report.js";
 
 /** So many runs inject every fault and reach every rare path. */
 const SUFFICIENT_RUNS = 3000;

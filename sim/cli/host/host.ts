@@ -15,11 +15,11 @@ import {
   Watchdog,
 } from "../../host-world/index.js";
 import { moduleOf, onCore } from "../core.js";
+import { tellSound } from "../shrink.js";
+import type { SimFlags } from "../sim-flags.js";
 import { hostCampaign } from "./campaign.js";
 import { describeRun, tellBroken } from "./report.js";
 import { repeatHostTrace, writeShrunkHost } from "./trace.js";
-import { tellSound } from "../shrink.js";
-import type { SimFlags } from "../sim-flags.js";
 
 /** The flags of the command that apply; faults as they were given. */
 export type HostFlags = Omit<SimFlags, "faults"> & { readonly faults: string };

@@ -14,9 +14,9 @@ import {
 } from "../../host-world/index.js";
 import { endsOtherwise, TraceError } from "../../trace/index.js";
 import { moduleOf, onCore } from "../core.js";
-import { describeRun, tellBroken } from "./report.js";
 import { tellSound } from "../shrink.js";
 import type { SimFlags } from "../sim-flags.js";
+import { describeRun, tellBroken } from "./report.js";
 
 /** Time between two lines of progress, in ms. */
 const PROGRESS_INTERVAL = 2000;

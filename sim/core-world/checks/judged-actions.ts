@@ -2,8 +2,8 @@
 
 import { ReadKind, StatusCode } from "../../../host/core/abi.js";
 import { type ClientQuery, type ClientRequest, type Clients, RegisterMachine } from "../clients/clients.js";
-import { isOfThisVersion, type Link } from "../network.js";
 import type { SessionStep } from "../clients/session-clients.js";
+import { isOfThisVersion, type Link } from "../network.js";
 import type { SimNode } from "../sim-node.js";
 import type { World } from "../world.js";
 

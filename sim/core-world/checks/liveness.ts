@@ -12,14 +12,13 @@
 
 import { RoleName } from "../../../host/core/abi.js";
 import { equalBytes } from "../../base/bytes.js";
-import { membersOf } from "../../base/messages.js";
-import { describeConfiguration } from "../../trace/words.js";
+import { describeConfiguration, membersOf } from "../../base/messages.js";
 import { RegisterMachine } from "../clients/clients.js";
+import type { OpenRun } from "../settings.js";
+import { type SimNode, TIMER_KINDS, UNARMED } from "../sim-node.js";
 import { someCanBeElected } from "./electability.js";
 import { JudgedActions } from "./judged-actions.js";
 import { type GivenUp, LAST_REQUEST, LastRequests } from "./last-requests.js";
-import type { OpenRun } from "../settings.js";
-import { type SimNode, TIMER_KINDS, UNARMED } from "../sim-node.js";
 
 /**
  * Number of election timeouts, each with its longest jitter, within which a cluster must recover. Split votes,

@@ -2,9 +2,9 @@
 
 import { InvariantViolation } from "../../base/violation.js";
 import { type CheckResult, checkLinearizable } from "../../checkers/linearizability/linearizability.js";
-import { type Recovery, recover } from "./liveness.js";
 import type { OpenRun, Settings } from "../settings.js";
 import type { World } from "../world.js";
+import { type Recovery, recover } from "./liveness.js";
 
 /** The rule that one order of the requests can explain the clients' answers. */
 export const LINEARIZABILITY = "linearizability";

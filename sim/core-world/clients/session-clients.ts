@@ -12,11 +12,11 @@ import type { Random } from "../../base/random.js";
 import type { Report } from "../../base/violation.js";
 import { ExactlyOnce } from "../../checkers/exactly-once.js";
 import type { Operation } from "../../checkers/history.js";
+import type { SimNode } from "../sim-node.js";
+import type { Step } from "../step.js";
 import { COMMAND_BYTES, KEYS, WRITE } from "./register-command.js";
 import { type Attempt, SessionAttempts } from "./session-attempts.js";
 import { type Command, SessionCommands } from "./session-commands.js";
-import type { SimNode } from "../sim-node.js";
-import type { Step } from "../step.js";
 
 /** Number of clients in a run: more than the maximum number of sessions. */
 const CLIENTS = 8;

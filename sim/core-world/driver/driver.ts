@@ -5,11 +5,10 @@
  */
 
 import type { Random } from "../../base/random.js";
-import { type Act, type DrawCounts, type Lot, WeightedChoice } from "./weighted-choice.js";
 import { Agenda } from "../agenda.js";
+import { JudgedActions } from "../checks/judged-actions.js";
 import type { Clients } from "../clients/clients.js";
 import { type Draw, type Fault, WEIGHTS, type Weights } from "../faults/faults.js";
-import { JudgedActions } from "../checks/judged-actions.js";
 import type { SimNode } from "../sim-node.js";
 import type { World } from "../world.js";
 import { RandomCrashes } from "./crashes.js";
@@ -22,6 +21,7 @@ import { RandomProcess } from "./process.js";
 import { RandomReplacement } from "./replacement.js";
 import { RandomRequests } from "./requests.js";
 import { RandomTimers } from "./timers.js";
+import { type Act, type DrawCounts, type Lot, WeightedChoice } from "./weighted-choice.js";
 
 export type { DrawCounts } from "./weighted-choice.js";
 

@@ -5,10 +5,10 @@
  * rare paths.
  */
 
-import type { DrawCounts } from "./driver.js";
 import { FAULTS, type Fault } from "../faults/faults.js";
 import type { SimNode } from "../sim-node.js";
 import type { World } from "../world.js";
+import type { DrawCounts } from "./driver.js";
 
 export type InjectedFault = Exclude<Fault, "query">;
 export type InjectedCounts = Readonly<Record<InjectedFault, number>>;

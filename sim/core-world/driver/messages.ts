@@ -5,8 +5,8 @@
 
 import type { Random } from "../../base/random.js";
 import type { Agenda } from "../agenda.js";
-import { DAMAGE_NAMES } from "../faults/damage.js";
 import type { JudgedActions } from "../checks/judged-actions.js";
+import { DAMAGE_NAMES } from "../faults/damage.js";
 import type { Envelope, Link } from "../network.js";
 import type { SimNode } from "../sim-node.js";
 import type { World } from "../world.js";

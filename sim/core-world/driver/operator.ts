@@ -7,8 +7,8 @@ import { ConfigurationFlag, MemberRole, ReadKind } from "../../../host/core/abi.
 import { encodeConfiguration } from "../../../host/core/configuration.js";
 import { type MemberRow, membersOf } from "../../base/messages.js";
 import type { Random } from "../../base/random.js";
-import type { Clients } from "../clients/clients.js";
 import type { JudgedActions } from "../checks/judged-actions.js";
+import type { Clients } from "../clients/clients.js";
 import { keepsMajority } from "../lost-disks.js";
 import type { SimNode } from "../sim-node.js";
 import type { World } from "../world.js";

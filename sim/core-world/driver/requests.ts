@@ -1,8 +1,8 @@
 /** The requests of random clients: writes and reads, with sessions and without, usually to leaders. */
 
 import type { Random } from "../../base/random.js";
-import type { Clients } from "../clients/clients.js";
 import type { JudgedActions } from "../checks/judged-actions.js";
+import type { Clients } from "../clients/clients.js";
 import type { SimNode } from "../sim-node.js";
 import type { RandomNodes } from "./nodes.js";
 import type { RandomOperator } from "./operator.js";

@@ -1,7 +1,7 @@
 /** What a run may draw, how often each is drawn, and how often a draw led to an action. */
 
-import { type Draw, type Fault, neededFor, SESSION_DRAWS, WEIGHTS, type Weights } from "../faults/faults.js";
 import type { Random } from "../../base/random.js";
+import { type Draw, type Fault, neededFor, SESSION_DRAWS, WEIGHTS, type Weights } from "../faults/faults.js";
 
 /** Number of actions, by what was drawn. */
 export type DrawCounts = Record<Draw, number>;

@@ -8,10 +8,10 @@ import { voterSets } from "../../base/messages.js";
 import { FlushStep } from "../../checkers/invariants.js";
 import type { CoreEffects, Region } from "../../engines/core-under-test.js";
 import type { SimulatedNode, Surroundings } from "../context.js";
-import type { Disk } from "./disk.js";
-import type { Outbox } from "./outbox.js";
 import type { NodeCounts } from "./counts.js";
+import type { Disk } from "./disk.js";
 import type { NodeLog } from "./log.js";
+import type { Outbox } from "./outbox.js";
 import type { NodeReads } from "./reads.js";
 import type { NodeSnapshots } from "./snapshots.js";
 

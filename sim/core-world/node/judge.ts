@@ -9,9 +9,9 @@ import { membersOf, voterSets } from "../../base/messages.js";
 import type { Rules } from "../../checkers/invariants.js";
 import { judgeMemory } from "../checks/bounded-memory.js";
 import type { Surroundings } from "../context.js";
-import type { Disk } from "./disk.js";
 import type { OperationCounts } from "../operation-counts.js";
 import type { SimNode } from "../sim-node.js";
+import type { Disk } from "./disk.js";
 
 export class NodeJudge {
   /** Number of elections won. */

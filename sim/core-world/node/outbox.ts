@@ -5,8 +5,8 @@
 
 import type { Region } from "../../engines/core-under-test.js";
 import type { SimulatedNode } from "../context.js";
-import { judgeLeaving } from "./leaving.js";
 import type { Envelope } from "../network.js";
+import { judgeLeaving } from "./leaving.js";
 
 export class Outbox {
   /** Messages that wait for writes to become durable, oldest first. */

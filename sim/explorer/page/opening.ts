@@ -2,8 +2,8 @@
 
 import { decodeText } from "../../../host/base/text.js";
 import type { Remote } from "../rpc.js";
-import type { Seed } from "../seed.js";
 import type { Stage } from "../scenario/stage.js";
+import type { Seed } from "../seed.js";
 import type { Player } from "./player.js";
 
 /** The cluster that a page begins with. */

@@ -3,15 +3,15 @@
 import { EntryKind, MemberRole, MessageKind, StatusCodeName } from "../../../host/core/abi.js";
 import { EMPTY_LOG } from "../../base/log-tree.js";
 import { UNARMED } from "../../core-world/sim-node.js";
-import { latencyOf } from "../scenario/director.js";
-import { entryText } from "../text/entry-text.js";
 import { Fate, type History, LinkState, MessageColumn, Moment, NodeBit, NodeColumn } from "../history.js";
 import type { Line } from "../line.js";
-import { membershipAt } from "./membership.js";
+import { latencyOf } from "../scenario/director.js";
+import { entryText } from "../text/entry-text.js";
 import { nameOf, readAppend } from "../text/message-fields.js";
-import type { EntryView, LinkView, MessageView, NodeView, RoleWord, Scene } from "./scene.js";
 import { stateOf } from "../text/state-text.js";
 import { describeMoment } from "../text/step-text.js";
+import { membershipAt } from "./membership.js";
+import type { EntryView, LinkView, MessageView, NodeView, RoleWord, Scene } from "./scene.js";
 
 const ROLES: readonly RoleWord[] = ["follower", "pre-candidate", "candidate", "leader"];
 /** For how long a message that its link has lost is still seen, in ms. */

@@ -2,8 +2,8 @@
 
 import { EntryKind } from "../../../host/core/abi.js";
 import { EMPTY_LOG } from "../../base/log-tree.js";
-import { entryText } from "./entry-text.js";
 import type { Line } from "../line.js";
+import { entryText } from "./entry-text.js";
 
 /** Entries that are looked at, the newest first. */
 const MAX_ENTRIES = 400;

@@ -2,10 +2,11 @@
 
 import { MessageKind, TimerKind } from "../../../host/core/abi.js";
 import { toBytes } from "../../base/bytes.js";
+import { describeConfiguration } from "../../base/messages.js";
 import type { Step } from "../../core-world/step.js";
-import { describeConfiguration, describeStep } from "../../trace/words.js";
-import { describeCommand, keyName } from "./entry-text.js";
+import { describeStep } from "../../trace/words.js";
 import { Fate, type History, MessageColumn, Moment } from "../history.js";
+import { describeCommand, keyName } from "./entry-text.js";
 import { nameOf, readAppend } from "./message-fields.js";
 
 /** What a message is, in words that follow "gets". */

@@ -1,9 +1,9 @@
 /** Why an entry is committed: who asked for it, and who had it on disk when. */
 
 import { EntryKind, MessageKind, Role } from "../../../host/core/abi.js";
-import { entryText } from "../text/entry-text.js";
 import { MessageColumn, NodeColumn } from "../history.js";
 import { listOf } from "../lists.js";
+import { entryText } from "../text/entry-text.js";
 import { readMatch } from "../text/message-fields.js";
 import type { Cause } from "./explanation.js";
 import type { Heard, Past } from "./past.js";

@@ -8,15 +8,15 @@ import { NO_IDENTITY } from "../../../host/transport/cluster-identity.js";
 import type { Operation } from "../../checkers/history.js";
 import { ALL_KEYS, APP, ApiClient, fromBase64, ROOT, revisionOf } from "./api-client.js";
 import { type Backup, takeBackup } from "./backup.js";
-import type { ServerContext } from "./context.js";
-import { type Program, ServerHost } from "./host.js";
 import { Intruder } from "./clients/intruder.js";
 import { LeaseClient, LockClient } from "./clients/lease-clients.js";
-import { NameService } from "./name-service.js";
-import { Observations } from "./observations.js";
 import { RegisterClient, registerKeys } from "./clients/register-client.js";
 import { WatchClient } from "./clients/watch-client.js";
 import type { Workload, WorkloadParts } from "./clients/workload.js";
+import type { ServerContext } from "./context.js";
+import { type Program, ServerHost } from "./host.js";
+import { NameService } from "./name-service.js";
+import { Observations } from "./observations.js";
 
 /** ms between two checks of the operator. */
 const POLL_MS = 200;

@@ -1,8 +1,8 @@
 /** A cluster of `metalraft serve` processes. Its operator changes the members as `metalraft add` and `replace` do. */
 
 import { UsageError } from "../../../host/base/usage-error.js";
-import { AdminClient } from "../../../host/client/admin-client.js";
 import type { NewMember } from "../../../host/client/admin-body.js";
+import { AdminClient } from "../../../host/client/admin-client.js";
 import { absent, present, replaced } from "../../../host/server/desired-state/goals.js";
 import { Attempts, type Goal, pursue } from "../../../host/server/desired-state/pursue.js";
 import { viaMemberClient } from "../../../host/server/environment/admin-exchange.js";

@@ -8,10 +8,10 @@ import { entrySizeOf } from "../../../host/core/entry.js";
 import type { CoreInstance, Effects } from "../../../host/core/instance.js";
 import { CoreNode } from "../../../host/core/node.js";
 import type { Plan } from "../../../host/core/plan.js";
-import { NODE_WORDS, PEER_STRIDE, PEER_WORDS, type WordClasses } from "./layout.js";
-import { Local, type LocalFormat } from "./local-state.js";
 import { EMPTY, type Paths } from "../paths.js";
 import { AssumptionBroken } from "../violation.js";
+import { NODE_WORDS, PEER_STRIDE, PEER_WORDS, type WordClasses } from "./layout.js";
+import { Local, type LocalFormat } from "./local-state.js";
 
 /** What dead words are filled with. As a vote it is one that was granted, which would do the most harm. */
 const JUNK = 1;

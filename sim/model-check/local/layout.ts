@@ -69,7 +69,8 @@ function classify(struct: Struct, classes: typeof NODE | typeof PEER): WordClass
     .sort(([, a], [, b]) => a - b);
   const known = new Set(fields.map(([name]) => name));
   for (const name of Object.values(classes).flatMap((lines) => [...names(lines)])) {
-    if (!known.has(name)) throw new Error(`the core's layout has no field ${name}: sim/model-check/local/layout.ts is stale`);
+    if (!known.has(name))
+      throw new Error(`the core's layout has no field ${name}: sim/model-check/local/layout.ts is stale`);
   }
   const constant = names(classes.constant);
   const words: Record<"live" | "constant" | "dead" | "abstracted", number[]> = {

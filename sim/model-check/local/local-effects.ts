@@ -10,11 +10,11 @@ import { EntryKind, MessageFlag, MessageKind, StorageAnswer } from "../../../hos
 import { entrySizeOf } from "../../../host/core/entry.js";
 import type { CoreInstance, Effects } from "../../../host/core/instance.js";
 import { DurableBeforeSent, FlushOrder, FlushStep, LeaderAppendOnly, OneVoteATerm } from "../../checkers/invariants.js";
-import { Local, type LocalFormat, type Write } from "./local-state.js";
 import type { Messages } from "../messages.js";
 import type { StorageMode } from "../options.js";
 import { EMPTY, type Paths } from "../paths.js";
 import { reportBroken } from "../violation.js";
+import { Local, type LocalFormat, type Write } from "./local-state.js";
 
 export class LocalEffects implements Effects {
   self = 0;

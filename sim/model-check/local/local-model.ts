@@ -10,17 +10,17 @@ import type { CoreModule } from "../../../host/core/module.js";
 import { type CoreNode, statusName } from "../../../host/core/node.js";
 import type { Plan } from "../../../host/core/plan.js";
 import { CoreInvariants, Monotonic } from "../../checkers/invariants.js";
-import { ArenaImage } from "./arena-image.js";
 import { encodeRoles, initialRoles } from "../configurations.js";
 import { argumentOf, InputKind, interruptedInput, keptOf, kindOf } from "../input.js";
-import { LocalEffects } from "./local-effects.js";
-import { Local, LocalFormat } from "./local-state.js";
 import type { Messages } from "../messages.js";
 import { type CheckOptions, mayCampaign } from "../options.js";
 import { brokenOutcome, distinct, NOTHING, type Outcome } from "../outcome.js";
 import { EMPTY, type Paths } from "../paths.js";
 import type { SharedTable } from "../tables/shared-table.js";
 import { RuleBroken, reportBroken } from "../violation.js";
+import { ArenaImage } from "./arena-image.js";
+import { LocalEffects } from "./local-effects.js";
+import { Local, LocalFormat } from "./local-state.js";
 
 /** Every node's clock, in ms, all the time: how much time passes between inputs is part of the inputs. */
 const NOW = 1 << 20;

@@ -4,9 +4,9 @@
  */
 
 import { Role } from "../../../host/core/abi.js";
+import type { Paths } from "../paths.js";
 import { NODE_WORDS, PEER_WORDS } from "./layout.js";
 import { Local, type LocalFormat } from "./local-state.js";
-import type { Paths } from "../paths.js";
 
 /** More than all else of a term together mostly is. */
 const TERM_WEIGHT = 20;

@@ -17,12 +17,12 @@ import {
   kindOf,
   makeInput,
 } from "../input.js";
-import type { LocalModel } from "./local-model.js";
-import { Local, type Renaming } from "./local-state.js";
 import type { Messages } from "../messages.js";
 import type { Outcome } from "../outcome.js";
-import { isDenial, isSpent, standingOf } from "./standing.js";
 import { AssumptionBroken } from "../violation.js";
+import type { LocalModel } from "./local-model.js";
+import { Local, type Renaming } from "./local-state.js";
+import { isDenial, isSpent, standingOf } from "./standing.js";
 
 /** The steps that the search has taken, as far as they are asked about here. */
 interface KnownSteps {

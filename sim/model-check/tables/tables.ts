@@ -1,9 +1,9 @@
 /** All that the workers of a search share, and how much memory each part of it gets. */
 
-import { AGENDA_BYTES, type AgendaBuffers, reserveAgenda } from "./agenda.js";
 import type { CheckOptions } from "../options.js";
-import { reserveTable, type TableBuffers } from "./shared-table.js";
 import { worldWidth } from "../world.js";
+import { AGENDA_BYTES, type AgendaBuffers, reserveAgenda } from "./agenda.js";
+import { reserveTable, type TableBuffers } from "./shared-table.js";
 import { bytesOfWorld, reserveWorlds, type WorldBuffers } from "./world-table.js";
 
 /** Words of the search's own counters; see search.ts. */

@@ -9,8 +9,8 @@
  */
 
 import type { MessageSets } from "../messages.js";
-import { hashWords, MemoryExhausted, mix } from "./shared-table.js";
 import { coversBudget } from "../world.js";
+import { hashWords, MemoryExhausted, mix } from "./shared-table.js";
 
 /** What the workers share. */
 export interface WorldBuffers {

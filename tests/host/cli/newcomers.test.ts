@@ -2,8 +2,8 @@
 
 import { expect, test } from "vitest";
 import { expectNewcomers } from "../../../host/cli/admin/preflight.js";
-import { AdminClient } from "../../../host/client/admin-client.js";
 import type { NewMember } from "../../../host/client/admin-body.js";
+import { AdminClient } from "../../../host/client/admin-client.js";
 import { HOST, type Member, startService } from "../server/api/v1/http-fixture.js";
 
 const CLUSTER = [1, 2].map((id) => ({ id, raft: `h${id}:1`, http: `h${id}:2` }));

@@ -4,6 +4,7 @@ import { request } from "node:http";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { TIME_SLICER } from "../../../host/base/time-slicer.js";
 import { StoredKeyValue } from "../../../host/kv/mvcc/stored-key-value.js";
+import { GrpcClient } from "../../../host/server/api/etcd/grpc-client.js";
 import {
   CompareTarget,
   type KeyValue,
@@ -13,7 +14,6 @@ import {
   WatchService,
 } from "../../../host/server/api/etcd/messages.js";
 import { startServer } from "../../../host/server/index.js";
-import { GrpcClient } from "../../../host/server/api/etcd/grpc-client.js";
 
 const ALL = { key: Buffer.from("key/"), rangeEnd: Buffer.from("key0") };
 const ALL_IN_JSON = { key: ALL.key.toString("base64"), range_end: ALL.rangeEnd.toString("base64") };

@@ -2,8 +2,8 @@
 
 import { spawn } from "node:child_process";
 import { expect, onTestFinished, test } from "vitest";
-import { startServer } from "../../../host/server/index.js";
 import { GrpcClient } from "../../../host/server/api/etcd/grpc-client.js";
+import { startServer } from "../../../host/server/index.js";
 import { eventually, temporaryFolder } from "../harness.js";
 import { freePort } from "../ports.js";
 import { compareServers } from "./compare.js";

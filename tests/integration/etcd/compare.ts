@@ -1,7 +1,7 @@
 /** Sends the same requests to two servers, and tells where their answers differ. */
 
-import { KVService, WatchService } from "../../../host/server/api/etcd/messages.js";
 import type { GrpcClient } from "../../../host/server/api/etcd/grpc-client.js";
+import { KVService, WatchService } from "../../../host/server/api/etcd/messages.js";
 import { RpcError } from "../../../host/server/net/grpc/status.js";
 import { RandomRequests } from "./random-requests.js";
 

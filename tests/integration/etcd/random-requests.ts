@@ -1,5 +1,6 @@
 /** Random requests to etcd's API that only a few keys and leases are used for, so that they often concern each other. */
 
+import type { GrpcClient } from "../../../host/server/api/etcd/grpc-client.js";
 import {
   type Compare,
   type DeleteRangeRequest,
@@ -10,7 +11,6 @@ import {
   type RequestOp,
   type TxnRequest,
 } from "../../../host/server/api/etcd/messages.js";
-import type { GrpcClient } from "../../../host/server/api/etcd/grpc-client.js";
 import type { Draft } from "../../../host/server/net/protobuf/codec.js";
 
 const KEYS = ["a", "a/1", "a/2", "b", "c", "\0"];

@@ -1,7 +1,7 @@
 /** Copies keys and leases from one server that speaks etcd's API to another. */
 
-import type { GrpcClient } from "./grpc-client.js";
 import { RpcError } from "../../net/grpc/status.js";
+import type { GrpcClient } from "./grpc-client.js";
 import { type KeyValue, KVService, LeaseService } from "./messages.js";
 
 /** Bytes that a page of keys is meant to have, and the keys of the first one. */

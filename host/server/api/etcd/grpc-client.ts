@@ -10,10 +10,10 @@ import {
 import type { DescMessage, DescMethod, DescService, MessageShape } from "#included/protobuf";
 import { reasonOf } from "../../../base/fs-errors.js";
 import { AuthService } from "../../api/etcd/messages.js";
-import { type DraftOf, decode, type Fields } from "../../net/protobuf/codec.js";
 import { FrameReader, frameOf } from "../../net/grpc/frames.js";
 import { describeMethod, type MethodName, type MethodOf } from "../../net/grpc/method.js";
 import { Code, RpcError } from "../../net/grpc/status.js";
+import { type DraftOf, decode, type Fields } from "../../net/protobuf/codec.js";
 
 type RequestOf<Type extends DescMethod> = DraftOf<Type["input"]>;
 type ResponseOf<Type extends DescMethod> = MessageShape<Type["output"]>;

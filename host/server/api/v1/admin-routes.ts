@@ -2,7 +2,6 @@
 
 import * as v from "#included/valibot";
 import { reasonOf } from "../../../base/fs-errors.js";
-import { formatCluster, NO_IDENTITY } from "../../../transport/cluster-identity.js";
 import {
   MEMBERS_PATH,
   type MembersBody,
@@ -14,6 +13,7 @@ import {
   transferSchema,
   wantedMembersSchema,
 } from "../../../client/admin-body.js";
+import { formatCluster, NO_IDENTITY } from "../../../transport/cluster-identity.js";
 import { exactly, membersBody, withChange, withMember, withoutMember } from "../../cluster/admin-members.js";
 import {
   Administration,

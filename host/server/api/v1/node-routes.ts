@@ -3,13 +3,13 @@
  * requests are never forwarded.
  */
 
+import type { MemberBody } from "../../../client/admin-body.js";
 import { MemberRole } from "../../../core/abi.js";
 import { RaftError } from "../../../node/errors.js";
 import type { NodeStatus } from "../../../node/raft-node.js";
 import type { WalStats } from "../../../storage/wal/wal.js";
 import { formatCluster, NO_IDENTITY } from "../../../transport/cluster-identity.js";
 import type { TransportStats } from "../../../transport/stats.js";
-import type { MemberBody } from "../../../client/admin-body.js";
 import { membersBody } from "../../cluster/admin-members.js";
 import { type Boards, SilentBoardError } from "../../cluster/boards.js";
 import { type AdministeredNode, isWitness } from "../../cluster/served-node.js";

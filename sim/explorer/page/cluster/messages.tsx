@@ -1,7 +1,7 @@
 /** Messages under way: a shape for each kind, so that none is told by its colour alone. */
 
-import type { MessageName } from "../../text/message-fields.js";
 import type { MessageView } from "../../scene/scene.js";
+import type { MessageName } from "../../text/message-fields.js";
 import { between, type Point } from "../geometry.js";
 
 /** How far a message comes that nobody has delivered yet, and one that its link loses. */

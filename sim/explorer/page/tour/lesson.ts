@@ -1,7 +1,7 @@
 /** What a scene of the tour is made of. */
 
-import type { NodeView, Scene } from "../../scene/scene.js";
 import type { Stage } from "../../scenario/stage.js";
+import type { NodeView, Scene } from "../../scene/scene.js";
 
 /** Something to do, and how the page sees that it is done. */
 export interface Task {

@@ -1,9 +1,9 @@
 /** A server in memory with users, and requests that are theirs. */
 
 import { onTestFinished } from "vitest";
+import { GrpcClient } from "../../../../host/server/api/etcd/grpc-client.js";
 import { AuthService, PermissionType } from "../../../../host/server/api/etcd/messages.js";
 import { startServer } from "../../../../host/server/index.js";
-import { GrpcClient } from "../../../../host/server/api/etcd/grpc-client.js";
 
 export const bytes = (text: string): Uint8Array => Buffer.from(text);
 export const ROOT_PASSWORD = "toor";

@@ -1,6 +1,7 @@
 /** Users and their permissions, over every protocol. */
 
 import { expect, onTestFinished, test } from "vitest";
+import { GrpcClient } from "../../../../host/server/api/etcd/grpc-client.js";
 import {
   AuthService,
   ClusterService,
@@ -13,7 +14,6 @@ import {
   WatchService,
 } from "../../../../host/server/api/etcd/messages.js";
 import { startServer } from "../../../../host/server/index.js";
-import { GrpcClient } from "../../../../host/server/api/etcd/grpc-client.js";
 import { AS_ROOT, basic, bytes, ServedUsers } from "./served-users.js";
 
 test("where there are users, nobody else reads or writes, over any protocol", async () => {

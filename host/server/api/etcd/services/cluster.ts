@@ -1,8 +1,8 @@
 /** etcd's service "Cluster": listing and changing the members. */
 
+import { MEMBERS_PATH, type MemberBody, type MemberChange, type NewMember } from "../../../../client/admin-body.js";
 import { TransportError } from "../../../../traits/transport.js";
 import { parseAddress } from "../../../../transport/address.js";
-import { MEMBERS_PATH, type MemberBody, type MemberChange, type NewMember } from "../../../../client/admin-body.js";
 import { withChange, withMember, withoutMember } from "../../../cluster/admin-members.js";
 import type { Administration, Edit } from "../../../cluster/administration.js";
 import type { Call } from "../../../net/grpc/call.js";

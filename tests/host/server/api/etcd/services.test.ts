@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from "vitest";
 import { KvMachine } from "../../../../../host/kv/machine.js";
 import { copyKeys } from "../../../../../host/server/api/etcd/copy.js";
+import { GrpcClient } from "../../../../../host/server/api/etcd/grpc-client.js";
 import {
   ClusterService,
   ElectionService,
@@ -16,7 +17,6 @@ import {
   MaintenanceService,
 } from "../../../../../host/server/api/etcd/messages.js";
 import { type MemoryServer, startServer } from "../../../../../host/server/index.js";
-import { GrpcClient } from "../../../../../host/server/api/etcd/grpc-client.js";
 import { Code } from "../../../../../host/server/net/grpc/status.js";
 import { SnapshotFile } from "../../../../../host/storage/snapshot/file.js";
 import { splitImage } from "../../../../../host/storage/snapshot/image.js";

@@ -2,8 +2,8 @@
 
 import { expect, onTestFinished, test } from "vitest";
 import { CLIENT } from "../../../../../host/cli/certs/certs-folder.js";
-import { ClusterService, KVService } from "../../../../../host/server/api/etcd/messages.js";
 import { GrpcClient } from "../../../../../host/server/api/etcd/grpc-client.js";
+import { ClusterService, KVService } from "../../../../../host/server/api/etcd/messages.js";
 import { checkNodeIdentity } from "../../../../../host/transport/tls/node-name.js";
 import { eventually } from "../../../../integration/harness.js";
 import { TestAuthority } from "../../../transport/certificates.js";
