@@ -110,15 +110,18 @@ export const entryFlow: Experiment = (context) => {
     for (const [node, path] of paths) timeline.connect(leader, node, path.roundTrip);
   }
   for (const [node, path] of paths) timeline.setSyncDuration(node, path.sync);
-  // Nobody gets more than the leader commits, and it commits at the rate of the slowest member of its fastest majority.
-  const rates = [...paths.values()].map((path) => allowedRate(path, capacity.inflightBytes)).sort((a, b) => b - a);
-  const commitRate = rates[((followers.length + 1) >> 1) - 1] as number;
+  // Nobody gets more than the leader commits. In the long run it commits at the rate of the slowest member of its fastest majority.
+  // But a slower follower with a head start sets the pace until the others have caught up, so only the slowest rate is certain.
+  const rateOf = (path: Path) => allowedRate(path, capacity.inflightBytes);
+  const rates = [...paths.values()].map(rateOf).sort((a, b) => b - a);
+  const majorityRate = rates[((followers.length + 1) >> 1) - 1] as number;
+  const slowestRate = Math.min(...rates);
   const flows = [...paths].map(([node, path]) => ({
     name: `entries of ${size} bytes to node ${node.id} (${describePath(path)})`,
-    allowed: Math.min(commitRate, allowedRate(path, capacity.inflightBytes)),
+    allowed: rateOf(path) <= majorityRate ? rateOf(path) : slowestRate,
     arrived: () => node.disk.durable.last * size,
   }));
-  const commits = { name: "commits", allowed: commitRate, arrived: () => timeline.world.committed * size };
+  const commits = { name: "commits", allowed: slowestRate, arrived: () => timeline.world.committed * size };
   checkFlows(context, timeline, [...flows, commits]);
 };
 
