@@ -83,7 +83,12 @@ export class EtcdApi {
       onTooMany: () => onRefused?.("busy"),
       onResponded: (path, code, seconds) => onCall?.(path, HTTP_STATUS[code], seconds),
     });
-    this.#json = new JsonGateway({ methods, maxBytes: maxMessageBytes * JSON_BYTES_PER_BYTE, errorOf });
+    this.#json = new JsonGateway({
+      methods,
+      maxBytes: maxMessageBytes * JSON_BYTES_PER_BYTE,
+      errorOf,
+      runtime: store.runtime,
+    });
     store.whenRemoved(() => this.close());
     this.routes = [...this.#json.routes, ...systemRoutes(store)];
   }

@@ -2,8 +2,10 @@
 
 import type { DescMessage } from "#included/protobuf";
 import { reasonOf } from "../../../base/fs-errors.js";
+import type { ServerRuntime } from "../../environment/runtime.js";
 import { writePieces } from "../../net/backpressure.js";
 import { Call } from "../../net/grpc/call.js";
+import { checkTimeout, DEADLINE_EXCEEDED, timeoutOf } from "../../net/grpc/deadline.js";
 import { FanOut, type Method } from "../../net/grpc/method.js";
 import { Code, HTTP_STATUS, RpcError } from "../../net/grpc/status.js";
 import { HttpError } from "../../net/http/http-error.js";
@@ -21,12 +23,14 @@ import { JSON_PATHS } from "./json-paths.js";
 const PREFIXES = ["/v3/", "/v3beta/"];
 /** A streamed message up to this length is sent as one HTTP chunk: some clients take each chunk for a whole message. */
 const CHUNK_BYTES = 2 << 20;
+const UTF8 = new TextDecoder("utf-8", { fatal: true });
 
 export interface JsonGatewayOptions {
   readonly methods: readonly Method[];
   /** The longest request, in bytes of JSON. */
   readonly maxBytes: number;
   readonly errorOf: (error: unknown) => RpcError;
+  readonly runtime: ServerRuntime;
 }
 
 export class JsonGateway {
@@ -61,11 +65,20 @@ export class JsonGateway {
     const { caller, deadline, response, target } = context;
     const method = this.#methods.get(target.path.slice(prefix.length));
     if (method === undefined) return gatewayError(new RpcError(Code.NOT_FOUND, "Not Found"));
-    const patience = method.kind === "unary" ? deadline : undefined;
-    const call = new Call({ caller, deadline: patience, requiresLeader: false, response });
+    const { headers } = context.request;
+    const malformed = checkTimeout(headers);
+    if (malformed !== undefined) return gatewayError(new RpcError(Code.INVALID_ARGUMENT, malformed));
+    const { runtime } = this.#options;
+    const timeout = timeoutOf(headers);
+    const stated = timeout === undefined ? undefined : context.started + timeout;
+    const earliest = method.kind === "unary" ? Math.min(deadline, stated ?? deadline) : stated;
+    const call = new Call({ caller, deadline: earliest, requiresLeader: false, response });
+    const cancelTimer =
+      timeout === undefined ? undefined : runtime.after(Math.ceil(timeout), () => call.end(DEADLINE_EXCEEDED));
     try {
       const body = await context.readBody({ what: "the JSON", maxBytes: this.#options.maxBytes });
-      const request = requestOf(method, body.toString("utf8"));
+      const request = requestOf(method, body);
+      if (stated !== undefined && runtime.now() >= stated) throw DEADLINE_EXCEEDED;
       if (method.kind === "unary") {
         const result = await method.run(request, call);
         if (isLong(method.response, result)) {
@@ -85,6 +98,7 @@ export class JsonGateway {
       if (error instanceof HttpError) throw error;
       return gatewayError(this.#options.errorOf(error));
     } finally {
+      cancelTimer?.();
       this.#streaming.delete(call);
     }
   }
@@ -132,9 +146,9 @@ function* longLine(type: DescMessage, message: Fields): Generator<Uint8Array | s
 }
 
 /** @throws {RpcError} as etcd's gateway says it of what is no such request */
-function requestOf({ request }: Method, text: string): unknown {
+function requestOf({ request }: Method, body: Uint8Array): unknown {
   try {
-    return decodeJson(request, text);
+    return decodeJson(request, UTF8.decode(body));
   } catch (error) {
     throw new RpcError(Code.INVALID_ARGUMENT, reasonOf(error));
   }

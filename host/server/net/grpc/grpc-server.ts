@@ -9,17 +9,13 @@ import { decode } from "../protobuf/codec.js";
 import type { RateLimiter } from "../rate-limiter.js";
 import { DEFAULT_TIMEOUTS } from "../timeouts.js";
 import { Call } from "./call.js";
+import { checkTimeout, DEADLINE_EXCEEDED, timeoutOf } from "./deadline.js";
 import { GrpcStream, OK } from "./grpc-stream.js";
 import type { Method } from "./method.js";
 import { Code, RpcError } from "./status.js";
 
 const CONTENT_TYPE = /^application\/grpc(\+proto)?\s*(;|$)/;
 const ENCODINGS: readonly unknown[] = [undefined, "identity", "gzip"];
-const TIMEOUT = /^(\d{1,8})([HMSmun])$/;
-const TIMEOUT_UNITS: Readonly<Record<string, number>> = { H: 3_600_000, M: 60_000, S: 1000, m: 1, u: 1e-3, n: 1e-6 };
-/** The longest delay of a timer, in ms: 24 days. A later deadline counts as none. */
-const MAX_TIMER_MS = 2 ** 31 - 1;
-const DEADLINE_EXCEEDED = new RpcError(Code.DEADLINE_EXCEEDED, "context deadline exceeded");
 
 export interface GrpcServerOptions {
   readonly methods: readonly Method[];
@@ -80,7 +76,7 @@ export class GrpcServer {
     const { headers, socket } = request;
     const { onResponded, tracer } = this.#options;
     const begun = this.#runtime.now();
-    const timeout = timeoutOf(request);
+    const timeout = timeoutOf(headers);
     const call = new Call({
       caller: callerOf(socket, headers),
       deadline: timeout === undefined ? undefined : begun + timeout,
@@ -150,21 +146,13 @@ export class GrpcServer {
 
 /** The HTTP status and the error for a request that is no valid call; undefined for a valid one. */
 function checkCall({ headers, method }: Http2Request): [number, RpcError] | undefined {
-  const { "content-type": type = "", "grpc-encoding": encoding, "grpc-timeout": timeout } = headers;
+  const { "content-type": type = "", "grpc-encoding": encoding } = headers;
   if (!CONTENT_TYPE.test(type)) {
     return [415, new RpcError(Code.INVALID_ARGUMENT, `grpc: the content-type is ${type}: use application/grpc`)];
   }
   if (method !== "POST") return [405, new RpcError(Code.INTERNAL, `grpc: the method is ${method}: use POST`)];
-  if (timeout !== undefined && !TIMEOUT.test(String(timeout))) {
-    return [400, new RpcError(Code.INTERNAL, `grpc: malformed grpc-timeout: ${timeout}`)];
-  }
+  const malformed = checkTimeout(headers);
+  if (malformed !== undefined) return [400, new RpcError(Code.INTERNAL, malformed)];
   if (ENCODINGS.includes(encoding)) return undefined;
   return [200, new RpcError(Code.UNIMPLEMENTED, `grpc: the encoding ${encoding} is not supported: use gzip, or none`)];
-}
-
-/** In ms. */
-function timeoutOf({ headers }: Http2Request): number | undefined {
-  const [, digits, unit = ""] = TIMEOUT.exec(String(headers["grpc-timeout"])) ?? [];
-  const timeout = Number(digits) * (TIMEOUT_UNITS[unit] ?? 0);
-  return digits === undefined || timeout > MAX_TIMER_MS ? undefined : timeout;
 }

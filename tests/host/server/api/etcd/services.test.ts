@@ -236,6 +236,25 @@ describe("as JSON", () => {
     gone.abort();
   });
 
+  test.each([
+    ["a deadline that has passed", { "grpc-timeout": "0n" }, "", 504],
+    ["a malformed timeout", { "grpc-timeout": "soon" }, "", 400],
+    ["bytes that are not UTF-8", {}, "\xff", 400],
+  ])("a write with %s changes nothing", async (_, headers, text, status) => {
+    const body = Buffer.from(`{"key": "bmV2ZXI=", "note": "${text}"}`, "latin1");
+    expect((await fetch(`${server.url}/v3/kv/put`, { method: "POST", headers, body })).status).toBe(status);
+    expect((await post("kv/range", { key: "bmV2ZXI=" })).body).not.toHaveProperty("kvs");
+  });
+
+  test("a watch ends at its deadline", async () => {
+    const request = {
+      method: "POST",
+      headers: { "grpc-timeout": "200m" },
+      body: '{"create_request": {"key": "YQ=="}}',
+    };
+    expect(await (await fetch(`${server.url}/v3/watch`, request)).text()).toContain("context deadline exceeded");
+  });
+
   test("a lease is kept alive by a request for each time", async () => {
     const ID = String(await lease());
     expect((await post("lease/keepalive", { ID })).body).toMatchObject({ result: { ID, TTL: "60" } });
