@@ -77,8 +77,10 @@ export class Membership {
     const other = node.members().find((member) => member.id !== id && (member.roles & MemberRole.VOTER) !== 0);
     if (other === undefined) throw new BadChangeError(`member ${id} is the only voter, so it cannot leave: stop it`);
     await this.#pursue("leave", other, limits, async (peer) => {
-      if (node.isLeader) await node.transfer().catch(() => undefined);
-      const response = await ask<Response>(this.#context, peer, RequestKind.LEAVE, undefined);
+      // A leader removes itself. Two that first handed over could pass the leadership back and forth for ever.
+      const response = await (node.isLeader
+        ? this.#asLeader(() => this.#remove(id))
+        : ask<Response>(this.#context, peer, RequestKind.LEAVE, undefined));
       return response?.isDone === true || response;
     });
   }

@@ -48,7 +48,10 @@ export class Roster {
   constructor(context: ClusterContext, release: Release) {
     this.#context = context;
     context.transport.onUnreachable = (peer) => this.#asking.get(peer)?.abort();
-    context.signal.addEventListener("abort", () => this.#wake.abort());
+    context.signal.addEventListener("abort", () => {
+      this.#wake.abort();
+      void this.#noteLog();
+    });
     serve<Storages, Description>(context, RequestKind.DESCRIBE, async (storages, from) => {
       await this.#merge(storages);
       if (!this.#confirmed.has(from)) this.#wake.abort();
@@ -83,11 +86,11 @@ export class Roster {
 
   /** Repeats rounds until all members have confirmed and the log has begun, or the replica stops. @throws {LostDataError} */
   async complete(): Promise<void> {
-    const { electionTimeout, heartbeat, node, record, runtime, signal } = this.#context;
+    const { electionTimeout, heartbeat, record, runtime, signal } = this.#context;
     for (let ms = heartbeat; !signal.aborted; ms = Math.min(2 * ms, electionTimeout)) {
       await this.round();
       if (signal.aborted) return;
-      if (!record.facts.hasLog && node.status.durable > 0) await record.update({ hasLog: true }).catch(() => undefined);
+      await this.#noteLog();
       if (record.facts.hasLog && this.peers().every((peer) => this.#confirmed.has(peer))) return;
       await pause(runtime, ms, this.#wake.signal);
     }
@@ -102,6 +105,11 @@ export class Roster {
   /** The release that a member runs; undefined if it does not respond. */
   async releaseOf(peer: NodeId): Promise<Release | undefined> {
     return (await ask<Description>(this.#context, peer, RequestKind.DESCRIBE, {}))?.release;
+  }
+
+  async #noteLog(): Promise<void> {
+    const { node, record } = this.#context;
+    if (!record.facts.hasLog && node.status.durable > 0) await record.update({ hasLog: true }).catch(() => undefined);
   }
 
   async #confirm(peer: NodeId): Promise<LostDataError | undefined> {

@@ -1,0 +1,146 @@
+import { describe, expect, it } from "vitest";
+import type { ChangeEvent, LeaderEvent } from "../../../host/index.js";
+import { journal } from "./machines.js";
+import { VirtualCluster } from "./virtual-cluster.js";
+
+describe("joining and leaving", () => {
+  it("a replica joins at a follower, gets a snapshot and becomes a voter, although messages are lost", async () => {
+    const cluster = new VirtualCluster(3);
+    const parts = { snapshot: { entries: 10 }, capacity: { windowEntries: 64 } };
+    const [leader, follower] = await cluster.startAll(journal, () => parts);
+    for (let count = 0; count < 80; count++) await cluster.settle(leader.commands.add("old"));
+    cluster.faults = 10;
+    const joined = await cluster.start(journal, 4, { ...parts, contact: follower.id });
+    expect(joined.node.status.snapshotIndex).toBeGreaterThan(0);
+    expect(joined.node.roles()).toBe(leader.node.roles());
+    expect(await cluster.settle(joined.commands.add("new"))).toBe(81);
+  });
+
+  it("several join at once, and all but one leave, the leader too", async () => {
+    const cluster = new VirtualCluster(1);
+    const [first] = await cluster.startAll(journal);
+    const others = await cluster.settle(Promise.all([2, 3, 4].map((id) => cluster.open(journal, id, { contact: 1 }))));
+    const [last = first] = others.splice(-1);
+    await cluster.settle(Promise.all([first, ...others].map((replica) => replica.leave())));
+    expect(await cluster.settle(last.commands.add("alone"))).toBe(1);
+    expect(last.members).toEqual([{ id: 4, address: "virtual:4" }]);
+    await expect(last.leave()).rejects.toThrow("the only voter");
+  });
+
+  it("an id that has left cannot join again without its data", async () => {
+    const cluster = new VirtualCluster(3);
+    const [leader, follower] = await cluster.startAll(journal);
+    await cluster.settle(follower.leave());
+    cluster.disks.delete(follower.id);
+    await expect(cluster.start(journal, follower.id, { contact: leader.id })).rejects.toMatchObject({
+      name: "LostDataError",
+    });
+  });
+
+  it("joining ends when no leader responds", async () => {
+    const cluster = new VirtualCluster(3);
+    await expect(cluster.start(journal, 4, { contact: 1, timeout: 2000 })).rejects.toThrow(
+      "no leader has agreed within 2000 ms",
+    );
+  });
+});
+
+describe("a member that lost its data", () => {
+  it("is refused by members that have no leader", async () => {
+    const cluster = new VirtualCluster(3);
+    await cluster.settle(Promise.all((await cluster.startAll(journal)).map((replica) => replica.stop())));
+    cluster.disks.delete(3);
+    await cluster.start(journal, 1);
+    await expect(cluster.start(journal, 3)).rejects.toThrow("member 1 knows it with other data");
+  });
+
+  it("takes no part until another member is up, and is refused then", async () => {
+    const cluster = new VirtualCluster(3);
+    await cluster.settle(Promise.all((await cluster.startAll(journal)).map((replica) => replica.stop())));
+    cluster.disks.delete(3);
+    const empty = await cluster.start(journal, 3);
+    const other = await cluster.start(journal, 2);
+    await cluster.settle(empty.stopped);
+    await cluster.pass(2000);
+    expect(cluster.failures).toMatchObject([{ name: "LostDataError" }]);
+    expect([empty.node.term, other.leader]).toEqual([0, 0]);
+  });
+
+  it("is not mistaken for a founder that comes late", async () => {
+    const cluster = new VirtualCluster(3);
+    const [one, two] = await cluster.settle(Promise.all([cluster.open(journal, 1), cluster.open(journal, 2)]));
+    await cluster.settle(Promise.all([one.commands.add("a"), two.queries.lines()]));
+    await cluster.settle(Promise.all([one.stop(), two.stop()]));
+    await cluster.start(journal, 1);
+    expect(await cluster.settle((await cluster.start(journal, 3)).commands.add("b"))).toBeGreaterThan(0);
+  });
+});
+
+describe("leadership", () => {
+  it("work runs on one member at a time, with rising tokens, and ends with the leadership", async () => {
+    const cluster = new VirtualCluster(3);
+    const replicas = await cluster.startAll(journal);
+    const [leader] = replicas;
+    const runs: { id: number; token: number; signal: AbortSignal }[] = [];
+    const working = replicas.map((replica) =>
+      replica.whileLeader((signal, token) => runs.push({ id: replica.id, token, signal })),
+    );
+    await cluster.until(() => runs.length === 1);
+    cluster.isolated.add(leader.id);
+    await cluster.until(() => runs.length === 2 && runs[0]?.signal.aborted === true);
+    expect(runs[0]?.id).toBe(leader.id);
+    expect(runs[1]?.token).toBeGreaterThan(runs[0]?.token ?? Number.NaN);
+    expect(runs[1]?.signal.aborted).toBe(false);
+    await cluster.settle(Promise.all([...replicas.map((replica) => replica.stop()), ...working]));
+    expect(runs.every(({ signal }) => signal.aborted)).toBe(true);
+  });
+
+  it("work that fails rejects, and work that is cancelled does not", async () => {
+    const cluster = new VirtualCluster(1);
+    const [replica] = await cluster.startAll(journal);
+    await expect(replica.whileLeader(() => Promise.reject(new Error("broken")))).rejects.toThrow("broken");
+    const controller = new AbortController();
+    const work = (signal: AbortSignal) => {
+      controller.abort();
+      signal.throwIfAborted();
+    };
+    await replica.whileLeader(work, { signal: controller.signal });
+  });
+
+  it("a late listener hears of the present leader, and then of changes", async () => {
+    const cluster = new VirtualCluster(3);
+    const [leader, follower] = await cluster.startAll(journal);
+    const events: LeaderEvent[] = [];
+    const off = follower.on("leader", (event) => events.push(event));
+    await cluster.settle(leader.node.transfer(follower.id));
+    await cluster.pass(10);
+    off();
+    await cluster.settle(follower.stop());
+    expect([events[0], events.at(-1)]).toMatchObject([
+      { leader: leader.id, isLeader: false },
+      { leader: follower.id, isLeader: true },
+    ]);
+    expect(() => follower.on("lead" as never, () => undefined)).toThrow('no event "lead"');
+  });
+});
+
+it("every member is told of each change", async () => {
+  const cluster = new VirtualCluster(3);
+  const [leader, follower] = await cluster.startAll(journal);
+  const changes: ChangeEvent[] = [];
+  follower.on("change", (change) => changes.push(change));
+  await cluster.settle(Promise.allSettled([leader.commands.add("a"), leader.commands.refuse()]));
+  await cluster.until(() => changes.length === 2);
+  expect(changes).toMatchObject([
+    { command: "add", input: "a", result: 1 },
+    { command: "refuse", error: { message: "not today" } },
+  ]);
+});
+
+it("all members learn one identity", async () => {
+  const cluster = new VirtualCluster(3);
+  await cluster.startAll(journal);
+  await cluster.pass(1000);
+  const identities = new Set([...cluster.disks.values()].map(({ record = "" }) => JSON.parse(record).facts.identity));
+  expect([...identities]).toEqual([expect.stringMatching(/^[1-9]/)]);
+});
