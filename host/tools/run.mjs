@@ -16,7 +16,8 @@ const USAGE = `usage: node host/tools/run.mjs <task> [arguments]
   bench [arguments]     build, then run its benchmarks; with --instructions, count the core's instructions by function;
                         with --peers, compare a commit with raft-rs and etcd/raft; with --tls, clusters with and without TLS;
                         with --store [--keys n] [--changes n] [--bytes n] [--watchers n], fill a large store and measure it;
-                        with --follower [--keys n], let a follower catch up with a large store
+                        with --follower [--keys n], let a follower catch up with a large store;
+                        with --replicas [--seconds n] [--without-peers], compare replicas with hashicorp/raft and dragonboat
   test [part ...]       build, then run the tests that need only Node, or the named parts; with --all, install the programs that
                         the other parts need and run everything: every engine, whole searches, more random runs
   fuzz [target ...]     build, then feed damaged inputs to the project's own parsers; takes --seed n, --inputs n and --from n
@@ -38,6 +39,7 @@ const BENCHMARKS = {
   "--follower": "follower",
   "--instructions": "main",
   "--peers": "main",
+  "--replicas": "replicas/main",
   "--store": "large-store",
   "--tls": "main",
 };
