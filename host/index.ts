@@ -1,5 +1,6 @@
 /** The library: replicas of a state machine, and the Raft node and the parts that they are made of. */
 
+export { type BoardMember, type BoardMemberOptions, startBoardMember } from "./boards/board-member.js";
 export * as abi from "./core/abi.js";
 export {
   type ConfigurationInfo,
@@ -23,6 +24,16 @@ export {
 } from "./kv/command.js";
 export { KvMachine, type KvResult } from "./kv/machine.js";
 export type { KvEntry, KvStoreResult } from "./kv/store.js";
+export { MachineFileError } from "./machine/layout.js";
+export { MachineTrapError, type WasmProgram } from "./machine/program.js";
+export {
+  type Data,
+  loadMachine,
+  type SameKind,
+  type WasmMachine,
+  type WasmState,
+  wasmMachine,
+} from "./machine/wasm-machine.js";
 export * from "./node/errors.js";
 export {
   type ChangeOptions,
@@ -57,6 +68,7 @@ export { type DurableDefinition, type DurableEnvironment, defineDurableMachine }
 export type { CommandContext, Commands, Machine, Queries } from "./replica/machine/machine.js";
 export { defineMachine, type MachineDefinition } from "./replica/machine/plain.js";
 export { DataError } from "./replica/machine/plain-data.js";
+export { type SqliteDatabase, type SqliteStore, sqliteStore } from "./replica/machine/sqlite.js";
 export type { ReplicaOptions } from "./replica/start.js";
 export { startReplica } from "./replica/start-replica.js";
 export {
@@ -86,6 +98,7 @@ export type {
   AppliesInSteps,
   EntryPosition,
   MakesRoom,
+  QueuesWork,
   RestoresInPieces,
   SnapshotSink,
   StateMachine,

@@ -14,7 +14,9 @@ const FLAGS = [
 
 it("an editor finds no mistakes in the examples", { timeout: EXAMPLE_TIMEOUT }, () => {
   const compiler = join(ROOT, "node_modules/typescript/bin/tsc");
-  const files = readdirSync(FOLDER).map((name) => join(FOLDER, name));
+  const files = readdirSync(FOLDER)
+    .filter((name) => name.endsWith(".mjs"))
+    .map((name) => join(FOLDER, name));
   const options = { cwd: ROOT, encoding: "utf8", timeout: EXAMPLE_TIMEOUT } as const;
   expect(execFileSync(process.execPath, [compiler, ...FLAGS, ...files], options)).toBe("");
 });

@@ -6,7 +6,8 @@ import { expect, it } from "vitest";
 import { announced, EXAMPLE_TIMEOUT, ROOT, runExample } from "./example.js";
 
 const FOLDER = join(ROOT, "docs/examples");
-const FILES = new Map(readdirSync(FOLDER).map((name) => [name, readFileSync(join(FOLDER, name), "utf8")]));
+const NAMES = readdirSync(FOLDER).filter((name) => name.endsWith(".mjs"));
+const FILES = new Map(NAMES.map((name) => [name, readFileSync(join(FOLDER, name), "utf8")]));
 const TESTS = [...FILES.keys()].filter((name) => name.endsWith(".test.mjs"));
 const PROGRAMS = [...FILES].filter(([, source]) => source.includes("console.log"));
 

@@ -13,6 +13,8 @@ import {
 
 /** The errors of SQLite that are about the file or the process, and not about the statement. */
 const SQLITE_FAILURE = /^SQLITE_(BUSY|CANTOPEN|CORRUPT|FULL|INTERRUPT|IOERR|LOCKED|NOMEM|NOTADB|PROTOCOL|READONLY)/;
+/** The same as primary result codes, as `node:sqlite` reports them. */
+const SQLITE_FAILURE_CODES = [5, 14, 11, 13, 9, 10, 6, 7, 26, 15, 8];
 
 type Bytes = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
 
@@ -50,7 +52,7 @@ export interface DurableDefinition<Store, C, Q> extends BaseDefinition<C, Q> {
    * Whether a command's error is a failure of this member's store. The replica then stops, and applies the command again after a restart. Any
    * other error goes to the caller, and must occur on all members alike. Default: errors of system calls, and SQLite's errors of I/O.
    */
-  isFatal?(error: unknown): boolean;
+  isFatal?(error: unknown, store: Store): boolean;
 }
 
 const FUNCTIONS = {
@@ -107,7 +109,7 @@ function storeOf<Store>(definition: DurableDefinition<Store, unknown, unknown>, 
         return index;
       },
       transaction: (index, apply) => definition.transaction(store.state, index, apply),
-      isFatal: (error) => definition.isFatal?.(error) ?? isStoreFailure(error),
+      isFatal: (error) => definition.isFatal?.(error, store.state) ?? isStoreFailure(error),
     },
     async *snapshot(resume) {
       yield* await definition.snapshot(store.state, resume);
@@ -120,7 +122,8 @@ function storeOf<Store>(definition: DurableDefinition<Store, unknown, unknown>, 
   return store;
 }
 
-function isStoreFailure(error: unknown): boolean {
-  const { code, syscall } = Object(error) as { code?: unknown; syscall?: unknown };
+export function isStoreFailure(error: unknown): boolean {
+  const { code, errcode, syscall } = Object(error) as { code?: unknown; errcode?: number; syscall?: unknown };
+  if (code === "ERR_SQLITE_ERROR") return SQLITE_FAILURE_CODES.includes((errcode ?? 0) & 0xff);
   return typeof syscall === "string" || SQLITE_FAILURE.test(String(code));
 }
