@@ -32,6 +32,7 @@ const exclude = [
   "tests/explorer/browser/**",
   "tests/integration/etcd/**",
   "tests/integration/kubernetes/**",
+  "tests/runtimes/**",
   ...(takesLong ? [] : [LONG]),
 ];
 const common = {

@@ -4,6 +4,8 @@
  * time, too: however much is pending, a turn spends no more on it.
  */
 
+import { nextTurn } from "./next-turn.js";
+
 /** ms that a turn has for long work. */
 export const LONG_WORK_MS = 1;
 
@@ -18,7 +20,7 @@ export class TimeSlicer {
    * @param later calls a function in a later turn
    * @param now a clock in ms; without one, a turn has time for a single step
    */
-  constructor(later: (action: () => void) => void = setImmediate, now?: () => number) {
+  constructor(later: (action: () => void) => void = nextTurn, now?: () => number) {
     this.#later = later;
     this.#now = now;
   }
@@ -75,4 +77,4 @@ export class TimeSlicer {
 }
 
 /** For all long work in this process's event loop. */
-export const TIME_SLICER = new TimeSlicer(setImmediate, () => performance.now());
+export const TIME_SLICER = new TimeSlicer(globalThis.setImmediate ?? nextTurn, () => performance.now());

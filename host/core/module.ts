@@ -4,17 +4,10 @@
 
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
-import { wasmFile } from "./wasm-file.js";
+import { type CoreModule, shippedCore as embeddedCore } from "./embedded.js";
+import { findWasmFile } from "./wasm-file.js";
 
-/** A compiled core. */
-export interface CoreModule {
-  /** A `WebAssembly.Module`, whose type only programs with the types of browsers have. */
-  readonly module: object;
-  /** Hex digest of the file. */
-  readonly sha256: string;
-  /** Size of the file in bytes. */
-  readonly bytes: number;
-}
+export type { CoreModule } from "./embedded.js";
 
 let shipped: CoreModule | undefined;
 
@@ -27,8 +20,13 @@ export function compileCore(bytes: Uint8Array<ArrayBuffer>): CoreModule {
   };
 }
 
-/** The core that is shipped with this package, compiled once a process. */
-export function shippedCore(): CoreModule {
-  shipped ??= compileCore(new Uint8Array(readFileSync(wasmFile())));
+/**
+ * The core that is shipped with this package, compiled once a process: from its file, or in a bundled program from the copy in the bundle.
+ * @param module `metalraft/metalraft.wasm` as a `WebAssembly.Module`, for a runtime that compiles none from bytes, such as workerd
+ */
+export function shippedCore(module?: object): CoreModule {
+  if (shipped !== undefined) return shipped;
+  const file = module === undefined ? findWasmFile() : undefined;
+  shipped = file === undefined ? embeddedCore(module) : compileCore(new Uint8Array(readFileSync(file)));
   return shipped;
 }

@@ -3,6 +3,7 @@
  * provides its own, and then nothing that a node does depends on the machine.
  */
 
+import { nextTurn } from "../base/next-turn.js";
 import { TIME_SLICER, type TimeSlicer } from "../base/time-slicer.js";
 
 export interface Runtime {
@@ -18,7 +19,7 @@ export interface Runtime {
 
 /** The event loop of this process. */
 export const EVENT_LOOP: Runtime = {
-  nextTurn: (task) => void setImmediate(task),
+  nextTurn,
   after: (ms, task) => {
     const timer = setTimeout(task, ms);
     return () => clearTimeout(timer);

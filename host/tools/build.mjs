@@ -7,6 +7,7 @@
 import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { embedCore } from "./embed-core.mjs";
 import { progress, ROOT, runNode } from "./process.mjs";
 import { inTurn } from "./turn.mjs";
 
@@ -177,7 +178,11 @@ async function runStep(step) {
 /** Runs the steps whose outputs are stale, side by side after the one that the others need. @returns {Promise<StepOutcome[]>} */
 export async function build() {
   const packages = await runSteps([PACKAGES_STEP]);
-  return [...packages, ...(await runSteps(BUILD_STEPS))];
+  // Before the other steps for its types, and after them for the new core.
+  embedCore();
+  const others = await runSteps(BUILD_STEPS);
+  embedCore();
+  return [...packages, ...others];
 }
 
 /** @param {readonly BuildStep[]} steps @returns {Promise<StepOutcome[]>} */

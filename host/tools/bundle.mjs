@@ -39,12 +39,11 @@ const included = {
   },
 };
 
-/** Packages that are written for require(), and those of Node's own modules that an import makes load others. */
-const REQUIRED = /^(@node-rs\/crc32|node:(crypto|http|https))$/;
+/** Those of Node's own modules that an import makes load others. */
+const REQUIRED = /^node:(crypto|http|https)$/;
 
 /**
- * These are loaded by require(), which takes less time. Before an import of such a package, Node searches its text for what it
- * exports. An import of node:http loads all that it may ever need, such as fetch() and HTTP/2.
+ * These are loaded by require(), which takes less time. An import of node:http loads all that it may ever need, such as fetch() and HTTP/2.
  * @type {import("esbuild").Plugin}
  */
 const required = {

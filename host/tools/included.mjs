@@ -68,6 +68,7 @@ export const INCLUDED = {
     { from: "@bufbuild/protobuf/codegenv2", types: "@bufbuild/protobuf/dist/esm/codegenv2/index.d.ts" },
     { from: "@bufbuild/protobuf/wire", types: "@bufbuild/protobuf/dist/esm/wire/index.d.ts" },
   ],
+  sha2: [{ from: "@noble/hashes/sha2.js", names: ["sha256"] }],
   valibot: [{ from: "valibot", types: "valibot/dist/index.d.mts" }],
   yaml: [{ from: "yaml", names: ["isMap", "isScalar", "isSeq", "LineCounter", "parseDocument"] }],
 };

@@ -137,6 +137,11 @@ function runEtcdClients(/** @type {Extent} */ extent) {
   return runVitest(extent, "--config", "tests/integration/etcd/vitest.config.ts");
 }
 
+async function runtimesAreMissing() {
+  const { missing } = await import("./runtimes.mjs");
+  return together([await missing(), await browserIsMissing()]);
+}
+
 async function firmwareIsMissing() {
   const { missing } = await import("./firmware.mjs");
   return missing();
@@ -227,6 +232,14 @@ export const PARTS = [
     isLong: true,
     missing: etcdClientsAreMissing,
     run: runEtcdClients,
+  },
+  {
+    name: "runtimes",
+    title: "the library in other runtimes, and with SQLite",
+    cores: 2,
+    isLong: true,
+    missing: runtimesAreMissing,
+    run: (extent) => runVitest(extent, "--config", "tests/runtimes/vitest.config.ts"),
   },
   { name: "campaign", title: "fixed seeds, each with its own mix of faults", cores: 2, run: runCampaign },
   { name: "style", title: "lint and format", cores: 1, run: checkStyle },

@@ -7,6 +7,7 @@
  * were sent.
  */
 
+import { nextTurn } from "../base/next-turn.js";
 import { type NodeId, type Transport, TransportError, type TransportEvents } from "../traits/transport.js";
 
 export interface MemoryNetworkOptions {
@@ -63,6 +64,7 @@ export class MemoryNetwork {
   constructor(options: MemoryNetworkOptions = {}) {
     this.#maxMessages = options.maxMessages ?? DEFAULT_MAX_MESSAGES;
     this.#maxBytes = options.maxBytes ?? DEFAULT_MAX_BYTES;
+    // Not a microtask: nodes that answer each other must not starve timers and I/O.
     this.#schedule = options.schedule ?? nextTurn;
   }
 
@@ -193,10 +195,4 @@ function empty(station: Station): { letters: Letter[]; hints: Map<NodeId, string
   station.inboxBytes = 0;
   station.hints = new Map();
   return { letters, hints };
-}
-
-/** The event loop's next turn rather than a microtask: nodes that answer each other must not starve timers and I/O. */
-function nextTurn(task: () => void): void {
-  if (typeof setImmediate === "function") setImmediate(task);
-  else setTimeout(task, 0);
 }

@@ -4,8 +4,8 @@
  * other rules need a world that can be paused.
  */
 
-import { crc32c } from "@node-rs/crc32";
 import { isBytes } from "../../host/base/checks.js";
+import { crc32c } from "../../host/base/crc32c.js";
 import { EventKind, Role } from "../../host/core/abi.js";
 import type { NodeStatus } from "../../host/node/raft-node.js";
 import type { AppliesInSteps, EntryPosition, RestoresInPieces, StateMachine } from "../../host/traits/machine.js";

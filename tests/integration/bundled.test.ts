@@ -1,33 +1,31 @@
-/** A program that bundles this package does not have the core beside it. It is told what to do about that. */
+/** A program that uses the library becomes one file, which runs where neither the package nor its native checksum is. */
 
-import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join, resolve } from "node:path";
-import { build } from "esbuild";
-import { afterAll, expect, it } from "vitest";
+import { join } from "node:path";
+import { type BuildOptions, build } from "esbuild";
+import { expect, it, onTestFinished } from "vitest";
+import { ON_DISK, projectWithPrograms, run, threePorts } from "../runtimes/programs.js";
+import { EXAMPLE_TIMEOUT } from "./example.js";
 
-const folder = mkdtempSync(join(tmpdir(), "bundled-"));
-afterAll(() => rmSync(folder, { recursive: true }));
+/** Bundles a program into a folder with nothing else, and runs it. */
+async function runBundled(contents: string, options: BuildOptions, args: readonly string[] = []): Promise<string> {
+  const folder = mkdtempSync(join(tmpdir(), "bundled-"));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const outfile = join(folder, options.format === "esm" ? "program.mjs" : "program.cjs");
+  const stdin = { contents, resolveDir: projectWithPrograms() };
+  const { warnings } = await build({ stdin, outfile, bundle: true, logLevel: "silent", ...options });
+  if (!contents.includes("metalraft/server")) expect(warnings).toEqual([]);
+  return run(folder, process.execPath, [outfile, ...args]);
+}
 
-const LIBRARY = `import { shippedCore } from "./dist/host/index.js"; shippedCore();`;
-const SERVER = `import { startServer } from "./dist/host/server/index.js"; startServer();`;
+const SERVER = `import { startServer } from "metalraft/server"; startServer().then((server) => server.stop()).then(() => console.log("ran"));`;
 
-it.each([
-  { program: "the library", format: "esm", contents: LIBRARY },
-  { program: "the library", format: "cjs", contents: LIBRARY },
-  { program: "the server", format: "esm", contents: SERVER },
-  { program: "the server", format: "cjs", contents: SERVER },
-] as const)("$program, bundled as $format, says to leave the package out", async ({ format, contents }) => {
-  const outfile = join(folder, format === "esm" ? "program.mjs" : "program.cjs");
-  await build({
-    stdin: { contents, resolveDir: resolve(".") },
-    ...{ outfile, format, bundle: true, platform: "node", logLevel: "error" },
-    // Found from anywhere, as if it were installed beside the program.
-    alias: { "@node-rs/crc32": resolve("node_modules/@node-rs/crc32/index.js") },
-    external: [resolve("node_modules/@node-rs/crc32/index.js")],
-  });
-  const { status, stderr } = spawnSync(process.execPath, [outfile], { encoding: "utf8" });
-  expect(status).toBe(1);
-  expect(stderr).toContain("leave the package metalraft out of the bundle (esbuild: --packages=external;");
-});
+it.each(["cjs", "esm"] as const)(
+  "replicas and the server run bundled as %s",
+  { timeout: EXAMPLE_TIMEOUT },
+  async (format) => {
+    expect(await runBundled(`import "./on-disk.mjs";`, { platform: "node", format }, await threePorts())).toBe(ON_DISK);
+    expect(await runBundled(SERVER, { platform: "node", format })).toBe("ran");
+  },
+);

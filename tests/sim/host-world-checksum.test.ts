@@ -3,7 +3,7 @@
 import { expect, it, vi } from "vitest";
 import { parseHostFaults, runHostWorld } from "../../sim/host-world/index.js";
 
-vi.mock("@node-rs/crc32", () => ({ crc32c: () => 7 }));
+vi.mock("../../host/base/crc32c.js", () => ({ crc32c: () => 7 }));
 
 const MAX_SEEDS = 20;
 /** What bytes that are believed come to: a log that was never written, or one that cannot be replayed. */

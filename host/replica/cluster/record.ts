@@ -3,7 +3,7 @@
  * knows (roster.ts). Format 1: JSON, with a checksum of its `facts`.
  */
 
-import { crc32c } from "@node-rs/crc32";
+import { portableCrc32c } from "../../base/portable-crc32c.js";
 import type { IdentityStore } from "../../node/monitors/identity-monitor.js";
 import { type OwnerNote, StorageError } from "../../traits/storage.js";
 import type { NodeId } from "../../traits/transport.js";
@@ -86,7 +86,7 @@ export class ReplicaRecord implements IdentityStore {
 }
 
 function checksumOf(facts: unknown): number {
-  return crc32c(new TextEncoder().encode(JSON.stringify(facts)));
+  return portableCrc32c(new TextEncoder().encode(JSON.stringify(facts)));
 }
 
 function format(facts: Facts): string {

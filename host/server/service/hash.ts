@@ -1,6 +1,6 @@
 /** The hash of the keys and their history, for comparing members. */
 
-import { crc32c } from "@node-rs/crc32";
+import { crc32c } from "../../base/crc32c.js";
 import type { TimeSlicer } from "../../base/time-slicer.js";
 import type { KeySpace } from "../../kv/key-space.js";
 import { keyPieces } from "../../kv/snapshot.js";

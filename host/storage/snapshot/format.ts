@@ -17,7 +17,7 @@
  * expects these.
  */
 
-import { crc32c } from "@node-rs/crc32";
+import { crc32c } from "../../base/crc32c.js";
 import type { EntryPosition } from "../../traits/machine.js";
 import { DamageError } from "../../traits/storage.js";
 import { getInteger, putInteger } from "../wal/format.js";

@@ -10,7 +10,7 @@
  * A release without checkpoints leaves the file alone and starts a segment of its own, which the file does not name.
  */
 
-import { crc32c } from "@node-rs/crc32";
+import { crc32c } from "../../base/crc32c.js";
 import type { FileSystem } from "./file-system.js";
 import { decodeSegmentHeader, encodeSegmentHeader, getInteger, putInteger, SEGMENT_HEADER_BYTES } from "./format.js";
 import type { LogState } from "./log-state.js";

@@ -24,7 +24,7 @@
  * stored by a client, left in the same place. The durable offset distinguishes a torn tail from damage, see tail.ts.
  */
 
-import { crc32c } from "@node-rs/crc32";
+import { crc32c } from "../../base/crc32c.js";
 import { StorageError } from "../../traits/storage.js";
 import { damage } from "./errors.js";
 import { LogState } from "./log-state.js";

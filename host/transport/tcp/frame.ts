@@ -11,8 +11,8 @@
  * accept. An invalid frame ends its stream: without a trusted length, the next frame cannot be found.
  */
 
-import { crc32c } from "@node-rs/crc32";
 import { BUFFER_POOL } from "../../base/buffer-pool.js";
+import { crc32c } from "../../base/crc32c.js";
 
 export const FRAME_HEADER_BYTES = 12;
 /** What a frame adds to its payload: header and kind. */

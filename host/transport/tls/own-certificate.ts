@@ -33,6 +33,8 @@ function textOf(pem: SecureContextOptions["cert"]): string {
 }
 
 function usageProblem({ keyUsage }: X509Certificate): string | undefined {
+  // Deno lists the basic key usages here, by name.
+  if (keyUsage?.some((usage) => !/^[\d.]+$/.test(usage)) === true) return undefined;
   const missing = PURPOSES.find(([purpose]) => keyUsage?.includes(purpose) === false);
   if (missing === undefined) return undefined;
   return `not for ${missing[1]} authentication: have it signed for that of servers and of clients`;

@@ -11,7 +11,7 @@
  * A datagram is accepted whole or dropped. Nothing in it can cause the loss of another one.
  */
 
-import { crc32c } from "@node-rs/crc32";
+import { crc32c } from "../../base/crc32c.js";
 
 export const UDP_FRAME_HEADER_BYTES = 12;
 /** Longest message: the largest datagram over IPv4, 65507 bytes, without the header. */

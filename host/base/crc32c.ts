@@ -1,0 +1,16 @@
+/** CRC-32C: native where `@node-rs/crc32` can be loaded, and otherwise in JavaScript. */
+
+import { createRequire } from "node:module";
+import { portableCrc32c } from "./portable-crc32c.js";
+
+/** Bundlers do not follow this call, so they never meet the native file. */
+function loadNative(): typeof portableCrc32c | undefined {
+  try {
+    return createRequire(import.meta.url)("@node-rs/crc32").crc32c;
+  } catch {
+    return undefined;
+  }
+}
+
+/** Takes the bytes, and the checksum of the bytes before them. */
+export const crc32c: typeof portableCrc32c = loadNative() ?? portableCrc32c;

@@ -1,0 +1,20 @@
+/** Runs tasks in a later turn of the event loop, in order, in any JavaScript runtime. */
+
+/** Browsers delay nested timeouts by 4 ms, and messages not at all. */
+function inBrowser(): (task: () => void) => void {
+  const tasks: (() => void)[] = [];
+  const { port1, port2 } = new MessageChannel();
+  port1.addEventListener("message", () => tasks.shift()?.());
+  port1.start();
+  return (task) => {
+    tasks.push(task);
+    port2.postMessage(undefined);
+  };
+}
+
+function choose(): (task: () => void) => void {
+  if (typeof setImmediate === "function") return (task) => void setImmediate(task);
+  return "document" in globalThis || "importScripts" in globalThis ? inBrowser() : (task) => void setTimeout(task, 0);
+}
+
+export const nextTurn = choose();

@@ -1,0 +1,37 @@
+/** The library in a browser or in workerd: the parts of index.ts that need neither files nor sockets. */
+
+import type { Machine } from "./replica/machine/machine.js";
+import { type ReplicaOptions, startOn } from "./replica/start.js";
+
+export * as abi from "./core/abi.js";
+export { decodeConfiguration, encodeConfiguration } from "./core/configuration.js";
+export { shippedCore } from "./core/embedded.js";
+export { CoreInstance } from "./core/instance.js";
+export { CoreError, CoreNode } from "./core/node.js";
+export { MICRO_CAPACITY, SERVER_CAPACITY } from "./core/plan.js";
+export * from "./node/errors.js";
+export { RaftNode } from "./node/raft-node.js";
+export { NotAppliedError, OverloadedError } from "./replica/calls/limits.js";
+export { LostDataError } from "./replica/cluster/roster.js";
+export { defineDurableMachine } from "./replica/machine/durable.js";
+export { defineMachine } from "./replica/machine/plain.js";
+export { DataError } from "./replica/machine/plain-data.js";
+export { MemoryStorage } from "./storage/memory.js";
+export { MemorySnapshotStore } from "./storage/snapshot/memory.js";
+export { ManualTimers } from "./timer/manual.js";
+export { RealTimers } from "./timer/real.js";
+export * from "./traits/storage.js";
+export * from "./traits/transport.js";
+export { MemoryNetwork, MemoryTransport } from "./transport/memory.js";
+export { PeerRequestError, PeerRequests, RequestKind } from "./transport/requests/peer-requests.js";
+
+const BUNDLING = "For Node, bundle with --platform=node";
+
+export function startReplica(machine: Machine, options: ReplicaOptions = {}) {
+  const refuse = (message: string) => () => Promise.reject(new TypeError(`${message}. ${BUNDLING}`));
+  const platform = {
+    openData: refuse("this build of metalraft has no files: leave out data"),
+    connect: refuse("this build of metalraft has no TCP: give network or transport"),
+  };
+  return startOn(platform, machine, options);
+}

@@ -1,0 +1,57 @@
+/** The other JavaScript runtimes on which the library is tested, and better-sqlite3. npm installs them in build/runtimes/. */
+
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { mayInstall } from "./packages.mjs";
+import { progress, ROOT, runNpm } from "./process.mjs";
+
+export const RUNTIMES_FOLDER = join(ROOT, "build/runtimes");
+const MODULES = join(RUNTIMES_FOLDER, "node_modules");
+const NODE = `npm:node-${process.platform}-${process.arch}`;
+
+const MANIFEST = JSON.stringify({
+  private: true,
+  dependencies: {
+    "@types/better-sqlite3": "9.6.0",
+    "better-sqlite3": "12.6.2",
+    bun: "1.5.0",
+    deno: "2.9.6",
+    "node-22": `${NODE}@22.24.0`,
+    "node-24": `${NODE}@24.23.0`,
+    workerd: "1.20261211.1",
+  },
+});
+
+/** The path of each runtime's program. */
+export const RUNTIMES = {
+  "Node 22": join(MODULES, "node-22/bin/node"),
+  "Node 24": join(MODULES, "node-24/bin/node"),
+  Bun: join(MODULES, ".bin/bun"),
+  Deno: join(MODULES, ".bin/deno"),
+  workerd: join(MODULES, ".bin/workerd"),
+};
+
+/** Written when all is in place. better-sqlite3 is compiled for one version of Node. */
+const STAMP = join(RUNTIMES_FOLDER, "installed.txt");
+const STAMPED = `${process.versions.modules} ${MANIFEST}`;
+
+/** The command line that installs them; undefined when they are there. Installs them first where allowed. */
+export async function missing() {
+  if (existsSync(STAMP) && readFileSync(STAMP, "utf8") === STAMPED) return undefined;
+  const line = "npm run test:all -- runtimes";
+  if (!mayInstall()) return line;
+  progress("installing Node 22 and 24, Bun, Deno, workerd and better-sqlite3 (npm)");
+  mkdirSync(RUNTIMES_FOLDER, { recursive: true });
+  writeFileSync(join(RUNTIMES_FOLDER, "package.json"), MANIFEST);
+  const npm = (/** @type {string[]} */ ...args) => runNpm([...args, "--prefix", RUNTIMES_FOLDER], { capture: true });
+  // Without their links, the two other Nodes do not take the place of this one in the scripts of the installation.
+  let outcome = await npm("install", "--no-audit", "--no-fund", "--no-bin-links", "--ignore-scripts");
+  if (outcome.status === 0)
+    outcome = await npm("rebuild", "prebuild-install", "better-sqlite3", "bun", "deno", "workerd");
+  if (outcome.status !== 0) {
+    process.stderr.write(outcome.output);
+    return line;
+  }
+  writeFileSync(STAMP, STAMPED);
+  return undefined;
+}

@@ -1,0 +1,30 @@
+/** The programs in programs/, in a project of their own. */
+
+import { execFile } from "node:child_process";
+import { cpSync } from "node:fs";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { ROOT } from "../integration/example.js";
+import { makeProject } from "../integration/library/example-cluster.js";
+import { freePorts } from "../integration/ports.js";
+
+/** What in-memory.mjs returns, and what on-disk.mjs prints. */
+export const IN_MEMORY = "102 5 1180591620717411303424 7 größer 😀";
+export const ON_DISK = `${IN_MEMORY} 99`;
+
+export function projectWithPrograms(packages: Readonly<Record<string, string>> = {}): string {
+  const folder = makeProject(packages);
+  cpSync(join(ROOT, "tests/runtimes/programs"), folder, { recursive: true });
+  return folder;
+}
+
+/** @returns what the program has printed */
+export async function run(folder: string, program: string, args: readonly string[]): Promise<string> {
+  const env = { ...process.env, NO_COLOR: "1", DENO_NO_UPDATE_CHECK: "1", DO_NOT_TRACK: "1" };
+  const { stdout } = await promisify(execFile)(program, args, { cwd: folder, env, timeout: 280_000 });
+  return stdout.trim();
+}
+
+export async function threePorts(): Promise<string[]> {
+  return (await freePorts(3)).map(String);
+}

@@ -1,0 +1,88 @@
+/** The library in other runtimes than the Node that runs these tests. */
+
+import { spawn } from "node:child_process";
+import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { build } from "esbuild";
+import { chromium } from "playwright-core";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { chromiumPath } from "../../host/tools/chromium.mjs";
+import { RUNTIMES } from "../../host/tools/runtimes.mjs";
+import { TestAuthority } from "../host/transport/certificates.js";
+import { ROOT } from "../integration/example.js";
+import { freePort } from "../integration/ports.js";
+import { IN_MEMORY, ON_DISK, projectWithPrograms, run, threePorts } from "./programs.js";
+
+const COMMANDS = {
+  "Node 22": [RUNTIMES["Node 22"]],
+  "Node 24": [RUNTIMES["Node 24"]],
+  Bun: [RUNTIMES.Bun, "--bun", "--no-install"],
+  Deno: [RUNTIMES.Deno, "run", "--allow-all", "--no-lock", "--node-modules-dir=manual"],
+} as const;
+
+const SUITES = ["tests/host/replica", "tests/host/transport/requests", "tests/host/session/session.test.ts"];
+
+describe.each(Object.entries(COMMANDS))("%s", (_, [program, ...flags]) => {
+  it("passes the library's tests", async () => {
+    const report = await run(ROOT, program, [
+      ...flags,
+      "node_modules/vitest/vitest.mjs",
+      "run",
+      "--maxWorkers=1",
+      "--testTimeout=120000",
+      ...SUITES,
+    ]);
+    expect(report).toMatch(/Tests +\d{2,} passed \(/);
+  });
+
+  it("runs a durable cluster under TLS", async () => {
+    const args = [...flags, "on-disk.mjs", ...(await threePorts()), new TestAuthority().folder];
+    expect(await run(projectWithPrograms(), program, args)).toBe(ON_DISK);
+  });
+});
+
+it("a browser runs replicas in memory", async () => {
+  const folder = projectWithPrograms();
+  const outfile = join(folder, "page.js");
+  await build({ entryPoints: [join(folder, "in-memory.mjs")], bundle: true, globalName: "program", outfile });
+  const browser = await chromium.launch({ executablePath: chromiumPath() ?? "chromium" });
+  onTestFinished(() => browser.close());
+  const page = await browser.newPage();
+  await page.addScriptTag({ content: readFileSync(outfile, "utf8") });
+  expect(await page.evaluate("program.inMemory()")).toBe(IN_MEMORY);
+});
+
+const WORKER = `
+import { shippedCore } from "metalraft";
+import wasm from "metalraft/metalraft.wasm";
+import { inMemory } from "./in-memory.mjs";
+export default { fetch: async () => new Response(await inMemory({ core: shippedCore(wasm) })) };`;
+
+const WORKERD_CONFIG = (port: number) => `
+using Workerd = import "/workerd/workerd.capnp";
+const config :Workerd.Config = (
+  services = [(name = "main", worker = (
+    compatibilityDate = "2025-01-01",
+    modules = [(name = "worker.js", esModule = embed "worker.js"), (name = "metalraft/metalraft.wasm", wasm = embed "core.wasm")],
+  ))],
+  sockets = [(name = "http", address = "127.0.0.1:${port}", http = (), service = "main")],
+);`;
+
+it("workerd runs replicas in memory", async () => {
+  const [folder, port] = [projectWithPrograms(), await freePort()];
+  const stdin = { contents: WORKER, resolveDir: folder };
+  await build({
+    stdin,
+    bundle: true,
+    format: "esm",
+    external: ["*.wasm"],
+    conditions: ["workerd"],
+    outfile: join(folder, "worker.js"),
+  });
+  copyFileSync(join(ROOT, "build/metalraft.wasm"), join(folder, "core.wasm"));
+  writeFileSync(join(folder, "config.capnp"), WORKERD_CONFIG(port));
+  const server = spawn(RUNTIMES.workerd, ["serve", "config.capnp"], { cwd: folder, stdio: "inherit" });
+  onTestFinished(() => void server.kill());
+  const response = await vi.waitFor(() => fetch(`http://127.0.0.1:${port}/`), { timeout: 120_000, interval: 200 });
+  expect(await response.text()).toBe(IN_MEMORY);
+});

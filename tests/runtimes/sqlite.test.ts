@@ -1,0 +1,72 @@
+/** Durable machines in SQLite, and the types of the examples. */
+
+import { cpSync, readdirSync } from "node:fs";
+import { join } from "node:path";
+import { expect, it } from "vitest";
+import { RUNTIMES, RUNTIMES_FOLDER } from "../../host/tools/runtimes.mjs";
+import { ROOT } from "../integration/example.js";
+import { makeProject, startExample } from "../integration/library/example-cluster.js";
+import { freePort } from "../integration/ports.js";
+import { projectWithPrograms, run } from "./programs.js";
+
+const installed = (...names: string[]) =>
+  Object.fromEntries(names.map((name) => [name, join(RUNTIMES_FOLDER, "node_modules", name)]));
+
+it("the job queue hands out each job once, although its leader is killed", async () => {
+  const { leader, one, other, restart } = await startExample("job-queue", installed("better-sqlite3"));
+  expect(await leader.type("push water the plants")).toBe("pushed 1");
+  const inFlight = one.type("push feed the cat");
+  await leader.kill();
+  expect(await inFlight).toBe("pushed 2");
+  expect(await other.type("take")).toBe('took {"id":1,"body":"water the plants"}');
+  const restarted = restart(leader);
+  expect(await restarted.type("take")).toBe('took {"id":2,"body":"feed the cat"}');
+  expect(await one.type("take")).toBe('took "nothing"');
+  expect(await one.type("done 1")).toBe("done");
+  expect(await restarted.type("count")).toBe("1 jobs");
+});
+
+it.each([
+  { driver: "better-sqlite3", program: process.execPath, mib: 1024 },
+  { driver: "node:sqlite", program: RUNTIMES["Node 24"], mib: 80 },
+  { driver: "bun:sqlite", program: RUNTIMES.Bun, mib: 80 },
+])(
+  "$driver: a database of $mib MiB restarts without a replay, and reaches a new member as a stream",
+  async ({ driver, mib, program }) => {
+    const args = ["large-database.mjs", driver, String(mib), String(await freePort())];
+    const printed = await run(projectWithPrograms(installed("better-sqlite3")), program, args);
+    console.log(printed);
+    const { duplicate, joined, peakMib, restart } = JSON.parse(printed);
+    expect(duplicate).toContain("UNIQUE");
+    expect(restart).toEqual({ applied: 0, restored: 0, rows: mib + 2 });
+    expect(joined).toEqual({ restored: 1, rows: mib + 3, check: "ok" });
+    // Both members are in the one process.
+    if (mib === 1024) expect(peakMib).toBeLessThan(mib / 2);
+  },
+);
+
+it("the examples of replicas are right by the types of the package", async () => {
+  const folder = makeProject({
+    ...installed("better-sqlite3", "@types/better-sqlite3"),
+    "@types/node": join(ROOT, "node_modules/@types/node"),
+  });
+  cpSync(join(ROOT, "docs/examples"), join(folder, "examples"), { recursive: true });
+  const files = readdirSync(join(folder, "examples"), { recursive: true, encoding: "utf8" }).filter((name) =>
+    name.endsWith(".ts"),
+  );
+  const flags = [
+    "--noEmit",
+    "--strict",
+    "--skipLibCheck",
+    "--allowImportingTsExtensions",
+    "--module",
+    "nodenext",
+    "--types",
+    "node",
+  ];
+  const compiler = join(ROOT, "node_modules/typescript/bin/tsc");
+  expect(files.length).toBeGreaterThanOrEqual(6);
+  expect(await run(folder, process.execPath, [compiler, ...flags, ...files.map((name) => `examples/${name}`)])).toBe(
+    "",
+  );
+});
