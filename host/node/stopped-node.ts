@@ -24,22 +24,27 @@ import { NodeFileSystem } from "../storage/wal/node-file-system.js";
 import { LogReader } from "../storage/wal/reader.js";
 import { recover } from "../storage/wal/recovery.js";
 import { WalStorage } from "../storage/wal/wal.js";
-import { type EntryRun, type Storage, StorageError } from "../traits/storage.js";
+import type { IndexRange, Salvage } from "../traits/repair.js";
+import { DamageError, type EntryRun, type Storage, StorageError } from "../traits/storage.js";
 import type { NodeId } from "../traits/transport.js";
 import { BadConfigurationError } from "./errors.js";
 import type { NodeNotice } from "./options.js";
 import { chooseSnapshot, continuesFrom, examine } from "./recovery.js";
+import { LossyLog } from "./repair/lossy-log.js";
+import { Salvaged } from "./repair/salvaged.js";
 
 /** By how much the term rises: more than any majority can have gone through since this node last heard of it. With one
  * election per second, that takes eleven days without a pause. */
 const TERM_LEAP = 1_000_000;
 /** What to do if a cluster cannot continue from this folder. */
-const WAY_OUT = "Nothing was changed. Recover from another node's folder, or from a copy of this one";
+const WAY_OUT = "Nothing was changed. Recover from another node's folder, or accept the loss with metalraft recover";
 
 export interface StoppedNodeOptions {
   readonly id: NodeId;
   readonly folder: string;
   readonly fileSystem?: FileSystem;
+  /** With a damaged folder, go on without what is lost. By default it is refused. */
+  readonly acceptsLoss?: boolean;
   /** Creates the write-ahead log that is written to. It is not open yet, but its folder is already locked. Tests can
    * watch it. */
   readonly storage?: (lock: FolderLock) => Storage;
@@ -60,6 +65,18 @@ export interface StoppedState {
   readonly configuration: ConfigurationInfo | undefined;
   /** Why newer snapshots cannot be used; undefined if there are none. */
   readonly damagedSnapshots: string | undefined;
+  /** Only for a damaged folder. */
+  readonly loss?: Loss;
+}
+
+/** What a recovery drops from a damaged folder. */
+export interface Loss {
+  /** One sentence for each damaged place. */
+  readonly damage: readonly string[];
+  /** These entries become empty: their commands have no effect. Later entries stay. */
+  readonly dropped: readonly IndexRange[];
+  /** Whether there may have been entries after `lastIndex`. */
+  readonly hasLostTail: boolean;
 }
 
 export interface WrittenConfiguration {
@@ -74,12 +91,14 @@ export class StoppedNode {
   readonly #fs: FileSystem;
   readonly #storage: (lock: FolderLock) => Storage;
   readonly #lock: FolderLock;
+  readonly #acceptsLoss: boolean;
 
   /** @throws {StorageError} if there is no such folder, or the node is running. */
-  constructor({ fileSystem = new NodeFileSystem(), folder, id, storage }: StoppedNodeOptions) {
+  constructor({ acceptsLoss = false, fileSystem = new NodeFileSystem(), folder, id, storage }: StoppedNodeOptions) {
     expectNodeId("id", id);
     expectText("folder", folder);
     this.#id = id;
+    this.#acceptsLoss = acceptsLoss;
     this.#folder = folder;
     this.#fs = new CheckedFileSystem(fileSystem);
     this.#storage = storage ?? ((lock) => new WalStorage({ folder, fileSystem, lock }));
@@ -90,8 +109,52 @@ export class StoppedNode {
     this.#lock.release();
   }
 
-  /** Reads everything. @throws {StorageError} if there is no log, or it is damaged. */
+  /** Reads everything. @throws {StorageError} if there is no log, or it is damaged and no loss is accepted. */
   async read(): Promise<StoppedState> {
+    try {
+      return await this.#readIntact();
+    } catch (error) {
+      if (!this.#acceptsLoss || !(error instanceof DamageError)) throw error;
+    }
+    return this.#withSalvage(async ({ damage, own }, { dropped, hasLostTail, head, snapshot }) => ({
+      term: own.term,
+      lastIndex: head.index,
+      lastTerm: head.term,
+      snapshotIndex: snapshot?.index ?? 0,
+      isLogSuperseded: false,
+      configuration:
+        own.configuration.index === 0 ? undefined : decodeConfiguration(encodeConfiguration(own.configuration.members)),
+      damagedSnapshots: undefined,
+      loss: { damage, dropped, hasLostTail },
+    }));
+  }
+
+  async #withSalvage<T>(use: (salvaged: Salvaged, log: LossyLog, salvage: Salvage) => Promise<T>): Promise<T> {
+    const options = { folder: this.#folder, fileSystem: this.#fs };
+    const salvage = await new WalStorage({ ...options, lock: this.#lock }).repair.salvage();
+    const store = new DiskSnapshotStore(options);
+    try {
+      const salvaged = await Salvaged.read(salvage, store, this.#snapshots(), []);
+      return await use(salvaged, new LossyLog(salvaged), salvage);
+    } finally {
+      await store.close();
+    }
+  }
+
+  /** Replaces a damaged log in one step. The folder must never be an intact one of the old cluster with less than it acknowledged. */
+  #writeLossy(term: number, entry: Uint8Array): Promise<void> {
+    return this.#withSalvage(async ({ damagedSnapshots }, log, salvage) => {
+      function* entries() {
+        yield* log.entries();
+        yield entry;
+      }
+      await salvage.replace({ term, vote: 0, compacted: log.snapshot?.index ?? 0 }, entries());
+      const store = new DiskSnapshotStore({ folder: this.#folder, fileSystem: this.#fs });
+      for (const index of damagedSnapshots) await store.remove(index);
+    });
+  }
+
+  async #readIntact(): Promise<StoppedState> {
     const recovered = await recover(this.#fs, this.#folder);
     if (recovered === undefined) {
       throw new StorageError(
@@ -142,6 +205,11 @@ export class StoppedNode {
     const { isLogSuperseded, lastIndex } = state;
     const term = Math.max(state.term, state.lastTerm) + TERM_LEAP;
     const index = lastIndex + 1;
+    const entry = encodeEntry(term, encodeConfiguration(members));
+    if (state.loss !== undefined) {
+      await this.#writeLossy(term, entry);
+      return { term, index };
+    }
     const storage = this.#storage(this.#lock);
     let settle: (error?: Error) => void = () => undefined;
     const written = new Promise<void>((resolve, reject) => {
@@ -159,7 +227,7 @@ export class StoppedNode {
         if (end >= lastIndex) storage.truncate(lastIndex);
         storage.compact(lastIndex);
       }
-      storage.append(index, encodeEntry(term, encodeConfiguration(members)));
+      storage.append(index, entry);
       storage.sync();
       await written;
     } finally {

@@ -105,6 +105,30 @@ test("a newest snapshot that is damaged is left aside, if the one before it and 
   for (let n = 0; n < KEYS; n++) expect(await get(cluster, 1, `key/${n}`)).toBe(`value ${n}`);
 });
 
+test("goes on without a damaged entry, says so, and changes nothing before --yes", async () => {
+  const cluster = await lostCluster([]);
+  const file = join(cluster.data(1), "wal-0000000001.log");
+  const bytes = readFileSync(file);
+  writeFileSync(file, bytes.fill("X", bytes.indexOf("value 10"), bytes.indexOf("value 10") + 1));
+  const before = contents(cluster.data(1));
+  expect((await recover(cluster)).stderr).toMatch(/WARNING: .* is damaged at byte \d+.*\n.*DROPPED: entry \d+\./);
+  expect(contents(cluster.data(1))).toEqual(before);
+  expect(JSON.parse((await recover(cluster, "--yes", "--json")).stdout).dropped).toHaveLength(1);
+  await cluster.start(1);
+  await cluster.voters();
+  for (let n = 0; n < KEYS; n++) expect(await get(cluster, 1, `key/${n}`)).toBe(n === 10 ? undefined : `value ${n}`);
+});
+
+test("goes on without the state of snapshots that are all damaged, and says so", async () => {
+  const cluster = await lostCluster(SNAPSHOTS);
+  for (const name of readdirSync(cluster.data(1)).filter((other) => other.endsWith(".snap")))
+    damage(join(cluster.data(1), name));
+  expect((await recover(cluster, "--yes")).stderr).toMatch(/DROPPED: entries 1 to \d+\. The store starts empty/);
+  await cluster.start(1);
+  await cluster.voters();
+  expect([await get(cluster, 1, "key/0"), await put(cluster, 1, "new", "value")]).toEqual([undefined, 200]);
+});
+
 describe("recovery is refused, and changes nothing", () => {
   test("while the node runs", async () => {
     const cluster = new GrowingCluster();
@@ -113,22 +137,6 @@ describe("recovery is refused, and changes nothing", () => {
     const { code, stderr } = await recover(cluster, "--yes");
     expect(code).toBe(1);
     expect(stderr).toMatch(/in use by process \d+\. Stop it/);
-  });
-
-  test.each([
-    ["segment of the log", /^wal-.*\.log$/, []],
-    ["snapshot", /\.snap$/, SNAPSHOTS],
-  ] as const)("when a %s is damaged", async (_, pattern, flags) => {
-    const cluster = await lostCluster(flags);
-    for (const name of readdirSync(cluster.data(1)).filter((other) => pattern.test(other))) {
-      damage(join(cluster.data(1), name));
-    }
-    const before = contents(cluster.data(1));
-    const { code, stderr } = await recover(cluster, "--yes");
-    expect(code).toBe(1);
-    expect(stderr).toContain("damaged");
-    expect(contents(cluster.data(1))).toEqual(before);
-    expect(readdirSync(cluster.folder).filter((name) => name.includes("backup"))).toEqual([]);
   });
 
   test("for what is no folder of a node, or not of this one", async () => {

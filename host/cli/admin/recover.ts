@@ -3,6 +3,7 @@
 import { randomBytes } from "node:crypto";
 import { Command } from "#included/commander";
 import { MemberRole } from "../../core/abi.js";
+import { describeRanges } from "../../node/repair/inventory.js";
 import { StoppedNode, type StoppedState } from "../../node/stopped-node.js";
 import { formatMemberAddress } from "../../server/cluster/member-address.js";
 import { memberInfo } from "../../server/lifecycle/cluster-spec.js";
@@ -14,8 +15,8 @@ import { shellWord } from "../process/shell-word.js";
 import { copyFolder } from "./folder-copy.js";
 
 const EXAMPLES = `
-Only for a cluster whose majority is lost for good; docs/operations.md says how to choose the folder. Stop all nodes that
-remain. Without --yes, this says what it would do and what may be lost, and changes nothing.
+Only for a cluster whose majority is lost for good, or that reports entries-lost; docs/operations.md says how to choose the
+folder. Stop all nodes that remain. Without --yes, this says what it would do and what may be lost, and changes nothing.
 
 Example: nodes 2 and 3 are gone, and node 1 continues alone, under a new name so that the lost ones can never reach it:
   metalraft recover --data data/1 --members 1=10.0.0.1:8201,http=10.0.0.1:8101 --cluster demo-2 --yes
@@ -47,7 +48,7 @@ export function recoverCommand(): Command {
 async function runRecover(flags: RecoverFlags): Promise<void> {
   const { data: folder } = flags;
   const own = ownId(flags);
-  const node = new StoppedNode({ folder, id: own });
+  const node = new StoppedNode({ folder, id: own, acceptsLoss: true });
   try {
     const state = await node.read();
     checkMembers(flags.members, own, state);
@@ -119,13 +120,14 @@ async function rewriteIdentity({ cluster, data, members }: RecoverFlags, before:
   await writeIdentity(data, { ...identity, cluster: name, identity: drawn, start: common });
 }
 
-function describe({ configuration, isLogSuperseded, lastIndex, lastTerm, snapshotIndex, term }: StoppedState) {
+function describe({ configuration, isLogSuperseded, lastIndex, lastTerm, loss, snapshotIndex, term }: StoppedState) {
   return {
     term,
     lastIndex,
     lastTerm,
     snapshotIndex,
     isLogSuperseded,
+    ...(loss === undefined ? {} : { dropped: loss.dropped, hasLostTail: loss.hasLostTail }),
     members: configuration?.members.map(({ id }) => id) ?? null,
   };
 }
@@ -139,6 +141,7 @@ function warning(own: number, { cluster, members }: RecoverFlags, state: Stopped
   const others = wanted.filter((id) => id !== own);
   return [
     ...(damagedSnapshots === undefined ? [] : [`WARNING: a damaged snapshot is not used: ${damagedSnapshots}`]),
+    ...lossWarning(state),
     `node ${own} has term ${term} and entries up to ${lastIndex} (term ${lastTerm}); its snapshot reaches to ${snapshotIndex}`,
     ...(isLogSuperseded
       ? [
@@ -160,6 +163,24 @@ function warning(own: number, { cluster, members }: RecoverFlags, state: Stopped
         ]),
     ...(leftOut.length === 0 ? [] : [leftOutWarning(nodes(leftOut), cluster !== undefined)]),
   ];
+}
+
+/** What the damage in the folder costs. */
+function lossWarning({ lastIndex, loss, snapshotIndex }: StoppedState): string[] {
+  if (loss === undefined) return [];
+  const { damage, dropped, hasLostTail } = loss;
+  const lines = damage.map((place) => `WARNING: ${place}`);
+  if (dropped.length > 0) {
+    const isStateLost = dropped[0]?.first === 1 && snapshotIndex === 0;
+    lines.push(
+      `DROPPED: ${describeRanges(dropped)}. ${isStateLost ? "The store starts empty, and those" : "Those"} writes are undone, even if they ` +
+        "were acknowledged. Later entries stay, and may have other results than their clients saw",
+    );
+  }
+  if (hasLostTail) lines.push(`DROPPED: any entries from ${lastIndex + 1} on, even if they were acknowledged`);
+  if (lines.length > damage.length)
+    lines.push("if the other members are started with this one, it gets from them whatever they have");
+  return lines;
 }
 
 function nodes(ids: readonly number[]): string {
