@@ -37,8 +37,10 @@ export {
 export * from "./node/errors.js";
 export {
   type ChangeOptions,
+  type Corruption,
   type MemberReport,
   type NewMember,
+  type NodeHealth,
   type NodeNotice,
   type NodeReport,
   type NodeStatus,

@@ -132,6 +132,37 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: m, instance: a }
             exp_annotations: { summary: "One sync in a hundred takes the disk of a more than 496ms." }
+  - name: damage, repairs, and states that differ
+    interval: 1m
+    input_series:
+      - { series: 'metalraft_disk_damaged{job="m", instance="a"}', values: "1x90" }
+      - { series: 'metalraft_entries_lost{job="m", instance="a"}', values: "1x90" }
+      - { series: 'metalraft_disk_repairs_total{job="m", instance="b"}', values: "1x90" }
+      - { series: 'metalraft_corrupt{job="m", instance="b"}', values: "1x90" }
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: MetalraftDiskDamaged
+        exp_alerts:
+          - exp_labels: { severity: critical, job: m, instance: a }
+            exp_annotations: { summary: "The disk of a is damaged, and has not been repaired." }
+      - eval_time: 3m
+        alertname: MetalraftDiskRepaired
+        exp_alerts:
+          - exp_labels: { severity: warning, job: m, instance: b }
+            exp_annotations: { summary: "The disk of b was damaged and is repaired. It may be failing." }
+      - eval_time: 70m
+        alertname: MetalraftDiskRepaired
+        exp_alerts: []
+      - eval_time: 1m
+        alertname: MetalraftEntriesLost
+        exp_alerts:
+          - exp_labels: { severity: critical, job: m }
+            exp_annotations: { summary: "No member of m has a copy of some entries. See the event entries-lost." }
+      - eval_time: 1m
+        alertname: MetalraftCorrupt
+        exp_alerts:
+          - exp_labels: { severity: critical, job: m }
+            exp_annotations: { summary: "The states of the members of m differ. See the event corrupt." }
   - name: requests are refused
     interval: 1m
     input_series:

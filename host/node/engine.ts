@@ -105,6 +105,7 @@ export class Engine<Result> implements NodeContext {
   /** The newest applied entry that was used to judge proposals. */
   #judged = 0;
   #cause: unknown;
+  #started: Promise<void> | undefined;
   #isStorageOpen = false;
   #isConnected = false;
 
@@ -219,12 +220,20 @@ export class Engine<Result> implements NodeContext {
         isWaiting = true;
         resolve();
       };
-      this.#start(onWaiting).then(resolve, (error: unknown) => {
+      const started = this.#start(onWaiting);
+      this.#started ??= started;
+      started.then(resolve, (error: unknown) => {
         if (!isWaiting) reject(error);
         else if (!(this.#calledOff instanceof StoppedError))
           this.#report(this.#failure("the node could not start", error));
       });
     });
+  }
+
+  /** Resolves with whether the node has begun to run. */
+  async repaired(): Promise<boolean> {
+    await this.#started?.catch(() => undefined);
+    return this.running;
   }
 
   async #start(onWaiting: () => void): Promise<void> {
@@ -361,10 +370,10 @@ export class Engine<Result> implements NodeContext {
 
   #receive(bytes: Uint8Array): void {
     const { core } = this;
-    if (this.requests.receive(bytes) || isFromAnotherCluster(core, bytes)) return;
     if (this.#stage === "starting" && bytes.length >= Header.size) {
       this.healer.heard(new DataView(bytes.buffer, bytes.byteOffset).getUint32(Header.from, true));
     }
+    if (this.requests.receive(bytes) || isFromAnotherCluster(core, bytes)) return;
     // The leader sends the entries again. Its heartbeats still arrive.
     const hasEntries = bytes[Header.kind] === MessageKind.APPEND && bytes.length > MessageFormat.APPEND;
     if (hasEntries && this.#backlog !== undefined) return;
@@ -481,7 +490,9 @@ export class Engine<Result> implements NodeContext {
   async #settleOwner(isNew: boolean): Promise<readonly NodeId[]> {
     const { cluster, group = 0, storage } = this.#options;
     const own = { cluster, group, id: this.id, members: this.#founders };
-    return storage.owner === undefined ? own.members : settleOwner(storage.owner, own, isNew);
+    if (storage.owner === undefined) return own.members;
+    if (await storage.owner.repair?.()) this.healer.repairedCopy("the note of the log's owner");
+    return settleOwner(storage.owner, own, isNew);
   }
 
   /** From the first change on, the log says who the members are. */

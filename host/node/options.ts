@@ -37,7 +37,7 @@ export interface RaftNodeOptions<Result> {
   readonly snapshot?: SnapshotThresholds;
   /** Returns the machine's state as bytes that are equal on all members at the same index, like `StateMachine.snapshot`. With it, the
    * members compare digests of their states, and one that differs from a majority refuses reads. */
-  readonly comparedState?: (() => Iterable<Uint8Array>) | undefined;
+  readonly comparedState?: (() => Iterable<Uint8Array> | AsyncIterable<Uint8Array>) | undefined;
   readonly observer?: Observer;
   /** Fields that differ from SERVER_CAPACITY. */
   readonly capacity?: Partial<Capacity>;

@@ -193,6 +193,16 @@ export class RaftNode<Result> {
     return statusOf(core, module.sha256, { applied, running, pendingProposals, diskHangs: disk.hangs });
   }
 
+  /**
+   * Resolves when a start that waits for a repair is over: with true if the node runs, with false if it was stopped or has failed.
+   * @example
+   * await node.start();
+   * if (await node.repaired()) await node.read("index");
+   */
+  repaired(): Promise<boolean> {
+    return this.#engine.repaired();
+  }
+
   /** Damage, repairs, and the result of comparing the members' states. */
   get health(): NodeHealth {
     return this.#engine.healer.health;

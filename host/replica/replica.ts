@@ -152,6 +152,8 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
   async start(): Promise<void> {
     try {
       await this.node.start();
+      // The members that a damaged one needs may be started only after this call.
+      if (this.node.health.isDamaged && !this.node.status.running) return this.#enterWhenRepaired();
       await this.#enter();
       if (this.#running.signal.aborted) throw new StoppedError("the replica was stopped before it had started");
     } catch (error) {
@@ -194,6 +196,17 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     return this.#shutDown(true);
   }
 
+  /** Calls wait meanwhile, as they do for a leader. */
+  #enterWhenRepaired(): void {
+    this.#hasStarted = true;
+    const enter = async () => {
+      if (!(await this.node.repaired())) return;
+      await this.#enter();
+      await this.#roster.complete();
+    };
+    enter().catch((error: Error) => this.#running.signal.aborted || this.#fail(error));
+  }
+
   #nodeOptions(machine: QueuedMachine, transport: GatedTransport): RaftNodeOptions<void> {
     const { capacity, cluster, core, id, join, members, observer, runtime, snapshot, snapshots, storage } = this.#parts;
     const optional = Object.entries({ capacity, core, observer, snapshot }).filter(([, value]) => value !== undefined);
@@ -216,7 +229,12 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
         this.#events.emit("leader", this.#leaderEvent(leader, term));
       },
       onConfiguration: () => this.#events.emit("members", this.members),
-      onNotice: (notice) => this.#events.notice(notice),
+      comparedState: machine.isComparable ? () => machine.comparedState() : undefined,
+      onNotice: (notice) => {
+        // A damaged member may know its peers only by their messages. Its core gets none of them.
+        if (notice.kind === "damage-found" && !this.node.status.running) transport.isOpen = true;
+        this.#events.notice(notice);
+      },
       onFailure: (error) => this.#fail(error),
     };
   }

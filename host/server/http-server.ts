@@ -130,7 +130,14 @@ export class KvService {
       storeStats = () => ({ keys: machine.size, bytes: 0, usedBytes: 0, quotaBytes: 0, revision: 0, watchers: 0 }),
     } = options;
     const traces = tracer === undefined ? undefined : () => tracer.stats;
-    this.#metrics = new Metrics({ ...sources, folder, report: () => node.report(), store: storeStats, traces });
+    this.#metrics = new Metrics({
+      ...sources,
+      folder,
+      health: () => node.health,
+      report: () => node.report(),
+      store: storeStats,
+      traces,
+    });
     const { identity = () => NO_IDENTITY, router: gateway } = options;
     this.#cluster = () => ({ cluster, identity: identity() });
     const local = new LocalState({ node, boards, store });

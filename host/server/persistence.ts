@@ -17,6 +17,7 @@ import { formatMember } from "./lifecycle/cluster-spec.js";
 import {
   checkFolder,
   expectLog,
+  isIdentityDamaged,
   isIdentityLost,
   type NodeIdentity,
   type NodeStart,
@@ -90,8 +91,13 @@ export function openPersistence(
       checkFolder(data, identity, fileSystem);
       expectLog(data, fileSystem);
       record.load(config.identity);
+      if (isIdentityDamaged(data, fileSystem)) {
+        log.warn({ event: "repaired" }, `node.json in ${data} is damaged: it is written again from its copy`);
+      }
       if (isIdentityLost(data, fileSystem)) {
-        log.warn(`a power failure left node.json in ${data} empty: it is written again from the flags`);
+        log.warn(
+          `a power failure left node.json in ${data} empty, or it is damaged: it is written again from the flags`,
+        );
       }
     },
     recordOwner: async () => {

@@ -228,6 +228,8 @@ export class Server {
       members: members.map(memberInfo),
       joins: origin === "joined",
       machine: this.#machine,
+      // Boards keep another store.
+      comparedState: boards === undefined ? () => this.#machine.snapshot() : undefined,
       transport: this.#network.transport,
       storage: this.#persistence.storage,
       snapshots: this.#persistence.snapshots,

@@ -76,6 +76,8 @@ export interface OwnerNote {
   read(): string | undefined;
   /** Resolves when the text is durable. */
   write(text: string): Promise<void>;
+  /** Writes a damaged note again from a second copy. @returns whether it was damaged */
+  repair?(): Promise<boolean>;
 }
 
 export interface Storage {

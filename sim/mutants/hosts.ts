@@ -1,6 +1,7 @@
 /** All mutants of the hosts. */
 
 import { NODE_MUTANTS } from "./hosts/node.js";
+import { REPAIR_MUTANTS } from "./hosts/repair.js";
 import { SERVER_MUTANTS } from "./hosts/server.js";
 import { STORAGE_MUTANTS } from "./hosts/storage.js";
 import { STORE_MUTANTS } from "./hosts/store.js";
@@ -9,6 +10,7 @@ import type { HostMutant } from "./mutant.js";
 export const HOST_MUTANTS: readonly HostMutant[] = [
   ...STORAGE_MUTANTS,
   ...NODE_MUTANTS,
+  ...REPAIR_MUTANTS,
   ...STORE_MUTANTS,
   ...SERVER_MUTANTS,
 ];

@@ -155,6 +155,12 @@ export class Healer {
     return this.#live !== undefined;
   }
 
+  /** A small file was damaged, and its copy has replaced it. */
+  repairedCopy(what: string): void {
+    this.#notice("damage-found", `${what} is damaged`);
+    this.#notice("repaired", `${what} was written again from its copy`);
+  }
+
   /** The node runs. */
   start(): void {
     if (this.#live !== undefined || this.comparison !== undefined) this.#schedule(STEP_MS);

@@ -19,6 +19,8 @@ import { decodeJson, encodeJson } from "./protocol.js";
 /** Rounds are this many ms apart, and further for a large state: hashing goes on at this many bytes per ms on average. */
 const INTERVAL_MS = 30_000;
 const BYTES_PER_MS = 1000;
+/** And they are this many times as far apart as a digest takes. */
+const IDLE_PER_COST = 100;
 /** For a member that has just started, a round may come this much sooner. */
 const HASTE = 16;
 /** The time limit of a round in ms, to which the time for hashing at the slowest expected rate is added. */
@@ -37,6 +39,9 @@ export interface Corruption {
 
 const NO_CORRUPTION: Corruption = { index: 0, outliers: [], disputed: [] };
 
+/** The state as of one moment, in pieces. If reading it fails, the node abstains from that round. */
+export type State = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
+
 type Request =
   | { readonly get: "digest"; readonly index: number; readonly timeout: number }
   /** From a member that has just started. */
@@ -48,7 +53,7 @@ export interface StateComparisonOptions {
   readonly requests: PeerRequests;
   readonly runtime: Runtime;
   readonly turns: TimeSlicer;
-  readonly state: () => Iterable<Uint8Array>;
+  readonly state: () => State;
   /** Whether the machine's state is exactly that after the core's last applied entry. */
   readonly isSettled: () => boolean;
   /** The size of the newest snapshot. */
@@ -62,14 +67,16 @@ export class StateComparison {
   /** The state includes the commands up to this index, at least in part. */
   #begun = 0;
   /** The digest that waits for its index. */
-  #wanted: { readonly index: number; settle(state?: Iterable<Uint8Array>): void } | undefined;
+  #wanted: { readonly index: number; settle(state?: State): void } | undefined;
   #isHashing = false;
   #isBusy = false;
   /** Whether this node has had a result since it started. */
   #hasResult = false;
   #isRoundWanted = true;
   #lastRound = Number.NEGATIVE_INFINITY;
+  /** The size of the state, and the ms that its last digest took. */
   #bytes = 0;
+  #cost = 0;
 
   constructor(options: StateComparisonOptions) {
     this.#options = options;
@@ -121,7 +128,8 @@ export class StateComparison {
     const { context, handOver, stateBytes } = this.#options;
     const { core, id } = context;
     const bytes = Math.max(this.#bytes, stateBytes());
-    const interval = this.#isRoundWanted ? bytes / BYTES_PER_MS / HASTE : Math.max(INTERVAL_MS, bytes / BYTES_PER_MS);
+    const paced = Math.max(bytes / BYTES_PER_MS, this.#cost * IDLE_PER_COST);
+    const interval = this.#isRoundWanted ? paced / HASTE : Math.max(INTERVAL_MS, paced);
     const { members } = decodeConfiguration(core.configuration);
     const holders = members.filter((member) => !hasRole(member, MemberRole.WITNESS)).map((member) => member.id);
     if (context.now() - this.#lastRound >= interval && (holders.length > 1 || this.result !== NO_CORRUPTION)) {
@@ -129,7 +137,7 @@ export class StateComparison {
       const request = {
         get: "digest",
         index: core.last,
-        timeout: Math.ceil(TIMEOUT_MS + bytes / MIN_BYTES_PER_MS),
+        timeout: Math.ceil(TIMEOUT_MS + bytes / MIN_BYTES_PER_MS + 2 * this.#cost),
       } as const;
       const ask = (member: NodeId) => (member === id ? this.#digest(request) : this.#ask<string>(member, request));
       const digests = await Promise.all(holders.map(ask));
@@ -174,8 +182,8 @@ export class StateComparison {
     const { context, runtime, turns } = this.#options;
     if (this.#isHashing || Math.max(this.#begun, context.core.snapshotIndex) > index) return undefined;
     this.#wanted?.settle();
-    const state = await new Promise<Iterable<Uint8Array> | undefined>((resolve) => {
-      const settle = (found?: Iterable<Uint8Array>) => {
+    const state = await new Promise<State | undefined>((resolve) => {
+      const settle = (found?: State) => {
         cancel();
         this.#wanted = undefined;
         resolve(found);
@@ -189,14 +197,18 @@ export class StateComparison {
     try {
       const hash = createHash("sha256");
       let bytes = 0;
-      for (const piece of state) {
+      const begun = context.now();
+      for await (const piece of state) {
         hash.update(piece);
         bytes += piece.length;
         if (!turns.hasTime()) await turns.next();
         if (!context.running) return undefined;
       }
       this.#bytes = bytes;
+      this.#cost = context.now() - begun;
       return hash.digest("hex");
+    } catch {
+      return undefined;
     } finally {
       this.#isHashing = false;
     }

@@ -1,7 +1,7 @@
 /** Runs queries on this replica's own state, after the node has confirmed that it is up to date. */
 
 import { kindOf } from "../../base/checks.js";
-import { StoppedError } from "../../node/errors.js";
+import { CorruptError, StoppedError } from "../../node/errors.js";
 import type { RaftNode } from "../../node/raft-node.js";
 import { checkData, copyData, decodeData, encodeData } from "../machine/codec.js";
 import { handlerOf, isPromise, type MaybePromise, type StateStore } from "../machine/machine.js";
@@ -104,7 +104,11 @@ export class QueryRunner {
       queue.run(() => this.#run(pending));
     };
     pending.obstacle = "no leader has confirmed that this member is up to date";
-    if (pending.isLocal) enqueue();
+    if (node.isCorrupt) this.#settle(pending, { error: new CorruptError() });
+    else if (pending.isLocal && node.health.isDamaged && !node.status.running) {
+      pending.obstacle = "this member waits for the repair of its disk";
+      this.#retry(pending);
+    } else if (pending.isLocal) enqueue();
     else node.read("index").then(enqueue, () => this.#retry(pending));
   }
 

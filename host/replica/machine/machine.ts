@@ -74,6 +74,8 @@ export interface StateStore<State = unknown> {
   readonly durability?: Durability;
   /** The state as a stream. No command runs until the stream has ended, or `resume` was called. */
   snapshot(resume: () => void): AsyncIterable<Uint8Array>;
+  /** The same as bytes that are equal on all members at one index. Without this method, their states are not compared. */
+  comparedState?(resume: () => void): AsyncIterable<Uint8Array>;
   /** Replaces the state. If the stream throws, the state must stay as it was. */
   restore(snapshot: AsyncIterable<Uint8Array>): Promise<void>;
   close?(): MaybePromise<void>;

@@ -85,9 +85,19 @@ class PlainStore<State> implements StateStore<State> {
   ) {}
 
   /** Commands wait only while the state is encoded, not while it is written. Heartbeats continue. */
-  async *snapshot(resume: () => void): AsyncGenerator<Uint8Array> {
+  snapshot(resume: () => void): AsyncGenerator<Uint8Array> {
+    return this.#encode(resume, true);
+  }
+
+  /** Equal states may share their objects differently: a constant of the program is another object after a restore. */
+  comparedState(resume: () => void): AsyncGenerator<Uint8Array> {
+    return this.#encode(resume, false);
+  }
+
+  async *#encode(resume: () => void, mayShare: boolean): AsyncGenerator<Uint8Array> {
     const { state, subject, turns } = this;
     const shared = await turns.finish(checkState(state, subject));
+    if (shared.size > 0 && !mayShare) throw new Error("a state that holds an object twice is not compared");
     const pieces = await turns.finish(joinFrames(encodeState(state, shared)));
     resume();
     for (let piece = pieces.shift(); piece !== undefined; piece = pieces.shift()) yield piece;

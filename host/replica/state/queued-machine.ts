@@ -91,6 +91,25 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
 
   snapshotStream(): AsyncIterableIterator<Uint8Array> {
     const { interpreter, store } = this.#options;
+    return this.#stream(async function* (resume) {
+      const head = new FieldWriter();
+      head.value(interpreter.snapshotHead());
+      yield head.finish();
+      yield* store.snapshot(resume);
+    });
+  }
+
+  get isComparable(): boolean {
+    return this.#options.store.comparedState !== undefined;
+  }
+
+  /** See `RaftNodeOptions.comparedState`. */
+  comparedState(): AsyncIterableIterator<Uint8Array> {
+    return this.#stream((resume) => this.#options.store.comparedState?.(resume) ?? []);
+  }
+
+  /** Reads the state as of the call. Later work waits until `read` resumes it. */
+  #stream(read: (resume: () => void) => AsyncIterable<Uint8Array> | Uint8Array[]): AsyncIterableIterator<Uint8Array> {
     const [turn, pause] = [deferred(), deferred()];
     this.#push(() => {
       turn.resolve();
@@ -101,10 +120,7 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
       try {
         await turn.promise;
         if (isClosed()) throw new Abandoned("the replica has stopped");
-        const head = new FieldWriter();
-        head.value(interpreter.snapshotHead());
-        yield head.finish();
-        yield* store.snapshot(pause.resolve);
+        yield* read(pause.resolve);
       } finally {
         pause.resolve();
       }

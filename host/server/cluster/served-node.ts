@@ -9,13 +9,33 @@ import { parseMemberAddress } from "./member-address.js";
 /** For reads and writes. */
 export type ServedNode<Result> = Pick<
   RaftNode<Result>,
-  "propose" | "read" | "tryRead" | "staleness" | "configuration" | "roles" | "status" | "isLeader" | "maxCommandBytes"
+  | "propose"
+  | "read"
+  | "tryRead"
+  | "staleness"
+  | "configuration"
+  | "roles"
+  | "status"
+  | "isLeader"
+  | "maxCommandBytes"
+  | "health"
+  | "isCorrupt"
 >;
 
 /** For the administration. */
 export type AdministeredNode = Pick<
   RaftNode<unknown>,
-  "configuration" | "roles" | "report" | "read" | "reconfigure" | "transfer" | "snapshot" | "status" | "isLeader"
+  | "configuration"
+  | "roles"
+  | "report"
+  | "read"
+  | "reconfigure"
+  | "transfer"
+  | "snapshot"
+  | "status"
+  | "isLeader"
+  | "health"
+  | "isCorrupt"
 >;
 
 type ConfiguredNode = Pick<RaftNode<unknown>, "configuration">;

@@ -8,7 +8,9 @@ import * as v from "#included/valibot";
 import { codeOf, fileProblem, reasonOf } from "../../base/fs-errors.js";
 import { decodeText, TextError } from "../../base/text.js";
 import { UsageError } from "../../base/usage-error.js";
+import { type MirroredText, readMirrored, writeMirrored } from "../../storage/mirrored-file.js";
 import { replaceFile } from "../../storage/replace-file.js";
+import { readCheckpoint } from "../../storage/wal/checkpoint.js";
 import { DAMAGE_HINT } from "../../storage/wal/errors.js";
 import type { FileSystem } from "../../storage/wal/file-system.js";
 import { NodeFileSystem } from "../../storage/wal/node-file-system.js";
@@ -83,20 +85,35 @@ const isEmptied = (bytes: Uint8Array) => bytes.every((byte) => byte === 0);
 export function readIdentity(folder: string, fileSystem = SYSTEM_FILES): NodeIdentity | undefined {
   const file = join(folder, FILE);
   const bytes = readIfThere(file, fileSystem);
-  if (bytes === undefined || isEmptied(bytes)) return undefined;
+  const { isFromCopy, text = "" } = readCopies(file, fileSystem);
+  if (bytes === undefined || (isEmptied(bytes) && !isFromCopy)) return undefined;
   try {
-    const found: unknown = JSON.parse(decodeText(bytes, file));
+    const found: unknown = JSON.parse(isFromCopy ? text : decodeText(bytes, file));
     const unfinished = v.safeParse(unfinishedSchema, found);
     if (unfinished.success) return refuseUnfinished(folder, unfinished.output.unfinished);
     return v.parse(identitySchema, found);
   } catch (error) {
     if (error instanceof UsageError) throw error;
+    // An earlier release kept no copy. Like an emptied file, the flags replace it.
+    if (!/crc32c|clusterVersion/.test(text) && hasLog(folder, fileSystem)) return undefined;
     const reason = reasonOf(error);
     throw new UsageError(
       `${file} cannot be read (${reason}). It holds {"cluster": "0x...", "id": ..., "origin": "first" or "joined"}: ` +
-        "restore it, or write it again",
+        "write it again",
     );
   }
+}
+
+function readCopies(file: string, fileSystem: FileSystem): MirroredText {
+  return readMirrored(file, (name) => {
+    const bytes = readIfThere(name, fileSystem);
+    return bytes && new TextDecoder().decode(bytes);
+  });
+}
+
+/** Whether node.json is damaged, and its copy is used. */
+export function isIdentityDamaged(folder: string, fileSystem = SYSTEM_FILES): boolean {
+  return readCopies(join(folder, FILE), fileSystem).isFromCopy;
 }
 
 /** A command was interrupted while it filled the folder. */
@@ -113,10 +130,10 @@ export async function markUnfinished(folder: string, command: string, fileSystem
   await replaceFile(join(folder, FILE), `${JSON.stringify({ unfinished: command })}\n`, fileSystem);
 }
 
-/** Whether a power failure took what node.json said. */
+/** Whether a power failure or damage took what node.json said. */
 export function isIdentityLost(folder: string, fileSystem = SYSTEM_FILES): boolean {
   const bytes = readIfThere(join(folder, FILE), fileSystem);
-  return bytes !== undefined && isEmptied(bytes);
+  return bytes !== undefined && readIdentity(folder, fileSystem) === undefined;
 }
 
 /** Durable when it resolves. If the file already has these contents, nothing is written, so a full disk does not
@@ -125,8 +142,8 @@ export async function writeIdentity(folder: string, identity: NodeIdentity, file
   const file = join(folder, FILE);
   const transport = identity.clusterVersion === undefined ? identity.transport : `${identity.transport}${BARRIER}`;
   const text = `${JSON.stringify({ ...identity, transport }, undefined, 2)}\n`;
-  const found = readIfThere(file, fileSystem);
-  if (found === undefined || new TextDecoder().decode(found) !== text) await replaceFile(file, text, fileSystem);
+  const found = readCopies(file, fileSystem);
+  if (!found.isIntact || found.text !== text) await writeMirrored(file, text, fileSystem);
 }
 
 /** Whether a node has run in this folder, which may lack its node.json. */
@@ -164,6 +181,8 @@ function isMissing(error: unknown): boolean {
 export function expectLog(folder: string, fileSystem = SYSTEM_FILES): void {
   const found = readIdentity(folder, fileSystem);
   if (found === undefined || hasLog(folder, fileSystem)) return;
+  // The checkpoint has the vote, and peers have the entries.
+  if (readCheckpoint(fileSystem, folder).checkpoint !== undefined) return;
   throw new UsageError(`${folder} holds node ${found.id}, but its log (wal-*.log) is missing. ${DAMAGE_HINT}`);
 }
 

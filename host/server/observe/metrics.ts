@@ -6,7 +6,7 @@
 import { statfs } from "node:fs/promises";
 import { Counter, collectDefaultMetrics, Gauge, Histogram, Registry } from "#included/prom-client";
 import { RoleName } from "../../core/abi.js";
-import type { NodeReport, NodeStatus } from "../../node/raft-node.js";
+import type { NodeHealth, NodeReport, NodeStatus } from "../../node/raft-node.js";
 import type { WalStats } from "../../storage/wal/wal.js";
 import type { TransportStats } from "../../transport/stats.js";
 import type { TcpStats } from "../../transport/tcp/context.js";
@@ -16,6 +16,7 @@ import type { TracerStats } from "../tracer.js";
 /** The sources of the numbers. */
 export interface MetricSources {
   status(): NodeStatus;
+  health(): NodeHealth;
   transport(): TransportStats;
   storage(): WalStats;
   /** The leader's view of each follower's progress. */
@@ -140,6 +141,7 @@ export class Metrics {
     this.#gauge("metalraft_disk_hangs", "1 while the disk takes writes and makes none durable.", () =>
       Number(sources.status().diskHangs),
     );
+    this.#health(sources);
     followers(registers, sources);
     if (sources.folder !== undefined) diskSpace(registers, sources.folder);
     this.#syncs = new Histogram({
@@ -197,6 +199,35 @@ export class Metrics {
   /** The log was synced in this many ms. */
   observeSync(duration: number): void {
     this.#syncs.observe(duration / 1000);
+  }
+
+  #health(sources: MetricSources): void {
+    const flag = (name: string, help: string, read: (health: NodeHealth) => boolean) =>
+      this.#gauge(name, help, () => Number(read(sources.health())));
+    flag(
+      "metalraft_disk_damaged",
+      "1 while the log or a snapshot has damage that is not repaired yet.",
+      (now) => now.isDamaged,
+    );
+    flag(
+      "metalraft_entries_lost",
+      "1 while the node waits for entries of which no member has a copy.",
+      (now) => now.hasLostEntries,
+    );
+    flag(
+      "metalraft_corrupt",
+      "1 while the members' states differ (alarm CORRUPT).",
+      (now) => now.corruption !== undefined,
+    );
+    flag("metalraft_corrupt_here", "1 while this node's state differs from a majority's.", ({ corruption }) =>
+      (corruption?.outliers ?? []).includes(sources.status().id),
+    );
+    this.#counter(
+      "metalraft_disk_damage_found_total",
+      "Times that damage was found.",
+      () => sources.health().damageFound,
+    );
+    this.#counter("metalraft_disk_repairs_total", "Times that damage was repaired.", () => sources.health().repairs);
   }
 
   #gauge(name: string, help: string, read: () => number): void {

@@ -1,6 +1,12 @@
 /** The backend of the store's service: a node of a cluster, or a machine in memory. */
 
+import type { Corruption } from "../../node/raft-node.js";
+
 export interface StoreBackend {
+  /** The members whose states differ from the others'; undefined if none does. */
+  readonly corruption?: Corruption | undefined;
+  /** Whether this node's state differs from a majority's. */
+  readonly isCorrupt?: boolean;
   /** This node's id. */
   readonly member: number;
   /** The current term. */

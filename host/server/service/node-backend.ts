@@ -21,7 +21,7 @@ import type { BackendProgress, CallLimits, StoreBackend } from "./backend.js";
 
 export type BackendNode = Pick<
   RaftNode<KvResult>,
-  "propose" | "read" | "tryRead" | "status" | "term" | "isLeader" | "configuration" | "roles"
+  "propose" | "read" | "tryRead" | "status" | "term" | "isLeader" | "configuration" | "roles" | "health" | "isCorrupt"
 >;
 
 export interface NodeBackendOptions {
@@ -56,6 +56,14 @@ export class NodeBackend implements StoreBackend {
 
   get term(): number {
     return this.#options.node.term;
+  }
+
+  get corruption(): StoreBackend["corruption"] {
+    return this.#options.node.health.corruption;
+  }
+
+  get isCorrupt(): boolean {
+    return this.#options.node.isCorrupt;
   }
 
   progress(): BackendProgress {

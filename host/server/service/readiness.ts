@@ -4,6 +4,7 @@
  */
 
 import { StoreError } from "../../kv/errors.js";
+import { CorruptError } from "../../node/errors.js";
 import { type ServerRuntime, sleep } from "../environment/runtime.js";
 import type { StoreBackend } from "./backend.js";
 import { ReadinessBarrier } from "./readiness-barrier.js";
@@ -38,7 +39,7 @@ export class Readiness {
   }
 
   get isReady(): boolean {
-    return this.#barrier.isOpen;
+    return this.#barrier.isOpen && this.#backend.isCorrupt !== true;
   }
 
   /** Whether a client that has just connected is let in: see {@link ReadinessBarrier.admits}. */
@@ -78,6 +79,10 @@ export class Readiness {
   /** Resolves when this node can serve clients. @throws {StoreError} if only another node can, or if that is not so by the deadline */
   async ready(needsState: boolean, deadline: number): Promise<void> {
     this.#expectHere(needsState);
+    if (this.#backend.isCorrupt === true) {
+      if (needsState) throw new StoreError("ErrUnhealthy", new CorruptError().message);
+      return;
+    }
     // A witness has nothing to catch up with.
     const isWitness = this.#backend.checkMember(true) !== undefined;
     if (isWitness || this.isReady || (await this.#barrier.opens(this.#patience(deadline)))) return;

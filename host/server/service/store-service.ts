@@ -409,6 +409,12 @@ export class StoreService {
     };
   }
 
+  /** The members for which the alarm CORRUPT is raised. */
+  corruptMembers(): number[] {
+    const { disputed = [], outliers = [] } = this.#backend.corruption ?? {};
+    return [...outliers, ...disputed];
+  }
+
   /** Why nothing can be added now; undefined if there is room. Deleting and compacting make room. */
   checkSpace(): StoreError | undefined {
     return checkSpace(this.#machine.space, this.#quota);

@@ -197,6 +197,7 @@ export function isRecordHeader(view: DataView, at: number, salt: number, offset:
   return (
     view.getUint32(at + RECORD_SALT, true) === salt &&
     view.getUint32(at + RECORD_OFFSET, true) === offset &&
+    view.getUint32(at + RECORD_DURABLE, true) <= offset &&
     view.getUint32(at + RECORD_LENGTH, true) % RECORD_ALIGNMENT === 0
   );
 }
@@ -210,6 +211,11 @@ export function isRecordSound(bytes: Uint8Array, view: DataView, at: number): bo
 /** The salt in the header at `at`, which may be no header at all. */
 export function claimedSalt(view: DataView, at: number): number {
   return view.getUint32(at + RECORD_SALT, true);
+}
+
+/** Whether the header at `at` has this salt and offset, whatever its other fields are. */
+export function claimsPlace(view: DataView, at: number, salt: number, offset: number): boolean {
+  return claimedSalt(view, at) === salt && view.getUint32(at + RECORD_OFFSET, true) === offset;
 }
 
 /** Whether the bytes at `at` were a header of this segment at this offset, even if one of its fields is damaged. */

@@ -1,6 +1,7 @@
 /** `owner.json` in the folder of a log: whose log it is. Under another name, any other note in that folder. */
 
 import type { OwnerNote } from "../../traits/storage.js";
+import { readMirrored, writeMirrored } from "../mirrored-file.js";
 import { replaceFile } from "../replace-file.js";
 import { CheckedFileSystem } from "./checked-file-system.js";
 import type { FileSystem } from "./file-system.js";
@@ -19,9 +20,30 @@ export class OwnerFile implements OwnerNote {
   }
 
   read(): string | undefined {
+    return this.#read().text;
+  }
+
+  /** Other notes have a checksum of their own. */
+  write(text: string): Promise<void> {
+    return (this.name === NAME ? writeMirrored : replaceFile)(this.#file, text, this.fileSystem);
+  }
+
+  async repair(): Promise<boolean> {
+    const { isFromCopy, isIntact, text } = this.#read();
+    // A note without a right checksum is left as it is: it may be damaged.
+    const isSealed = text !== undefined && (isFromCopy || text !== this.#readFile(this.#file));
+    if (isSealed && !isIntact) await this.write(text);
+    return isFromCopy;
+  }
+
+  #read() {
+    return readMirrored(this.#file, (file) => this.#readFile(file));
+  }
+
+  #readFile(name: string): string | undefined {
     const fs = new CheckedFileSystem(this.fileSystem);
-    if (!fs.list(this.folder).includes(this.name)) return undefined;
-    const file = fs.open(this.#file, "read");
+    if (!fs.list(this.folder).includes(name.slice(this.folder.length + 1))) return undefined;
+    const file = fs.open(name, "read");
     try {
       const bytes = new Uint8Array(file.size());
       file.read(bytes, 0);
@@ -29,9 +51,5 @@ export class OwnerFile implements OwnerNote {
     } finally {
       file.close();
     }
-  }
-
-  write(text: string): Promise<void> {
-    return replaceFile(this.#file, text, this.fileSystem);
   }
 }

@@ -9,6 +9,7 @@
 import type { FileWindow } from "./file-window.js";
 import {
   claimedSalt,
+  claimsPlace,
   findFlippedBit,
   isRecordHeader,
   isRecordSound,
@@ -79,7 +80,7 @@ function isTorn({ salt, sectorBytes = SECTOR_BYTES, size, window }: Tail, bad: n
     return isZero(Math.max(bad, start), Math.min(size, start + sectorBytes));
   };
   const header = new DataView(window.copy(bad, RECORD_HEADER_BYTES, size).buffer);
-  const isOwn = isRecordHeader(header, 0, salt, bad);
+  const isOwn = claimsPlace(header, 0, salt, bad);
   const end = bad + recordSize(header, 0);
   // Entries may contain zeros of their own. If one bit elsewhere explains the checksum, these are no sign of a tear.
   const flipped = isOwn && end <= size ? findFlippedBit(window.copy(bad, end - bad, size)) : undefined;

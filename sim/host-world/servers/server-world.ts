@@ -153,6 +153,8 @@ export class ServerWorld extends World implements ServerContext, Registry {
 
   protected check(): void {
     for (const { endpoint, id, identity } of this.#touched) {
+      const corruption = endpoint?.server.node.health.corruption;
+      if (corruption !== undefined) this.violate("convergence", `states differ: ${JSON.stringify(corruption)}`);
       if (endpoint?.server.node.isLeader !== true || identity === NO_IDENTITY) continue;
       const { commit, term } = endpoint.server.status;
       this.#commits = Math.max(this.#commits, commit);

@@ -59,6 +59,6 @@ test("a node refuses the log of another node, and of another cluster", async () 
   const refused = it.start(2, { members: members(2), storage });
   await expect(refused).rejects.toThrow("the log is that of node 1 of cluster 77n, and this is node 2 of cluster 77n");
   await expect(it.start(1, { cluster: 78n, storage })).rejects.toThrow(StorageError);
-  writeFileSync(`${folder}/owner.json`, "{");
+  for (const name of ["owner.json", "owner.json.copy"]) writeFileSync(`${folder}/${name}`, "{");
   await expect(it.start(1, { storage })).rejects.toThrow("owner.json");
 });

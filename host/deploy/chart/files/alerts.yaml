@@ -41,6 +41,28 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: The disk of {{ $labels.instance }} takes writes and makes none durable.
+      - alert: MetalraftDiskDamaged
+        expr: metalraft_disk_damaged == 1
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: The disk of {{ $labels.instance }} is damaged, and has not been repaired.
+      # A repair at a start has ended before the first scrape, so the counter is not seen to rise.
+      - alert: MetalraftDiskRepaired
+        expr: metalraft_disk_repairs_total > 0 unless metalraft_disk_repairs_total == metalraft_disk_repairs_total offset 1h
+        labels: { severity: warning }
+        annotations:
+          summary: The disk of {{ $labels.instance }} was damaged and is repaired. It may be failing.
+      - alert: MetalraftEntriesLost
+        expr: max by (namespace, job) (metalraft_entries_lost) == 1
+        labels: { severity: critical }
+        annotations:
+          summary: No member of {{ $labels.job }} has a copy of some entries. See the event entries-lost.
+      - alert: MetalraftCorrupt
+        expr: max by (namespace, job) (metalraft_corrupt) == 1
+        labels: { severity: critical }
+        annotations:
+          summary: The states of the members of {{ $labels.job }} differ. See the event corrupt.
       - alert: MetalraftSlowDisk
         expr: >-
           histogram_quantile(0.99, sum by (namespace, job, instance, le) (rate(metalraft_wal_sync_duration_seconds_bucket[5m])))

@@ -23,6 +23,9 @@ export function systemRoutes(store: StoreService): Route[] {
 async function problemOf(store: StoreService, query: URLSearchParams, deadline: number): Promise<string> {
   const isFull = store.checkSpace() !== undefined;
   if (isFull && !query.getAll("exclude").includes("NOSPACE")) return "ALARM NOSPACE";
+  // The other members go on serving.
+  const isCorrupt = store.corruptMembers().includes(store.status().header.member);
+  if (isCorrupt && !query.getAll("exclude").includes("CORRUPT")) return "ALARM CORRUPT";
   const isLocal = query.get("serializable") === "true";
   if (!isLocal && store.status().leader === 0) return "RAFT NO LEADER";
   const freshness = isLocal ? "serializable" : "linearizable";

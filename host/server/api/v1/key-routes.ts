@@ -1,6 +1,7 @@
 /** The resources of the store: single keys, and transactions over several. Writes are in key-writes.ts. */
 
 import type { KvEntry, KvMachine } from "../../../kv/machine.js";
+import { CorruptError } from "../../../node/errors.js";
 import type { Permit } from "../../auth/access-control.js";
 import { isWitness, keepsState } from "../../cluster/served-node.js";
 import { HttpError } from "../../net/http/http-error.js";
@@ -71,6 +72,7 @@ class KeyReads {
       const message = "this node is a witness, which has no state: ask another, or without consistency=local";
       throw new HttpError(409, "no state", message, true);
     }
+    if (this.options.node.isCorrupt) throw new HttpError(503, "not ready", new CorruptError().message, true);
     const { local } = this.options;
     const headers = local.headers();
     const entry = this.#entry(key);
@@ -92,7 +94,7 @@ class KeyReads {
         if (permitted instanceof Promise) await permitted;
         return valueAnswer(key, this.#entry(key), this.#applied());
       },
-      isDoneHere: () => keepsState(node),
+      isDoneHere: () => keepsState(node) && (!node.isCorrupt || node.isLeader),
       effect: "none",
       hint: "",
       request: { method: exchange.method, target: exchange.url, body: NO_BYTES, idempotencyKey: undefined },

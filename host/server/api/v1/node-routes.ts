@@ -151,6 +151,9 @@ export function statusBody({
 function readiness({ local, node, status }: NodeRoutesOptions, isVerbose: boolean): Answer {
   const { applied, commit, diskHangs, leader } = status();
   if (diskHangs) return textAnswer(503, "the disk hangs: nothing that is written becomes durable\n");
+  if (node.isCorrupt) return textAnswer(503, "this node's state differs from that of the other members\n");
+  if (node.health.isDamaged && !status().running)
+    return textAnswer(503, "this node waits for the repair of its disk\n");
   if (leader === 0) return textAnswer(503, "no leader is known\n");
   if (local.isPartial && !isWitness(node)) return textAnswer(503, "this node is still catching up with the leader\n");
   if ((node.roles() & MemberRole.PROMOTE) !== 0) return textAnswer(503, "this node is no voter yet\n");

@@ -35,6 +35,13 @@ export interface NodeEventsOptions {
   readonly traceOf: (change: Change) => string | undefined;
 }
 
+/** The notices of a node that are not warnings. */
+const NOTICE_LEVELS: Partial<Record<NodeNotice["kind"], "info" | "error">> = {
+  "entries-lost": "error",
+  corrupt: "error",
+  "states-agree": "info",
+};
+
 export class NodeEvents {
   readonly #options: NodeEventsOptions;
   /** Those of the configuration that was in effect last; undefined until the node has started. */
@@ -128,7 +135,7 @@ export class NodeEvents {
   /** Something that the node can handle. */
   notice({ kind, message }: NodeNotice, isDiskHanging: boolean): void {
     if (kind !== "disk-hangs") {
-      this.#say("warn", kind, {}, message);
+      this.#say(NOTICE_LEVELS[kind] ?? "warn", kind, {}, message);
       return;
     }
     this.#isDiskHanging = isDiskHanging;

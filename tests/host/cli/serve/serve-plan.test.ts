@@ -123,7 +123,7 @@ describe("a folder", () => {
   test("with a file that cannot be read is refused, with a way out", () => {
     const data = folder();
     writeFileSync(join(data, "node.json"), "{");
-    expect(() => checkFolder(data, own)).toThrow(/node\.json cannot be read.*restore it/);
+    expect(() => checkFolder(data, own)).toThrow(/node\.json cannot be read.*write it again/);
   });
 });
 

@@ -11,6 +11,7 @@ function metricsOf(more: Partial<MetricSources> = {}): Metrics {
   );
   return new Metrics({
     status: () => node.status,
+    health: () => node.health,
     report: () => ({ members: [] }),
     transport: emptyStats,
     storage: () => ({ syncs: 0, bytes: 0 }),
@@ -96,4 +97,22 @@ test("requests are counted by how long they took", async () => {
     `${name}_count{${labels}} 4`,
   ]);
   expect(await read(metrics, `${name}_count`)).toHaveLength(2);
+});
+
+test("damage, repairs and states that differ are shown", async () => {
+  const corruption = { index: 5, outliers: [2], disputed: [] };
+  const metrics = metricsOf({
+    health: () => ({ isDamaged: true, hasLostEntries: false, damageFound: 3, repairs: 2, corruption }),
+  });
+  const lines = await Promise.all(
+    ["disk_dam", "disk_rep", "entries_lost", "corrupt"].map((name) => read(metrics, `metalraft_${name}`)),
+  );
+  expect(lines.flat()).toEqual([
+    "metalraft_disk_damaged 1",
+    "metalraft_disk_damage_found_total 3",
+    "metalraft_disk_repairs_total 2",
+    "metalraft_entries_lost 0",
+    "metalraft_corrupt 1",
+    "metalraft_corrupt_here 0",
+  ]);
 });

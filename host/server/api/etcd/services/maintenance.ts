@@ -32,7 +32,9 @@ export function maintenanceMethods(context: Context, { administration, backups }
     Alarm: async () => {
       const { member } = store.status().header;
       const isFull = store.checkSpace() !== undefined;
-      return { header: header(), alarms: isFull ? [{ memberID: BigInt(member), alarm: AlarmType.NOSPACE }] : [] };
+      const full = isFull ? [{ memberID: BigInt(member), alarm: AlarmType.NOSPACE }] : [];
+      const corrupt = store.corruptMembers().map((id) => ({ memberID: BigInt(id), alarm: AlarmType.CORRUPT }));
+      return { header: header(), alarms: [...full, ...corrupt] };
     },
     Status: async () => {
       const { appliedIndex, committedIndex, isLearner, leader, quotaBytes, sizeBytes, sizeInUseBytes } = store.status();
@@ -53,6 +55,7 @@ export function maintenanceMethods(context: Context, { administration, backups }
         errors: [
           ...(leader === 0 ? ["etcdserver: no leader"] : []),
           ...(store.checkSpace() === undefined ? [] : [`memberID:${answer.memberId} alarm:NOSPACE `]),
+          ...store.corruptMembers().map((id) => `memberID:${id} alarm:CORRUPT `),
         ],
         downgradeInfo: {},
       };

@@ -61,6 +61,9 @@ export class FakeNode implements ServedNode<KvResult>, AdministeredNode {
     return this.leader === this.id;
   }
 
+  isCorrupt = false;
+  health = { isDamaged: false, hasLostEntries: false, damageFound: 0, repairs: 0, corruption: undefined };
+
   get status(): NodeStatus {
     const { applied, commit, configurationIndex, id, joint, leader, pending } = this;
     return {

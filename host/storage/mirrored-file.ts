@@ -1,0 +1,60 @@
+/**
+ * Small JSON files that survive a bad sector. The object gets a first field `crc32c`, the checksum of the text without it, and is written twice:
+ * as `NAME` and as `NAME.copy`. A file from an earlier release, or one that was edited, counts if it is JSON.
+ */
+
+import { crc32c } from "@node-rs/crc32";
+import { replaceFile } from "./replace-file.js";
+import type { FileSystem } from "./wal/file-system.js";
+
+const COPY = ".copy";
+const SEALED = /^(\{\s*)"crc32c": ?"([0-9a-f]{8})",\s*/;
+
+export interface MirroredText {
+  /** Without the checksum. Undefined if there is no such file. */
+  readonly text: string | undefined;
+  /** Whether the file is damaged, and the text is that of the copy. */
+  readonly isFromCopy: boolean;
+  /** Whether both files hold this text with its checksum. */
+  readonly isIntact: boolean;
+}
+
+/** @param read returns the text of a file; undefined if there is none */
+export function readMirrored(file: string, read: (file: string) => string | undefined): MirroredText {
+  const found = read(file);
+  if (found === undefined) return { text: undefined, isFromCopy: false, isIntact: false };
+  const own = unseal(found);
+  const sealedCopy = read(file + COPY) ?? "";
+  const copy = unseal(sealedCopy);
+  if (own !== undefined) return { text: own, isFromCopy: false, isIntact: own === copy };
+  // Rot keeps the length of a file; most edits do not.
+  const isRotten = SEALED.test(found) && found.length === sealedCopy.length;
+  const isFromCopy = copy !== undefined && (isRotten || !isJson(found));
+  return { text: isFromCopy ? copy : found, isFromCopy, isIntact: false };
+}
+
+/** Like {@link replaceFile}. @param text a JSON object with at least one field; anything else gets no checksum */
+export async function writeMirrored(file: string, text: string, fileSystem?: FileSystem): Promise<void> {
+  const sealed = text.replace(/^\{(\s*)(?=")/, (start, space) => `${start}"crc32c": "${checksumOf(text)}",${space}`);
+  await replaceFile(file + COPY, sealed, fileSystem);
+  await replaceFile(file, sealed, fileSystem);
+}
+
+/** The text without its checksum; undefined if that is missing or wrong. */
+function unseal(sealed: string): string | undefined {
+  const text = sealed.replace(SEALED, "$1");
+  return SEALED.exec(sealed)?.[2] === checksumOf(text) ? text : undefined;
+}
+
+function checksumOf(text: string): string {
+  return crc32c(new TextEncoder().encode(text)).toString(16).padStart(8, "0");
+}
+
+function isJson(text: string): boolean {
+  try {
+    JSON.parse(text);
+    return true;
+  } catch {
+    return false;
+  }
+}

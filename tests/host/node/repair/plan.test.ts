@@ -1,0 +1,104 @@
+/** The safety rules of a repair, on inventories alone. */
+
+import { expect, test } from "vitest";
+import { MemberRole } from "../../../../host/core/abi.js";
+import type { Inventory } from "../../../../host/node/repair/inventory.js";
+import { planRepair, type Situation } from "../../../../host/node/repair/plan.js";
+import type { Span } from "../../../../host/traits/repair.js";
+
+const MEMBERS = [1, 2, 3].map((id) => ({ id }));
+
+/** A log with one digit for the term of each entry, and "?" for a damaged one. */
+function log(terms: string, more: Partial<Inventory> = {}): Inventory {
+  const spans: Span[] = [];
+  for (const { 0: run, index } of terms.matchAll(/(\d)\1*/g)) {
+    const before = terms[index - 1] ?? "0";
+    spans.push({
+      first: index + 1,
+      last: index + run.length,
+      term: Number(run[0]),
+      parent: before === "?" ? undefined : Number(before),
+    });
+  }
+  const term = more.term ?? spans.at(-1)?.term ?? 0;
+  const bound = { index: terms.length, term: terms.endsWith("?") ? term : (spans.at(-1)?.term ?? 0) };
+  const configuration = { index: 0, members: MEMBERS };
+  return {
+    term,
+    isLeader: false,
+    isRunning: !terms.includes("?"),
+    commit: 0,
+    bound,
+    spans,
+    snapshots: [],
+    configuration,
+    ...more,
+  };
+}
+
+/** The verdict for node 1. @param inventories by id; undefined for a silent node */
+function plan(inventories: readonly (Inventory | undefined)[], more: Partial<Situation> = {}) {
+  const answered = inventories.flatMap((inventory, i) =>
+    inventory === undefined ? [] : [[i + 1, inventory] as const],
+  );
+  const verdict = planRepair({ id: 1, vote: 2, endsAtSnapshot: false, inventories: new Map(answered), ...more });
+  if (verdict.kind !== "repair") return verdict;
+  const { fetches, snapshot } = verdict.recipe;
+  const parts = fetches.map(({ first, from, last, term }) => `${first}-${last}/${term}@${from}`);
+  const base = snapshot === undefined ? [] : [`snapshot ${snapshot.index}@${snapshot.from}`];
+  return [...base, ...parts, `term ${verdict.hardState.term} vote ${verdict.hardState.vote}`].join(", ");
+}
+
+test("only the missing entries are fetched, from any node", () => {
+  expect(plan([log("11??11"), log("111?11"), log("11?111")])).toBe("1-2/1@1, 3-3/1@2, 4-4/1@3, 5-6/1@1, term 1 vote 2");
+});
+
+test("entries of another branch never fill a gap", () => {
+  expect(plan([log("11?33"), log("1122")])).toEqual({ kind: "wait", silent: [3] });
+  // The gap hides a truncation: entry 3 of term 1 is not in the log.
+  expect(plan([log("111?22"), log("112222")])).toBe("1-2/1@1, 3-4/2@2, 5-6/2@1, term 2 vote 2");
+});
+
+test("a shorter log does not do while the lost entries may be committed", () => {
+  expect(plan([log("111?"), log("111")])).toEqual({ kind: "wait", silent: [3] });
+  expect(plan([log("111?"), log("111"), log("111?")])).toEqual({ kind: "lost", entries: [{ first: 4, last: 4 }] });
+  expect(plan([log("111?"), log("111"), log("111")])).toBe("1-3/1@1, term 1 vote 2");
+});
+
+test("a later log does, and brings its term", () => {
+  expect(plan([log("111?"), log("1122")])).toBe("1-2/1@1, 3-3/2@2, term 2 vote 0");
+});
+
+test("a leader's log does, unless this node may have acknowledged a later leader", () => {
+  expect(plan([log("11???"), log("111", { isLeader: true })])).toBe("1-2/1@1, 3-3/1@2, term 1 vote 2");
+  expect(plan([log("11???", { term: 2 }), log("111", { isLeader: true })])).toEqual({ kind: "wait", silent: [3] });
+});
+
+test("nothing is dropped that a leader may still commit", () => {
+  const five = { configuration: { index: 0, members: [1, 2, 3, 4, 5].map((id) => ({ id })) } };
+  const leader = log("11?", { ...five, isLeader: true, isRunning: true });
+  expect(plan([log("11?", five), leader, log("11", five), log("11", five), log("11", five)])).toMatchObject({
+    kind: "lost",
+  });
+});
+
+test("a lost vote needs every voter, and a term above all of theirs", () => {
+  expect(plan([log("1?1"), log("111", { isLeader: true })], { vote: undefined })).toEqual({
+    kind: "wait",
+    silent: [3],
+  });
+  expect(plan([log("1?1"), log("111"), log("111", { term: 4 })], { vote: undefined })).toMatch(/term 5 vote 0$/);
+});
+
+test("a snapshot replaces entries only if it is in the same log", () => {
+  const snapshots = (index: number, term: number) => ({ snapshots: [{ index, term, bytes: 9 }] });
+  expect(plan([log("1??11", snapshots(3, 1))])).toBe("snapshot 3@1, 4-5/1@1, term 1 vote 2");
+  expect(plan([log("1??22"), log("???", snapshots(3, 1))])).toEqual({ kind: "wait", silent: [3] });
+  expect(plan([log("1??11"), log("???????", snapshots(7, 1))])).toBe("snapshot 7@2, term 1 vote 2");
+});
+
+test("a witness has no data to give, and shows that an entry may be committed", () => {
+  const members = [{ id: 1 }, { id: 2 }, { id: 3, roles: MemberRole.VOTER | MemberRole.WITNESS }];
+  const witness = log("111", { configuration: { index: 0, members } });
+  expect(plan([log("11?"), log("11"), witness])).toEqual({ kind: "lost", entries: [{ first: 3, last: 3 }] });
+});

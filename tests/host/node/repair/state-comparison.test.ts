@@ -1,0 +1,51 @@
+/** Members compare the digests of their states. */
+
+import { expect, test } from "vitest";
+import { CorruptError } from "../../../../host/index.js";
+import { judge } from "../../../../host/node/repair/state-comparison.js";
+import { DiskCluster, type DiskClusterOptions } from "./disk-cluster.js";
+
+const COMPARED: DiskClusterOptions = { more: (machine) => ({ comparedState: () => machine.snapshot() }) };
+
+test("equal states raise no alarm, also under writes", async () => {
+  const cluster = await DiskCluster.with(1, COMPARED);
+  const [, follower] = await cluster.roles();
+  for (let round = 0; round < 2; round++) {
+    // A member that starts asks for a comparison.
+    await cluster.stop(follower);
+    await cluster.start(follower);
+    await cluster.write(400, 2);
+  }
+  expect(cluster.ids.flatMap((id) => cluster.said(id, "corrupt"))).toEqual([]);
+});
+
+test.each([0, 1])(
+  "the odd one out serves no reads and does not lead, until it agrees again: member %i",
+  async (nth) => {
+    const cluster = await DiskCluster.with(5, COMPARED);
+    const odd = (await cluster.roles())[nth] as number;
+    const { machine, node } = cluster.member(odd);
+    const [right = ""] = machine.applied.splice(2, 1, "wrong");
+    await cluster.until(() => cluster.ids.every((id) => cluster.member(id).node.health.corruption !== undefined));
+    await cluster.until(() => ![undefined, odd].includes(cluster.leaderNow));
+    await expect(node.read("index")).rejects.toThrow(CorruptError);
+    for (const id of cluster.ids) expect(cluster.member(id).node.health.corruption?.outliers).toEqual([odd]);
+    await cluster.settle(cluster.member(cluster.leaderNow as number).node.read("index"));
+    machine.applied[2] = right;
+    await cluster.until(() => !node.isCorrupt);
+    expect(cluster.said(odd, "states-agree")).toHaveLength(1);
+  },
+);
+
+test("a round judges only the members that took part", () => {
+  const none = { index: 0, outliers: [], disputed: [] };
+  const round = (before: Parameters<typeof judge>[0], digests: string, members = [1, 2, 3]) => {
+    const answers = [...digests].flatMap((digest, i) => (digest === "-" ? [] : [[i + 1, digest] as const]));
+    return judge(before, 9, new Map(answers), members);
+  };
+  const odd = round(none, "aab");
+  expect(odd).toEqual({ index: 9, outliers: [3], disputed: [] });
+  expect(round(none, "ab-")).toEqual({ index: 9, outliers: [], disputed: [1, 2] });
+  expect([round(odd, "aa-"), round(odd, "a-b"), round(odd, "--b")]).toEqual([odd, odd, odd]);
+  expect([round(odd, "a-a").outliers, round(odd, "aa-", [1, 2]).outliers]).toEqual([[], []]);
+});

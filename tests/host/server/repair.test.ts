@@ -1,0 +1,81 @@
+/** Servers with damaged files, and with a state that differs. */
+
+import { readFileSync, writeFileSync } from "node:fs";
+import { expect, test } from "vitest";
+import type { Server } from "../../../host/server/server.js";
+import {
+  claimedSalt,
+  recordDurable,
+  recordSize,
+  SEGMENT_HEADER_BYTES,
+  sealRecord,
+} from "../../../host/storage/wal/format.js";
+import { eventually } from "../../integration/harness.js";
+import { Nodes, places } from "./service/nodes.js";
+
+const IDS = [1, 2, 3];
+
+async function get(server: Server, url: string): Promise<string> {
+  const { body, status } = await server.handle({ method: "GET", url });
+  return `${status} ${body}`;
+}
+
+/** Three stopped servers, each of which has the keys 1 to 3 in its first segment. */
+async function stoppedCluster(): Promise<Nodes> {
+  const nodes = new Nodes(await places(3));
+  const servers = await Promise.all(IDS.map((id) => nodes.start(id)));
+  const leader = servers[(await nodes.leader()) - 1] as Server;
+  await eventually("identities", () => servers.every(({ identity }) => identity !== 0n) || undefined);
+  for (const id of IDS)
+    expect((await leader.handle({ method: "PUT", url: `/v1/kv/${id}`, body: `value-${id}` })).status).toBe(200);
+  for (const server of servers) expect(await get(server, "/v1/kv/3")).toBe("200 value-3");
+  for (const id of IDS) await nodes.stop(id);
+  return nodes;
+}
+
+function change(file: string, from: string, to: string): Buffer {
+  const bytes = readFileSync(file);
+  bytes.write(to, bytes.indexOf(from));
+  writeFileSync(file, bytes);
+  return bytes;
+}
+
+test("servers heal their logs and node.json, and count it", async () => {
+  const nodes = await stoppedCluster();
+  for (const id of IDS) change(`${nodes.folder}/${id}/wal-0000000001.log`, `value-${id}`, "V");
+  const intact = readFileSync(`${nodes.folder}/1/node.json`, "utf8");
+  change(`${nodes.folder}/1/node.json`, '"id": 1', '"id": 3');
+  const first = await nodes.start(1);
+  expect(await get(first, "/readyz")).toBe("503 this node waits for the repair of its disk\n");
+  expect(await get(first, "/metrics")).toContain("\nmetalraft_disk_damaged 1\n");
+  expect(readFileSync(`${nodes.folder}/1/node.json`, "utf8")).toBe(intact);
+  for (const server of [first, await nodes.start(2), await nodes.start(3)]) {
+    await server.node.repaired();
+    for (const id of IDS) expect(await get(server, `/v1/kv/${id}`)).toBe(`200 value-${id}`);
+    expect(await get(server, "/metrics")).toContain("\nmetalraft_disk_repairs_total 1\n");
+  }
+});
+
+test("a wrong value under a right checksum raises CORRUPT, and is never served", async () => {
+  const nodes = await stoppedCluster();
+  const file = `${nodes.folder}/3/wal-0000000001.log`;
+  const bytes = change(file, "value-2", "wrong-2");
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  for (let at = SEGMENT_HEADER_BYTES; at < bytes.length; at += recordSize(view, at)) {
+    sealRecord(bytes, view, at, { salt: claimedSalt(view, at), offset: at, durable: recordDurable(view, at) });
+  }
+  writeFileSync(file, bytes);
+  const [sound, , odd] = (await Promise.all(IDS.map((id) => nodes.start(id)))) as [Server, Server, Server];
+  await eventually("the alarm", () => (odd.node.isCorrupt && sound.node.health.corruption) || undefined);
+  for (const server of [sound, odd]) {
+    const { body } = await server.handle({ method: "POST", url: "/v3/maintenance/alarm", body: "{}" });
+    expect(JSON.parse(`${body}`).alarms).toEqual([{ memberID: "3", alarm: "CORRUPT" }]);
+    // The odd one asks the leader.
+    expect(await get(server, "/v1/kv/2")).toBe("200 value-2");
+  }
+  for (const url of ["/v1/kv/2?consistency=local", "/v1/keys?key=2", "/v1/keys?key=2&consistency=local", "/readyz"]) {
+    expect(await get(odd, url), url).toMatch(/^503 .*differs/);
+  }
+  const range = JSON.stringify({ key: btoa("2"), serializable: true });
+  expect((await odd.handle({ method: "POST", url: "/v3/kv/range", body: range })).status).toBe(503);
+});
