@@ -50,6 +50,7 @@ export interface ClusterStoreOptions {
   readonly passwords?: Passwords | undefined;
   readonly historyBytes: number;
   readonly quotaBytes: number;
+  readonly watchProgressInterval: number;
 }
 
 /** How many bytes longer than a value another node's response may be. */

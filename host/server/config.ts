@@ -11,7 +11,7 @@ import type { BoardPlan } from "./cluster/boards.js";
 import type { MemberSpec } from "./lifecycle/cluster-spec.js";
 import type { NodeIdentity } from "./lifecycle/data-dir.js";
 import { DEFAULT_CLIENT_RATE } from "./net/rate-limiter.js";
-import { checkQuota, DEFAULT_HISTORY_BYTES, DEFAULT_QUOTA_BYTES } from "./service/limits.js";
+import { checkQuota, DEFAULT_HISTORY_BYTES, DEFAULT_QUOTA_BYTES, DEFAULT_WATCH_PROGRESS_MS } from "./service/limits.js";
 import type { NodeTracing } from "./tracer.js";
 import type { ServerTuning } from "./tuning.js";
 
@@ -73,6 +73,7 @@ export const DEFAULT_TUNING: ServerTuning = {
   keepEntries: SERVER_CAPACITY.keepEntries,
   historyBytes: DEFAULT_HISTORY_BYTES,
   quotaBytes: DEFAULT_QUOTA_BYTES,
+  watchProgressInterval: DEFAULT_WATCH_PROGRESS_MS,
   clientRate: DEFAULT_CLIENT_RATE,
   leaseDrift: SERVER_CAPACITY.leaseDrift,
   quiesceRounds: SERVER_CAPACITY.quiesceRounds,

@@ -283,6 +283,7 @@ export class Server {
       usersMemory: this.#persistence.usersMemory,
       passwords,
       timeout: this.#tuning.requestTimeout,
+      watchProgressInterval: this.#tuning.watchProgressInterval,
       historyBytes: this.#tuning.historyBytes,
       quotaBytes: this.#tuning.quotaBytes,
       onRemoved: () => this.#events.removed(),

@@ -18,6 +18,8 @@ export interface ServerTuning {
   readonly historyBytes: number;
   /** Bytes that the store may take before it refuses to grow. */
   readonly quotaBytes: number;
+  /** ms between two progress messages to a watch that asks for them and has no events. */
+  readonly watchProgressInterval: number;
   /** Requests per second from one address; 0: no limit. */
   readonly clientRate: number;
   /** How far two clocks may drift apart, in thousandths; 0: no lease reads. */

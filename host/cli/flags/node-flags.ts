@@ -62,6 +62,12 @@ export function addNodeFlags(command: Command): Command {
       DEFAULT_TUNING.quotaBytes,
     )
     .option(
+      "--watch-progress-interval <ms>",
+      "time between two progress messages to an idle watch that asks for them",
+      time,
+      DEFAULT_TUNING.watchProgressInterval,
+    )
+    .option(
       "--client-rate <n>",
       "requests per second from one address, beyond which they are refused; this machine is not limited. 0: no limit",
       number,
@@ -110,6 +116,7 @@ export function nodeFlagArguments(flags: NodeFlags): string[] {
     ...["--keep-entries", String(flags.keepEntries)],
     ...["--history-bytes", String(flags.historyBytes)],
     ...["--quota-bytes", String(flags.quotaBytes)],
+    ...["--watch-progress-interval", String(flags.watchProgressInterval)],
     ...["--client-rate", String(flags.clientRate)],
     ...["--lease-drift", String(flags.leaseDrift)],
     ...["--quiesce-rounds", String(flags.quiesceRounds)],

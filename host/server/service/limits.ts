@@ -28,6 +28,8 @@ const MIN_MEMORY_PER_BYTE = 1.5;
 /** Bytes of memory that this process may use: the limit of its container, or the machine's memory. */
 export const PROCESS_MEMORY_BYTES = Math.min(totalmem(), process.constrainedMemory?.() || Number.POSITIVE_INFINITY);
 
+/** ms between two progress messages to an idle watch, as in etcd. */
+export const DEFAULT_WATCH_PROGRESS_MS = 600_000;
 /** Bytes of memory that history may take. */
 export const DEFAULT_HISTORY_BYTES = 128 * MIB;
 /** Bytes that keys and leases may take before the store refuses to grow. */

@@ -11,7 +11,7 @@ const TERM = 1;
 
 /** A store that answers at once, and loses its content when it is closed. */
 export function memoryStore(
-  options: Pick<StoreServiceOptions, "budget" | "quotaBytes" | "runtime"> = {},
+  options: Pick<StoreServiceOptions, "budget" | "quotaBytes" | "runtime" | "watchProgressInterval"> = {},
 ): StoreService {
   const machine = new KvMachine();
   const { runtime = SYSTEM_RUNTIME } = options;

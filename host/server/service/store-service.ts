@@ -39,7 +39,7 @@ import { Compactor } from "./compactor.js";
 import { hashOf } from "./hash.js";
 import { LEASE_TICK_MS, Lessor } from "./lease/lessor.js";
 import { Renewals } from "./lease/renewals.js";
-import { DEFAULT_CLIENT_BYTES, DEFAULT_HISTORY_BYTES, DEFAULT_QUOTA_BYTES, memoryBusy } from "./limits.js";
+import { DEFAULT_CLIENT_BYTES, DEFAULT_HISTORY_BYTES, DEFAULT_QUOTA_BYTES, DEFAULT_WATCH_PROGRESS_MS, memoryBusy } from "./limits.js";
 import { type Applied, PendingRequests } from "./pending-requests.js";
 import { checkSpace } from "./quota.js";
 import { pinRanges, RangeReader, RESULT_KEY_BYTES } from "./range-reader.js";
@@ -54,8 +54,6 @@ import { Watches } from "./watch/watches.js";
 const DEFAULT_TIMEOUT_MS = 5000;
 /** ms between two checks how much memory history takes. */
 const HISTORY_TICK_MS = 1000;
-/** ms between two messages about progress, for watches that request them. */
-const PROGRESS_MS = 600_000;
 /** The shortest time to live of a lease, in seconds: a leader may be missing for as long. */
 const MIN_TTL = 2;
 /** How many records are looked at to free memory before the time is checked. */
@@ -75,6 +73,8 @@ export interface StoreServiceOptions {
   readonly historyBytes?: number;
   /** How many bytes the keys and their history may take before nothing more is added; by default, see limits.ts. */
   readonly quotaBytes?: number;
+  /** ms between two progress messages to an idle watch that asks for them. */
+  readonly watchProgressInterval?: number;
   /** The total for the memory that is held for clients; by default, see limits.ts. */
   readonly budget?: MemoryBudget | undefined;
   /** By default, they cost much to hash. */
@@ -199,7 +199,7 @@ export class StoreService {
       runtime.every(LEASE_TICK_MS, () => void this.#leases.tick()),
       runtime.every(HISTORY_TICK_MS, () => void compactor.tick()),
       runtime.every(HISTORY_TICK_MS, () => void this.#clean()),
-      runtime.every(PROGRESS_MS, () => void this.#watches.notifyProgress()),
+      runtime.every(options.watchProgressInterval ?? DEFAULT_WATCH_PROGRESS_MS, () => void this.#watches.notifyProgress()),
     ];
   }
 

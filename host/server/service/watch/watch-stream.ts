@@ -125,7 +125,7 @@ export class KeyWatchStream implements WatchStream {
     this.#wake();
   }
 
-  /** Reports the progress of all watches that request it and have nothing to read. */
+  /** Reports the progress of all watches that request it, have nothing to read, and had no events since the last call. */
   async notifyProgress(): Promise<void> {
     const { header, hub, space } = this.#options;
     const { turns } = this.#options.runtime;
@@ -138,9 +138,10 @@ export class KeyWatchStream implements WatchStream {
       }
       const { revision } = space();
       const isSynced = !watch.isUnsynced && watch.from <= revision + 1;
-      if (watch.request.progressNotify === true && isSynced) {
+      if (watch.request.progressNotify === true && isSynced && !watch.hadEvents) {
         this.#queueControl({ kind: "progress", id: watch.id, header: header(revision) });
       }
+      watch.hadEvents = false;
     }
   }
 
@@ -190,6 +191,7 @@ export class KeyWatchStream implements WatchStream {
       if (batch?.events !== message.events) break;
       batch.pass(watch, space);
       this.#requeue(watch);
+      watch.hadEvents = true;
       ids.push(watch.id);
     }
     return ids;
@@ -366,6 +368,7 @@ export class KeyWatchStream implements WatchStream {
     }
     const { events } = batch;
     if (events.length === 0) return undefined;
+    watch.hadEvents = true;
     batch.header ??= header(batch.revision);
     const message = { kind: "events", id: watch.id, events, fragment: false, header: batch.header } as const;
     if (watch.request.fragment === true) {

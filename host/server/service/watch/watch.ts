@@ -17,6 +17,8 @@ export class Watch {
   position: Position | undefined;
   /** Whether there may be events for it. */
   isUnsynced = true;
+  /** Whether it got events since the last periodic progress message was due. */
+  hadEvents = false;
   request: WatchRequest;
   end: Uint8Array | undefined;
   /** The watches of the same range, while the hub has this one. */

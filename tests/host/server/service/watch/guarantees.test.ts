@@ -1,6 +1,6 @@
 /** The guarantees of etcd's watches. */
 
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { MemoryBudget } from "../../../../../host/base/memory-budget.js";
 import { prefixEnd } from "../../../../../host/kv/key-range.js";
 import { memoryStore } from "../../../../../host/server/service/memory-store.js";
@@ -137,4 +137,19 @@ test("a long revision waits for memory, and then arrives whole", async () => {
   expect(await Promise.race([messages, new Promise((resolve) => setTimeout(resolve, 100, "waits"))])).toBe("waits");
   budget.give(2 << 20);
   expect(await messages).toEqual(["1 5000"]);
+});
+
+test("an idle watch gets progress at the chosen interval, and not right after an event", async () => {
+  vi.useFakeTimers({ toFake: ["setInterval", "clearInterval"] });
+  onTestFinished(() => void vi.useRealTimers());
+  const store = memoryStore({ watchProgressInterval: 1000 });
+  onTestFinished(() => store.close());
+  const stream = store.watch();
+  stream.create({ key: Buffer.from("a"), id: 1, progressNotify: true });
+  await store.put({ key: Buffer.from("a"), value: VALUE });
+  expect(await read(stream, 2)).toEqual(["1 created", "1 1"]);
+  vi.advanceTimersByTime(1000);
+  const { header } = await store.put({ key: Buffer.from("b"), value: VALUE });
+  vi.advanceTimersByTime(1000);
+  expect(await stream.next()).toMatchObject({ kind: "progress", header: { revision: header.revision } });
 });
