@@ -2,3 +2,9 @@
  * host/server/http-server.ts. */
 
 export * from "../server/http-server.js";
+export {
+  /** @deprecated Use `HttpServer`. */
+  HttpServer as KvService,
+  /** @deprecated Use `HttpServerOptions`. */
+  type HttpServerOptions as KvServiceOptions,
+} from "../server/http-server.js";

@@ -44,7 +44,7 @@ import type { Tracer } from "./tracer.js";
 /** How many ms longer than the request timeout closing waits for a pending request. */
 const CLOSE_GRACE_MS = 1000;
 
-export interface KvServiceOptions extends Omit<NodeSources, "status"> {
+export interface HttpServerOptions extends Omit<NodeSources, "status"> {
   /** Its configuration contains the HTTP addresses of the members; see member-address.ts. */
   readonly node: ServedNode<KvResult> & AdministeredNode;
   readonly machine: ReadableMachine;
@@ -93,7 +93,7 @@ export const DEFAULT_REQUEST_TIMEOUT_MS = 5000;
 const PROBED = ["metrics", "healthz", "livez", "readyz"];
 const PROBE_PLACES = 64;
 
-export class KvService {
+export class HttpServer {
   readonly #history = new LeaderHistory(() => this.#runtime.timeOfDay());
   readonly #node: ServedNode<KvResult>;
   readonly #metrics: Metrics;
@@ -112,7 +112,7 @@ export class KvService {
   readonly #onError: (error: unknown) => void;
   #closing = false;
 
-  constructor(options: KvServiceOptions) {
+  constructor(options: HttpServerOptions) {
     const { administration, boards, cluster, machine, node, storage, store, storeBytes, tracer, transport } = options;
     const { maxCommandBytes } = node;
     this.#budget = store?.budget ?? new MemoryBudget();

@@ -17,11 +17,11 @@ import { BackupSource } from "./cluster/backup-source.js";
 import { Boards } from "./cluster/boards.js";
 import { MAX_ADDRESS_BYTES } from "./cluster/member-address.js";
 import { httpAddressIn } from "./cluster/served-node.js";
-import { ClusterStore } from "./cluster-store.js";
+import { ClusterServices } from "./cluster-services.js";
 import { type ServerConfig, tuningOf } from "./config.js";
 import { viaMemberClient } from "./environment/admin-exchange.js";
 import type { PeerNetwork, ServerEnvironment } from "./environment/environment.js";
-import { KvService } from "./http-server.js";
+import { HttpServer } from "./http-server.js";
 import { memberInfo } from "./lifecycle/cluster-spec.js";
 import { warnOfExposure } from "./lifecycle/exposure.js";
 import { Joining } from "./lifecycle/joining.js";
@@ -53,9 +53,9 @@ export class Server {
   readonly #machine: KvMachine;
   readonly #network: PeerNetwork;
   readonly #persistence: Persistence;
-  readonly #store: ClusterStore;
+  readonly #store: ClusterServices;
   readonly #etcd: EtcdApi;
-  readonly #http: KvService;
+  readonly #http: HttpServer;
   readonly #joining: Joining;
   readonly #monitors: readonly Monitor[];
   #fail: (error: Error) => void = () => undefined;
@@ -267,9 +267,9 @@ export class Server {
     return this.#environment.createNode?.(options) ?? new RaftNode(options);
   }
 
-  #createStore(): ClusterStore {
+  #createStore(): ClusterServices {
     const { boards, cluster, join, passwords, tracing } = this.#config;
-    return new ClusterStore({
+    return new ClusterServices({
       node: this.node,
       machine: this.#machine,
       cluster,
@@ -308,12 +308,12 @@ export class Server {
     });
   }
 
-  #createHttpApi(backups: BackupSource, rates: RateLimiter): KvService {
+  #createHttpApi(backups: BackupSource, rates: RateLimiter): HttpServer {
     const { boards, cluster, data, explorer = false, tls, tracing } = this.#config;
     const { credentials, node, store } = this;
     const { asker } = this.#network;
     const machine = this.#machine;
-    return new KvService({
+    return new HttpServer({
       node,
       machine,
       store,

@@ -17,7 +17,7 @@ import {
 import type { KvResult } from "../../host/kv/machine.js";
 import { Forwarder } from "../../host/server/cluster/forwarder.js";
 import { LeaderRouter } from "../../host/server/cluster/leader-router.js";
-import { KvService } from "../../host/server/http-server.js";
+import { HttpServer } from "../../host/server/http-server.js";
 import { emptyStats } from "../../host/transport/tcp/context.js";
 import { UdpTransport } from "../../host/transport/udp/udp.js";
 import { Board, type BoardStatus, boardIsBuilt } from "./board.js";
@@ -289,7 +289,7 @@ describe.skipIf(!boardIsBuilt)("a Node process and two firmware nodes", () => {
     await learner.start();
     await cluster.change(`add 4 ${cluster.row(4).address}`);
     const node = found(learner.node);
-    const service = new KvService({
+    const service = new HttpServer({
       ...{ node, machine: learner.machine, cluster: CLUSTER },
       router: new LeaderRouter({ node, forwarder: new Forwarder(4, 65_536) }),
       transport: emptyStats,

@@ -39,7 +39,13 @@ import { Compactor } from "./compactor.js";
 import { hashOf } from "./hash.js";
 import { LEASE_TICK_MS, Lessor } from "./lease/lessor.js";
 import { Renewals } from "./lease/renewals.js";
-import { DEFAULT_CLIENT_BYTES, DEFAULT_HISTORY_BYTES, DEFAULT_QUOTA_BYTES, DEFAULT_WATCH_PROGRESS_MS, memoryBusy } from "./limits.js";
+import {
+  DEFAULT_CLIENT_BYTES,
+  DEFAULT_HISTORY_BYTES,
+  DEFAULT_QUOTA_BYTES,
+  DEFAULT_WATCH_PROGRESS_MS,
+  memoryBusy,
+} from "./limits.js";
 import { type Applied, PendingRequests } from "./pending-requests.js";
 import { checkSpace } from "./quota.js";
 import { pinRanges, RangeReader, RESULT_KEY_BYTES } from "./range-reader.js";
@@ -180,26 +186,16 @@ export class StoreService {
       bytes: options.historyBytes ?? DEFAULT_HISTORY_BYTES,
       isFull: () => machine.space.history.log.live >= this.#quota,
     });
-    machine.listen({
-      awaits: (requestId) => this.#pending.awaits(requestId),
-      answer: (requestId, outcome, revision) => {
-        const pin = () => (outcome.kind === "txn" ? pinRanges(machine.space, outcome.result) : undefined);
-        this.#pending.answer(requestId, outcome, revision, pin);
-      },
-      changed: () => this.#changed(),
-      restored: () => {
-        if (machine.space.isVacant) this.#readiness.lostState();
-        this.#watches.restored();
-        this.#leases.restored();
-        this.#endForbidden();
-      },
-    });
+    this.#listenTo(machine);
     this.#leases.restored();
     this.#stopTimers = [
       runtime.every(LEASE_TICK_MS, () => void this.#leases.tick()),
       runtime.every(HISTORY_TICK_MS, () => void compactor.tick()),
       runtime.every(HISTORY_TICK_MS, () => void this.#clean()),
-      runtime.every(options.watchProgressInterval ?? DEFAULT_WATCH_PROGRESS_MS, () => void this.#watches.notifyProgress()),
+      runtime.every(
+        options.watchProgressInterval ?? DEFAULT_WATCH_PROGRESS_MS,
+        () => void this.#watches.notifyProgress(),
+      ),
     ];
   }
 
@@ -483,6 +479,23 @@ export class StoreService {
     const high = BigInt(Math.floor(this.runtime.random() * 2 ** 31));
     const low = BigInt(Math.floor(this.runtime.random() * 2 ** 32));
     return (high << 32n) | low || 1n;
+  }
+
+  #listenTo(machine: KvMachine): void {
+    machine.listen({
+      awaits: (requestId) => this.#pending.awaits(requestId),
+      answer: (requestId, outcome, revision) => {
+        const pin = () => (outcome.kind === "txn" ? pinRanges(machine.space, outcome.result) : undefined);
+        this.#pending.answer(requestId, outcome, revision, pin);
+      },
+      changed: () => this.#changed(),
+      restored: () => {
+        if (machine.space.isVacant) this.#readiness.lostState();
+        this.#watches.restored();
+        this.#leases.restored();
+        this.#endForbidden();
+      },
+    });
   }
 
   #changed(): void {

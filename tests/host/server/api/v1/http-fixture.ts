@@ -11,7 +11,7 @@ import { Forwarder } from "../../../../../host/server/cluster/forwarder.js";
 import { LeaderRouter } from "../../../../../host/server/cluster/leader-router.js";
 import { formatMemberAddress, type MemberAddress } from "../../../../../host/server/cluster/member-address.js";
 import type { AdministeredNode, ServedNode } from "../../../../../host/server/cluster/served-node.js";
-import { KvService, type KvServiceOptions } from "../../../../../host/server/http-server.js";
+import { HttpServer, type HttpServerOptions } from "../../../../../host/server/http-server.js";
 import { emptyStats } from "../../../../../host/transport/tcp/context.js";
 
 export const HOST = "127.0.0.1";
@@ -144,12 +144,12 @@ export class FakeNode implements ServedNode<KvResult>, AdministeredNode {
 
 export interface Fixture {
   readonly node: FakeNode;
-  readonly service: KvService;
+  readonly service: HttpServer;
   readonly url: string;
   readonly port: number;
 }
 
-type Options = Partial<KvServiceOptions> & {
+type Options = Partial<HttpServerOptions> & {
   readonly id?: number;
   /** Those of the configuration; this node alone unless stated. */
   readonly members?: readonly Member[];
@@ -161,7 +161,7 @@ export function newService(options: Options = {}) {
   const node = new FakeNode(id, members);
   const forwarder = new Forwarder(id, node.maxCommandBytes + 65_536, { credentials: others.security?.credentials });
   onTestFinished(() => forwarder.close());
-  const service = new KvService({
+  const service = new HttpServer({
     node,
     router: new LeaderRouter({ node, forwarder }),
     machine: node.machine,

@@ -1,4 +1,4 @@
-/** The store's service on a node of a cluster, with everything that it needs. */
+/** The services of a node in its cluster: the store, the administration, the leader router, and the monitors of version and identity. */
 
 import { guarded, guardOf } from "../kv/guard.js";
 import type { KvMachine, KvResult } from "../kv/machine.js";
@@ -24,7 +24,7 @@ import { StoreService, type StoreServiceOptions } from "./service/store-service.
 import { VersionMonitor } from "./service/version-monitor.js";
 import type { Tracer } from "./tracer.js";
 
-export interface ClusterStoreOptions {
+export interface ClusterServicesOptions {
   readonly node: BackendNode & AdministeredNode & Pick<RaftNode<KvResult>, "maxCommandBytes" | "requests">;
   /** The id made from the cluster's name. */
   readonly cluster: bigint;
@@ -59,7 +59,7 @@ const BOARDS_OBJECTION =
   "this cluster is made for boards (--transport udp), whose store has no revisions, ranges, watches or leases: " +
   "use /v1/kv and /v1/txn, or a cluster of servers";
 
-export class ClusterStore {
+export class ClusterServices {
   /** The interface for protocols. */
   readonly service: StoreService;
   /** The members and the leader, for protocols. */
@@ -73,7 +73,7 @@ export class ClusterStore {
   readonly #unknownRules: UnknownRules | undefined;
   readonly #removal: RemovalMonitor | undefined;
 
-  constructor(options: ClusterStoreOptions) {
+  constructor(options: ClusterServicesOptions) {
     const {
       client,
       cluster,
