@@ -3,7 +3,7 @@
  * as `NAME` and as `NAME.copy`. A file from an earlier release, or one that was edited, counts if it is JSON.
  */
 
-import { crc32c } from "@node-rs/crc32";
+import { crc32c } from "../base/crc32c.js";
 import { replaceFile } from "./replace-file.js";
 import type { FileSystem } from "./wal/file-system.js";
 

@@ -1,6 +1,6 @@
 /** Puts together the parts that keep a node's data intact, and runs them: the repair at the start, the repair while it runs, the comparison. */
 
-import { setMaxListeners } from "node:events";
+import { allowManyListeners } from "../../base/system.js";
 import type { TimeSlicer } from "../../base/time-slicer.js";
 import type { MemberInfo } from "../../core/configuration.js";
 import type { DamageError, StorageError } from "../../traits/storage.js";
@@ -65,7 +65,7 @@ export class Healer {
     this.#options = options;
     const { comparedState, context, handOver, isSettled, keeper, requests, runtime, storage, turns } = options;
     // One for each request in flight.
-    setMaxListeners(0, this.#stopping.signal);
+    allowManyListeners(this.#stopping.signal);
     this.#client = new RepairClient(requests, context.core.plan.electionTimeout, this.#stopping.signal);
     if (comparedState !== undefined) {
       const stateBytes = () => keeper.newest?.bytes ?? 0;

@@ -3,6 +3,7 @@
  * wire form or bytes of a snapshot's image. No request changes anything.
  */
 
+import { concat } from "../../base/bytes.js";
 import { Entry, EntryKind } from "../../core/abi.js";
 import { entriesIn } from "../../core/entry.js";
 import type { SnapshotInfo, SnapshotStore } from "../../storage/snapshot/store.js";
@@ -61,7 +62,7 @@ export async function respond(holdings: Holdings, bytes: Uint8Array, from: NodeI
   if (request.get !== "entries") throw new Error("an unknown request");
   const run = await holdings.entries(request.index, request.term);
   const entries = [...entriesIn(run)].slice(0, request.last + 1 - request.index);
-  return Buffer.concat(request.isWitness ? entries.map(stripCommand) : entries);
+  return concat(request.isWitness ? entries.map(stripCommand) : entries);
 }
 
 /** Reads a chunk of a stored snapshot. */
@@ -135,7 +136,7 @@ export class RepairClient {
     } catch (error) {
       if (!(error instanceof PeerRequestError)) throw error;
     }
-    return Buffer.concat(entries);
+    return concat(entries);
   }
 
   /** The chunks of a snapshot's image. */

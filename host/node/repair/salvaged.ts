@@ -1,5 +1,6 @@
 /** The intact parts of a damaged node's log and snapshots: its own inventory, and the data that it offers to its peers. */
 
+import { concat } from "../../base/bytes.js";
 import { decodeConfiguration, type MemberInfo } from "../../core/configuration.js";
 import { entriesIn } from "../../core/entry.js";
 import { type KeptSnapshot, splitImage } from "../../storage/snapshot/image.js";
@@ -99,7 +100,7 @@ export class Salvaged implements Holdings {
       bytes += run.length;
       if (bytes >= CHUNK_BYTES) break;
     }
-    return Buffer.concat(runs);
+    return concat(runs);
   }
 
   /** Runs of exactly these entries. @throws {DamageError} if they have gone bad */
@@ -108,7 +109,7 @@ export class Salvaged implements Holdings {
     for (let index = first; index <= last; ) {
       const entries = [...entriesIn(this.#watch(() => this.log.read(span as Span, index)))].slice(0, last + 1 - index);
       index += entries.length;
-      yield Buffer.concat(entries);
+      yield concat(entries);
     }
   }
 

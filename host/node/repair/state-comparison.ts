@@ -5,7 +5,7 @@
  * sends the result to all. A member that differs from a majority is an outlier, and serves no reads until a later round clears it.
  */
 
-import { createHash } from "node:crypto";
+import { createSha256 } from "../../base/system.js";
 import type { TimeSlicer } from "../../base/time-slicer.js";
 import { MemberRole, Role } from "../../core/abi.js";
 import { decodeConfiguration } from "../../core/configuration.js";
@@ -195,7 +195,7 @@ export class StateComparison {
     if (state === undefined) return undefined;
     this.#isHashing = true;
     try {
-      const hash = createHash("sha256");
+      const hash = createSha256();
       let bytes = 0;
       const begun = context.now();
       for await (const piece of state) {
@@ -206,7 +206,7 @@ export class StateComparison {
       }
       this.#bytes = bytes;
       this.#cost = context.now() - begun;
-      return hash.digest("hex");
+      return hash.digest().join();
     } catch {
       return undefined;
     } finally {

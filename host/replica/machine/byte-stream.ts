@@ -1,18 +1,10 @@
 /** Streams of bytes, as asynchronous iterables: joining their pieces, reading fields from them, and feeding one from outside. */
 
-import { FieldReader } from "../../base/bytes.js";
+import { concat, FieldReader } from "../../base/bytes.js";
 
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 
-export function concat(pieces: readonly Uint8Array[]): Uint8Array {
-  const bytes = new Uint8Array(pieces.reduce((sum, { length }) => sum + length, 0));
-  let offset = 0;
-  for (const piece of pieces) {
-    bytes.set(piece, offset);
-    offset += piece.length;
-  }
-  return bytes;
-}
+export { concat };
 
 /** Reads values from a stream whose pieces stay valid. */
 export class ByteReader {

@@ -3,7 +3,8 @@
  * StorageErrors that name the file and say what to do.
  */
 
-import { ioFailure } from "./errors.js";
+import { fileProblem } from "../../base/fs-errors.js";
+import { StorageError } from "../../traits/storage.js";
 import type { FileSystem, FolderLock, OpenMode, WalFile } from "./file-system.js";
 
 /** Disk operations since the log was opened. */
@@ -148,4 +149,10 @@ async function attemptLater<T>(action: string, file: string, call: () => Promise
   } catch (cause) {
     throw ioFailure(action, file, cause, next);
   }
+}
+
+/** A call of the file system failed. @param next what to do once the cause is removed */
+function ioFailure(action: string, file: string, cause: unknown, next?: string): StorageError {
+  if (cause instanceof StorageError) return cause;
+  return new StorageError(fileProblem(action, file, cause, next), file, undefined, { cause });
 }

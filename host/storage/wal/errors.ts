@@ -1,7 +1,6 @@
 /** The errors of the write-ahead log. Each names the file and says what happened and what to do. */
 
-import { fileProblem } from "../../base/fs-errors.js";
-import { DamageError, StorageError } from "../../traits/storage.js";
+import { DamageError } from "../../traits/storage.js";
 
 /** The hint for damage that no peer repairs. */
 export const DAMAGE_HINT =
@@ -16,10 +15,4 @@ export function describeDamage(file: string, offset: number, what: string): stri
 /** The data on disk cannot be trusted. */
 export function damage(file: string, offset: number, what: string): DamageError {
   return new DamageError(`${describeDamage(file, offset, what)}. ${DAMAGE_HINT}.`, file, offset);
-}
-
-/** A call of the file system failed. @param next what to do once the cause is removed */
-export function ioFailure(action: string, file: string, cause: unknown, next?: string): StorageError {
-  if (cause instanceof StorageError) return cause;
-  return new StorageError(fileProblem(action, file, cause, next), file, undefined, { cause });
 }

@@ -4,6 +4,7 @@
  * and a gap at the end leaves only an upper bound on the log.
  */
 
+import { concat } from "../../base/bytes.js";
 import { Entry, EntryFrame, EntryKind } from "../../core/abi.js";
 import { entriesIn } from "../../core/entry.js";
 import type { LogSurvey, Span } from "../../traits/repair.js";
@@ -114,7 +115,7 @@ class Survey implements LogSurvey {
     if (!isSound(record) && !correctRecord(record)) throw damage(place.file, place.offset, "a record has gone bad");
     const last = Math.min(span.last, (records[low + 1]?.first ?? UNBOUNDED) - 1);
     const entries = [...entriesIn(record.subarray(RECORD_HEADER_BYTES))];
-    return Buffer.concat(entries.slice(index - place.first, last + 1 - place.first));
+    return concat(entries.slice(index - place.first, last + 1 - place.first));
   }
 
   readSuspect(index: number): Uint8Array {

@@ -3,6 +3,7 @@
  * copies that are unverified themselves: nodes that each have another bad entry in the same record heal each other.
  */
 
+import { concat } from "../../base/bytes.js";
 import { entriesIn, entrySizeAt } from "../../core/entry.js";
 import type { SuspectRecord } from "../../traits/repair.js";
 import type { FileSystem } from "./file-system.js";
@@ -46,7 +47,7 @@ export class Suspect implements SuspectRecord {
   read(index: number): Uint8Array {
     if (index < this.first || index - this.first >= this.length) return new Uint8Array(0);
     const entries = entriesIn(readPlace(this.fs, this.place).subarray(RECORD_HEADER_BYTES));
-    return Buffer.concat([...entries].slice(index - this.first));
+    return concat([...entries].slice(index - this.first));
   }
 
   async mend(copies: readonly Uint8Array[]): Promise<boolean> {
