@@ -11,7 +11,6 @@
  * accept. An invalid frame ends its stream: without a trusted length, the next frame cannot be found.
  */
 
-import { BUFFER_POOL } from "../../base/buffer-pool.js";
 import { crc32c } from "../../base/crc32c.js";
 
 export const FRAME_HEADER_BYTES = 12;
@@ -146,7 +145,7 @@ export class FrameDecoder {
   #hold(chunk: Uint8Array, at: number, count: number): number {
     const needed = this.#held + count;
     if (needed > this.#partial.length) {
-      this.#collectIn(BUFFER_POOL.take(Math.max(needed, 2 * this.#partial.length, MIN_PARTIAL_BYTES)));
+      this.#collectIn(new Uint8Array(Math.max(needed, 2 * this.#partial.length, MIN_PARTIAL_BYTES)));
     }
     this.#partial.set(chunk.subarray(at, at + count), this.#held);
     this.#held = needed;
@@ -156,7 +155,6 @@ export class FrameDecoder {
   /** Moves what is held to another buffer. */
   #collectIn(buffer: Uint8Array<ArrayBuffer>): void {
     buffer.set(this.#partial.subarray(0, this.#held));
-    BUFFER_POOL.give(this.#partial);
     this.#partial = buffer;
   }
 
