@@ -85,13 +85,13 @@ export { type Envelope, encodeEnvelope, encodePlain } from "./session/envelope.j
 export { NO_SESSIONS, SESSION_LIMITS, type SessionLimits } from "./session/limits.js";
 export { LogClock } from "./session/log-clock.js";
 export { type InnerMachine, type ResultCodec, SessionMachine } from "./session/machine.js";
+export type { WalStats } from "./storage/fs/checked-file-system.js";
+export type { FileSystem, FolderLock, OpenMode, WalFile } from "./storage/fs/file-system.js";
 export { MemoryStorage } from "./storage/memory.js";
 export { DiskSnapshotStore, type DiskSnapshotStoreOptions } from "./storage/snapshot/disk.js";
 export { type SnapshotImage, splitImage } from "./storage/snapshot/image.js";
 export { MemorySnapshotStore } from "./storage/snapshot/memory.js";
 export * from "./storage/snapshot/store.js";
-export type { WalStats } from "./storage/wal/checked-file-system.js";
-export type { FileSystem, FolderLock, OpenMode, WalFile } from "./storage/wal/file-system.js";
 export type { TornTail } from "./storage/wal/recovery.js";
 export { type WalOptions, WalStorage } from "./storage/wal/wal.js";
 export { type ArmedTimer, ManualTimers, type ManualTimersOptions } from "./timer/manual.js";

@@ -14,13 +14,13 @@ import {
   type MemberInfo,
 } from "../core/configuration.js";
 import { entrySizeAt, entrySizeOf } from "../core/entry.js";
+import { CheckedFileSystem } from "../storage/fs/checked-file-system.js";
+import type { FileSystem, FolderLock } from "../storage/fs/file-system.js";
+import { NodeFileSystem } from "../storage/fs/node-file-system.js";
 import { DiskSnapshotStore } from "../storage/snapshot/disk.js";
 import { snapshotIndex } from "../storage/snapshot/format.js";
-import { CheckedFileSystem } from "../storage/wal/checked-file-system.js";
-import type { FileSystem, FolderLock } from "../storage/wal/file-system.js";
 import { getInteger, putInteger } from "../storage/wal/format.js";
 import { Log } from "../storage/wal/log.js";
-import { NodeFileSystem } from "../storage/wal/node-file-system.js";
 import { LogReader } from "../storage/wal/reader.js";
 import { recover } from "../storage/wal/recovery.js";
 import { WalStorage } from "../storage/wal/wal.js";

@@ -1,10 +1,10 @@
 /** A replica's data directory: its log, its snapshots, its record, and `machine/` for the files of a durable machine. */
 
+import { CheckedFileSystem } from "../storage/fs/checked-file-system.js";
+import type { FileSystem } from "../storage/fs/file-system.js";
+import { NodeFileSystem } from "../storage/fs/node-file-system.js";
+import { OwnerFile } from "../storage/fs/owner-file.js";
 import { DiskSnapshotStore } from "../storage/snapshot/disk.js";
-import { CheckedFileSystem } from "../storage/wal/checked-file-system.js";
-import type { FileSystem } from "../storage/wal/file-system.js";
-import { NodeFileSystem } from "../storage/wal/node-file-system.js";
-import { OwnerFile } from "../storage/wal/owner-file.js";
 import { type WalOptions, WalStorage } from "../storage/wal/wal.js";
 import type { NodeId } from "../traits/transport.js";
 import { RECORD_FILE, ReplicaRecord } from "./cluster/record.js";

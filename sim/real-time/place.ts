@@ -6,12 +6,12 @@
  * lie belong to the simulator.
  */
 
+import type { FileSystem, FolderLock, OpenMode, WalFile } from "../../host/storage/fs/file-system.js";
+import { NodeFileSystem } from "../../host/storage/fs/node-file-system.js";
 import { MemoryStorage } from "../../host/storage/memory.js";
 import { DiskSnapshotStore } from "../../host/storage/snapshot/disk.js";
 import { MemorySnapshotStore } from "../../host/storage/snapshot/memory.js";
 import type { SnapshotStore } from "../../host/storage/snapshot/store.js";
-import type { FileSystem, FolderLock, OpenMode, WalFile } from "../../host/storage/wal/file-system.js";
-import { NodeFileSystem } from "../../host/storage/wal/node-file-system.js";
 import { WalStorage } from "../../host/storage/wal/wal.js";
 import type { Storage } from "../../host/traits/storage.js";
 

@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { Entry } from "../../host/core/abi.js";
 import { encodeConfiguration } from "../../host/core/configuration.js";
 import { restoredImage } from "../../host/kv/restored-image.js";
+import { NodeFileSystem } from "../../host/storage/fs/node-file-system.js";
 import { SnapshotFile } from "../../host/storage/snapshot/file.js";
 import { sealedFile } from "../../host/storage/snapshot/stream.js";
 import {
@@ -16,7 +17,6 @@ import {
   SEGMENT_HEADER_BYTES,
   sealRecord,
 } from "../../host/storage/wal/format.js";
-import { NodeFileSystem } from "../../host/storage/wal/node-file-system.js";
 import { segmentFile } from "../../host/storage/wal/segment.js";
 import { WalStorage } from "../../host/storage/wal/wal.js";
 import { StorageError } from "../../host/traits/storage.js";

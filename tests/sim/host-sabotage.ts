@@ -1,6 +1,6 @@
 /** Parts of hosts that are worse than those that are shipped: what the simulator of hosts has to notice. */
 
-import type { FileSystem, WalFile } from "../../host/storage/wal/file-system.js";
+import type { FileSystem, WalFile } from "../../host/storage/fs/file-system.js";
 import { type HostSettings, runHostWorld } from "../../sim/host-world/index.js";
 import type { HostMachine } from "../../sim/host-world/kv/checked-kv-machine.js";
 

@@ -14,7 +14,7 @@ import {
 import { dirname, join } from "node:path";
 import { reasonOf } from "../../base/fs-errors.js";
 import type { StoppedState } from "../../node/stopped-node.js";
-import { makeFolders } from "../../storage/wal/node-file-system.js";
+import { makeFolders } from "../../storage/fs/node-file-system.js";
 import { UsageError } from "../process/output.js";
 
 const LOCK_PREFIX = "lock.";

@@ -13,7 +13,7 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import * as v from "#included/valibot";
 import { reasonOf } from "../../base/fs-errors.js";
-import { replaceFile } from "../../storage/replace-file.js";
+import { replaceFile } from "../../storage/fs/replace-file.js";
 import { KeyFile } from "../../transport/udp/seal/keys.js";
 import { LOOPBACK } from "../cluster/cluster-folder.js";
 import { readPlanFile } from "../cluster/plan-file.js";

@@ -13,7 +13,7 @@ import { chmodSync, chownSync, existsSync, readdirSync, renameSync, rmSync, stat
 import { join, resolve } from "node:path";
 import { fileProblem } from "../../base/fs-errors.js";
 import { readTextFile } from "../../base/text-file.js";
-import { makeFolders, SHARED_FOLDER } from "../../storage/wal/node-file-system.js";
+import { makeFolders, SHARED_FOLDER } from "../../storage/fs/node-file-system.js";
 import type { NodeId } from "../../traits/transport.js";
 import type { CredentialFiles } from "../../transport/tls/credentials.js";
 import { nodeName } from "../../transport/tls/node-name.js";

@@ -9,8 +9,8 @@
 import { randomBytes } from "node:crypto";
 import { join, resolve } from "node:path";
 import * as v from "#included/valibot";
-import { replaceFile } from "../../storage/replace-file.js";
-import { makeFolders } from "../../storage/wal/node-file-system.js";
+import { makeFolders } from "../../storage/fs/node-file-system.js";
+import { replaceFile } from "../../storage/fs/replace-file.js";
 import { tell, UsageError } from "../process/output.js";
 import { findFreePorts, isFree } from "../process/ports.js";
 import { readPlanFile } from "./plan-file.js";

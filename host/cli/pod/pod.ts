@@ -15,7 +15,7 @@ import type { PodMembership } from "../../server/pod/membership.js";
 import { Pod } from "../../server/pod/pod.js";
 import { NUMBER, StatefulSet } from "../../server/pod/stateful-set.js";
 import { PodVolume } from "../../server/pod/volume.js";
-import { NodeFileSystem } from "../../storage/wal/node-file-system.js";
+import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
 import { formatCluster } from "../../transport/cluster-identity.js";
 import { Credentials } from "../../transport/tls/credentials.js";
 import { restoreFolder } from "../admin/restore.js";

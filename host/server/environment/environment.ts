@@ -2,8 +2,8 @@
 
 import type { KvResult } from "../../kv/machine.js";
 import type { RaftNode, RaftNodeOptions } from "../../node/raft-node.js";
-import type { LockWaiting } from "../../storage/lock/folder-lock.js";
-import type { FileSystem } from "../../storage/wal/file-system.js";
+import type { FileSystem } from "../../storage/fs/file-system.js";
+import type { LockWaiting } from "../../storage/fs/lock/folder-lock.js";
 import type { Timers } from "../../traits/timer.js";
 import type { NodeId, Transport } from "../../traits/transport.js";
 import type { SocketAddress } from "../../transport/address.js";

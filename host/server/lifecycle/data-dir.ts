@@ -8,12 +8,12 @@ import * as v from "#included/valibot";
 import { codeOf, fileProblem, reasonOf } from "../../base/fs-errors.js";
 import { decodeText, TextError } from "../../base/text.js";
 import { UsageError } from "../../base/usage-error.js";
-import { type MirroredText, readMirrored, writeMirrored } from "../../storage/mirrored-file.js";
-import { replaceFile } from "../../storage/replace-file.js";
+import type { FileSystem } from "../../storage/fs/file-system.js";
+import { type MirroredText, readMirrored, writeMirrored } from "../../storage/fs/mirrored-file.js";
+import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
+import { replaceFile } from "../../storage/fs/replace-file.js";
 import { readCheckpoint } from "../../storage/wal/checkpoint.js";
 import { DAMAGE_HINT } from "../../storage/wal/errors.js";
-import type { FileSystem } from "../../storage/wal/file-system.js";
-import { NodeFileSystem } from "../../storage/wal/node-file-system.js";
 
 const FILE = "node.json";
 const LOG = /^wal-\d+\.log$/;

@@ -2,7 +2,7 @@
 
 import { UsageError } from "../../base/usage-error.js";
 import { CLUSTER_VERSION, IDENTITY_VERSION } from "../../kv/request.js";
-import type { FileSystem } from "../../storage/wal/file-system.js";
+import type { FileSystem } from "../../storage/fs/file-system.js";
 import { formatCluster, NO_IDENTITY } from "../../transport/cluster-identity.js";
 import type { ClusterRecord } from "../cluster/cluster-record.js";
 import { type NodeIdentity, readIdentity, writeIdentity } from "./data-dir.js";

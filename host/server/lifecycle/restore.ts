@@ -2,8 +2,8 @@
 
 import { restoredImage } from "../../kv/restored-image.js";
 import { type FoundingState, foundFolder } from "../../node/founded-folder.js";
+import type { FileSystem } from "../../storage/fs/file-system.js";
 import type { SnapshotInfo } from "../../storage/snapshot/store.js";
-import type { FileSystem } from "../../storage/wal/file-system.js";
 import { drawIdentity, formatCluster } from "../../transport/cluster-identity.js";
 import type { ServerRuntime } from "../environment/runtime.js";
 import { formatMember, type MemberSpec, memberInfo } from "./cluster-spec.js";

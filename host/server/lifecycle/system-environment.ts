@@ -1,6 +1,6 @@
 /** The environment of a server on this machine: the system's clocks and files, and TCP or, with boards, UDP. */
 
-import { NodeFileSystem } from "../../storage/wal/node-file-system.js";
+import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
 import { RealTimers } from "../../timer/real.js";
 import type { SocketAddress } from "../../transport/address.js";
 import { MemoryNetwork, MemoryTransport } from "../../transport/memory.js";

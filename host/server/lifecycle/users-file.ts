@@ -4,8 +4,8 @@
  */
 
 import { join } from "node:path";
-import { replaceFile } from "../../storage/replace-file.js";
-import type { FileSystem } from "../../storage/wal/file-system.js";
+import type { FileSystem } from "../../storage/fs/file-system.js";
+import { replaceFile } from "../../storage/fs/replace-file.js";
 import type { UsersMemory } from "../auth/unknown-rules.js";
 import { readIfThere } from "./data-dir.js";
 

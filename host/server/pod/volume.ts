@@ -8,8 +8,8 @@
  */
 
 import { join } from "node:path";
-import { replaceFile } from "../../storage/replace-file.js";
-import type { FileSystem } from "../../storage/wal/file-system.js";
+import type { FileSystem } from "../../storage/fs/file-system.js";
+import { replaceFile } from "../../storage/fs/replace-file.js";
 import { parseAddress, type SocketAddress } from "../../transport/address.js";
 import { formatCluster, NO_IDENTITY } from "../../transport/cluster-identity.js";
 import { type NodeIdentity, readIdentity, readIfThere, UnfinishedFolderError } from "../lifecycle/data-dir.js";

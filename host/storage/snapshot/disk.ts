@@ -7,10 +7,10 @@ import { resolve } from "node:path";
 import { expectObject, expectText } from "../../base/checks.js";
 import type { EntryPosition } from "../../traits/machine.js";
 import { StorageError } from "../../traits/storage.js";
-import { Prefetcher } from "../prefetcher.js";
-import { CheckedFileSystem } from "../wal/checked-file-system.js";
-import type { FileSystem } from "../wal/file-system.js";
-import { NodeFileSystem } from "../wal/node-file-system.js";
+import { CheckedFileSystem } from "../fs/checked-file-system.js";
+import type { FileSystem } from "../fs/file-system.js";
+import { NodeFileSystem } from "../fs/node-file-system.js";
+import { Prefetcher } from "../fs/prefetcher.js";
 import { SnapshotFile } from "./file.js";
 import {
   BLOCK_BYTES,

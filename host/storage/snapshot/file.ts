@@ -1,6 +1,6 @@
 /** One snapshot's file, open for reading. Whatever is read was checked. */
 
-import type { FileSystem, WalFile } from "../wal/file-system.js";
+import type { FileSystem, WalFile } from "../fs/file-system.js";
 import {
   BLOCK_BYTES,
   BLOCK_STRIDE,

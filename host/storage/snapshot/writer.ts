@@ -4,7 +4,7 @@
  */
 
 import type { EntryPosition } from "../../traits/machine.js";
-import type { FileSystem, WalFile } from "../wal/file-system.js";
+import type { FileSystem, WalFile } from "../fs/file-system.js";
 import {
   BLOCK_BYTES,
   BLOCK_STRIDE,

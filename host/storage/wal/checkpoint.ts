@@ -11,7 +11,7 @@
  */
 
 import { crc32c } from "../../base/crc32c.js";
-import type { FileSystem } from "./file-system.js";
+import type { FileSystem } from "../fs/file-system.js";
 import { decodeSegmentHeader, encodeSegmentHeader, getInteger, putInteger, SEGMENT_HEADER_BYTES } from "./format.js";
 import type { LogState } from "./log-state.js";
 

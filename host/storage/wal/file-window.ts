@@ -3,7 +3,7 @@
  * a file of any size needs only as much memory as its largest record.
  */
 
-import type { WalFile } from "./file-system.js";
+import type { WalFile } from "../fs/file-system.js";
 
 /** Bytes read at a time. */
 export const WINDOW_BYTES = 256 * 1024;

@@ -5,10 +5,10 @@
 
 import { entrySizeAt } from "../../core/entry.js";
 import { DamageError, type EntryRun } from "../../traits/storage.js";
-import { both, type Prefetcher } from "../prefetcher.js";
+import type { FileSystem, WalFile } from "../fs/file-system.js";
+import { both, type Prefetcher } from "../fs/prefetcher.js";
 import { Batch } from "./batch.js";
 import { damage } from "./errors.js";
-import type { FileSystem, WalFile } from "./file-system.js";
 import { FileWindow, WINDOW_BYTES } from "./file-window.js";
 import { RECORD_HEADER_BYTES } from "./format.js";
 import type { Log } from "./log.js";

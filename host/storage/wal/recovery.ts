@@ -5,9 +5,9 @@
  */
 
 import { DamageError, StorageError } from "../../traits/storage.js";
+import type { FileSystem, WalFile } from "../fs/file-system.js";
 import { readCheckpoint } from "./checkpoint.js";
 import { DAMAGE_HINT, damage, describeDamage } from "./errors.js";
-import type { FileSystem, WalFile } from "./file-system.js";
 import { FileWindow } from "./file-window.js";
 import { decodeSegmentHeader, recordDurable, recordSize, SEGMENT_HEADER_BYTES, type SegmentHeader } from "./format.js";
 import { Replay } from "./replay.js";

@@ -6,8 +6,8 @@
  */
 
 import type { LogBase } from "../../traits/repair.js";
+import type { FileSystem, WalFile } from "../fs/file-system.js";
 import { Batch } from "./batch.js";
-import type { FileSystem, WalFile } from "./file-system.js";
 import { encodeSegmentHeader, SEGMENT_HEADER_BYTES } from "./format.js";
 import { LogState } from "./log-state.js";
 import { createSegment, listSegments, PENDING_BASE, Segment, segmentFile } from "./segment.js";

@@ -1,8 +1,8 @@
 /** Reads the segments of an open log through, a slice at a time, so that damage is found while other copies exist. */
 
 import { type DamageError, StorageError } from "../../traits/storage.js";
+import type { FileSystem, WalFile } from "../fs/file-system.js";
 import { damage } from "./errors.js";
-import type { FileSystem, WalFile } from "./file-system.js";
 import { FileWindow } from "./file-window.js";
 import { decodeSegmentHeader, recordSize, SEGMENT_HEADER_BYTES } from "./format.js";
 import type { Log } from "./log.js";

@@ -1,7 +1,7 @@
 /** A segment, which is one file of the log: its name, how it is created, and what memory holds of it. */
 
+import type { FileSystem, WalFile } from "../fs/file-system.js";
 import type { Batch } from "./batch.js";
-import type { FileSystem, WalFile } from "./file-system.js";
 import { encodeSegmentHeader, SEGMENT_HEADER_BYTES, type SegmentHeader } from "./format.js";
 import { RecordIndex } from "./record-index.js";
 

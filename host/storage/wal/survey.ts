@@ -9,9 +9,9 @@ import { Entry, EntryFrame, EntryKind } from "../../core/abi.js";
 import { entriesIn } from "../../core/entry.js";
 import type { LogSurvey, Span } from "../../traits/repair.js";
 import { DamageError } from "../../traits/storage.js";
+import type { FileSystem } from "../fs/file-system.js";
 import { type Checkpoint, readCheckpoint } from "./checkpoint.js";
 import { damage, describeDamage } from "./errors.js";
-import type { FileSystem } from "./file-system.js";
 import { FileWindow } from "./file-window.js";
 import {
   claimedSalt,

@@ -6,7 +6,7 @@
 import { concat } from "../../base/bytes.js";
 import { entriesIn, entrySizeAt } from "../../core/entry.js";
 import type { SuspectRecord } from "../../traits/repair.js";
-import type { FileSystem } from "./file-system.js";
+import type { FileSystem } from "../fs/file-system.js";
 import { isRecordSound, RECORD_HEADER_BYTES } from "./format.js";
 
 /** Combinations that are tried. Each one has a chance of 2^-32 to pass the checksum by accident. */

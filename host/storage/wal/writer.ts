@@ -9,8 +9,8 @@
  */
 
 import { StorageError } from "../../traits/storage.js";
+import type { FileSystem, FolderLock, WalFile } from "../fs/file-system.js";
 import { type Checkpoint, writeCheckpoint } from "./checkpoint.js";
-import type { FileSystem, FolderLock, WalFile } from "./file-system.js";
 import { encodeMark, RECORD_HEADER_BYTES, SEGMENT_HEADER_BYTES, type SegmentHeader } from "./format.js";
 import type { Log } from "./log.js";
 import type { LogState } from "./log-state.js";

@@ -3,8 +3,8 @@
  * process is gone, calls that take time never return, the others fail, and none of them has an effect.
  */
 
-import type { FileSystem, FolderLock, OpenMode, WalFile } from "../../../host/storage/wal/file-system.js";
-import { readWhole, writeWhole } from "../../../host/storage/wal/whole.js";
+import type { FileSystem, FolderLock, OpenMode, WalFile } from "../../../host/storage/fs/file-system.js";
+import { readWhole, writeWhole } from "../../../host/storage/fs/whole.js";
 import type { Process } from "../kernel/process.js";
 import { Inode, type Write } from "./inode.js";
 import type { Volume } from "./volume.js";

@@ -3,7 +3,7 @@
 import type { CoreInstance } from "../../../host/core/instance.js";
 import type { CoreModule } from "../../../host/core/module.js";
 import type { RaftNode, RaftNodeOptions } from "../../../host/node/raft-node.js";
-import type { FileSystem } from "../../../host/storage/wal/file-system.js";
+import type { FileSystem } from "../../../host/storage/fs/file-system.js";
 import type { SnapshotRecord } from "../disk/checked-snapshots.js";
 import type { LogRecord } from "../disk/log-record.js";
 import type { Volume } from "../disk/volume.js";

@@ -8,7 +8,7 @@
 
 import type { MemberInfo } from "../../../host/core/configuration.js";
 import { StoppedNode, type StoppedState } from "../../../host/node/stopped-node.js";
-import type { FileSystem, FolderLock } from "../../../host/storage/wal/file-system.js";
+import type { FileSystem, FolderLock } from "../../../host/storage/fs/file-system.js";
 import { WalStorage } from "../../../host/storage/wal/wal.js";
 import { shuffled } from "../../base/random.js";
 import { CheckedStorage } from "../disk/checked-storage.js";

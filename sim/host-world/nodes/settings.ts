@@ -2,7 +2,7 @@
 
 import type { CoreInstance } from "../../../host/core/instance.js";
 import type { Capacity } from "../../../host/core/plan.js";
-import type { FileSystem } from "../../../host/storage/wal/file-system.js";
+import type { FileSystem } from "../../../host/storage/fs/file-system.js";
 import type { WorldSettings } from "../kernel/world.js";
 
 const PERMILLE = 1000;

@@ -3,7 +3,7 @@
 import { INDEX_HEADER, TERM_HEADER } from "../../../host/server/api/v1/backup-routes.js";
 import type { MemberSpec } from "../../../host/server/lifecycle/cluster-spec.js";
 import { restoreDirectory } from "../../../host/server/lifecycle/restore.js";
-import type { FileSystem } from "../../../host/storage/wal/file-system.js";
+import type { FileSystem } from "../../../host/storage/fs/file-system.js";
 import type { ApiClient } from "./api-client.js";
 import type { ServerProcess } from "./process.js";
 import { CLUSTER_NAME } from "./settings.js";

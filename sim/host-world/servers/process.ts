@@ -9,7 +9,7 @@ import type { ServerEnvironment } from "../../../host/server/environment/environ
 import type { MemberClient } from "../../../host/server/environment/member-client.js";
 import type { ServerRuntime } from "../../../host/server/environment/runtime.js";
 import { Server } from "../../../host/server/server.js";
-import type { FileSystem } from "../../../host/storage/wal/file-system.js";
+import type { FileSystem } from "../../../host/storage/fs/file-system.js";
 import { emptyStats } from "../../../host/transport/tcp/context.js";
 import { describeError } from "../disk/errors.js";
 import type { Incarnation } from "../kernel/incarnation.js";

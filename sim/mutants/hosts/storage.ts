@@ -181,10 +181,10 @@ export const STORAGE_MUTANTS: readonly HostMutant[] = [
   {
     name: "lock-ignored",
     rule: "A folder belongs to one living process.",
-    file: "host/storage/lock/folder-lock.ts",
+    file: "host/storage/fs/lock/folder-lock.ts",
     text: "if (rivals.areGone(own)) return",
     instead: "return",
-    tests: ["tests/host/storage/lock.test.ts"],
+    tests: ["tests/host/storage/fs/lock.test.ts"],
   },
   {
     name: "acknowledged-without-the-lock",
@@ -192,7 +192,7 @@ export const STORAGE_MUTANTS: readonly HostMutant[] = [
     file: WRITER,
     text: "    await file.sync();\n    await this.confirm();\n",
     instead: "    await file.sync();\n",
-    tests: ["tests/host/storage/lock.test.ts"],
+    tests: ["tests/host/storage/fs/lock.test.ts"],
   },
   {
     name: "snapshot-renamed-before-fsync",

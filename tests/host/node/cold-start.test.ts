@@ -12,9 +12,9 @@ import {
   RealTimers,
   WalStorage,
 } from "../../../host/index.js";
-import { prefetch } from "../../../host/storage/prefetch.js";
-import type { OpenMode, WalFile } from "../../../host/storage/wal/file-system.js";
-import { NodeFileSystem } from "../../../host/storage/wal/node-file-system.js";
+import type { OpenMode, WalFile } from "../../../host/storage/fs/file-system.js";
+import { NodeFileSystem } from "../../../host/storage/fs/node-file-system.js";
+import { prefetch } from "../../../host/storage/fs/prefetch.js";
 import { MemoryCluster, QUICK, text, until } from "../memory-cluster.js";
 
 const STATE_BYTES = 9 << 20;

@@ -3,7 +3,7 @@
  * keeps any of the unsynced sectors and names, in any order. A failed sync leaves data that is read back and never reaches the disk.
  */
 
-import type { FileSystem } from "../../../host/storage/wal/file-system.js";
+import type { FileSystem } from "../../../host/storage/fs/file-system.js";
 import { Inode } from "../../../sim/host-world/disk/inode.js";
 import { DiskError, Mount } from "../../../sim/host-world/disk/mount.js";
 import { Volume } from "../../../sim/host-world/disk/volume.js";

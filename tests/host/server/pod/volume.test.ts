@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { markUnfinished, writeIdentity } from "../../../../host/server/lifecycle/data-dir.js";
 import { PodVolume } from "../../../../host/server/pod/volume.js";
-import { NodeFileSystem } from "../../../../host/storage/wal/node-file-system.js";
+import { NodeFileSystem } from "../../../../host/storage/fs/node-file-system.js";
 import { temporaryFolder } from "../../../integration/harness.js";
 
 function newVolume() {

@@ -18,9 +18,9 @@ import {
 } from "../../../../../host/server/api/etcd/messages.js";
 import { type MemoryServer, startServer } from "../../../../../host/server/index.js";
 import { Code } from "../../../../../host/server/net/grpc/status.js";
+import { NodeFileSystem } from "../../../../../host/storage/fs/node-file-system.js";
 import { SnapshotFile } from "../../../../../host/storage/snapshot/file.js";
 import { splitImage } from "../../../../../host/storage/snapshot/image.js";
-import { NodeFileSystem } from "../../../../../host/storage/wal/node-file-system.js";
 import { bytes, text } from "./served.js";
 
 let server: MemoryServer;

@@ -3,7 +3,7 @@
  * threads, and tells readers whether they have to wait for that.
  */
 
-import type { FileSystem } from "./wal/file-system.js";
+import type { FileSystem } from "./file-system.js";
 
 const BLOCK_BYTES = 2 << 20;
 /** For so many ms, a block that was fetched is expected to stay in the page cache. */

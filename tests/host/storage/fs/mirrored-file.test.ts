@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { readMirrored, writeMirrored } from "../../../host/storage/mirrored-file.js";
-import { FaultyDisk } from "./faulty-disk.js";
+import { readMirrored, writeMirrored } from "../../../../host/storage/fs/mirrored-file.js";
+import { FaultyDisk } from "../faulty-disk.js";
 
 const FILE = "/node/note.json";
 const TEXT = `${JSON.stringify({ id: 7, cluster: "0x1f" }, undefined, 2)}\n`;

@@ -1,10 +1,10 @@
 /** `owner.json` in the folder of a log: whose log it is. Under another name, any other note in that folder. */
 
 import type { OwnerNote } from "../../traits/storage.js";
-import { readMirrored, writeMirrored } from "../mirrored-file.js";
-import { replaceFile } from "../replace-file.js";
 import { CheckedFileSystem } from "./checked-file-system.js";
 import type { FileSystem } from "./file-system.js";
+import { readMirrored, writeMirrored } from "./mirrored-file.js";
+import { replaceFile } from "./replace-file.js";
 
 const NAME = "owner.json";
 

@@ -1,9 +1,9 @@
 /** Small files that are replaced as a whole. */
 
 import { dirname } from "node:path";
-import { CheckedFileSystem } from "./wal/checked-file-system.js";
-import type { FileSystem } from "./wal/file-system.js";
-import { NodeFileSystem } from "./wal/node-file-system.js";
+import { CheckedFileSystem } from "./checked-file-system.js";
+import type { FileSystem } from "./file-system.js";
+import { NodeFileSystem } from "./node-file-system.js";
 
 /**
  * Writes a file, replacing the one with the same name. After a power failure at any moment, either the old file or the

@@ -14,8 +14,8 @@
  * modification time. NFS 3 and 4, CephFS, GlusterFS, and SMB without offline files do that.
  */
 
-import { StorageError } from "../../traits/storage.js";
-import type { FolderLock } from "../wal/file-system.js";
+import { StorageError } from "../../../traits/storage.js";
+import type { FolderLock } from "../file-system.js";
 import { Lease, STILL_MS } from "./lease.js";
 import { type FoundLock, findLocks, lockFile, removeLock, writeLock } from "./lock-file.js";
 import { identify, lifeOf, type ProcessIdentity, processLifeOf, UNKNOWN } from "./process.js";

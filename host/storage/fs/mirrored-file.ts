@@ -3,9 +3,9 @@
  * as `NAME` and as `NAME.copy`. A file from an earlier release, or one that was edited, counts if it is JSON.
  */
 
-import { crc32c } from "../base/crc32c.js";
+import { crc32c } from "../../base/crc32c.js";
+import type { FileSystem } from "./file-system.js";
 import { replaceFile } from "./replace-file.js";
-import type { FileSystem } from "./wal/file-system.js";
 
 const COPY = ".copy";
 const SEALED = /^(\{\s*)"crc32c": ?"([0-9a-f]{8})",\s*/;

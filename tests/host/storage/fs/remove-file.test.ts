@@ -14,7 +14,7 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { removeFile } from "../../../host/storage/remove-file.js";
+import { removeFile } from "../../../../host/storage/fs/remove-file.js";
 
 const BYTES = 20 << 20;
 let folder: string;

@@ -1,7 +1,7 @@
 /** Calls that do only a part of what was asked of them are asked again for the rest. */
 
 import { describe, expect, it } from "vitest";
-import { readWhole, writeWhole } from "../../../host/storage/wal/whole.js";
+import { readWhole, writeWhole } from "../../../../host/storage/fs/whole.js";
 
 describe("what is read in parts", () => {
   it("is read to the length that was asked for, or to the end", () => {

@@ -1,7 +1,7 @@
 /** Fetching files into the page cache ahead of their readers. */
 
 import { expect, test } from "vitest";
-import { CACHED_MS, Prefetcher } from "../../../host/storage/prefetcher.js";
+import { CACHED_MS, Prefetcher } from "../../../../host/storage/fs/prefetcher.js";
 
 const MIB = 1 << 20;
 

@@ -11,10 +11,10 @@
  */
 
 import * as fs from "node:fs";
-import { reasonOf } from "../../base/fs-errors.js";
-import { StorageError } from "../../traits/storage.js";
+import { reasonOf } from "../../../base/fs-errors.js";
+import { StorageError } from "../../../traits/storage.js";
+import type { FolderLock } from "../file-system.js";
 import { isLocal } from "../local-disk.js";
-import type { FolderLock } from "../wal/file-system.js";
 import { removeLock } from "./lock-file.js";
 
 /** ms from one sign of life to the next. */

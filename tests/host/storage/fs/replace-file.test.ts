@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { replaceFile } from "../../../host/storage/replace-file.js";
-import { drawFrom, FaultyDisk } from "./faulty-disk.js";
+import { replaceFile } from "../../../../host/storage/fs/replace-file.js";
+import { drawFrom, FaultyDisk } from "../faulty-disk.js";
 
 const FILE = "folder/node.json";
 const OLD = "what was there";

@@ -8,14 +8,14 @@ import { existsSync, mkdtempSync, readdirSync, renameSync, rmSync, statSync, uti
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { lockFolder, lockFolderWhenFree, take } from "../../../host/storage/lock/folder-lock.js";
-import { Lease } from "../../../host/storage/lock/lease.js";
-import { lockFile, writeLock } from "../../../host/storage/lock/lock-file.js";
-import { identify, type ProcessIdentity } from "../../../host/storage/lock/process.js";
-import type { FolderLock } from "../../../host/storage/wal/file-system.js";
-import { WalStorage } from "../../../host/storage/wal/wal.js";
-import { StorageError } from "../../../host/traits/storage.js";
-import { Reports } from "../../../sim/conformance/log-model.js";
+import type { FolderLock } from "../../../../host/storage/fs/file-system.js";
+import { lockFolder, lockFolderWhenFree, take } from "../../../../host/storage/fs/lock/folder-lock.js";
+import { Lease } from "../../../../host/storage/fs/lock/lease.js";
+import { lockFile, writeLock } from "../../../../host/storage/fs/lock/lock-file.js";
+import { identify, type ProcessIdentity } from "../../../../host/storage/fs/lock/process.js";
+import { WalStorage } from "../../../../host/storage/wal/wal.js";
+import { StorageError } from "../../../../host/traits/storage.js";
+import { Reports } from "../../../../sim/conformance/log-model.js";
 
 const HAS_PROC = existsSync("/proc/self/stat");
 

@@ -7,11 +7,11 @@
 import * as fs from "node:fs";
 import * as path from "node:path";
 import { codeOf } from "../../base/fs-errors.js";
-import { isLocal } from "../local-disk.js";
-import { type LockWaiting, lockFolder, lockFolderWhenFree } from "../lock/folder-lock.js";
-import { prefetch } from "../prefetch.js";
-import { removeFile } from "../remove-file.js";
 import type { FileSystem, FolderLock, OpenMode, WalFile } from "./file-system.js";
+import { isLocal } from "./local-disk.js";
+import { type LockWaiting, lockFolder, lockFolderWhenFree } from "./lock/folder-lock.js";
+import { prefetch } from "./prefetch.js";
+import { removeFile } from "./remove-file.js";
 import { readWhole, writeWhole } from "./whole.js";
 
 const FLAGS: Readonly<Record<OpenMode, string>> = { read: "r", update: "r+", create: "w+" };
