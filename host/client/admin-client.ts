@@ -1,5 +1,5 @@
 /**
- * Sends requests to a running cluster over HTTP. Any node takes any request, so the given nodes are tried one after the
+ * The HTTP client for a cluster's administration. Any node takes any request, so the given nodes are tried one after the
  * other until one answers.
  */
 
@@ -25,14 +25,14 @@ import { TIMEOUT_HEADER } from "./headers.js";
 /** Longest answer that is read, in bytes: a configuration has at most 64 members of a few hundred bytes. */
 export const MAX_RESPONSE_BYTES = 1 << 20;
 /** ms that a node may take to answer: longer than its default limit for a request. */
-const ANSWER_TIMEOUT_MS = 10_000;
+const RESPONSE_TIMEOUT_MS = 10_000;
 /** ms that a node may take to list the members. Without a leader it would wait for one, and another node may know
  * one. */
-const LOOK_TIMEOUT_MS = 1500;
+const LIST_TIMEOUT_MS = 1500;
 /** ms for one more attempt at a write. With less, a refusal would come too late, and the write might have taken effect. */
 export const MIN_WRITE_MS = 250;
 /** The part of the time limit in which the node is told to answer. */
-const ANSWER_SHARE = 0.9;
+const RESPONSE_SHARE = 0.9;
 /** Codes of certificates that no trusted authority has signed. */
 const STRANGE_AUTHORITY = /^(UNABLE_TO_(GET_ISSUER|VERIFY_LEAF)|(DEPTH_ZERO_)?SELF_SIGNED|CERT_SIGNATURE_FAILURE)/;
 /** HTTP statuses after which a request may be tried again. */
@@ -143,16 +143,16 @@ export class AdminClient {
     private readonly exchange: Exchange = overNewConnection,
   ) {}
 
-  /** Tries one node after the other until one answers or refuses for good. Never rejects. `patience` is in ms, for each
+  /** Tries one node after the other until one answers or refuses for good. Never rejects. `timeoutMs` is in ms, for each
    * node. */
-  async send(asked: AdminRequest, patience = ANSWER_TIMEOUT_MS): Promise<AdminReply> {
+  async send(asked: AdminRequest, timeoutMs = RESPONSE_TIMEOUT_MS): Promise<AdminReply> {
     const problems: string[] = [];
     let isNobodyThere = true;
     let mayBeDone = false;
     let refused: AdminReply | undefined;
     for (const node of [...this.nodes]) {
       try {
-        const timeout = Math.max(1, Math.min(patience, ANSWER_TIMEOUT_MS));
+        const timeout = Math.max(1, Math.min(timeoutMs, RESPONSE_TIMEOUT_MS));
         const reply = parseResponse(await this.exchange(node, httpRequestOf(node, asked, timeout), timeout));
         if (reply.kind === "refused" && reply.status === MISDIRECTED) throw new UnsentError(reply.refusal.message);
         // A node that was removed or cut off knows no leader, but another one may.
@@ -177,11 +177,11 @@ export class AdminClient {
 
   /** The members as the leader lists them, or as the node that answers has them. */
   async members(
-    patience: number,
+    timeoutMs: number,
     consistency: "leader" | "local" = "leader",
   ): Promise<MembersBody | Exclude<AdminReply, { kind: "done" }>> {
     const path = consistency === "leader" ? MEMBERS_PATH : `${MEMBERS_PATH}?consistency=${consistency}`;
-    const reply = await this.send({ method: "GET", path }, Math.min(patience, LOOK_TIMEOUT_MS));
+    const reply = await this.send({ method: "GET", path }, Math.min(timeoutMs, LIST_TIMEOUT_MS));
     return reply.kind === "done" ? parseBody(membersSchema, reply.body) : reply;
   }
 
@@ -224,9 +224,9 @@ export class UnsentError extends Error {
   override readonly name = "UnsentError";
 }
 
-/** Sends a request to one node. Rejects if it gives no answer. `patience` is in ms. */
-export function askNode(node: SocketAddress, asked: AdminRequest, patience = ANSWER_TIMEOUT_MS): Promise<AdminReply> {
-  return new AdminClient([node]).send(asked, patience);
+/** Sends a request to one node. Rejects if it gives no answer. `timeoutMs` is in ms. */
+export function askNode(node: SocketAddress, asked: AdminRequest, timeoutMs = RESPONSE_TIMEOUT_MS): Promise<AdminReply> {
+  return new AdminClient([node]).send(asked, timeoutMs);
 }
 
 /** The error that ends a command without a usable answer. */
@@ -271,13 +271,13 @@ function httpRequestOf(node: NodeAddress, { body, method, path }: AdminRequest, 
   const headers = {
     ...identityHeaders(node),
     // The node's response arrives before this side gives up.
-    [TIMEOUT_HEADER]: Math.max(1, Math.floor(timeout * ANSWER_SHARE)),
+    [TIMEOUT_HEADER]: Math.max(1, Math.floor(timeout * RESPONSE_SHARE)),
     ...(body === undefined ? {} : { "content-type": "application/json" }),
   };
   return { method, path, headers, body: body === undefined ? "" : JSON.stringify(body) };
 }
 
-function overNewConnection(node: SocketAddress, request: HttpRequest, patience: number): Promise<HttpResponse> {
+function overNewConnection(node: SocketAddress, request: HttpRequest, timeoutMs: number): Promise<HttpResponse> {
   return new Promise((resolve, reject) => {
     const { body, method, path } = request;
     const headers = { "content-length": Buffer.byteLength(body), ...request.headers };
@@ -292,7 +292,7 @@ function overNewConnection(node: SocketAddress, request: HttpRequest, patience: 
       response.once("error", reject);
       response.once("end", () => resolve({ status: response.statusCode ?? 0, text }));
     });
-    const timer = setTimeout(() => asked.destroy(new Error(`no answer within ${Math.ceil(patience)} ms`)), patience);
+    const timer = setTimeout(() => asked.destroy(new Error(`no answer within ${Math.ceil(timeoutMs)} ms`)), timeoutMs);
     asked.once("close", () => clearTimeout(timer));
     void opened.then(() => (sent = true));
     asked.once("error", (error) => reject(sent ? error : new UnsentError(error.message, { cause: error })));

@@ -1,5 +1,5 @@
 /**
- * Sends requests for keys to a running cluster. Any node accepts any request. If one does not answer, or has no leader
+ * The HTTP client for a cluster's keys. Any node accepts any request. If one does not answer, or has no leader
  * or no data, the next one is asked, until the time limit. A write that may have taken effect is not sent again, unless
  * repeating it does no harm.
  */
@@ -22,17 +22,17 @@ import {
 import { TIMEOUT_HEADER } from "./headers.js";
 
 /** Longest silence of a node, in ms: longer than its default limit for a request. */
-const ANSWER_TIMEOUT_MS = 10_000;
+const RESPONSE_TIMEOUT_MS = 10_000;
 /** Longest wait for the list of members, in ms: each node answers from what it has. */
-const LOOK_TIMEOUT_MS = 1500;
+const LIST_TIMEOUT_MS = 1500;
 /** The part of the time limit in which the node is told to answer, and the ms that the answer needs for its way. */
-const ANSWER_SHARE = 0.9;
-const ANSWER_MARGIN_MS = 100;
+const RESPONSE_SHARE = 0.9;
+const RESPONSE_MARGIN_MS = 100;
 /** ms between two rounds of all nodes: doubles up to the second. */
 const PAUSE_MIN_MS = 20;
 const PAUSE_MAX_MS = 500;
 /** Longest refusal that is read, in bytes. */
-const MAX_REFUSAL_BYTES = 1 << 16;
+const MAX_ERROR_BYTES = 1 << 16;
 
 const OK = 200;
 const NOT_IMPLEMENTED = 501;
@@ -48,7 +48,7 @@ export interface KeyRequest {
   readonly isRepeatable?: boolean;
 }
 
-export interface Patience {
+export interface RetryOptions {
   /** Time limit in ms; that of `--timeout` by default. */
   readonly within?: number;
   /** Also tries again if no node listens: the cluster was there before, and may come back. */
@@ -68,7 +68,7 @@ type Attempt<T> =
 export class KeyClient {
   readonly #nodes: NodeAddress[];
   readonly #timeout: number;
-  #hasAskedAround = false;
+  #hasDiscovered = false;
 
   /**
    * @param nodes HTTP addresses, at least one
@@ -85,33 +85,33 @@ export class KeyClient {
   }
 
   /** The body of the answer. @throws {UsageError} if the request is refused, or nobody answers in time */
-  bytes(asked: KeyRequest, patience?: Patience): Promise<Buffer> {
-    return this.#ask(asked, wholeBody, patience);
+  bytes(asked: KeyRequest, retry?: RetryOptions): Promise<Buffer> {
+    return this.#ask(asked, wholeBody, retry);
   }
 
   /** The JSON of the answer. */
   async json<Output>(
     schema: v.GenericSchema<unknown, Output>,
     asked: KeyRequest,
-    patience?: Patience,
+    retry?: RetryOptions,
   ): Promise<Output> {
-    return parseBody(schema, jsonIn(await this.bytes(asked, patience)));
+    return parseBody(schema, jsonIn(await this.bytes(asked, retry)));
   }
 
   /** An answer without an end. The connection is closed if it is silent for `silence` ms. */
-  stream(asked: KeyRequest, silence: number, patience?: Patience): Promise<IncomingMessage> {
+  stream(asked: KeyRequest, silence: number, retry?: RetryOptions): Promise<IncomingMessage> {
     const begin = async (response: IncomingMessage) => {
       response.socket.setTimeout(silence);
       return response;
     };
-    return this.#ask(asked, begin, patience);
+    return this.#ask(asked, begin, retry);
   }
 
   /** Adds the members to the nodes that can be asked, if this user may list them. */
   async learn(): Promise<void> {
     const path = `${MEMBERS_PATH}?consistency=local`;
     const asked = { method: "GET", path } as const;
-    const found = await this.json(membersSchema, asked, { within: LOOK_TIMEOUT_MS, isQuiet: true }).catch(
+    const found = await this.json(membersSchema, asked, { within: LIST_TIMEOUT_MS, isQuiet: true }).catch(
       () => undefined,
     );
     for (const node of found === undefined ? [] : addressesIn(found)) {
@@ -129,10 +129,10 @@ export class KeyClient {
   async #ask<T>(
     asked: KeyRequest,
     read: (response: IncomingMessage) => Promise<T>,
-    { isQuiet = false, isStubborn = false, signal, within = this.#timeout }: Patience = {},
+    { isQuiet = false, isStubborn = false, signal, within = this.#timeout }: RetryOptions = {},
   ): Promise<T> {
     const deadline = performance.now() + within;
-    const enough = isHarmless(asked) ? 0 : MIN_WRITE_MS;
+    const enough = isIdempotent(asked) ? 0 : MIN_WRITE_MS;
     let error: UsageError | undefined;
     for (let pause = PAUSE_MIN_MS; ; pause = Math.min(2 * pause, PAUSE_MAX_MS)) {
       const failures: Extract<Attempt<T>, { kind: "failed" }>[] = [];
@@ -140,8 +140,8 @@ export class KeyClient {
         const left = deadline - performance.now();
         if (left <= 0 || (left < enough && (error !== undefined || failures.length > 0))) break;
         // A node that hangs leaves time for another one.
-        const patience = Math.min(ANSWER_TIMEOUT_MS, Math.max(left / 2, Math.min(left, enough)));
-        const tried = await attempt(node, asked, patience, read);
+        const timeoutMs = Math.min(RESPONSE_TIMEOUT_MS, Math.max(left / 2, Math.min(left, enough)));
+        const tried = await attempt(node, asked, timeoutMs, read);
         if (tried.kind === "done") {
           this.#prefer(node);
           return tried.answer;
@@ -153,16 +153,16 @@ export class KeyClient {
       // There may have been no time for another round.
       if (error === undefined || failures.length > 0) error = errorOf(failures.map((failure) => failure.error));
       if (isHopeless || signal?.aborted === true || performance.now() + pause + enough >= deadline) throw error;
-      if (!isQuiet && (await this.#askAround(error))) continue;
+      if (!isQuiet && (await this.#discoverMembers(error))) continue;
       await new Promise((resolve) => setTimeout(resolve, pause));
     }
   }
 
   /** A node that knows no leader may have been removed or cut off: from now on, the other members are asked, too. @returns
    * whether there are others */
-  async #askAround(obstacle: UsageError): Promise<boolean> {
-    if (this.#hasAskedAround) return false;
-    this.#hasAskedAround = true;
+  async #discoverMembers(obstacle: UsageError): Promise<boolean> {
+    if (this.#hasDiscovered) return false;
+    this.#hasDiscovered = true;
     this.onRetry?.(obstacle);
     const known = this.#nodes.length;
     await this.learn();
@@ -186,24 +186,24 @@ function errorOf(errors: readonly UsageError[]): UsageError {
 }
 
 /** Whether it may be sent again although it may have taken effect. */
-function isHarmless({ isRepeatable, method }: KeyRequest): boolean {
+function isIdempotent({ isRepeatable, method }: KeyRequest): boolean {
   return isRepeatable ?? method === "GET";
 }
 
 /** ms in which the node is to answer, so that this side hears it. */
-function answerTimeout(patience: number): number {
-  return Math.floor(Math.min(patience * ANSWER_SHARE, Math.max(patience / 2, patience - ANSWER_MARGIN_MS)));
+function responseTimeout(timeoutMs: number): number {
+  return Math.floor(Math.min(timeoutMs * RESPONSE_SHARE, Math.max(timeoutMs / 2, timeoutMs - RESPONSE_MARGIN_MS)));
 }
 
-/** Asks one node. `patience` is how many ms it may be silent. */
+/** Asks one node. `timeoutMs` is how many ms it may be silent. */
 async function attempt<T>(
   node: NodeAddress,
   asked: KeyRequest,
-  patience: number,
+  timeoutMs: number,
   read: (response: IncomingMessage) => Promise<T>,
 ): Promise<Attempt<T>> {
   const { body = "", headers } = asked;
-  const isRepeatable = isHarmless(asked);
+  const isRepeatable = isIdempotent(asked);
   const name = formatAddress(node.host, node.port);
   let isSent = false;
   try {
@@ -211,7 +211,7 @@ async function attempt<T>(
       const own = {
         "content-length": Buffer.byteLength(body),
         // The node's answer arrives before this side gives up.
-        [TIMEOUT_HEADER]: Math.max(1, answerTimeout(patience)),
+        [TIMEOUT_HEADER]: Math.max(1, responseTimeout(timeoutMs)),
       };
       const { asked: request, opened } = requestTo(
         node,
@@ -219,9 +219,9 @@ async function attempt<T>(
         { ...own, ...identityHeaders(node), ...headers },
         resolve,
       );
-      const silent = () => request.destroy(new Error(`it said nothing for ${Math.ceil(patience)} ms`));
+      const silent = () => request.destroy(new Error(`it said nothing for ${Math.ceil(timeoutMs)} ms`));
       // From now on, also while it connects: the timeout of a request begins later.
-      request.once("socket", (socket) => socket.setTimeout(Math.max(1, Math.ceil(patience)), silent));
+      request.once("socket", (socket) => socket.setTimeout(Math.max(1, Math.ceil(timeoutMs)), silent));
       void opened.then(() => {
         isSent = true;
       });
@@ -231,7 +231,7 @@ async function attempt<T>(
     if (response.statusCode !== undefined && response.statusCode >= OK && response.statusCode < 300) {
       return { kind: "done", answer: await read(response) };
     }
-    return { kind: "failed", ...(await refusalIn(response, name, isRepeatable)) };
+    return { kind: "failed", ...(await errorIn(response, name, isRepeatable)) };
   } catch (error) {
     if (error instanceof UsageError) throw error;
     const reason = `${name}: ${whyUnanswered(error)}`;
@@ -242,9 +242,9 @@ async function attempt<T>(
   }
 }
 
-async function refusalIn(response: IncomingMessage, name: string, isRepeatable: boolean) {
+async function errorIn(response: IncomingMessage, name: string, isRepeatable: boolean) {
   const { statusCode = 0 } = response;
-  const refusal = v.safeParse(refusalSchema, jsonIn(await wholeBody(response, MAX_REFUSAL_BYTES)));
+  const refusal = v.safeParse(refusalSchema, jsonIn(await wholeBody(response, MAX_ERROR_BYTES)));
   if (!refusal.success) {
     const message = `${name}: HTTP status ${statusCode}, and not from a metalraft node`;
     return { error: new UsageError(message, "no answer"), next: "another" } as const;

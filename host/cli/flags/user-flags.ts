@@ -84,7 +84,7 @@ export function firstLine(file: string): string {
   return line.text;
 }
 
-/** From then on, whoever lists the processes of this machine no longer sees the password. */
+/** Hides the password from this machine's list of processes. */
 function hideArguments(): void {
   process.title = "metalraft";
 }

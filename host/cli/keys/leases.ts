@@ -1,7 +1,7 @@
 /** Requests about leases. */
 
 import * as v from "#included/valibot";
-import type { KeyClient, Patience } from "../../client/key-client.js";
+import type { KeyClient, RetryOptions } from "../../client/key-client.js";
 
 const PATH = "/v1/leases";
 
@@ -19,8 +19,8 @@ export function grantLease(client: KeyClient, ttl: number): Promise<Lease> {
   return client.json(leaseSchema, { method: "POST", path: PATH, headers, body, isRepeatable: true });
 }
 
-export function renewLease(client: KeyClient, id: string, patience?: Patience): Promise<Lease> {
-  return client.json(leaseSchema, { method: "POST", path: `${PATH}/${id}`, isRepeatable: true }, patience);
+export function renewLease(client: KeyClient, id: string, retry?: RetryOptions): Promise<Lease> {
+  return client.json(leaseSchema, { method: "POST", path: `${PATH}/${id}`, isRepeatable: true }, retry);
 }
 
 export function showLease(client: KeyClient, id: string): Promise<LeaseDetails> {
@@ -32,6 +32,6 @@ export async function listLeases(client: KeyClient): Promise<readonly string[]> 
 }
 
 /** Ends a lease, and deletes its keys. */
-export async function revokeLease(client: KeyClient, id: string, patience?: Patience): Promise<void> {
-  await client.bytes({ method: "DELETE", path: `${PATH}/${id}` }, patience);
+export async function revokeLease(client: KeyClient, id: string, retry?: RetryOptions): Promise<void> {
+  await client.bytes({ method: "DELETE", path: `${PATH}/${id}` }, retry);
 }

@@ -1,4 +1,4 @@
-/** A node that has run before is started again by its folder alone: node.json says who it is and how it was started. */
+/** The restart of a node from its data directory alone: node.json holds its identity and the flags of its last start. */
 
 import { hasLog, type NodeIdentity, type NodeStart } from "../../server/lifecycle/data-dir.js";
 import { parseAddress } from "../../transport/address.js";

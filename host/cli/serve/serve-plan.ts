@@ -1,4 +1,4 @@
-/** How to serve a node: as one of the first members, as the only first one, or as one that is added later. */
+/** A node's origin and addresses, from the flags: an initial member, the only initial member, or a node that is added later. */
 
 import { formatMemberAddress } from "../../server/cluster/member-address.js";
 import type { NodeIdentity } from "../../server/lifecycle/data-dir.js";
@@ -13,7 +13,7 @@ export interface ServeAddressFlags {
   readonly id: number;
   readonly member?: readonly MemberFlag[];
   readonly bootstrap?: boolean;
-  /** Empty where whoever adds the node is answered as it came. */
+  /** Empty over UDP, where the node responds to the address that a message came from. */
   readonly join?: readonly ServiceAddress[];
   readonly listen?: SocketAddress;
   readonly http?: ServiceAddress;

@@ -1,5 +1,5 @@
 /**
- * Who leads next when a leader stops. The core counts on a member until it has been silent for an election timeout. A lost
+ * The choice of the next leader when a leader stops. The core counts on a member until it has been silent for an election timeout. A lost
  * connection shows earlier that one is gone, as when all nodes are restarted in a row.
  */
 

@@ -1,7 +1,7 @@
 /**
  * Clients of the key-value store. Each has a session, and sends one request at a time: writes, deletions and
  * comparisons in its session, under an idempotency key, or without either; reads through the log, by a round, or by a
- * lease, on any node. It repeats what it safely can, on other nodes, until it is answered or loses patience.
+ * lease, on any node. It repeats what it safely can, on other nodes, until it is answered or gives up.
  */
 
 import { encodeCommand, type KvCommand } from "../../../host/kv/command.js";
@@ -19,12 +19,12 @@ import { readLocally } from "./local-reads.js";
 import { bytesOf, drawValue, textOf } from "./values.js";
 
 /** ms that a client waits for one answer, at most, and between two attempts. */
-const PATIENCE = 2500;
+const TIMEOUT_MS = 2500;
 const BACKOFF = 120;
 /** One attempt in this many is abandoned soon: what it asked for may still happen. */
 const HASTE = 5;
 const MAX_HASTE = 50;
-/** Attempts before a client loses patience. */
+/** Attempts before a client gives up. */
 const ATTEMPTS = 12;
 /** One request in this many repeats one of the newest answered commands in the client's session. */
 const REPEATS = 12;
@@ -226,8 +226,8 @@ export class Client {
       const host = this.#target();
       if (host !== undefined) {
         const isHasty = !this.world.isPatient && this.#random.oneIn(HASTE);
-        const patience = isHasty ? 1 + this.#random.below(MAX_HASTE) : PATIENCE;
-        const outcome = await this.world.within(patience, () => ask(host));
+        const timeout = isHasty ? 1 + this.#random.below(MAX_HASTE) : TIMEOUT_MS;
+        const outcome = await this.world.within(timeout, () => ask(host));
         if (outcome.kind === "ok") return { ...outcome, isUncertain };
         if (this.world.generation !== generation) return { kind: "unknown", isUncertain: true };
         this.#hint = 0;
