@@ -6,7 +6,7 @@
 import { availableParallelism } from "node:os";
 import { configDefaults, defineConfig } from "vitest/config";
 import { BaseSequencer, type TestSpecification } from "vitest/node";
-import { BUILT_VARIABLE, builtModules } from "./host/tools/built-modules.mjs";
+import { BUILT_VARIABLE, builtModules } from "./host/tools/testing/built-modules.mjs";
 
 /** For one test or hook, in ms. A bound on hanging, not on speed: a loaded machine must not fail a test. */
 const TIMEOUT = 30_000;

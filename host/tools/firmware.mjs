@@ -13,7 +13,7 @@ import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { crateFolder, findMbedtls } from "./firmware-crates.mjs";
+import { crateFolder, findMbedtls } from "./firmware/firmware-crates.mjs";
 import { ENGINES } from "./firmware-rv32.mjs";
 import { answers, lackingOf, missingOf, quietly } from "./packages.mjs";
 import { progress, ROOT } from "./process.mjs";

@@ -110,7 +110,7 @@ const TASKS = {
     process.exitCode = (await runNode("dist/tests/fuzz/main.js", args)).status;
   },
   async test(args) {
-    const { test } = await import("./test.mjs");
+    const { test } = await import("./testing/test.mjs");
     const names = args.filter((argument) => argument !== "--all");
     process.exitCode = (await test(names, names.length < args.length ? "all" : "quick")) ? 0 : 1;
   },
@@ -122,13 +122,13 @@ const TASKS = {
     const { buildExplorer } = await import("./build.mjs");
     await buildExplorer();
     if (!args.includes("--pictures")) return;
-    const { takePictures } = await import("./pictures.mjs");
+    const { takePictures } = await import("./pictures/pictures.mjs");
     await takePictures();
   },
   async dashboard() {
     const { buildOrThrow } = await import("./build.mjs");
     await buildOrThrow();
-    const { takeDashboardPicture } = await import("./dashboard.mjs");
+    const { takeDashboardPicture } = await import("./pictures/dashboard.mjs");
     await takeDashboardPicture();
   },
   async generate(args) {
@@ -136,11 +136,11 @@ const TASKS = {
     process.exitCode = generate(args.includes("--check")) ? 0 : 1;
   },
   async lint() {
-    const { lint } = await import("./lint.mjs");
+    const { lint } = await import("./lint/lint.mjs");
     process.exitCode = (await lint({ write: false })) ? 0 : 1;
   },
   async format() {
-    const { lint } = await import("./lint.mjs");
+    const { lint } = await import("./lint/lint.mjs");
     process.exitCode = (await lint({ write: true })) ? 0 : 1;
   },
   async reference() {
@@ -150,7 +150,7 @@ const TASKS = {
   async "package-smoke"() {
     const { buildOrThrow } = await import("./build.mjs");
     await buildOrThrow();
-    const { packageSmoke } = await import("./package-smoke.mjs");
+    const { packageSmoke } = await import("./testing/package-smoke.mjs");
     await packageSmoke();
   },
 };

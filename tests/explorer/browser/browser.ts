@@ -7,7 +7,7 @@ import { extname, join, normalize } from "node:path";
 import { fileURLToPath } from "node:url";
 import { type Browser, type BrowserContextOptions, chromium, type Page } from "playwright-core";
 import { afterAll, beforeAll, expect } from "vitest";
-import { chromiumPath } from "../../../host/tools/chromium.mjs";
+import { chromiumPath } from "../../../host/tools/pictures/chromium.mjs";
 
 const BUILT = fileURLToPath(new URL("../../../build/explorer", import.meta.url));
 const TYPES: Readonly<Record<string, string>> = {

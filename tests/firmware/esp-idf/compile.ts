@@ -6,7 +6,7 @@
 import { spawnSync } from "node:child_process";
 import { mkdtempSync } from "node:fs";
 import { join } from "node:path";
-import { crateFolder } from "../../../host/tools/firmware-crates.mjs";
+import { crateFolder } from "../../../host/tools/firmware/firmware-crates.mjs";
 import { PROJECT, SOURCES, type Target, writeSdkconfig } from "./project.js";
 
 const FIRMWARE = join(PROJECT, "../..");

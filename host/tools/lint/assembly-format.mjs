@@ -5,7 +5,7 @@
 
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { ROOT, runNode } from "./process.mjs";
+import { ROOT, runNode } from "../process.mjs";
 
 export const BIOME = "node_modules/@biomejs/biome/bin/biome";
 /** Where biome works: its configuration lies here, and below it the copies, with the sources' names and line numbers. */
@@ -47,7 +47,7 @@ export function showDecorators(copy) {
 
 /**
  * @param {{ write: boolean }} options `write`: format the sources, instead of only checking them.
- * @returns {Promise<import("./process.mjs").Outcome>}
+ * @returns {Promise<import("../process.mjs").Outcome>}
  */
 export async function checkAssembly({ write }) {
   const names = readdirSync(join(ROOT, "assembly"), { recursive: true, encoding: "utf8" });

@@ -5,9 +5,9 @@
 
 import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { wasMoved } from "./firmware.mjs";
+import { wasMoved } from "../firmware.mjs";
 import { findMbedtls } from "./firmware-crates.mjs";
-import { ROOT, run } from "./process.mjs";
+import { ROOT, run } from "../process.mjs";
 
 const FOLDER = join(ROOT, "build/firmware/tests");
 

@@ -2,7 +2,7 @@
 
 import { accessSync, constants } from "node:fs";
 import { delimiter, join } from "node:path";
-import { missingOf } from "./packages.mjs";
+import { missingOf } from "../packages.mjs";
 
 /** Path of a Chromium: that of METALRAFT_CHROMIUM, else the one on the PATH. @returns {string | undefined} */
 export function chromiumPath() {

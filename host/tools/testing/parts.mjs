@@ -8,9 +8,9 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { stripVTControlCharacters } from "node:util";
-import { build } from "./build.mjs";
-import { style } from "./lint.mjs";
-import { runNode } from "./process.mjs";
+import { build } from "../build.mjs";
+import { style } from "../lint/lint.mjs";
+import { runNode } from "../process.mjs";
 import { runVitest } from "./vitest.mjs";
 
 /**
@@ -50,7 +50,7 @@ export function sum(tallies) {
 
 /** @returns {Promise<Tally>} */
 async function checkGenerated() {
-  const { generate } = await import("./generate.mjs");
+  const { generate } = await import("../generate.mjs");
   return verdict(generate(true), "");
 }
 
@@ -91,13 +91,13 @@ async function runAsPect() {
 }
 
 async function browserIsMissing() {
-  const { missing } = await import("./chromium.mjs");
+  const { missing } = await import("../pictures/chromium.mjs");
   return missing();
 }
 
 /** @returns {Promise<Tally>} */
 async function runExplorer(/** @type {Extent} */ extent) {
-  const { buildExplorer } = await import("./build.mjs");
+  const { buildExplorer } = await import("../build.mjs");
   await buildExplorer();
   return runVitest(extent, "--config", "tests/explorer/browser/vitest.config.ts");
 }
@@ -109,8 +109,8 @@ function together(lines) {
 }
 
 async function kubernetesIsMissing() {
-  const { answers, missingOf } = await import("./packages.mjs");
-  const { missingOfConda } = await import("./conda.mjs");
+  const { answers, missingOf } = await import("../packages.mjs");
+  const { missingOfConda } = await import("../conda.mjs");
   const programs = ["kube-apiserver", "kube-controller-manager", "kubectl", "helm", "rclone"];
   const packages = ["kubernetes-server=1.34.3", "kubernetes-client=1.34.3", "kubernetes-helm=4.2.0", "rclone=1.73.3"];
   const promtool = { name: "promtool", isThere: () => answers("promtool"), packages: ["prometheus"] };
@@ -118,9 +118,9 @@ async function kubernetesIsMissing() {
 }
 
 async function etcdClientsAreMissing() {
-  const { answers, missingOf } = await import("./packages.mjs");
-  const { missingOfConda } = await import("./conda.mjs");
-  const { POSTGRES } = await import("./postgres.mjs");
+  const { answers, missingOf } = await import("../packages.mjs");
+  const { missingOfConda } = await import("../conda.mjs");
+  const { POSTGRES } = await import("../postgres.mjs");
   const debian = await missingOf([
     { name: "etcd", isThere: () => answers("etcd"), packages: ["etcd-server"] },
     { name: "etcdctl", isThere: () => answers("etcdctl", "version"), packages: ["etcd-client"] },
@@ -143,31 +143,31 @@ async function runtimesAreMissing() {
 }
 
 async function firmwareIsMissing() {
-  const { missing } = await import("./firmware.mjs");
+  const { missing } = await import("../firmware.mjs");
   return missing();
 }
 
 /** @returns {Promise<Tally>} */
 async function compileFirmware() {
-  const { buildFirmware } = await import("./firmware.mjs");
+  const { buildFirmware } = await import("../firmware.mjs");
   const outcomes = await buildFirmware();
   return sum(outcomes.map(({ name, ok, output }) => verdict(ok, `${name}:\n${output}`)));
 }
 
 /** @returns {Promise<Tally>} */
 async function runFirmwareTests() {
-  const { runFirmwareTests: runThem } = await import("./firmware-tests.mjs");
+  const { runFirmwareTests: runThem } = await import("../firmware/firmware-tests.mjs");
   return runThem();
 }
 
 async function tlcIsMissing() {
-  const { missing } = await import("./tlc/setup.mjs");
+  const { missing } = await import("../tlc/setup.mjs");
   return missing();
 }
 
 /** @returns {Promise<Tally>} */
 async function checkSpecification() {
-  const { checkQuickModels } = await import("./tlc/models.mjs");
+  const { checkQuickModels } = await import("../tlc/models.mjs");
   const results = await checkQuickModels();
   return sum(results.map(({ problem }) => verdict(problem === undefined, problem ?? "")));
 }

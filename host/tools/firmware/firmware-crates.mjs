@@ -3,8 +3,8 @@
  */
 
 import { join } from "node:path";
-import { quietly } from "./packages.mjs";
-import { ROOT } from "./process.mjs";
+import { quietly } from "../packages.mjs";
+import { ROOT } from "../process.mjs";
 
 /** Dependencies for other platforms need not be fetched; the sources are the same on all. */
 const PLATFORM = "x86_64-unknown-linux-gnu";

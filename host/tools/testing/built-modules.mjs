@@ -5,7 +5,7 @@
 
 import { existsSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
-import { ROOT } from "./process.mjs";
+import { ROOT } from "../process.mjs";
 
 /** Set for a run that follows a build. Who starts vitest by hand tests the sources, and needs no build. */
 export const BUILT_VARIABLE = "METALRAFT_BUILT";

@@ -6,7 +6,7 @@
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { ROOT, run, runNode, runNpm } from "./process.mjs";
+import { ROOT, run, runNode, runNpm } from "../process.mjs";
 
 /** @typedef {{ name: string, problem: string | undefined }} Check */
 

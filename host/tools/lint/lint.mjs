@@ -3,11 +3,11 @@
  */
 
 import { BIOME, checkAssembly } from "./assembly-format.mjs";
-import { runNode } from "./process.mjs";
+import { runNode } from "../process.mjs";
 
 /**
  * @param {{ write: boolean }} options `write`: format, and repair what can be repaired, instead of only checking.
- * @returns {Promise<import("./process.mjs").Outcome[]>} Of everything but the core, and of the core.
+ * @returns {Promise<import("../process.mjs").Outcome[]>} Of everything but the core, and of the core.
  */
 export async function style({ write }) {
   const command = write ? ["check", "--write"] : ["ci", "--error-on-warnings"];

@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { chromium } from "playwright-core";
 import { chromiumPath } from "./chromium.mjs";
-import { ROOT } from "./process.mjs";
+import { ROOT } from "../process.mjs";
 
 /** @typedef {import("playwright-core").Page} Page */
 
