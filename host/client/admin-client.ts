@@ -225,7 +225,11 @@ export class UnsentError extends Error {
 }
 
 /** Sends a request to one node. Rejects if it gives no answer. `timeoutMs` is in ms. */
-export function askNode(node: SocketAddress, asked: AdminRequest, timeoutMs = RESPONSE_TIMEOUT_MS): Promise<AdminReply> {
+export function askNode(
+  node: SocketAddress,
+  asked: AdminRequest,
+  timeoutMs = RESPONSE_TIMEOUT_MS,
+): Promise<AdminReply> {
   return new AdminClient([node]).send(asked, timeoutMs);
 }
 

@@ -6,16 +6,16 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "n
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { hideDecorators, showDecorators } from "../../host/tools/lint/assembly-format.mjs";
 import { wasMoved } from "../../host/tools/firmware.mjs";
 import { type LockedPackage, lacking } from "../../host/tools/install.mjs";
+import { hideDecorators, showDecorators } from "../../host/tools/lint/assembly-format.mjs";
+import { ROOT } from "../../host/tools/process.mjs";
 import { problemWithFiles } from "../../host/tools/testing/package-smoke.mjs";
 import { PARTS, readAsPect, sum } from "../../host/tools/testing/parts.mjs";
-import { ROOT } from "../../host/tools/process.mjs";
 import { runSideBySide } from "../../host/tools/testing/schedule.mjs";
 import { conclude } from "../../host/tools/testing/test.mjs";
-import { inTurn } from "../../host/tools/turn.mjs";
 import { filesToRepeat, readVitest } from "../../host/tools/testing/vitest.mjs";
+import { inTurn } from "../../host/tools/turn.mjs";
 
 describe("as-pect's summary", () => {
   const summary = (passed: number, tests: number) =>

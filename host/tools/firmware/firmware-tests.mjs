@@ -6,8 +6,8 @@
 import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { wasMoved } from "../firmware.mjs";
-import { findMbedtls } from "./firmware-crates.mjs";
 import { ROOT, run } from "../process.mjs";
+import { findMbedtls } from "./firmware-crates.mjs";
 
 const FOLDER = join(ROOT, "build/firmware/tests");
 

@@ -2,8 +2,8 @@
  * Lint and format of everything: the core's sources by way of a copy, everything else directly.
  */
 
-import { BIOME, checkAssembly } from "./assembly-format.mjs";
 import { runNode } from "../process.mjs";
+import { BIOME, checkAssembly } from "./assembly-format.mjs";
 
 /**
  * @param {{ write: boolean }} options `write`: format, and repair what can be repaired, instead of only checking.

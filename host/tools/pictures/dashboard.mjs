@@ -7,8 +7,8 @@ import { spawn } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { drawDashboard } from "./dashboard-picture.mjs";
 import { progress, ROOT } from "../process.mjs";
+import { drawDashboard } from "./dashboard-picture.mjs";
 
 /** @import { ChildProcess } from "node:child_process" */
 /** @import { Panel, Series } from "./dashboard-picture.mjs" */

@@ -5,8 +5,8 @@ import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { chromium } from "playwright-core";
-import { chromiumPath } from "./chromium.mjs";
 import { ROOT } from "../process.mjs";
+import { chromiumPath } from "./chromium.mjs";
 
 /** @typedef {import("playwright-core").Page} Page */
 

@@ -5,8 +5,8 @@
 
 import { availableParallelism } from "node:os";
 import { allowInstalling } from "../packages.mjs";
-import { PARTS, sum } from "./parts.mjs";
 import { progress } from "../process.mjs";
+import { PARTS, sum } from "./parts.mjs";
 import { runSideBySide } from "./schedule.mjs";
 
 /** @import { Extent, Part, Tally } from "./parts.mjs" */

@@ -7,8 +7,8 @@
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, relative, sep } from "node:path";
-import { BUILT_VARIABLE } from "./built-modules.mjs";
 import { progress, ROOT, runNode } from "../process.mjs";
+import { BUILT_VARIABLE } from "./built-modules.mjs";
 
 /** @import { Extent, Tally } from "./parts.mjs" */
 
