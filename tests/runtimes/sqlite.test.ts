@@ -3,7 +3,7 @@
 import { cpSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { RUNTIMES, RUNTIMES_FOLDER } from "../../host/tools/runtimes.mjs";
+import { RUNTIMES, RUNTIMES_FOLDER } from "../../host/tools/testing/runtimes.mjs";
 import { ROOT } from "../integration/example.js";
 import { makeProject, startExample } from "../integration/library/example-cluster.js";
 import { freePort } from "../integration/ports.js";

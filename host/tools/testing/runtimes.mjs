@@ -2,8 +2,8 @@
 
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { mayInstall } from "./packages.mjs";
-import { progress, ROOT, runNpm } from "./process.mjs";
+import { mayInstall } from "../packages.mjs";
+import { progress, ROOT, runNpm } from "../process.mjs";
 
 export const RUNTIMES_FOLDER = join(ROOT, "build/runtimes");
 const MODULES = join(RUNTIMES_FOLDER, "node_modules");
