@@ -1,4 +1,4 @@
-/** etcd's service "Maintenance": how a member is, and what looks after it. */
+/** etcd's service "Maintenance": status, alarms, hashes, snapshots and leadership transfer. */
 
 import { TRANSFER_PATH } from "../../../../client/admin-body.js";
 import type { Administration } from "../../../cluster/administration.js";
