@@ -61,7 +61,12 @@ const required = {
 const { outputFiles } = await build({
   entryPoints: { main: join(ROOT, "host/cli/command.ts") },
   outdir: FOLDER,
-  bundle: true, splitting: true, format: "esm", platform: "node", target: "node20", packages: "external",
+  bundle: true,
+  splitting: true,
+  format: "esm",
+  platform: "node",
+  target: "node20",
+  packages: "external",
   // Without this, esbuild turns a literal with \p{...} into a call of RegExp(), which runs on every use.
   supported: { "regexp-unicode-property-escapes": true },
   plugins: [placesOfModules, included, required],
