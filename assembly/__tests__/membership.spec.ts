@@ -5,7 +5,7 @@ import { EntryKind } from "../abi/entry";
 import { Node, Role } from "../abi/node";
 import { PeerState } from "../abi/peer";
 import { activate, mayLead, rollBack } from "../raft/membership";
-import { findPeer, peerAt, peerToAnswer, strangerOf } from "../state/peers";
+import { findPeer, peerAt, peerToReplyTo, strangerOf } from "../state/peers";
 import { push, removeFrom } from "../state/window";
 import { ConfigurationWriter, freeNode, newNode, newPlan, Random, setUp } from "./node-kit";
 
@@ -141,12 +141,12 @@ describe("a node that is no member", () => {
   it("is answered through a record of its own, the newest one only", () => {
     const n = newNode(newPlan());
     setUp(n, voters(0b101));
-    expect(changetype<usize>(peerToAnswer(n, 3))).toBe(changetype<usize>(peerAt(n, 1)));
-    const stranger = peerToAnswer(n, 8);
+    expect(changetype<usize>(peerToReplyTo(n, 3))).toBe(changetype<usize>(peerAt(n, 1)));
+    const stranger = peerToReplyTo(n, 8);
     stranger.due = 4;
     expect(changetype<usize>(stranger)).toBe(changetype<usize>(strangerOf(n)));
-    expect(peerToAnswer(n, 8).due).toBe(4);
-    expect(peerToAnswer(n, 9).due).toBe(0);
+    expect(peerToReplyTo(n, 8).due).toBe(4);
+    expect(peerToReplyTo(n, 9).due).toBe(0);
     expect(findPeer(n, 9)).toBeNull();
     freeNode(n);
   });

@@ -4,7 +4,7 @@ import { MemberRole } from "../abi/configuration";
 import { EntryKind } from "../abi/entry";
 import { Node, Rest, Role, TimerAction } from "../abi/node";
 import { Due } from "../abi/peer";
-import { rest, restIfIdle, wakeAtFlush, wake } from "../raft/quiescence";
+import { quiesce, quiesceIfIdle, wakeAtFlush, wake } from "../raft/quiescence";
 import { heartbeatTimeout } from "../raft/replication";
 import { electionTimeout } from "../raft/election";
 import { peerAt } from "../state/peers";
@@ -62,10 +62,10 @@ describe("a leader", () => {
     for (let rounds: u32 = 1; rounds < 6; rounds++) {
       const n = idleLeader(rounds);
       for (let i: u32 = 0; i < rounds; i++) {
-        expect(restIfIdle(n)).toBe(false);
+        expect(quiesceIfIdle(n)).toBe(false);
         expect(n.quiet).toBe(Rest.AWAKE);
       }
-      expect(restIfIdle(n)).toBe(true);
+      expect(quiesceIfIdle(n)).toBe(true);
       expect(n.quiet).toBe(Rest.RESTING);
       expect(n.dueToAll).toBe(Due.HEARTBEAT);
       expect(n.timers).toBe(TimerAction.CANCEL_ELECTION | TimerAction.CANCEL_HEARTBEAT);
@@ -75,16 +75,16 @@ describe("a leader", () => {
 
   it("never rests if the plan says so", () => {
     const n = idleLeader(0);
-    for (let i = 0; i < 50; i++) expect(restIfIdle(n)).toBe(false);
+    for (let i = 0; i < 50; i++) expect(quiesceIfIdle(n)).toBe(false);
     freeNode(n);
   });
 
   it("begins to count anew after anything that is not idle", () => {
     for (let way = 0; way < WAYS; way++) {
       const n = idleLeader(1);
-      expect(restIfIdle(n)).toBe(false);
+      expect(quiesceIfIdle(n)).toBe(false);
       disturb(n, way);
-      for (let i = 0; i < 4; i++) expect(restIfIdle(n)).toBe(false);
+      for (let i = 0; i < 4; i++) expect(quiesceIfIdle(n)).toBe(false);
       expect(n.idleRounds).toBe(0);
       freeNode(n);
     }
@@ -92,7 +92,7 @@ describe("a leader", () => {
 
   it("at rest lets no timer have an effect", () => {
     const n = idleLeader(1);
-    rest(n);
+    quiesce(n);
     n.now = 100000;
     heartbeatTimeout(n);
     expect(n.round).toBe(ROUND);
@@ -102,7 +102,7 @@ describe("a leader", () => {
 
   it("that wakes sends a heartbeat, and takes contact for granted for a while", () => {
     const n = idleLeader(1);
-    rest(n);
+    quiesce(n);
     n.now = 100000;
     wake(n);
     expect(n.quiet).toBe(Rest.AWAKE);
@@ -127,7 +127,7 @@ describe("a follower", () => {
     const n = idleLeader(1);
     n.role = Role.FOLLOWER;
     n.leader = 2;
-    rest(n);
+    quiesce(n);
     n.now = 100000;
     electionTimeout(n);
     expect(n.role).toBe(Role.FOLLOWER);
@@ -149,7 +149,7 @@ describe("an input that brings no time", () => {
     const n = idleLeader(1);
     wakeAtFlush(n);
     expect(n.quiet).toBe(Rest.AWAKE);
-    rest(n);
+    quiesce(n);
     wakeAtFlush(n);
     expect(n.quiet).toBe(Rest.WAKING);
     freeNode(n);

@@ -4,7 +4,7 @@ import { MemberRole } from "../abi/configuration";
 import { Node, Role } from "../abi/node";
 import { Due } from "../abi/peer";
 import { StatusCode } from "../abi/status-code";
-import { handOverTo, pursueTransfer, retire, transfer } from "../raft/transfer";
+import { handOverTo, pursueTransfer, stepDown, transfer } from "../raft/transfer";
 import { findPeer, peerAt } from "../state/peers";
 import { ConfigurationWriter, freeNode, newNode, newPlan, Random, setUp } from "./node-kit";
 
@@ -77,7 +77,7 @@ describe("the best successor", () => {
     for (let round = 0; round < 1000; round++) {
       const n = anyLeader(random);
       const best = bestByHand(n);
-      retire(n);
+      stepDown(n);
       assert(n.role == Role.FOLLOWER && n.leader == 0);
       for (let i: u32 = 0; i < n.members; i++) {
         const peer = peerAt(n, i);

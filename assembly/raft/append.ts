@@ -10,13 +10,13 @@ import { Append, Header, InstallSnapshot, MessageFlag, MessageFormat } from "../
 import { Node } from "../abi/node";
 import { Due, Peer } from "../abi/peer";
 import { StatusCode } from "../abi/status-code";
-import { peerToAnswer } from "../state/peers";
+import { peerToReplyTo } from "../state/peers";
 import { lowestKnown } from "../state/terms";
 import { hasOtherTerm, hasTerm, lastUpToTerm, removeFrom, sizeOf, termAt } from "../state/window";
 import { commitTo } from "./commit";
-import { note } from "./events";
+import { recordEvent } from "./events";
 import { appendEncoded, rollBack } from "./membership";
-import { rest } from "./quiescence";
+import { quiesce } from "./quiescence";
 import { askLeader } from "./reads";
 import { becomeFollower } from "./role";
 import { receiveChunk } from "./snapshot";
@@ -61,7 +61,7 @@ export function appendContradicts(n: Node, header: Header, append: Append): bool
 @inline
 function followSender(n: Node, header: Header): bool {
   if (header.term < n.term) {
-    peerToAnswer(n, header.from).due |= Due.APPEND_REPLY;
+    peerToReplyTo(n, header.from).due |= Due.APPEND_REPLY;
     return false;
   }
   if ((header.term != n.term) | (header.from != n.leader)) becomeFollower(n, header.term, header.from);
@@ -73,8 +73,8 @@ function followSender(n: Node, header: Header): bool {
 /** A chunk of a snapshot, of any term. */
 export function receiveInstall(n: Node, header: Header, body: InstallSnapshot): i32 {
   if (!followSender(n, header)) return StatusCode.STALE;
-  const peer = peerToAnswer(n, header.from);
-  noteEcho(peer, body.round, body.sent);
+  const peer = peerToReplyTo(n, header.from);
+  recordEcho(peer, body.round, body.sent);
   return receiveChunk(n, peer, header, body);
 }
 
@@ -91,12 +91,12 @@ export function receiveAppend(n: Node, header: Header, append: Append): i32 {
     if ((header.flags & MessageFlag.QUIET) != 0) return StatusCode.OK;
   }
   // Not earlier: a configuration among the entries may have moved the sender's record.
-  const peer = peerToAnswer(n, header.from);
+  const peer = peerToReplyTo(n, header.from);
   if (<i32>(append.sequence - peer.replySequence) > 0) peer.replySequence = append.sequence;
-  noteEcho(peer, append.round, append.sent);
+  recordEcho(peer, append.round, append.sent);
   if (!fitting) return reject(n, peer, append);
-  if ((header.flags & MessageFlag.REST) != 0 && mayRest(n, append)) {
-    rest(n);
+  if ((header.flags & MessageFlag.REST) != 0 && mayQuiesce(n, append)) {
+    quiesce(n);
     return StatusCode.OK;
   }
   peer.due |= Due.APPEND_REPLY;
@@ -105,13 +105,13 @@ export function receiveAppend(n: Node, header: Header, append: Append): i32 {
 }
 
 /** Whether this follower has everything that its leader has, and no read is waiting. */
-function mayRest(n: Node, append: Append): bool {
+function mayQuiesce(n: Node, append: Append): bool {
   const complete = (append.prevIndex == n.last) & (append.commit == n.last) & (n.applied == n.last);
   return complete & (n.readTold == n.readTicket);
 }
 
 /** The reply echoes the newest values received from this leader, because datagrams may arrive late. */
-function noteEcho(peer: Peer, round: u64, sent: u64): void {
+function recordEcho(peer: Peer, round: u64, sent: u64): void {
   peer.replyRound = max(peer.replyRound, round);
   peer.replySent = max(peer.replySent, sent);
 }
@@ -167,7 +167,7 @@ function take(n: Node, header: Header, append: Append): u64 {
   }
   if (changetype<usize>(entry) == end) return (index <= n.commit) | (index >= lowestKnown(n)) ? index : n.commit;
   const next = appendEncoded(n, changetype<usize>(entry), end, n.durable);
-  if (next != end) note(n, EventKind.FULL, n.last, sizeOf(changetype<Entry>(next)));
+  if (next != end) recordEvent(n, EventKind.FULL, n.last, sizeOf(changetype<Entry>(next)));
   return n.last;
 }
 
@@ -178,7 +178,7 @@ function truncate(n: Node, from: u64): bool {
     stop(n, StatusCode.WINDOW_TOO_SMALL);
     return false;
   }
-  note(n, EventKind.TRUNCATED, from, n.last);
+  recordEvent(n, EventKind.TRUNCATED, from, n.last);
   rollBack(n, from);
   removeFrom(n, from);
   return true;

@@ -19,7 +19,7 @@ import { markAppends } from "./dues";
 import { activateLast } from "./membership";
 import { wakeAtFlush } from "./quiescence";
 import { isInContact } from "./quorum";
-import { retire } from "./transfer";
+import { stepDown } from "./transfer";
 
 /** Appends another configuration if it may follow the current one. `force` also allows one that leaves no majority in
  * contact. */
@@ -44,7 +44,7 @@ function append(n: Node, configuration: usize, length: u32): bool {
 
 /**
  * Whether a follower keeps up: it answers, and it has everything that is committed and was in the log at the latest heartbeat, or that is
- * on its way. No more is under way to it than its line and its disk take in within an election timeout (credit.ts). To wait for
+ * on its way. No more is in flight to it than its line and its disk take in within an election timeout (credit.ts). To wait for
  * the acknowledgement would be too much: if it takes longer than a heartbeat, it is always about older entries.
  */
 function hasCaughtUp(n: Node, peer: Peer): bool {
@@ -105,7 +105,7 @@ export function changeByItself(n: Node): void {
     append(n, changetype<usize>(outboxOf(n)), length);
     return;
   }
-  if ((ownRoles(n) & (MemberRole.VOTER | MemberRole.OUTGOING)) == 0) retire(n);
+  if ((ownRoles(n) & (MemberRole.VOTER | MemberRole.OUTGOING)) == 0) stepDown(n);
 }
 
 /** Writes the configuration that follows automatically into the outbox, which is free between two flushes. Returns its

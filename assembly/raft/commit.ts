@@ -6,7 +6,7 @@
 import { EventKind } from "../abi/event";
 import { Node, Role } from "../abi/node";
 import { markAppends } from "./dues";
-import { isObserved, note } from "./events";
+import { isObserved, recordEvent } from "./events";
 import { quorumMatch } from "./quorum";
 
 /** Raises the commit index. */
@@ -16,7 +16,7 @@ export function commitTo(n: Node, index: u64): void {
   if (index <= n.commit) return;
   assert(index <= n.last);
   n.commit = index;
-  if (isObserved(n, EventKind.COMMIT)) note(n, EventKind.COMMIT, index, n.term);
+  if (isObserved(n, EventKind.COMMIT)) recordEvent(n, EventKind.COMMIT, index, n.term);
 }
 
 /** Leader: commits the entries that are durable on a quorum. Returns whether the commit index rose. */

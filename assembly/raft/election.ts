@@ -1,5 +1,5 @@
 /**
- * Elections with Pre-Vote and loyalty to a live leader (paper 5.2, 5.4.1; thesis 4.2.3, 9.6).
+ * Elections with Pre-Vote and leader stickiness (paper 5.2, 5.4.1; thesis 4.2.3, 9.6).
  *
  * A node votes once in a term, and only for a candidate whose log is at least as up to date as its own. Within an election
  * timeout of hearing from a leader, it grants neither a vote nor a pre-vote. Votes and vote requests are sent with a barrier,
@@ -13,15 +13,15 @@ import { Due, Vote } from "../abi/peer";
 import { PlanLimit } from "../abi/plan";
 import { StatusCode } from "../abi/status-code";
 import { planOf } from "../state/arena";
-import { findPeer, peerToAnswer } from "../state/peers";
-import { note } from "./events";
+import { findPeer, peerToReplyTo } from "../state/peers";
+import { recordEvent } from "./events";
 import { mayLead } from "./membership";
 import { Outcome, voteOutcome } from "./quorum";
-import { becomeCandidate, becomeFollower, becomeLeader, patience, restartElectionTimer } from "./role";
+import { becomeCandidate, becomeFollower, becomeLeader, effectiveTimeout, restartElectionTimer } from "./role";
 
 /** Whether this node assumes that a leader is alive: it is the leader, or heard from one within an election timeout. A node
  * that has just started may have acknowledged a leader before, so it counts as having heard from one. */
-export function isLoyal(n: Node): bool {
+export function isSticky(n: Node): bool {
   return (n.role == Role.LEADER) | (n.now - n.lastHeard < <u64>planOf(n).electionTimeout);
 }
 
@@ -34,7 +34,7 @@ export function isUpToDate(n: Node, lastTerm: u64, lastIndex: u64): bool {
 export function electionTimeout(n: Node): void {
   if ((n.role == Role.LEADER) | (n.quiet != Rest.AWAKE)) return;
   const waited = n.now - n.electionBase;
-  const timeout = patience(n);
+  const timeout = effectiveTimeout(n);
   if (waited < timeout) {
     n.electionDelay = timeout - waited;
     n.timers |= TimerAction.ARM_ELECTION;
@@ -70,7 +70,7 @@ function countVotes(n: Node): void {
 
 /** Marks the reply to a pre-vote request as due. */
 function answerPreVote(n: Node, header: Header, grant: bool): void {
-  const peer = peerToAnswer(n, header.from);
+  const peer = peerToReplyTo(n, header.from);
   peer.replyGranted = <u32>grant;
   peer.replyTerm = header.term;
   peer.due |= Due.PRE_VOTE_REPLY;
@@ -85,25 +85,25 @@ function consents(n: Node, id: u32): bool {
 export function receiveVoteRequest(n: Node, header: Header, request: VoteRequest): i32 {
   // During a transfer, the leader itself requested the election (thesis 4.2.3).
   const handOver = (header.flags & MessageFlag.TRANSFER) != 0;
-  const loyal = isLoyal(n) & !handOver;
+  const sticky = isSticky(n) & !handOver;
   const upToDate = isUpToDate(n, request.lastTerm, request.lastIndex);
-  if (loyal && header.term > n.term) note(n, EventKind.LOYAL, header.from, header.term);
+  if (sticky && header.term > n.term) recordEvent(n, EventKind.LOYAL, header.from, header.term);
   if ((header.flags & MessageFlag.PRE_VOTE) != 0) {
-    const grant = handOver ? consents(n, header.from) : !loyal & upToDate;
+    const grant = handOver ? consents(n, header.from) : !sticky & upToDate;
     answerPreVote(n, header, (header.term > n.term) & grant);
     return StatusCode.OK;
   }
   if (header.term > n.term) {
     // Do not even adopt the term: a node that was cut off must not disturb the others (thesis 4.2.3).
-    if (loyal) return StatusCode.OK;
+    if (sticky) return StatusCode.OK;
     becomeFollower(n, header.term, 0);
   }
-  if ((header.term == n.term) & (n.vote == 0) & (n.leader == 0) & !loyal & upToDate) {
+  if ((header.term == n.term) & (n.vote == 0) & (n.leader == 0) & !sticky & upToDate) {
     n.vote = header.from;
     restartElectionTimer(n);
   }
   // The flush decides the reply from term and vote at that time: granted if the vote is the sender's.
-  peerToAnswer(n, header.from).due |= Due.VOTE_REPLY;
+  peerToReplyTo(n, header.from).due |= Due.VOTE_REPLY;
   return StatusCode.OK;
 }
 

@@ -19,7 +19,7 @@ export function isObserved(n: Node, kind: u32): bool {
 }
 
 /** Records an event. If nobody observes it, that costs a call and a comparison. */
-export function note(n: Node, kind: u32, first: u64, second: u64): void {
+export function recordEvent(n: Node, kind: u32, first: u64, second: u64): void {
   if (!isObserved(n, kind)) return;
   store<u64>(argumentsOf(n, kind), first);
   store<u64>(argumentsOf(n, kind), second, 8);

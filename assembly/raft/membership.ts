@@ -12,7 +12,7 @@ import { at, peerStride, planOf } from "../state/arena";
 import { ownRoles, peerAt } from "../state/peers";
 import { entryAt, payloadOf, pushEncoded } from "../state/window";
 import { firstMember, nextMember } from "../wire/configuration";
-import { note } from "./events";
+import { recordEvent } from "./events";
 import { beginProgress } from "./progress";
 
 /** Whether a configuration has this member. */
@@ -87,7 +87,7 @@ export function activate(n: Node, configuration: usize, index: u64): void {
   n.outranked = u32(priority < highest);
   n.unsettled = (~roles & MemberRole.VOTER) | (header.flags & ConfigurationFlag.AUTO_LEAVE);
   n.formerVoter = u32(!isFullVoter(roles)) & (n.formerVoter | u32(isFullVoter(before)));
-  note(n, EventKind.CONFIGURATION, index, n.members);
+  recordEvent(n, EventKind.CONFIGURATION, index, n.members);
 }
 
 /** Makes the configuration in the log's last entry the current one. */

@@ -27,8 +27,8 @@ import { knowsTerm, offsetOf, sizeOf, termAt } from "../state/window";
 import { bodyOf, outboxOf, writeAppend, writeHeader } from "../wire/encode";
 import { expireCredit, hasCredit, messageLimit } from "./credit";
 import { Effects } from "./effects";
-import { note } from "./events";
-import { meanLength, noteSent, underWay } from "./progress";
+import { recordEvent } from "./events";
+import { meanLength, recordSent, messagesInFlight } from "./progress";
 import { durableOn, fullQuorumActive } from "./quorum";
 import { outboxEntries, readBack } from "./read-back";
 import { beginSnapshot, encodeChunk, maySendChunk, needsSnapshot, rewindChunks } from "./snapshot";
@@ -46,7 +46,7 @@ export function flushMessages<Sink extends Effects>(n: Node): i32 {
     if (due == 0) continue;
     peer.due = 0;
     if (peer.id == planOf(n).id) continue;
-    if ((due & ~(Due.APPEND | Due.HEARTBEAT)) != 0) flushAnswers<Sink>(n, peer, due);
+    if ((due & ~(Due.APPEND | Due.HEARTBEAT)) != 0) flushReplies<Sink>(n, peer, due);
     if (((due & (Due.APPEND | Due.HEARTBEAT)) == 0) | (n.role != Role.LEADER)) continue;
     const status = sendAppends<Sink>(n, peer, (due & Due.HEARTBEAT) != 0);
     if (status != StatusCode.OK) return status;
@@ -57,12 +57,12 @@ export function flushMessages<Sink extends Effects>(n: Node): i32 {
   const due = stranger.due;
   if (due == 0) return StatusCode.OK;
   stranger.due = 0;
-  flushAnswers<Sink>(n, stranger, due);
+  flushReplies<Sink>(n, stranger, due);
   return StatusCode.OK;
 }
 
 /** Sends the due messages other than Appends. */
-function flushAnswers<Sink extends Effects>(n: Node, peer: Peer, due: u32): void {
+function flushReplies<Sink extends Effects>(n: Node, peer: Peer, due: u32): void {
   if ((due & Due.APPEND_REPLY) != 0) sendAppendReply<Sink>(n, peer);
   if ((due & ~(Due.APPEND_REPLY | Due.APPEND | Due.HEARTBEAT)) != 0) flushOthers<Sink>(n, peer, due);
 }
@@ -212,7 +212,7 @@ function isWitness(peer: Peer): bool {
 }
 
 /** Removes the payloads of commands from the `bytes` of entries in the outbox, for a witness. Returns the remaining bytes. */
-function hollowOut(entries: usize, bytes: u32): u32 {
+function stripPayloads(entries: usize, bytes: u32): u32 {
   const end = entries + bytes;
   let to = entries;
   for (let from = entries; from < end; ) {
@@ -233,9 +233,9 @@ function hollowOut(entries: usize, bytes: u32): u32 {
 
 /** Whether the in-flight window has room for another message. */
 function hasPlace(n: Node, peer: Peer): bool {
-  if (underWay(peer) == 0) return true;
-  if ((underWay(peer) < planOf(n).inflightMessages) & hasCredit(n, peer, meanLength(peer))) return true;
-  note(n, EventKind.INFLIGHT_FULL, peer.id, underWay(peer));
+  if (messagesInFlight(peer) == 0) return true;
+  if ((messagesInFlight(peer) < planOf(n).inflightMessages) & hasCredit(n, peer, meanLength(peer))) return true;
+  recordEvent(n, EventKind.INFLIGHT_FULL, peer.id, messagesInFlight(peer));
   return false;
 }
 
@@ -310,7 +310,7 @@ function sendAppend<Sink extends Effects>(n: Node, peer: Peer, withEntries: bool
   header.to = peer.id;
   header.flags = quiet ? MessageFlag.QUIET : 0;
   if (withEntries) {
-    noteSent(n, peer, length - MessageFormat.APPEND);
+    recordSent(n, peer, length - MessageFormat.APPEND);
     if (peer.state == PeerState.PIPELINE) peer.next = last + 1;
   } else if (n.quiet != Rest.AWAKE) {
     header.flags = MessageFlag.REST;
@@ -333,7 +333,7 @@ function encodeAppend<Sink extends Effects>(n: Node, peer: Peer, withEntries: bo
   n.sharedLength = 0;
   const prevIndex = peer.next - 1;
   if (!knowsTerm(n, prevIndex) | (withEntries & (peer.next < n.first))) {
-    note(n, EventKind.READ_BACK, peer.id, peer.next);
+    recordEvent(n, EventKind.READ_BACK, peer.id, peer.next);
     const length = readBack<Sink>(n, peer.next, withEntries, roomFor(n, peer));
     return (length > 0) & isWitness(peer) ? shrinkForWitness(n, <u32>length) : length;
   }
@@ -349,7 +349,7 @@ function encodeAppend<Sink extends Effects>(n: Node, peer: Peer, withEntries: bo
 
 /** Removes the payloads that a witness does not store from the Append in the outbox. Returns its length. */
 function shrinkForWitness(n: Node, length: u32): u32 {
-  length = MessageFormat.APPEND + hollowOut(outboxEntries(n), length - MessageFormat.APPEND);
+  length = MessageFormat.APPEND + stripPayloads(outboxEntries(n), length - MessageFormat.APPEND);
   outboxOf(n).length = length;
   return length;
 }

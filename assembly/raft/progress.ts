@@ -45,7 +45,7 @@ export function becomePipeline(peer: Peer): void {
 /** The number of messages with entries in flight. */
 // @ts-ignore: decorator
 @inline
-export function underWay(peer: Peer): u32 {
+export function messagesInFlight(peer: Peer): u32 {
   return peer.sequenceSent - peer.sequenceAcked;
 }
 
@@ -59,7 +59,7 @@ export function forgetFlight(peer: Peer): void {
 /** A message with so many bytes of entries leaves. */
 // @ts-ignore: decorator
 @inline
-export function noteSent(n: Node, peer: Peer, bytes: u32): void {
+export function recordSent(n: Node, peer: Peer, bytes: u32): void {
   peer.sequenceSent++;
   spendCredit(n, peer, bytes, peer.sequenceSent);
 }
@@ -68,22 +68,22 @@ export function noteSent(n: Node, peer: Peer, bytes: u32): void {
 // @ts-ignore: decorator
 @inline
 export function meanLength(peer: Peer): u32 {
-  return peer.flight / max(underWay(peer), 1);
+  return peer.flight / max(messagesInFlight(peer), 1);
 }
 
 /** The follower acknowledged the messages with entries up to this number, and `match` is up to date. */
-export function noteAcknowledged(n: Node, peer: Peer, sequence: u32): void {
+export function recordAcknowledged(n: Node, peer: Peer, sequence: u32): void {
   const length = meanLength(peer);
   // A member that was removed and added again remembers a higher number than the leader, which continues from there.
   if (<i32>(sequence - peer.sequenceSent) > 0) peer.sequenceSent = sequence;
   peer.sequenceAcked = sequence;
   if (peer.state == PeerState.SNAPSHOT) return;
-  returnCredit(n, peer, sequence, underWay(peer) == 0 ? 0 : bytesInFlight(n, peer, length), length);
+  returnCredit(n, peer, sequence, messagesInFlight(peer) == 0 ? 0 : bytesInFlight(n, peer, length), length);
 }
 
 /** The bytes of the entries that are sent and not acknowledged. The window knows them, unless they have left it or go to a witness.
  * Then each message counts as `length` bytes. */
 function bytesInFlight(n: Node, peer: Peer, length: u32): u32 {
-  if ((peer.match + 1 < n.first) | ((peer.roles & MemberRole.WITNESS) != 0)) return length * underWay(peer);
+  if ((peer.match + 1 < n.first) | ((peer.roles & MemberRole.WITNESS) != 0)) return length * messagesInFlight(peer);
   return min(peer.flight, spanFrom(n, peer.match + 1) - spanFrom(n, peer.next));
 }

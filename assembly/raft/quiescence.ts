@@ -1,5 +1,5 @@
 /**
- * Rest. The leader of an idle group announces it in a last heartbeat and stops its timer. Followers that have everything stop
+ * Quiescence. The leader of an idle group announces it in a last heartbeat and stops its timer. Followers that have everything stop
  * theirs. Any input wakes a node. Safety does not depend on the rest: a node that wakes behaves as if it had just heard from its
  * leader, or had just been in contact with its followers, and restarts its timer.
  */
@@ -10,7 +10,7 @@ import { Due } from "../abi/peer";
 import { planOf } from "../state/arena";
 import { peerAt } from "../state/peers";
 import { scheduleHeartbeat } from "./dues";
-import { note } from "./events";
+import { recordEvent } from "./events";
 import { restartElectionTimer } from "./role";
 
 /** Makes the next flush wake a resting node. Inputs without a time use this. */
@@ -24,7 +24,7 @@ export function wakeAtFlush(n: Node): void {
 export function wake(n: Node): void {
   n.quiet = Rest.AWAKE;
   n.idleRounds = 0;
-  note(n, EventKind.QUIET, 0, n.term);
+  recordEvent(n, EventKind.QUIET, 0, n.term);
   if (n.role == Role.LEADER) {
     n.contactBase = n.now;
     scheduleHeartbeat(n);
@@ -47,19 +47,19 @@ function isIdle(n: Node): bool {
 }
 
 /** Leader, when a heartbeat is due: whether the group rests instead. */
-export function restIfIdle(n: Node): bool {
+export function quiesceIfIdle(n: Node): bool {
   const rounds = planOf(n).quiesceRounds;
   if (rounds == 0) return false;
   n.idleRounds = isIdle(n) ? n.idleRounds + 1 : 0;
   if (n.idleRounds <= rounds) return false;
   n.dueToAll |= Due.HEARTBEAT;
-  rest(n);
+  quiesce(n);
   return true;
 }
 
 /** Stops the timers. */
-export function rest(n: Node): void {
+export function quiesce(n: Node): void {
   n.quiet = Rest.RESTING;
   n.timers = TimerAction.CANCEL_ELECTION | TimerAction.CANCEL_HEARTBEAT;
-  note(n, EventKind.QUIET, 1, n.term);
+  recordEvent(n, EventKind.QUIET, 1, n.term);
 }

@@ -12,13 +12,13 @@ import { Node, ReadKind, Role } from "../abi/node";
 import { Due } from "../abi/peer";
 import { StatusCode } from "../abi/status-code";
 import { planOf } from "../state/arena";
-import { findPeer, peerAt, peerToAnswer } from "../state/peers";
+import { findPeer, peerAt, peerToReplyTo } from "../state/peers";
 import { isReady } from "./commit";
 import { Effects } from "./effects";
 import { ago, quorumAcknowledged, quorumRound } from "./quorum";
 
 /** Whether no other leader can have been elected yet. A quorum acknowledged a heartbeat that was sent within the lease. Each of
- * its members stays loyal for an election timeout by its own clock, unless a leader asked it to campaign. */
+ * its members sticks to this leader for an election timeout by its own clock, unless a leader asked it to campaign. */
 function holdsLease(n: Node): bool {
   const plan = planOf(n);
   if ((plan.leaseDrift == 0) | (n.handOver != 0)) return false;
@@ -58,7 +58,7 @@ export function read(n: Node, kind: u32): i32 {
  * then another answer would be ignored. Called on every heartbeat, because requests may be lost. */
 export function askLeader(n: Node): void {
   const free = (n.readConfirmed == n.readTold) | (n.applied >= n.readIndex);
-  if (free & (n.readTicket != n.readConfirmed)) peerToAnswer(n, n.leader).due |= Due.READ_REQUEST;
+  if (free & (n.readTicket != n.readConfirmed)) peerToReplyTo(n, n.leader).due |= Due.READ_REQUEST;
 }
 
 /** Leader: a read waits for a round. Checks which rounds a quorum has acknowledged. */

@@ -18,9 +18,9 @@ import { bodyOf } from "../wire/encode";
 import { changeByItself } from "./change";
 import { advanceCommit } from "./commit";
 import { markAppends, scheduleHeartbeat } from "./dues";
-import { note } from "./events";
-import { becomePipeline, becomeProbe, beginProgress, noteAcknowledged } from "./progress";
-import { restIfIdle, wakeAtFlush } from "./quiescence";
+import { recordEvent } from "./events";
+import { becomePipeline, becomeProbe, beginProgress, recordAcknowledged } from "./progress";
+import { quiesceIfIdle, wakeAtFlush } from "./quiescence";
 import { contactLimit, quorumActive } from "./quorum";
 import { confirmRounds } from "./reads";
 import { becomeFollower } from "./role";
@@ -35,10 +35,10 @@ export function heartbeatTimeout(n: Node): void {
     pursueTransfer(n);
     // The configuration, and with it the quorum, may have changed since the round was sent.
     confirmRounds(n);
-    if (!restIfIdle(n)) scheduleHeartbeat(n);
+    if (!quiesceIfIdle(n)) scheduleHeartbeat(n);
     return;
   }
-  note(n, EventKind.QUORUM_LOST, n.term, since);
+  recordEvent(n, EventKind.QUORUM_LOST, n.term, since);
   becomeFollower(n, n.term, 0);
 }
 
@@ -53,7 +53,7 @@ export function propose(n: Node, payload: usize, length: u32): i32 {
     spanFrom(n, n.commit + 1) + size > planOf(n).uncommittedBytes ||
     !push(n, n.term, EntryKind.NORMAL, payload, length, n.applied)
   ) {
-    note(n, EventKind.FULL, n.last, size);
+    recordEvent(n, EventKind.FULL, n.last, size);
     return StatusCode.BUSY;
   }
   wakeAtFlush(n);
@@ -83,7 +83,7 @@ export function reportDurable(n: Node, index: u64, term: u64): i32 {
   if (index <= n.durable) return StatusCode.STALE;
   // The entry has been overwritten, perhaps by one with the same index that is not durable yet.
   if (index > n.written || !hasTerm(n, index, term)) {
-    note(n, EventKind.STALE_DURABLE, index, term);
+    recordEvent(n, EventKind.STALE_DURABLE, index, term);
     return StatusCode.STALE;
   }
   markDurable(n, index);
@@ -114,7 +114,7 @@ export function receiveReply(n: Node, header: Header, reply: AppendReply): i32 {
     // While this leader is not a voter, a witness waits until a voter has the entries.
     if (n.unsettled != 0) markAppends(n);
   }
-  if (<i32>(reply.sequence - peer.sequenceAcked) > 0) noteAcknowledged(n, peer, reply.sequence);
+  if (<i32>(reply.sequence - peer.sequenceAcked) > 0) recordAcknowledged(n, peer, reply.sequence);
   if (header.kind == MessageKind.SNAPSHOT_REPLY) receiveSnapshotReply(n, peer, bodyOf<SnapshotReply>(header));
   else if ((header.flags & MessageFlag.REJECTED) != 0) rejected(n, peer, reply);
   else if (peer.state != PeerState.PIPELINE && agreesUpTo(n, peer, match)) becomePipeline(peer);
@@ -152,10 +152,10 @@ function rejected(n: Node, peer: Peer, reply: AppendReply): void {
   if (reply.rejected + u64(unknown) <= peer.match) {
     // Late: the entry has been acknowledged since. But if this answers a later round, the follower has lost the entry.
     if (unknown | (reply.round <= peer.matchRound)) return;
-    note(n, EventKind.REGRESSED, peer.id, peer.match);
+    recordEvent(n, EventKind.REGRESSED, peer.id, peer.match);
     beginProgress(n, peer);
   }
-  note(n, EventKind.REJECTED, peer.id, reply.rejected);
+  recordEvent(n, EventKind.REJECTED, peer.id, reply.rejected);
   const hint = min(reply.hintIndex, n.last);
   becomeProbe(peer, (unknown ? hint : lastUpToTerm(n, hint, 0, reply.hintTerm)) + 1);
 }

@@ -59,7 +59,7 @@ export function restoreEntries(n: Node, entries: usize, length: u32): i32 {
   return StatusCode.OK;
 }
 
-/** Starts to accept inputs. The node may have acknowledged a leader before the restart, so it stays loyal for one timeout. */
+/** Starts to accept inputs. The node may have acknowledged a leader before the restart, so it sticks to this leader for one timeout. */
 export function start(n: Node): void {
   n.lastHeard = n.now;
   n.round = planOf(n).incarnation;

@@ -8,14 +8,14 @@ import { planOf } from "../state/arena";
 import { peerAt, strangerOf } from "../state/peers";
 import { entrySize, push } from "../state/window";
 import { scheduleHeartbeat } from "./dues";
-import { note } from "./events";
+import { recordEvent } from "./events";
 import { beginProgress } from "./progress";
 import { refuseReads } from "./reads";
 import { dropIncoming } from "./snapshot";
 
 /** How long this node waits for a leader before it campaigns. Members with a lower priority wait one jitter longer than the one
  * with the highest, so that it campaigns first. If it is dead, they follow. */
-export function patience(n: Node): u64 {
+export function effectiveTimeout(n: Node): u64 {
   const plan = planOf(n);
   return <u64>plan.electionTimeout + (n.outranked != 0 ? <u64>plan.electionJitter : 0);
 }
@@ -23,18 +23,18 @@ export function patience(n: Node): u64 {
 /** Restarts the election timer with a full timeout. */
 export function restartElectionTimer(n: Node): void {
   n.electionBase = n.now;
-  n.electionDelay = patience(n);
+  n.electionDelay = effectiveTimeout(n);
   n.timers = (n.timers & ~TimerAction.CANCEL_ELECTION) | TimerAction.ARM_ELECTION;
 }
 
 /** Forgets all messages due in an earlier term or role, and the values that replies would echo. */
-function clearDues(n: Node): void {
-  for (let i: u32 = 0; i < n.members; i++) clearDue(peerAt(n, i));
-  clearDue(strangerOf(n));
+function clearAllPending(n: Node): void {
+  for (let i: u32 = 0; i < n.members; i++) clearPending(peerAt(n, i));
+  clearPending(strangerOf(n));
   n.dueToAll = 0;
 }
 
-function clearDue(peer: Peer): void {
+function clearPending(peer: Peer): void {
   peer.due = 0;
   peer.replySequence = 0;
   peer.replyRound = 0;
@@ -48,12 +48,12 @@ export function setLeader(n: Node, leader: u32): void {
   n.verified = 0;
   n.transferDeadline = 0;
   refuseReads(n);
-  note(n, EventKind.LEADER, leader, n.term);
+  recordEvent(n, EventKind.LEADER, leader, n.term);
 }
 
 function setRole(n: Node, role: u32): void {
   n.role = role;
-  note(n, EventKind.ROLE, role, n.term);
+  recordEvent(n, EventKind.ROLE, role, n.term);
 }
 
 /** Enters a term as follower of `leader` (0: nobody known), or steps down within the term. */
@@ -65,11 +65,11 @@ export function becomeFollower(n: Node, term: u64, leader: u32): void {
     n.vote = 0;
     n.verified = 0;
     dropIncoming(n);
-    clearDues(n);
+    clearAllPending(n);
     setRole(n, Role.FOLLOWER);
     setLeader(n, 0);
   } else if (n.role != Role.FOLLOWER) {
-    clearDues(n);
+    clearAllPending(n);
     setRole(n, Role.FOLLOWER);
   }
   if (wasLeader) {
@@ -88,7 +88,7 @@ export function becomeCandidate(n: Node, role: u32): void {
     n.term++;
     n.vote = planOf(n).id;
     dropIncoming(n);
-    clearDues(n);
+    clearAllPending(n);
   }
   setRole(n, role);
   setLeader(n, 0);
@@ -109,7 +109,7 @@ export function becomeLeader(n: Node): void {
   }
   if (!push(n, n.term, EntryKind.NOOP, 0, 0, n.durable)) {
     // The disk is so slow that the window is full of entries that are not durable yet. Another node may do better.
-    note(n, EventKind.FULL, n.last, entrySize(0));
+    recordEvent(n, EventKind.FULL, n.last, entrySize(0));
     becomeFollower(n, n.term, 0);
     return;
   }

@@ -13,7 +13,7 @@ import { SnapshotAnswer } from "../abi/snapshot-answer";
 import { StatusCode } from "../abi/status-code";
 import { at, planOf } from "../state/arena";
 import { isNumber, low } from "../state/memory";
-import { peerToAnswer } from "../state/peers";
+import { peerToReplyTo } from "../state/peers";
 import { beginTerms } from "../state/terms";
 import { hasOtherTerm, knowsTerm, termAt } from "../state/window";
 import { configurationIsValid } from "../wire/configuration";
@@ -22,7 +22,7 @@ import { MemberRole } from "../abi/configuration";
 import { commitTo } from "./commit";
 import { hasCredit, returnCredit, spendCredit } from "./credit";
 import { Effects } from "./effects";
-import { note } from "./events";
+import { recordEvent } from "./events";
 import { activate } from "./membership";
 import { forgetFlight } from "./progress";
 
@@ -59,7 +59,7 @@ export function takeSnapshot(n: Node, index: u64, term: u64, configuration: usiz
   n.snapshotIndex = index;
   n.snapshotTerm = term;
   compactBehindSnapshot(n);
-  note(n, EventKind.SNAPSHOT, index, 0);
+  recordEvent(n, EventKind.SNAPSHOT, index, 0);
   return StatusCode.OK;
 }
 
@@ -91,8 +91,8 @@ function install(n: Node, index: u64, term: u64, configuration: usize, length: u
   beginLog(n, index, term, configuration, length);
   // Every later leader has all committed entries.
   n.verified = index;
-  if (n.leader != 0) peerToAnswer(n, n.leader).due |= Due.APPEND_REPLY;
-  note(n, EventKind.SNAPSHOT, index, 1);
+  if (n.leader != 0) peerToReplyTo(n, n.leader).due |= Due.APPEND_REPLY;
+  recordEvent(n, EventKind.SNAPSHOT, index, 1);
   return StatusCode.OK;
 }
 

@@ -21,7 +21,7 @@ import { bodyOf } from "../wire/encode";
 import { validate } from "../wire/validate";
 import { appendContradicts, receiveAppend, receiveInstall } from "./append";
 import { receiveVoteReply, receiveVoteRequest } from "./election";
-import { note } from "./events";
+import { recordEvent } from "./events";
 import { wake } from "./quiescence";
 import { receiveReadReply, receiveReadRequest } from "./reads";
 import { receiveReply, replyContradicts } from "./replication";
@@ -36,7 +36,7 @@ export function receiveMessage(n: Node, message: usize, length: u32): i32 {
     if (n.quiet != Rest.AWAKE) wake(n);
     return dispatch(n, changetype<Header>(message));
   }
-  note(n, EventKind.REFUSED, <u32>status, length < offsetof<Header>() ? 0 : changetype<Header>(message).kind);
+  recordEvent(n, EventKind.REFUSED, <u32>status, length < offsetof<Header>() ? 0 : changetype<Header>(message).kind);
   return status;
 }
 

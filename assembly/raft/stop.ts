@@ -2,11 +2,11 @@
 
 import { EventKind } from "../abi/event";
 import { Node } from "../abi/node";
-import { note } from "./events";
+import { recordEvent } from "./events";
 
 /** Stops the node. The reason is a status code. */
 export function stop(n: Node, reason: i32): i32 {
   n.failure = reason;
-  note(n, EventKind.STOPPED, <u32>reason, 0);
+  recordEvent(n, EventKind.STOPPED, <u32>reason, 0);
   return reason;
 }

@@ -10,9 +10,9 @@ import { Node, Role } from "../abi/node";
 import { Due, Peer } from "../abi/peer";
 import { StatusCode } from "../abi/status-code";
 import { planOf } from "../state/arena";
-import { findPeer, peerAt, peerToAnswer } from "../state/peers";
+import { findPeer, peerAt, peerToReplyTo } from "../state/peers";
 import { campaign } from "./election";
-import { note } from "./events";
+import { recordEvent } from "./events";
 import { mayLead } from "./membership";
 import { wakeAtFlush } from "./quiescence";
 import { isInContact } from "./quorum";
@@ -50,7 +50,7 @@ export function transfer(n: Node, target: u32): i32 {
   wakeAtFlush(n);
   n.transferTarget = peer.id;
   n.transferDeadline = n.now + planOf(n).electionTimeout;
-  note(n, EventKind.TRANSFER, peer.id, 0);
+  recordEvent(n, EventKind.TRANSFER, peer.id, 0);
   handOverTo(n, peer);
   return StatusCode.OK;
 }
@@ -68,7 +68,7 @@ export function pursueTransfer(n: Node): void {
   if (n.transferTarget == 0) return;
   if (n.now >= n.transferDeadline) {
     n.transferTarget = 0;
-    note(n, EventKind.TRANSFER, 0, 0);
+    recordEvent(n, EventKind.TRANSFER, 0, 0);
     return;
   }
   // A target that is no longer a voter will refuse.
@@ -77,7 +77,7 @@ export function pursueTransfer(n: Node): void {
 }
 
 /** A leader that is no longer a voter steps down once that is committed (thesis 4.2.2), and asks another member to campaign. */
-export function retire(n: Node): void {
+export function stepDown(n: Node): void {
   const successor = bestSuccessor(n);
   becomeFollower(n, n.term, 0);
   if (successor !== null) successor.due |= Due.TIMEOUT_NOW;
@@ -90,7 +90,7 @@ export function retire(n: Node): void {
 export function receiveTimeoutNow(n: Node, header: Header): i32 {
   if ((header.from != n.leader) | (n.role != Role.FOLLOWER) || !mayLead(n)) return StatusCode.STALE;
   n.transferDeadline = n.now + (planOf(n).electionTimeout >> 1);
-  peerToAnswer(n, header.from).due |= Due.VOTE_REQUEST;
+  peerToReplyTo(n, header.from).due |= Due.VOTE_REQUEST;
   return StatusCode.OK;
 }
 

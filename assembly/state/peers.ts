@@ -35,7 +35,7 @@ export function findPeer(n: Node, id: u32): Peer | null {
 
 /** The record for replies to a node. There is only one for strangers: a second stranger replaces the first, whose reply is lost.
  * It will ask again. */
-export function peerToAnswer(n: Node, id: u32): Peer {
+export function peerToReplyTo(n: Node, id: u32): Peer {
   const member = findPeer(n, id);
   if (member !== null) return member;
   const stranger = strangerOf(n);

@@ -87,7 +87,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     name: "pre-vote-of-the-loyal",
     rule: "Who hears from a leader gives no pre-vote.",
     file: ELECTION,
-    text: " : !loyal & upToDate;",
+    text: " : !sticky & upToDate;",
     instead: " : upToDate;",
   },
   {
@@ -108,7 +108,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     name: "loyal-takes-the-term-over",
     rule: "A loyal node does not even take the term of another candidate over.",
     file: ELECTION,
-    text: "    if (loyal) return StatusCode.OK;\n",
+    text: "    if (sticky) return StatusCode.OK;\n",
     instead: "",
   },
   {

@@ -79,7 +79,7 @@ export const MEMBERSHIP_MUTANTS: readonly Mutant[] = [
     name: "removed-leader-stays",
     rule: "A leader that is no longer a voter steps down once that is committed.",
     file: CHANGE,
-    text: "== 0) retire(n);",
+    text: "== 0) stepDown(n);",
     instead: "== 0) return;",
   },
   {
@@ -101,7 +101,7 @@ export const MEMBERSHIP_MUTANTS: readonly Mutant[] = [
     rule: "A leader that is to be removed leads until that is committed.",
     file: CHANGE,
     text: "  activateLast(n);\n  markAppends(n);",
-    instead: "  activateLast(n);\n  markAppends(n);\n  if (findPeer(n, planOf(n).id) === null) retire(n);",
+    instead: "  activateLast(n);\n  markAppends(n);\n  if (findPeer(n, planOf(n).id) === null) stepDown(n);",
   },
   {
     name: "configuration-in-force-when-applied",

@@ -44,8 +44,8 @@ export const READ_MUTANTS: readonly Mutant[] = [
     name: "read-forgotten-when-the-quorum-shrinks",
     rule: "A read that waits for a round is answered although nobody is left to acknowledge it.",
     file: "assembly/raft/replication.ts",
-    text: "    confirmRounds(n);\n    if (!restIfIdle(n))",
-    instead: "    if (!restIfIdle(n))",
+    text: "    confirmRounds(n);\n    if (!quiesceIfIdle(n))",
+    instead: "    if (!quiesceIfIdle(n))",
   },
   {
     name: "read-told-before-it-is-applied",

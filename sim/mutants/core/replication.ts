@@ -125,7 +125,7 @@ export const REPLICATION_MUTANTS: readonly Mutant[] = [
     name: "dues-kept-over-terms",
     rule: "What was owed to a leader of an earlier term is not sent to the next one.",
     file: "assembly/raft/role.ts",
-    text: "    clearDues(n);\n    setRole(n, Role.FOLLOWER);\n    setLeader(n, 0);",
+    text: "    clearAllPending(n);\n    setRole(n, Role.FOLLOWER);\n    setLeader(n, 0);",
     instead: "    setRole(n, Role.FOLLOWER);\n    setLeader(n, 0);",
   },
   {
@@ -139,7 +139,7 @@ export const REPLICATION_MUTANTS: readonly Mutant[] = [
     name: "late-rejection-believed",
     rule: "A rejection of what is no longer asked moves nothing.",
     file: REPLICATION,
-    text: "    if (unknown | (reply.round <= peer.matchRound)) return;\n    note(n, EventKind.REGRESSED, peer.id, peer.match);\n    beginProgress(n, peer);\n",
+    text: "    if (unknown | (reply.round <= peer.matchRound)) return;\n    recordEvent(n, EventKind.REGRESSED, peer.id, peer.match);\n    beginProgress(n, peer);\n",
     instead: "",
     also: [
       {
