@@ -14,11 +14,11 @@ import { InvariantViolation, type Report } from "../base/violation.js";
 import { Rules } from "../checkers/invariants.js";
 import type { CoreUnderTest } from "../engines/core-under-test.js";
 import { type Action, ActionLog } from "./action.js";
-import type { Surroundings } from "./context.js";
+import type { NodeContext } from "./context.js";
 import { RecordingMachine, type SimMachine } from "./machine.js";
 import { Network } from "./network.js";
 import type { Disk } from "./node/disk.js";
-import { NodeJudge } from "./node/judge.js";
+import { NodeChecker } from "./node/judge.js";
 import { type NodeSetup, prepareDisk } from "./node/setup.js";
 import { OperationCounts } from "./operation-counts.js";
 import { SimNode } from "./sim-node.js";
@@ -49,7 +49,7 @@ const DIED = 0x50;
 export const DEFAULT_CLUSTER = 0x4d52n;
 
 /** Nodes from 1 on, started. */
-export class Cluster implements Surroundings {
+export class Cluster implements NodeContext {
   readonly core: CoreUnderTest;
   readonly tree: LogTree;
   readonly network: Network;
@@ -75,7 +75,7 @@ export class Cluster implements Surroundings {
   readonly #onEvent: WorldOptions["onEvent"];
   readonly #byId: SimNode[] = [];
   readonly #bootstrap: Uint8Array;
-  readonly #judge: NodeJudge;
+  readonly #checker: NodeChecker;
 
   constructor(options: WorldOptions) {
     const { seed = null, cluster = DEFAULT_CLUSTER, capacity = MICRO_CAPACITY } = options;
@@ -90,7 +90,7 @@ export class Cluster implements Surroundings {
     this.#bootstrap = options.configuration;
     const disks: Disk[] = [];
     const isPartial = voterSets(options.configuration).some((set) => set.some((id) => id > options.nodes.length));
-    this.#judge = new NodeJudge(this, this.operations, disks, isPartial);
+    this.#checker = new NodeChecker(this, this.operations, disks, isPartial);
     const makeMachine = options.machine ?? (() => new RecordingMachine());
     this.nodes = options.nodes.map((setup, i) => {
       const id = i + 1;
@@ -122,7 +122,7 @@ export class Cluster implements Surroundings {
   }
   /** Number of elections won. */
   get elections(): number {
-    return this.#judge.elections;
+    return this.#checker.elections;
   }
   /** The highest committed index. */
   get committed(): number {
@@ -148,13 +148,13 @@ export class Cluster implements Surroundings {
   /** A node has handled an input: it is checked, and flushes unless the driver flushes by itself. */
   done(node: SimNode, status: number): number {
     this.digest.word(status);
-    this.#judge.input(node);
+    this.#checker.input(node);
     node.unflushed++;
     if (this.autoFlush) node.flush();
     return status;
   }
 
-  /** A node stops at once; the oldest `keep` writes under way survive, and `torn` entries of the next. */
+  /** A node stops at once; the oldest `keep` writes in flight survive, and `torn` entries of the next. */
   stop(node: SimNode, keep: number, torn: number): void {
     node.crash(keep, torn);
     this.onCrash?.(node);
@@ -178,11 +178,11 @@ export class Cluster implements Surroundings {
   }
 
   settled(node: SimNode): void {
-    this.#judge.settled(node);
+    this.#checker.settled(node);
   }
 
   died(node: SimNode): void {
-    this.#judge.died(node);
+    this.#checker.died(node);
     const { keep, torn } = node.gate.death;
     this.digest.word(DIED);
     this.digest.word(node.id);

@@ -19,7 +19,7 @@ export interface SimulatedNode {
   /** The bootstrap configuration, empty for a node that is to be added. */
   readonly bootstrap: Uint8Array;
   readonly machine: SimMachine;
-  readonly around: Surroundings;
+  readonly context: NodeContext;
   readonly disk: Disk;
   readonly counts: NodeCounts;
   /** The running core; throws while the node is down. */
@@ -41,7 +41,7 @@ export interface SimulatedNode {
 }
 
 /** What all nodes of a world share. */
-export interface Surroundings {
+export interface NodeContext {
   readonly core: CoreUnderTest;
   readonly tree: LogTree;
   readonly network: Network;

@@ -1,9 +1,9 @@
 /**
- * The simulated network: an explicit list of messages under way.
+ * The simulated network: an explicit list of messages in flight.
  *
  * Fault model. A message is delivered, dropped or duplicated when the test says so. Any message on a link may be
  * next, so reordering is a choice among them. A message may arrive long after its sender crashed and restarted. A
- * blocked link loses what is sent over it while it is blocked, in that direction only; messages already under way are
+ * blocked link loses what is sent over it while it is blocked, in that direction only; messages already in flight are
  * not affected. A hindered link loses some messages, or those of some kinds, or those that it has no room for, or
  * marks its messages as of another version. A delayed message is on no link until it is released. Messages arrive
  * unchanged, unless their receiver can detect the damage (damage.ts), and only from the node that they name.
@@ -12,7 +12,7 @@
 import { Header, MessageFormat } from "../../host/core/abi.js";
 import type { Region } from "../engines/core-under-test.js";
 
-/** A message under way, or one that must still wait before it may leave. */
+/** A message in flight, or one that must still wait before it may leave. */
 export interface Envelope extends Region {
   /** Number in the order of sending. */
   serial: number;
@@ -107,7 +107,7 @@ export interface Hindrance {
 /** No hindrance. */
 export const UNHINDERED: Hindrance = { losses: 0, kinds: 0, room: 0, losesOldest: false, otherVersion: false };
 
-/** The messages under way from one node to another, oldest first. */
+/** The messages in flight from one node to another, oldest first. */
 export class Link {
   readonly messages: Envelope[] = [];
   blocked = false;
@@ -156,7 +156,7 @@ export class Network {
   get links(): readonly Link[] {
     return this.#links;
   }
-  /** Number of messages under way. */
+  /** Number of messages in flight. */
   get count(): number {
     return this.#count;
   }
@@ -217,7 +217,7 @@ export class Network {
     return envelope;
   }
 
-  /** All messages under way, in the order of sending. */
+  /** All messages in flight, in the order of sending. */
   underWay(): Envelope[] {
     const all = [...this.#links.flatMap((link) => link.messages), ...this.heldUp];
     return all.sort((a, b) => a.serial - b.serial);

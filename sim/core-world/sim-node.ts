@@ -7,7 +7,7 @@ import { Header, MessageFlag, MessageKind, Role, StatusCode } from "../../host/c
 import type { Plan } from "../../host/core/plan.js";
 import { voterSets } from "../base/messages.js";
 import type { NodeUnderTest } from "../engines/core-under-test.js";
-import type { Surroundings } from "./context.js";
+import type { NodeContext } from "./context.js";
 import type { SimMachine } from "./machine.js";
 import { type Envelope, kindOf } from "./network.js";
 import { NodeCounts } from "./node/counts.js";
@@ -22,7 +22,7 @@ import { NodeSnapshots } from "./node/snapshots.js";
 export { FailingEffect, TIMER_KINDS, UNARMED } from "./node/effects.js";
 
 /** Capacity for reads and heartbeat rounds between two restarts: more than any run needs. */
-const LIFE = 2 ** 32;
+const ROUNDS_PER_INCARNATION = 2 ** 32;
 /** All observer events. */
 const ALL_EVENTS = 0xffffffff | 0;
 /** Maximum number of flushes of a node that keeps answering MORE, against hanging. Each applies a thousand entries. */
@@ -35,7 +35,7 @@ export class SimNode {
   /** The clock's rate: its ms per ms of true time. */
   rate = 1;
   #fraction = 0;
-  #lives = 0;
+  #incarnations = 0;
   /** When each timer fires, by this node's clock; UNARMED if it is not armed. */
   readonly deadlines: number[] = [UNARMED, UNARMED];
   /** Every storage effect is durable when it returns. */
@@ -71,9 +71,9 @@ export class SimNode {
     /** The bootstrap configuration, empty for a node that is to be added. */
     readonly bootstrap: Uint8Array,
     readonly machine: SimMachine,
-    readonly around: Surroundings,
+    readonly context: NodeContext,
   ) {
-    this.disk = new Disk(around.tree);
+    this.disk = new Disk(context.tree);
     this.outbox = new Outbox(this);
     this.#effects = new NodeEffects(this);
     this.gate = new EffectGate(this.#effects);
@@ -108,8 +108,8 @@ export class SimNode {
 
   /** Starts with what is durable on the disk. */
   start(): void {
-    const { disk, around } = this;
-    const core = around.core.create({ ...this.plan, incarnation: this.#lives++ * LIFE }, this.gate, ALL_EVENTS);
+    const { disk, context } = this;
+    const core = context.core.create({ ...this.plan, incarnation: this.#incarnations++ * ROUNDS_PER_INCARNATION }, this.gate, ALL_EVENTS);
     disk.resetToSnapshot();
     const { index, term: snapshotTerm, configuration, state } = this.snapshots.found();
     // Like other hosts: a snapshot of a later term may have become durable before the term did. The node has not
@@ -123,10 +123,10 @@ export class SimNode {
     core.start(this.clock);
     this.#core = core;
     this.machine.load(state);
-    around.rules.monotonic.restarts(this.id, term);
-    around.rules.applies.restarts(this.id, index);
-    around.rules.loyalty.restarts(this.id, this.clock, this.plan.electionTimeout);
-    around.rules.compaction.restarts(this.id);
+    context.rules.monotonic.restarts(this.id, term);
+    context.rules.applies.restarts(this.id, index);
+    context.rules.loyalty.restarts(this.id, this.clock, this.plan.electionTimeout);
+    context.rules.compaction.restarts(this.id);
     this.seenTerm = term;
     this.seenRole = Role.FOLLOWER;
     this.seenCommit = 0;
@@ -135,7 +135,7 @@ export class SimNode {
     this.#checkCore();
   }
 
-  /** Stops at once. The oldest `keep` writes under way survive, and `torn` entries of the next. */
+  /** Stops at once. The oldest `keep` writes in flight survive, and `torn` entries of the next. */
   crash(keep: number, torn: number): void {
     const { disk } = this;
     for (let i = 0; i < keep; i++) disk.completeOne();
@@ -169,7 +169,7 @@ export class SimNode {
   receive(envelope: Envelope): number {
     const { term } = this.core.state;
     const status = this.core.receive(this.clock, envelope, envelope.length);
-    if (status === StatusCode.OK) this.#judgeTaken(envelope, term);
+    if (status === StatusCode.OK) this.#checkTaken(envelope, term);
     this.#checkCore();
     return status;
   }
@@ -178,7 +178,7 @@ export class SimNode {
     const before = this.core.state.term;
     const status = this.core.timer(this.clock, kind);
     const { term } = this.core.state;
-    if (term > before) this.around.rules.preVote.raisesByTimer(this.id, term, voterSets(this.core.configuration()));
+    if (term > before) this.context.rules.preVote.raisesByTimer(this.id, term, voterSets(this.core.configuration()));
     this.#checkCore();
     return status;
   }
@@ -234,16 +234,16 @@ export class SimNode {
     let status: number = StatusCode.MORE;
     for (let i = 0; status === StatusCode.MORE; i++) {
       if (i === FLUSHES)
-        this.around.report("termination", `node ${this.id} has more to flush after ${FLUSHES} flushes`);
-      this.around.rules.order.begins();
+        this.context.report("termination", `node ${this.id} has more to flush after ${FLUSHES} flushes`);
+      this.context.rules.order.begins();
       status = this.core.flush(this.clock);
       if (this.gate.isShut) {
-        this.around.died(this);
+        this.context.died(this);
         return StatusCode.STOPPED;
       }
       this.#checkCore();
     }
-    this.around.settled(this);
+    this.context.settled(this);
     return status;
   }
 
@@ -259,15 +259,15 @@ export class SimNode {
     }
     const index = disk.reportable;
     if (this.#core === null || index <= this.core.state.durable) return;
-    this.reportDurable(index, this.around.tree.term(disk.durable.at(index)));
+    this.reportDurable(index, this.context.tree.term(disk.durable.at(index)));
   }
 
   // Shared by the inputs.
 
   /** Checks the consequences of a message that the core received in the term `before`. */
-  #judgeTaken(envelope: Envelope, before: number): void {
+  #checkTaken(envelope: Envelope, before: number): void {
     const { id, clock } = this;
-    const { loyalty } = this.around.rules;
+    const { loyalty } = this.context.rules;
     const kind = kindOf(envelope);
     if (kind === MessageKind.APPEND || kind === MessageKind.INSTALL_SNAPSHOT) loyalty.hears(id, clock);
     if (kind !== MessageKind.VOTE_REQUEST) return;
@@ -280,7 +280,7 @@ export class SimNode {
   }
 
   #checkCore(): void {
-    const { rules, askInvariants } = this.around;
+    const { rules, askInvariants } = this.context;
     if (askInvariants) rules.core.holds(this.id, this.core.brokenInvariant());
     const { term, commit, applied } = this.core.state;
     rules.monotonic.observes(this.id, term, commit, applied);
@@ -291,7 +291,7 @@ export class SimNode {
    * term and its entries. No other node has seen them (see DurableBeforeSent), and the term may be used again.
    */
   #forgetUnseenTerms(): void {
-    const { tree, rules } = this.around;
+    const { tree, rules } = this.context;
     const { written, durable, term } = this.disk;
     for (let index = written.last; index > 0 && index > durable.last; index--) {
       const id = written.at(index);

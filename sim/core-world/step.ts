@@ -10,7 +10,7 @@ const whole = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 const node = v.pipe(whole, v.minValue(1));
 const base64 = v.pipe(v.string(), v.base64());
 
-/** A message under way. */
+/** A message in flight. */
 const message = {
   from: node,
   to: node,

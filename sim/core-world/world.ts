@@ -137,7 +137,7 @@ export class World extends Cluster {
     return this.done(node, node.reportDurable(index, term));
   }
 
-  /** Crashes a node; the oldest `keep` writes under way survive, and `torn` entries of the next. */
+  /** Crashes a node; the oldest `keep` writes in flight survive, and `torn` entries of the next. */
   crash(node: SimNode, keep = 0, torn = 0): void {
     if (this.tap !== null) this.note({ do: "CRASH", node: node.id, keep, torn });
     this.begin(Action.CRASH, node.id, keep);
@@ -146,7 +146,7 @@ export class World extends Cluster {
 
   /**
    * Lets a node die between two effects of a flush: after the n-th from here on, or before the first of its next
-   * flush if `effects` is 0. At most `keep` writes under way survive, and `torn` entries of the next.
+   * flush if `effects` is 0. At most `keep` writes in flight survive, and `torn` entries of the next.
    */
   dieAfter(node: SimNode, effects: number, keep = 0, torn = 0): void {
     if (this.tap !== null) this.note({ do: "BOUNDARY", node: node.id, effects, keep, torn });

@@ -6,7 +6,7 @@
 import { Role } from "../../host/core/abi.js";
 import { toBytes } from "../base/bytes.js";
 import { Random } from "../base/random.js";
-import { JudgedActions } from "../core-world/checks/judged-actions.js";
+import { CheckedActions } from "../core-world/checks/judged-actions.js";
 import { judge, type Standing, type Verdict } from "../core-world/checks/verdict.js";
 import { DAMAGE_NAMES } from "../core-world/faults/damage.js";
 import { mayAskFor, mayLoseDisk } from "../core-world/lost-disks.js";
@@ -24,7 +24,7 @@ type MessageStep = Of<"DELIVER" | "DROP" | "DUPLICATE" | "HOLD_UP" | "CORRUPT">;
 
 /** Steps may only name nodes and clients that the settings have. */
 export class Replay {
-  readonly #actions: JudgedActions;
+  readonly #actions: CheckedActions;
 
   /** @param run a new one, unless it continues an existing one */
   constructor(
@@ -32,7 +32,7 @@ export class Replay {
     core: CoreUnderTest,
     readonly run: OpenRun = openRun(settings, core, new Random(settings.seed)),
   ) {
-    this.#actions = new JudgedActions(this.run.world, this.run.clients);
+    this.#actions = new CheckedActions(this.run.world, this.run.clients);
   }
 
   get world(): World {
@@ -45,7 +45,7 @@ export class Replay {
     world.autoFlush = !hold;
     const node = "node" in step && step.node !== 0 ? this.#node(step.node) : null;
     const taken = node === null ? this.#inWorld(step) : this.#onNode(node, step);
-    if (taken && node?.isUp === true) this.#actions.judgeFailure(node);
+    if (taken && node?.isUp === true) this.#actions.checkFailure(node);
     return taken;
   }
 

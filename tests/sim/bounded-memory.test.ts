@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from "vitest";
 import { MessageKind, ReadKind } from "../../host/core/abi.js";
-import { JudgedActions } from "../../sim/core-world/checks/judged-actions.js";
+import { CheckedActions } from "../../sim/core-world/checks/judged-actions.js";
 import { recover } from "../../sim/core-world/checks/liveness.js";
 import type { Fault } from "../../sim/core-world/faults/faults.js";
 import { runSimulation } from "../../sim/core-world/run.js";
@@ -30,7 +30,7 @@ function settled() {
   const run = openRun(settings, new V8Core(), random);
   recover(run);
   const leader = run.world.nodes.find((node) => node.leads) as SimNode;
-  return { ...run, leader, actions: new JudgedActions(run.world, run.clients) };
+  return { ...run, leader, actions: new CheckedActions(run.world, run.clients) };
 }
 
 describe("bounded memory", () => {

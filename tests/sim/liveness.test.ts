@@ -5,7 +5,7 @@ import { MessageKind, ReadKind, StatusCode, TimerKind } from "../../host/core/ab
 import { encodeConfiguration } from "../../host/core/configuration.js";
 import { membersOf } from "../../sim/base/messages.js";
 import { someCanBeElected } from "../../sim/core-world/checks/electability.js";
-import { JudgedActions } from "../../sim/core-world/checks/judged-actions.js";
+import { CheckedActions } from "../../sim/core-world/checks/judged-actions.js";
 import { recover } from "../../sim/core-world/checks/liveness.js";
 import { WEIGHTS } from "../../sim/core-world/faults/faults.js";
 import { runSimulation } from "../../sim/core-world/run.js";
@@ -94,7 +94,7 @@ describe("when faults stop", () => {
       const removed = world.nodes.find((node) => !node.leads) as SimNode;
       if (!knows)
         for (const link of world.network.links) if ([link.from, link.to].includes(removed.id)) world.block(link);
-      new JudgedActions(world, clients).query(removed, { client: 7, key: 0 }, ReadKind.INDEX);
+      new CheckedActions(world, clients).query(removed, { client: 7, key: 0 }, ReadKind.INDEX);
       const members = membersOf(leader.core.configuration()).filter(({ id }) => id !== removed.id);
       expect(world.reconfigure(leader, encodeConfiguration(members))).toBe(StatusCode.OK);
       if (read !== undefined) Object.assign(cores[removed.id] as NodeUnderTest, { read });
@@ -150,7 +150,7 @@ describe("when faults stop", () => {
     const [old, next] = [world.nodes.find((node) => node.leads), world.nodes.find((node) => !node.leads)] as SimNode[];
     if (old === undefined || next === undefined) throw new Error("nobody leads");
     for (const link of world.network.links) if ([link.from, link.to].includes(old.id)) world.block(link);
-    const actions = new JudgedActions(world, clients);
+    const actions = new CheckedActions(world, clients);
     for (let client = 0; client < 6; client++) actions.propose(old, { client, key: 1, write: true, length: 8 });
     world.advanceAll(10 * (settings.capacity.electionTimeout + settings.capacity.electionJitter));
     world.fire(next, TimerKind.ELECTION);

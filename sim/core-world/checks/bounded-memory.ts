@@ -17,10 +17,10 @@ const KINDS = Object.keys(MessageKind).length;
 const MAX_READS = 256;
 const RULE = "bounded memory";
 
-export function judgeMemory(node: SimNode): void {
-  judgeMessages(node);
-  const { around, core, id, pendingReads, plan } = node;
-  if (pendingReads.count > MAX_READS) around.report(RULE, `${pendingReads.count} reads wait on node ${id}`);
+export function checkMemory(node: SimNode): void {
+  checkMessages(node);
+  const { context, core, id, pendingReads, plan } = node;
+  if (pendingReads.count > MAX_READS) context.report(RULE, `${pendingReads.count} reads wait on node ${id}`);
   const { commit, last } = core.state;
   // Commands fill the window. A change of members, of which only one can be pending, makes room for itself there. It
   // pushes out as many of the shortest entries as fit into its place.
@@ -28,28 +28,28 @@ export function judgeMemory(node: SimNode): void {
   if (!node.leads || last - commit <= room) return;
   const own = ownUncommitted(node);
   if (own > room) {
-    around.report(RULE, `leader ${id} took ${own} entries that are not committed, and has room for ${room}`);
+    context.report(RULE, `leader ${id} took ${own} entries that are not committed, and has room for ${room}`);
   }
 }
 
-function judgeMessages({ around, disk, held, heldInputs, id, plan, sent }: SimNode): void {
+function checkMessages({ context, disk, held, heldInputs, id, plan, sent }: SimNode): void {
   const window = plan.inflightMessages + KINDS;
   const peers = plan.nodes - 1;
   if (sent > peers * window) {
-    around.report(RULE, `node ${id} sends ${sent} messages at once, where ${peers * window} may be`);
+    context.report(RULE, `node ${id} sends ${sent} messages at once, where ${peers * window} may be`);
   }
   const [oldest] = held;
   if (oldest === undefined) return;
-  if (oldest.awaits <= disk.done) around.report(RULE, `node ${id} holds a message that waits for nothing`);
+  if (oldest.awaits <= disk.done) context.report(RULE, `node ${id} holds a message that waits for nothing`);
   const most = peers * (window + heldInputs);
-  if (held.length > most) around.report(RULE, `node ${id} holds ${held.length} messages, where ${most} may be`);
+  if (held.length > most) context.report(RULE, `node ${id} holds ${held.length} messages, where ${most} may be`);
 }
 
 /** How many entries of a leader's own term are not committed: those that it accepted. */
-function ownUncommitted({ around, core, disk }: SimNode): number {
+function ownUncommitted({ context, core, disk }: SimNode): number {
   const { commit, term } = core.state;
   const { written } = disk;
   let index = written.last;
-  while (index > commit && around.tree.term(written.at(index)) === term) index--;
+  while (index > commit && context.tree.term(written.at(index)) === term) index--;
   return written.last - index;
 }

@@ -10,7 +10,7 @@ import type { World } from "../world.js";
 /** How a read may be answered at the time of the request. */
 const READ_STATUSES: readonly number[] = [StatusCode.OK, StatusCode.READY, StatusCode.NOT_LEADER, StatusCode.NOT_READY];
 
-export class JudgedActions {
+export class CheckedActions {
   /** The position must be known before the flush, because the answer may come within it. */
   readonly #onProposed = (node: SimNode, status: number) => {
     if (status === StatusCode.OK) this.clients.taken(node.id, node.core.state.last, node.core.state.term);
@@ -83,7 +83,7 @@ export class JudgedActions {
   }
 
   /** A node that stopped by itself did so because an effect failed. */
-  judgeFailure(node: SimNode): void {
+  checkFailure(node: SimNode): void {
     const { failure } = node.core.state;
     if (failure === 0 || failure === StatusCode.STORAGE_FAILED || failure === StatusCode.MACHINE_FAILED) return;
     this.world.report("only failed effects stop a node", `node ${node.id} stopped with status ${failure}`);

@@ -3,7 +3,7 @@
  * operators complete what is pending, every message arrives, and time passes. Then, within a bounded number of
  * election timeouts, there is a leader, it commits what clients request, every open request is answered or can be
  * refused, repeated requests of clients with sessions are answered, and all members have equal logs and state
- * machines. Then every member answers or refuses any request. During all this, there are no more messages under way
+ * machines. Then every member answers or refuses any request. During all this, there are no more messages in flight
  * than the windows allow.
  *
  * Nodes that are no longer members must only refuse reads, because nobody sends them anything. Nodes that were lost
@@ -17,12 +17,12 @@ import { RegisterMachine } from "../clients/clients.js";
 import type { OpenRun } from "../settings.js";
 import { type SimNode, TIMER_KINDS, UNARMED } from "../sim-node.js";
 import { someCanBeElected } from "./electability.js";
-import { JudgedActions } from "./judged-actions.js";
+import { CheckedActions } from "./judged-actions.js";
 import { type GivenUp, LAST_REQUEST, LastRequests } from "./last-requests.js";
 
 /**
  * Number of election timeouts, each with its longest jitter, within which a cluster must recover. Split votes,
- * members that wait because of their priority, and joint changes under way each need some.
+ * members that wait because of their priority, and joint changes in flight each need some.
  */
 const MAX_TIMEOUTS = 40;
 /** If so many actions happen while no time passes, messages cause more and more messages. */
@@ -56,14 +56,14 @@ export function recover(run: OpenRun): Recovery {
 }
 
 class Recovering {
-  readonly #actions: JudgedActions;
+  readonly #actions: CheckedActions;
   readonly #requests: LastRequests;
   readonly #timeout: number;
   /** How much true time has passed, in ms. */
   #elapsed = 0;
 
   constructor(readonly open: OpenRun) {
-    this.#actions = new JudgedActions(open.world, open.clients);
+    this.#actions = new CheckedActions(open.world, open.clients);
     this.#requests = new LastRequests(open, this.#actions);
     const { electionJitter, electionTimeout } = (open.world.nodes[0] as SimNode).plan;
     this.#timeout = electionTimeout + electionJitter;
@@ -140,7 +140,7 @@ class Recovering {
       const { disk, snapshots } = node;
       if (node.isLost) continue;
       if (node.isUp && node.core.state.failure !== 0) {
-        this.#actions.judgeFailure(node);
+        this.#actions.checkFailure(node);
         world.crash(node, disk.pending.length);
       }
       if (!node.isUp) world.restart(node);
@@ -215,11 +215,11 @@ class Recovering {
         pendingReads.count > 0,
     );
     if (behind || this.#requests.isWriteAwaited(members)) return false;
-    this.#judgeMachines(members);
+    this.#checkMachines(members);
     return true;
   }
 
-  #judgeMachines(members: readonly SimNode[]): void {
+  #checkMachines(members: readonly SimNode[]): void {
     const [first, ...others] = members.filter((node) => !node.isWitness);
     if (first === undefined) return;
     const state = first.machine.save();

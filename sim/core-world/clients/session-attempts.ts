@@ -45,7 +45,7 @@ export class SessionAttempts {
   *underWay({ around, core, disk, id }: SimNode): Generator<Attempt> {
     for (const [index, attempt] of this.#mapOf(id)) {
       const { applied } = core.state;
-      if (index > applied && around.tree.term(disk.written.at(index)) === attempt.term) yield attempt;
+      if (index > applied && context.tree.term(disk.written.at(index)) === attempt.term) yield attempt;
     }
   }
 

@@ -2,15 +2,15 @@
 
 import { Role } from "../../../host/core/abi.js";
 import type { Random } from "../../base/random.js";
-import type { JudgedActions } from "../checks/judged-actions.js";
+import type { CheckedActions } from "../checks/judged-actions.js";
 import type { World } from "../world.js";
 import type { RandomNodes } from "./nodes.js";
 
 /** How many effects a node may emit before it dies between two of them, exclusive: flushes have few. */
 const MAX_EFFECTS = 12;
-/** How many writes under way survive such a death if not all do, exclusive. */
+/** How many writes in flight survive such a death if not all do, exclusive. */
 const MAX_KEPT = 4;
-/** Stands for all writes under way. */
+/** Stands for all writes in flight. */
 const KEEP_ALL = 1 << 16;
 /** How many entries of an append may survive a crash. */
 const MAX_TORN = 4;
@@ -19,7 +19,7 @@ export class RandomCrashes {
   constructor(
     readonly world: World,
     readonly random: Random,
-    readonly actions: JudgedActions,
+    readonly actions: CheckedActions,
     readonly nodes: RandomNodes,
   ) {}
 
@@ -51,7 +51,7 @@ export class RandomCrashes {
     if (node.isLost) return false;
     if (node.isUp) {
       if (node.core.state.failure === 0) return false;
-      this.actions.judgeFailure(node);
+      this.actions.checkFailure(node);
       this.nodes.stop(node, node.disk.pending.length, 0);
     }
     this.world.restart(node);

@@ -6,7 +6,7 @@
 
 import type { Random } from "../../base/random.js";
 import { Agenda } from "../agenda.js";
-import { JudgedActions } from "../checks/judged-actions.js";
+import { CheckedActions } from "../checks/judged-actions.js";
 import type { Clients } from "../clients/clients.js";
 import { type Draw, type Fault, WEIGHTS, type Weights } from "../faults/faults.js";
 import type { SimNode } from "../sim-node.js";
@@ -25,7 +25,7 @@ import { type Act, type DrawCounts, type Lot, WeightedChoice } from "./weighted-
 
 export type { DrawCounts } from "./weighted-choice.js";
 
-/** With more messages under way than this, the driver only delivers: a network that loses nothing is bounded, too. */
+/** With more messages in flight than this, the driver only delivers: a network that loses nothing is bounded, too. */
 const MAX_UNDER_WAY = 256;
 /** After this many draws without a possible action, time passes. */
 const DRAWS = 8;
@@ -35,7 +35,7 @@ type Acts = Partial<Record<Draw, Act>>;
 
 export class RandomDriver {
   readonly #batches: boolean;
-  readonly #actions: JudgedActions;
+  readonly #actions: CheckedActions;
   readonly #agenda = new Agenda();
   readonly #process: RandomProcess;
   readonly #nodes: RandomNodes;
@@ -50,7 +50,7 @@ export class RandomDriver {
     weights: Weights = WEIGHTS,
   ) {
     this.#batches = faults.includes("batch");
-    this.#actions = new JudgedActions(world, clients);
+    this.#actions = new CheckedActions(world, clients);
     this.#process = new RandomProcess(world, random, this.#agenda, (node) => this.#awake(node));
     this.#nodes = new RandomNodes(world, random, this.#process);
     this.#timers = new RandomTimers(world, random, this.#nodes);

@@ -5,7 +5,7 @@
 
 import type { Random } from "../../base/random.js";
 import type { Agenda } from "../agenda.js";
-import type { JudgedActions } from "../checks/judged-actions.js";
+import type { CheckedActions } from "../checks/judged-actions.js";
 import { DAMAGE_NAMES } from "../faults/damage.js";
 import type { Envelope, Link } from "../network.js";
 import type { SimNode } from "../sim-node.js";
@@ -33,7 +33,7 @@ export class RandomMessages {
   constructor(
     readonly random: Random,
     readonly agenda: Agenda,
-    readonly actions: JudgedActions,
+    readonly actions: CheckedActions,
     readonly nodes: RandomNodes,
     readonly reorders: boolean,
   ) {

@@ -151,7 +151,7 @@ export class RandomNetwork {
     return this.#hinderOne({ losses: losses >>> this.random.below(28) });
   }
 
-  /** Messages of one kind are lost, usually of a kind that is under way. */
+  /** Messages of one kind are lost, usually of a kind that is in flight. */
   kinds(): boolean {
     const { links } = this.world.network;
     if (links.length === 0) return false;

@@ -7,7 +7,7 @@ import { ConfigurationFlag, MemberRole, ReadKind } from "../../../host/core/abi.
 import { encodeConfiguration } from "../../../host/core/configuration.js";
 import { type MemberRow, membersOf } from "../../base/messages.js";
 import type { Random } from "../../base/random.js";
-import type { JudgedActions } from "../checks/judged-actions.js";
+import type { CheckedActions } from "../checks/judged-actions.js";
 import type { Clients } from "../clients/clients.js";
 import { keepsMajority } from "../lost-disks.js";
 import type { SimNode } from "../sim-node.js";
@@ -22,7 +22,7 @@ export class RandomOperator {
     readonly world: World,
     readonly clients: Clients,
     readonly random: Random,
-    readonly actions: JudgedActions,
+    readonly actions: CheckedActions,
   ) {}
 
   /** The next step of the node's current snapshot. */

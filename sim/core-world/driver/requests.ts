@@ -1,7 +1,7 @@
 /** The requests of random clients: writes and reads, with sessions and without, usually to leaders. */
 
 import type { Random } from "../../base/random.js";
-import type { JudgedActions } from "../checks/judged-actions.js";
+import type { CheckedActions } from "../checks/judged-actions.js";
 import type { Clients } from "../clients/clients.js";
 import type { SimNode } from "../sim-node.js";
 import type { RandomNodes } from "./nodes.js";
@@ -11,7 +11,7 @@ export class RandomRequests {
   constructor(
     readonly clients: Clients,
     readonly random: Random,
-    readonly actions: JudgedActions,
+    readonly actions: CheckedActions,
     readonly nodes: RandomNodes,
     readonly operator: RandomOperator,
   ) {}

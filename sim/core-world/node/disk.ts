@@ -21,7 +21,7 @@ export interface Snapshot {
   readonly image: Uint8Array;
 }
 
-/** One write under way. */
+/** One write in flight. */
 export interface Write {
   kind: number;
   /** For HARD_STATE. */
@@ -51,7 +51,7 @@ export class Disk {
   /** Number of writes so far, and how many of them are durable. */
   issued = 0;
   done = 0;
-  /** Writes under way, oldest first. */
+  /** Writes in flight, oldest first. */
   readonly pending: Write[] = [];
   readonly #spare: Write[] = [];
   readonly #tree: LogTree;
@@ -126,7 +126,7 @@ export class Disk {
     this.#spare.push(write);
   }
 
-  /** The highest index that may be reported as durable: none that a truncation under way will remove. */
+  /** The highest index that may be reported as durable: none that a truncation in flight will remove. */
   get reportable(): number {
     let last = this.durable.last;
     for (const write of this.pending) if (write.kind === WriteKind.TRUNCATE) last = Math.min(last, write.first - 1);

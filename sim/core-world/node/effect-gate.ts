@@ -45,7 +45,7 @@ const Place = {
 
 /** What a node's disk keeps when the node dies. */
 export interface Death {
-  /** The maximum number of writes under way that survive; the oldest do. */
+  /** The maximum number of writes in flight that survive; the oldest do. */
   readonly keep: number;
   /** How many entries of the next write survive, if it is an append. */
   readonly torn: number;

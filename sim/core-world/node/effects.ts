@@ -7,7 +7,7 @@ import { EntryKind, Role, SnapshotAnswer, StorageAnswer } from "../../../host/co
 import { voterSets } from "../../base/messages.js";
 import { FlushStep } from "../../checkers/invariants.js";
 import type { CoreEffects, Region } from "../../engines/core-under-test.js";
-import type { SimulatedNode, Surroundings } from "../context.js";
+import type { SimulatedNode, NodeContext } from "../context.js";
 import type { NodeCounts } from "./counts.js";
 import type { Disk } from "./disk.js";
 import type { NodeLog } from "./log.js";
@@ -36,7 +36,7 @@ interface NodeParts {
 
 export class NodeEffects implements CoreEffects {
   readonly id: number;
-  readonly around: Surroundings;
+  readonly context: NodeContext;
   readonly disk: Disk;
   readonly counts: NodeCounts;
   #failing: FailingEffect = FailingEffect.NONE;
@@ -47,7 +47,7 @@ export class NodeEffects implements CoreEffects {
 
   constructor(readonly node: SimulatedNode & NodeParts) {
     this.id = node.id;
-    this.around = node.around;
+    this.context = node.context;
     this.disk = node.disk;
     this.counts = node.counts;
   }
@@ -69,7 +69,7 @@ export class NodeEffects implements CoreEffects {
   }
 
   hardState(term: number, vote: number): number {
-    const { rules, digest } = this.around;
+    const { rules, digest } = this.context;
     rules.order.takes(this.id, FlushStep.HARD_STATE);
     digest.word(0x10);
     digest.number(term);
@@ -81,7 +81,7 @@ export class NodeEffects implements CoreEffects {
   }
 
   truncate(from: number): number {
-    const { rules, digest } = this.around;
+    const { rules, digest } = this.context;
     rules.order.takes(this.id, FlushStep.TRUNCATE);
     digest.word(0x11);
     digest.number(from);
@@ -99,7 +99,7 @@ export class NodeEffects implements CoreEffects {
   }
 
   append(first: number, count: number, lastTerm: number, memory: Region, offset: number, length: number): number {
-    const { rules, digest, tree, report } = this.around;
+    const { rules, digest, tree, report } = this.context;
     rules.order.takes(this.id, FlushStep.APPEND);
     digest.word(0x12);
     digest.words(memory.words, offset >>> 2, length >>> 2);
@@ -114,7 +114,7 @@ export class NodeEffects implements CoreEffects {
     let place = offset;
     for (let i = 0; i < count; i++) {
       id = tree.add(id, memory, place);
-      if (tree.kind(id) === EntryKind.CONFIGURATION) this.#judgeChange(id);
+      if (tree.kind(id) === EntryKind.CONFIGURATION) this.#checkChange(id);
       this.#ids[i] = id;
       place += this.node.log.sizeAt(memory, place);
     }
@@ -127,7 +127,7 @@ export class NodeEffects implements CoreEffects {
   }
 
   compact(index: number): number {
-    const { rules, digest } = this.around;
+    const { rules, digest } = this.context;
     rules.order.takes(this.id, FlushStep.COMPACT);
     digest.word(0x17);
     digest.number(index);
@@ -166,7 +166,7 @@ export class NodeEffects implements CoreEffects {
     length: number,
     last: boolean,
   ): number {
-    const { rules, digest } = this.around;
+    const { rules, digest } = this.context;
     rules.order.takes(this.id, FlushStep.CHUNK);
     digest.word(last ? 0x19 : 0x18);
     digest.number(place);
@@ -175,7 +175,7 @@ export class NodeEffects implements CoreEffects {
   }
 
   reads(ticket: number, index: number, answered: boolean): void {
-    const { rules, digest } = this.around;
+    const { rules, digest } = this.context;
     rules.order.takes(this.id, FlushStep.READ);
     digest.word(answered ? 0x32 : 0x31);
     digest.number(ticket);
@@ -184,7 +184,7 @@ export class NodeEffects implements CoreEffects {
   }
 
   read(index: number, count: number, memory: Region, offset: number, capacity: number): number {
-    const { report, digest } = this.around;
+    const { report, digest } = this.context;
     const { written } = this.disk;
     digest.word(0x13);
     digest.number(index);
@@ -203,7 +203,7 @@ export class NodeEffects implements CoreEffects {
   }
 
   send(to: number, memory: Region, offset: number, length: number, barrier: boolean): void {
-    const { rules, digest } = this.around;
+    const { rules, digest } = this.context;
     rules.order.takes(this.id, FlushStep.SEND);
     digest.word(barrier ? 0x15 : 0x14);
     digest.words(memory.words, offset >>> 2, length >>> 2);
@@ -211,20 +211,20 @@ export class NodeEffects implements CoreEffects {
   }
 
   arm(kind: number, delay: number, jitter: number): void {
-    this.around.rules.order.takes(this.id, FlushStep.TIMER);
-    this.around.digest.word(0x16 + kind);
+    this.context.rules.order.takes(this.id, FlushStep.TIMER);
+    this.context.digest.word(0x16 + kind);
     const { clock, deadlines } = this.node;
-    deadlines[kind] = clock + delay + (jitter === 0 ? 0 : this.around.random.below(jitter + 1));
+    deadlines[kind] = clock + delay + (jitter === 0 ? 0 : this.context.random.below(jitter + 1));
   }
 
   cancel(kind: number): void {
-    this.around.rules.order.takes(this.id, FlushStep.TIMER);
-    this.around.digest.word(0x20 + kind);
+    this.context.rules.order.takes(this.id, FlushStep.TIMER);
+    this.context.digest.word(0x20 + kind);
     this.node.deadlines[kind] = UNARMED;
   }
 
   apply(index: number, term: number, memory: Region, offset: number, length: number): number {
-    const { rules, digest, tree, report } = this.around;
+    const { rules, digest, tree, report } = this.context;
     rules.order.takes(this.id, FlushStep.APPLY);
     digest.word(0x30);
     digest.number(index);
@@ -239,12 +239,12 @@ export class NodeEffects implements CoreEffects {
   }
 
   event(kind: number, first: number, second: number): void {
-    const { rules, digest } = this.around;
+    const { rules, digest } = this.context;
     rules.order.takes(this.id, FlushStep.EVENT);
     digest.word(0x40 + kind);
     digest.number(first);
     digest.number(second);
-    this.around.event(this.node, kind, first, second);
+    this.context.event(this.node, kind, first, second);
   }
 
   /** Writes a hard state to the disk. */
@@ -252,17 +252,17 @@ export class NodeEffects implements CoreEffects {
     const { disk } = this;
     const before = disk.hardStateWritten;
     if (this.#termBefore === UNCHANGED) this.#termBefore = before.term;
-    this.around.rules.votes.saves(this.id, term, vote, before.term, before.vote);
+    this.context.rules.votes.saves(this.id, term, vote, before.term, before.vote);
     disk.hardState(term, vote);
     this.counts.hardStates++;
   }
 
   /** Checks a configuration that a leader appends. Followers only append what some leader appended. */
-  #judgeChange(id: number): void {
-    const { rules, tree } = this.around;
+  #checkChange(id: number): void {
+    const { rules, tree } = this.context;
     if (this.node.core.state.role !== Role.LEADER) return;
     const before = tree.configuration(tree.parent(id));
-    const [from, to] = [before, id].map((entry) => voterSets(this.around.configurationBytes(entry)));
+    const [from, to] = [before, id].map((entry) => voterSets(this.context.configurationBytes(entry)));
     if (from !== undefined && to !== undefined) rules.changes.appends(this.id, tree.index(id), from, to);
   }
 
@@ -270,7 +270,7 @@ export class NodeEffects implements CoreEffects {
     if (this.#failing !== effect) return false;
     this.#failing = FailingEffect.NONE;
     this.counts.effectsFailed++;
-    this.around.rules.order.fails();
+    this.context.rules.order.fails();
     return true;
   }
 

@@ -7,13 +7,13 @@ import { MemberRole, Role } from "../../../host/core/abi.js";
 import type { LogTree } from "../../base/log-tree.js";
 import { membersOf, voterSets } from "../../base/messages.js";
 import type { Rules } from "../../checkers/invariants.js";
-import { judgeMemory } from "../checks/bounded-memory.js";
-import type { Surroundings } from "../context.js";
+import { checkMemory } from "../checks/bounded-memory.js";
+import type { NodeContext } from "../context.js";
 import type { OperationCounts } from "../operation-counts.js";
 import type { SimNode } from "../sim-node.js";
 import type { Disk } from "./disk.js";
 
-export class NodeJudge {
+export class NodeChecker {
   /** Number of elections won. */
   elections = 0;
   readonly #rules: Rules;
@@ -26,13 +26,13 @@ export class NodeJudge {
    * @param isPartial whether the test plays some of the voters: then the disks do not show what may be committed
    */
   constructor(
-    readonly around: Surroundings,
+    readonly context: NodeContext,
     readonly operations: OperationCounts,
     readonly disks: readonly Disk[],
     readonly isPartial: boolean,
   ) {
-    this.#rules = around.rules;
-    this.#tree = around.tree;
+    this.#rules = context.rules;
+    this.#tree = context.tree;
   }
 
   /**
@@ -41,7 +41,7 @@ export class NodeJudge {
    */
   input(node: SimNode): void {
     const { state } = node.core;
-    if (state.commit !== node.seenCommit && this.#leads(node)) this.#judgeCommit(node, state.commit);
+    if (state.commit !== node.seenCommit && this.#leads(node)) this.#checkCommit(node, state.commit);
     if (state.configurationIndex !== node.seenConfiguration) this.operations.changed(node);
     node.seenConfiguration = state.configurationIndex;
   }
@@ -49,8 +49,8 @@ export class NodeJudge {
   /** Checks a node that died within a flush: others may already know its new state. */
   died(node: SimNode): void {
     const { state } = node.core;
-    this.#judgeOffice(node);
-    if (state.commit !== node.seenCommit && this.#leads(node)) this.#judgeCommit(node, state.commit);
+    this.#checkOffice(node);
+    if (state.commit !== node.seenCommit && this.#leads(node)) this.#checkCommit(node, state.commit);
   }
 
   /** Checks a node that has emitted all its effects. */
@@ -59,13 +59,13 @@ export class NodeJudge {
     // The log in memory of a stopped node is no longer its log, because it could not write it. But it may have told
     // others what it committed before.
     if (state.failure !== 0) {
-      if (state.commit !== node.seenCommit && this.#leads(node)) this.#judgeCommit(node, state.commit);
+      if (state.commit !== node.seenCommit && this.#leads(node)) this.#checkCommit(node, state.commit);
       return;
     }
-    judgeMemory(node);
-    this.#judgeOffice(node);
-    if (state.commit !== node.seenCommit) this.#judgeCommit(node, state.commit);
-    if (state.role === Role.LEADER && state.configurationIndex <= state.commit) this.#judgeRemoval(node);
+    checkMemory(node);
+    this.#checkOffice(node);
+    if (state.commit !== node.seenCommit) this.#checkCommit(node, state.commit);
+    if (state.role === Role.LEADER && state.configurationIndex <= state.commit) this.#checkRemoval(node);
     node.seenConfiguration = state.configurationIndex;
     if (state.applied !== node.seenApplied) {
       const { durable, snapshot } = node.disk;
@@ -76,13 +76,13 @@ export class NodeJudge {
   }
 
   /** Checks that the node may lead, if it has become leader since the last check. */
-  #judgeOffice(node: SimNode): void {
+  #checkOffice(node: SimNode): void {
     const { role, term } = node.core.state;
     if (role === Role.LEADER && (node.seenRole !== Role.LEADER || node.seenTerm !== term)) {
       if (this.#rules.election.leads(node.id, term)) {
         this.elections++;
         this.operations.elected(node);
-        this.#judgeElection(node, term);
+        this.#checkElection(node, term);
       }
     }
     node.seenRole = role;
@@ -90,7 +90,7 @@ export class NodeJudge {
   }
 
   /** Checks that the node may continue to lead, now that its configuration is committed. */
-  #judgeRemoval(node: SimNode): void {
+  #checkRemoval(node: SimNode): void {
     const { core, disk, id } = node;
     const { commit, configurationIndex, term } = core.state;
     if (this.#tree.term(disk.written.at(commit)) !== term) return;
@@ -99,7 +99,7 @@ export class NodeJudge {
   }
 
   /** A leader's log at its election ends before the first entry of its term. */
-  #judgeElection(node: SimNode, term: number): void {
+  #checkElection(node: SimNode, term: number): void {
     const { written } = node.disk;
     let index = written.last;
     while (index > 0 && this.#tree.term(written.at(index)) === term) index--;
@@ -112,14 +112,14 @@ export class NodeJudge {
     return role === Role.LEADER || (node.seenRole === Role.LEADER && node.seenTerm === term);
   }
 
-  #judgeCommit(node: SimNode, commit: number): void {
+  #checkCommit(node: SimNode, commit: number): void {
     const id = node.disk.written.at(commit);
-    if (this.#leads(node) || this.isPartial) this.#judgeCommitOfLeader(node, commit, id);
+    if (this.#leads(node) || this.isPartial) this.#checkCommitOfLeader(node, commit, id);
     this.#rules.machine.holdsCommitted(node.id, commit, id);
     node.seenCommit = commit;
   }
 
-  #judgeCommitOfLeader(node: SimNode, commit: number, id: number): void {
+  #checkCommitOfLeader(node: SimNode, commit: number, id: number): void {
     const { committed, completeness, machine, quorum } = this.#rules;
     const { term } = node.core.state;
     const before = committed.last;
@@ -157,7 +157,7 @@ export class NodeJudge {
     const id = this.#tree.configuration(entry);
     let sets = this.#voterSets.get(id);
     if (sets === undefined) {
-      sets = voterSets(this.around.configurationBytes(id));
+      sets = voterSets(this.context.configurationBytes(id));
       this.#voterSets.set(id, sets);
     }
     return sets;

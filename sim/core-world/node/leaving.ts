@@ -8,9 +8,9 @@ import { type Envelope, kindOf } from "../network.js";
  * Checks a message of a node. Pre-votes and their requests depend on nothing durable, but not every node may grant
  * one. An acknowledgement of an Append and one of a chunk are checked by the same match index.
  */
-export function judgeLeaving(node: SimulatedNode, envelope: Envelope): void {
+export function checkLeaving(node: SimulatedNode, envelope: Envelope): void {
   const { id, disk } = node;
-  const { rules } = node.around;
+  const { rules } = node.context;
   const { words } = envelope;
   const kind = kindOf(envelope);
   const flags = words[Header.flags >> 2] as number;
@@ -25,17 +25,17 @@ export function judgeLeaving(node: SimulatedNode, envelope: Envelope): void {
     rules.barrier.showsVote(id, term, candidate, disk.term, disk.vote);
     rules.votes.gives(id, term, candidate);
   } else if (kind === MessageKind.APPEND_REPLY) {
-    judgeAcknowledgement(node, envelope.to, term, numberAt(words, Header.size + AppendReply.match));
+    checkAcknowledgement(node, envelope.to, term, numberAt(words, Header.size + AppendReply.match));
   } else if (kind === MessageKind.SNAPSHOT_REPLY) {
-    judgeAcknowledgement(node, envelope.to, term, numberAt(words, Header.size + SnapshotReply.match));
+    checkAcknowledgement(node, envelope.to, term, numberAt(words, Header.size + SnapshotReply.match));
   }
 }
 
-function judgeAcknowledgement(node: SimulatedNode, to: number, term: number, match: number): void {
-  const { rules } = node.around;
+function checkAcknowledgement(node: SimulatedNode, to: number, term: number, match: number): void {
+  const { rules } = node.context;
   const { durable } = node.disk;
   rules.barrier.acknowledges(node.id, match, durable.last);
-  const leader = node.around.node(to);
+  const leader = node.context.node(to);
   if (match === 0 || !leader.leads || leader.core.state.term !== term) return;
   rules.acknowledged.acknowledges(node.id, match, durable.at(match), to, leader.disk.written.at(match));
 }

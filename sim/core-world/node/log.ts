@@ -13,10 +13,10 @@ export class NodeLog {
 
   /** The bytes of the entry at an address; only a witness receives commands without payload. */
   sizeAt(memory: Region, place: number): number {
-    const { around, id, isWitness } = this.node;
+    const { context, id, isWitness } = this.node;
     const kind = (memory.words[(place + Entry.kind) >>> 2] as number) & 0xff;
     if (kind === (isWitness ? EntryKind.NORMAL : EntryKind.HOLLOW)) {
-      around.report("witnesses", `node ${id} appends an entry of kind ${kind}`);
+      context.report("witnesses", `node ${id} appends an entry of kind ${kind}`);
     }
     return entrySizeOf(memory.words[(place + Entry.length) >>> 2] as number);
   }
@@ -55,12 +55,12 @@ export class NodeLog {
   }
 
   #bytesOf(id: number): number {
-    const { tree } = this.node.around;
+    const { tree } = this.node.context;
     return this.node.isWitness && tree.kind(id) === EntryKind.NORMAL ? EntryFrame.HEADER : tree.bytesOf(id);
   }
 
   #copy(id: number, target: Int32Array, start: number): void {
-    const { tree } = this.node.around;
+    const { tree } = this.node.context;
     if (this.node.isWitness) tree.copyHollow(id, target, start);
     else tree.copy(id, target, start);
   }

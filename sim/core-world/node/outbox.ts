@@ -6,7 +6,7 @@
 import type { Region } from "../../engines/core-under-test.js";
 import type { SimulatedNode } from "../context.js";
 import type { Envelope } from "../network.js";
-import { judgeLeaving } from "./leaving.js";
+import { checkLeaving } from "./leaving.js";
 
 export class Outbox {
   /** Messages that wait for writes to become durable, oldest first. */
@@ -26,7 +26,7 @@ export class Outbox {
 
   /** The node crashed: waiting messages are lost. */
   lost(): void {
-    const { pool } = this.node.around.network;
+    const { pool } = this.node.context.network;
     for (const envelope of this.held) pool.release(envelope);
     this.held.length = 0;
     this.heldInputs = 0;
@@ -34,9 +34,9 @@ export class Outbox {
 
   /** Sends a message; with a barrier, only once everything written so far is durable. */
   send(to: number, memory: Region, offset: number, length: number, barrier: boolean): void {
-    const { around, disk, id } = this.node;
+    const { context, disk, id } = this.node;
     this.sent++;
-    const envelope = around.network.pool.fill(id, to, memory, offset, length, barrier);
+    const envelope = context.network.pool.fill(id, to, memory, offset, length, barrier);
     if (barrier && disk.done < disk.issued) {
       envelope.awaits = disk.issued;
       this.held.push(envelope);
@@ -57,7 +57,7 @@ export class Outbox {
   }
 
   #leave(envelope: Envelope): void {
-    judgeLeaving(this.node, envelope);
-    this.node.around.network.send(envelope);
+    checkLeaving(this.node, envelope);
+    this.node.context.network.send(envelope);
   }
 }

@@ -26,8 +26,8 @@ export class NodeReads {
   /** Sends the read to the core. */
   ask(kind: number): number {
     const { node } = this;
-    const isJudged = kind !== ReadKind.LEASE || node.around.leasesHold;
-    const committed = isJudged ? node.around.committed : 0;
+    const isChecked = kind !== ReadKind.LEASE || node.context.leasesHold;
+    const committed = isChecked ? node.context.committed : 0;
     const done = this.onNext;
     this.onNext = undefined;
     const status = node.core.read(node.clock, kind);
@@ -59,7 +59,7 @@ export class NodeReads {
 
   #answer(committed: number, index: number, done: Waiting["done"]): void {
     this.node.counts.readsAnswered++;
-    this.node.around.rules.reads.answers(this.node.id, committed, index);
+    this.node.context.rules.reads.answers(this.node.id, committed, index);
     done?.(true);
   }
 }

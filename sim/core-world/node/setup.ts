@@ -22,7 +22,7 @@ export interface NodeSetup {
 
 /** Writes to a disk what its node starts with. */
 export function prepareDisk(node: SimNode, setup: NodeSetup): void {
-  const { disk, around } = node;
+  const { disk, context } = node;
   node.synchronous = setup.synchronous ?? false;
   node.isWitness = setup.isWitness ?? false;
   if (setup.term !== undefined || setup.vote !== undefined) disk.hardState(setup.term ?? 0, setup.vote ?? 0);
@@ -31,9 +31,9 @@ export function prepareDisk(node: SimNode, setup: NodeSetup): void {
     const memory = { bytes, words: new Int32Array(bytes.buffer) };
     const ids: number[] = [];
     for (let offset = 0; offset < bytes.length; ) {
-      const id = around.tree.add(ids.at(-1) ?? EMPTY_LOG, memory, offset);
+      const id = context.tree.add(ids.at(-1) ?? EMPTY_LOG, memory, offset);
       ids.push(id);
-      offset += around.tree.bytesOf(id);
+      offset += context.tree.bytesOf(id);
     }
     disk.append(Int32Array.from(ids), ids.length);
   }

@@ -93,15 +93,15 @@ export class NodeSnapshots {
    */
   save(): boolean {
     const { node } = this;
-    const { core, disk, around } = node;
+    const { core, disk, context } = node;
     const { applied, configurationIndex, members } = core.state;
     if (applied <= (disk.snapshot?.index ?? 0) || configurationIndex > applied || members === 0) return false;
     const id = disk.written.at(applied);
     const configuration = core.configuration();
     const state = node.isWitness ? new Uint8Array() : node.machine.save();
-    const expected = around.tree.configuration(id);
-    if (expected !== EMPTY_LOG && !equalBytes(configuration, around.configurationBytes(expected))) {
-      around.report(
+    const expected = context.tree.configuration(id);
+    if (expected !== EMPTY_LOG && !equalBytes(configuration, context.configurationBytes(expected))) {
+      context.report(
         "snapshots agree",
         `node ${node.id} has another configuration in force than its log as of ${applied}`,
       );
@@ -109,8 +109,8 @@ export class NodeSnapshots {
     const image = new Uint8Array(configuration.length + state.length);
     image.set(configuration);
     image.set(state, configuration.length);
-    if (!node.isWitness) around.rules.snapshots.takes(node.id, applied, image);
-    disk.snapshot = { index: applied, term: around.tree.term(id), id, image };
+    if (!node.isWitness) context.rules.snapshots.takes(node.id, applied, image);
+    disk.snapshot = { index: applied, term: context.tree.term(id), id, image };
     this.#untold = true;
     node.counts.snapshots++;
     return true;
@@ -120,15 +120,15 @@ export class NodeSnapshots {
   keepIncoming(): void {
     const incoming = this.#incoming;
     if (incoming === null || !incoming.complete) throw new Error(`node ${this.node.id} has no whole image`);
-    const { around, disk } = this.node;
+    const { context, disk } = this.node;
     this.#incoming = null;
-    if (!this.node.isWitness) around.rules.snapshots.takes(this.node.id, incoming.index, incoming.image);
-    else if (split(incoming.image)[1].length > 0) around.report("witnesses", `node ${this.node.id} gets a whole image`);
+    if (!this.node.isWitness) context.rules.snapshots.takes(this.node.id, incoming.index, incoming.image);
+    else if (split(incoming.image)[1].length > 0) context.report("witnesses", `node ${this.node.id} gets a whole image`);
     // If this node has taken a newer one itself in the meantime, the received one is useless.
     if (incoming.index <= (disk.snapshot?.index ?? 0)) return;
-    const id = around.tree.find(incoming.index, incoming.term);
-    if (around.rules.committed.path.at(incoming.index) !== id) {
-      around.report("state machine safety", `node ${this.node.id} gets a snapshot of what is not committed`);
+    const id = context.tree.find(incoming.index, incoming.term);
+    if (context.rules.committed.path.at(incoming.index) !== id) {
+      context.report("state machine safety", `node ${this.node.id} gets a snapshot of what is not committed`);
     }
     disk.snapshot = { index: incoming.index, term: incoming.term, id, image: incoming.image };
     this.#untold = true;
@@ -146,8 +146,8 @@ export class NodeSnapshots {
     if (!isInstall || status !== StatusCode.OK) return status;
     node.counts.installs++;
     node.machine.load(state);
-    node.around.rules.compaction.installs(node.id, snapshot.index);
-    node.around.rules.applies.restarts(node.id, snapshot.index);
+    node.context.rules.compaction.installs(node.id, snapshot.index);
+    node.context.rules.applies.restarts(node.id, snapshot.index);
     return status;
   }
 
@@ -158,9 +158,9 @@ export class NodeSnapshots {
 
   /** See CoreEffects.readSnapshot. */
   read(index: number, place: number, into: Uint8Array, witness: boolean): number {
-    const { around, disk, id } = this.node;
+    const { context, disk, id } = this.node;
     if (disk.snapshot === null || disk.snapshot.index < index) {
-      return around.report("compaction", `node ${id} reads a snapshot of ${index}, which it does not have`);
+      return context.report("compaction", `node ${id} reads a snapshot of ${index}, which it does not have`);
     }
     // A newer one is durable, but the core does not know of it yet.
     if (disk.snapshot.index > index) return -1;
@@ -173,7 +173,7 @@ export class NodeSnapshots {
   /** See CoreEffects.writeSnapshot. */
   write(chunk: Chunk, bytes: Uint8Array): number {
     if (this.busy) return -1;
-    const { core, around, id } = this.node;
+    const { core, context, id } = this.node;
     const { term } = core.state;
     if (chunk.place === 0) {
       const image = bytes.slice();
@@ -182,9 +182,9 @@ export class NodeSnapshots {
     }
     const incoming = this.#incoming;
     if (incoming === null || incoming.image.length !== chunk.place || incoming.index !== chunk.index) {
-      return around.report("chunks", `node ${id} is handed a chunk at ${chunk.place} out of order`);
+      return context.report("chunks", `node ${id} is handed a chunk at ${chunk.place} out of order`);
     }
-    around.rules.chunks.continues(id, incoming.begun, term);
+    context.rules.chunks.continues(id, incoming.begun, term);
     incoming.image = extended(incoming.image, bytes);
     incoming.complete = chunk.last;
     return 0;
