@@ -18,7 +18,7 @@ import type { NodeContext } from "./context.js";
 import { RecordingMachine, type SimMachine } from "./machine.js";
 import { Network } from "./network.js";
 import type { Disk } from "./node/disk.js";
-import { NodeChecker } from "./node/judge.js";
+import { NodeChecker } from "./node/checker.js";
 import { type NodeSetup, prepareDisk } from "./node/setup.js";
 import { OperationCounts } from "./operation-counts.js";
 import { SimNode } from "./sim-node.js";

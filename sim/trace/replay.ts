@@ -6,7 +6,7 @@
 import { Role } from "../../host/core/abi.js";
 import { toBytes } from "../base/bytes.js";
 import { Random } from "../base/random.js";
-import { CheckedActions } from "../core-world/checks/judged-actions.js";
+import { CheckedActions } from "../core-world/checks/checked-actions.js";
 import { judge, type Standing, type Verdict } from "../core-world/checks/verdict.js";
 import { DAMAGE_NAMES } from "../core-world/faults/damage.js";
 import { mayAskFor, mayLoseDisk } from "../core-world/lost-disks.js";

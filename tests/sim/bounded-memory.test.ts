@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from "vitest";
 import { MessageKind, ReadKind } from "../../host/core/abi.js";
-import { CheckedActions } from "../../sim/core-world/checks/judged-actions.js";
+import { CheckedActions } from "../../sim/core-world/checks/checked-actions.js";
 import { recover } from "../../sim/core-world/checks/liveness.js";
 import type { Fault } from "../../sim/core-world/faults/faults.js";
 import { runSimulation } from "../../sim/core-world/run.js";

@@ -5,7 +5,7 @@ import { MessageKind, ReadKind, StatusCode, TimerKind } from "../../host/core/ab
 import { encodeConfiguration } from "../../host/core/configuration.js";
 import { membersOf } from "../../sim/base/messages.js";
 import { someCanBeElected } from "../../sim/core-world/checks/electability.js";
-import { CheckedActions } from "../../sim/core-world/checks/judged-actions.js";
+import { CheckedActions } from "../../sim/core-world/checks/checked-actions.js";
 import { recover } from "../../sim/core-world/checks/liveness.js";
 import { WEIGHTS } from "../../sim/core-world/faults/faults.js";
 import { runSimulation } from "../../sim/core-world/run.js";

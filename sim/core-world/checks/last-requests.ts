@@ -7,7 +7,7 @@
 import { ReadKind } from "../../../host/core/abi.js";
 import type { OpenRun } from "../settings.js";
 import type { SimNode } from "../sim-node.js";
-import type { CheckedActions } from "./judged-actions.js";
+import type { CheckedActions } from "./checked-actions.js";
 
 /** The requests: the shortest possible write, and a read of the same key. */
 export const LAST_REQUEST = { client: 0, key: 0, write: true, length: 8 } as const;

@@ -2,7 +2,7 @@
 
 import { Role } from "../../../host/core/abi.js";
 import type { Random } from "../../base/random.js";
-import type { CheckedActions } from "../checks/judged-actions.js";
+import type { CheckedActions } from "../checks/checked-actions.js";
 import type { World } from "../world.js";
 import type { RandomNodes } from "./nodes.js";
 

@@ -6,7 +6,7 @@
 
 import type { Random } from "../../base/random.js";
 import { Agenda } from "../agenda.js";
-import { CheckedActions } from "../checks/judged-actions.js";
+import { CheckedActions } from "../checks/checked-actions.js";
 import type { Clients } from "../clients/clients.js";
 import { type Draw, type Fault, WEIGHTS, type Weights } from "../faults/faults.js";
 import type { SimNode } from "../sim-node.js";

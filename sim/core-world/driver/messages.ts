@@ -5,7 +5,7 @@
 
 import type { Random } from "../../base/random.js";
 import type { Agenda } from "../agenda.js";
-import type { CheckedActions } from "../checks/judged-actions.js";
+import type { CheckedActions } from "../checks/checked-actions.js";
 import { DAMAGE_NAMES } from "../faults/damage.js";
 import type { Envelope, Link } from "../network.js";
 import type { SimNode } from "../sim-node.js";

@@ -7,7 +7,7 @@ import { ConfigurationFlag, MemberRole, ReadKind } from "../../../host/core/abi.
 import { encodeConfiguration } from "../../../host/core/configuration.js";
 import { type MemberRow, membersOf } from "../../base/messages.js";
 import type { Random } from "../../base/random.js";
-import type { CheckedActions } from "../checks/judged-actions.js";
+import type { CheckedActions } from "../checks/checked-actions.js";
 import type { Clients } from "../clients/clients.js";
 import { keepsMajority } from "../lost-disks.js";
 import type { SimNode } from "../sim-node.js";

@@ -1,7 +1,7 @@
 /** The requests of random clients: writes and reads, with sessions and without, usually to leaders. */
 
 import type { Random } from "../../base/random.js";
-import type { CheckedActions } from "../checks/judged-actions.js";
+import type { CheckedActions } from "../checks/checked-actions.js";
 import type { Clients } from "../clients/clients.js";
 import type { SimNode } from "../sim-node.js";
 import type { RandomNodes } from "./nodes.js";
