@@ -325,7 +325,9 @@ function sendAppend<Sink extends Effects>(n: Node, peer: Peer, withEntries: bool
 /** Whether the Append in the outbox also fits this follower: it has entries or not, as needed, and is not too long. */
 function isShared(n: Node, peer: Peer, withEntries: bool): bool {
   const bytes = n.sharedLength - MessageFormat.APPEND;
-  return (n.sharedNext == peer.next) & ((bytes != 0) == withEntries) & (bytes <= messageLimit(peer)) && !isWitness(peer);
+  return (
+    (n.sharedNext == peer.next) & ((bytes != 0) == withEntries) & (bytes <= messageLimit(peer)) && !isWitness(peer)
+  );
 }
 
 /** Writes an Append for `peer.next` into the outbox. Returns its length, 0 if storage will have the entries later, or a failure. */

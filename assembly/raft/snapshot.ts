@@ -172,7 +172,10 @@ export function rewindChunks(peer: Peer): void {
 
 /** Leader: the bytes of a full chunk. */
 function chunkBytes(n: Node, peer: Peer): u32 {
-  return min(planOf(n).maxMessage - MessageFormat.INSTALL_SNAPSHOT, peer.chunkLost != 0 ? peer.credit : peer.messageBytes);
+  return min(
+    planOf(n).maxMessage - MessageFormat.INSTALL_SNAPSHOT,
+    peer.chunkLost != 0 ? peer.credit : peer.messageBytes,
+  );
 }
 
 /** Leader: whether the in-flight window has room for another chunk. */

@@ -109,7 +109,11 @@ export class SimNode {
   /** Starts with what is durable on the disk. */
   start(): void {
     const { disk, context } = this;
-    const core = context.core.create({ ...this.plan, incarnation: this.#incarnations++ * ROUNDS_PER_INCARNATION }, this.gate, ALL_EVENTS);
+    const core = context.core.create(
+      { ...this.plan, incarnation: this.#incarnations++ * ROUNDS_PER_INCARNATION },
+      this.gate,
+      ALL_EVENTS,
+    );
     disk.resetToSnapshot();
     const { index, term: snapshotTerm, configuration, state } = this.snapshots.found();
     // Like other hosts: a snapshot of a later term may have become durable before the term did. The node has not

@@ -160,8 +160,8 @@ export const UNFIT: readonly (Mutant & { readonly message: RegExp })[] = [
   {
     name: "lets a node that asks for pre-votes do less than others",
     file: "assembly/raft/election.ts",
-    text: ": !loyal & upToDate;",
-    instead: ": !loyal & upToDate & (n.role != Role.PRE_CANDIDATE);",
+    text: ": !sticky & upToDate;",
+    instead: ": !sticky & upToDate & (n.role != Role.PRE_CANDIDATE);",
     message: /does what a node that asks for pre-votes cannot do/,
   },
   {

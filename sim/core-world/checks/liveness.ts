@@ -16,8 +16,8 @@ import { describeConfiguration, membersOf } from "../../base/messages.js";
 import { RegisterMachine } from "../clients/clients.js";
 import type { OpenRun } from "../settings.js";
 import { type SimNode, TIMER_KINDS, UNARMED } from "../sim-node.js";
-import { someCanBeElected } from "./electability.js";
 import { CheckedActions } from "./checked-actions.js";
+import { someCanBeElected } from "./electability.js";
 import { type GivenUp, LAST_REQUEST, LastRequests } from "./last-requests.js";
 
 /**

@@ -42,7 +42,7 @@ export class SessionAttempts {
   }
 
   /** The attempts that are in a node's log and not yet applied there. */
-  *underWay({ around, core, disk, id }: SimNode): Generator<Attempt> {
+  *underWay({ context, core, disk, id }: SimNode): Generator<Attempt> {
     for (const [index, attempt] of this.#mapOf(id)) {
       const { applied } = core.state;
       if (index > applied && context.tree.term(disk.written.at(index)) === attempt.term) yield attempt;

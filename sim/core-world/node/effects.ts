@@ -7,7 +7,7 @@ import { EntryKind, Role, SnapshotAnswer, StorageAnswer } from "../../../host/co
 import { voterSets } from "../../base/messages.js";
 import { FlushStep } from "../../checkers/invariants.js";
 import type { CoreEffects, Region } from "../../engines/core-under-test.js";
-import type { SimulatedNode, NodeContext } from "../context.js";
+import type { NodeContext, SimulatedNode } from "../context.js";
 import type { NodeCounts } from "./counts.js";
 import type { Disk } from "./disk.js";
 import type { NodeLog } from "./log.js";

@@ -123,7 +123,8 @@ export class NodeSnapshots {
     const { context, disk } = this.node;
     this.#incoming = null;
     if (!this.node.isWitness) context.rules.snapshots.takes(this.node.id, incoming.index, incoming.image);
-    else if (split(incoming.image)[1].length > 0) context.report("witnesses", `node ${this.node.id} gets a whole image`);
+    else if (split(incoming.image)[1].length > 0)
+      context.report("witnesses", `node ${this.node.id} gets a whole image`);
     // If this node has taken a newer one itself in the meantime, the received one is useless.
     if (incoming.index <= (disk.snapshot?.index ?? 0)) return;
     const id = context.tree.find(incoming.index, incoming.term);
