@@ -377,6 +377,8 @@ export class Engine<Result> implements NodeContext {
     // The leader sends the entries again. Its heartbeats still arrive.
     const hasEntries = bytes[Header.kind] === MessageKind.APPEND && bytes.length > MessageFormat.APPEND;
     if (hasEntries && this.#backlog !== undefined) return;
+    // The core holds one chunk of a snapshot until its next flush, and would drop a second one.
+    if (bytes[Header.kind] === MessageKind.INSTALL_SNAPSHOT && this.running && core.holdsChunk) this.#turn();
     const isAboutEntries = bytes[Header.kind] === MessageKind.APPEND_REPLY && !core.awaitsRound;
     this.input(() => core.receive(this.now(), bytes), isAboutEntries);
   }
