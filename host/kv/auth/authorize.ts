@@ -22,7 +22,7 @@ export type Identity =
   | { readonly kind: "stranger"; readonly problem: StoreError };
 
 /** What somebody needs to be allowed. */
-export type Need =
+export type RequiredPermission =
   /** All keys of a range. */
   | (KeyRange & { readonly kind: "read" | "write" })
   /** The keys of a lease, which may be many: `from` finds the first of them that is not below a key. */
@@ -56,7 +56,11 @@ const NO_KEY = new Uint8Array(0);
 const grantsOfRules = new WeakMap<Rules, Map<string, Grants>>();
 
 /** Why somebody may not do all of this; undefined if they may. */
-export function problemOf(rules: Rules, identity: Identity, needs: readonly Need[]): StoreError | undefined {
+export function authorize(
+  rules: Rules,
+  identity: Identity,
+  needs: readonly RequiredPermission[],
+): StoreError | undefined {
   if (!rules.isEnabled || identity.kind === "node") return undefined;
   if (identity.kind === "stranger") return identity.problem;
   const { name, since } = identity;
@@ -76,7 +80,7 @@ export function problemOf(rules: Rules, identity: Identity, needs: readonly Need
   return undefined;
 
   /** What of it the user does not have. */
-  function missingOf(need: Need): Need | undefined {
+  function missingOf(need: RequiredPermission): RequiredPermission | undefined {
     switch (need.kind) {
       case "login":
         return undefined;
@@ -98,7 +102,7 @@ function denied(message: string): StoreError {
   return new StoreError("ErrPermissionDenied", message);
 }
 
-function describe(need: Need): string {
+function describe(need: RequiredPermission): string {
   switch (need.kind) {
     case "read":
     case "write": {

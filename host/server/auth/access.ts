@@ -4,7 +4,7 @@
  */
 
 import type { Rules } from "../../kv/auth/auth-store.js";
-import { type Need, problemOf } from "../../kv/auth/authorize.js";
+import { authorize, type RequiredPermission } from "../../kv/auth/authorize.js";
 import { StoreError } from "../../kv/errors.js";
 import type { AccessControl, CallOptions, Permit } from "./access-control.js";
 import type { Authenticator } from "./authenticator.js";
@@ -15,7 +15,7 @@ export interface AccessOptions {
   readonly rules: () => Rules;
   /** Resolves when they are as new as any that somebody was told of before. */
   readonly refresh: (options: CallOptions) => Promise<unknown>;
-  readonly identities: Authenticator;
+  readonly authenticator: Authenticator;
   /** Decides while this node may not know the rules. */
   readonly unknownRules?: Pick<UnknownRules, "allow" | "isDoubtful"> | undefined;
 }
@@ -27,22 +27,22 @@ const OPEN: Permit = { revision: 0, identity: { kind: "stranger", problem: LOG_I
 export class Access implements AccessControl {
   constructor(private readonly options: AccessOptions) {}
 
-  allow(needs: () => readonly Need[], options: CallOptions): Permit | Promise<Permit> {
+  allow(needs: () => readonly RequiredPermission[], options: CallOptions): Permit | Promise<Permit> {
     const { unknownRules } = this.options;
     if (unknownRules?.isDoubtful === true && options.caller?.certified?.kind !== "node") {
       return this.#allowRemotely(unknownRules, needs, options);
     }
     const rules = this.options.rules();
     if (!rules.isEnabled) return openTo(options);
-    const identity = this.options.identities.identify(options.caller ?? {}, rules);
+    const identity = this.options.authenticator.identify(options.caller ?? {}, rules);
     const isKnown = !(identity instanceof Promise);
-    if (isKnown && problemOf(rules, identity, needs()) === undefined) return { revision: rules.revision, identity };
+    if (isKnown && authorize(rules, identity, needs()) === undefined) return { revision: rules.revision, identity };
     return this.#allowLater(needs, options);
   }
 
   async #allowRemotely(
     remote: NonNullable<AccessOptions["unknownRules"]>,
-    needs: () => readonly Need[],
+    needs: () => readonly RequiredPermission[],
     options: CallOptions,
   ): Promise<Permit> {
     await remote.allow(needs(), options);
@@ -51,17 +51,17 @@ export class Access implements AccessControl {
   }
 
   /** Why somebody who was allowed something may no longer do it; undefined if they may. */
-  objection({ identity }: Permit, need: Need): StoreError | undefined {
-    return problemOf(this.options.rules(), identity, [need]);
+  objection({ identity }: Permit, need: RequiredPermission): StoreError | undefined {
+    return authorize(this.options.rules(), identity, [need]);
   }
 
-  async #allowLater(needs: () => readonly Need[], options: CallOptions): Promise<Permit> {
-    const { identities, refresh, rules } = this.options;
+  async #allowLater(needs: () => readonly RequiredPermission[], options: CallOptions): Promise<Permit> {
+    const { authenticator, refresh, rules } = this.options;
     for (let isFresh = false; ; isFresh = true) {
       const before = rules();
-      const identity = await identities.identify(options.caller ?? {}, before);
+      const identity = await authenticator.identify(options.caller ?? {}, before);
       const present = rules();
-      const problem = problemOf(present, identity, needs());
+      const problem = authorize(present, identity, needs());
       if (problem === undefined) return present.isEnabled ? { revision: present.revision, identity } : openTo(options);
       if (isFresh) throw problem;
       await refresh(options);

@@ -1,29 +1,32 @@
 /** The permissions that a store request requires. */
 
-import type { Need } from "../../kv/auth/authorize.js";
+import type { RequiredPermission } from "../../kv/auth/authorize.js";
 import type { KeySpace } from "../../kv/key-space.js";
 import type { Leases } from "../../kv/leases.js";
 import type { StoreRequest } from "../../kv/request.js";
 import type { DeleteRangeRequest, PutRequest, TxnOperation, TxnRequest } from "../../kv/types.js";
 
-export const LOGIN: Need = { kind: "login" };
-export const ROOT_ROLE: Need = { kind: "root" };
+export const LOGIN: RequiredPermission = { kind: "login" };
+export const ROOT_ROLE: RequiredPermission = { kind: "root" };
 
 /** To read or write all keys of a lease. */
-export function needOfKeys(leases: Leases, lease: bigint, access: "read" | "write"): Need {
+export function leaseKeysPermission(leases: Leases, lease: bigint, access: "read" | "write"): RequiredPermission {
   return { kind: "each", access, from: (key) => leases.keyFrom(lease, key) };
 }
 
 /** @param leases which keys a lease deletes when it ends */
-export function needsOf(asked: StoreRequest, { leases }: Pick<KeySpace, "leases">): readonly Need[] {
-  const writesAll = (lease: bigint) => needOfKeys(leases, lease, "write");
+export function requiredPermissions(
+  asked: StoreRequest,
+  { leases }: Pick<KeySpace, "leases">,
+): readonly RequiredPermission[] {
+  const writesAll = (lease: bigint) => leaseKeysPermission(leases, lease, "write");
   switch (asked.kind) {
     case "put":
-      return needsOfPut(asked.request);
+      return permissionsForPut(asked.request);
     case "deleteRange":
-      return needsOfDelete(asked.request);
+      return permissionsForDelete(asked.request);
     case "txn":
-      return needsOfTxn(asked.request);
+      return permissionsForTxn(asked.request);
     case "grant":
       return [LOGIN];
     case "revoke":
@@ -32,32 +35,32 @@ export function needsOf(asked: StoreRequest, { leases }: Pick<KeySpace, "leases"
       return [ROOT_ROLE];
   }
 
-  function needsOfPut({ key, lease = 0n, prevKv }: PutRequest): Need[] {
+  function permissionsForPut({ key, lease = 0n, prevKv }: PutRequest): RequiredPermission[] {
     // Who attaches a key to a lease may end it, and so delete all that it has.
     const attached = lease === 0n ? [] : [writesAll(lease)];
     return [{ kind: "write", key }, ...(prevKv === true ? [{ kind: "read", key } as const] : []), ...attached];
   }
 
   /** Both branches: which of them is taken would tell what was compared. */
-  function needsOfTxn({ compare, failure, success }: TxnRequest): Need[] {
-    const compared = compare.map(({ end, key }): Need => ({ kind: "read", key, end }));
-    return [...compared, ...[...success, ...failure].flatMap(needsOfOperation)];
+  function permissionsForTxn({ compare, failure, success }: TxnRequest): RequiredPermission[] {
+    const compared = compare.map(({ end, key }): RequiredPermission => ({ kind: "read", key, end }));
+    return [...compared, ...[...success, ...failure].flatMap(permissionsForOperation)];
   }
 
-  function needsOfOperation(operation: TxnOperation): Need[] {
+  function permissionsForOperation(operation: TxnOperation): RequiredPermission[] {
     switch (operation.kind) {
       case "range":
         return [{ kind: "read", key: operation.request.key, end: operation.request.end }];
       case "put":
-        return needsOfPut(operation.request);
+        return permissionsForPut(operation.request);
       case "deleteRange":
-        return needsOfDelete(operation.request);
+        return permissionsForDelete(operation.request);
       case "txn":
-        return needsOfTxn(operation.request);
+        return permissionsForTxn(operation.request);
     }
   }
 }
 
-function needsOfDelete({ end, key, prevKv }: DeleteRangeRequest): Need[] {
+function permissionsForDelete({ end, key, prevKv }: DeleteRangeRequest): RequiredPermission[] {
   return [{ kind: "write", key, end }, ...(prevKv === true ? [{ kind: "read", key, end } as const] : [])];
 }

@@ -8,7 +8,7 @@
 
 import { MemberRole } from "../../core/abi.js";
 import type { Rules } from "../../kv/auth/auth-store.js";
-import type { Need } from "../../kv/auth/authorize.js";
+import type { RequiredPermission } from "../../kv/auth/authorize.js";
 import { StoreError } from "../../kv/errors.js";
 import type { RaftNode } from "../../node/raft-node.js";
 import type { SocketAddress } from "../../transport/address.js";
@@ -99,7 +99,7 @@ export class UnknownRules {
    * Resolves if the caller may do all of this, or if this node knows the rules by now.
    * @throws {StoreError} if the caller may not, or nobody can tell
    */
-  async allow(needs: readonly Need[], { caller = {}, deadline }: CallOptions): Promise<void> {
+  async allow(needs: readonly RequiredPermission[], { caller = {}, deadline }: CallOptions): Promise<void> {
     void this.#catchUp();
     const decision = await this.#ask(needs, caller);
     if (decision === "allowed" || !this.isDoubtful) return;
@@ -157,7 +157,7 @@ export class UnknownRules {
   }
 
   /** The decision of the leader, or else of any other member. */
-  async #ask(needs: readonly Need[], caller: Caller): Promise<Decision> {
+  async #ask(needs: readonly RequiredPermission[], caller: Caller): Promise<Decision> {
     const { join = [], node } = this.options;
     const { id, leader } = node.status;
     const target = needs.every(({ kind }) => kind === "login") ? ACCESS_PATH : `${ACCESS_PATH}?role=root`;

@@ -17,7 +17,7 @@ const MAX_PASSWORD_LENGTH = 1024;
 
 export interface UsersOptions {
   readonly access: AccessControl;
-  readonly identities: Authenticator;
+  readonly authenticator: Authenticator;
   readonly passwords: Passwords;
   readonly present: () => Rules;
   /** Resolves when the rules here are as new as any that somebody was told of before. */
@@ -57,13 +57,13 @@ export class Users implements UserService {
     password: string,
     options: CallOptions = {},
   ): Promise<{ readonly header: Header; readonly token: string }> {
-    const { header, identities, present, refresh } = this.options;
+    const { header, authenticator, present, refresh } = this.options;
     await refresh(options);
     const rules = present();
     if (!rules.isEnabled) throw new StoreError("ErrAuthNotEnabled", "nobody has to log in: this cluster has no users");
-    const identity = await identities.logIn({ name, password }, options.caller ?? {}, rules);
+    const identity = await authenticator.logIn({ name, password }, options.caller ?? {}, rules);
     if (identity.kind === "stranger") throw identity.problem;
-    return { header: header(), token: identities.issueToken(rules, userOf(rules, name)) };
+    return { header: header(), token: authenticator.issueToken(rules, userOf(rules, name)) };
   }
 
   /** The change with all that is random or costs time: members only copy it. */

@@ -3,7 +3,7 @@
  * The client's request is forwarded as it is. The leader authorizes and encodes it, so a witness and a leader of any release can take part.
  */
 
-import type { Need } from "../../kv/auth/authorize.js";
+import type { RequiredPermission } from "../../kv/auth/authorize.js";
 import { encodeCommand, encodeLimited, isLater, type KvCommand } from "../../kv/command.js";
 import { StoreError } from "../../kv/errors.js";
 import { guarded } from "../../kv/guard.js";
@@ -128,9 +128,9 @@ function keyed(command: Uint8Array, key: string, time: number): Uint8Array {
   return encodeEnvelope({ kind: "keyed", time, key, command });
 }
 
-function permissionsOf(command: KvCommand): Need[] {
+function permissionsOf(command: KvCommand): RequiredPermission[] {
   if (command.kind === "txn") {
-    const compared = command.compare.map(({ key }): Need => ({ kind: "read", key: Buffer.from(key) }));
+    const compared = command.compare.map(({ key }): RequiredPermission => ({ kind: "read", key: Buffer.from(key) }));
     return [...compared, ...command.then.flatMap(permissionsOf)];
   }
   return [{ kind: command.kind === "get" ? "read" : "write", key: Buffer.from(command.key) }];

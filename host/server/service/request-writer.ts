@@ -7,7 +7,7 @@ import type { KvMachine } from "../../kv/machine.js";
 import { encodeRequest, type RequestId, type StoreRequest, StoreRequestError, versionOf } from "../../kv/request.js";
 import type { TxnRequest } from "../../kv/types.js";
 import type { CallOptions } from "../auth/access-control.js";
-import { needsOf } from "../auth/required-permissions.js";
+import { requiredPermissions } from "../auth/required-permissions.js";
 import type { CallLimits, StoreBackend } from "./backend.js";
 import type { Applied, PendingRequests } from "./pending-requests.js";
 import type { Submitter, Write } from "./submitter.js";
@@ -30,7 +30,7 @@ export class RequestWriter {
       version: versionOf(request),
       grows: grows(request),
       isIdempotent: request.kind === "renew",
-      permissions: () => needsOf(request, machine.space.whole()),
+      permissions: () => requiredPermissions(request, machine.space.whole()),
       attempt: async (authorize) => {
         const permit = authorize();
         const { revision } = permit instanceof Promise ? await permit : permit;

@@ -6,7 +6,7 @@
 import { MemoryBudget, Reservation } from "../../base/memory-budget.js";
 import type { TimeSlicer } from "../../base/time-slicer.js";
 import type { Rules } from "../../kv/auth/auth-store.js";
-import type { Need } from "../../kv/auth/authorize.js";
+import type { RequiredPermission } from "../../kv/auth/authorize.js";
 import { StoreError } from "../../kv/errors.js";
 import { checkRevision, type StoreOutcome } from "../../kv/executor.js";
 import { guarded, guardOf } from "../../kv/guard.js";
@@ -28,7 +28,7 @@ import { Access } from "../auth/access.js";
 import type { CallOptions } from "../auth/access-control.js";
 import { Authenticator } from "../auth/authenticator.js";
 import { Passwords } from "../auth/passwords.js";
-import { LOGIN, needOfKeys, needsOf } from "../auth/required-permissions.js";
+import { LOGIN, leaseKeysPermission, requiredPermissions } from "../auth/required-permissions.js";
 import type { UnknownRules } from "../auth/unknown-rules.js";
 import { Users } from "../auth/users.js";
 import { type ServerRuntime, SYSTEM_RUNTIME, sleep } from "../environment/runtime.js";
@@ -135,9 +135,9 @@ export class StoreService {
     const space = () => machine.space;
     this.#rules = machine.space.rules;
     const { passwords = new Passwords() } = options;
-    const identities = new Authenticator(passwords, runtime);
+    const authenticator = new Authenticator(passwords, runtime);
     const authentication = {
-      identities,
+      authenticator,
       refresh: (options: CallOptions) => backend.read("linearizable", this.#limits(options)),
     };
     const { unknownRules } = options;
@@ -358,7 +358,7 @@ export class StoreService {
   /** Renews the lease for its whole time to live. The `ttl` of the result is 0 if there is no such lease. */
   async leaseKeepAlive(id: bigint, options: CallOptions = {}) {
     // A renewal keeps the keys of a lease, so it needs the same permissions as a revocation.
-    await this.access.allow(() => needsOf({ kind: "revoke", id }, this.#machine.space.whole()), options);
+    await this.access.allow(() => requiredPermissions({ kind: "revoke", id }, this.#machine.space.whole()), options);
     // Concurrent renewals share one request, which is this node's.
     const { revision, ttl } = await this.#renewals.renew(id, { ...options, caller: THIS_NODE });
     return { id, ttl, header: this.#header(revision) };
@@ -366,7 +366,7 @@ export class StoreService {
 
   async leaseTimeToLive(id: bigint, options: CallOptions & { readonly keys?: boolean } = {}) {
     const { leases, revision } = await this.#fresh(options, (space) =>
-      options.keys === true ? [LOGIN, needOfKeys(space.leases, id, "read")] : [LOGIN],
+      options.keys === true ? [LOGIN, leaseKeysPermission(space.leases, id, "read")] : [LOGIN],
     );
     const header = this.#header(revision);
     const lease = leases.living(id);
@@ -438,7 +438,7 @@ export class StoreService {
   /** The present keys, once the caller has the required permissions. */
   async #fresh(
     { freshness = "linearizable", ...options }: RangeOptions,
-    needs: (space: KeySpace) => readonly Need[],
+    needs: (space: KeySpace) => readonly RequiredPermission[],
   ): Promise<KeySpace> {
     const limits = this.#limits(options);
     const agreed = this.#readiness.checkVersion(1, limits.deadline);

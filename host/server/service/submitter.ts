@@ -4,7 +4,7 @@
  * one attempt reaches the log: request-writer.ts, command-writer.ts.
  */
 
-import type { Need } from "../../kv/auth/authorize.js";
+import type { RequiredPermission } from "../../kv/auth/authorize.js";
 import { StoreError } from "../../kv/errors.js";
 import type { AccessControl, CallOptions, Permit } from "../auth/access-control.js";
 import type { CallLimits } from "./backend.js";
@@ -18,7 +18,7 @@ export interface Write<Result> {
   readonly grows: boolean;
   /** Whether applying it twice does no harm: then an unknown outcome is tried again. */
   readonly isIdempotent: boolean;
-  permissions(): readonly Need[];
+  permissions(): readonly RequiredPermission[];
   /**
    * Makes one attempt.
    * @param authorize call it on the node that encodes the entry; the permit's revision guards the entry (kv/guard.ts)

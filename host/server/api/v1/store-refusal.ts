@@ -1,6 +1,6 @@
 /** The errors of the store's service, as HTTP errors. */
 
-import type { Need } from "../../../kv/auth/authorize.js";
+import type { RequiredPermission } from "../../../kv/auth/authorize.js";
 import { StoreError, type StoreErrorName } from "../../../kv/errors.js";
 import type { AccessControl, CallOptions, Permit } from "../../auth/access-control.js";
 import {
@@ -38,7 +38,7 @@ export async function withStore<T>(act: () => Promise<T>): Promise<T> {
 /** {@link AccessControl.allow}, which usually answers at once. @throws {HttpError} in place of a StoreError */
 export function permit(
   access: AccessControl,
-  needs: () => readonly Need[],
+  needs: () => readonly RequiredPermission[],
   options: CallOptions,
 ): Permit | Promise<Permit> {
   const permitted = access.allow(needs, options);

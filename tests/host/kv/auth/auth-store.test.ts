@@ -4,7 +4,7 @@ import { randomBytes } from "node:crypto";
 import { describe, expect, test } from "vitest";
 import { encodeConfiguration } from "../../../../host/core/configuration.js";
 import { changedRules, NO_RULES, type Rules, type RulesChange } from "../../../../host/kv/auth/auth-store.js";
-import { type Identity, type Need, problemOf } from "../../../../host/kv/auth/authorize.js";
+import { authorize, type Identity, type RequiredPermission } from "../../../../host/kv/auth/authorize.js";
 import { encodeCommand } from "../../../../host/kv/command.js";
 import { StoreError } from "../../../../host/kv/errors.js";
 import { guarded } from "../../../../host/kv/guard.js";
@@ -90,7 +90,7 @@ describe("a user", () => {
   const grants = permissions.map((permission): RulesChange => ({ kind: "grantPermission", role: "app", permission }));
   const rules = rulesAfter(...ROOT, ...ANN, ...grants, ENABLE);
   const ann: Identity = { kind: "user", name: "ann", since: rules.users.get("ann")?.since };
-  const may = (need: Need, identity: Identity = ann) => problemOf(rules, identity, [need])?.code ?? "yes";
+  const may = (need: RequiredPermission, identity: Identity = ann) => authorize(rules, identity, [need])?.code ?? "yes";
 
   test.each([
     ["yes", { kind: "read", key: bytes("r/1") }],
@@ -127,7 +127,7 @@ describe("a user", () => {
         const found = sorted.find((one) => one >= Buffer.from(key).toString());
         return found === undefined ? undefined : bytes(found);
       };
-      const problem = problemOf(rules, ann, [{ kind: "each", access: "write", from }])?.message ?? "yes";
+      const problem = authorize(rules, ann, [{ kind: "each", access: "write", from }])?.message ?? "yes";
       expect(looks).toBeLessThan(6);
       return problem;
     };
@@ -151,10 +151,10 @@ describe("a user", () => {
 
   test("is nobody any more after a new password, except by certificate", () => {
     const changed = changedRules(rules, { kind: "changePassword", user: "ann", password: "new" });
-    const read: Need[] = [{ kind: "read", key: bytes("k") }];
-    expect(problemOf(changed, ann, read)?.code).toBe("ErrInvalidAuthToken");
-    expect(problemOf(changed, { kind: "user", name: "ann", since: undefined }, read)).toBeUndefined();
-    expect(problemOf(changed, { kind: "user", name: "bob", since: undefined }, read)).toMatchObject({
+    const read: RequiredPermission[] = [{ kind: "read", key: bytes("k") }];
+    expect(authorize(changed, ann, read)?.code).toBe("ErrInvalidAuthToken");
+    expect(authorize(changed, { kind: "user", name: "ann", since: undefined }, read)).toBeUndefined();
+    expect(authorize(changed, { kind: "user", name: "bob", since: undefined }, read)).toMatchObject({
       code: "ErrPermissionDenied",
       message: expect.stringContaining("log in with a password (--user NAME), or have root add this user"),
     });

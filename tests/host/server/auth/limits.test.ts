@@ -60,10 +60,10 @@ async function rulesOf(passwords: Passwords, ...names: readonly string[]): Promi
 test("the same wrong password counts once, is not hashed again, and may be right when the user has changed", async () => {
   const passwords = new Passwords(CHEAP);
   const hashed = vi.spyOn(passwords, "fits");
-  const identities = new Authenticator(passwords);
+  const authenticator = new Authenticator(passwords);
   const [before, after] = [await rulesOf(passwords, "ann"), await rulesOf(passwords, "ann", "bob")];
   const logIn = (name: string, password: string, rules = before) =>
-    identities.logIn({ name, password }, { address: "10.0.0.1" }, rules);
+    authenticator.logIn({ name, password }, { address: "10.0.0.1" }, rules);
   for (let i = 0; i < 20; i++) expect(await logIn("bob", "bob")).toMatchObject({ problem: { code: "ErrAuthFailed" } });
   expect(hashed).toHaveBeenCalledTimes(1);
   expect(await logIn("ann", "ann")).toMatchObject({ name: "ann" });
@@ -73,10 +73,11 @@ test("the same wrong password counts once, is not hashed again, and may be right
 test("a right password keeps nobody waiting, however many come at a time, and after wrong ones too", async () => {
   let now = 0;
   const passwords = new Passwords(CHEAP);
-  const identities = new Authenticator(passwords, { now: () => now, timeOfDay: Date.now });
+  const authenticator = new Authenticator(passwords, { now: () => now, timeOfDay: Date.now });
   const names = Array.from({ length: 8 }, (_, i) => `user-${i}`);
   const rules = await rulesOf(passwords, ...names);
-  const logIn = (name: string, password = name) => identities.logIn({ name, password }, { address: "10.0.0.1" }, rules);
+  const logIn = (name: string, password = name) =>
+    authenticator.logIn({ name, password }, { address: "10.0.0.1" }, rules);
   for (let i = 0; i < 5; i++) await logIn("user-0", `wrong-${i}`);
   expect(await logIn("user-0")).toMatchObject({ problem: { code: "ErrTooManyRequests" } });
   now += 1000;
@@ -93,8 +94,9 @@ test("thousands of clients with one password, and a hundred users at one address
   const passwords = new Passwords(CHEAP);
   const names = Array.from({ length: 100 }, (_, i) => `user-${i}`);
   const rules = await rulesOf(passwords, "service", ...names);
-  const identities = new Authenticator(passwords);
-  const logIn = async (name: string, address: string) => identities.logIn({ name, password: name }, { address }, rules);
+  const authenticator = new Authenticator(passwords);
+  const logIn = async (name: string, address: string) =>
+    authenticator.logIn({ name, password: name }, { address }, rules);
   const instances = Array.from({ length: 2 * MAX_WAITING }, (_, i) => logIn("service", `10.1.${i >> 8}.${i & 255}`));
   const all = await Promise.all([...instances, ...names.map((name) => logIn(name, "10.0.0.1"))]);
   expect(all.filter(({ kind }) => kind !== "user")).toEqual([]);
@@ -102,14 +104,16 @@ test("thousands of clients with one password, and a hundred users at one address
 
 test("a token does not expire during the call that it opened, unless the secret changes", () => {
   let now = 0;
-  const identities = new Authenticator(new Passwords(CHEAP), { now: () => now, timeOfDay: () => now });
+  const authenticator = new Authenticator(new Passwords(CHEAP), { now: () => now, timeOfDay: () => now });
   const rules = { ...NO_RULES, secret: Buffer.from("secret") };
   const stream = { authorization: tokenOf(rules, { name: "ann", since: 7 }, 0) };
-  expect(identities.identify(stream, rules)).toMatchObject({ name: "ann" });
+  expect(authenticator.identify(stream, rules)).toMatchObject({ name: "ann" });
   now += 7_200_000;
-  expect(identities.identify(stream, { ...rules, secret: Buffer.from("secret") })).toMatchObject({ name: "ann" });
-  expect(identities.identify({ ...stream }, rules)).toMatchObject({ kind: "stranger" });
-  expect(identities.identify(stream, { ...rules, secret: Buffer.from("other") })).toMatchObject({ kind: "stranger" });
+  expect(authenticator.identify(stream, { ...rules, secret: Buffer.from("secret") })).toMatchObject({ name: "ann" });
+  expect(authenticator.identify({ ...stream }, rules)).toMatchObject({ kind: "stranger" });
+  expect(authenticator.identify(stream, { ...rules, secret: Buffer.from("other") })).toMatchObject({
+    kind: "stranger",
+  });
 });
 
 test("an address may make so many requests a second, and twice as many at once", () => {
@@ -152,15 +156,15 @@ test("a token ends after an hour, and is worth nothing with another secret", () 
 
 test("a token that was just checked is not checked again, unless the secret is another", () => {
   let now = 0;
-  const bearers = new TokenCache({ now: () => now, timeOfDay: Date.now });
+  const tokens = new TokenCache({ now: () => now, timeOfDay: Date.now });
   const rules = { ...NO_RULES, secret: Buffer.from("secret") };
   const token = tokenOf(rules, { name: "ann", since: 7 });
-  const first = bearers.of(rules, token, {});
+  const first = tokens.of(rules, token, {});
   expect(first).toMatchObject({ name: "ann" });
-  expect(bearers.of(rules, token, {})).toBe(first);
-  expect(bearers.of({ ...rules, secret: Buffer.from("other") }, token, {}).kind).toBe("stranger");
+  expect(tokens.of(rules, token, {})).toBe(first);
+  expect(tokens.of({ ...rules, secret: Buffer.from("other") }, token, {}).kind).toBe("stranger");
   now += 1000;
-  expect(bearers.of(rules, token, {})).not.toBe(first);
+  expect(tokens.of(rules, token, {})).not.toBe(first);
 });
 
 test("a password fits its own hash alone, and is not hashed twice", async () => {
