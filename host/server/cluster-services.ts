@@ -11,6 +11,7 @@ import { storeRoutes } from "./api/peer/store-routes.js";
 import type { Passwords } from "./auth/passwords.js";
 import { UnknownRules, type UsersMemory } from "./auth/unknown-rules.js";
 import { Administration, type AdministrationOptions } from "./cluster/administration.js";
+import type { ClusterKind } from "./cluster/cluster-kind.js";
 import type { ClusterRecord } from "./cluster/cluster-record.js";
 import { Forwarder } from "./cluster/forwarder.js";
 import { LeaderRouter } from "./cluster/leader-router.js";
@@ -32,8 +33,7 @@ export interface ClusterServicesOptions {
   /** HTTP addresses of members, for a node that is added later. */
   readonly join?: readonly SocketAddress[] | undefined;
   readonly machine: KvMachine;
-  /** Boards are members, or may become members: they have a small store, without revisions, watches and leases. */
-  readonly hasBoards: boolean;
+  readonly kind: ClusterKind;
   /** For nodes that use TLS. */
   readonly credentials?: CredentialSource | undefined;
   /** Follows requests to the leader. */
@@ -55,9 +55,6 @@ export interface ClusterServicesOptions {
 
 /** How many bytes longer than a value another node's response may be. */
 const RESPONSE_OVERHEAD_BYTES = 64 << 10;
-const BOARDS_OBJECTION =
-  "this cluster is made for boards (--transport udp), whose store has no revisions, ranges, watches or leases: " +
-  "use /v1/kv and /v1/txn, or a cluster of servers";
 
 export class ClusterServices {
   /** The interface for protocols. */
@@ -69,7 +66,7 @@ export class ClusterServices {
   /** The way to the leader, for every request of this server. */
   readonly router: LeaderRouter;
   readonly #identity: IdentityMonitor | undefined;
-  readonly #levels: VersionMonitor | undefined;
+  readonly #version: VersionMonitor | undefined;
   readonly #unknownRules: UnknownRules | undefined;
   readonly #removal: RemovalMonitor | undefined;
 
@@ -78,8 +75,8 @@ export class ClusterServices {
       client,
       cluster,
       credentials,
-      hasBoards,
       join,
+      kind,
       record,
       machine,
       node,
@@ -101,12 +98,13 @@ export class ClusterServices {
     const gateway = new LeaderRouter({ node, forwarder, isRemoved, runtime });
     this.router = gateway;
     const expectCapable: AdministrationOptions["expectCapable"] = async (newcomers) =>
-      this.#levels?.expectCapable(newcomers);
-    this.administration = new Administration({ node, gateway, boards: undefined, expectCapable });
-    const checkVersion = (level: number) => (hasBoards ? BOARDS_OBJECTION : this.#levels?.checkVersion(level));
-    const isVersionPending = (level: number) => this.#levels?.isVersionPending(level) ?? false;
+      this.#version?.expectCapable(newcomers);
+    this.administration = new Administration({ node, gateway, kind, now: () => runtime.now(), expectCapable });
+    const withoutVersions = kind.checkFeature("revisions");
+    const checkVersion = (level: number) => withoutVersions ?? this.#version?.checkVersion(level);
+    const isVersionPending = (level: number) => this.#version?.isVersionPending(level) ?? false;
     const backend = new NodeBackend({ node, machine, gateway, runtime, isRemoved, checkVersion, isVersionPending });
-    if (!hasBoards) {
+    if (withoutVersions === undefined) {
       const level = () => machine.space.clusterVersion;
       const take = (request: Uint8Array) => backend.take(guarded(request, guardOf(machine.space.rules)));
       const isUnwritten = () => machine.space.history.revision === 0 && machine.size === 0;
@@ -115,7 +113,7 @@ export class ClusterServices {
         // Versions before 4 do not close the data directory. An older release stops at the snapshot instead.
         void node.snapshot().catch(() => undefined);
       };
-      this.#levels = new VersionMonitor({ node, forwarder, record, runtime, level, isUnwritten, onRaised, take });
+      this.#version = new VersionMonitor({ node, forwarder, record, runtime, level, isUnwritten, onRaised, take });
       this.#identity = new IdentityMonitor({
         node,
         runtime,
@@ -136,49 +134,48 @@ export class ClusterServices {
         refresh: ({ deadline = runtime.now() + timeout, givesUp, signal }) =>
           backend.read("linearizable", { deadline, givesUp, signal }),
       });
-    }
-    const unknownRules = this.#unknownRules;
-    this.service = new StoreService({ machine, backend, runtime, timeout, unknownRules, ...limits });
-    if (!hasBoards) {
       this.#removal = new RemovalMonitor({
         node,
         forwarder,
         runtime,
         onRemoved: () => {
           onRemoved?.();
-          unknownRules?.removed();
+          this.#unknownRules?.removed();
           this.service.removed();
         },
         onReturned: () => this.leaderChanged(),
       });
     }
+    const unknownRules = this.#unknownRules;
+    this.service = new StoreService({ machine, backend, runtime, timeout, unknownRules, ...limits });
     const { maxCommandBytes } = node;
-    this.routes = hasBoards
-      ? []
-      : storeRoutes({
-          node,
-          backend,
-          gateway,
-          maxCommandBytes,
-          access: this.service.access,
-          leaseLeft: (id) => this.service.leaseLeft(id),
-          unknownRules,
-        });
+    this.routes =
+      withoutVersions !== undefined
+        ? []
+        : storeRoutes({
+            node,
+            backend,
+            gateway,
+            maxCommandBytes,
+            access: this.service.access,
+            leaseLeft: (id) => this.service.leaseLeft(id),
+            unknownRules,
+          });
   }
 
   /** Call this when the node follows another leader, or leads. */
   leaderChanged(): void {
     this.router.leaderChanged();
     this.#identity?.check();
-    this.#levels?.run();
+    this.#version?.run();
     this.#unknownRules?.leaderChanged();
     this.#removal?.look();
     this.service.leaderChanged();
   }
 
-  /** Ends watches, and what is done regularly. Requests under way may still need the leader. */
+  /** Ends watches, and what is done regularly. Requests in flight may still need the leader. */
   stop(): void {
-    this.#levels?.stop();
+    this.#version?.stop();
     this.#identity?.stop();
     this.#unknownRules?.stop();
     this.#removal?.stop();

@@ -20,8 +20,8 @@ import { permit } from "./api/v1/store-refusal.js";
 import { expectKnownHost, type HostCheckOptions } from "./auth/host-check.js";
 import { LOGIN, ROOT_ROLE } from "./auth/required-permissions.js";
 import type { Administration } from "./cluster/administration.js";
-import type { Boards } from "./cluster/boards.js";
 import { expectOwnCluster } from "./cluster/cluster-check.js";
+import { type ClusterKind, SERVER_CLUSTER } from "./cluster/cluster-kind.js";
 import { LeaderHistory } from "./cluster/leader-history.js";
 import type { LeaderRouter } from "./cluster/leader-router.js";
 import type { AdministeredNode, ServedNode } from "./cluster/served-node.js";
@@ -49,15 +49,10 @@ export interface HttpServerOptions extends Omit<NodeSources, "status"> {
   readonly node: ServedNode<KvResult> & AdministeredNode;
   readonly machine: ReadableMachine;
   readonly cluster: bigint;
-  /** Members without HTTP, which are reached over UDP. */
-  readonly boards?: Boards;
-  /** That of other protocols, in a cluster without boards. */
+  /** A cluster of servers by default. */
+  readonly kind?: ClusterKind;
+  /** Shared with the other protocols; by default, one of its own. */
   readonly administration?: Administration;
-  /**
-   * The maximum size of the store in bytes, as {@link KvStore} counts them: what the smallest member can hold. By
-   * default, no limit.
-   */
-  readonly storeBytes?: number;
   /** The store's features beyond single keys; without it, their routes do not exist. */
   readonly store?: StoreService | undefined;
   /** Further routes. */
@@ -97,7 +92,6 @@ export class HttpServer {
   readonly #history = new LeaderHistory(() => this.#runtime.timeOfDay());
   readonly #node: ServedNode<KvResult>;
   readonly #metrics: Metrics;
-  readonly #boards: Boards | undefined;
   readonly #store: StoreService | undefined;
   readonly #cluster: () => ClusterIds;
   readonly #hosts: HostCheckOptions | undefined;
@@ -113,12 +107,21 @@ export class HttpServer {
   #closing = false;
 
   constructor(options: HttpServerOptions) {
-    const { administration, boards, cluster, machine, node, storage, store, storeBytes, tracer, transport } = options;
+    const {
+      administration,
+      cluster,
+      kind = SERVER_CLUSTER,
+      machine,
+      node,
+      storage,
+      store,
+      tracer,
+      transport,
+    } = options;
     const { maxCommandBytes } = node;
     this.#budget = store?.budget ?? new MemoryBudget();
     this.#runtime = options.runtime ?? SYSTEM_RUNTIME;
     this.#hosts = options.hosts;
-    this.#boards = boards;
     this.#store = store;
     this.#node = node;
     this.#tracer = tracer;
@@ -140,32 +143,33 @@ export class HttpServer {
     });
     const { identity = () => NO_IDENTITY, router: gateway } = options;
     this.#cluster = () => ({ cluster, identity: identity() });
-    const local = new LocalState({ node, boards, store });
+    const local = new LocalState({ node, kind, store });
     const told = {
       ...sources,
       node,
       cluster,
       identity,
-      boards,
       local,
       keys: () => machine.size,
       metrics: this.#metrics,
     };
     this.#routes = [
-      ...keyRoutes({ node, machine, gateway, boards, local, storeBytes, store }),
+      ...keyRoutes({ node, machine, gateway, kind, local, store }),
       ...(store === undefined ? [] : [...listRoutes(store, local), ...leaseRoutes({ store, maxCommandBytes })]),
       ...adminRoutes({
         node,
         gateway,
-        boards,
+        kind,
         identity,
-        administration: boards === undefined ? administration : undefined,
+        administration,
+        now: () => this.#runtime.now(),
       }),
       ...(options.routes ?? []),
+      ...kind.routes,
       ...nodeRoutes(told),
       clusterRoute({
         node,
-        boards,
+        kind,
         forwarder: gateway.forwarder,
         leaders: this.#history,
         now: () => this.#runtime.now(),
@@ -227,7 +231,6 @@ export class HttpServer {
     const { leader, term } = this.#node.status;
     this.#metrics.leaderChanged(leader, term);
     this.#history.note(this.#node.status);
-    this.#boards?.leaderChanged();
   }
 
   /** The log was synced in this many ms. */
@@ -249,7 +252,6 @@ export class HttpServer {
     this.#closing = true;
     const patience = this.#requestTimeout + CLOSE_GRACE_MS;
     await Promise.all([this.#listener.close(patience), this.#probes.close(patience)]);
-    this.#boards?.close();
   }
 
   readonly #onRequest: RequestHandler = (request, response) => {

@@ -10,6 +10,7 @@ import { formatAddress, type SocketAddress } from "../transport/address.js";
 import { NO_IDENTITY } from "../transport/cluster-identity.js";
 import { UDP_FRAME_HEADER_BYTES } from "../transport/udp/udp-frame.js";
 import type { UsersMemory } from "./auth/unknown-rules.js";
+import type { ClusterKind } from "./cluster/cluster-kind.js";
 import { type ClusterRecord, MemoryClusterRecord } from "./cluster/cluster-record.js";
 import type { ServerConfig } from "./config.js";
 import type { ServerEnvironment } from "./environment/environment.js";
@@ -51,6 +52,7 @@ export interface PersistenceEvents {
 
 export function openPersistence(
   config: ServerConfig,
+  kind: ClusterKind,
   environment: ServerEnvironment,
   { applied, events, onSync }: PersistenceEvents,
 ): Persistence {
@@ -79,7 +81,7 @@ export function openPersistence(
   const usersMemory = new UsersFile(data, fileSystem, (error) =>
     log.warn({ err: error }, "cannot keep whether there are users"),
   );
-  const identity = identityOf(config);
+  const identity = identityOf(config, kind);
   const record = new NodeFile(data, fileSystem, identity);
   return {
     record,
@@ -137,19 +139,19 @@ function inMemory({ identity = NO_IDENTITY }: ServerConfig): Persistence {
 }
 
 /** The contents of node.json. */
-function identityOf(config: ServerConfig): NodeIdentity {
-  const { boards, cluster, id, listen, origin } = config;
+function identityOf(config: ServerConfig, kind: ClusterKind): NodeIdentity {
+  const { cluster, id, listen, origin } = config;
   return {
     cluster: `0x${cluster.toString(16)}`,
     id,
     origin,
-    transport: boards === undefined ? "tcp" : "udp",
-    ...(listen === undefined ? {} : { start: startOf(config, listen) }),
+    transport: kind.transport,
+    ...(listen === undefined ? {} : { start: startOf(config, kind, listen) }),
   };
 }
 
-function startOf(config: ServerConfig, listen: SocketAddress): NodeStart {
-  const { boards, http, join = [], members, metrics, otlp, tls } = config;
+function startOf(config: ServerConfig, { datagrams, storeBytes }: ClusterKind, listen: SocketAddress): NodeStart {
+  const { http, join = [], members, metrics, otlp, tls } = config;
   const format = ({ host, port }: SocketAddress) => formatAddress(host, port);
   const start: NodeStart = {
     listen: format(listen),
@@ -163,10 +165,8 @@ function startOf(config: ServerConfig, listen: SocketAddress): NodeStart {
   }
   if (metrics !== undefined) start.metrics = format(metrics);
   if (otlp !== undefined) start.otlp = otlp;
-  if (boards !== undefined) {
-    if (boards.keyFile !== undefined) start.datagramKey = resolve(boards.keyFile);
-    start.maxDatagram = boards.capacity.maxMessage + UDP_FRAME_HEADER_BYTES;
-    start.storeBytes = boards.storeBytes;
-  }
+  if (datagrams?.keyFile !== undefined) start.datagramKey = resolve(datagrams.keyFile);
+  if (datagrams !== undefined) start.maxDatagram = datagrams.maxMessageBytes + UDP_FRAME_HEADER_BYTES;
+  if (storeBytes !== undefined) start.storeBytes = storeBytes;
   return start;
 }

@@ -7,14 +7,13 @@ import { reasonOf } from "../base/fs-errors.js";
 import { KvMachine, type KvResult } from "../kv/machine.js";
 import { SLABS } from "../kv/mvcc/slabs.js";
 import { type NodeStatus, RaftNode, type RaftNodeOptions } from "../node/raft-node.js";
-import { NO_SESSIONS, SESSION_LIMITS } from "../session/limits.js";
 import { Credentials } from "../transport/tls/credentials.js";
 import { EtcdApi } from "./api/etcd/etcd-api.js";
 import { backupRoute } from "./api/v1/backup-routes.js";
 import { pageRoutes } from "./api/v1/page-routes.js";
 import { nodeCaller } from "./auth/tokens.js";
 import { BackupSource } from "./cluster/backup-source.js";
-import { Boards } from "./cluster/boards.js";
+import { type ClusterKind, clusterKindOf } from "./cluster/cluster-kind.js";
 import { MAX_ADDRESS_BYTES } from "./cluster/member-address.js";
 import { httpAddressIn } from "./cluster/served-node.js";
 import { ClusterServices } from "./cluster-services.js";
@@ -48,12 +47,13 @@ export class Server {
   readonly #config: ServerConfig;
   readonly #tuning: ServerTuning;
   readonly #environment: ServerEnvironment;
+  readonly #kind: ClusterKind;
   readonly #events: NodeEvents;
   readonly #moved: MovedMembers;
   readonly #machine: KvMachine;
   readonly #network: PeerNetwork;
   readonly #persistence: Persistence;
-  readonly #store: ClusterServices;
+  readonly #services: ClusterServices;
   readonly #etcd: EtcdApi;
   readonly #http: HttpServer;
   readonly #joining: Joining;
@@ -61,25 +61,27 @@ export class Server {
   #fail: (error: Error) => void = () => undefined;
 
   constructor(config: ServerConfig, environment: ServerEnvironment = SYSTEM_ENVIRONMENT) {
-    const { boards, id, log, tls, tracing } = config;
+    const { id, log, tls, tracing } = config;
     this.#config = config;
     this.#tuning = tuningOf(config);
     this.#environment = environment;
+    const kind = clusterKindOf(config.boards, environment.runtime);
+    this.#kind = kind;
     this.failed = new Promise((resolve) => {
       this.#fail = resolve;
     });
     const events = new NodeEvents({
       id,
       log,
-      watchesPeers: boards === undefined,
+      watchesPeers: kind.transport === "tcp",
       traceOf: (change) => tracing?.traceOf(change),
     });
     this.#events = events;
     this.credentials = tls && new Credentials({ ...tls, onNotice: (...notice) => events.credentials(...notice) });
     this.#moved = new MovedMembers(config.moved ?? [], environment.runtime);
-    this.#machine = new KvMachine(boards === undefined ? SESSION_LIMITS : NO_SESSIONS, SLABS);
+    this.#machine = new KvMachine(kind.sessions, SLABS);
     this.#network = this.#openNetwork();
-    this.#persistence = openPersistence(config, environment, {
+    this.#persistence = openPersistence(config, kind, environment, {
       events,
       applied: () => this.status.applied,
       onSync: (duration) => {
@@ -89,7 +91,8 @@ export class Server {
       },
     });
     this.node = this.#createNode();
-    this.#store = this.#createStore();
+    kind.start({ node: this.node, cluster: config.cluster, asker: this.#network.asker });
+    this.#services = this.#createServices();
     const backups = new BackupSource({ node: this.node, machine: this.#machine, runtime: environment.runtime });
     const rates = new RateLimiter(this.#tuning.clientRate);
     this.#etcd = this.#createEtcdApi(backups, rates);
@@ -135,7 +138,7 @@ export class Server {
 
   /** The store's service, which both APIs translate to. */
   get store(): StoreService {
-    return this.#store.service;
+    return this.#services.service;
   }
 
   /** The headers with which this node proves to other members that it is one; undefined until it has the rules of a cluster with users. */
@@ -160,7 +163,7 @@ export class Server {
 
   /** Rejects, with everything closed again, if an address or the data directory cannot be used. */
   async start(): Promise<void> {
-    const { boards, data, http, listen, log, metrics } = this.#config;
+    const { data, http, listen, log, metrics } = this.#config;
     const { hasSockets, runtime } = this.#environment;
     try {
       this.#persistence.verify();
@@ -174,7 +177,7 @@ export class Server {
       throw error;
     }
     const { abiVersion, core, lastIndex, term } = this.status;
-    const transport = boards === undefined ? "tcp" : "udp";
+    const { transport } = this.#kind;
     this.#events.started(this.node.members(), { core, abiVersion, data, transport, listen, http, term, lastIndex });
     for (const monitor of this.#monitors) monitor.start(runtime);
     this.#joining.run().catch((error: unknown) => log.error({ err: error }, "joining failed"));
@@ -188,9 +191,10 @@ export class Server {
     this.#joining.stop();
     for (const monitor of this.#monitors) monitor.stop();
     if (handOver && this.node.isLeader && this.node.members().length > 1) await this.#handOver();
-    this.#store.stop();
+    this.#services.stop();
     this.#etcd.close();
     await this.#http.close();
+    this.#kind.stop();
     this.#network.memberClient.close();
     await this.#persistence.close();
     await this.node.stop();
@@ -198,18 +202,14 @@ export class Server {
   }
 
   #openNetwork(): PeerNetwork {
-    const { boards, cluster, id, listen } = this.#config;
+    const { cluster, id, listen } = this.#config;
     return this.#environment.openNetwork({
       id,
       cluster,
       identity: () => this.identity,
       listen,
       credentials: this.credentials,
-      datagrams: boards && {
-        maxMessageBytes: boards.capacity.maxMessage,
-        keyFile: boards.keyFile,
-        unsealedToo: boards.unsealedToo,
-      },
+      datagrams: this.#kind.datagrams,
       addressOf: this.#moved.addressOf,
       maxMessageBytes: () => longestMessage(this.#machine.space.clusterVersion),
       onNotice: (notice) => this.#events.connection(notice),
@@ -218,7 +218,7 @@ export class Server {
   }
 
   #createNode(): RaftNode<KvResult> {
-    const { boards, capacity, cluster, id, members, onMembers, origin, tracing } = this.#config;
+    const { capacity, cluster, id, members, onMembers, origin, tracing } = this.#config;
     const tuning = this.#tuning;
     const { runtime } = this.#environment;
     const events = this.#events;
@@ -229,7 +229,7 @@ export class Server {
       joins: origin === "joined",
       machine: this.#machine,
       // Boards keep another store.
-      comparedState: boards === undefined ? () => this.#machine.snapshot() : undefined,
+      comparedState: this.#kind.checkFeature("revisions") === undefined ? () => this.#machine.snapshot() : undefined,
       transport: this.#network.transport,
       storage: this.#persistence.storage,
       snapshots: this.#persistence.snapshots,
@@ -238,7 +238,7 @@ export class Server {
       capacity: {
         addressBytes: MAX_ADDRESS_BYTES,
         maxMessage: MAX_MESSAGE_BYTES,
-        ...boards?.capacity,
+        ...this.#kind.capacity,
         ...capacity,
         electionTimeout: tuning.electionTimeout,
         electionJitter: tuning.electionJitter,
@@ -267,15 +267,15 @@ export class Server {
     return this.#environment.createNode?.(options) ?? new RaftNode(options);
   }
 
-  #createStore(): ClusterServices {
-    const { boards, cluster, join, passwords, tracing } = this.#config;
+  #createServices(): ClusterServices {
+    const { cluster, join, passwords, tracing } = this.#config;
     return new ClusterServices({
       node: this.node,
       machine: this.#machine,
       cluster,
       record: this.#persistence.record,
       join,
-      hasBoards: boards !== undefined,
+      kind: this.#kind,
       runtime: this.#environment.runtime,
       client: this.#network.memberClient,
       credentials: this.credentials,
@@ -293,7 +293,7 @@ export class Server {
   #createEtcdApi(backups: BackupSource, rates: RateLimiter): EtcdApi {
     return new EtcdApi({
       store: this.store,
-      administration: this.#store.administration,
+      administration: this.#services.administration,
       backups,
       cluster: this.#config.cluster,
       requestTimeout: this.#tuning.requestTimeout,
@@ -309,24 +309,22 @@ export class Server {
   }
 
   #createHttpApi(backups: BackupSource, rates: RateLimiter): HttpServer {
-    const { boards, cluster, data, explorer = false, tls, tracing } = this.#config;
+    const { cluster, data, explorer = false, tls, tracing } = this.#config;
     const { credentials, node, store } = this;
-    const { asker } = this.#network;
     const machine = this.#machine;
     return new HttpServer({
       node,
       machine,
       store,
-      administration: this.#store.administration,
+      administration: this.#services.administration,
       cluster,
       rates,
       requestTimeout: this.#tuning.requestTimeout,
-      router: this.#store.router,
+      router: this.#services.router,
       identity: () => this.identity,
       tracer: tracing?.tracer,
-      routes: [...this.#store.routes, ...this.#etcd.routes, backupRoute(backups), ...(explorer ? pageRoutes() : [])],
-      ...(asker === undefined ? {} : { boards: new Boards({ node, cluster, asker }) }),
-      ...(boards === undefined ? {} : { storeBytes: boards.storeBytes }),
+      routes: [...this.#services.routes, ...this.#etcd.routes, backupRoute(backups), ...(explorer ? pageRoutes() : [])],
+      kind: this.#kind,
       ...(data === undefined ? {} : { folder: data }),
       admits: () => store.admits(),
       hosts: {
@@ -360,8 +358,9 @@ export class Server {
   #leaderChanged(leader: number, term: number): void {
     const { id, log, onLeader } = this.#config;
     this.#events.leader(leader, term);
-    this.#store.leaderChanged();
+    this.#services.leaderChanged();
     this.#http.leaderChanged();
+    this.#kind.leaderChanged();
     if (leader === id) {
       this.#moved
         .correct(this.node)

@@ -20,6 +20,7 @@ import { planChange } from "../../node/membership/change-plan.js";
 import { HttpError, type HttpErrorName } from "../net/http/http-error.js";
 import { type Edited, membersBody } from "./admin-members.js";
 import type { Boards } from "./boards.js";
+import type { ClusterKind } from "./cluster-kind.js";
 import type { ForwardedRequest } from "./forwarder.js";
 import type { LeaderRouter, Origin, Outcome } from "./leader-router.js";
 import type { AdministeredNode } from "./served-node.js";
@@ -29,8 +30,9 @@ const HINT = `GET ${MEMBERS_PATH} tells`;
 export interface AdministrationOptions {
   readonly node: AdministeredNode;
   readonly gateway: LeaderRouter;
-  /** Boards among the members. */
-  readonly boards: Boards | undefined;
+  readonly kind: ClusterKind;
+  /** The clock of deadlines. */
+  readonly now: () => number;
   /** Rejects with a {@link HttpError} if one of these nodes does not understand what the log has already. */
   readonly expectCapable?: ((newcomers: Rows) => Promise<void>) | undefined;
 }
@@ -75,11 +77,11 @@ export class Administration {
       return { index: node.configuration().index };
     };
     const act = (timeout: number) => refusing(change((target) => node.reconfigure(target, { timeout, force })));
-    return this.#lead(asked, "once", act, async (timeout, boards) => {
-      const deadline = performance.now() + timeout;
+    return this.#lead(asked, "once", act, async (boards, timeout) => {
+      const deadline = this.options.now() + timeout;
       // From then on, this node's configuration is as new as the leader's committed one.
       await node.read("index");
-      return refusing(change((target) => this.#askChange(target, boards, deadline - performance.now())));
+      return refusing(change((target) => this.#askChange(target, boards, deadline - this.options.now())));
     });
   }
 
@@ -90,7 +92,7 @@ export class Administration {
       const leader = to === node.status.id ? to : await refusing(() => node.transfer(to));
       return { leader, term: node.status.term };
     };
-    return this.#lead(asked, "again", act, (remaining, boards) => refusing(() => boards.transfer(to ?? 0, remaining)));
+    return this.#lead(asked, "again", act, (boards, remaining) => refusing(() => boards.transfer(to ?? 0, remaining)));
   }
 
   #askChange(target: NonNullable<Edited>, boards: Boards, timeout: number): Promise<void> {
@@ -102,12 +104,12 @@ export class Administration {
     asked: Asked,
     effect: "none" | "once" | "again",
     act: (remaining: number) => Promise<Result>,
-    ask: (remaining: number, boards: Boards) => Promise<Result>,
+    ask: (boards: Boards, remaining: number) => Promise<Result>,
   ): Promise<Outcome<Result>> {
-    const { boards, gateway } = this.options;
+    const { gateway, kind } = this.options;
     return gateway.run({
       act,
-      ask: boards === undefined ? undefined : (remaining) => ask(remaining, boards),
+      ask: kind.viaBoard(ask),
       isDoneHere: () => false,
       effect,
       hint: HINT,

@@ -31,6 +31,7 @@ import { plainRefusal } from "../../node/refusal.js";
 import { formatCluster } from "../../transport/tcp/hello.js";
 import type { RequestOptions, RpcClient } from "../../transport/udp/rpc-client.js";
 import { RpcKind, type RpcResponse, RpcStatus } from "../../transport/udp/rpc-format.js";
+import { type ServerRuntime, SYSTEM_RUNTIME, sleep } from "../environment/runtime.js";
 import { HttpError, outcomeUnknown } from "../net/http/http-error.js";
 
 /**
@@ -108,16 +109,19 @@ type AskingNode = Pick<
 export interface BoardsOptions {
   readonly node: AskingNode;
   readonly cluster: bigint;
+  readonly runtime?: ServerRuntime;
   readonly asker: Pick<RpcClient, "request" | "onRequest" | "send" | "leaderChanged" | "close">;
 }
 
 export class Boards {
   readonly #options: BoardsOptions;
+  readonly #runtime: ServerRuntime;
   /** The latest leadership whose board has answered. */
   #greeted = { leader: 0, term: 0 };
 
   constructor(options: BoardsOptions) {
     this.#options = options;
+    this.#runtime = options.runtime ?? SYSTEM_RUNTIME;
     const { asker, node } = options;
     const propose = async (command: Uint8Array) => boardResultOf(await node.propose(command));
     const service = new LeaderService({ node, propose, send: (to, message) => asker.send(to, message) });
@@ -150,7 +154,7 @@ export class Boards {
    * @throws {RaftError}, and {HttpError} if this node cannot know the outcome
    */
   async reconfigure({ flags, members }: ChangePlan, base: number, timeout: number): Promise<void> {
-    const begun = performance.now();
+    const begun = this.#runtime.now();
     const bytes = encodeConfigurationOf(members, flags);
     const payload = new Uint8Array(8 + bytes.length);
     new DataView(payload.buffer).setBigUint64(0, BigInt(base), true);
@@ -165,20 +169,20 @@ export class Boards {
       const present = node.configuration();
       return present.index >= index && !present.pending && !present.joint;
     };
-    if (await until(isDone, timeout - (performance.now() - begun))) return;
+    if (await until(this.#runtime, isDone, timeout - (this.#runtime.now() - begun))) return;
     throw new OutcomeUnknownError("the change of membership is not committed yet: it may or may not become so");
   }
 
   /** Lets the leading board transfer its leadership; resolves when this node knows another leader. */
   async transfer(to: number, timeout: number): Promise<{ readonly leader: number; readonly term: number }> {
-    const begun = performance.now();
+    const begun = this.#runtime.now();
     const { node } = this.#options;
     const before = { ...node.status };
     const payload = new Uint8Array(4);
     new DataView(payload.buffer).setUint32(0, to, true);
     await this.#ask({ kind: RpcKind.TRANSFER, payload, timeout });
     const isDone = () => node.status.term > before.term && node.status.leader !== 0;
-    if (!(await until(isDone, timeout - (performance.now() - begun)))) {
+    if (!(await until(this.#runtime, isDone, timeout - (this.#runtime.now() - begun)))) {
       throw new TransferFailedError(
         `leadership was not handed over: node ${before.leader} still leads, as far as is known`,
       );
@@ -220,12 +224,12 @@ export class Boards {
     const { asker, node } = this.#options;
     const { leader, term } = node.status;
     if (leader === 0 || leader === node.status.id) throw new NotLeaderError(leader);
-    const begun = performance.now();
+    const begun = this.#runtime.now();
     if (this.#greeted.leader !== leader || this.#greeted.term !== term) {
       await this.status(leader, asked.timeout);
       this.#greeted = { leader, term };
     }
-    const timeout = Math.max(1, asked.timeout - (performance.now() - begun));
+    const timeout = Math.max(1, asked.timeout - (this.#runtime.now() - begun));
     const outcome = await asker.request({ ...asked, to: leader, term, timeout });
     if (outcome.kind === "busy" || (outcome.kind === "silent" && outcome.sent === 0)) throw new BusyError();
     if (outcome.kind === "silent") throw new OutcomeUnknownError(`node ${leader}, a board, gave no answer in time`);
@@ -296,11 +300,11 @@ function encodeConfigurationOf(members: readonly MemberInfo[], flags: number): U
 }
 
 /** Whether the condition is met within `timeout` ms. */
-async function until(holds: () => boolean, timeout: number): Promise<boolean> {
-  const deadline = performance.now() + timeout;
+async function until(runtime: ServerRuntime, holds: () => boolean, timeout: number): Promise<boolean> {
+  const deadline = runtime.now() + timeout;
   while (!holds()) {
-    if (performance.now() >= deadline) return false;
-    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
+    if (runtime.now() >= deadline) return false;
+    await sleep(runtime, POLL_MS);
   }
   return true;
 }

@@ -11,7 +11,7 @@ import type { KvMachine, KvResult } from "../../kv/machine.js";
 import { encodeEnvelope } from "../../session/envelope.js";
 import { LogClock } from "../../session/log-clock.js";
 import type { Permit } from "../auth/access-control.js";
-import type { Boards } from "../cluster/boards.js";
+import type { ClusterKind, Feature } from "../cluster/cluster-kind.js";
 import type { ForwardedRequest } from "../cluster/forwarder.js";
 import type { LeaderRouter, Origin, Outcome } from "../cluster/leader-router.js";
 import { keepsState, type ServedNode } from "../cluster/served-node.js";
@@ -20,20 +20,15 @@ import { KEYED_HINT, outcomeUnknown, tooLarge, WRITE_HINT } from "../net/http/ht
 import { Submitter, type Write } from "./submitter.js";
 
 const CONDITION_HINT = "name one entity tag, or If-None-Match: *";
-const BOARDS_LACK_CONDITION = `the boards of this cluster do not know this condition: ${CONDITION_HINT}`;
 const MEMBERS_LACK_CONDITION = `not all members understand this condition yet: upgrade those that lag, or ${CONDITION_HINT}`;
-const BOARDS_LACK_KEYS = "the boards of this cluster keep no idempotency keys: send the write without Idempotency-Key";
 
 export interface CommandWriterOptions {
   readonly node: ServedNode<KvResult>;
   readonly machine: Pick<KvMachine, "logTime" | "space">;
   readonly gateway: LeaderRouter;
-  /** Boards among the members. */
-  readonly boards: Boards | undefined;
+  readonly kind: ClusterKind;
   /** Undefined for a server of single keys alone, which has neither users nor a quota. */
   readonly store: { readonly submitter: Submitter } | undefined;
-  /** The maximum size of the store in bytes: what the smallest member can hold. Undefined for no limit. */
-  readonly storeBytes: number | undefined;
 }
 
 export class CommandWriter {
@@ -48,9 +43,9 @@ export class CommandWriter {
    * @throws {StoreError | HttpError | KvCommandError} the last if the command breaks a limit of its format
    */
   write(command: KvCommand, request: ForwardedRequest, origin: Origin): Promise<Outcome<KvResult>> {
-    const { boards, node } = this.options;
+    const { node } = this.options;
     const needsVersion = isLater(command);
-    if (needsVersion && boards !== undefined) throw new StoreError("ErrNotCapable", BOARDS_LACK_CONDITION);
+    if (needsVersion) this.#expect("later conditions");
     const write: Write<Outcome<KvResult>> = {
       // A witness does not know the version: the leader decides.
       version: needsVersion && keepsState(node) ? 1 : 0,
@@ -75,7 +70,7 @@ export class CommandWriter {
     origin: Origin,
     authorize: () => Permit | Promise<Permit>,
   ): Promise<Outcome<KvResult>> {
-    const { boards, gateway, node } = this.options;
+    const { gateway, kind, node } = this.options;
     const { idempotencyKey: key } = request;
     const bytes = this.#encode(command);
     const length = this.#lengthWith(bytes, key);
@@ -95,7 +90,7 @@ export class CommandWriter {
           return undefined;
         }
       },
-      ask: boards === undefined ? undefined : (remaining) => boards.propose(bytes, command, remaining),
+      ask: kind.viaBoard((boards, remaining) => boards.propose(bytes, command, remaining)),
       isDoneHere: () => false,
       effect: key === undefined ? "again" : "once",
       hint,
@@ -110,15 +105,19 @@ export class CommandWriter {
     throw uncertain ? outcomeUnknown(`an earlier attempt was not answered, and now ${error.message}`, hint) : error;
   }
 
+  #expect(feature: Feature): void {
+    const problem = this.options.kind.checkFeature(feature);
+    if (problem !== undefined) throw new StoreError("ErrNotCapable", problem);
+  }
+
   #encode(command: KvCommand): Uint8Array {
-    const { storeBytes } = this.options;
+    const { storeBytes } = this.options.kind;
     return storeBytes === undefined ? encodeCommand(command) : encodeLimited(command, storeBytes);
   }
 
   #lengthWith(bytes: Uint8Array, key: string | undefined): number {
     if (key === undefined) return bytes.length;
-    // Boards would have to store the responses, and have no room for them.
-    if (this.options.boards !== undefined) throw new StoreError("ErrNotCapable", BOARDS_LACK_KEYS);
+    this.#expect("idempotency keys");
     return keyed(bytes.subarray(0, 1), key, 0).length - 1 + bytes.length;
   }
 }

@@ -3,8 +3,8 @@
  * node.
  */
 
-import type { Boards } from "../../cluster/boards.js";
 import { CLUSTER_PATH, type ClusterBody } from "../../cluster/cluster-body.js";
+import type { ClusterKind } from "../../cluster/cluster-kind.js";
 import { type Forwarder, question } from "../../cluster/forwarder.js";
 import type { LeaderHistory } from "../../cluster/leader-history.js";
 import { type AdministeredNode, httpAddressOf } from "../../cluster/served-node.js";
@@ -20,7 +20,7 @@ const PATIENCE_MS = 1000;
 interface ClusterRouteOptions {
   readonly node: AdministeredNode;
   readonly forwarder: Forwarder;
-  readonly boards: Boards | undefined;
+  readonly kind: ClusterKind;
   readonly leaders: LeaderHistory;
   /** The clock of requests' deadlines. */
   readonly now: () => number;
@@ -53,13 +53,13 @@ export function clusterRoute(options: ClusterRouteOptions): Route {
 }
 
 async function ask(
-  { boards, forwarder, node }: ClusterRouteOptions,
+  { forwarder, kind, node }: ClusterRouteOptions,
   id: number,
   patience: number,
   caller: Caller,
 ): Promise<Told> {
   const address = httpAddressOf(node, id);
-  if (address === undefined) return askBoard(boards, id, patience);
+  if (address === undefined) return kind.statusOf(id, patience);
   const request = question("/v1/status");
   const outcome = await forwarder.send(address, request, patience, caller);
   if (outcome.kind !== "answer") return { status: null, problem: "it does not answer" };
@@ -68,15 +68,6 @@ async function ask(
   const status = parse(body.toString("utf8"));
   if (status?.id === id) return { status, problem: null };
   return { status: null, problem: status === null ? "it answers something else" : `node ${status.id} answers there` };
-}
-
-async function askBoard(boards: Boards | undefined, id: number, patience: number): Promise<Told> {
-  if (boards === undefined) return { status: null, problem: "its HTTP address is not known" };
-  try {
-    return { status: await boards.status(id, patience), problem: null };
-  } catch {
-    return { status: null, problem: "it does not answer" };
-  }
 }
 
 function parse(text: string): { readonly id?: unknown } | null {

@@ -60,11 +60,11 @@ export class KeyWrites {
     expectParameters(exchange.target.query, []);
     const maxBytes = this.options.node.maxCommandBytes * JSON_BYTES_PER_COMMAND_BYTE;
     const body = await exchange.readBody({ what: "the transaction's JSON", maxBytes });
-    const { boards, store } = this.options;
+    const { kind, store } = this.options;
     const rich = store === undefined ? undefined : richTransaction(body);
     if (store !== undefined && rich !== undefined) return transactRichly(store, rich, exchange);
     const asked = parseTransaction(body);
-    if (store !== undefined && boards === undefined && hasLongKey(asked)) {
+    if (store !== undefined && kind.checkFeature("revisions") === undefined && hasLongKey(asked)) {
       return transactRichly(store, requestIn(JSON.parse(body.toString())), exchange);
     }
     return this.#run(exchange, { kind: "txn", ...asked }, requestOf(exchange, body));
@@ -96,7 +96,7 @@ export class KeyWrites {
   }
 
   async #run(exchange: RequestContext, asked: KvCommand, request: ForwardedRequest): Promise<Answer> {
-    const { storeBytes } = this.options;
+    const { storeBytes } = this.options.kind;
     try {
       const outcome = await this.#writer.write(asked, request, exchange);
       if (outcome.kind === "forwarded") return outcome.response;

@@ -1,13 +1,13 @@
 /** The state of this node, for reads that ask no other one (`consistency=local`). */
 
 import type { KvResult } from "../../../kv/machine.js";
-import type { Boards } from "../../cluster/boards.js";
+import type { ClusterKind } from "../../cluster/cluster-kind.js";
 import type { ServedNode } from "../../cluster/served-node.js";
 import type { StoreService } from "../../service/store-service.js";
 
 interface LocalStateOptions {
   readonly node: Pick<ServedNode<KvResult>, "staleness" | "status">;
-  readonly boards: Boards | undefined;
+  readonly kind: ClusterKind;
   readonly store: StoreService | undefined;
 }
 
@@ -16,8 +16,8 @@ export class LocalState {
 
   /** Whether keys may be missing that were there before: since its start, the node has not caught up with a leader. */
   get isPartial(): boolean {
-    const { boards, store } = this.options;
-    return boards === undefined && store?.isReady === false;
+    const { kind, store } = this.options;
+    return kind.checkFeature("revisions") === undefined && store?.isReady === false;
   }
 
   /** How far the node has applied, and how long ago it heard from a leader. Ask before you read. */

@@ -5,18 +5,15 @@
 
 import type { MemberBody } from "../../../client/admin-body.js";
 import { MemberRole } from "../../../core/abi.js";
-import { RaftError } from "../../../node/errors.js";
 import type { NodeStatus } from "../../../node/raft-node.js";
 import type { WalStats } from "../../../storage/wal/wal.js";
 import { formatCluster, NO_IDENTITY } from "../../../transport/cluster-identity.js";
 import type { TransportStats } from "../../../transport/stats.js";
 import { membersBody } from "../../cluster/admin-members.js";
-import { type Boards, SilentBoardError } from "../../cluster/boards.js";
 import { type AdministeredNode, isWitness } from "../../cluster/served-node.js";
-import { HttpError } from "../../net/http/http-error.js";
-import { expectParameters, memberId } from "../../net/http/request-target.js";
+import { expectParameters } from "../../net/http/request-target.js";
 import { type Answer, jsonAnswer, textAnswer } from "../../net/http/response.js";
-import type { Handler, RequestContext, Route } from "../../net/http/route.js";
+import type { Handler, Route } from "../../net/http/route.js";
 import type { Metrics } from "../../observe/metrics.js";
 import type { LocalState } from "./local-state.js";
 
@@ -37,12 +34,9 @@ interface NodeRoutesOptions extends NodeSources {
   readonly cluster: bigint;
   readonly identity: () => bigint;
   readonly metrics: Metrics;
-  /** Boards among the members. */
-  readonly boards: Boards | undefined;
   readonly local: Pick<LocalState, "isPartial">;
 }
 
-const BOARD_PREFIX = "/v1/boards/";
 /** What probes made for etcd may ask for: the checks one by one, and to leave some out. Here is only one. */
 const PROBE_PARAMETERS = ["verbose", "exclude"];
 
@@ -61,9 +55,8 @@ export interface StatusBody extends NodeStatus {
 }
 
 export function nodeRoutes(options: NodeRoutesOptions): Route[] {
-  const { boards, metrics } = options;
+  const { metrics } = options;
   return [
-    ...(boards === undefined ? [] : [boardRoute(boards)]),
     {
       name: "status",
       path: "/v1/status",
@@ -90,22 +83,6 @@ export function nodeRoutes(options: NodeRoutesOptions): Route[] {
       methods: { GET: probe((isVerbose) => textAnswer(200, isVerbose ? "[+]process ok\nok\n" : "ok\n")) },
     },
   ];
-}
-
-/** The status of a board, which has no HTTP service itself. */
-function boardRoute(boards: Boards): Route {
-  const ask = async ({ deadline, target }: RequestContext): Promise<Answer> => {
-    expectParameters(target.query, []);
-    const id = memberId(target.path.slice(BOARD_PREFIX.length));
-    try {
-      return jsonAnswer(200, await boards.status(id, deadline - performance.now()));
-    } catch (error) {
-      if (!(error instanceof RaftError)) throw error;
-      const message = error instanceof SilentBoardError ? `node ${id} answers no request over UDP` : error.message;
-      throw new HttpError(504, "unreachable board", message, true);
-    }
-  };
-  return { name: "board", path: BOARD_PREFIX, access: "users", methods: { GET: ask } };
 }
 
 /** A handler of a resource without parameters. */

@@ -1,9 +1,9 @@
 /** The context of a request in flight: its target, deadline, caller and body. */
 
 import type { MemoryBudget } from "../../../base/memory-budget.js";
-import { FORWARDED_HEADER, TIMEOUT_HEADER } from "../../cluster/forwarder.js";
+import { TIMEOUT_HEADER } from "../../../client/headers.js";
 import { type ServerRuntime, SYSTEM_RUNTIME } from "../../environment/runtime.js";
-import { type Caller, callerOf } from "../caller.js";
+import { type Caller, callerOf, FORWARDED_HEADER } from "../caller.js";
 import type { HttpRequest, HttpResponse } from "./message.js";
 import { type BodyLimits, RequestBody } from "./request-body.js";
 import { splitTarget, type Target } from "./request-target.js";

@@ -1,0 +1,65 @@
+/** Folders stay small, and folders side by side import each other in one direction. */
+
+import { readdirSync } from "node:fs";
+import { describe, expect, it } from "vitest";
+import { circles, type ImportGraph, importGraph } from "./import-graph.js";
+
+const MAX_FILES = 22;
+/** Keeps a path that earlier releases had, and only exports what is elsewhere now. */
+const FORMER_PATHS = ["host/kv/service.ts"];
+
+/**
+ * The imports between folders. Each import counts for the two folders at which its paths part: an import of
+ * `host/node/x.ts` by `host/server/api/y.ts` is one of `host/node` by `host/server`. The folders of `host` and `sim` count
+ * as side by side, because the commands in `host/cli` stand above the simulators.
+ */
+function folderGraph(files: ImportGraph): ImportGraph {
+  const graph = new Map<string, string[]>();
+  for (const [file, imports] of files) {
+    for (const imported of FORMER_PATHS.includes(file) ? [] : imports) {
+      const [from, to] = [file.split("/").slice(0, -1), imported.split("/").slice(0, -1)];
+      const depth = Math.max(2, from.findIndex((name, i) => name !== to[i]) + 1);
+      const [one, other] = [from.slice(0, depth).join("/"), to.slice(0, depth).join("/")];
+      if (one !== other && depth <= Math.min(from.length, to.length))
+        graph.set(one, [...(graph.get(one) ?? []), other]);
+    }
+  }
+  return graph;
+}
+
+function foldersIn(folder: string): { folder: string; files: number }[] {
+  const entries = readdirSync(folder, { withFileTypes: true });
+  const inner = entries.filter((entry) => entry.isDirectory()).flatMap(({ name }) => foldersIn(`${folder}/${name}`));
+  return [{ folder, files: entries.filter((entry) => entry.isFile()).length }, ...inner];
+}
+
+describe("folders", () => {
+  const files: ImportGraph = new Map([...importGraph("host"), ...importGraph("sim")]);
+
+  it("side by side import each other in one direction", () => {
+    const graph = folderGraph(files);
+    expect(graph.get("host/server/api")).toContain("host/server/service");
+    expect(circles(graph)).toEqual([]);
+  });
+
+  it("in a circle are found, although no files are in one", () => {
+    const graph = new Map([
+      ["host/s/a/one.ts", ["host/s/b/deep/one.ts"]],
+      ["host/s/b/two.ts", ["host/s/a/two.ts"]],
+    ]);
+    expect(circles(graph)).toEqual([]);
+    expect(circles(folderGraph(graph))).toEqual([["host/s/a", "host/s/b"]]);
+  });
+
+  it("outside the command line import neither it nor a simulator", () => {
+    const below = [...files].filter(([file]) => /^host\/(?!cli\/|tools\/)/.test(file));
+    const upward = below.flatMap(([file, imports]) =>
+      imports.filter((imported) => /^(host\/cli|sim)\//.test(imported)).map((imported) => `${file} -> ${imported}`),
+    );
+    expect(upward).toEqual([]);
+  });
+
+  it(`have at most ${MAX_FILES} files`, () => {
+    expect(["host", "sim"].flatMap(foldersIn).filter(({ files: count }) => count > MAX_FILES)).toEqual([]);
+  });
+});
