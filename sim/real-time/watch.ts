@@ -1,9 +1,10 @@
 /**
- * What must hold for running nodes at any speed: at most one leader per term (paper 5.2), the same command at the same
- * index on every node (paper 5.4.3), and reads that see everything that was applied before the request. The simulator's
+ * What must hold for running nodes at any speed: at most one leader per term (paper 5.2), the same command and result at the
+ * same index on every node (paper 5.4.3), and reads that see everything that was applied before the request. The simulator's
  * other rules need a world that can be paused.
  */
 
+import { inspect } from "node:util";
 import { isBytes } from "../../host/base/checks.js";
 import { crc32c } from "../../host/base/crc32c.js";
 import { EventKind, Role } from "../../host/core/abi.js";
@@ -20,6 +21,23 @@ interface Seen {
   readonly term: number;
   readonly checksum: number;
   readonly node: NodeId;
+  /** The command's result as text, once a node has it. */
+  result?: string;
+}
+
+/** Equal data gives equal text. */
+const RESULT_FORMAT = {
+  depth: 8,
+  sorted: true,
+  breakLength: Number.POSITIVE_INFINITY,
+  maxArrayLength: 1000,
+  maxStringLength: 1000,
+};
+
+/** The machine of one run of a node. */
+interface Source {
+  readonly node: NodeId;
+  readonly machine: object;
 }
 
 export interface WatchOptions {
@@ -57,8 +75,10 @@ export class Watch {
   readonly #leaders = new Map<number, NodeId>();
   readonly #seen = new Map<number, Seen>();
   readonly #comparesSnapshots: boolean;
+  /** After one difference, all later results may differ. */
+  #hasOtherResults = false;
   /** The first snapshot after each command, by the index of that. */
-  readonly #snapshots = new Map<number, { readonly checksum: number; readonly node: NodeId }>();
+  readonly #snapshots = new Map<number, Source & { readonly checksum: number }>();
 
   constructor({ comparesSnapshots = false }: WatchOptions = {}) {
     this.#comparesSnapshots = comparesSnapshots;
@@ -85,15 +105,17 @@ export class Watch {
     const { restore, restoring, snapshot } = inner;
     /** The last command in the state; undefined if it came with a snapshot. */
     let last: number | undefined = 0;
+    let isRestored = false;
     /** Reads a snapshot that was taken before the present command. */
     let readLate: (() => void) | undefined;
     const take = (state: Uint8Array | Iterable<Uint8Array>) =>
-      this.#comparesSnapshots && last !== undefined ? this.#compared(id, last, state) : state;
+      this.#comparesSnapshots && last !== undefined ? this.#compared({ node: id, machine: inner }, last, state) : state;
     return Object.assign(new Steps(inner), {
       apply: (command: Uint8Array, position: EntryPosition) => {
         this.#applies(id, command, position);
         last = position.index;
         const result = lend(command, id, (bytes) => inner.apply(bytes, position));
+        if (inner.isBusy !== true) this.#returns(id, position.index, result, isRestored);
         readLate?.();
         const looks = this.#comparesSnapshots && inner.isBusy !== true && isMilestone(last);
         readLate = looks ? this.#look(id, last, inner) : undefined;
@@ -105,6 +127,7 @@ export class Watch {
         : {
             restore: (bytes: Uint8Array) => {
               last = undefined;
+              isRestored = true;
               return restore.call(inner, bytes);
             },
           }),
@@ -115,6 +138,7 @@ export class Watch {
               const sink = restoring.call(inner);
               const end = () => {
                 last = undefined;
+                isRestored = true;
                 return sink.end();
               };
               return { write: (piece: Uint8Array) => sink.write(piece), end };
@@ -137,7 +161,7 @@ export class Watch {
   #look(id: NodeId, index: number, machine: Watchable<unknown>): (() => void) | undefined {
     const take = () => {
       const state = machine.snapshot?.();
-      return state === undefined ? [] : this.#compared(id, index, state);
+      return state === undefined ? [] : this.#compared({ node: id, machine }, index, state);
     };
     const read = (state: Iterable<unknown>) => {
       for (const _ of state);
@@ -158,11 +182,15 @@ export class Watch {
   }
 
   /** The same snapshot. Once it has been read to its end, it is compared with those of other nodes. */
-  #compared(id: NodeId, index: number, state: Uint8Array | Iterable<Uint8Array>): Uint8Array | Iterable<Uint8Array> {
+  #compared(
+    source: Source,
+    index: number,
+    state: Uint8Array | Iterable<Uint8Array>,
+  ): Uint8Array | Iterable<Uint8Array> {
     const compare = (checksum: number) => {
       const other = this.#snapshots.get(index);
-      if (other === undefined) this.#snapshots.set(index, { checksum, node: id });
-      else if (other.checksum !== checksum) this.#differ(id, other.node, index);
+      if (other === undefined) this.#snapshots.set(index, { ...source, checksum });
+      else if (other.checksum !== checksum) this.#differ(source, other, index);
     };
     if (isBytes(state)) {
       compare(crc32c(state));
@@ -172,11 +200,31 @@ export class Watch {
     return typeof state === "object" && state !== null && Symbol.iterator in state ? summed(state, compare) : state;
   }
 
-  #differ(id: NodeId, other: NodeId, index: number): void {
+  #returns(id: NodeId, index: number, result: unknown, isRestored: boolean): void {
+    const seen = this.#seen.get(index);
+    if (seen === undefined || result instanceof Promise) return;
+    const text = inspect(result, RESULT_FORMAT);
+    seen.result ??= text;
+    if (seen.result === text || this.#hasOtherResults) return;
+    this.#hasOtherResults = true;
+    const cause = isRestored
+      ? `node ${id} has restored a snapshot: does that hold the whole state?`
+      : "does it read a clock, or draw a random number?";
+    this.breaks(
+      `the command at index ${index} returns ${seen.result} on node ${seen.node} and ${text} on node ${id}; ${cause}`,
+    );
+  }
+
+  #differ({ machine, node: id }: Source, other: Source, index: number): void {
+    const at = `after the command at index ${index}`;
+    const ofTwo =
+      id === other.node
+        ? `the snapshots of node ${id} before and after its restart`
+        : `the snapshots of nodes ${other.node} and ${id}`;
     const broken =
-      id === other
-        ? `a snapshot of node ${id} after the command at index ${index} changes while it is read, or with each call`
-        : `the snapshots of nodes ${other} and ${id} differ, both after the command at index ${index}`;
+      machine === other.machine
+        ? `a snapshot of node ${id} ${at} changes while it is read, or with each call`
+        : `${ofTwo} differ, both ${at}`;
     if (!this.broken.includes(broken)) this.breaks(broken);
   }
 
