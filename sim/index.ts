@@ -37,3 +37,5 @@ export {
   type RealTimeRunResult as TimefullRunResult,
   runRealTime as runTimefull,
 } from "./real-time/index.js";
+export type { Arbitrary, Generator, SimulateOptions } from "./simulate/options.js";
+export { MachineFailure, type SimulationSummary, simulate } from "./simulate/simulate.js";

@@ -3,6 +3,8 @@
 #   kubectl apply -f host/deploy/campaign.yaml
 #   kubectl wait --for=condition=Complete --timeout=2h job/metalraft-campaign
 #   kubectl logs --selector job-name=metalraft-campaign --tail=-1 --max-log-requests 64 | metalraft sim --sum -
+#
+# For your own state machine, build an image with its module, and write --machine and that file in place of --campaign.
 apiVersion: batch/v1
 kind: Job
 metadata:

@@ -40,6 +40,27 @@ export class Random {
   oneIn(times: number): boolean {
     return this.below(times) === 0;
   }
+
+  /** A whole number from `min` to `max`, both included. @example random.between(1, 6) */
+  between(min: number, max: number): number {
+    return min + this.below(max - min + 1);
+  }
+
+  /** A number from [0, 1). */
+  float(): number {
+    return this.next() / 2 ** 32;
+  }
+
+  /** One of the values. @throws {RangeError} if there is none @example random.pick(["ada", "bob"]) */
+  pick<Value>(values: readonly Value[]): Value {
+    if (!(values.length > 0)) throw new RangeError("pick needs an array with at least one value");
+    return values[this.below(values.length)] as Value;
+  }
+
+  /** Another generator, seeded by this one. */
+  fork(): Random {
+    return new Random(this.next());
+  }
 }
 
 /** Values in a random order (Fisher and Yates). */

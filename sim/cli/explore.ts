@@ -24,17 +24,21 @@ export function expectPage(): void {
 
 /** Shows a trace. @param core the value of `--core`. The page runs a core itself, so any engine means the shipped
  * core */
-export async function explore(trace: Trace, core: string): Promise<void> {
-  const served = new Map([
-    [`/${TRACE}`, { headers: { "content-type": "application/jsonl" }, body: Buffer.from(formatTrace(trace)) }],
-    [
-      `/${CORE}`,
-      {
-        headers: { "content-type": "application/wasm" },
-        body: readFile(core.endsWith(".wasm") ? core : wasmFile()),
-      },
-    ],
-  ]);
+export function explore(trace: Trace, core: string): Promise<void> {
+  return serveExplorer(`trace=${TRACE}&core=${CORE}`, {
+    [TRACE]: ["application/jsonl", Buffer.from(formatTrace(trace))],
+    [CORE]: ["application/wasm", readFile(core.endsWith(".wasm") ? core : wasmFile())],
+  });
+}
+
+/** Serves the page with further files beside it. @param hash tells the page what to show */
+export async function serveExplorer(
+  hash: string,
+  files: Readonly<Record<string, readonly [type: string, body: Uint8Array]>>,
+): Promise<void> {
+  const served = new Map(
+    Object.entries(files).map(([name, [type, body]]) => [`/${name}`, { headers: { "content-type": type }, body }]),
+  );
   const page = new PageFiles();
   const server = createServer((request: IncomingMessage, response: ServerResponse) => {
     const [path = "/"] = (request.url ?? "/").split("?");
@@ -45,7 +49,7 @@ export async function explore(trace: Trace, core: string): Promise<void> {
   await new Promise<void>((resolve) => server.listen(0, HOST, resolve));
   const stop = onStopSignals(() => process.exit(1));
   try {
-    const url = `http://${HOST}:${(server.address() as AddressInfo).port}/#trace=${TRACE}&core=${CORE}`;
+    const url = `http://${HOST}:${(server.address() as AddressInfo).port}/#${hash}`;
     tell(`see it at ${url} (Ctrl-C ends it)`);
     openBrowser(url);
     await stop.requested;

@@ -27,6 +27,7 @@ const HOST_CAMPAIGN: readonly Flag[] = ["seed", "minutes", "runs", "share", "job
 /** The first mode whose flags are given applies. */
 const MODES: readonly Mode[] = [
   { name: "--sum", chosenBy: ["sum"], takes: ["verbose", "json"] },
+  { name: "--failure", chosenBy: ["failure"], takes: [] },
   { name: "--host --trace", chosenBy: ["host", "trace"], takes: ["servers", "diagram", "shrink", "core", "json"] },
   { name: "--host --campaign", chosenBy: ["host", "campaign"], takes: ["servers", ...HOST_CAMPAIGN] },
   {
@@ -59,6 +60,11 @@ const MODES: readonly Mode[] = [
   { name: "--trace", chosenBy: ["trace"], takes: ["diagram", "shrink", "explore", "specTrace", "core", "json"] },
   { name: "--timed", chosenBy: ["timed"], takes: ["seed", "core", "json"] },
   { name: "--swarm", chosenBy: ["swarm"], takes: ["seed", ...RUN] },
+  {
+    name: "--machine",
+    chosenBy: ["machine"],
+    takes: ["seed", "nodes", "faults", "minutes", "runs", "share", "jobs", "out", "explore", "verbose", "json"],
+  },
   {
     name: "a single run",
     chosenBy: [],

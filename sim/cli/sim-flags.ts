@@ -21,6 +21,9 @@ export interface SimFlags {
   readonly host: boolean;
   /** With `host`: worlds of whole servers only. */
   readonly servers: boolean;
+  /** A module with a user's machine, and a failing run of one. */
+  readonly machine?: string;
+  readonly failure?: string;
   readonly record?: string;
   readonly specTrace?: string;
   readonly shrink?: string;

@@ -17,6 +17,7 @@ import {
 import { boundaries, boundariesOptions } from "./boundaries.js";
 import { campaign, campaignOptions } from "./campaign.js";
 import { type HostFlags, simulateHosts } from "./host/host.js";
+import { machineOptions, showFailure, simulateMachine } from "./machine.js";
 import { checkFlags } from "./modes.js";
 import { expectWritable } from "./outputs.js";
 import { realTimeOptions, runInRealTime } from "./real-time.js";
@@ -28,6 +29,8 @@ import { runTimedOnce } from "./timed.js";
 
 const EXAMPLES = `
 Examples:
+  metalraft sim --machine bank.sim.mjs                       your own state machine: 200 runs, on all cores
+  metalraft sim --machine bank.sim.mjs --minutes 10 --explore
   metalraft sim --seed 1 --nodes 5 --steps 20000
   metalraft sim --seed 7 --nodes 3 --steps 5000 --faults none
   metalraft sim --seed 7 --nodes 3 --steps 5000 --faults usual,crash:10,delay
@@ -91,7 +94,7 @@ export function simCommand(): Command {
     .option("--diagram", "draw the trace: nodes as columns, time downwards", false)
     .option("--explore", "show the run in the explorer: a page in your browser, served until Ctrl-C", false)
     .option("--against <core>", "find the first step at which a trace differs on another core, or from another trace");
-  return realTimeOptions(campaignOptions(boundariesOptions(command)))
+  return realTimeOptions(campaignOptions(boundariesOptions(machineOptions(command))))
     .option(
       "--sum <file>",
       "make one report of those that campaigns with --json wrote, a line each; - for standard input",
@@ -108,6 +111,10 @@ async function sim(given: HostFlags, command: Command): Promise<void> {
   if (given.sum !== undefined) {
     await sumReports(given.sum, given);
     return;
+  }
+  if (given.failure !== undefined) return showFailure(given.failure);
+  if (given.machine !== undefined) {
+    return simulateMachine(given.machine, given, (flag) => command.getOptionValueSource(flag) === "cli");
   }
   if (given.host) {
     // The faults of hosts are all usual ones.

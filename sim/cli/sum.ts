@@ -5,8 +5,10 @@ import { say, sayJson, UsageError } from "../../host/cli/process/output.js";
 import type { CampaignResult } from "../campaign/index.js";
 import { missedProbes } from "../campaign/probes.js";
 import { addTally, emptyTally } from "../campaign/tally.js";
+import { addSummary, emptySummary } from "../simulate/simulate.js";
 import { SUFFICIENT_RUNS, table } from "./campaign.js";
 import { verdictOf } from "./campaign-report.js";
+import { type MachineReport, machineReportSchema, sayMachineReport } from "./machine.js";
 import { readReports } from "./reports.js";
 import type { SimFlags } from "./sim-flags.js";
 
@@ -23,7 +25,16 @@ type Report = v.InferOutput<typeof reportSchema>;
 
 /** Exit status 1 if one of them failed, or many runs missed a rare path. */
 export async function sumReports(file: string, { json, verbose }: Pick<SimFlags, "json" | "verbose">): Promise<void> {
-  const result = sumOf(await readReports(file, reportSchema, "metalraft sim --campaign --json"));
+  const reports = await readReports(
+    file,
+    v.union([reportSchema, machineReportSchema]),
+    "metalraft sim --campaign --json",
+  );
+  const ofMachines = reports.filter((report) => "commands" in report);
+  if (ofMachines.length === reports.length)
+    return sayMachineReport(sumOfMachines(ofMachines), { verbose, ...(json && { json }) });
+  if (ofMachines.length > 0) throw new UsageError(`${file} has reports of --campaign and of --machine: give one kind`);
+  const result = sumOf(reports.filter((report) => "actions" in report));
   const { line: verdict, passed } = verdictOf(result, result.missedProbes, SUFFICIENT_RUNS);
   if (json === true) sayJson({ ...result, passed });
   else {
@@ -33,6 +44,14 @@ export async function sumReports(file: string, { json, verbose }: Pick<SimFlags,
     say(verdict);
   }
   if (!passed) process.exitCode = 1;
+}
+
+function sumOfMachines(reports: readonly MachineReport[]): MachineReport {
+  const { digest: _, ...totals } = reports.reduce(
+    (sum, report) => addSummary(sum, { ...report, digest: "" }),
+    emptySummary(),
+  );
+  return { ...totals, failures: reports.flatMap(({ failures }) => failures) };
 }
 
 /** @throws {UsageError} when they are not of one core */

@@ -1,9 +1,10 @@
 /** Takes the pictures of docs/explorer.md: the built page in a Chromium, doing what the manual tells of. */
 
 import { spawn } from "node:child_process";
-import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { pathToFileURL } from "node:url";
 import { chromium } from "playwright-core";
 import { ROOT } from "../process.mjs";
 import { chromiumPath } from "./chromium.mjs";
@@ -39,7 +40,19 @@ async function write(page) {
   }
 }
 
-/** @type {Readonly<Record<string, { hash: string, size?: typeof DESKTOP, scheme?: "dark", play: (page: Page) => Promise<unknown> }>>} */
+/** The file of a queue whose tokens are random. */
+async function failingRun() {
+  const { defineMachine } = await import(pathToFileURL(join(ROOT, "dist/host/index.js")).href);
+  const { simulate } = await import(pathToFileURL(join(ROOT, "dist/sim/index.js")).href);
+  const push = (/** @type {object[]} */ jobs, /** @type {string} */ body) => jobs.push({ body, token: Math.random() });
+  const queue = defineMachine({ name: "queue", initial: () => [], commands: { push } });
+  const { message } = await simulate(queue, { generate: { push: () => "mail" } }).catch(
+    (/** @type {Error} */ error) => error,
+  );
+  return JSON.parse(readFileSync(/--failure (\S+)/.exec(message)?.[1] ?? "", "utf8"));
+}
+
+/** @type {Readonly<Record<string, { hash: string, size?: typeof DESKTOP, scheme?: "dark", prepare?: (page: Page) => Promise<void>, play: (page: Page) => Promise<unknown> }>>} */
 const PICTURES = {
   explorer: {
     hash: "#simulator",
@@ -78,6 +91,14 @@ const PICTURES = {
       await page.getByRole("button", { name: /^Node \d: leader/ }).waitFor();
       await press(page, "Pause");
     },
+  },
+  "explorer-failure": {
+    hash: "#failure=failure.json",
+    prepare: async (page) => {
+      const json = await failingRun();
+      await page.route("**/failure.json", (route) => route.fulfill({ json }));
+    },
+    play: (page) => page.locator("mark").first().waitFor(),
   },
   "explorer-cluster": {
     hash: "#cluster",
@@ -121,8 +142,9 @@ export async function takePictures() {
     });
     browser = await chromium.launch({ executablePath });
     mkdirSync(FOLDER, { recursive: true });
-    for (const [name, { hash, play, scheme = "light", size = DESKTOP }] of Object.entries(PICTURES)) {
+    for (const [name, { hash, play, prepare, scheme = "light", size = DESKTOP }] of Object.entries(PICTURES)) {
       const page = await browser.newPage({ viewport: size, colorScheme: scheme, reducedMotion: "reduce" });
+      await prepare?.(page);
       await page.goto(`${url}${hash}`);
       await play(page);
       await page.mouse.move(0, 0);

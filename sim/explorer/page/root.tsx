@@ -3,6 +3,7 @@
 import { useEffect, useState } from "preact/hooks";
 import { App } from "./app.js";
 import { type Client, startWorker } from "./client.js";
+import { FailurePage, failureFileIn } from "./failure.js";
 import { LiveCluster } from "./live/live-cluster.js";
 import { coreOf } from "./opening.js";
 import { isLive } from "./places.js";
@@ -31,5 +32,7 @@ export function Root() {
     window.addEventListener("hashchange", listen);
     return () => window.removeEventListener("hashchange", listen);
   }, []);
+  const failure = failureFileIn(location.hash);
+  if (failure !== undefined) return <FailurePage file={failure} />;
   return live ? <LiveCluster /> : <App {...simulation()} />;
 }

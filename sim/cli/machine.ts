@@ -1,0 +1,146 @@
+/** `metalraft sim --machine`: `simulate` from the command line, on all cores. `--failure` shows a failing run in the explorer. */
+
+import { mkdirSync } from "node:fs";
+import { availableParallelism } from "node:os";
+import { Worker } from "node:worker_threads";
+import type { Command } from "#included/commander";
+import * as v from "#included/valibot";
+import { readTextFile } from "../../host/base/text-file.js";
+import { say, sayJson, tell, UsageError } from "../../host/cli/process/output.js";
+import { shellWord } from "../../host/cli/process/shell-word.js";
+import { type FailureFile, failureSchema } from "../simulate/failure-file.js";
+import { addSummary, emptySummary, type Failure, type SimulationSummary, writeFailure } from "../simulate/simulate.js";
+import type { WorkerReport, WorkerTask } from "../simulate/worker.js";
+import { counterTables } from "./counters.js";
+import { expectPage, serveExplorer } from "./explore.js";
+import type { HostFlags } from "./host/host.js";
+import { Progress } from "./progress.js";
+
+/** Without --runs and --minutes. */
+const DEFAULT_RUNS = 200;
+const MINUTE = 60_000;
+
+/** What `--json` prints. */
+export const machineReportSchema = v.object({
+  runs: v.number(),
+  commands: v.number(),
+  errors: v.number(),
+  queries: v.number(),
+  virtualSeconds: v.number(),
+  counts: v.record(v.string(), v.number()),
+  failures: v.array(v.object({ seed: v.number(), rule: v.string(), explanation: v.string() })),
+});
+export type MachineReport = v.InferOutput<typeof machineReportSchema>;
+
+export function machineOptions(command: Command): Command {
+  return command
+    .option(
+      "--machine <file>",
+      "simulate your own state machine: a module that exports machine, generate and invariants",
+    )
+    .option("--failure <file>", "show a failing run of a machine in the explorer");
+}
+
+export async function simulateMachine(
+  file: string,
+  flags: HostFlags,
+  isGiven: (flag: keyof HostFlags) => boolean,
+): Promise<void> {
+  if (flags.explore) expectPage();
+  const overrides = {
+    ...(isGiven("nodes") && { members: flags.nodes }),
+    ...(isGiven("faults") && { faults: flags.faults }),
+  };
+  const budget = isGiven("minutes") ? flags.minutes * MINUTE : Number.POSITIVE_INFINITY;
+  const runs = isGiven("runs") || isGiven("minutes") ? flags.runs : DEFAULT_RUNS;
+  const taken = new BigInt64Array(new SharedArrayBuffer(BigInt64Array.BYTES_PER_ELEMENT));
+  const task = { file, overrides, seed: flags.seed + flags.share, runs, deadline: Date.now() + budget, taken };
+  const summary = emptySummary();
+  const progress = new Progress();
+  const failure = await runWorkers(
+    task,
+    Math.min(runs, isGiven("jobs") ? flags.jobs : availableParallelism()),
+    (more) => {
+      addSummary(summary, more);
+      progress.update(
+        Math.max(summary.runs / runs, progress.elapsed / budget),
+        `${summary.runs} runs, ${summary.commands} commands`,
+      );
+    },
+  ).finally(() => progress.clear());
+  const { digest: _, ...totals } = summary;
+  const failures =
+    failure === undefined ? [] : [{ seed: failure.seed, rule: failure.rule, explanation: failure.explanation }];
+  sayMachineReport({ ...totals, failures }, flags);
+  if (failure === undefined) return;
+  const path = saveFailure(failure, flags.out);
+  if (path !== undefined && !flags.explore) tell(`to see it in a browser: metalraft sim --failure ${shellWord(path)}`);
+  const same = `${isGiven("nodes") ? ` --nodes ${flags.nodes}` : ""}${isGiven("faults") ? ` --faults ${shellWord(flags.faults)}` : ""}`;
+  tell(`to repeat it: metalraft sim --machine ${shellWord(file)} --seed ${failure.seed} --runs 1${same}`);
+  if (flags.explore) await exploreFailure(failure.file);
+}
+
+/** Prints a report, the verdict last, and sets the exit status. */
+export function sayMachineReport(report: MachineReport, { json, verbose }: Pick<HostFlags, "json" | "verbose">): void {
+  const { commands, counts, errors, failures, queries, runs, virtualSeconds } = report;
+  if (failures.length > 0) process.exitCode = 1;
+  if (json === true) {
+    sayJson({ ...report, passed: failures.length === 0 });
+    return;
+  }
+  const lines = [
+    `${commands} commands (${errors} threw) and ${queries} queries in ${Math.round(virtualSeconds)} s of virtual time`,
+    ...counterTables(verbose, { "faults injected, and rare paths reached": counts }),
+    ...failures.flatMap(({ explanation, rule, seed }) => ["", explanation, "", `FAILED: seed ${seed} breaks ${rule}`]),
+    ...(failures.length === 0 ? [`no rule is broken in ${runs} runs`] : []),
+  ];
+  for (const line of lines) say(line);
+}
+
+export async function showFailure(file: string): Promise<void> {
+  expectPage();
+  const text = readTextFile(file);
+  const read = v.safeParse(v.pipe(v.string(), v.parseJson(), failureSchema), text);
+  if (!read.success)
+    throw new UsageError(`${file} is no failing run of a machine: give the file that the failure's message names`);
+  await exploreFailure(read.output);
+}
+
+function exploreFailure(failure: FailureFile): Promise<void> {
+  return serveExplorer("failure=failure.json", {
+    "failure.json": ["application/json", Buffer.from(JSON.stringify(failure))],
+  });
+}
+
+function saveFailure(failure: Failure, directory: string): string | undefined {
+  try {
+    mkdirSync(directory, { recursive: true });
+  } catch {
+    // Writing fails too, and the failure has been printed.
+  }
+  return writeFailure(failure, directory);
+}
+
+/** Runs workers until all have ended, or one has a failure. */
+async function runWorkers(
+  task: WorkerTask,
+  jobs: number,
+  onRun: (summary: SimulationSummary) => void,
+): Promise<Failure | undefined> {
+  const script = new URL("../simulate/worker.js", import.meta.url);
+  const workers = Array.from({ length: jobs }, () => new Worker(script, { workerData: task }));
+  try {
+    return await new Promise((resolve, reject) => {
+      let running = jobs;
+      for (const worker of workers) {
+        worker.on("error", reject).on("exit", () => --running === 0 && resolve(undefined));
+        worker.on("message", ({ failure, summary }: WorkerReport) => {
+          onRun(summary);
+          if (failure !== undefined) resolve(failure);
+        });
+      }
+    });
+  } finally {
+    await Promise.all(workers.map((worker) => worker.terminate()));
+  }
+}

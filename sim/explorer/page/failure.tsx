@@ -1,0 +1,111 @@
+/** A failing run of a user's machine: its steps, and each member's state at the step that is selected. */
+
+import { useEffect, useState } from "preact/hooks";
+import * as v from "#included/valibot";
+import { reasonOf } from "../../../host/base/fs-errors.js";
+import { type FailureFile, failureSchema } from "../../simulate/failure-file.js";
+import { Header } from "./header.js";
+import { useInSight } from "./panel/in-sight.js";
+
+/** The file that an address names; undefined if it names none. It must lie beside the page. */
+export function failureFileIn(hash: string): string | undefined {
+  return /^#failure=([\w.-]+)$/.exec(hash)?.[1];
+}
+
+export function FailurePage({ file }: { readonly file: string }) {
+  const [failure, setFailure] = useState<FailureFile | null>(null);
+  const [problem, setProblem] = useState<string | null>(null);
+  useEffect(() => {
+    fetch(file)
+      .then(async (response) => setFailure(v.parse(failureSchema, await response.json())))
+      .catch((error: unknown) => setProblem(`${file} is no failing run of a machine: ${reasonOf(error)}`));
+  }, [file]);
+  return (
+    <>
+      <Header core={null}>{null}</Header>
+      {problem !== null && (
+        <p class="problem" role="alert">
+          {problem}
+        </p>
+      )}
+      {failure !== null && <Run failure={failure} />}
+    </>
+  );
+}
+
+const nameOf = (member: number) => (member === 0 ? "The model" : `Member ${member}`);
+
+function Run({ failure }: { readonly failure: FailureFile }) {
+  const { machine, seed, steps, text } = failure;
+  const [selected, select] = useState(steps.length - 1);
+  const current = useInSight<HTMLLIElement>(selected);
+  const [headline, ...details] = text.split("\n");
+  return (
+    <main class="failure">
+      <div class="health alarm" role="alert">
+        <p class="summary">{`${machine}: ${headline}`}</p>
+        <p>{[...details, `Seed ${seed}`].join(" · ")}</p>
+      </div>
+      <section aria-label="Steps">
+        <input
+          type="range"
+          aria-label="Step"
+          min={0}
+          max={steps.length - 1}
+          value={selected}
+          onInput={(event) => select(event.currentTarget.valueAsNumber)}
+        />
+        <ol>
+          {steps.map((step, at) => (
+            <li key={at} class={step.kind} {...(at === selected && { ref: current })}>
+              <button type="button" aria-current={at === selected} onClick={() => select(at)}>
+                <small>{`${Math.round(step.at)} ms`}</small>
+                <span>{step.member === null ? step.text : `${nameOf(step.member)}: ${step.text}`}</span>
+              </button>
+            </li>
+          ))}
+        </ol>
+      </section>
+      <States failure={failure} selected={selected} />
+    </main>
+  );
+}
+
+/** Each member's latest state. Lines that not all of them have are marked. */
+function States({
+  failure: { states, steps },
+  selected,
+}: {
+  readonly failure: FailureFile;
+  readonly selected: number;
+}) {
+  const latest = new Map(
+    steps.slice(0, selected + 1).flatMap((step) => (step.kind === "state" ? [[step.member ?? 0, step] as const] : [])),
+  );
+  const members = [...latest]
+    .sort(([one], [other]) => one - other)
+    .map(([member, { state, text }]) => ({ member, text, lines: states[state ?? -1]?.split("\n") }));
+  const sets = members.flatMap(({ lines }) => (lines === undefined ? [] : [new Set(lines)]));
+  return (
+    <div class="states">
+      {members.length === 0 && <p class="hint">No member has a state yet.</p>}
+      {members.map(({ lines, member, text }) => (
+        <section
+          key={member}
+          class={member === steps[selected]?.member ? "card acting" : "card"}
+          aria-label={nameOf(member)}
+        >
+          <h2>
+            {nameOf(member)} <small>{text}</small>
+          </h2>
+          {lines === undefined && <p class="hint">Give simulate a view of the store to see its contents.</p>}
+          <pre>
+            {lines?.map((line, at) =>
+              sets.every((set) => set.has(line)) ? `${line}\n` : <mark key={at}>{`${line}\n`}</mark>,
+            )}
+          </pre>
+        </section>
+      ))}
+    </div>
+  );
+}

@@ -1,0 +1,72 @@
+/** The interfaces between the parts of a world of replicas: the world, its hosts, and the workload that uses and checks them. */
+
+import type { Capacity } from "../../../host/core/plan.js";
+import type { Machine } from "../../../host/replica/machine/machine.js";
+import type { RunningReplica } from "../../../host/replica/replica.js";
+import type { StateObserver } from "../../../host/replica/state/interpreter.js";
+import type { World, WorldSettings } from "../kernel/world.js";
+import type { RealWork } from "./real-work.js";
+
+export interface ReplicaWorldSettings extends WorldSettings {
+  /** Members at the beginning. */
+  readonly members: number;
+  readonly capacity: Capacity;
+  /** Applied entries after which a member takes a snapshot; 0: only when the operator asks. */
+  readonly snapshotEntries: number;
+}
+
+/** One run of a member's program. */
+export interface MemberProcess {
+  readonly id: number;
+  /** Whether an earlier process ran on this member. */
+  readonly isRestart: boolean;
+  readonly isUpgraded: boolean;
+  /** False once it has crashed. Its code may run on for a moment, without any effect. */
+  isAlive(): boolean;
+}
+
+/** The program that a process runs. */
+export interface Program {
+  readonly machine: Machine;
+  readonly observer: StateObserver;
+}
+
+export type ProgramFactory = (process: MemberProcess) => Program;
+
+/** A member's machine, as the workload and the operator see it. */
+export interface MemberHost {
+  readonly id: number;
+  /** `leaving`: the operator is removing it. `retired`: it is gone. */
+  state: "member" | "leaving" | "retired";
+  /** The replica, while it takes calls. */
+  readonly up: RunningReplica | undefined;
+  /** Its disk is beyond repair, so another member must take its place. */
+  readonly isLost: boolean;
+  /** The error of its time of day, in ms. */
+  skew: number;
+  /** Resolves when its present process ends. */
+  readonly ended: Promise<void>;
+  boot(): void;
+  /** Restarts it with the new program. */
+  upgrade(): void;
+  retire(): void;
+}
+
+type Kernel = Pick<
+  World,
+  "queue" | "random" | "faults" | "network" | "isRunning" | "violate" | "probe" | "spawn" | "sleep" | "within"
+>;
+
+export interface ReplicaContext extends Kernel {
+  readonly settings: ReplicaWorldSettings;
+  readonly programOf: ProgramFactory;
+  readonly realWork: RealWork;
+  readonly hosts: readonly MemberHost[];
+  /** A replica that believes it leads: the one with the latest term. */
+  leader(): RunningReplica | undefined;
+  mayDamage(host: { readonly id: number }): boolean;
+  /** Creates a host that joins the cluster. */
+  addHost(): MemberHost;
+  /** A host's disk is beyond repair. */
+  lose(host: MemberHost): void;
+}

@@ -1,0 +1,224 @@
+/** A member's machine: its disk, and the processes that run on it one after the other, each a production replica. */
+
+import { reasonOf } from "../../../host/base/fs-errors.js";
+import { RaftError } from "../../../host/node/errors.js";
+import { openDataDirectory } from "../../../host/replica/data-directory.js";
+import { Events } from "../../../host/replica/events.js";
+import type { Machine, StateStore } from "../../../host/replica/machine/machine.js";
+import { createReplica, type RunningReplica } from "../../../host/replica/replica.js";
+import { isSimulated } from "../disk/errors.js";
+import { FOLDER } from "../disk/folder.js";
+import { Mount } from "../disk/mount.js";
+import { Volume } from "../disk/volume.js";
+import type { ChaosTarget, Ending } from "../kernel/chaos.js";
+import { EventLabel } from "../kernel/event-queue.js";
+import { Incarnation } from "../kernel/incarnation.js";
+import { addressOf, SimTransport } from "../kernel/network.js";
+import { Rng } from "../kernel/rng.js";
+import type { MemberHost, ReplicaContext } from "./context.js";
+import { MachineDirectory } from "./machine-directory.js";
+import { SimulatedStore } from "./simulated-store.js";
+
+/** Longest time until a process is started again, in microseconds. */
+const RESTART_TIME = 600_000;
+const SEGMENT_BYTES = 16_384;
+/** The time limit of calls, in ms. */
+const CALL_TIMEOUT = 5000;
+/** Separates the hosts' sequences of random numbers. */
+const SEED_STRIDE = 0x9e37_79b1;
+
+interface Process {
+  readonly incarnation: Incarnation;
+  readonly ended: Promise<void>;
+  readonly resolveEnded: () => void;
+  replica?: RunningReplica;
+  store?: SimulatedStore;
+  isUp: boolean;
+}
+
+export class ReplicaHost implements MemberHost, ChaosTarget {
+  readonly volume: Volume;
+  readonly directory = new MachineDirectory();
+  state: MemberHost["state"] = "member";
+  isLost = false;
+  isUpgraded = false;
+  skew = 0;
+  /** Not forked from the world's: chaos must draw the same numbers whichever hosts a shrunk run has. */
+  readonly #random: Rng;
+  #process: Process | undefined;
+  #ending: { readonly kind: Ending; readonly outage: number } = { kind: "kill", outage: 0 };
+  /** A repair may replace the damaged file, and the process still fail for it. */
+  #wasDamaged = false;
+
+  constructor(
+    private readonly world: ReplicaContext,
+    readonly id: number,
+  ) {
+    const { faults, queue, settings } = world;
+    this.#random = new Rng((settings.seed + id * SEED_STRIDE) % 2 ** 53);
+    const random = new Rng(this.#random.next());
+    this.volume = new Volume({ node: id, queue, random, faults, mayDamage: () => world.mayDamage(this) });
+  }
+
+  get up(): RunningReplica | undefined {
+    return this.#process?.isUp === true ? this.#process.replica : undefined;
+  }
+
+  get ended(): Promise<void> {
+    return this.#process?.ended ?? Promise.resolve();
+  }
+
+  boot(): void {
+    if (this.#process?.incarnation.alive === true) return;
+    if (this.state === "retired" || this.isLost) return;
+    const isRestart = this.#process !== undefined;
+    const process = this.#createProcess();
+    this.#process = process;
+    this.#wasDamaged = this.volume.isDamaged;
+    this.#start(process, isRestart).then(
+      () => {
+        process.isUp = process.incarnation.alive;
+      },
+      (error: unknown) => this.#failed(process, error, "does not start"),
+    );
+  }
+
+  end(ending: Ending, calls = 0, outage = 0): void {
+    this.#ending = { kind: ending, outage };
+    if (calls !== 0 && this.#process?.incarnation.alive === true) this.#process.incarnation.endAfter(calls);
+    else this.#end();
+  }
+
+  stop(): void {
+    const process = this.#process;
+    if (process?.isUp !== true) return;
+    process.isUp = false;
+    process.replica?.stop().then(
+      () => process.incarnation.alive && this.end("kill"),
+      (error: unknown) => this.#failed(process, error, "does not stop"),
+    );
+  }
+
+  upgrade(): void {
+    if (this.isUpgraded) return;
+    this.isUpgraded = true;
+    if (this.up === undefined) this.end("kill");
+    else this.stop();
+  }
+
+  pause(until: number): void {
+    if (this.#process !== undefined) this.#process.incarnation.pausedUntil = until;
+  }
+
+  /** Faults stop: a planned crash is cancelled, and the disk has room. */
+  spare(): void {
+    this.#process?.incarnation.endAfter(Number.POSITIVE_INFINITY);
+    this.volume.room = Number.POSITIVE_INFINITY;
+    this.volume.settle();
+  }
+
+  retire(): void {
+    this.state = "retired";
+    this.end("kill");
+  }
+
+  #createProcess(): Process {
+    const incarnation = new Incarnation({
+      id: this.id,
+      queue: this.world.queue,
+      random: new Rng(this.#random.next()),
+      rate: 1,
+      skew: () => this.skew,
+      isTearable: () => this.volume.isTearable,
+      onEvent: () => undefined,
+      onEnd: () => this.#end(),
+    });
+    let resolveEnded = () => {};
+    const ended = new Promise<void>((resolve) => {
+      resolveEnded = resolve;
+    });
+    return { incarnation, ended, resolveEnded, isUp: false };
+  }
+
+  async #start(process: Process, isRestart: boolean): Promise<void> {
+    const { id, isUpgraded, world } = this;
+    const { capacity, members, snapshotEntries } = world.settings;
+    const { incarnation } = process;
+    const { machine, observer } = world.programOf({ id, isRestart, isUpgraded, isAlive: () => incarnation.alive });
+    const data = await openDataDirectory(FOLDER, machine, id, {
+      fileSystem: new Mount(this.volume, incarnation),
+      segmentBytes: SEGMENT_BYTES,
+      random: () => Math.floor(incarnation.random() * 2 ** 32),
+    });
+    const events = new Events();
+    events.on("notice", ({ kind }) => world.probe(`notice: ${kind}`));
+    events.on("error", (error) => this.#failed(process, error, "stops"));
+    const memberOf = (member: number) => ({ id: member, address: addressOf(member) });
+    const contact = async () =>
+      memberOf(world.hosts.find(({ state, up }) => state === "member" && up !== undefined)?.id ?? 1);
+    process.replica = await createReplica(this.#withSimulatedStore(machine, process), {
+      ...data,
+      ...(id > members && { join: { address: addressOf(id), contact } }),
+      directory: async () => this.directory.open(),
+      id,
+      members: Array.from({ length: members }, (_, at) => memberOf(at + 1)),
+      transport: new SimTransport(world.network, incarnation, () => undefined),
+      timers: incarnation.timers,
+      runtime: incarnation,
+      capacity,
+      snapshot: { entries: snapshotEntries, bytes: 0 },
+      timeout: CALL_TIMEOUT,
+      stateObserver: observer,
+      events,
+    });
+    await process.replica.start();
+  }
+
+  #withSimulatedStore(machine: Machine, process: Process): Machine {
+    const { realWork } = this.world;
+    const { incarnation } = process;
+    const wrap = (store: StateStore) => {
+      if (store.durability === undefined) return store;
+      process.store = new SimulatedStore(store, store.durability, {
+        realWork,
+        isAlive: () => incarnation.alive,
+        crashPoint: () => incarnation.onCall(),
+        restored: () => this.directory.markDurable(),
+      });
+      return process.store;
+    };
+    return {
+      ...machine,
+      openStore: (environment) => realWork.track(Promise.resolve(machine.openStore(environment)).then(wrap)),
+    };
+  }
+
+  #end(): void {
+    const { network, queue } = this.world;
+    const { kind, outage } = this.#ending;
+    const process = this.#process;
+    this.directory.crash(kind === "power" && this.#random.oneIn(2));
+    if (kind === "power") this.volume.powerLoss(outage);
+    if (process?.incarnation.alive !== true) return;
+    if (kind === "kill") this.volume.kill();
+    process.incarnation.alive = false;
+    process.isUp = false;
+    network.detach(process.incarnation);
+    process.store?.close().catch(() => undefined);
+    process.resolveEnded();
+    queue.at(queue.now + this.#random.below(RESTART_TIME), EventLabel.SUPERVISOR, this.id, () => this.boot());
+  }
+
+  /** A process may fail for a fault of its disk, and while it joins or leaves. It may fail for nothing else. */
+  #failed(process: Process, error: unknown, what: string): void {
+    if (!process.incarnation.alive) return;
+    const isJoining = process.replica !== undefined && !process.isUp && this.id > this.world.settings.members;
+    if (isSimulated(error) || this.state === "leaving") this.world.probe("processes that failed");
+    else if (this.#wasDamaged || this.volume.isDamaged) {
+      this.isLost = true;
+      this.world.lose(this);
+    } else if (!isJoining || !(error instanceof RaftError))
+      this.world.violate("members run", `member ${this.id} ${what}: ${reasonOf(error)}`);
+    this.end("kill");
+  }
+}

@@ -1,0 +1,56 @@
+/**
+ * The directory of a durable machine. It is a real one, because the machine's database knows no other. A crash leaves the files as
+ * they were at that moment, without whatever the machine would have written later or on closing. A power failure may also take back
+ * all transactions since the start or the last restoration, because a machine need not sync them.
+ */
+
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+
+/** The contents of a directory by relative path, parents first; null for a directory. */
+type Image = ReadonlyMap<string, Buffer | null>;
+
+export class MachineDirectory {
+  #path: string | undefined;
+  /** What the next process finds; undefined if that is what is there. */
+  #crashed: Image | undefined;
+  #durable: Image = new Map();
+
+  /** Prepares it for a process. The path is the same for all processes of a member. */
+  open(): string {
+    this.#path ??= mkdtempSync(join(tmpdir(), "metalraft-machine-"));
+    if (this.#crashed !== undefined) write(this.#path, this.#crashed);
+    this.#crashed = undefined;
+    this.markDurable();
+    return this.#path;
+  }
+
+  /** No power failure takes back what is there now. */
+  markDurable(): void {
+    if (this.#path !== undefined) this.#durable = read(this.#path);
+  }
+
+  crash(losesUnsynced: boolean): void {
+    if (this.#path === undefined) return;
+    this.#crashed = losesUnsynced ? this.#durable : (this.#crashed ?? read(this.#path));
+  }
+
+  remove(): void {
+    if (this.#path !== undefined) rmSync(this.#path, { recursive: true, force: true });
+  }
+}
+
+function read(directory: string): Image {
+  const names = readdirSync(directory, { recursive: true, encoding: "utf8" }).sort();
+  const contentOf = (path: string) => (statSync(path).isDirectory() ? null : readFileSync(path));
+  return new Map(names.map((name) => [name, contentOf(join(directory, name))]));
+}
+
+function write(directory: string, image: Image): void {
+  for (const name of readdirSync(directory)) rmSync(join(directory, name), { recursive: true });
+  for (const [name, content] of image) {
+    if (content === null) mkdirSync(join(directory, name));
+    else writeFileSync(join(directory, name), content);
+  }
+}

@@ -1,0 +1,96 @@
+/** A durable machine's store in a simulated process. Each call is real work, and none reaches the store after a crash. */
+
+import { type Durability, isPromise, type StateStore } from "../../../host/replica/machine/machine.js";
+import type { RealWork } from "./real-work.js";
+
+export interface StoreSurroundings {
+  readonly realWork: RealWork;
+  isAlive(): boolean;
+  /** The process may crash here. */
+  crashPoint(): void;
+  restored(): void;
+}
+
+const NEVER = new Promise<never>(() => undefined);
+
+export class SimulatedStore implements StateStore {
+  readonly durability: Durability;
+  /** The latest call. */
+  #last: unknown;
+  #isClosed = false;
+
+  constructor(
+    private readonly inner: StateStore,
+    durability: Durability,
+    private readonly process: StoreSurroundings,
+  ) {
+    const { crashPoint } = process;
+    this.durability = {
+      appliedIndex: () => this.#call(() => durability.appliedIndex()),
+      transaction: (index, apply) =>
+        this.#call(() =>
+          durability.transaction(index, () => {
+            const applying = apply();
+            // The commands have run, and the transaction has not ended.
+            return isPromise(applying) ? applying.then(crashPoint) : crashPoint();
+          }),
+        ),
+      isFatal: (error) => durability.isFatal(error),
+    };
+  }
+
+  get state(): unknown {
+    return this.inner.state;
+  }
+
+  set state(state: unknown) {
+    this.inner.state = state;
+  }
+
+  async *snapshot(resume: () => void): AsyncGenerator<Uint8Array> {
+    const pieces = this.inner.snapshot(resume)[Symbol.asyncIterator]();
+    try {
+      for (
+        let next = await this.#call(() => pieces.next());
+        next.done !== true;
+        next = await this.#call(() => pieces.next())
+      ) {
+        yield next.value;
+      }
+    } finally {
+      await this.#call(async () => pieces.return?.());
+    }
+  }
+
+  /** The snapshot arrives in virtual time, which stands still for real work. So it is collected first. */
+  async restore(snapshot: AsyncIterable<Uint8Array>): Promise<void> {
+    const pieces: Uint8Array[] = [];
+    let failure: { readonly error: unknown } | undefined;
+    try {
+      for await (const piece of snapshot) pieces.push(piece.slice());
+    } catch (error) {
+      failure = { error };
+    }
+    async function* replay() {
+      yield* pieces;
+      if (failure !== undefined) throw failure.error;
+    }
+    await this.#call(() => this.inner.restore(replay()));
+    this.process.restored();
+  }
+
+  /** Also called after a crash, to release the store's files. */
+  close(): Promise<void> {
+    if (this.#isClosed) return Promise.resolve();
+    this.#isClosed = true;
+    const close = async () => this.inner.close?.();
+    return this.process.realWork.track(Promise.resolve(this.#last).then(close, close));
+  }
+
+  #call<Result>(call: () => Result): Result | Promise<never> {
+    if (!this.process.isAlive()) return NEVER;
+    const result = this.process.realWork.track(call());
+    this.#last = result;
+    return result;
+  }
+}

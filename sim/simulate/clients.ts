@@ -1,0 +1,93 @@
+/**
+ * The clients of a run. They make the planned calls, and check that the responses are linearizable. The order of the log is known,
+ * so no search is needed: a call must take effect after everything that any client had seen when it began.
+ */
+
+import { RaftError } from "../../host/node/errors.js";
+import type { Outcome } from "../../host/replica/state/outcome.js";
+import type { ReplicaWorld } from "../host-world/replicas/replica-world.js";
+import type { Envelope } from "./checked-machine.js";
+import { type Answer, differenceOfOutcomes, type Finding, type History } from "./history.js";
+import type { Call } from "./plan.js";
+
+/** Time until a client tries again if no member is up, in ms. */
+const PAUSE = 100;
+
+export class Clients {
+  readonly answers: Answer[] = [];
+  /** The member that each call went to. */
+  readonly members = new Map<Call, number>();
+  readonly #latestAnswers = new Map<Call, Answer>();
+  /** Commands whose caller was told that they did not happen. */
+  readonly #refused: Call[] = [];
+  #open = 0;
+  /** The latest position that a client has seen. */
+  #seen = 0;
+
+  constructor(
+    private readonly world: ReplicaWorld,
+    private readonly history: History,
+    private readonly report: (finding: Finding) => void,
+  ) {}
+
+  /** What the clients still wait for. */
+  pending(): string | undefined {
+    return this.#open === 0 ? undefined : `${this.#open} calls have no response`;
+  }
+
+  queried(answer: Answer): void {
+    this.answers.push(answer);
+    this.#latestAnswers.set(answer.call, answer);
+  }
+
+  async call(call: Call): Promise<void> {
+    const up = () => this.world.members.filter((host) => host.up !== undefined);
+    this.#open++;
+    while (up().length === 0) await this.world.sleep(PAUSE);
+    const host = up()[call.member % up().length];
+    // An older version may lack it.
+    const caller = host?.up?.[call.kind === "command" ? "commands" : "queries"][call.name];
+    if (host !== undefined && caller !== undefined) {
+      const floor = this.#seen;
+      this.members.set(call, host.id);
+      const responded = caller([call.id, call.input] satisfies Envelope).then(
+        (result) => ({ result }),
+        (error: unknown) => ({ error }),
+      );
+      const outcome = await Promise.race([host.ended, responded]);
+      if (outcome !== undefined) this.#responded(call, outcome, floor);
+    }
+    this.#open--;
+  }
+
+  /** At the end of a run, no refused command may have taken effect. */
+  checkRefused(): void {
+    const applied = this.#refused.find((call) => this.history.positionOf(call) !== undefined);
+    if (applied !== undefined) this.#violate(applied, "took effect, although its caller was told that it did not");
+  }
+
+  #responded(call: Call, outcome: Outcome, floor: number): void {
+    if ("error" in outcome && outcome.error instanceof RaftError) {
+      if (call.kind === "command" && outcome.error.definite) this.#refused.push(call);
+      return;
+    }
+    const answer = this.#latestAnswers.get(call);
+    const position = call.kind === "command" ? this.history.positionOf(call) : answer?.position;
+    const expected = call.kind === "command" ? this.history.commands[(position ?? 0) - 1]?.outcome : answer?.outcome;
+    if (position === undefined || expected === undefined) {
+      // The active version may lack it.
+      if ("result" in outcome) this.#violate(call, "has a result, and no member ran it");
+      return;
+    }
+    if (position < floor + (call.kind === "command" ? 1 : 0))
+      this.#violate(call, "took effect before a call that had ended when it began");
+    // An error reaches a caller on the same member with all its fields.
+    const isOther = "result" in expected ? differenceOfOutcomes(expected, outcome) !== undefined : "result" in outcome;
+    if (isOther) this.#violate(call, "gave its caller another result than it had");
+    this.#seen = Math.max(this.#seen, position);
+  }
+
+  #violate({ kind, name }: Call, what: string): void {
+    this.report({ rule: "linearizability", text: `${kind} "${name}" ${what}.` });
+  }
+}

@@ -1,0 +1,118 @@
+/** Compares plain data by value. The order of keys, and of the entries of maps and sets, does not count. */
+
+import { inspect } from "node:util";
+import { dataKindOf } from "../../host/replica/machine/plain-data.js";
+
+/** The first place at which two values differ, and both values there, as text. */
+export interface Difference {
+  /** Such as `.jobs[3].token`; empty if the values themselves differ. */
+  readonly path: string;
+  readonly one: string;
+  readonly other: string;
+}
+
+const IDENTIFIER = /^[A-Za-z_$][\w$]*$/;
+const MAX_TEXT = 200;
+const ABSENT = Symbol("nothing");
+
+/** A value on one line, cut if it is long. */
+export function show(value: unknown): string {
+  if (value === ABSENT) return "nothing";
+  const text = inspect(value, { depth: 4, breakLength: Number.POSITIVE_INFINITY, compact: true }).replaceAll(
+    "[Object: null prototype] ",
+    "",
+  );
+  return text.length > MAX_TEXT ? `${text.slice(0, MAX_TEXT)}…` : text;
+}
+
+interface Pair {
+  readonly one: unknown;
+  readonly other: unknown;
+  readonly parent?: Pair;
+  /** The step from the parent, made only if it is needed. */
+  readonly step?: () => string;
+}
+
+/** Without recursion, because a state may be deep or circular. */
+export function findDifference(one: unknown, other: unknown): Difference | undefined {
+  const compared = new Map<object, Set<unknown>>();
+  const stack: Pair[] = [{ one, other }];
+  for (let pair = stack.pop(); pair !== undefined; pair = stack.pop()) {
+    if (Object.is(pair.one, pair.other)) continue;
+    const partners = isObject(pair.one) ? (compared.get(pair.one) ?? new Set()) : undefined;
+    if (partners?.has(pair.other) === true) continue;
+    if (partners !== undefined) compared.set(pair.one as object, partners.add(pair.other));
+    const children = childrenOf(pair);
+    if (children === undefined) return { path: pathOf(pair), one: show(pair.one), other: show(pair.other) };
+    for (const child of children.reverse()) stack.push(child);
+  }
+  return undefined;
+}
+
+export function isObject(value: unknown): value is object {
+  return typeof value === "object" && value !== null;
+}
+
+/** The step to a property in a path. */
+export function propertyStep(key: string): string {
+  return IDENTIFIER.test(key) ? `.${key}` : `[${JSON.stringify(key)}]`;
+}
+
+/** The pairs of parts that may differ; undefined if the values differ as a whole. */
+function childrenOf(parent: Pair): Pair[] | undefined {
+  const { one, other } = parent;
+  if (!isObject(one) || !isObject(other)) return undefined;
+  const kind = dataKindOf(one);
+  if (kind !== dataKindOf(other)) return undefined;
+  if (kind === "Date") return Object.is(Number(one), Number(other)) ? [] : undefined;
+  if (kind === "Uint8Array" && Buffer.compare(one as Uint8Array, other as Uint8Array) === 0) return [];
+  if (kind === "Array" || kind === "Uint8Array") return itemPairs(parent, one as unknown[], other as unknown[], "");
+  if (kind === "Set" || kind === "Map") return collectionPairs(parent, one as Set<unknown>, other as Set<unknown>);
+  const valueIn = (object: object, key: string) => (Object.hasOwn(object, key) ? Reflect.get(object, key) : ABSENT);
+  const keys = [...Object.keys(one), ...Object.keys(other).filter((key) => !Object.hasOwn(one, key))];
+  return keys.map((key) => ({
+    one: valueIn(one, key),
+    other: valueIn(other, key),
+    parent,
+    step: () => propertyStep(key),
+  }));
+}
+
+function itemPairs(parent: Pair, one: ArrayLike<unknown>, other: ArrayLike<unknown>, prefix: string): Pair[] {
+  const itemIn = (items: ArrayLike<unknown>, at: number) => (at < items.length ? items[at] : ABSENT);
+  const pairs: Pair[] = [];
+  for (let at = 0; at < Math.max(one.length, other.length); at++) {
+    const [mine, theirs] = [itemIn(one, at), itemIn(other, at)];
+    if (!Object.is(mine, theirs)) pairs.push({ one: mine, other: theirs, parent, step: () => `${prefix}[${at}]` });
+  }
+  return pairs;
+}
+
+type Collection = Set<unknown> | Map<unknown, unknown>;
+
+/** Keys that are objects cannot be looked up in the other collection, so their entries are compared in order. */
+function collectionPairs(parent: Pair, one: Collection, other: Collection): Pair[] {
+  const isMap = "get" in one;
+  const valueIn = (collection: Collection, key: unknown) => {
+    if (!("get" in collection)) return collection.has(key);
+    return collection.has(key) ? collection.get(key) : ABSENT;
+  };
+  const keys = [...one.keys(), ...[...other.keys()].filter((key) => !one.has(key))].filter((key) => !isObject(key));
+  const withObjectKeys = (collection: Collection) =>
+    [...collection.entries()].filter(([key]) => isObject(key)).map((entry) => (isMap ? entry : entry[0]));
+  return [
+    ...keys.map((key) => ({
+      one: valueIn(one, key),
+      other: valueIn(other, key),
+      parent,
+      step: () => `.${isMap ? "get" : "has"}(${show(key)})`,
+    })),
+    ...itemPairs(parent, withObjectKeys(one), withObjectKeys(other), isMap ? ".entries()" : ".values()"),
+  ];
+}
+
+function pathOf(pair: Pair): string {
+  const steps: string[] = [];
+  for (let each: Pair | undefined = pair; each?.step !== undefined; each = each.parent) steps.push(each.step());
+  return steps.reverse().join("");
+}

@@ -1,0 +1,26 @@
+/** The file of a failing run, for the explorer: what happened, and each member's state at each step. A browser loads this module too. */
+
+import * as v from "#included/valibot";
+
+export const failureSchema = v.object({
+  machine: v.string(),
+  seed: v.number(),
+  /** What went wrong. */
+  text: v.string(),
+  /** The states of the steps as text, each one once. */
+  states: v.array(v.string()),
+  steps: v.array(
+    v.object({
+      /** In ms of virtual time. */
+      at: v.number(),
+      kind: v.picklist(["call", "fault", "state"]),
+      /** Null for a step of the whole cluster, 0 for the model. */
+      member: v.nullable(v.number()),
+      text: v.string(),
+      /** The member's state after it, as a position in `states`. */
+      state: v.optional(v.number()),
+    }),
+  ),
+});
+
+export type FailureFile = v.InferOutput<typeof failureSchema>;

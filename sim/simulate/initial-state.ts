@@ -1,0 +1,51 @@
+/** Checks that `initial` gives every member the same state, and each one a state of its own. */
+
+import type { Machine } from "../../host/replica/machine/machine.js";
+import { dataKindOf } from "../../host/replica/machine/plain-data.js";
+import { findDifference, isObject, propertyStep, show } from "./difference.js";
+import type { Finding } from "./history.js";
+import { type Outside, withOutside } from "./outside-reads.js";
+
+/** @param machine one whose state is plain data */
+export function checkInitial(machine: Machine): Finding | undefined {
+  const outsides = [1, 2].map((member): Outside => ({ now: member, random: () => member / 3 }));
+  const [one, other] = outsides.map((outside) => withOutside(outside, () => machine.initial?.(undefined)));
+  const difference = findDifference(one, other);
+  const read = outsides[0]?.read;
+  if (read !== undefined || difference !== undefined) {
+    const cause = read === undefined ? "gives different states" : `reads ${read}`;
+    const where =
+      difference && `\n  state${difference.path}: ${difference.one} on member 1, ${difference.other} on member 2`;
+    return { rule: "determinism", text: `initial() ${cause}, so members start differently.${where ?? ""}` };
+  }
+  const others = pathsOf(other);
+  const [, shared] = [...pathsOf(one)].find(([object]) => others.has(object) && !isConstant(object)) ?? [];
+  if (shared === undefined) return undefined;
+  return {
+    rule: "initial shares nothing",
+    text: `initial() returns the same object each time at ${shared}: make a new one, or freeze it.`,
+  };
+}
+
+/** Every object of a state, with a path to it. */
+function pathsOf(state: unknown): Map<object, string> {
+  const paths = new Map<object, string>(isObject(state) ? [[state, "state"]] : []);
+  for (const [object, path] of paths) {
+    for (const [step, child] of childrenOf(object))
+      if (isObject(child) && !paths.has(child)) paths.set(child, path + step);
+  }
+  return paths;
+}
+
+function childrenOf(object: object): (readonly [step: string, child: unknown])[] {
+  const kind = dataKindOf(object);
+  if (kind === "Object") return Object.entries(object).map(([key, child]) => [propertyStep(key), child]);
+  if (kind === "Map")
+    return [...(object as Map<unknown, unknown>)].map(([key, child]) => [`.get(${show(key)})`, child]);
+  return kind === "Array" || kind === "Set" ? [...(object as unknown[])].map((child, at) => [`[${at}]`, child]) : [];
+}
+
+/** Freezing does not protect the contents of a Map, a Set or a Date. */
+function isConstant(object: object): boolean {
+  return Object.isFrozen(object) && ["Object", "Array"].includes(dataKindOf(object) ?? "");
+}

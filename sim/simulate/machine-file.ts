@@ -1,0 +1,35 @@
+/** The file of `metalraft sim --machine`: a module that exports `machine` and the options of `simulate`, by name or as its default export. */
+
+import { existsSync } from "node:fs";
+import { resolve } from "node:path";
+import { pathToFileURL } from "node:url";
+import { codeOf, reasonOf } from "../../host/base/fs-errors.js";
+import type { Machine } from "../../host/replica/machine/machine.js";
+import { checkSimulation, type SimulateOptions, type Simulation } from "./options.js";
+
+const FORM = "export machine and generate, and perhaps invariants, from a JavaScript module";
+const EXPORTS = ["generate", "invariants", "view", "members", "faults", "upgradeFrom"];
+
+/** @param overrides from the command line @throws {Error} that names the file */
+export async function loadSimulation(
+  file: string,
+  overrides: Pick<SimulateOptions, "faults" | "members">,
+): Promise<Simulation> {
+  if (!existsSync(file)) throw new Error(`there is no file ${file}: ${FORM}`);
+  try {
+    const module = await import(pathToFileURL(resolve(file)).href);
+    const exported =
+      module.default?.openStore === undefined
+        ? { ...module.default, ...module }
+        : { machine: module.default, ...module };
+    if (exported.machine === undefined || exported.generate === undefined) throw new Error(FORM);
+    const options = Object.fromEntries(
+      EXPORTS.flatMap((name) => (exported[name] === undefined ? [] : [[name, exported[name]]])),
+    );
+    return checkSimulation(exported.machine as Machine, { ...options, ...overrides } as SimulateOptions);
+  } catch (error) {
+    const reason =
+      codeOf(error) === "ERR_UNKNOWN_FILE_EXTENSION" ? `this Node cannot load it: ${FORM}` : reasonOf(error);
+    throw new Error(`${file}: ${reason}`, { cause: error });
+  }
+}

@@ -1,0 +1,163 @@
+/** `simulate`: a machine's replicas in the deterministic simulator, run after run, until one fails. */
+
+import { writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { setImmediate } from "node:timers/promises";
+import { shellWord } from "../../host/cli/process/shell-word.js";
+import type { Machine } from "../../host/replica/machine/machine.js";
+import { Random } from "../base/random.js";
+import type { FailureFile } from "./failure-file.js";
+import type { Finding } from "./history.js";
+import { checkSimulation, type SimulateOptions, type Simulation } from "./options.js";
+import { drawPlan } from "./plan.js";
+import { explain, failureFileOf } from "./report.js";
+import { type RunResult, runPlan } from "./run.js";
+import { shrinkRun } from "./shrink.js";
+
+const DEFAULT_RUNS = 20;
+
+/** What the runs of a simulation have done. */
+export interface SimulationSummary {
+  runs: number;
+  /** Commands that took effect, and those of them that threw. */
+  commands: number;
+  errors: number;
+  queries: number;
+  /** The clusters' time. */
+  virtualSeconds: number;
+  /** How often each fault was injected, and each rare path reached. */
+  readonly counts: Record<string, number>;
+  /** Of all events of the last run. The same options give the same digest. */
+  digest: string;
+}
+
+/** A run of {@link simulate} has broken a rule. The message explains it. */
+export class MachineFailure extends Error {
+  override readonly name = "MachineFailure";
+  /** The seed of the run: with `runs: 1`, it repeats it. */
+  readonly seed: number;
+  /** Such as "determinism", "agreement" or `invariant "money is conserved"`. */
+  readonly rule: string;
+
+  constructor({ rule, seed }: Failure, message: string) {
+    super(message);
+    this.rule = rule;
+    this.seed = seed;
+  }
+}
+
+/** A failing run, shrunk. It is plain data, so a worker can send it. */
+export interface Failure {
+  readonly seed: number;
+  readonly rule: string;
+  readonly explanation: string;
+  readonly file: FailureFile;
+}
+
+/**
+ * Runs replicas of a machine in virtual time, under faults of the network, the disks, the processes and the clocks. It checks that
+ * all members agree, that every call is linearizable and takes effect once, and that the invariants hold.
+ * @returns what the runs have done
+ * @throws {MachineFailure} that explains the smallest failing run it found
+ * @example
+ * test("no money is lost", () =>
+ *   simulate(bank, {
+ *     generate: { transfer: (random) => ({ from: random.pick(NAMES), to: random.pick(NAMES), amount: random.below(500) }) },
+ *     invariants: { "money is conserved": (state) => sum(state.accounts.values()) === 1000 },
+ *   }));
+ */
+export async function simulate<State, C, Q>(
+  machine: Machine<State, C, Q>,
+  options: NoInfer<SimulateOptions<State, C, Q>>,
+): Promise<SimulationSummary> {
+  const simulation = checkSimulation(machine as Machine, options as SimulateOptions);
+  const { seconds = Number.POSITIVE_INFINITY, seed = 1 } = options;
+  const runs = options.runs ?? (options.seconds === undefined ? DEFAULT_RUNS : Number.POSITIVE_INFINITY);
+  const deadline = performance.now() + seconds * 1000;
+  const summary = emptySummary();
+  do {
+    const failure = await runSeed(simulation, seedOfRun(seed, summary.runs), summary);
+    if (failure !== undefined) throw new MachineFailure(failure, messageOf(failure));
+  } while (summary.runs < runs && performance.now() < deadline);
+  return summary;
+}
+
+export function emptySummary(): SimulationSummary {
+  return { runs: 0, commands: 0, errors: 0, queries: 0, virtualSeconds: 0, counts: {}, digest: "" };
+}
+
+/** The first run has the seed itself. The later runs of neighbouring seeds have nothing in common. */
+export function seedOfRun(seed: number, run: number): number {
+  if (run === 0) return seed;
+  const random = new Random(new Random(seed).next() + run * 2 ** 32);
+  return random.below(2 ** 16) * 2 ** 32 + random.next();
+}
+
+/** Does the run of a seed, and adds it to a summary. */
+export async function runSeed(
+  simulation: Simulation,
+  seed: number,
+  summary: SimulationSummary,
+): Promise<Failure | undefined> {
+  // A run lets nothing else happen in the process. Between two, the test runner's timers and messages can.
+  await setImmediate();
+  const result = await runPlan(simulation, drawPlan(simulation, seed));
+  addRun(summary, result);
+  if (result.finding === undefined) return undefined;
+  const shrunk = await shrinkRun(simulation, result);
+  const finding = shrunk.finding as Finding;
+  const { name } = simulation.machine;
+  return {
+    seed,
+    rule: finding.rule,
+    explanation: explain(name, finding, shrunk),
+    file: failureFileOf(name, finding, shrunk),
+  };
+}
+
+function addRun(summary: SimulationSummary, { counts, digest, history, queries, virtualMs }: RunResult): void {
+  const errors = history.commands.filter(({ outcome }) => "error" in outcome).length;
+  addSummary(summary, {
+    runs: 1,
+    commands: history.commands.length,
+    errors,
+    queries,
+    virtualSeconds: virtualMs / 1000,
+    counts,
+    digest,
+  });
+}
+
+export function addSummary(sum: SimulationSummary, more: SimulationSummary): SimulationSummary {
+  for (const field of ["runs", "commands", "errors", "queries", "virtualSeconds"] as const) sum[field] += more[field];
+  for (const [name, count] of Object.entries(more.counts))
+    if (count > 0) sum.counts[name] = (sum.counts[name] ?? 0) + count;
+  sum.digest = more.digest;
+  return sum;
+}
+
+/** Writes the file for the explorer. @returns its path; undefined if it cannot be written, which must not hide the failure */
+export function writeFailure({ file, seed }: Failure, directory: string): string | undefined {
+  const path = join(directory, `metalraft-${file.machine.replace(/[^\w-]/g, "_")}-${seed}.json`);
+  try {
+    writeFileSync(path, JSON.stringify(file));
+    return path;
+  } catch {
+    return undefined;
+  }
+}
+
+function messageOf(failure: Failure): string {
+  const path = writeFailure(failure, tmpdir());
+  const explorer =
+    path === undefined
+      ? []
+      : [`To see each member's state at each step: npx metalraft sim --failure ${shellWord(path)}`];
+  return [
+    failure.explanation,
+    "",
+    ...explorer,
+    `To repeat it: simulate(machine, { ...options, seed: ${failure.seed}, runs: 1 })`,
+  ].join("\n");
+}

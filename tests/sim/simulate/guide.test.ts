@@ -1,0 +1,48 @@
+/** The guide's bank, as its reader runs it: under `node --test` and from the command line, before and after its fix. */
+
+import { spawnSync } from "node:child_process";
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, it } from "vitest";
+import { ROOT } from "../../integration/example.js";
+import { temporaryFolder } from "../../integration/harness.js";
+
+const GUIDE = readFileSync(join(ROOT, "docs/simulate.md"), "utf8");
+const blocks = (kind: string) =>
+  [...GUIDE.matchAll(new RegExp(`\`\`\`${kind}\\n(.*?)\`\`\``, "gs"))].map(([, text = ""]) => text);
+const SIM = [join(ROOT, "dist/host/cli/main.js"), "sim"];
+
+it("the guide's bug is found, and its fix holds", { timeout: 300_000 }, () => {
+  const cwd = temporaryFolder();
+  const run = (args: readonly string[], input = "") =>
+    spawnSync(process.execPath, args, { cwd, input, encoding: "utf8" });
+  const [bank = "", test = ""] = blocks("js");
+  mkdirSync(join(cwd, "node_modules"));
+  symlinkSync(ROOT, join(cwd, "node_modules/metalraft"));
+  writeFileSync(join(cwd, "bank.mjs"), bank);
+  writeFileSync(join(cwd, "bank.test.mjs"), test);
+  expect(run(["--test", "bank.test.mjs"])).toMatchObject({
+    status: 1,
+    stdout: expect.stringContaining(blocks("text")[0]?.split("\n")[0] ?? "?"),
+  });
+  const failed = run([...SIM, "--machine", "bank.mjs", "--jobs", "1"]);
+  expect(failed.status).toBe(1);
+  expect(failed.stdout).toMatch(/and no fault.*\nFAILED: seed \d+ breaks invariant "money is conserved"\n$/s);
+  const file = JSON.parse(readFileSync(join(cwd, /--failure (\S+)/.exec(failed.stderr)?.[1] ?? ""), "utf8"));
+  expect(file.states[0]).toContain("'treasury' => 1000");
+
+  const [before = "", after = ""] =
+    blocks("diff")[0]
+      ?.split("\n")
+      .map((line) => line.slice(1)) ?? [];
+  writeFileSync(join(cwd, "bank.mjs"), bank.replace(before, after));
+  const shares = ["0", "1"].map(
+    (share) => run([...SIM, "--machine", "bank.mjs", "--runs", "2", "--share", share, "--json"]).stdout,
+  );
+  expect(shares[0]).not.toBe(shares[1]);
+  expect(run([...SIM, "--sum", "-"], shares.join(""))).toMatchObject({
+    status: 0,
+    stdout: expect.stringMatching(/no rule is broken in 4 runs\n$/),
+  });
+  expect(run([...SIM, "--machine", "bank.test.js"]).stderr).toContain("there is no file bank.test.js");
+});

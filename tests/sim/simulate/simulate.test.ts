@@ -1,0 +1,104 @@
+/** `simulate` on machines with and without bugs. simulate.long.test.ts tries more seeds. */
+
+import fc from "fast-check";
+import { describe, expect, it } from "vitest";
+import { defineMachine } from "../../../host/index.js";
+import { MachineFailure, simulate } from "../../../sim/index.js";
+import { BUGGY, bank, CORRECT, queue } from "./machines.js";
+
+const TIMEOUT = { timeout: 180_000 };
+
+const counter = defineMachine({
+  name: "counter",
+  initial: () => ({ count: 0, notes: [] as unknown[] }),
+  commands: {
+    add: (state, amount: number) => (state.count += amount),
+    note: (state, note: { text: string; big: bigint }) => void state.notes.splice(0, 1, note),
+  },
+});
+
+function failureOf(simulation: Promise<unknown>): Promise<MachineFailure> {
+  return simulation.then(
+    () => expect.unreachable("the bug was not found"),
+    (error: unknown) => (error instanceof MachineFailure ? error : Promise.reject(error)),
+  );
+}
+
+describe("a bug", TIMEOUT, () => {
+  it.each(BUGGY)("is found and explained: %s", async (_, subject, message) => {
+    expect((await failureOf(subject()())).message).toMatch(message);
+  });
+
+  it("that needs no fault is shown without one, and its last line repeats it", async () => {
+    const { message, seed } = await failureOf(bank("throws halfway")({ seed: 5 }));
+    expect(message).toMatch(/It takes \d commands? and no fault/);
+    expect(message).toMatch(new RegExp(`seed: ${seed}, runs: 1 }\\)$`));
+    expect((await failureOf(bank("throws halfway")({ seed, runs: 1 }))).message).toBe(message);
+  });
+
+  it("leaves the process's clocks and randomness as they were", async () => {
+    const sources = () => [Date, Math.random, performance.now, process.hrtime, crypto.randomUUID];
+    const before = sources();
+    await failureOf(queue("random token")());
+    expect(sources()).toEqual(before);
+  });
+});
+
+describe("a correct machine", TIMEOUT, () => {
+  it.each(Object.entries(CORRECT))("raises no alarm: %s", async (_, subject) => {
+    expect((await subject()({ runs: 3 })).commands).toBeGreaterThan(30);
+  });
+
+  it("meets every kind of fault by default", async () => {
+    const { counts } = await bank()();
+    const faults = [
+      "partition",
+      "drop",
+      "delay",
+      "power",
+      "kill",
+      "lost",
+      "bit-rot",
+      "clock",
+      "snapshot",
+      "members replaced",
+    ];
+    expect(Object.keys(counts)).toEqual(expect.arrayContaining(faults));
+  });
+
+  it.each(["bank", "ledger"] as const)("has the same run for the same seed: %s", async (name) => {
+    const run = (seed: number) => CORRECT[name]()({ seed, runs: 1 });
+    const [one, again, other] = await Promise.all([run(7), run(7), run(8)]);
+    expect(again).toEqual(one);
+    expect(other.digest).not.toBe(one.digest);
+  });
+
+  it("runs alone, without faults, and with long inputs", async () => {
+    const generate = { note: () => ({ text: "x".repeat(20_000), big: 1n }) };
+    const { commands, counts } = await simulate(counter, { generate, members: 1, faults: "none", runs: 1 });
+    expect(commands).toBeGreaterThanOrEqual(30);
+    expect(counts).toEqual({});
+  });
+
+  it("takes inputs from fast-check's arbitraries", async () => {
+    const generate = { add: fc.integer({ min: 1, max: 9 }), note: fc.record({ text: fc.string(), big: fc.bigInt() }) };
+    await simulate(counter, { generate, invariants: { "it only rises": ({ count }) => count >= 0 }, runs: 1 });
+    const small = simulate(counter, {
+      generate,
+      invariants: { "it is small": ({ count }) => expect(count).toBeLessThan(9) },
+    });
+    expect((await failureOf(small)).message).toMatch(/expected \d+ to be less than 9/);
+  });
+});
+
+it.each<[object, string]>([
+  [{ generate: { ad: () => 1 } }, 'generate.ad is no command or query of "counter": there are add, note'],
+  [{ generate: {} }, "generate names no command"],
+  [{ generate: { add: 1 } }, "generate.add is 1"],
+  [{ generate: { add: () => () => 1 } }, "generate.add: input is a function"],
+  [{ generate: { add: () => 1 }, invariant: {} }, "has no field invariant"],
+  [{ generate: { add: () => 1 }, faults: ["crash"] }, 'there is no fault "crash": choose among'],
+  [{ generate: { add: () => 1 }, upgradeFrom: counter }, "in a version below 1"],
+])("bad options are refused: %#", async (options, message) => {
+  await expect(simulate(counter, options as never)).rejects.toThrow(message);
+});
