@@ -26,6 +26,8 @@ export type Envelope = readonly [id: number, input: unknown];
 
 /** What a process has done, for the explorer. */
 export interface Observation {
+  /** The number of commands in the state. */
+  readonly position: number;
   readonly text: string;
   /** A copy; undefined if the machine's states cannot be compared. */
   readonly state: unknown;
@@ -193,7 +195,7 @@ export class CheckedMachine {
           const difference = findDifference(history.checkpoint(position, version)?.state, view);
           if (difference === undefined) return;
           const text = `${what} changes the state, which only a command may do.\n  state${difference.path}: ${difference.one} before, ${difference.other} after`;
-          this.run.observed(this.process.id, { text: `answers ${call.name}`, state: copy(view) });
+          this.run.observed(this.process.id, { position, text: `answers ${call.name}`, state: copy(view) });
           report({ rule: "queries change nothing", text });
         });
       },
@@ -259,7 +261,11 @@ export class CheckedMachine {
         }
       });
       const differs = !isFirst && this.run.isBroken();
-      observed(this.process.id, { text, state: differs ? copy(view) : history.checkpoint(position, version)?.state });
+      observed(this.process.id, {
+        position,
+        text,
+        state: differs ? copy(view) : history.checkpoint(position, version)?.state,
+      });
       // Without a view, nothing shows that the other members have the same state.
       const isChecked = (isFirst || view === undefined) && version === this.run.simulation.machine.version;
       return isChecked ? this.#checkInvariants(this.#isPlain ? copy(view) : state, where) : undefined;

@@ -17,6 +17,8 @@ export const failureSchema = v.object({
       /** Null for a step of the whole cluster, 0 for the model. */
       member: v.nullable(v.number()),
       text: v.string(),
+      /** The number of commands that the member has applied. */
+      position: v.optional(v.number()),
       /** The member's state after it, as a position in `states`. */
       state: v.optional(v.number()),
     }),

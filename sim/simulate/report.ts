@@ -53,11 +53,11 @@ export function explain(machine: string, finding: Finding, result: RunResult): s
 
 export function failureFileOf(machine: string, finding: Finding, result: RunResult): FailureFile {
   const states = new Map<string, number>();
-  const changes = result.moments.map(({ at, member, state, text }): Listed => {
+  const changes = result.moments.map(({ at, member, position, state, text }): Listed => {
     if (state === undefined) return { at, kind: "state", member, text };
     const shown = inspect(state, { depth: null, compact: false, maxArrayLength: 1000 });
     if (!states.has(shown)) states.set(shown, states.size);
-    return { at, kind: "state", member, text, state: states.get(shown) };
+    return { at, kind: "state", member, position, text, state: states.get(shown) };
   });
   const steps = [...listSteps(result), ...changes].sort((one, other) => one.at - other.at);
   return { machine, seed: result.plan.settings.seed, text: finding.text, states: [...states.keys()], steps };

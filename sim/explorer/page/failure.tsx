@@ -71,7 +71,7 @@ function Run({ failure }: { readonly failure: FailureFile }) {
   );
 }
 
-/** Each member's latest state. Lines that not all of them have are marked. */
+/** Each member's latest state. Lines are marked that another member lacks after the same commands. */
 function States({
   failure: { states, steps },
   selected,
@@ -84,12 +84,21 @@ function States({
   );
   const members = [...latest]
     .sort(([one], [other]) => one - other)
-    .map(([member, { state, text }]) => ({ member, text, lines: states[state ?? -1]?.split("\n") }));
-  const sets = members.flatMap(({ lines }) => (lines === undefined ? [] : [new Set(lines)]));
+    .map(([member, { position, state, text }]) => ({
+      member,
+      position,
+      text,
+      lines: states[state ?? -1]?.split("\n"),
+    }));
+  const sets = members.flatMap(({ lines, position }) =>
+    lines === undefined ? [] : [{ position, lines: new Set(lines) }],
+  );
+  const isShared = (line: string, position: number | undefined) =>
+    sets.every((set) => set.position !== position || set.lines.has(line));
   return (
     <div class="states">
       {members.length === 0 && <p class="hint">No member has a state yet.</p>}
-      {members.map(({ lines, member, text }) => (
+      {members.map(({ lines, member, position, text }) => (
         <section
           key={member}
           class={member === steps[selected]?.member ? "card acting" : "card"}
@@ -100,9 +109,7 @@ function States({
           </h2>
           {lines === undefined && <p class="hint">Give simulate a view of the store to see its contents.</p>}
           <pre>
-            {lines?.map((line, at) =>
-              sets.every((set) => set.has(line)) ? `${line}\n` : <mark key={at}>{`${line}\n`}</mark>,
-            )}
+            {lines?.map((line, at) => (isShared(line, position) ? `${line}\n` : <mark key={at}>{`${line}\n`}</mark>))}
           </pre>
         </section>
       ))}

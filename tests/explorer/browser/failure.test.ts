@@ -12,10 +12,10 @@ const FAILURE: FailureFile = {
   text: 'command "claim" leaves different states.',
   states: ["{\n  token: 0\n}", "{\n  token: 1\n}", "{\n  token: <b>2</b>\n}"],
   steps: [
-    { at: 1, kind: "state", member: 1, text: "has version 1", state: 0 },
+    { at: 1, kind: "state", member: 1, text: "has version 1", position: 0, state: 0 },
     { at: 2, kind: "call", member: 1, text: "claim()" },
-    { at: 3, kind: "state", member: 1, text: "applies claim", state: 1 },
-    { at: 4, kind: "state", member: 2, text: "applies claim", state: 2 },
+    { at: 3, kind: "state", member: 1, text: "applies claim", position: 1, state: 1 },
+    { at: 4, kind: "state", member: 2, text: "applies claim", position: 1, state: 2 },
   ],
 };
 
