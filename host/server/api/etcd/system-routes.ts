@@ -1,4 +1,4 @@
-/** What etcd's clients and probes ask of a member over HTTP, beside the API: its version, and whether it is well. */
+/** etcd's routes `/version` and `/health`. */
 
 import { reasonOf } from "../../../base/fs-errors.js";
 import { THIS_NODE } from "../../net/caller.js";
