@@ -95,15 +95,15 @@ export class ClusterServices {
       onMisdirected: () => this.#identity?.check(),
     });
     const isRemoved = () => this.#removal?.isRemoved === true;
-    const gateway = new LeaderRouter({ node, forwarder, isRemoved, runtime });
-    this.router = gateway;
+    const router = new LeaderRouter({ node, forwarder, isRemoved, runtime });
+    this.router = router;
     const expectCapable: AdministrationOptions["expectCapable"] = async (newcomers) =>
       this.#version?.expectCapable(newcomers);
-    this.administration = new Administration({ node, gateway, kind, now: () => runtime.now(), expectCapable });
+    this.administration = new Administration({ node, router, kind, now: () => runtime.now(), expectCapable });
     const withoutVersions = kind.checkFeature("revisions");
     const checkVersion = (level: number) => withoutVersions ?? this.#version?.checkVersion(level);
     const isVersionPending = (level: number) => this.#version?.isVersionPending(level) ?? false;
-    const backend = new NodeBackend({ node, machine, gateway, runtime, isRemoved, checkVersion, isVersionPending });
+    const backend = new NodeBackend({ node, machine, router, runtime, isRemoved, checkVersion, isVersionPending });
     if (withoutVersions === undefined) {
       const level = () => machine.space.clusterVersion;
       const take = (request: Uint8Array) => backend.take(guarded(request, guardOf(machine.space.rules)));
@@ -155,7 +155,7 @@ export class ClusterServices {
         : storeRoutes({
             node,
             backend,
-            gateway,
+            router,
             maxCommandBytes,
             access: this.service.access,
             leaseLeft: (id) => this.service.leaseLeft(id),

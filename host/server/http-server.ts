@@ -141,7 +141,7 @@ export class HttpServer {
       store: storeStats,
       traces,
     });
-    const { identity = () => NO_IDENTITY, router: gateway } = options;
+    const { identity = () => NO_IDENTITY, router } = options;
     this.#cluster = () => ({ cluster, identity: identity() });
     const local = new LocalState({ node, kind, store });
     const told = {
@@ -154,11 +154,11 @@ export class HttpServer {
       metrics: this.#metrics,
     };
     this.#routes = [
-      ...keyRoutes({ node, machine, gateway, kind, local, store }),
+      ...keyRoutes({ node, machine, router, kind, local, store }),
       ...(store === undefined ? [] : [...listRoutes(store, local), ...leaseRoutes({ store, maxCommandBytes })]),
       ...adminRoutes({
         node,
-        gateway,
+        router,
         kind,
         identity,
         administration,
@@ -170,7 +170,7 @@ export class HttpServer {
       clusterRoute({
         node,
         kind,
-        forwarder: gateway.forwarder,
+        forwarder: router.forwarder,
         leaders: this.#history,
         now: () => this.#runtime.now(),
         status: () => statusBody(told),

@@ -29,7 +29,7 @@ const HINT = `GET ${MEMBERS_PATH} tells`;
 
 export interface AdministrationOptions {
   readonly node: AdministeredNode;
-  readonly gateway: LeaderRouter;
+  readonly router: LeaderRouter;
   readonly kind: ClusterKind;
   /** The clock of deadlines. */
   readonly now: () => number;
@@ -106,8 +106,8 @@ export class Administration {
     act: (remaining: number) => Promise<Result>,
     ask: (boards: Boards, remaining: number) => Promise<Result>,
   ): Promise<Outcome<Result>> {
-    const { gateway, kind } = this.options;
-    return gateway.run({
+    const { router, kind } = this.options;
+    return router.run({
       act,
       ask: kind.viaBoard(ask),
       isDoneHere: () => false,

@@ -25,7 +25,7 @@ const MEMBERS_LACK_CONDITION = `not all members understand this condition yet: u
 export interface CommandWriterOptions {
   readonly node: ServedNode<KvResult>;
   readonly machine: Pick<KvMachine, "logTime" | "space">;
-  readonly gateway: LeaderRouter;
+  readonly router: LeaderRouter;
   readonly kind: ClusterKind;
   /** Undefined for a server of single keys alone, which has neither users nor a quota. */
   readonly store: { readonly submitter: Submitter } | undefined;
@@ -70,14 +70,14 @@ export class CommandWriter {
     origin: Origin,
     authorize: () => Permit | Promise<Permit>,
   ): Promise<Outcome<KvResult>> {
-    const { gateway, kind, node } = this.options;
+    const { router, kind, node } = this.options;
     const { idempotencyKey: key } = request;
     const bytes = this.#encode(command);
     const length = this.#lengthWith(bytes, key);
     if (length > node.maxCommandBytes) throw tooLarge(`the command, of ${length} bytes,`, node.maxCommandBytes);
     const hint = key === undefined ? WRITE_HINT : KEYED_HINT;
     let denial: StoreError | undefined;
-    const outcome = await gateway.run<KvResult | undefined>({
+    const outcome = await router.run<KvResult | undefined>({
       act: async () => {
         try {
           const permit = authorize();

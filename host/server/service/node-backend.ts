@@ -27,7 +27,7 @@ export type BackendNode = Pick<
 export interface NodeBackendOptions {
   readonly node: BackendNode;
   readonly machine: KvMachine;
-  readonly gateway: LeaderRouter;
+  readonly router: LeaderRouter;
   readonly runtime?: ServerRuntime | undefined;
   /** Whether this node was removed from the cluster. */
   readonly isRemoved: () => boolean;
@@ -128,7 +128,7 @@ export class NodeBackend implements StoreBackend {
     limits: CallLimits,
     act: () => Promise<Result>,
   ): Promise<Outcome<Result>> {
-    return this.#options.gateway.run(new OwnWork(kind, request, limits, act, this.#caller)).catch(refuse);
+    return this.#options.router.run(new OwnWork(kind, request, limits, act, this.#caller)).catch(refuse);
   }
 
   readonly #caller = (): Caller => {

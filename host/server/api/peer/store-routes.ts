@@ -19,7 +19,7 @@ import { permit } from "../v1/store-refusal.js";
 interface StoreRoutesOptions {
   readonly node: Pick<AdministeredNode, "configuration" | "status">;
   readonly backend: NodeBackend;
-  readonly gateway: LeaderRouter;
+  readonly router: LeaderRouter;
   readonly maxCommandBytes: number;
   readonly access: AccessControl;
   /** The seconds that a lease has left on this node's clock. */
@@ -79,13 +79,13 @@ function leaseLeft(options: StoreRoutesOptions, { target }: RequestContext): Ans
 
 /** Puts a request into the log, if this node leads. */
 async function take(
-  { backend, gateway, maxCommandBytes }: StoreRoutesOptions,
+  { backend, router, maxCommandBytes }: StoreRoutesOptions,
   exchange: RequestContext,
 ): Promise<Answer> {
   const body = await exchange.readBody({ what: "the request", maxBytes: maxCommandBytes });
   checkRequest(body);
   const { method, url } = exchange;
-  const outcome = await gateway.run({
+  const outcome = await router.run({
     act: () => backend.take(body),
     effect: "again",
     isDoneHere: () => false,

@@ -85,9 +85,9 @@ class KeyReads {
 
   /** From any node that has the state, once the leader has said how far it must have applied. */
   async #read(exchange: RequestContext, key: string, consistency: Exclude<Consistency, "local">): Promise<Answer> {
-    const { gateway, node } = this.options;
+    const { router, node } = this.options;
     const kind = consistency === "lease" ? "lease" : "index";
-    const outcome = await gateway.run({
+    const outcome = await router.run({
       act: async () => {
         if (!node.tryRead(kind)) await node.read(kind);
         const permitted = this.#admitReader(exchange, key);
