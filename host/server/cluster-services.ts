@@ -9,7 +9,7 @@ import type { SocketAddress } from "../transport/address.js";
 import type { CredentialSource } from "../transport/tls/credentials.js";
 import { storeRoutes } from "./api/peer/store-routes.js";
 import type { Passwords } from "./auth/passwords.js";
-import { UnknownRules, type UsersMemory } from "./auth/unknown-rules.js";
+import { RemoteAuthorizer, type UsersMemory } from "./auth/remote-authorizer.js";
 import { Administration, type AdministrationOptions } from "./cluster/administration.js";
 import type { ClusterKind } from "./cluster/cluster-kind.js";
 import type { ClusterRecord } from "./cluster/cluster-record.js";
@@ -67,7 +67,7 @@ export class ClusterServices {
   readonly router: LeaderRouter;
   readonly #identity: IdentityMonitor | undefined;
   readonly #version: VersionMonitor | undefined;
-  readonly #unknownRules: UnknownRules | undefined;
+  readonly #remoteAuthorizer: RemoteAuthorizer | undefined;
   readonly #removal: RemovalMonitor | undefined;
 
   constructor(options: ClusterServicesOptions) {
@@ -124,7 +124,7 @@ export class ClusterServices {
           propose: (identity, replaces) => take(encodeRequest({ kind: "identify", identity, replaces }, NOBODY)),
         },
       });
-      this.#unknownRules = new UnknownRules({
+      this.#remoteAuthorizer = new RemoteAuthorizer({
         node,
         forwarder,
         join,
@@ -140,14 +140,14 @@ export class ClusterServices {
         runtime,
         onRemoved: () => {
           onRemoved?.();
-          this.#unknownRules?.removed();
+          this.#remoteAuthorizer?.removed();
           this.service.removed();
         },
         onReturned: () => this.leaderChanged(),
       });
     }
-    const unknownRules = this.#unknownRules;
-    this.service = new StoreService({ machine, backend, runtime, timeout, unknownRules, ...limits });
+    const remoteAuthorizer = this.#remoteAuthorizer;
+    this.service = new StoreService({ machine, backend, runtime, timeout, remoteAuthorizer, ...limits });
     const { maxCommandBytes } = node;
     this.routes =
       withoutVersions !== undefined
@@ -159,7 +159,7 @@ export class ClusterServices {
             maxCommandBytes,
             access: this.service.access,
             leaseLeft: (id) => this.service.leaseLeft(id),
-            unknownRules,
+            remoteAuthorizer,
           });
   }
 
@@ -168,7 +168,7 @@ export class ClusterServices {
     this.router.leaderChanged();
     this.#identity?.check();
     this.#version?.run();
-    this.#unknownRules?.leaderChanged();
+    this.#remoteAuthorizer?.leaderChanged();
     this.#removal?.look();
     this.service.leaderChanged();
   }
@@ -177,7 +177,7 @@ export class ClusterServices {
   stop(): void {
     this.#version?.stop();
     this.#identity?.stop();
-    this.#unknownRules?.stop();
+    this.#remoteAuthorizer?.stop();
     this.#removal?.stop();
     this.service.close();
   }

@@ -8,7 +8,7 @@ import { authorize, type RequiredPermission } from "../../kv/auth/authorize.js";
 import { StoreError } from "../../kv/errors.js";
 import type { AccessControl, CallOptions, Permit } from "./access-control.js";
 import type { Authenticator } from "./authenticator.js";
-import type { UnknownRules } from "./unknown-rules.js";
+import type { RemoteAuthorizer } from "./remote-authorizer.js";
 
 export interface AccessOptions {
   /** The rules that this node has. */
@@ -17,7 +17,7 @@ export interface AccessOptions {
   readonly refresh: (options: CallOptions) => Promise<unknown>;
   readonly authenticator: Authenticator;
   /** Decides while this node may not know the rules. */
-  readonly unknownRules?: Pick<UnknownRules, "allow" | "isDoubtful"> | undefined;
+  readonly remoteAuthorizer?: Pick<RemoteAuthorizer, "allow" | "isDoubtful"> | undefined;
 }
 
 /** Where there are no users: what lasts ends when there are some, and clients then log in. */
@@ -28,9 +28,9 @@ export class Access implements AccessControl {
   constructor(private readonly options: AccessOptions) {}
 
   allow(needs: () => readonly RequiredPermission[], options: CallOptions): Permit | Promise<Permit> {
-    const { unknownRules } = this.options;
-    if (unknownRules?.isDoubtful === true && options.caller?.certified?.kind !== "node") {
-      return this.#allowRemotely(unknownRules, needs, options);
+    const { remoteAuthorizer } = this.options;
+    if (remoteAuthorizer?.isDoubtful === true && options.caller?.certified?.kind !== "node") {
+      return this.#allowRemotely(remoteAuthorizer, needs, options);
     }
     const rules = this.options.rules();
     if (!rules.isEnabled) return openTo(options);
@@ -41,7 +41,7 @@ export class Access implements AccessControl {
   }
 
   async #allowRemotely(
-    remote: NonNullable<AccessOptions["unknownRules"]>,
+    remote: NonNullable<AccessOptions["remoteAuthorizer"]>,
     needs: () => readonly RequiredPermission[],
     options: CallOptions,
   ): Promise<Permit> {

@@ -6,7 +6,7 @@
 import { join } from "node:path";
 import type { FileSystem } from "../../storage/fs/file-system.js";
 import { replaceFile } from "../../storage/fs/replace-file.js";
-import type { UsersMemory } from "../auth/unknown-rules.js";
+import type { UsersMemory } from "../auth/remote-authorizer.js";
 import { readIfThere } from "./data-dir.js";
 
 const TEXT = "This cluster has users: until this node knows them again, it lets nobody in.\n";

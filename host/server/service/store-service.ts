@@ -28,8 +28,8 @@ import { Access } from "../auth/access.js";
 import type { CallOptions } from "../auth/access-control.js";
 import { Authenticator } from "../auth/authenticator.js";
 import { Passwords } from "../auth/passwords.js";
+import type { RemoteAuthorizer } from "../auth/remote-authorizer.js";
 import { LOGIN, leaseKeysPermission, requiredPermissions } from "../auth/required-permissions.js";
-import type { UnknownRules } from "../auth/unknown-rules.js";
 import { Users } from "../auth/users.js";
 import { type ServerRuntime, SYSTEM_RUNTIME, sleep } from "../environment/runtime.js";
 import { THIS_NODE } from "../net/caller.js";
@@ -88,7 +88,7 @@ export interface StoreServiceOptions {
   /** That of this process by default. */
   readonly runtime?: ServerRuntime | undefined;
   /** For a node that may not know the users of its cluster. */
-  readonly unknownRules?: UnknownRules | undefined;
+  readonly remoteAuthorizer?: RemoteAuthorizer | undefined;
 }
 
 export class StoreService {
@@ -106,7 +106,7 @@ export class StoreService {
   readonly #removalListeners: (() => void)[] = [];
   readonly #renewals: Renewals;
   readonly #stopTimers: readonly (() => void)[];
-  readonly #unknownRules: UnknownRules | undefined;
+  readonly #remoteAuthorizer: RemoteAuthorizer | undefined;
   /** The clock of all deadlines, and the timers. */
   readonly runtime: ServerRuntime;
   /** The one total for the memory that is held for clients. */
@@ -140,9 +140,9 @@ export class StoreService {
       authenticator,
       refresh: (options: CallOptions) => backend.read("linearizable", this.#limits(options)),
     };
-    const { unknownRules } = options;
-    this.#unknownRules = unknownRules;
-    this.access = new Access({ ...authentication, unknownRules, rules: () => machine.space.rules });
+    const { remoteAuthorizer } = options;
+    this.#remoteAuthorizer = remoteAuthorizer;
+    this.access = new Access({ ...authentication, remoteAuthorizer, rules: () => machine.space.rules });
     const submitter = new Submitter({
       checkVersion: (version, deadline) => this.#readiness.checkVersion(version, deadline),
       checkSpace: () => this.checkSpace(),
@@ -509,7 +509,7 @@ export class StoreService {
     const { rules } = this.#machine.space;
     if (rules === this.#rules) return;
     this.#rules = rules;
-    this.#unknownRules?.changed();
+    this.#remoteAuthorizer?.changed();
     this.#watches.endForbidden();
   }
 

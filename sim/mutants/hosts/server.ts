@@ -40,7 +40,7 @@ export const SERVER_MUTANTS: readonly HostMutant[] = [
   {
     name: "server-witness-is-open",
     rule: "A witness, which has no users of its own, lets the other members decide.",
-    file: "host/server/auth/unknown-rules.ts",
+    file: "host/server/auth/remote-authorizer.ts",
     text: "return !this.#isCaughtUp || isWitness(this.options.node);",
     instead: "return !this.#isCaughtUp && !isWitness(this.options.node);",
     ...FOUND_BY_SERVERS,

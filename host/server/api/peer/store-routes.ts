@@ -3,8 +3,8 @@
 import { unguarded } from "../../../kv/guard.js";
 import { CLUSTER_VERSION, decodeRequest, StoreRequestError } from "../../../kv/request.js";
 import type { AccessControl } from "../../auth/access-control.js";
+import type { RemoteAuthorizer } from "../../auth/remote-authorizer.js";
 import { LOGIN, ROOT_ROLE } from "../../auth/required-permissions.js";
-import type { UnknownRules } from "../../auth/unknown-rules.js";
 import type { LeaderRouter } from "../../cluster/leader-router.js";
 import type { AdministeredNode } from "../../cluster/served-node.js";
 import { ACCESS_PATH, LEASE_PATH, LEVEL_PATH, MEMBER_PATH, REQUESTS_PATH } from "../../net/http/forwarded-paths.js";
@@ -24,7 +24,7 @@ interface StoreRoutesOptions {
   readonly access: AccessControl;
   /** The seconds that a lease has left on this node's clock. */
   readonly leaseLeft: (id: bigint) => number | undefined;
-  readonly unknownRules?: Pick<UnknownRules, "isDoubtful"> | undefined;
+  readonly remoteAuthorizer?: Pick<RemoteAuthorizer, "isDoubtful"> | undefined;
 }
 
 export function storeRoutes(options: StoreRoutesOptions): Route[] {
@@ -53,10 +53,11 @@ export function storeRoutes(options: StoreRoutesOptions): Route[] {
 }
 
 /** Authorizes a caller for another node. */
-async function decide({ access, unknownRules }: StoreRoutesOptions, exchange: RequestContext): Promise<Answer> {
+async function decide({ access, remoteAuthorizer }: StoreRoutesOptions, exchange: RequestContext): Promise<Answer> {
   const { caller, deadline, target } = exchange;
   expectParameters(target.query, ["role"]);
-  if (unknownRules?.isDoubtful === true) throw unavailable("not ready", "this node does not know the users, either");
+  if (remoteAuthorizer?.isDoubtful === true)
+    throw unavailable("not ready", "this node does not know the users, either");
   const need = target.query.get("role") === "root" ? ROOT_ROLE : LOGIN;
   await permit(access, () => [need], { caller, deadline });
   return jsonAnswer(200, {});

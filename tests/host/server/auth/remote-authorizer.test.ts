@@ -6,7 +6,7 @@ import { MemberRole } from "../../../../host/core/abi.js";
 import { NO_RULES } from "../../../../host/kv/auth/auth-store.js";
 import { StoreError } from "../../../../host/kv/errors.js";
 import type { NodeStatus } from "../../../../host/node/raft-node.js";
-import { UnknownRules } from "../../../../host/server/auth/unknown-rules.js";
+import { RemoteAuthorizer } from "../../../../host/server/auth/remote-authorizer.js";
 import { formatMemberAddress } from "../../../../host/server/cluster/member-address.js";
 import { eventually } from "../../../integration/harness.js";
 import { Nodes, places } from "../service/nodes.js";
@@ -136,7 +136,7 @@ test("a learner that has not caught up lets the leader decide, and decides itsel
       this.hasUsers = hasUsers;
     },
   };
-  const unknown = new UnknownRules({
+  const unknown = new RemoteAuthorizer({
     node: {
       status: { id: 2, leader: 1 } as NodeStatus,
       roles: () => roles,

@@ -26,7 +26,7 @@ export interface UsersMemory {
   keep(hasUsers: boolean): void;
 }
 
-export interface UnknownRulesOptions {
+export interface RemoteAuthorizerOptions {
   readonly node: Pick<RaftNode<unknown>, "configuration" | "roles" | "status">;
   readonly forwarder: Pick<Forwarder, "send">;
   readonly memory: UsersMemory;
@@ -51,7 +51,7 @@ const CATCH_UP_MS = 30_000;
 /** ms between two attempts to learn whether there are users. */
 const POLL_MS = 1000;
 
-export class UnknownRules {
+export class RemoteAuthorizer {
   readonly #runtime: ServerRuntime;
   readonly #stopPolling: () => void;
   /** This node has caught up since it started, and has been a member since. */
@@ -60,7 +60,7 @@ export class UnknownRules {
   #wasToldOpen = false;
   #catchingUp: Promise<void> | undefined;
 
-  constructor(private readonly options: UnknownRulesOptions) {
+  constructor(private readonly options: RemoteAuthorizerOptions) {
     this.#runtime = options.runtime ?? SYSTEM_RUNTIME;
     this.#stopPolling = this.#runtime.every(POLL_MS, () => this.leaderChanged());
   }
