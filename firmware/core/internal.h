@@ -4,7 +4,7 @@
 
 #include "metalraft/core.h"
 
-/* Makes the five import modules known to the runtime, which is up. Answers whether it took them. */
+/* Makes the five import modules known to the runtime, which is up. Returns whether it took them. */
 int metalraft_register_imports(void);
 
 /* Notes a fault and answers METALRAFT_FAULT. `node` is an id, 0 for none. */

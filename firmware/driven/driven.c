@@ -98,7 +98,7 @@ static void create(metalraft_driven *driven, const frame *request) {
   put_state(driven, node);
 }
 
-/* Takes a call's words, and its bytes into the inbox; answers how many words there are, and -1 if it is no call. */
+/* Takes a call's words, and its bytes into the inbox; returns how many words there are, and -1 if it is no call. */
 static int32_t take_call(metalraft_driven *driven, const frame *request, metalraft_core_node *node, uint32_t *function,
                          uint32_t words[METALRAFT_MAX_ARGUMENTS]) {
   uint32_t fixed[2];

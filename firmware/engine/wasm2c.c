@@ -177,7 +177,10 @@ uint32_t mr_instance_allocate(mr_instance *instance, uint32_t bytes) {
   return block == NULL ? 0 : (uint32_t)(block - instance->memory);
 }
 
-void mr_instance_free(mr_instance *instance, uint32_t address) { give(instance->memory + address); }
+void mr_instance_free(mr_instance *instance, uint32_t address) {
+  /* After a trap, the address may be the damaged one that caused it. */
+  if (address >= BLOCK_HEAD && address < instance->memory_bytes && address % 8 == 0) give(instance->memory + address);
+}
 
 typedef uint32_t __attribute__((may_alias)) word;
 

@@ -18,7 +18,7 @@ typedef struct mr_flash_device {
   uint32_t sector_size;
   /* Sectors of the partition. */
   uint32_t sector_count;
-  /* Each answers 0, or another number when the device failed. Addresses count from the start of the partition.
+  /* Each returns 0, or another number when the device failed. Addresses count from the start of the partition.
    * A program begins at a multiple of 16 and is a multiple of 16 long, except that it never leaves its sector. */
   int (*read)(void *context, uint32_t address, void *into, uint32_t length);
   int (*program)(void *context, uint32_t address, const void *bytes, uint32_t length);

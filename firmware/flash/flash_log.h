@@ -6,7 +6,7 @@
  * all sectors are erased equally often, whatever is written. Every sector begins with the state as of its first
  * record, so an old hard state never has to be copied. The format is described in flash_format.h.
  *
- * What a function has answered OK for is found again after a loss of power at any byte; what was under way is found
+ * What a function has answered OK for is found again after a loss of power at any byte; what was in flight is found
  * whole or not at all, except that of a run of entries a prefix may be found. A record that is damaged later, with
  * others after it, is reported as damage and never taken for a torn one.
  *
@@ -47,7 +47,7 @@ typedef uint32_t mr_flash_place;
  *   = 2048 + 256 + 512 + 190, about 3 KiB; no function takes more than 600 bytes of stack.
  */
 
-/* What the functions answer. */
+/* What the functions return. */
 #define MR_FLASH_OK 0
 /* No room for what was asked: nothing was written, and the log goes on. A snapshot and a compaction make room. */
 #define MR_FLASH_FULL (-1)
@@ -163,7 +163,7 @@ int mr_flash_log_truncate(mr_flash_log *log, uint64_t from);
 /* Removes the entries up to `index`; above the last index, the log is empty and goes on at `index` + 1. Never FULL. */
 int mr_flash_log_compact(mr_flash_log *log, uint64_t index);
 
-/* Copies up to `count` whole entries from `index` on, as many as fit. Answers the bytes copied, or a refusal. */
+/* Copies up to `count` whole entries from `index` on, as many as fit. Returns the bytes copied, or a refusal. */
 int mr_flash_log_read(mr_flash_log *log, uint64_t index, uint32_t count, uint8_t *into, uint32_t capacity);
 
 /* Tells the term of the entry at `index`, which may be the snapshot's. */
@@ -179,7 +179,7 @@ int mr_flash_log_image_begin(mr_flash_log *log, uint64_t index, uint64_t term);
 int mr_flash_log_image_write(mr_flash_log *log, uint32_t offset, const uint8_t *bytes, uint32_t length);
 int mr_flash_log_image_finish(mr_flash_log *log);
 
-/* Copies bytes of the durable image from `offset` on. Answers how many: fewer than `capacity` at its end. */
+/* Copies bytes of the durable image from `offset` on. Returns how many: fewer than `capacity` at its end. */
 int mr_flash_log_image_read(mr_flash_log *log, uint32_t offset, uint8_t *into, uint32_t capacity);
 
 /* To be called when there is time: erases the next sector, unless that is done. A write otherwise waits for it. */

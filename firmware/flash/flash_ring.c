@@ -27,7 +27,7 @@ static uint32_t free_sectors(const mr_flash_log *log, uint32_t tail) {
   return log->device->sector_count - (log->newest + 1 - tail);
 }
 
-/* Programs and reads back. Answers OK, PLACE_WORN or DEVICE. */
+/* Programs and reads back. Returns OK, PLACE_WORN or DEVICE. */
 static int program(mr_flash_log *log, uint32_t address, const uint8_t *bytes, uint32_t length) {
   uint8_t back[64];
   if (log->device->program(log->device->context, address, bytes, length) != 0) return PLACE_WORN;
@@ -64,7 +64,7 @@ static int record_crc(const mr_flash_log *log, const uint8_t head[FLASH_RECORD_H
   return MR_FLASH_OK;
 }
 
-/* Writes a record at the current position, where there is room for it. Answers OK, PLACE_WORN or a refusal. */
+/* Writes a record at the current position, where there is room for it. Returns OK, PLACE_WORN or a refusal. */
 static int write_record(mr_flash_log *log, uint32_t kind, uint64_t index, const flash_body *body) {
   uint8_t chunk[CHUNK];
   const flash_record record = {0, body->length, kind, (uint32_t)log->sequence & 0xffu, index};
@@ -122,7 +122,7 @@ static int save_tail(mr_flash_log *log) {
   return MR_FLASH_WORN;
 }
 
-/* Whether the sector at `address` is erased and marked so, with nothing in it. Answers 1 or 0, or a refusal. */
+/* Whether the sector at `address` is erased and marked so, with nothing in it. Returns 1 or 0, or a refusal. */
 static int is_ready(const mr_flash_log *log, uint32_t address) {
   uint8_t mark[FLASH_MARK_BYTES];
   uint32_t end;
@@ -135,7 +135,7 @@ static int is_ready(const mr_flash_log *log, uint32_t address) {
   return answer == MR_FLASH_OK ? end == from : answer;
 }
 
-/* Erases a sector and marks it. Answers OK, PLACE_WORN or DEVICE. */
+/* Erases a sector and marks it. Returns OK, PLACE_WORN or DEVICE. */
 static int erase(mr_flash_log *log, uint32_t address) {
   uint32_t end;
   int answer = sync_device(log);
@@ -149,7 +149,7 @@ static int erase(mr_flash_log *log, uint32_t address) {
   return end == address ? program(log, address, flash_mark, FLASH_MARK_BYTES) : PLACE_WORN;
 }
 
-/* Makes the sector after the newest ready to be opened. Answers OK, PLACE_WORN or a refusal. */
+/* Makes the sector after the newest ready to be opened. Returns OK, PLACE_WORN or a refusal. */
 static int prepare(mr_flash_log *log) {
   if (log->ready) return MR_FLASH_OK;
   const uint32_t next = log->newest + 1;

@@ -17,7 +17,7 @@ int flash_do_truncate(mr_flash_log *log, uint64_t from, int count);
 int flash_do_compact(mr_flash_log *log, uint64_t index, int count);
 void flash_do_commit(mr_flash_log *log, uint64_t index, uint64_t term, uint32_t id, uint32_t length);
 
-/* Bytes that the record at `address` takes. Answers OK or DEVICE. */
+/* Bytes that the record at `address` takes. Returns OK or DEVICE. */
 int flash_size_at(const mr_flash_log *log, uint32_t address, uint32_t *size);
 
 /* Pieces of an image of this length. */

@@ -35,7 +35,7 @@ typedef enum mr_frame_answer {
   MR_FRAME_ANSWERS = 6
 } mr_frame_answer;
 
-/* Makes the datagram of a message. Answers its length, or 0 if it does not fit `capacity` or a datagram. */
+/* Makes the datagram of a message. Returns its length, or 0 if it does not fit `capacity` or a datagram. */
 uint32_t mr_frame_wrap(uint8_t *into, uint32_t capacity, const uint8_t *message, uint32_t length);
 
 /* Looks at a datagram; on OK, tells where the message in it lies. */

@@ -74,13 +74,13 @@ int mr_kv_get(const mr_kv *kv, const uint8_t *key, uint32_t key_length, const ui
 /* Number of keys. */
 uint32_t mr_kv_count(const mr_kv *kv);
 
-/* Takes the state of a snapshot. Answers APPLIED, REJECTED if it is none, FULL or UNSUPPORTED; else nothing changes. */
+/* Takes the state of a snapshot. Returns APPLIED, REJECTED if it is none, FULL or UNSUPPORTED; else nothing changes. */
 int mr_kv_restore(mr_kv *kv, const uint8_t *image, uint32_t length);
 
 /* SHA-256 of the snapshot: equal on two nodes that have applied the same entries. */
 void mr_kv_digest(const mr_kv *kv, uint8_t digest[MR_SHA256_BYTES]);
 
-/* Encodes a command, with MR_KV_BYTES for its limit. Answers its length, or 0 if it does not fit `capacity` or the key is none. */
+/* Encodes a command, with MR_KV_BYTES for its limit. Returns its length, or 0 if it does not fit `capacity` or the key is none. */
 uint32_t mr_kv_encode_put(uint8_t *into, uint32_t capacity, const char *key, const uint8_t *value, uint32_t length);
 uint32_t mr_kv_encode_delete(uint8_t *into, uint32_t capacity, const char *key);
 

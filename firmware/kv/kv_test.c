@@ -22,7 +22,7 @@ static int put(uint64_t index, const char *key, uint32_t length) {
   return mr_kv_apply(&kv, index, command, mr_kv_encode_put(command, sizeof command, key, value, length));
 }
 
-/* Makes the command one of version 1, which has no limit; answers its length. */
+/* Makes the command one of version 1, which has no limit; returns its length. */
 static uint32_t without_limit(uint32_t length) {
   command[0] = 1;
   memmove(command + 1, command + 5, length - 5);

@@ -32,7 +32,7 @@ const mr_peer *mr_peers_find(const mr_peers *peers, uint32_t id);
 /* The member that is there; 0 if there is none. */
 uint32_t mr_peers_at(const mr_peers *peers, uint32_t host, uint16_t port);
 
-/* Takes an address from the configuration. Answers 0 if there is no room. */
+/* Takes an address from the configuration. Returns 0 if there is no room. */
 int mr_peers_set(mr_peers *peers, uint32_t id, uint32_t host, uint16_t port);
 
 /* Takes an address that a datagram came from, unless the configuration has told of one. */

@@ -50,7 +50,7 @@ static int takes_given_members(mr_node *node) {
   return is_unused(node) || is_same_group(node->core.inbox, given);
 }
 
-/* Sets the origin of a new cluster. A log of release 0.1 gets the half that is certain: its addresses may have been changed. */
+/* Sets the origin of a new cluster. A log that was begun without one gets the half that is certain: its addresses may have been changed. */
 static int settle_origin(mr_node *node, int takes_given) {
   const mr_flash_state *state = &node->log.state;
   const int has_initial_image = state->snapshot_id != 0 && state->snapshot_index == 0 && mr_snapshot_configuration(node) > 0;

@@ -28,7 +28,8 @@ int32_t mr_node_submit(mr_node *node, const uint8_t *command, uint32_t length, m
   const uint32_t capacity = node->options.plan.max_message - MR_RPC_REQUEST_BYTES;
   if (!node->running) return METALRAFT_STATUS_STOPPED;
   if (mr_bootstrap_is_apart(node)) return MR_STATUS_FOUNDED_APART;
-  if (leads(node) && forwarder->count == 0) return mr_pending_propose(node, command, length, done, context);
+  const uint64_t deadline = mr_node_deadline(node);
+  if (leads(node) && forwarder->count == 0) return mr_pending_propose(node, command, length, deadline, done, context);
   if (length > capacity) return METALRAFT_STATUS_TOO_LARGE;
   if (forwarder->count == MR_NODE_PENDING || length > capacity - forwarder->used) return METALRAFT_STATUS_BUSY;
   if (length > 0) memcpy(forwarder->bytes + MR_RPC_REQUEST_BYTES + forwarder->used, command, length);
@@ -36,7 +37,7 @@ int32_t mr_node_submit(mr_node *node, const uint8_t *command, uint32_t length, m
   forwarder->queue[forwarder->count].done = done;
   forwarder->queue[forwarder->count].context = context;
   forwarder->queue[forwarder->count].length = length;
-  forwarder->queue[forwarder->count].deadline = mr_node_deadline(node);
+  forwarder->queue[forwarder->count].deadline = deadline;
   forwarder->count++;
   return METALRAFT_STATUS_OK;
 }
@@ -85,7 +86,7 @@ static void send_oldest(mr_node *node) {
 static int propose_oldest(mr_node *node) {
   mr_forwarder *forwarder = &node->forwarder;
   const int32_t status = mr_pending_propose(node, forwarder->bytes + MR_RPC_REQUEST_BYTES, forwarder->queue[0].length,
-                                            forwarder->queue[0].done, forwarder->queue[0].context);
+                                            forwarder->queue[0].deadline, forwarder->queue[0].done, forwarder->queue[0].context);
   if (is_transient(status)) return 0;
   if (status == METALRAFT_STATUS_OK) remove_oldest(forwarder);
   else complete_oldest(forwarder, not_done(status));

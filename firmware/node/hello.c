@@ -5,7 +5,7 @@
  * An origin is a digest of the initial members (bootstrap.c). A node that is added takes that of the first member that reaches
  * it. Servers have none, which matches any.
  *
- * Members of release 0.1 send no hello, and all run the key-value store. So a node with the store sends its messages right after
+ * Members with older firmware send no hello, and all run the key-value store. So a node with the store sends its messages right after
  * its hello, and admits a peer that keeps sending messages but never responds to one.
  */
 #include <string.h>
@@ -13,7 +13,7 @@
 #include "internal.h"
 
 #define HELLO_BYTES (4u + METALRAFT_SHA256_BYTES)
-/* Messages without a hello after which a peer counts as one of release 0.1. A newer peer would have had to lose the hello that
+/* Messages without a hello after which a peer counts as an older one. A newer peer would have had to lose the hello that
  * goes with each of them, and its response to each of this node's. */
 #define LEGACY_AFTER 4u
 

@@ -69,7 +69,8 @@ void mr_members_locate(mr_node *node);
 /* pending.c */
 
 /* Proposes a command on the leader. Returns OK, or the core's refusal. */
-int32_t mr_pending_propose(mr_node *node, const uint8_t *command, uint32_t length, mr_node_done *done, void *context);
+int32_t mr_pending_propose(mr_node *node, const uint8_t *command, uint32_t length, uint64_t deadline, mr_node_done *done,
+                           void *context);
 void mr_pending_applied(mr_node *node, uint64_t term, const mr_completion *completion);
 void mr_pending_reads(mr_node *node, uint64_t ticket, uint32_t is_confirmed);
 /* Gives up those that the log has passed, or whose deadline is not after `now`. Returns the next deadline. */

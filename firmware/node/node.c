@@ -76,6 +76,20 @@ int mr_node_start(mr_node *node, metalraft_core *core, const mr_platform *platfo
   return 0;
 }
 
+/* Returns whether more is due. */
+static int flush(mr_node *node, uint64_t now) {
+  int32_t status = METALRAFT_STATUS_MORE;
+  for (unsigned i = 0; i < MR_NODE_FLUSHES && status == METALRAFT_STATUS_MORE && node->running; i++) {
+    status = metalraft_flush(&node->core, now);
+    if (status < 0) mr_node_fail_with(node, "the core stopped", status);
+    if (!node->running) return 0;
+    if (node->configuration_changed) mr_members_locate(node);
+    node->configuration_changed = 0;
+    if (mr_snapshot_tick(node)) status = METALRAFT_STATUS_MORE;
+  }
+  return status == METALRAFT_STATUS_MORE;
+}
+
 static void take_rpc(mr_node *node, const mr_rpc *rpc) {
   /* These three change nothing, and are for any node of the cluster. */
   const int is_open = rpc->kind == MR_RPC_HELLO || rpc->kind == MR_RPC_DISCOVER || rpc->kind == MR_RPC_STATUS;
@@ -98,9 +112,13 @@ static void take_datagram(mr_node *node, uint64_t now, uint32_t datagram_length)
     return;
   }
   if (!mr_hello_admits(node, mr_get_u32(message + METALRAFT_HEADER_OFFSET_FROM), MR_TRAFFIC_RAFT)) return;
+  /* A leader sends several chunks of a snapshot at once, and the core holds only one between two flushes. */
+  const int has_next_chunk = message[METALRAFT_HEADER_OFFSET_KIND] == METALRAFT_MESSAGE_KIND_INSTALL_SNAPSHOT &&
+                             (mr_get_u32(message + METALRAFT_HEADER_OFFSET_FLAGS) & METALRAFT_MESSAGE_FLAG_LAST) == 0;
   const int32_t status = metalraft_receive(&node->core, now, message, length);
   if (status == METALRAFT_FAULT) mr_node_fail_with(node, "the core failed", status);
   else if (status < 0) node->counts.refused++;
+  else if (has_next_chunk) flush(node, now);
 }
 
 static void fire_timers(mr_node *node, uint64_t now) {
@@ -114,20 +132,6 @@ static void fire_timers(mr_node *node, uint64_t now) {
     const int32_t status = metalraft_timer(&node->core, now, kind);
     if (status == METALRAFT_FAULT) mr_node_fail_with(node, "the core failed", status);
   }
-}
-
-/* Returns whether more is due. */
-static int flush(mr_node *node, uint64_t now) {
-  int32_t status = METALRAFT_STATUS_MORE;
-  for (unsigned i = 0; i < MR_NODE_FLUSHES && status == METALRAFT_STATUS_MORE && node->running; i++) {
-    status = metalraft_flush(&node->core, now);
-    if (status < 0) mr_node_fail_with(node, "the core stopped", status);
-    if (!node->running) return 0;
-    if (node->configuration_changed) mr_members_locate(node);
-    node->configuration_changed = 0;
-    if (mr_snapshot_tick(node)) status = METALRAFT_STATUS_MORE;
-  }
-  return status == METALRAFT_STATUS_MORE;
 }
 
 /* A node whose memory is damaged must not go on. */

@@ -24,13 +24,14 @@ static void complete(mr_pending *slot, const mr_completion *completion) {
   done(slot->context, completion);
 }
 
-int32_t mr_pending_propose(mr_node *node, const uint8_t *command, uint32_t length, mr_node_done *done, void *context) {
+int32_t mr_pending_propose(mr_node *node, const uint8_t *command, uint32_t length, uint64_t deadline, mr_node_done *done,
+                           void *context) {
   mr_pending *slot = free_slot(node);
   if (!node->running) return METALRAFT_STATUS_STOPPED;
   if (slot == NULL) return METALRAFT_STATUS_BUSY;
   const int32_t status = metalraft_propose(&node->core, command, length);
   if (status != METALRAFT_STATUS_OK) return status;
-  *slot = (mr_pending){done, context, node->core.state->last, node->core.state->term, mr_node_deadline(node)};
+  *slot = (mr_pending){done, context, node->core.state->last, node->core.state->term, deadline};
   return METALRAFT_STATUS_OK;
 }
 

@@ -58,7 +58,7 @@ static void propose(mr_node *node, const mr_rpc *request, mr_lane *lane) {
   const char *hint = "";
   if (machine->check != NULL) lane->code = machine->check(machine->context, request->payload, request->length, &hint);
   if (lane->code == 0) {
-    lane->status = mr_pending_propose(node, request->payload, request->length, command_done, lane);
+    lane->status = mr_pending_propose(node, request->payload, request->length, mr_node_deadline(node), command_done, lane);
     lane->is_busy = lane->status == METALRAFT_STATUS_OK;
   } else if (node->hint_term != node->core.state->term) {
     node->hint_term = node->core.state->term;

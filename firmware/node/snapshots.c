@@ -68,7 +68,7 @@ static int32_t tell_core(mr_node *node) {
 
 static void install(mr_node *node) {
   node->image_is_whole = 0;
-  /* A leader needs nobody's snapshot; what was under way is dropped, not finished. */
+  /* A leader needs nobody's snapshot; what was in flight is dropped, not finished. */
   if (node->core.state->role == METALRAFT_ROLE_LEADER || node->image_index <= node->log.state.snapshot_index) return;
   const int answer = mr_flash_log_image_finish(&node->log);
   if (answer != MR_FLASH_OK) {
@@ -88,7 +88,7 @@ static void install(mr_node *node) {
 }
 
 /* The core does not take a leader's image if its log has the entries, as yet unapplied. Once they are applied, it is told
- * again: flash holds no other image any more, and a follower can only be sent the one that the core knows of. Answers
+ * again: flash holds no other image any more, and a follower can only be sent the one that the core knows of. Returns
  * whether it was told. */
 static int tell_again(mr_node *node) {
   const uint64_t index = node->log.state.snapshot_index;

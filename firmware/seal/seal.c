@@ -73,7 +73,7 @@ void mr_seal_want(mr_seal *seal, uint32_t peer) {
   if (peer != 0 && peer != seal->id) peer_of(seal, peer)->is_wanted = 1;
 }
 
-/* Makes a handshake. Answers its length, or 0. */
+/* Makes a handshake. Returns its length, or 0. */
 static uint32_t put_handshake(const mr_seal *seal, uint32_t kind, const mr_seal_key *key, uint32_t to,
                               const uint8_t asked[MR_SEAL_RANDOM], const uint8_t agreed[MR_SEAL_RANDOM], uint8_t *into) {
   mr_put_u32(into, MAGIC);
@@ -125,7 +125,7 @@ static mr_seal_session *session_for(mr_seal_peer *peer, int state) {
   return oldest;
 }
 
-/* Takes a session's keys into a place of its own. Answers NULL if they cannot be made. */
+/* Takes a session's keys into a place of its own. Returns NULL if they cannot be made. */
 static mr_seal_session *add_session(const mr_seal *seal, mr_seal_peer *peer, int state, const seal_agreement *agreement) {
   mr_seal_session made;
   memset(&made, 0, sizeof made);

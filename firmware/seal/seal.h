@@ -8,7 +8,7 @@
  *   mr_seal_begin   once, with the cluster's keys and a seed
  *   mr_seal_wrap    makes the datagram of a message, if there is a session with its receiver
  *   mr_seal_open    takes a datagram
- *   mr_seal_handshake     asks for the sessions that are missing; to be called on every turn
+ *   mr_seal_handshake     asks for the sessions that are missing; to be called on every tick
  */
 #ifndef MR_SEAL_H
 #define MR_SEAL_H
@@ -113,7 +113,7 @@ typedef struct mr_seal_opened {
 
 /*
  * Begins for node `id` of a cluster. `keys` has one key of 64 hexadecimal digits, or two with white space between them: the
- * first is used to begin, both are accepted. `seed` must be unpredictable, and another one at each start. Answers NULL, or what
+ * first is used to begin, both are accepted. `seed` must be unpredictable, and another one at each start. Returns NULL, or what
  * is wrong with the keys.
  */
 const char *mr_seal_begin(mr_seal *seal, uint32_t id, uint64_t cluster, const char *keys, const uint8_t seed[MR_SEAL_KEY]);
@@ -130,10 +130,10 @@ int mr_seal_has_session(const mr_seal *seal, uint32_t peer);
 /* Has a session asked for, unless there is one being asked for. */
 void mr_seal_want(mr_seal *seal, uint32_t peer);
 
-/* Makes the next question that is due. Answers which node it is for; 0 if none is due. */
+/* Makes the next question that is due. Returns which node it is for; 0 if none is due. */
 uint32_t mr_seal_handshake(mr_seal *seal, uint64_t now, uint8_t into[MR_SEAL_HANDSHAKE]);
 
-/* Makes the datagram of a message; `into` must not overlap it. Answers its length; 0 if it does not fit, or if there is no
+/* Makes the datagram of a message; `into` must not overlap it. Returns its length; 0 if it does not fit, or if there is no
  * session yet: then one is wanted, and the message is lost, as datagrams may be. */
 uint32_t mr_seal_wrap(mr_seal *seal, uint32_t to, const uint8_t *message, uint32_t length, uint8_t *into,
                       uint32_t capacity);

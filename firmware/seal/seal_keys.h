@@ -18,7 +18,7 @@ typedef struct seal_agreement {
   const uint8_t *agreed;
 } seal_agreement;
 
-/* Reads the text of mr_seal_begin. Answers NULL, or what is wrong. */
+/* Reads the text of mr_seal_begin. Returns NULL, or what is wrong. */
 const char *seal_read_keys(mr_seal *seal, const char *given);
 
 /* NULL if this node does not have it. */

@@ -102,6 +102,7 @@ function posix(engine) {
       "metalraft-node-faults",
       "metalraft-node-counter",
       "metalraft-forwarding-test",
+      "metalraft-hello-test",
       "metalraft-late-snapshot-test",
       "metalraft-sealed-test",
     ],

@@ -4,6 +4,7 @@ import { dirname, join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { BOARD, Board, type BoardOptions, boardIsBuilt } from "../integration/board.js";
 import { eventually, temporaryFolder } from "../integration/harness.js";
+import { MixedCluster } from "../integration/mixed.js";
 import { freePorts } from "../integration/ports.js";
 
 const COUNTER = join(dirname(BOARD), "metalraft-node-counter");
@@ -27,7 +28,7 @@ async function started(options: BoardOptions): Promise<Board> {
 }
 
 /** Types a line until its response matches. */
-function until(board: Board, line: string, wanted: RegExp): Promise<string> {
+function until(board: Pick<Board, "ask">, line: string, wanted: RegExp): Promise<string> {
   return eventually(line, async () => {
     const response = await board.ask(line);
     return wanted.test(response) ? response : undefined;
@@ -106,6 +107,22 @@ describe.skipIf(!boardIsBuilt)("boards", { timeout: 60_000 }, () => {
     expect(await counter.ask(`join ${address(1)}`)).toBe("refused: the cluster runs another machine");
     await logs(one, 'node 3 is refused: it runs another machine than this node\'s, "kv"');
     expect(await one.ask("members")).toBe(`1 voter ${address(1)}`);
+  });
+
+  it("forward to a server that leads, and join through it", async () => {
+    const cluster = await MixedCluster.plan("server", "board");
+    await cluster.start(1, { first: [1] });
+    await cluster.leader([1]);
+    await cluster.start(2);
+    const board = cluster.board(2);
+    await until(board, `join ${cluster.address(1).split(",")[0]}`, /^ok/);
+    await until(board, "put greeting hello", /^ok \d+$/);
+    expect(await cluster.leader([1, 2])).toBe(1);
+    expect(await cluster.local(1, "greeting")).toBe("hello");
+    expect(await board.ask("delete nothing")).toMatch(/^ok \d+$/);
+    const responses: string[] = [];
+    for (let i = 0; i < 11; i++) responses.push(await board.ask(`put key${i} ${"x".repeat(400)}`));
+    expect(responses.at(-1)).toBe("refused: the store is full");
   });
 
   it("run a machine in C, and return its result on the board that was asked", async () => {

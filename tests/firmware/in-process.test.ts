@@ -32,6 +32,15 @@ describe.each(["fast", "classic", "wasm2c"])("boards on the engine %s", (interpr
     expect(stdout).toMatch(/^\d{4} done, \d{3,} not done, \d{2,} unknown\n$/);
   });
 
+  it.skipIf(!existsSync(fileOf("hello")))("admit peers without a hello only with the key-value store", () => {
+    expect(run("hello").stdout.split("\n")).toEqual([
+      "the store without hellos: 3",
+      "another machine without hellos: 0",
+      "another machine with hellos: 3",
+      "",
+    ]);
+  });
+
   it.skipIf(!existsSync(fileOf("sealed")))(
     "take none of 100,000 datagrams of a stranger who has recorded theirs",
     () => {

@@ -30,12 +30,12 @@ async function until<T>(look: () => Promise<T | undefined>): Promise<T> {
   }
 }
 
-async function boards(): Promise<Board[]> {
+async function boards(program = FAILING): Promise<Board[]> {
   const folder = temporaryFolder();
   const ports = await freePorts(IDS.length);
   const members = IDS.map((id, i) => `${id}=127.0.0.1:${ports[i]}`).join();
   const all = IDS.map((id, i) => {
-    return new Board({ id, cluster: 9n, port: ports[i] ?? 0, flash: join(folder, `${id}`), members, program: FAILING });
+    return new Board({ id, cluster: 9n, port: ports[i] ?? 0, flash: join(folder, `${id}`), members, program });
   });
   await Promise.all(all.map((board) => board.start()));
   return all;
@@ -91,3 +91,18 @@ describe.skipIf(!existsSync(FAILING)).each(FAULTS)("a board that is told %s", (f
     expect(all.map(({ lives }) => lives)).toEqual(all.map((board) => (board === failing ? 2 : 1)));
   });
 });
+
+const COMPILED = join(dirname(BOARD), "../posix-wasm2c/metalraft-node-faults");
+
+it.skipIf(!existsSync(COMPILED))(
+  "a compiled core traps when it reaches beyond its memory, and the board starts again",
+  async () => {
+    const all = await boards(COMPILED);
+    await write(all, "key", "before");
+    const leader = await leaderOf(all);
+    leader.tell("test-trap");
+    await until(async () => leader.lives === 2 || undefined);
+    expect(leader.log).toMatch(/the core trapped.*out of bounds memory access/);
+    await write(all, "key", "after");
+  },
+);

@@ -91,12 +91,12 @@ describe.each(ENGINES)("rv32, engine %s", (interpreter) => {
     expect(runOn(new Uint8Array(0), { do: "last" }, "faults")).toEqual({ status: OK, complaint: "" });
   });
 
-  test.runIf(built && interpreter !== "wasm2c")(
-    "loads and stores trap where they reach beyond linear memory, and only there",
-    () => {
+  // The compiled engine runs no module that it was not built with: wasm-machine.test.ts and restart.test.ts have its bounds.
+  if (interpreter !== "wasm2c") {
+    test.skipIf(!built)("loads and stores trap where they reach beyond linear memory, and only there", () => {
       expect(runOn(new Uint8Array(0), {}, "bounds")).toEqual({ status: OK, complaint: "" });
-    },
-  );
+    });
+  }
 
   test.skipIf(!built)("a leader commits in the board's RAM", () => {
     const report = runBench(interpreter, { members: 5 });

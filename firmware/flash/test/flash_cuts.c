@@ -1,7 +1,7 @@
 /*
  * Cuts power at every program and every erase of a run of operations, and at every byte or unit of each program
  * (argument: how far apart), and opens the log from what is left each time. What was answered OK must be there; what was
- * under way must be there whole or not at all, of a run of entries a prefix. From some of the cuts the run goes on in a
+ * in flight must be there whole or not at all, of a run of entries a prefix. From some of the cuts the run goes on in a
  * copy, so that a log that was recovered is written to again.
  *
  * usage: flash_cuts OPERATIONS STEP SECTOR_SIZE SECTORS MAX_ENTRY IMAGE_BYTES SEED [encrypted]
@@ -14,7 +14,7 @@
 #include "nor_model.h"
 
 #define MAX_BYTES (256u * 1024u)
-/* One cut in so many is gone on from: chance decides which. */
+/* One cut in so many is gone on from: randomness decides which. */
 #define GO_ON_EVERY 61u
 
 static uint8_t cells[MAX_BYTES], copy[MAX_BYTES];
@@ -23,7 +23,7 @@ static mr_flash_log live, recovered;
 static mr_flash_config config = {UINT64_C(0x1122334455667788), 3, 0, 0};
 static uint64_t random_state = 1;
 
-/* The model before and after the operation under way. */
+/* The model before and after the operation in flight. */
 static log_model before, then;
 static uint64_t operation;
 static uint32_t step;

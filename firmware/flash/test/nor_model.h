@@ -42,7 +42,7 @@ struct nor_model {
 
 void nor_init(nor_model *nor, uint8_t *cells, uint32_t sector_size, uint32_t sector_count);
 
-/* xorshift64*: the tests' only source of chance. */
+/* xorshift64*: the tests' only source of randomness. */
 uint64_t nor_random(uint64_t *state);
 
 #endif

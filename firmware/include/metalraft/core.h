@@ -61,24 +61,24 @@ typedef struct metalraft_fault {
  * during the call. No function may call into the same node. All functions have to be there.
  */
 typedef struct metalraft_effects {
-  /* Storage effects answer a METALRAFT_STORAGE_ANSWER_*. */
+  /* Storage effects return a METALRAFT_STORAGE_ANSWER_*. */
   int32_t (*hard_state)(void *context, uint64_t term, uint32_t vote);
   int32_t (*truncate)(void *context, uint64_t from);
   int32_t (*append)(void *context, uint64_t first, uint32_t count, uint64_t last_term, const uint8_t *entries,
                     uint32_t length);
   int32_t (*compact)(void *context, uint64_t index);
-  /* Copies whole entries: answers their bytes, 0 for later, below 0 for a failure. */
+  /* Copies whole entries: returns their bytes, 0 for later, below 0 for a failure. */
   int32_t (*read)(void *context, uint64_t index, uint32_t count, uint8_t *into, uint32_t capacity);
   void (*send)(void *context, uint32_t to, const uint8_t *message, uint32_t length, uint32_t barrier);
   void (*arm)(void *context, uint32_t kind, uint32_t delay, uint32_t jitter);
   void (*cancel)(void *context, uint32_t kind);
-  /* Answers 0, or anything else to stop the node. */
+  /* Returns 0, or anything else to stop the node. */
   int32_t (*apply)(void *context, uint64_t index, uint64_t term, const uint8_t *command, uint32_t length);
-  /* Copies a piece of the image: answers its bytes, fewer than `capacity` only where the image ends, or a
+  /* Copies a piece of the image: returns its bytes, fewer than `capacity` only where the image ends, or a
    * METALRAFT_SNAPSHOT_ANSWER_*. */
   int32_t (*read_snapshot)(void *context, uint64_t index, uint64_t offset, uint8_t *into, uint32_t capacity,
                            uint32_t witness);
-  /* Takes a chunk of an image: answers 0 if taken. After the last one the image is made durable and then reported
+  /* Takes a chunk of an image: returns 0 if taken. After the last one the image is made durable and then reported
    * with metalraft_snapshot. */
   int32_t (*write_snapshot)(void *context, uint64_t index, uint64_t term, uint64_t offset, const uint8_t *bytes,
                             uint32_t length, uint32_t last);

@@ -66,9 +66,9 @@
 /* How bytes reach the driver. */
 typedef struct metalraft_driven_stream {
   void *context;
-  /* Reads 1 to `capacity` bytes, waiting for the first: answers how many; 0: the driver is gone; below 0: failed. */
+  /* Reads 1 to `capacity` bytes, waiting for the first: returns how many; 0: the driver is gone; below 0: failed. */
   int32_t (*read)(void *context, uint8_t *into, uint32_t capacity);
-  /* Writes all of it: answers 0, below 0: failed. */
+  /* Writes all of it: returns 0, below 0: failed. */
   int32_t (*write)(void *context, const uint8_t *bytes, uint32_t length);
 } metalraft_driven_stream;
 
@@ -110,7 +110,7 @@ typedef struct metalraft_driven {
 
 /*
  * Opens the core and serves the driver until it quits or is gone. A core that cannot be opened answers every request
- * with its fault. Answers 0, or -1 when the stream failed or did not hold to the protocol.
+ * with its fault. Returns 0, or -1 when the stream failed or did not hold to the protocol.
  */
 int metalraft_driven_run(metalraft_driven *driven, const metalraft_core_options *options,
                          const metalraft_driven_stream *stream);

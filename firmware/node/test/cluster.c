@@ -12,7 +12,7 @@
 #define DATAGRAM (MR_SEAL_BYTES + MR_NODE_MESSAGE)
 /* Datagrams that wait at once: no board sends more than its window to each of the others. */
 #define WAITING 256u
-/* Turns until a cluster has settled: a bound on boards that never stop talking. */
+/* Ticks until a cluster has settled: a bound on boards that never stop talking. */
 #define MAX_TICKS 10000u
 #define CLUSTER 7u
 
@@ -226,7 +226,7 @@ mr_node *cluster_board(uint32_t id) { return &board_of(id)->node; }
 
 const mr_kv *cluster_store(uint32_t id) { return &board_of(id)->kv; }
 
-/* A tick; answers whether the board has more to do at once. */
+/* A tick; returns whether the board has more to do at once. */
 static int tick(board *own) {
   const int32_t wait = mr_node_tick(&own->node);
   if (wait < 0) cluster_give_up(own->node.problem);

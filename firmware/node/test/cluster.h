@@ -44,9 +44,9 @@ void cluster_listen(cluster_tap *tap);
 /* A stranger's datagram arrives. */
 void cluster_throw_in(uint32_t to, const uint8_t *bytes, uint32_t length);
 
-/* One turn of a board. */
+/* One tick of a board. */
 void cluster_tick(uint32_t id);
-/* Turns all boards until nothing is under way and none of them has anything to do. */
+/* Ticks all boards until nothing is in flight and none of them has anything to do. */
 void cluster_settle(void);
 /* Lets time pass, by a heartbeat interval. */
 void cluster_pass(void);

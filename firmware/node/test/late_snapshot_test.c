@@ -13,7 +13,7 @@
 enum { LEADER = 1, LATE = 2, OTHER = 3, ADDED = 4, MEMBERS = 3 };
 
 /* Commands that are proposed together, and so leave in one message. To a board that has not shown how fast its line is, some
- * 1 KiB may be under way: five such messages. */
+ * 1 KiB may be in flight: five such messages. */
 #define BATCH 4u
 #define KEYS 8u
 /* How many entries are missing until the leader takes a snapshot when messages begin to be held up: more than those that are

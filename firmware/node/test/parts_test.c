@@ -13,7 +13,7 @@ static void expect(int holds, const char *what) {
   failures++;
 }
 
-/* Types a text; answers what its last byte was answered with. */
+/* Types a text; returns what its last byte was answered with. */
 static mr_line_answer type(mr_line *line, const char *text) {
   mr_line_answer answer = MR_LINE_OPEN;
   while (*text != '\0') answer = mr_line_take(line, *text++);

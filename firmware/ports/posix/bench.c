@@ -166,7 +166,7 @@ static void elect(void) {
   if (nodes[LEADER - 1].node.state->role != METALRAFT_ROLE_LEADER) fail("no leader was elected");
 }
 
-/* Commits so many commands; answers the nanoseconds that it took. */
+/* Commits so many commands; returns the nanoseconds that it took. */
 static uint64_t commit(const posix_bench *bench, uint32_t commits) {
   static const uint8_t command[POSIX_BENCH_PAYLOAD] = {7};
   metalraft_core_node *leader = &nodes[LEADER - 1].node;

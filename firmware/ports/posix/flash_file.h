@@ -13,7 +13,7 @@ typedef struct posix_flash {
   int file;
 } posix_flash;
 
-/* Opens the file, or makes it, erased, and keeps others out. Answers NULL, or what is wrong. */
+/* Opens the file, or makes it, erased, and keeps others out. Returns NULL, or what is wrong. */
 const char *posix_flash_open(posix_flash *flash, const char *path);
 
 #endif

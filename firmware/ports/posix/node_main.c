@@ -103,7 +103,7 @@ static int start_node(void) {
 
 #ifdef METALRAFT_NODE_FAULTS
 /* Only in the build for the tests: "test-trap" moves the node out of its memory, so that the core traps at the next call;
- * "test-invariant" breaks a rule of its arena. Answers whether the line was one of these. */
+ * "test-invariant" breaks a rule of its arena. Returns whether the line was one of these. */
 static int provoke(const char *text) {
   if (strcmp(text, "test-trap") == 0) {
     node.core.handle = UINT32_MAX - 7;
@@ -122,7 +122,7 @@ static int provoke(const char *text) {
 }
 #endif
 
-/* Takes what standard input has. Answers 0 at its end. */
+/* Takes what standard input has. Returns 0 at its end. */
 static int take_input(void) {
   char bytes[256];
   const ssize_t length = read(STDIN_FILENO, bytes, sizeof bytes);
@@ -135,7 +135,7 @@ static int take_input(void) {
   return 1;
 }
 
-/* Runs until standard input ends or the node fails; answers whether it was the former. */
+/* Runs until standard input ends or the node fails; returns whether it was the former. */
 static int run(uint64_t *ticks) {
   struct pollfd waits[2] = {{STDIN_FILENO, POLLIN, 0}, {udp.socket, POLLIN, 0}};
   for (;;) {
@@ -147,7 +147,7 @@ static int run(uint64_t *ticks) {
   }
 }
 
-/* Runs the node, from its flash again when the core trapped. Answers the process's exit status. */
+/* Runs the node, from its flash again when the core trapped. Returns the process's exit status. */
 static int live(void) {
   char started[200];
   for (int restarts = 0; restarts < MAX_RESTARTS; restarts++) {

@@ -18,7 +18,7 @@ typedef struct posix_options {
 
 extern const char posix_usage[];
 
-/* Reads the arguments. Answers 0, or -1 after it has said on standard error what is wrong. */
+/* Reads the arguments. Returns 0, or -1 after it has said on standard error what is wrong. */
 int posix_read_options(posix_options *options, int count, char **arguments);
 
 #endif

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Reads a file of less than `capacity` bytes. Answers how many; `capacity` if it is longer, 0 if it cannot be read. */
+/* Reads a file of less than `capacity` bytes. Returns how many; `capacity` if it is longer, 0 if it cannot be read. */
 static size_t read_file(const char *path, void *into, size_t capacity) {
   FILE *file = fopen(path, "rb");
   if (file == NULL) return 0;

@@ -1,11 +1,11 @@
-/* The key of a cluster whose datagrams are sealed, from a file, and chance from the system. */
+/* The key of a cluster whose datagrams are sealed, from a file, and randomness from the system. */
 #ifndef POSIX_SECRETS_H
 #define POSIX_SECRETS_H
 
 #include "flags.h"
 #include "seal.h"
 
-/* Begins with the keys that the options name. Answers NULL, or what is wrong. */
+/* Begins with the keys that the options name. Returns NULL, or what is wrong. */
 const char *posix_begin_seal(mr_seal *seal, const mr_flags *options);
 
 #endif

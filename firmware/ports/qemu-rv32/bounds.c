@@ -77,7 +77,7 @@ static bool complain(const char *what, uint32_t address, uint32_t offset, const 
   return false;
 }
 
-/* Does the module's access at an address; answers whether what had to happen did. */
+/* Does the module's access at an address; returns whether what had to happen did. */
 static bool try_address(wasm_exec_env_t environment, wasm_function_inst_t function, uint32_t address, uint32_t offset,
                         const access *made, uint64_t size) {
   const bool is_inside = (uint64_t)address + offset + made->bytes <= size;

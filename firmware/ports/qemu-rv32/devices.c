@@ -89,7 +89,7 @@ uint64_t devices_date(void) {
   return (uint64_t)*devices_register(DATE + 4) << 32 | low;
 }
 
-/* Gives the console what it takes at once. Answers whether that was all. */
+/* Gives the console what it takes at once. Returns whether that was all. */
 static int let_out(void) {
   while (taken_out != put_in) {
     if ((*console_register(STATE) & HAS_ROOM) == 0) return 0;

@@ -9,7 +9,7 @@
 
 #include <stdint.h>
 
-/* Listens on a port. Answers NULL, or what is wrong. */
+/* Listens on a port. Returns NULL, or what is wrong. */
 const char *network_open(uint16_t port);
 
 uint32_t network_receive(void *context, uint8_t *into, uint32_t capacity);
@@ -17,7 +17,7 @@ void network_note_sender(void *context, uint32_t member);
 void network_send(void *context, uint32_t to, const uint8_t *datagram, uint32_t length);
 void network_reply(void *context, const uint8_t *datagram, uint32_t length);
 uint32_t network_last_sender(void *context);
-/* An address is "IPv4:port", up to a comma. Answers 0 if it cannot be used. */
+/* An address is "IPv4:port", up to a comma. Returns 0 if it cannot be used. */
 int network_locate(void *context, uint32_t member, const uint8_t *address, uint32_t length);
 
 /* To be called after each sleep. */

@@ -80,7 +80,7 @@ static const mr_platform platform = {
     .flash = &nor_flash,
 };
 
-/* Reads less than `capacity` bytes of a file of the machine that emulates the board. Answers how many, or -1. */
+/* Reads less than `capacity` bytes of a file of the machine that emulates the board. Returns how many, or -1. */
 static int read_host_file(const char *name, void *into, size_t capacity) {
   const int file = semihosting_open(name, SEMIHOSTING_READ);
   const int length = file < 0 ? -1 : semihosting_read(file, into, capacity);
@@ -88,7 +88,7 @@ static int read_host_file(const char *name, void *into, size_t capacity) {
   return length;
 }
 
-/* Begins with the cluster's key for datagrams. Key and chance come from the machine that emulates the board. */
+/* Begins with the cluster's key for datagrams. Key and randomness come from the machine that emulates the board. */
 static void begin_seal(const metalraft_plan *plan, const char *file) {
   char keys[MR_SEAL_KEYS_TEXT];
   uint8_t seed[MR_SEAL_KEY];
@@ -199,7 +199,7 @@ static char *command(void) {
   return end == NULL ? line.text : end + 1;
 }
 
-/* What this port alone answers: "memory", what was used of it; "restart", as after a loss of power. Answers whether the line
+/* What this port alone answers: "memory", what was used of it; "restart", as after a loss of power. Returns whether the line
  * was one of these. */
 static int do_own(void) {
   char description[BOARD_DESCRIPTION] = "ok";
@@ -235,7 +235,7 @@ __attribute__((noreturn)) static void stay(const char *problem) {
   }
 }
 
-/* Runs until the node fails; answers why. */
+/* Runs until the node fails; returns why. */
 static const char *run(void) {
   for (;;) {
     const int32_t wait = mr_node_tick(&node);

@@ -37,7 +37,7 @@ static uint32_t place_of(uint32_t address) {
   return BANK + address / NOR_FLASH_SECTOR * BLOCK + address % NOR_FLASH_SECTOR;
 }
 
-/* Waits until both chips are done. Answers 0, or -1 if one failed. */
+/* Waits until both chips are done. Returns 0, or -1 if one failed. */
 static int wait_at(uint32_t place) {
   const uint64_t until = devices_now() + PATIENCE;
   for (;;) {

@@ -13,7 +13,7 @@
 
 extern const mr_flash_device nor_flash;
 
-/* Answers NULL, or why the flash cannot be used. */
+/* Returns NULL, or why the flash cannot be used. */
 const char *nor_flash_open(void);
 
 #endif

@@ -14,21 +14,21 @@ enum { SEMIHOSTING_READ = 1, SEMIHOSTING_WRITE = 5 };
 /* Name of the host's own console. Opened for reading it is standard input, for writing standard output. */
 #define SEMIHOSTING_CONSOLE ":tt"
 
-/* Opens a file of the host. Answers its handle, or a negative number. */
+/* Opens a file of the host. Returns its handle, or a negative number. */
 int semihosting_open(const char *name, int mode);
 
 void semihosting_close(int handle);
 
-/* Reads what is there, waiting for the first byte. Answers how many bytes, 0 at the end, or a negative number. */
+/* Reads what is there, waiting for the first byte. Returns how many bytes, 0 at the end, or a negative number. */
 int semihosting_read(int handle, void *into, size_t capacity);
 
-/* Writes all bytes. Answers whether the host took them. */
+/* Writes all bytes. Returns whether the host took them. */
 bool semihosting_write(int handle, const void *bytes, size_t length);
 
 /* Writes a text to the host's console, unbuffered. */
 void semihosting_print(const char *text);
 
-/* The command line that the emulator was given for this program, words parted by blanks. Answers whether it fits. */
+/* The command line that the emulator was given for this program, words parted by blanks. Returns whether it fits. */
 bool semihosting_command_line(char *into, size_t capacity);
 
 /* Ends the emulation with an exit status. */

@@ -122,7 +122,7 @@ static void open_queue(queue *opened, uint32_t number) {
   *at(QUEUE_READY) = 1;
 }
 
-/* Agrees on the features. Answers whether the card has what is needed. */
+/* Agrees on the features. Returns whether the card has what is needed. */
 static int agree(void) {
   *at(STATUS) = 0;
   *at(STATUS) = ACKNOWLEDGE | DRIVER;

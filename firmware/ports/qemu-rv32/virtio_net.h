@@ -11,7 +11,7 @@
 #define VIRTIO_NET_FRAME 1514u
 #define VIRTIO_NET_MAC 6u
 
-/* Answers NULL, or why the card cannot be used. */
+/* Returns NULL, or why the card cannot be used. */
 const char *virtio_net_open(uint8_t mac[VIRTIO_NET_MAC]);
 
 /* The oldest frame that has come, or NULL. It has to be given back before the next one is taken. */

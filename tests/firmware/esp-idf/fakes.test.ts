@@ -1,7 +1,7 @@
 /** The component and its example, built by their own CMakeLists.txt, on fakes of ESP-IDF: firmware/ports/esp-idf/test/. */
 
 import { execFileSync, spawn } from "node:child_process";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
@@ -98,22 +98,28 @@ async function loneBoard(hardware = newHardware(), program?: string): Promise<{ 
   return { board: await new FakeBoard(hardware).setUp({ id: 1, port, members: `1=127.0.0.1:${port}` }, program), port };
 }
 
+/** Builds the project with these settings in a directory of the folder. */
+function build(name: string, chosen: Readonly<Record<string, string>>, target = "all"): void {
+  const directory = join(folder, name);
+  mkdirSync(directory);
+  writeSdkconfig(directory, "esp32c3", chosen);
+  const settings = {
+    WAMR_INCLUDE: join(WAMR ?? "", "core/iwasm/include"),
+    WAMR_LIBRARY: join(BUILT, "libvmlib.a"),
+    MBEDTLS_ROOT: rootOf("MBEDTLS"),
+    MBEDTLS_LIBRARY: join(BUILT, "parts/seal/libmr_mbedtls.a"),
+    SDKCONFIG: directory,
+    PARTITION: partition("raftlog").size,
+  };
+  const given = Object.entries(settings).map(([setting, value]) => `-D${setting}=${value}`);
+  execFileSync("cmake", ["-S", join(PROJECT, "test"), "-B", directory, ...given], { stdio: "pipe" });
+  execFileSync("cmake", ["--build", directory, "--parallel", "2", "--target", target], { stdio: "pipe" });
+}
+
 describe.skipIf(WAMR === undefined)("on fakes of ESP-IDF", () => {
   beforeAll(() => {
     folder = mkdtempSync(join(tmpdir(), "metalraft-esp-idf-"));
-    writeSdkconfig(folder, "esp32c3", CHOSEN);
-    const settings = {
-      WAMR_INCLUDE: join(WAMR ?? "", "core/iwasm/include"),
-      WAMR_LIBRARY: join(BUILT, "libvmlib.a"),
-      MBEDTLS_ROOT: rootOf("MBEDTLS"),
-      MBEDTLS_LIBRARY: join(BUILT, "parts/seal/libmr_mbedtls.a"),
-      SDKCONFIG: folder,
-      PARTITION: partition("raftlog").size,
-    };
-    const given = Object.entries(settings).map(([name, value]) => `-D${name}=${value}`);
-    const build = join(folder, "build");
-    execFileSync("cmake", ["-S", join(PROJECT, "test"), "-B", build, ...given], { stdio: "pipe" });
-    execFileSync("cmake", ["--build", build, "--parallel", "2"], { stdio: "pipe" });
+    build("build", CHOSEN);
   }, 300_000);
   afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
@@ -202,6 +208,15 @@ describe.skipIf(WAMR === undefined)("on fakes of ESP-IDF", () => {
       expect(await board.type("local a")).toMatch(/^value \d+ 1$/);
     }
   }, 60_000);
+
+  it("the thermostat runs compiled, in the default pool", async () => {
+    const { METALRAFT_POOL_KIB: _, ...chosen } = CHOSEN;
+    const machine = `"${join(BUILT, "../machines/thermostat.wasm")}"`;
+    build("compiled", { ...chosen, METALRAFT_ENGINE_WASM2C: "y", METALRAFT_MACHINE_FILE: machine }, "example");
+    const { board } = await loneBoard(newHardware(), "../compiled/example");
+    expect(await board.type("propose set 21.5")).toMatch(/^ok \d+ set 21.5, measured 20.0, heating$/);
+    expect(board.log).toContain("wasm2c engine");
+  }, 300_000);
 
   it("erase log also takes the id away", async () => {
     const { board } = await loneBoard();

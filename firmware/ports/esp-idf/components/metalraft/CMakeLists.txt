@@ -36,7 +36,15 @@ if(NOT "${CONFIG_METALRAFT_MACHINE_FILE}" STREQUAL "")
     message(FATAL_ERROR "${machine} is not there: make it with metalraft machine build")
   endif()
   metalraft_embed(${COMPONENT_LIB} metalraft_machine_file ${machine})
-  target_compile_definitions(${COMPONENT_LIB} PRIVATE METALRAFT_HAS_MACHINE_FILE)
+  # The file ends with the size of its memory, a u32 below 65536. The pool is sized by both.
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${machine})
+  file(SIZE ${machine} file_bytes)
+  file(READ ${machine} content HEX)
+  if(NOT content MATCHES "(..)(..)0000$")
+    message(FATAL_ERROR "${machine} is not a machine: make it with metalraft machine build")
+  endif()
+  target_compile_definitions(${COMPONENT_LIB} PRIVATE
+    MACHINE_FILE_BYTES=${file_bytes} MACHINE_MEMORY_BYTES=0x${CMAKE_MATCH_2}${CMAKE_MATCH_1})
 endif()
 metalraft_engine(${COMPONENT_LIB} ${engine} ${module} ${machine})
 

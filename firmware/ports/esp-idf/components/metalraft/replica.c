@@ -23,6 +23,26 @@
 #define BUSY_TICKS 8
 #define PAUSE (1000000 / CONFIG_FREERTOS_HZ)
 
+/* The engine's pool: what the emulated board needs (`memory` on its console), and a few KiB. */
+#if defined(CONFIG_METALRAFT_ENGINE_WASM2C)
+#define CORE_POOL_BYTES (METALRAFT_ARENA_BYTES + 2048)
+#define MACHINE_POOL_BYTES (1024 + 2 * MACHINE_MEMORY_BYTES)
+#elif defined(CONFIG_WAMR_INTERP_FAST)
+#define CORE_POOL_BYTES (96 * 1024)
+#define MACHINE_POOL_BYTES (6 * 1024 + 4 * MACHINE_FILE_BYTES + MACHINE_MEMORY_BYTES)
+#else
+#define CORE_POOL_BYTES (56 * 1024)
+#define MACHINE_POOL_BYTES (19 * 1024 + 2 * MACHINE_FILE_BYTES + MACHINE_MEMORY_BYTES)
+#endif
+
+#if CONFIG_METALRAFT_POOL_KIB > 0
+#define POOL_BYTES (CONFIG_METALRAFT_POOL_KIB * 1024)
+#elif defined(MACHINE_FILE_BYTES)
+#define POOL_BYTES (CORE_POOL_BYTES + MACHINE_POOL_BYTES)
+#else
+#define POOL_BYTES CORE_POOL_BYTES
+#endif
+
 static const char tag[] = "metalraft";
 
 /* Guarded by the lock. */
@@ -36,7 +56,7 @@ static char problem[MR_NODE_PROBLEM];
 /* The thread's own. */
 static __thread bool is_own_thread;
 static metalraft_replica_config config;
-static uint64_t pool[CONFIG_METALRAFT_POOL_KIB * 1024 / sizeof(uint64_t)];
+static uint64_t pool[POOL_BYTES / sizeof(uint64_t)];
 static metalraft_core core;
 static mr_node node;
 static mr_console console;
@@ -283,7 +303,7 @@ void replica_complete(replica_call *call) {
 mr_console *replica_own_console(void) { return is_own_thread ? &console : NULL; }
 
 const metalraft_machine *metalraft_configured_machine(void) {
-#ifdef METALRAFT_HAS_MACHINE_FILE
+#ifdef MACHINE_FILE_BYTES
   return metalraft_wasm_machine(metalraft_machine_file, metalraft_machine_file_bytes);
 #else
   return metalraft_store_machine();
