@@ -17,10 +17,14 @@ const MAX_RESULTS = 1_000_000;
 const KEYS_PER_STEP = 1000;
 
 /** Pauses between its steps. @throws {StoreError} if the transaction may take too long */
-export function* checkCost(txn: TxnRequest, history: KeyHistory): Generator<undefined, void> {
+export function* checkCost(
+  txn: TxnRequest,
+  history: KeyHistory,
+  allowedVisits = MAX_VISITS,
+): Generator<undefined, void> {
   const ranges = costOf(txn, () => 1);
   if (ranges === 0) return;
-  const maxVisits = MAX_VISITS + 2 * history.size;
+  const maxVisits = allowedVisits + 2 * history.size;
   const maxResults = MAX_RESULTS + history.size;
   // Each range may also cover all keys that the transaction puts.
   const puts = putsOf(txn);

@@ -50,7 +50,7 @@ test("a transaction is refused by the keys that it would visit or return, tombst
   expect(check(txnOf(Array(128).fill({ kind: "range", request: ALL })))).toThrow("would return more than");
   expect(check(txnOf(Array(128).fill({ kind: "range", request: { ...ALL, limit: 10 } })))).not.toThrow();
   for (let at = 0; at < 20_000; at++) space.delete({ key: keyAt(at), index: 2, revision: 2 });
-  expect(check(comparisons(64, 64))).toThrow("with deleted ones");
+  expect(() => [...checkCost(comparisons(4, 4), space.history, 100_000)]).toThrow("with deleted ones");
   const elsewhere = { ...EXISTS, key: Buffer.from("m"), end: Buffer.from("n") };
   expect(check(nested(64, txnOf([], Array(64).fill(elsewhere))))).not.toThrow();
 });
