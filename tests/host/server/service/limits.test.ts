@@ -56,21 +56,13 @@ test("a transaction is refused by the keys that it would visit or return, tombst
 });
 
 test("a transaction whose client has timed out pins no history", async () => {
-  const { backend, catchUp, findLeader, store } = startingStore();
+  const { catchUp, findLeader, store } = startingStore();
   findLeader();
   await catchUp();
   for (let at = 0; at < 2000; at++) await store.put({ key: keyAt(at), value: ALL.key });
-  const { propose } = backend;
-  let apply = () => Promise.resolve();
-  backend.propose = async (request, limits) => {
-    apply = () => propose(request, limits);
-  };
-  const answer = store.txn(txnOf([{ kind: "range", request: ALL }], [EXISTS]), { deadline: performance.now() + 50 });
-  // The deadline passes between two steps of the entry.
-  await new Promise((resolve) => setTimeout(resolve, 5));
-  await apply();
-  await expect(answer).rejects.toMatchObject({ code: "ErrTimeout" });
-  backend.propose = propose;
+  // This backend takes one step of an entry, and the others only before the next entry: the deadline passes in between.
+  const txn = txnOf([{ kind: "range", request: ALL }], [EXISTS]);
+  await expect(store.txn(txn, { deadline: performance.now() + 20 })).rejects.toMatchObject({ code: "ErrTimeout" });
   for (let at = 0; at < 20; at++) await store.put({ key: ALL.key, value: new Uint8Array(MIB) });
   await store.compact(store.status().header.revision, { physical: true });
   expect(store.status().sizeInUseBytes).toBeLessThan(3 * MIB);
