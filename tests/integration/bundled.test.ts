@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type BuildOptions, build } from "esbuild";
 import { expect, it, onTestFinished } from "vitest";
-import { ON_DISK, projectWithPrograms, run, threePorts } from "../runtimes/programs.js";
+import { IN_MEMORY, ON_DISK, projectWithPrograms, run, threePorts } from "../runtimes/programs.js";
 import { EXAMPLE_TIMEOUT } from "./example.js";
 
 /** Bundles a program into a folder with nothing else, and runs it. */
@@ -29,3 +29,10 @@ it.each(["cjs", "esm"] as const)(
     expect(await runBundled(SERVER, { platform: "node", format })).toBe("ran");
   },
 );
+
+it("a bundle for browsers needs nothing of Node", { timeout: EXAMPLE_TIMEOUT }, async () => {
+  const banner = { js: "delete globalThis.setImmediate; delete globalThis.Buffer;" };
+  expect(
+    await runBundled(`import { inMemory } from "./in-memory.mjs"; inMemory().then(console.log);`, { banner }),
+  ).toBe(IN_MEMORY);
+});
