@@ -34,6 +34,8 @@ export type Place =
 export class SessionTable {
   readonly #limits: SessionLimits;
   readonly #sessions = new Map<number, Session>();
+  /** If set, it is the last in the map already. */
+  #lastUsed: Session | undefined;
 
   constructor(limits: SessionLimits) {
     this.#limits = limits;
@@ -59,6 +61,7 @@ export class SessionTable {
       if (this.#sessions.size < this.#limits.maxSessions) break;
       this.#sessions.delete(oldest);
     }
+    this.#lastUsed = undefined;
     this.#sessions.set(id, { id, used: now, lowest: 1, answers: new Map(), bytes: 0 });
     return undefined;
   }
@@ -126,8 +129,11 @@ export class SessionTable {
     const session = this.#sessions.get(id);
     if (session === undefined) return undefined;
     // After all others, because the map is in the order of use.
-    this.#sessions.delete(id);
-    this.#sessions.set(id, session);
+    if (session !== this.#lastUsed) {
+      this.#sessions.delete(id);
+      this.#sessions.set(id, session);
+      this.#lastUsed = session;
+    }
     session.used = now;
     if (lowest > session.lowest) acknowledge(session, lowest);
     return session;

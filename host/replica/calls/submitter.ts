@@ -277,7 +277,7 @@ export class Submitter implements SessionClient {
   }
 
   #settle(pending: Pending, outcome: Outcome): void {
-    if (!this.#parked.delete(pending)) this.#vacate(pending);
+    if (this.#parked.size === 0 || !this.#parked.delete(pending)) this.#vacate(pending);
     this.#options.limits.release(pending.admission);
     if ("error" in outcome) pending.reject(outcome.error);
     else pending.resolve(outcome.result);

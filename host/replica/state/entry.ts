@@ -54,8 +54,20 @@ export interface Entry {
   readonly body: Uint8Array;
 }
 
+/** Small entries share slabs, because a buffer of its own costs more than the rest of an entry's way into the log. */
+const SLAB_BYTES = 8 << 10;
+let slab = new ArrayBuffer(0);
+let slabUsed = 0;
+
+function allocate(bytes: number): Uint8Array {
+  if (bytes > SLAB_BYTES / 4) return new Uint8Array(bytes);
+  if (slabUsed + bytes > slab.byteLength) [slab, slabUsed] = [new ArrayBuffer(SLAB_BYTES), 0];
+  slabUsed += bytes;
+  return new Uint8Array(slab, slabUsed - bytes, bytes);
+}
+
 export function encodeEntry(kind: number, body: Uint8Array, name: Uint8Array = NO_NAME): Uint8Array {
-  const entry = new Uint8Array(HEADER_BYTES + name.length + body.length);
+  const entry = allocate(HEADER_BYTES + name.length + body.length);
   entry[0] = MARK;
   entry[1] = FORMAT;
   entry[KIND] = kind;
@@ -98,9 +110,22 @@ export function decodeEntry(bytes: Uint8Array): Entry {
     session: view.getFloat64(SESSION, true),
     sequence: view.getFloat64(SEQUENCE, true),
     lowest: view.getFloat64(LOWEST, true),
-    name: decoder.decode(bytes.subarray(HEADER_BYTES, bodyOffset)),
+    name: nameOf(bytes, bodyOffset),
     body: bytes.subarray(bodyOffset),
   };
+}
+
+let lastName = "";
+
+/** Most entries have the name of the one before. */
+function nameOf(entry: Uint8Array, end: number): string {
+  let isSame = end - HEADER_BYTES === lastName.length;
+  for (let at = HEADER_BYTES; isSame && at < end; at++) {
+    const byte = entry[at] ?? 0;
+    isSame = byte < 0x80 && byte === lastName.charCodeAt(at - HEADER_BYTES);
+  }
+  if (!isSame) lastName = decoder.decode(entry.subarray(HEADER_BYTES, end));
+  return lastName;
 }
 
 /** The generator is part of the format: a later release must draw the same numbers from the same entry. */
@@ -118,5 +143,5 @@ function scramble(value: number): number {
 }
 
 function viewOf(bytes: Uint8Array): DataView {
-  return new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  return new DataView(bytes.buffer, bytes.byteOffset, HEADER_BYTES);
 }

@@ -238,8 +238,9 @@ export class Interpreter {
     }
     const input = decodeData(entry.body);
     let answer: Uint8Array;
+    let result: unknown;
     try {
-      const result = handler.call(machine.commands, state, input, contextOf(entry, index, this.#time));
+      result = handler.call(machine.commands, state, input, contextOf(entry, index, this.#time));
       if (isPromise(result)) {
         const encoded = Promise.resolve(result).then((value) => encodeResult(name, value));
         if (durability !== undefined)
@@ -251,21 +252,21 @@ export class Interpreter {
     } catch (error) {
       return failed(error);
     }
-    this.#complete(entry, index, place.keep, answer);
+    this.#complete(entry, index, place.keep, answer, typeof result === "object" ? undefined : { result });
   }
 
-  /** @param thrown the error itself, which keeps its class and its stack for a caller on this member */
+  /** @param own for a caller on this member: a result that needs no copy, or the error itself with its class and its stack */
   #complete(
     entry: Entry,
     index: number,
     keep: (answer: Uint8Array) => void,
     answer: Uint8Array,
-    thrown?: Outcome,
+    own?: Outcome,
   ): void {
     const { observer, onChange, store } = this.#options;
     keep(answer);
     if (entry.session === this.client?.session) {
-      this.#notifications.push(() => this.client?.completed(entry.sequence, thrown ?? decodeOutcome(answer)));
+      this.#notifications.push(() => this.client?.completed(entry.sequence, own ?? decodeOutcome(answer)));
     }
     observer?.applied?.(this.#describe(entry, index, answer), store.state);
     const listener = onChange();

@@ -7,11 +7,21 @@ const THREW = 1;
 const THREW_ERROR = 2;
 const NO_RESULT = encodeData([RETURNED]);
 
+/** An array of two items, RETURNED, and the mark of a 64-bit float. */
+const NUMBER_PREFIX = [0x82, RETURNED, 0xfb];
+const NUMBER = Uint8Array.of(...NUMBER_PREFIX, 0, 0, 0, 0, 0, 0, 0, 0);
+const NUMBER_VIEW = new DataView(NUMBER.buffer, NUMBER_PREFIX.length);
+
 export type Outcome = { readonly result: unknown } | { readonly error: unknown };
 
 /** @throws {DataError} if the result is not plain data */
 export function encodeResult(command: string, result: unknown): Uint8Array {
   if (result === undefined) return NO_RESULT;
+  // Every member stores every result, and the encoder takes a new buffer for each call.
+  if (typeof result === "number") {
+    NUMBER_VIEW.setFloat64(0, result);
+    return NUMBER.slice();
+  }
   checkData(result, `command "${command}" has taken effect, but cannot return its result`, "result");
   return encodeData([RETURNED, result]);
 }
