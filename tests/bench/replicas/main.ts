@@ -15,6 +15,7 @@ import { freePorts } from "../../integration/ports.js";
 import { BenchError, BUILT, build, expectTools } from "../programs.js";
 
 const IN_FLIGHT = [1, 64, 1024] as const;
+const STATE_MB = 100;
 const ELECTION_MS = 60_000;
 const MEMBER = fileURLToPath(new URL("member.js", import.meta.url));
 const PEERS = `${BUILT}/replica-peers`;
@@ -90,6 +91,8 @@ async function measure(system: System, ms: number): Promise<void> {
       }
       printLine(`${system.name}, at the ${role}`, rates);
     }
+    if (system === OWN[0])
+      process.stdout.write(`  ${await (await findMember(members, "leader")).ask(`snapshot ${STATE_MB}`)}\n`);
   } finally {
     await Promise.all(members.map((member) => member.end()));
     rmSync(folder, { recursive: true, force: true });

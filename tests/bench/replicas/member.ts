@@ -2,7 +2,7 @@
  * One member of `npm run bench -- --replicas`. Arguments: "replica" or "node", the id, a folder, and the three addresses.
  *
  * Like the members in peers/, it answers each line of its input: "role" with "leader", "follower" or "none"; and "load N MS" with the commands
- * a second that it completes while it keeps N in flight for MS ms.
+ * a second that it completes while it keeps N in flight for MS ms. A replica also answers "snapshot MB" with a sentence about a snapshot of so large a state.
  */
 
 import { createInterface } from "node:readline";
@@ -19,23 +19,40 @@ import {
 
 const COMMAND = new Uint8Array(128).fill(7);
 
+/** Each takes about 200 bytes in a snapshot. */
+const RECORDS_PER_MB = 5000;
+
 const [kind, idText, folder = "", ...addresses] = process.argv.slice(2);
 const id = Number(idText);
 
 interface Member {
   readonly node: Pick<RaftNode<unknown>, "status" | "stop">;
   submit(): Promise<unknown>;
+  snapshot?(megabytes: number): Promise<string>;
 }
 
 async function startAsReplica(): Promise<Member> {
   const counter = defineMachine({
     name: "counter",
-    initial: () => ({ bytes: 0 }),
-    commands: { count: (state, command: Uint8Array) => (state.bytes += command.length) },
+    initial: () => ({ bytes: 0, records: new Map<number, { text: string }>() }),
+    commands: {
+      count: (state, command: Uint8Array) => (state.bytes += command.length),
+      grow({ records }) {
+        for (let count = 0; count < RECORDS_PER_MB; count++)
+          records.set(records.size, { text: String(records.size).padEnd(188) });
+      },
+    },
   });
   const members = Object.fromEntries(addresses.map((address, at) => [at + 1, address]));
   const { commands, node } = await startReplica(counter, { id, data: folder, members });
-  return { node, submit: () => commands.count(COMMAND) };
+  const snapshot = async (megabytes: number) => {
+    for (let count = 0; count < megabytes; count++) await commands.grow();
+    const [term, began] = [node.term, performance.now()];
+    const { bytes } = await node.snapshot();
+    const outcome = node.isLeader && node.term === term ? "stays" : "CHANGES";
+    return `a snapshot of ${Math.round(bytes / 1e6)} MB takes ${Math.round(performance.now() - began)} ms, and the leader ${outcome}`;
+  };
+  return { node, snapshot, submit: () => commands.count(COMMAND) };
 }
 
 async function startAsNode(): Promise<Member> {
@@ -72,10 +89,11 @@ async function load({ submit }: Member, inFlight: number, ms: number): Promise<n
 
 const member = await (kind === "replica" ? startAsReplica() : startAsNode());
 for await (const line of createInterface({ input: process.stdin })) {
-  const [verb, inFlight, ms] = line.split(" ");
+  const [verb, count, ms] = line.split(" ");
   const { leader } = member.node.status;
   const role = leader === id ? "leader" : leader === 0 ? "none" : "follower";
-  process.stdout.write(`${verb === "role" ? role : await load(member, Number(inFlight), Number(ms))}\n`);
+  const measure = () => (verb === "load" ? load(member, Number(count), Number(ms)) : member.snapshot?.(Number(count)));
+  process.stdout.write(`${verb === "role" ? role : await measure()}\n`);
 }
 await member.node.stop();
 process.exit();
