@@ -188,6 +188,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     checkCallOptions("leave()", options, ["timeout", "signal"]);
     if (this.#stopping !== undefined) throw new StoppedError("the replica has stopped");
     const { signal, timeout = this.#parts.timeout ?? DEFAULT_TIMEOUT } = options;
+    await this.#submitter.drain(this.#context.electionTimeout);
     await this.#membership.leave({ timeout, signal });
     await closeAll([() => this.#parts.record.update({ hasLeft: true }), () => this.#shutDown(false)]);
   }
@@ -320,6 +321,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     const hadLeader = this.leader !== 0;
     // A listener of the signal may call stop(), which must find this call in progress.
     queueMicrotask(() => this.#running.abort());
+    this.#submitter.seal();
     if (isGraceful && hadLeader) await this.#submitter.drain(this.#context.electionTimeout);
     this.#identity.stop();
     this.#queryRunner.close();

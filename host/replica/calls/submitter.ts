@@ -100,9 +100,13 @@ export class Submitter implements SessionClient {
     });
   }
 
-  /** Takes no further commands. Resolves when the pending ones are done, or after `ms` ms. */
-  async drain(ms: number): Promise<void> {
+  /** Takes no further commands. */
+  seal(): void {
     this.#isClosed = true;
+  }
+
+  /** Resolves when the pending commands are done, or after `ms` ms. */
+  async drain(ms: number): Promise<void> {
     if (this.#head === this.#end) return;
     await new Promise<void>((resolve) => {
       const cancel = this.#options.runtime.after(ms, resolve);

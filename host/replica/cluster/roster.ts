@@ -53,7 +53,7 @@ export class Roster {
       void this.#noteLog();
     });
     serve<Storages, Description>(context, RequestKind.DESCRIBE, async (storages, from) => {
-      await this.#merge(storages);
+      await this.#merge(storages, from);
       if (!this.#confirmed.has(from)) this.#wake.abort();
       return { storages: context.record.facts.storages, release };
     });
@@ -131,20 +131,21 @@ export class Roster {
       return new LostDataError(id, `member ${peer} knows it with other data`);
     }
     // A replica with a log and without a record takes its own id from its peers.
-    await this.#merge(response.storages, !this.#isNew).catch(() => undefined);
+    await this.#merge(response.storages, peer, !this.#isNew).catch(() => undefined);
     if (!this.#isNew || known !== undefined) this.#confirmed.add(peer);
     return undefined;
   }
 
-  /** Stores the ids that are new, unless the sender contradicts a known one. */
-  #merge(theirs: Storages, takesOwn = false): Promise<void> {
+  /** Stores the ids that are new. A sender that contradicts a known one is believed only about itself. */
+  #merge(theirs: Storages, sender: NodeId, takesOwn = false): Promise<void> {
     const { id, record, signal } = this.#context;
     const { storages } = record.facts;
     if (signal.aborted) return Promise.reject(new Error("the replica has stopped"));
     const entries = Object.entries(theirs).map(([member, storage]) => [Number(member), storage] as const);
     const isConsistent = entries.every(([member, storage]) => (storages[member] ?? storage) === storage);
-    const added = entries.filter(([member]) => storages[member] === undefined && (takesOwn || member !== id));
-    if (!isConsistent || added.length === 0) return record.durable();
+    const isBelieved = (member: NodeId) => member === sender || (isConsistent && (takesOwn || member !== id));
+    const added = entries.filter(([member]) => storages[member] === undefined && isBelieved(member));
+    if (added.length === 0) return record.durable();
     return record.update({ storages: { ...storages, ...Object.fromEntries(added) } });
   }
 }

@@ -50,7 +50,11 @@ export function defineMachine<State, C extends Commands<State>, Q extends Querie
     return state;
   };
   const initial = () => checked(definition.initial(), "initial");
-  initial();
+  if (initial() === definition.initial()) {
+    throw new TypeError(
+      `initial() of ${subject} returns the same object each time: make a new one, or replicas would share their state`,
+    );
+  }
   const machine: Machine<State, C, Q> = {
     ...base,
     initial,

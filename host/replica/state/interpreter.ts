@@ -256,13 +256,7 @@ export class Interpreter {
   }
 
   /** @param own for a caller on this member: a result that needs no copy, or the error itself with its class and its stack */
-  #complete(
-    entry: Entry,
-    index: number,
-    keep: (answer: Uint8Array) => void,
-    answer: Uint8Array,
-    own?: Outcome,
-  ): void {
+  #complete(entry: Entry, index: number, keep: (answer: Uint8Array) => void, answer: Uint8Array, own?: Outcome): void {
     const { observer, onChange, store } = this.#options;
     keep(answer);
     if (entry.session === this.client?.session) {

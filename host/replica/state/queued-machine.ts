@@ -49,7 +49,8 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
   #working: Promise<void> | undefined;
   #isClosed = false;
   #restoration: BytePipe | undefined;
-  #abandonSnapshot: (() => void) | undefined;
+  /** For each stream that has not ended, the function that abandons it. */
+  readonly #streams = new Set<() => void>();
 
   constructor(options: QueuedMachineOptions) {
     this.#options = options;
@@ -115,6 +116,10 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
       turn.resolve();
       return pause.promise;
     });
+    const end = () => {
+      this.#streams.delete(close);
+      pause.resolve();
+    };
     const isClosed = () => this.#isClosed;
     const pieces = (async function* () {
       try {
@@ -122,14 +127,15 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
         if (isClosed()) throw new Abandoned("the replica has stopped");
         yield* read(pause.resolve);
       } finally {
-        pause.resolve();
+        end();
       }
     })();
-    const abandon = () => pieces.return(undefined).finally(pause.resolve);
-    this.#abandonSnapshot = () => {
+    const abandon = () => pieces.return(undefined).finally(end);
+    const close = () => {
       turn.resolve();
       abandon().catch(() => undefined);
     };
+    this.#streams.add(close);
     // A generator that has not begun would skip its `finally`.
     return { next: () => pieces.next(), return: abandon, [Symbol.asyncIterator]: () => pieces };
   }
@@ -160,7 +166,7 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
   /** Drops the queued work, and waits for the work in progress. */
   async close(): Promise<void> {
     this.#stop();
-    this.#abandonSnapshot?.();
+    for (const close of this.#streams) close();
     await this.#working;
   }
 

@@ -188,6 +188,8 @@ describe("a definition", () => {
     [{ queries: { all: async () => 1 } }, 'query "all" of machine "m" is async'],
     [{ commands: { pay: 1 } }, "commands.pay"],
     [{ initial: () => ({ list: [new (class Job {})()] }) }, "state.list[0] is an instance of Job"],
+    [{ initial: () => base }, "state.initial is a function"],
+    [{ initial: () => base.commands }, "the same object each time"],
     [{ initial: () => 0 }, "return an object"],
     [{ initial: undefined }, "no method initial()"],
     [{ querys: {} }, "no field querys"],

@@ -30,7 +30,10 @@ describe("joining and leaving", () => {
   it("an id that has left cannot join again without its data", async () => {
     const cluster = new VirtualCluster(3);
     const [leader, follower] = await cluster.startAll(journal);
-    await cluster.settle(follower.leave());
+    expect(await cluster.settle(Promise.all([follower.commands.add("last"), follower.leave()]))).toEqual([
+      1,
+      undefined,
+    ]);
     cluster.disks.delete(follower.id);
     await expect(cluster.start(journal, follower.id, { contact: leader.id })).rejects.toMatchObject({
       name: "LostDataError",
@@ -64,6 +67,20 @@ describe("a member that lost its data", () => {
     await cluster.pass(2000);
     expect(cluster.failures).toMatchObject([{ name: "LostDataError" }]);
     expect([empty.node.term, other.leader]).toEqual([0, 0]);
+  });
+
+  it("does not keep apart two founders that have met different runs of it", async () => {
+    const cluster = new VirtualCluster(5);
+    for (const founder of [1, 2]) {
+      cluster.disks.delete(5);
+      const pair = await cluster.settle(Promise.all([cluster.open(journal, founder), cluster.open(journal, 5)]));
+      await cluster.pass(500);
+      await cluster.settle(Promise.all(pair.map((replica) => replica.stop())));
+    }
+    const [one] = await cluster.settle(
+      Promise.all([cluster.open(journal, 1), cluster.open(journal, 2), cluster.open(journal, 3)]),
+    );
+    expect(await cluster.settle(one.commands.add("a"))).toBe(1);
   });
 
   it("is not mistaken for a founder that comes late", async () => {
