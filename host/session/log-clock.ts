@@ -1,6 +1,6 @@
 /**
  * The clock with which a proposer stamps envelopes: log time, continued by this node's monotonic clock. So it does not
- * depend on any time of day, and never runs faster than real time, whoever proposes. A promise in log time therefore
+ * depend on any time of day, and never runs faster than real time, on any proposer. A promise in log time therefore
  * holds at least as long in real time. While nobody proposes, log time may stand still.
  *
  * The clock continues only its own stamps. Time that passed while another node proposed is not added: that node's entries

@@ -49,7 +49,7 @@ export interface MakesRoom extends RestoresInPieces {
   /** Whether the state is too large to be kept while another one is loaded. */
   readonly isLarge: boolean;
   /** Forgets the state. A restoration follows, and if that fails, the node stops. Until its end, the node applies no command, lets
-   * `read` wait and takes no snapshot. Whoever looks at the machine without `read` has to check that it has a state. */
+   * `read` wait and takes no snapshot. A caller that looks at the machine without `read` has to check that it has a state. */
   vacate(): void;
 }
 

@@ -27,7 +27,10 @@ export class Dialer {
       this.#credentials === undefined
         ? connect({ host, port, lookup })
         : connectSecurely({
-            ...{ host, port, lookup, checkServerIdentity: checkNodeIdentity },
+            host,
+            port,
+            lookup,
+            checkServerIdentity: checkNodeIdentity,
             secureContext: this.#credentials.current.context,
           });
     this.whenOpen(socket, () => this.#open.add(socket));

@@ -7,7 +7,7 @@ import { Append, Header, MessageFlag, MessageFormat, MessageKind } from "../core
 import { entrySizeAt } from "../core/entry.js";
 
 /** The message; of a longer one, as much as fits `limit` bytes. An entry is never split, so one that is too long stays. */
-export function fitting(message: Uint8Array, limit: number): Uint8Array {
+export function splitToFit(message: Uint8Array, limit: number): Uint8Array {
   if (message.length <= limit) return message;
   if (message[Header.kind] === MessageKind.APPEND) return firstEntries(message, limit);
   if (message[Header.kind] === MessageKind.INSTALL_SNAPSHOT) return startOfChunk(message, limit);

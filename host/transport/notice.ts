@@ -7,7 +7,7 @@
 import type { NodeId } from "../traits/transport.js";
 
 export type NoticeKind =
-  /** A connection to a peer is open, whoever opened it, and messages can be sent. */
+  /** A connection to a peer is open, in either direction, and messages can be sent. */
   | "connected"
   /** An open connection to a peer ended. */
   | "disconnected"

@@ -23,7 +23,7 @@ export interface TcpStats {
   writes: number;
   /** Messages dropped before a socket took them: the queue was full, the peer out of reach, or the message too long. */
   dropped: number;
-  /** How often a peer became connected, whoever opened the connection, or a new process of it replaced an earlier
+  /** How often a peer became connected, in either direction, or a new process of it replaced an earlier
    * one. */
   connects: number;
   /** Those of `connects` that were not the first with their peer. */
@@ -60,7 +60,7 @@ export interface TcpContext {
   nextHello(): Hello;
   /** A socket that connects to an address. */
   connect(address: SocketAddress): Socket;
-  /** Why whoever is at the other end may not speak for a node, by its certificate; left out where there are none. */
+  /** Why the other end may not speak for a node, by its certificate; left out where there are none. */
   readonly verifyNodeId?: ((socket: Socket, id: NodeId) => string | undefined) | undefined;
   readonly limits: TcpLimits;
   readonly stats: TcpStats;
@@ -71,7 +71,7 @@ export interface TcpContext {
   newGate(): NoticeGate;
 }
 
-/** All open sockets, whoever uses them, so that stopping can wait for them. */
+/** All open sockets, so that stopping can wait for them. */
 export class SocketSet {
   readonly #open = new Set<Socket>();
 

@@ -4,7 +4,7 @@
  *
  * Either node may connect, but a node connects only to a peer whose address it has and to which it has no connection.
  * So two nodes share one connection, except for moments: when both connect at once, when a peer restarts before its end
- * was noticed, or when its address changes. Both then keep the same connection (survivor.ts), and drain the other, so
+ * was noticed, or when its address changes. Both then keep the same connection (tie-break.ts), and drain the other, so
  * no message in it is lost.
  *
  * A failed attempt to connect empties the queue. By then its messages are out of date, and the core, which learns that

@@ -72,7 +72,7 @@ export class Links implements ConnectionGreeter {
     new Connection(socket, origin, false, this.#context, this);
   }
 
-  /** Ends the links to all peers. Whoever holds all sockets closes those whose peer is unknown. */
+  /** Ends the links to all peers. The transport closes the sockets whose peer is unknown. */
   close(): void {
     for (const link of this.#links.values()) link.close();
     this.#links.clear();

@@ -38,7 +38,9 @@ export class Listener {
       this.#gate.tell("refused", `connection from ${origin}: ${reason}`);
     };
     const acceptor = new Acceptor({
-      ...{ credentials, minVersion: "TLSv1.3", patience: context.limits.helloTimeoutMs },
+      credentials,
+      minVersion: "TLSv1.3",
+      patience: context.limits.helloTimeoutMs,
       onSecure: (secure, accepted) => {
         context.sockets.forget(accepted);
         const distrust = verifyPeer(secure);

@@ -17,7 +17,7 @@ import { formatAddress, parseAddress } from "../address.js";
 import { checkSocket } from "../check-socket.js";
 import { NO_IDENTITY } from "../cluster-identity.js";
 import { Dialer } from "../dialer.js";
-import { fitting } from "../message-splitting.js";
+import { splitToFit } from "../message-splitting.js";
 import { type Notice, NoticeGate } from "../notice.js";
 import type { CredentialSource } from "../tls/credentials.js";
 import { verifyNodeId } from "../tls/node-name.js";
@@ -190,7 +190,7 @@ export class TcpTransport implements Transport {
   }
 
   send(to: NodeId, bytes: Uint8Array): void {
-    if (!this.#stopped) this.#links.send(to, fitting(bytes, this.maxMessageBytes));
+    if (!this.#stopped) this.#links.send(to, splitToFit(bytes, this.maxMessageBytes));
   }
 
   /** Closes everything at once, without waiting for messages to be sent. May be called again, and at any time. */

@@ -2,7 +2,7 @@
 
 import { afterEach, expect, test } from "vitest";
 import { MemoryTransport, type NodeId, TooLargeError } from "../../../host/index.js";
-import { fitting } from "../../../host/transport/message-splitting.js";
+import { splitToFit } from "../../../host/transport/message-splitting.js";
 import { MemoryCluster, QUICK, text, until } from "../memory-cluster.js";
 
 const SHORT = 1024;
@@ -22,7 +22,7 @@ class FittingTransport extends MemoryTransport {
   shortened = 0;
 
   override send(to: NodeId, bytes: Uint8Array): void {
-    const part = fitting(bytes, this.maxMessageBytes);
+    const part = splitToFit(bytes, this.maxMessageBytes);
     if (part !== bytes) this.shortened++;
     super.send(to, part);
   }
