@@ -93,7 +93,8 @@ class PlainStore<State> implements StateStore<State> {
     return this.#encode(resume, true);
   }
 
-  /** Equal states may share their objects differently: a constant of the program is another object after a restore. */
+  /** Equal states may share their objects differently: a constant of the program is another object after a restore. And `migrate` may
+   * order the keys of an object differently from `initial`. */
   comparedState(resume: () => void): AsyncGenerator<Uint8Array> {
     return this.#encode(resume, false);
   }
@@ -102,7 +103,7 @@ class PlainStore<State> implements StateStore<State> {
     const { state, subject, turns } = this;
     const shared = await turns.finish(checkState(state, subject));
     if (shared.size > 0 && !mayShare) throw new Error("a state that holds an object twice is not compared");
-    const pieces = await turns.finish(joinFrames(encodeState(state, shared)));
+    const pieces = await turns.finish(joinFrames(encodeState(state, shared, !mayShare)));
     resume();
     for (let piece = pieces.shift(); piece !== undefined; piece = pieces.shift()) yield piece;
   }

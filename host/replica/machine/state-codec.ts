@@ -17,6 +17,7 @@ import { type DataKind, dataKindOf, itemsOf, walk } from "./plain-data.js";
 
 /** Private. */
 const TAG_REFERENCE = 0x4d52_0002;
+const TAG_SORTED = 0x4d52_0003;
 /** Even, so that a key and its value stay together. */
 const ITEMS_PER_FRAME = 64;
 /** Items of inline containers in one frame. This also bounds the depth of the recursion. */
@@ -52,8 +53,12 @@ export function* checkState(state: unknown, subject: string): Generator<undefine
   return shared;
 }
 
-/** Yields the frames of a state, which must not change meanwhile. @param shared from {@link checkState} */
-export function* encodeState(state: unknown, shared: ReadonlySet<object>): Generator<Uint8Array> {
+/**
+ * Yields the frames of a state, which must not change meanwhile.
+ * @param shared from {@link checkState}
+ * @param sortsKeys makes the bytes independent of the order of the keys in objects. Such frames are for comparing, not for decoding
+ */
+export function* encodeState(state: unknown, shared: ReadonlySet<object>, sortsKeys = false): Generator<Uint8Array> {
   const sharedIds = new Map<object, number>();
   /** By id. */
   const containers: object[] = [[state]];
@@ -68,6 +73,7 @@ export function* encodeState(state: unknown, shared: ReadonlySet<object>): Gener
     const isDictionary = Object.getPrototypeOf(object) === null;
     if (size <= room && !isDictionary) {
       room -= size;
+      if (sortsKeys && kind === "Object") return tagged(TAG_SORTED, sortedItemsOf(object), options);
       return TYPE_ENCODERS[type]?.(object, type, ...rest) ?? null;
     }
     const known = sharedIds.get(object);
@@ -80,7 +86,8 @@ export function* encodeState(state: unknown, shared: ReadonlySet<object>): Gener
   for (const kind of KINDS) encoders[kind] = encodeObject;
   const options = encodeOptions(encoders);
   for (const [id, container] of containers.entries()) {
-    const items = itemsOf(container, dataKindOf(container) as DataKind);
+    const kind = dataKindOf(container) as DataKind;
+    const items = sortsKeys && kind === "Object" ? sortedItemsOf(container) : itemsOf(container, kind);
     for (let at = 0; at < items.length; at += ITEMS_PER_FRAME) {
       room = INLINE_ITEMS;
       frame = [id, ...items.slice(at, at + ITEMS_PER_FRAME)];
@@ -109,6 +116,12 @@ export async function decodeState(reader: ByteReader, pause: () => Promise<void>
     await pause();
   }
   return root[0];
+}
+
+function sortedItemsOf(object: object): unknown[] {
+  const items: unknown[] = [];
+  for (const key of Object.keys(object).sort()) items.push(key, Reflect.get(object, key));
+  return items;
 }
 
 function sizeOf(object: object, kind: DataKind): number {

@@ -106,7 +106,13 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
 
   /** See `RaftNodeOptions.comparedState`. */
   comparedState(): AsyncIterableIterator<Uint8Array> {
-    return this.#stream((resume) => this.#options.store.comparedState?.(resume) ?? []);
+    const { interpreter, store } = this.#options;
+    return this.#stream((resume) => {
+      const { machine, version } = interpreter.versions;
+      if (machine.version !== version)
+        throw new Error("the state of a version that stands in for another is not compared");
+      return store.comparedState?.(resume) ?? [];
+    });
   }
 
   /** Reads the state as of the call. Later work waits until `read` resumes it. */
