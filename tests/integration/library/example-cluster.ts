@@ -24,6 +24,12 @@ export function makeProject(packages: Readonly<Record<string, string>> = {}): st
   return folder;
 }
 
+/** A file of an example as JavaScript, because Node 20 runs no TypeScript. */
+export function compiled(name: string, file: string): string {
+  const source = readFileSync(join(ROOT, "docs/examples", name, `${file}.ts`), "utf8");
+  return transformSync(source.replace("./machine.ts", "./machine.mjs"), { loader: "ts" }).code;
+}
+
 export class ExampleProcess {
   readonly lines: string[] = [];
   /** The leader that it has named last. */
@@ -34,7 +40,10 @@ export class ExampleProcess {
     readonly id: number,
     folder: string,
   ) {
-    const child = spawn(process.execPath, ["main.js", String(id)], { cwd: folder, stdio: ["pipe", "pipe", "inherit"] });
+    const child = spawn(process.execPath, ["main.mjs", String(id)], {
+      cwd: folder,
+      stdio: ["pipe", "pipe", "inherit"],
+    });
     this.#child = child;
     createInterface({ input: child.stdout }).on("line", (line) => {
       if (line.startsWith("leader ")) this.leader = Number(line.slice("leader ".length));
@@ -62,10 +71,8 @@ export async function startExample(name: string, packages: Readonly<Record<strin
   const folder = makeProject(packages);
   const ports = await freePorts(3);
   for (const file of ["main", "machine"]) {
-    const source = readFileSync(join(ROOT, "docs/examples", name, `${file}.ts`), "utf8")
-      .replace(/:700(\d)"/g, (_, id) => `:${ports[Number(id) - 1]}"`)
-      .replace("./machine.ts", "./machine.js");
-    writeFileSync(join(folder, `${file}.js`), transformSync(source, { loader: "ts" }).code);
+    const program = compiled(name, file).replace(/:700(\d)"/g, (_, id) => `:${ports[Number(id) - 1]}"`);
+    writeFileSync(join(folder, `${file}.mjs`), program);
   }
   const all = [1, 2, 3].map((id) => new ExampleProcess(id, folder));
   const leader = await vi.waitUntil(() => all.find(({ id, leader }) => id === leader), WAIT);

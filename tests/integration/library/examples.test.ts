@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, vi } from "vitest";
 import { announced, EXAMPLE_TIMEOUT, ROOT, runExample } from "../example.js";
-import { startExample } from "./example-cluster.js";
+import { compiled, startExample } from "./example-cluster.js";
 
 it("the bank moves each amount once", { timeout: EXAMPLE_TIMEOUT }, async () => {
   const { leader, one, other, restart } = await startExample("bank");
@@ -35,4 +35,10 @@ it("the guide's first program prints what it says", { timeout: EXAMPLE_TIMEOUT }
   const [, block = ""] = /```js\n([\s\S]*?)```/.exec(readFileSync(join(ROOT, "docs/embedding.md"), "utf8")) ?? [];
   expect(announced(block)).not.toBe("");
   expect(await runExample(new Map([["example.mjs", block]]), "example.mjs")).toBe(announced(block));
+});
+
+it.each(["bank", "cron"])("the %s passes its simulation", { timeout: EXAMPLE_TIMEOUT }, async (name) => {
+  const files = new Map(["machine", "machine.test"].map((file) => [`${file}.mjs`, compiled(name, file)]));
+  const report = await runExample(files, "machine.test.mjs", ["--test", "--test-reporter=tap"]);
+  expect(report).toMatch(/^# pass 1$/m);
 });
