@@ -34,5 +34,5 @@ if(METALRAFT_TESTS)
   target_compile_options(seal_test PRIVATE -Wall -Wextra -Werror -pedantic)
   target_link_libraries(seal_test mr_seal)
   # The vectors are those of the TypeScript hosts, too.
-  add_test(NAME seal COMMAND seal_test ${CMAKE_CURRENT_SOURCE_DIR}/../../tests/host/transport/sealed-datagrams.json)
+  add_test(NAME seal COMMAND seal_test ${CMAKE_CURRENT_SOURCE_DIR}/../../tests/host/transport/udp/sealed-datagrams.json)
 endif()

@@ -12,6 +12,7 @@ import { meter } from "../../../host/machine/guards.js";
 import { MachineFileError } from "../../../host/machine/layout.js";
 import { verifyMachine } from "../../../host/machine/verify.js";
 import { loadMachine, wasmMachine } from "../../../host/machine/wasm-machine.js";
+import { simulate } from "../../../sim/index.js";
 
 /** The compiler takes seconds to load. */
 const TIMEOUT = 120_000;
@@ -64,6 +65,21 @@ describe("the thermostat", () => {
       expect(apply(command), command).toMatch(/^no: /);
     }
     expect(apply("up")).toBe("set 21.5, measured -0.5, heating");
+  });
+
+  it("runs under simulate, which finds an invariant that it breaks", { timeout: TIMEOUT }, async () => {
+    const machine = wasmMachine(thermostat);
+    const atMost = (limit: number) =>
+      simulate(machine, {
+        generate: { apply: (random) => random.pick(["up", "down", `set ${random.below(40)}`]), query: () => "" },
+        invariants: {
+          "the limit holds": (state) => Number.parseFloat(String(machine.queries.query(state)).slice(4)) <= limit,
+        },
+        seed: 1,
+        runs: 2,
+      });
+    await atMost(30);
+    await expect(atMost(25)).rejects.toThrow("the limit holds");
   });
 
   it("runs under startReplica, and comes back from its snapshot", async () => {
