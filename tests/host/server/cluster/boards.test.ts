@@ -150,7 +150,7 @@ describe("a change of members", () => {
   it.each<[string, Told, number[]]>([
     ["OutcomeUnknownError", { index: 11 }, [1, 2]],
     // Node 1 would not hear of it.
-    ["Refusal", { index: 11 }, [2]],
+    ["HttpError", { index: 11 }, [2]],
     ["ChangePendingError", { status: StatusCode.CHANGE_PENDING }, [1, 2]],
     ["NotCaughtUpError", { status: StatusCode.NOT_CAUGHT_UP }, [1, 2]],
     ["NoVoterError", { status: StatusCode.NO_VOTER }, [1, 2]],
@@ -168,7 +168,7 @@ it("a change that node 1 leaves through a joint configuration is one that it doe
   const members = [{ id: 1, roles: MemberRole.OUTGOING }, { id: 2 }];
   const { boards } = world({ index: 11 });
   await expect(boards.reconfigure({ members, flags: 3 }, 10, 5000)).rejects.toMatchObject({
-    name: "Refusal",
+    name: "HttpError",
     status: 504,
   });
 });
