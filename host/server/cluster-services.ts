@@ -19,11 +19,11 @@ import type { AdministeredNode } from "./cluster/served-node.js";
 import type { MemberClient } from "./environment/member-client.js";
 import type { ServerRuntime } from "./environment/runtime.js";
 import type { Route } from "./net/http/route.js";
+import type { Tracer } from "./net/tracer.js";
 import { type BackendNode, NodeBackend } from "./service/node-backend.js";
 import { RemovalMonitor } from "./service/removal-monitor.js";
 import { StoreService, type StoreServiceOptions } from "./service/store-service.js";
 import { VersionMonitor } from "./service/version-monitor.js";
-import type { Tracer } from "./tracer.js";
 
 export interface ClusterServicesOptions {
   readonly node: BackendNode & AdministeredNode & Pick<RaftNode<KvResult>, "maxCommandBytes" | "requests">;

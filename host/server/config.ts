@@ -11,8 +11,8 @@ import type { BoardPlan } from "./cluster/boards.js";
 import type { MemberSpec } from "./lifecycle/cluster-spec.js";
 import type { NodeIdentity } from "./lifecycle/data-dir.js";
 import { DEFAULT_CLIENT_RATE } from "./net/rate-limiter.js";
+import type { NodeTracing } from "./net/tracer.js";
 import { checkQuota, DEFAULT_HISTORY_BYTES, DEFAULT_QUOTA_BYTES, DEFAULT_WATCH_PROGRESS_MS } from "./service/limits.js";
-import type { NodeTracing } from "./tracer.js";
 import type { ServerTuning } from "./tuning.js";
 
 export interface ServerConfig extends Partial<ServerTuning> {

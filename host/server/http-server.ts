@@ -37,9 +37,9 @@ import { findHandler, findRoute, type Route, type RouteAccess } from "./net/http
 import { ClientListener, type ClientListenerOptions } from "./net/listener.js";
 import type { RateLimiter } from "./net/rate-limiter.js";
 import type { ClientSecurity } from "./net/security.js";
+import type { Tracer } from "./net/tracer.js";
 import { Metrics, type StoreStats } from "./observe/metrics.js";
 import type { StoreService } from "./service/store-service.js";
-import type { Tracer } from "./tracer.js";
 
 /** How many ms longer than the request timeout closing waits for a pending request. */
 const CLOSE_GRACE_MS = 1000;

@@ -16,7 +16,7 @@ import {
 } from "../environment/member-client.js";
 import { type Caller, callerHeaders, FORWARDED_HEADER } from "../net/caller.js";
 import { HttpError, type HttpErrorName } from "../net/http/http-error.js";
-import type { Tracer } from "../tracer.js";
+import type { Tracer } from "../net/tracer.js";
 import { clusterHeaders } from "./cluster-check.js";
 
 export { DEFINITE_HEADER, FORWARDED_HEADER, TIMEOUT_HEADER };

@@ -11,7 +11,7 @@ import type { WalStats } from "../../storage/wal/wal.js";
 import type { TransportStats } from "../../transport/stats.js";
 import type { TcpStats } from "../../transport/tcp/context.js";
 import type { HttpErrorName } from "../net/http/http-error.js";
-import type { TracerStats } from "../tracer.js";
+import type { TracerStats } from "../net/tracer.js";
 
 /** The sources of the numbers. */
 export interface MetricSources {

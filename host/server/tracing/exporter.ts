@@ -11,7 +11,7 @@ import {
   type SpanProcessor,
 } from "#included/opentelemetry";
 import { reasonOf } from "../../base/fs-errors.js";
-import type { TracerStats } from "../tracer.js";
+import type { TracerStats } from "../net/tracer.js";
 
 /** Spans that may wait, those being sent included: a few megabytes. */
 const MAX_PENDING = 4096;

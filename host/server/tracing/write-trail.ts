@@ -14,7 +14,7 @@
 
 import { reasonOf } from "../../base/fs-errors.js";
 import type { NodeId } from "../../traits/transport.js";
-import type { RoundTrip } from "../tracer.js";
+import type { RoundTrip } from "../net/tracer.js";
 import type { Span } from "./span.js";
 
 /** Writes that are followed at a time. Others only have the span of their proposal. */

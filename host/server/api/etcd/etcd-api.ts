@@ -8,7 +8,7 @@ import type { HttpErrorName } from "../../net/http/http-error.js";
 import type { Route } from "../../net/http/route.js";
 import type { CallHandler } from "../../net/http2/server.js";
 import type { RateLimiter } from "../../net/rate-limiter.js";
-import type { Tracer } from "../../tracer.js";
+import type { Tracer } from "../../net/tracer.js";
 import { toRefusal } from "../v1/store-refusal.js";
 import { STOPPED, toRpcError } from "./errors.js";
 import { JsonGateway } from "./json-gateway.js";

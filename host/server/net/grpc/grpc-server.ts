@@ -2,12 +2,12 @@
 
 import { MemoryBudget } from "../../../base/memory-budget.js";
 import { type ServerRuntime, SYSTEM_RUNTIME } from "../../environment/runtime.js";
-import type { Tracer } from "../../tracer.js";
 import { callerOf } from "../caller.js";
 import type { Http2Request, Http2Response } from "../http2/stream.js";
 import { decode } from "../protobuf/codec.js";
 import type { RateLimiter } from "../rate-limiter.js";
 import { DEFAULT_TIMEOUTS } from "../timeouts.js";
+import type { Tracer } from "../tracer.js";
 import { Call } from "./call.js";
 import { checkTimeout, DEADLINE_EXCEEDED, timeoutOf } from "./deadline.js";
 import { GrpcStream, OK } from "./grpc-stream.js";

@@ -10,7 +10,7 @@ import type { NodeNotice } from "../../../node/raft-node.js";
 import type { SnapshotInfo } from "../../../storage/snapshot/store.js";
 import type { TornTail } from "../../../storage/wal/wal.js";
 import type { Notice } from "../../../transport/notice.js";
-import type { Change } from "../../tracer.js";
+import type { Change } from "../../net/tracer.js";
 import type { DiskSpace } from "./disk-space.js";
 
 /** A sync of the log that takes longer, in ms, is an event. */
