@@ -480,6 +480,8 @@ export class Engine<Result> implements NodeContext {
     if (this.core.configurationIndex === 0) expectFirst(first, this.#founders);
     this.snapshots.recovered(newest, stored, grown);
     newest?.adopt();
+    const [latest = 0] = stored;
+    if (latest > (newest?.index ?? 0)) this.healer.skipped(latest);
   }
 
   /** The ids of the first members, as the options give them. */

@@ -155,6 +155,11 @@ export class Healer {
     return this.#live !== undefined;
   }
 
+  /** The start has done without the damaged snapshot of this index. */
+  skipped(index: number): void {
+    this.#live?.skipped(index);
+  }
+
   /** A small file was damaged, and its copy has replaced it. */
   repairedCopy(what: string): void {
     this.#notice("damage-found", `${what} is damaged`);

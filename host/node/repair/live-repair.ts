@@ -38,7 +38,7 @@ export interface LiveRepairOptions {
   readonly storage: Storage;
   readonly log: LogRepair;
   readonly store: SnapshotStore | undefined;
-  readonly snapshots: Pick<Snapshots, "kept" | "newest" | "renew">;
+  readonly snapshots: Pick<Snapshots, "demand" | "kept" | "newest" | "renew">;
   readonly client: RepairClient;
   /** Whether the node's state is suspected of being wrong. */
   readonly isCorrupt: () => boolean;
@@ -65,13 +65,15 @@ export class LiveRepair implements Holdings {
   #applied = 0;
   #renewal: Promise<unknown> | undefined;
   #sources: string[] = [];
+  /** The index of a damaged snapshot that the start did without; 0 if there is none. */
+  #skipped = 0;
 
   constructor(options: LiveRepairOptions) {
     this.#options = options;
   }
 
   get isDamaged(): boolean {
-    return this.#reported.size > 0;
+    return this.#reported.size > 0 || this.#skipped > 0;
   }
 
   /** @param snapshot its index, if the damage is in a snapshot */
@@ -88,11 +90,18 @@ export class LiveRepair implements Holdings {
     this.#options.onDamage();
   }
 
+  /** The start has used an older snapshot, or the log, in place of this one. */
+  skipped(index: number): void {
+    this.#skipped = index;
+    this.#options.notice("damage-found", `the snapshot of index ${index} is damaged. The node goes on, and replaces it`);
+  }
+
   /** Verifies the next part of the files, or tries to repair them. */
   async step(): Promise<void> {
     if (this.#rest-- > 0) return;
     try {
-      if (this.isDamaged) await this.#repair();
+      if (this.#reported.size > 0) await this.#repair();
+      else if (this.#skipped > 0 && this.#options.context.core.applied >= this.#skipped) this.#replaceSkipped();
       else await this.#scrub();
     } catch (error) {
       // The damage stays as it is, and reads of intact entries still work.
@@ -162,7 +171,7 @@ export class LiveRepair implements Holdings {
     this.#passSteps++;
     for (let chunks = 0; chunks < CHUNKS_PER_STEP; chunks++) {
       if ((await pass.next()).done !== true) continue;
-      this.#rest = this.isDamaged ? 0 : REST_STEPS + REST_PER_STEP * (this.#passSteps - 1);
+      this.#rest = this.#reported.size > 0 ? 0 : REST_STEPS + REST_PER_STEP * (this.#passSteps - 1);
       this.#pass = undefined;
       this.#passSteps = 0;
       return;
@@ -204,6 +213,21 @@ export class LiveRepair implements Holdings {
     this.#attempts = 0;
     this.#reported.clear();
     notice("repaired", `the damaged files were replaced ${how}`);
+  }
+
+  /** Any snapshot from its index on takes the place of the damaged file. */
+  #replaceSkipped(): void {
+    const { notice, snapshots } = this.#options;
+    const skipped = this.#skipped;
+    this.#skipped = 0;
+    snapshots.demand().then(
+      ({ index }) => notice("repaired", `the damaged snapshot was replaced with a new one of index ${index}`),
+      () => {
+        // The node has reported why.
+        this.#skipped = skipped;
+        this.#rest = MAX_BACKOFF;
+      },
+    );
   }
 
   #lost(): Span[] {

@@ -5,7 +5,7 @@ import { DamageError } from "../../traits/storage.js";
 /** The hint for damage that no peer repairs. */
 export const DAMAGE_HINT =
   "Nothing was changed. If the other members form a majority, remove this member, empty the folder and add it again under a new " +
-  "id; otherwise use metalraft recover. Never start it under its old id with an empty folder or an older copy: it would have " +
+  "id; otherwise use metalraft recover. Never start it under its old id with any other folder: it would have " +
   "forgotten its vote";
 
 export function describeDamage(file: string, offset: number, what: string): string {

@@ -8,7 +8,7 @@
 import type { LogBase } from "../../traits/repair.js";
 import type { FileSystem, WalFile } from "../fs/file-system.js";
 import { Batch } from "./batch.js";
-import { encodeSegmentHeader, SEGMENT_HEADER_BYTES } from "./format.js";
+import { encodeMark, encodeSegmentHeader, SEGMENT_HEADER_BYTES } from "./format.js";
 import { LogState } from "./log-state.js";
 import { createSegment, listSegments, PENDING_BASE, Segment, segmentFile } from "./segment.js";
 
@@ -50,6 +50,9 @@ export class Rewrite {
         if (batch.end >= Math.min(WRITE_BYTES, this.#options.segmentBytes / 2)) await this.#append(batch, last);
       }
       if (batch.end > 0) await this.#append(batch, last);
+      // No later segment shows yet that the last record is not torn.
+      const { end, salt } = this.segments.at(-1) as Segment;
+      await this.#file?.write(encodeMark(salt, end), end);
       await this.#file?.sync();
     } finally {
       this.#close();

@@ -1,6 +1,6 @@
 /**
  * Storage on disk: a write-ahead log of segments (format.ts) with group commit (writer.ts), a recovery that
- * distinguishes a torn tail from damage (recovery.ts, tail.ts), and a lock on the folder (../lock/).
+ * distinguishes a torn tail from damage (recovery.ts, tail.ts), and a lock on the folder (../fs/lock/).
  * docs/adr/R11-storage-durability.md explains the decisions.
  *
  * Memory: two batches, each at most what the caller writes during one sync (batch.ts); 8 bytes per record for the

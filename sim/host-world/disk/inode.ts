@@ -210,7 +210,12 @@ export class Inode {
 
   /** A synced write may have replaced the damage. */
   #heal(change: Change): void {
-    if ("size" in change || change.stray !== undefined) return;
+    if ("size" in change) return;
+    if (change.stray !== undefined) {
+      // An earlier write of the same sync may have cleared them.
+      for (const inode of [this, change.stray.inode]) Object.assign(inode, { damaged: true, endDamaged: true });
+      return;
+    }
     this.rots = this.rots.filter(({ at, before }) => before.some((byte, i) => this.durable.bytes[at + i] !== byte));
     if (change.bytes.length < this.durable.length) return;
     this.damaged = false;

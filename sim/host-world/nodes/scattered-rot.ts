@@ -33,6 +33,8 @@ export function scatterRot(world: NodeContext, host: SimulatedHost): string | un
   const drawn = host.volume.drawRot();
   if (drawn === undefined) return;
   const { inode, name, rot } = drawn;
+  // It is being renamed or removed.
+  if (host.volume.names.get(name) !== inode) return;
   const committed = world.applications.last;
   const records = isSegment(name) ? recordsOf(inode) : [];
   const hit = records.filter(({ from, to }) => from < rot.at + rot.bytes.length && to > rot.at);

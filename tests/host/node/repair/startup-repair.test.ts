@@ -186,6 +186,17 @@ describe("snapshots and whole files", () => {
     expect(cluster.said(1, "repaired")[0]).toMatch(/the snapshot of index \d+ from node [23]/);
   });
 
+  test("a damaged newest snapshot needs no peer, and is replaced", async () => {
+    const cluster = await compacted();
+    const file = cluster.files(1, SNAPSHOT).at(-1) ?? "";
+    cluster.flip(1, { file, at: 200 });
+    await cluster.start(1);
+    expect(cluster.member(1).node.status.running).toBe(true);
+    await cluster.start(2, 3);
+    await cluster.until(() => cluster.member(1).node.health.repairs === 1);
+    expect(cluster.files(1, SNAPSHOT)).not.toContain(file);
+  });
+
   test("missing segments and snapshots come from a leader", async () => {
     const cluster = await compacted();
     cluster.remove(3, /\.(log|snap)$/);
