@@ -93,7 +93,10 @@ export class LiveRepair implements Holdings {
   /** The start has used an older snapshot, or the log, in place of this one. */
   skipped(index: number): void {
     this.#skipped = index;
-    this.#options.notice("damage-found", `the snapshot of index ${index} is damaged. The node goes on, and replaces it`);
+    this.#options.notice(
+      "damage-found",
+      `the snapshot of index ${index} is damaged. The node goes on, and replaces it`,
+    );
   }
 
   /** Verifies the next part of the files, or tries to repair them. */

@@ -47,6 +47,8 @@ export class StartupRepair {
   salvaged: Salvaged | undefined;
   readonly #options: StartupRepairOptions;
   #reported = "";
+  /** The records that were mended in place, for the report. */
+  readonly #mended: string[] = [];
 
   constructor(options: StartupRepairOptions) {
     this.#options = options;
@@ -116,7 +118,9 @@ export class StartupRepair {
     let isMended = false;
     for (const suspect of peers.length === 0 ? [] : log.suspects) {
       const copies = await Promise.all(peers.map((peer) => client.copies(peer, suspect)));
-      if (await suspect.mend(copies)) isMended = true;
+      if (!(await suspect.mend(copies))) continue;
+      isMended = true;
+      this.#mended.push(`the record of entry ${suspect.first} from node ${peers.join(" or ")}`);
     }
     return isMended;
   }
@@ -129,7 +133,7 @@ export class StartupRepair {
   ): Promise<void> {
     const { client, id, notice, salvage, store } = this.#options;
     const witnesses = isWitness(id, inventories.values());
-    const sources: string[] = [];
+    const sources = [...this.#mended];
     if (snapshot !== undefined && snapshot.from !== id && store !== undefined) {
       const writer = store.begin(snapshot);
       try {

@@ -47,6 +47,9 @@ export class Batch {
   /** Position of the record that the next run of entries may join; NONE if the newest record is of another kind. */
   private shared = NONE;
 
+  /** @param sharedBytes the size up to which runs of entries share a record */
+  constructor(private readonly sharedBytes = SHARED_RECORD_BYTES) {}
+
   addHardState(term: number, vote: number): void {
     const body = this.add(RecordKind.hardState, HARD_STATE_BYTES, 0);
     putInteger(this.view, body, term);
@@ -68,7 +71,7 @@ export class Batch {
    */
   addEntries(first: number, entries: Uint8Array): number {
     this.reserve(RECORD_HEADER_BYTES + entries.length);
-    const joins = this.shared !== NONE && this.end - this.shared + entries.length <= SHARED_RECORD_BYTES;
+    const joins = this.shared !== NONE && this.end - this.shared + entries.length <= this.sharedBytes;
     const body = joins ? this.end : this.end + RECORD_HEADER_BYTES;
     this.bytes.set(entries, body);
     const count = this.countEntries(body, body + entries.length);

@@ -5,6 +5,7 @@
  * last. Until then it has a suffix, and recovery ignores every segment after it. The result is an ordinary log.
  */
 
+import { entriesIn } from "../../core/entry.js";
 import type { LogBase } from "../../traits/repair.js";
 import type { FileSystem, WalFile } from "../fs/file-system.js";
 import { Batch } from "./batch.js";
@@ -14,6 +15,8 @@ import { createSegment, listSegments, PENDING_BASE, Segment, segmentFile } from 
 
 /** Bytes written at a time. */
 const WRITE_BYTES = 256 * 1024;
+/** Entries share a record only up to this size: the disk has lost data once, and damage takes whole records. */
+const RECORD_BYTES = 512;
 
 export interface RewriteOptions {
   readonly fs: FileSystem;
@@ -41,12 +44,12 @@ export class Rewrite {
     const state = this.#state;
     state.setHardState(base.term, base.vote);
     state.compact(base.compacted);
-    const batch = new Batch();
+    const batch = new Batch(RECORD_BYTES);
     let last = state.last;
     try {
       await this.#begin();
       for await (const run of entries) {
-        last += batch.addEntries(last + 1, run);
+        for (const entry of entriesIn(run)) last += batch.addEntries(last + 1, entry);
         if (batch.end >= Math.min(WRITE_BYTES, this.#options.segmentBytes / 2)) await this.#append(batch, last);
       }
       if (batch.end > 0) await this.#append(batch, last);
