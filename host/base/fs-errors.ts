@@ -1,4 +1,4 @@
-/** What the system's errors about files mean, and what to do. All messages about such errors come from here. */
+/** Messages and hints for the system's file errors. All messages about such errors come from here. */
 
 /** By the system's error code. */
 const WAYS_OUT: Readonly<Record<string, string>> = {

@@ -1,5 +1,5 @@
 /**
- * Divides long work into turns of the event loop, so that other work never waits for long. Whoever has such work does a short
+ * Divides long work into turns of the event loop, so that other work never waits for long. A long task does a short
  * step, asks whether there is time for another one, and otherwise waits for a later turn. All who share an instance share the
  * time, too: however much is pending, a turn spends no more on it.
  */

@@ -1,4 +1,4 @@
-/** What the parts of a running node share. */
+/** The context that the parts of a running node share. */
 
 import type { CoreNode } from "../core/node.js";
 import type { NodeId } from "../traits/transport.js";

@@ -1,4 +1,4 @@
-/** What the core emits, and where it goes. Each effect is valid only during its call, because its bytes are in the
+/** The core's effects, and their targets. Each effect is valid only during its call, because its bytes are in the
  * core's memory. */
 
 import { EventKind, SnapshotAnswer, StatusCode, StorageAnswer } from "../core/abi.js";

@@ -91,8 +91,8 @@ export class Engine<Result> implements NodeContext {
   readonly #barrier = new Barrier();
   readonly #log: CommittedLog;
   readonly #pending: PendingProposals<Result>;
-  readonly #dialing: PeerSync;
-  readonly #gathering: ProposalBatching;
+  readonly #peerSync: PeerSync;
+  readonly #batching: ProposalBatching;
   #resolveStopped: () => void = () => undefined;
   #stage: Stage = "new";
   /** Why the start in progress must not be completed. */
@@ -141,7 +141,7 @@ export class Engine<Result> implements NodeContext {
     this.disk = new DiskMonitor(storage, plan.electionTimeout, () => this.now());
     this.core = new CoreNode(instance, plan, this.#effects(instance));
     const terms = new TermReader(storage, plan.maxMessage);
-    this.#gathering = new ProposalBatching(this.core, runtime, () => this.#scheduleTurn());
+    this.#batching = new ProposalBatching(this.core, runtime, () => this.#scheduleTurn());
     this.#log = new CommittedLog(this.core, (index) => terms.termAt(index));
     this.reads = new Reads(this);
     this.changes = new Changes(this, this.#log, runtime);
@@ -160,7 +160,7 @@ export class Engine<Result> implements NodeContext {
       promises,
       turns,
     });
-    this.#dialing = new PeerSync(this.core, transport, members, onConfiguration);
+    this.#peerSync = new PeerSync(this.core, transport, members, onConfiguration);
     this.healer = new Healer({
       ...options,
       context: this,
@@ -170,7 +170,7 @@ export class Engine<Result> implements NodeContext {
       keeper: this.snapshots,
       isSettled: () => this.#applier.isAt(this.core.applied),
       handOver: () => this.transfers.handOver(),
-      dial: (peers) => this.#dialing.meet(peers),
+      dial: (peers) => this.#peerSync.meet(peers),
     });
     this.stopped = new Promise((resolve) => {
       this.#resolveStopped = resolve;
@@ -257,7 +257,7 @@ export class Engine<Result> implements NodeContext {
       await this.#recover(found);
       this.#expectWanted();
       timers.start((kind) => void this.input(() => this.core.timer(timers.now(), kind)));
-      this.#dialing.begin();
+      this.#peerSync.begin();
       await this.#connect();
       this.#expectWanted();
     } catch (error) {
@@ -360,7 +360,7 @@ export class Engine<Result> implements NodeContext {
     const status = core.propose(command);
     if (status === StatusCode.TOO_LARGE) return new TooLargeError(command.length, core.maxPayload);
     if (status !== StatusCode.OK) return refusal(status, core);
-    this.#gathering.noteEntries();
+    this.#batching.noteEntries();
     return undefined;
   }
 
@@ -383,7 +383,7 @@ export class Engine<Result> implements NodeContext {
     this.input(() => core.receive(this.now(), bytes), isAboutEntries);
   }
 
-  /** @param isAboutEntries whether it can only have to do with entries that are under way */
+  /** @param isAboutEntries whether it can only have to do with entries that are in flight */
   input(take: () => number, isAboutEntries = false): number | undefined {
     if (!this.running) return undefined;
     this.reads.disturb();
@@ -391,7 +391,7 @@ export class Engine<Result> implements NodeContext {
       // A rejected message is the sender's concern; the observer reports it.
       const status = take();
       if (status === StatusCode.STOPPED) return status;
-      if (isAboutEntries) this.#gathering.noteEntries();
+      if (isAboutEntries) this.#batching.noteEntries();
       else this.#scheduleTurn();
       return status;
     } catch (error) {
@@ -524,7 +524,7 @@ export class Engine<Result> implements NodeContext {
         // Not from inside the flush, because the callback may want to propose.
         queueMicrotask(() => options.onLeader?.(leader, term));
       },
-      configurationChanged: () => this.#dialing.configurationChanged(),
+      configurationChanged: () => this.#peerSync.configurationChanged(),
       followerRegressed: (id, index) =>
         this.notice({
           kind: "follower-regressed",
@@ -571,8 +571,8 @@ export class Engine<Result> implements NodeContext {
     if (this.#stage !== "running") return;
     const { storage, timers } = this.#options;
     const { core } = this;
-    this.#watchDisk();
-    this.#dialing.refresh();
+    this.#checkDisk();
+    this.#peerSync.refresh();
     this.reads.endTurn();
     let status: number = StatusCode.MORE;
     try {
@@ -587,7 +587,7 @@ export class Engine<Result> implements NodeContext {
       this.#trapped(error);
       return;
     }
-    this.#gathering.endTurn();
+    this.#batching.endTurn();
     if (storage.written > storage.durable) storage.sync();
     if (status < 0) {
       this.#failed(core.failure || status, this.#cause);
@@ -595,7 +595,7 @@ export class Engine<Result> implements NodeContext {
     }
     if (status === StatusCode.MORE) this.#scheduleTurn();
     this.#settleProposals();
-    this.#dialing.refresh();
+    this.#peerSync.refresh();
     this.changes.settle();
     this.transfers.settle();
     this.snapshots.settle();
@@ -613,7 +613,7 @@ export class Engine<Result> implements NodeContext {
     this.#pending.reached(term);
   }
 
-  #watchDisk(): void {
+  #checkDisk(): void {
     if (!this.disk.look()) return;
     const message = this.disk.isSilent
       ? `the disk has made nothing durable for ${this.disk.waiting} ms and reports no error: this node is silent until it does`
@@ -623,14 +623,14 @@ export class Engine<Result> implements NodeContext {
 
   #whenDurable(sequence: number): void {
     if (this.#stage !== "running") return;
-    this.#watchDisk();
+    this.#checkDisk();
     this.reads.disturb();
     this.#barrier.durable(
       sequence,
       (index, term) => this.core.durableUpTo(index, term),
       (to, bytes) => this.#options.transport.send(to, bytes),
     );
-    this.#gathering.noteEntries();
+    this.#batching.noteEntries();
   }
 }
 

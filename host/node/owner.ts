@@ -1,5 +1,5 @@
 /**
- * Whose log a storage holds: a node notes that at its first start, with the members that its cluster began with. Until the first change
+ * The owner of a log: a node notes that at its first start, with the members that its cluster began with. Until the first change
  * of members, nothing else remembers them. Started with other ones, a node could be outvoted by members that lack what it has
  * acknowledged.
  */

@@ -1,4 +1,4 @@
-/** What a leader knows about its followers, read from the arena. */
+/** The progress of a leader's followers, read from the arena. */
 
 import { Node as Layout, MemberRole, Peer as PeerLayout, PeerState, PeerStateName, Role } from "../core/abi.js";
 import type { CoreNode } from "../core/node.js";

@@ -1,5 +1,5 @@
 /**
- * What a node loads when it starts: the newest valid snapshot and the log after it. A damaged snapshot is skipped if
+ * A node's recovery at its start: the newest valid snapshot and the log after it. A damaged snapshot is skipped if
  * the previous one and the log, or the log alone, contain the same data. If the log does not reach back far enough, the
  * node needs a repair: it never starts with less than it once acknowledged.
  */

@@ -1,5 +1,5 @@
 /**
- * What a running node needs from its process besides its traits: later turns, alarms and randomness. A simulation
+ * The runtime of a node, which its process provides besides the traits: later turns, alarms and randomness. A simulation
  * provides its own, and then nothing that a node does depends on the machine.
  */
 

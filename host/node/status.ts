@@ -1,4 +1,4 @@
-/** What a node reports about itself. */
+/** A node's status and report. */
 
 import { NodeFormat, Role, RoleName } from "../core/abi.js";
 import type { ConfigurationInfo, MemberInfo } from "../core/configuration.js";

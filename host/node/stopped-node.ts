@@ -37,7 +37,8 @@ import { Salvaged } from "./repair/salvaged.js";
  * election per second, that takes eleven days without a pause. */
 const TERM_LEAP = 1_000_000;
 /** What to do if a cluster cannot continue from this folder. */
-const WAY_OUT = "Nothing was changed. Recover from another node's folder, or accept the loss with metalraft recover";
+const DAMAGE_HINT =
+  "Nothing was changed. Recover from another node's folder, or accept the loss with metalraft recover";
 
 export interface StoppedNodeOptions {
   readonly id: NodeId;
@@ -174,7 +175,7 @@ export class StoppedNode {
       const stored = this.#snapshots();
       const store = new DiskSnapshotStore({ folder: this.#folder, fileSystem: this.#fs });
       const load = (index: number) => examine(store, index);
-      const snapshot = await chooseSnapshot(store, stored, log, notice, WAY_OUT, load).finally(() => store.close());
+      const snapshot = await chooseSnapshot(store, stored, log, notice, DAMAGE_HINT, load).finally(() => store.close());
       const isLogSuperseded = snapshot !== undefined && !continuesFrom(log, snapshot);
       const found = isLogSuperseded ? undefined : newestIn(entries);
       const inSnapshot = snapshot === undefined ? undefined : decodeConfiguration(snapshot.configuration);

@@ -1,4 +1,4 @@
-/** What memory holds of one group's log: its state, and where its entries are in the shared log. */
+/** One group's log in memory: its state, and the locations of its entries in the shared log. */
 
 import { LogState } from "../../storage/wal/log-state.js";
 import { BODY, GROUP_BYTES } from "./format.js";

@@ -1,5 +1,5 @@
 /**
- * Where a group's entries are in the shared log. For each record with entries, this stores its first index, the index
+ * The locations of a group's entries in the shared log. For each record with entries, this stores its first index, the index
  * of the entry that contains the record, and its bytes, in ascending order, with 12 bytes per record. Truncation
  * removes records from the end. Compaction removes none, because the group's next checkpoint begins a new list.
  */

@@ -1,7 +1,7 @@
 /**
- * How long a leader gathers proposals before they go to its disk and to the followers.
+ * Proposal batching: the time that proposals wait before they go to its disk and to the followers.
  *
- * Proposals that come while others are under way wait until those are done, but not for longer than GATHER_MS. So they share a
+ * Proposals that come while others are in flight wait until those are done, but not for longer than GATHER_MS. So they share a
  * write, a sync and a message to each follower. A client that is alone never waits, and followers far away add no more than that.
  */
 
@@ -31,7 +31,7 @@ export class ProposalBatching {
     this.#scheduleTurn = scheduleTurn;
   }
 
-  /** There is a proposal, or news of entries under way: has a turn follow, now or a little later. */
+  /** There is a proposal, or news of entries in flight: has a turn follow, now or a little later. */
   noteEntries(): void {
     const { applied, commit, durable, role } = this.#core;
     const done = Math.min(commit, durable);

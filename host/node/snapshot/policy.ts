@@ -1,5 +1,5 @@
 /**
- * When the next automatic snapshot is due, and when the core is told of a snapshot.
+ * The schedule of automatic snapshots, and of telling the core of them.
  *
  * The core sends followers the newest snapshot that it knows, and compacts the log up to it. So it is told of the next one only
  * when no follower is still receiving the last one or the log after it. Otherwise such a follower would have to start again

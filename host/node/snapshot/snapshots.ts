@@ -28,7 +28,7 @@ const PIECE_BYTES = 1 << 20;
 /** The answer to a chunk that is not accepted. */
 const CHUNK_REFUSED = 1;
 /** What to do if the newest snapshot turns out to be damaged while it is sent to a follower. */
-const DAMAGED_WAY_OUT =
+const DAMAGE_HINT =
   "Start the node again: it will use the previous snapshot and the log after that one. If that is impossible, it says what to do";
 
 export interface SnapshotsOptions {
@@ -55,7 +55,7 @@ interface Demand {
 export class Snapshots {
   readonly #context: NodeContext;
   readonly #options: SnapshotsOptions;
-  readonly #incoming: SnapshotReceiver | undefined;
+  readonly #receiver: SnapshotReceiver | undefined;
   readonly #schedule: SnapshotSchedule;
   /** The snapshot that the core knows. */
   #newest: KeptSnapshot | undefined;
@@ -87,7 +87,7 @@ export class Snapshots {
     const { machine, store } = options;
     this.#lacksMethod = store !== undefined && !takesSnapshots(machine);
     if (store === undefined) return;
-    this.#incoming = new SnapshotReceiver(context, store, {
+    this.#receiver = new SnapshotReceiver(context, store, {
       prepare: (info) => this.#prepareReceived(store, info),
       install: (image) => this.#install(store, image),
       discard: (index) => this.#removeUnneeded(store, index),
@@ -106,7 +106,7 @@ export class Snapshots {
 
   /** Like {@link demand}, but the snapshot is always written anew, and no older snapshot or entry is kept: they may be damaged. */
   renew(): Promise<SnapshotInfo> {
-    this.#wantsRenewal = this.#objection() === undefined;
+    this.#wantsRenewal = this.#checkTake() === undefined;
     return this.demand();
   }
 
@@ -142,8 +142,8 @@ export class Snapshots {
 
   /** Takes a snapshot of the current state. One in progress serves everybody who asked before it began. */
   demand(): Promise<SnapshotInfo> {
-    const objection = this.#objection();
-    if (objection !== undefined) return Promise.reject(new SnapshotError(`no snapshot can be taken: ${objection}`));
+    const problem = this.#checkTake();
+    if (problem !== undefined) return Promise.reject(new SnapshotError(`no snapshot can be taken: ${problem}`));
     return new Promise((resolve, reject) => {
       this.#demands.push({ resolve, reject });
       this.#context.input(() => StatusCode.OK);
@@ -152,7 +152,7 @@ export class Snapshots {
 
   /** After a flush: starts a snapshot if one is due. */
   settle(): void {
-    this.#incoming?.settle();
+    this.#receiver?.settle();
     if (this.#lacksMethod) this.#tellOfMissingMethod();
     if (this.#untold !== undefined && !this.#isHeldBack(this.#untold)) {
       this.#context.input(() => this.#tell());
@@ -211,7 +211,7 @@ export class Snapshots {
   /** Effect: a chunk from the leader. Returns 0 if it was accepted. */
   writeChunk(index: number, term: number, offset: number, bytes: Uint8Array, last: boolean): number {
     const takes = isRestorable(this.#options.machine) || this.#isWitness();
-    if (this.#incoming !== undefined && takes) return this.#incoming.write(index, term, offset, bytes, last);
+    if (this.#receiver !== undefined && takes) return this.#receiver.write(index, term, offset, bytes, last);
     if (!this.#toldOfNoPlace) {
       const lacks = takes ? "the node has no snapshot store" : "the state machine cannot be restored from one";
       this.#notice(`this node needs the leader's snapshot of index ${index} but cannot accept it: ${lacks}`);
@@ -224,11 +224,11 @@ export class Snapshots {
   async close(error: RaftError): Promise<void> {
     this.#isClosed = true;
     for (const { reject } of this.#demands.splice(0)) reject(error);
-    await this.#incoming?.abort();
+    await this.#receiver?.abort();
     await this.#options.store?.close();
   }
 
-  #objection(): string | undefined {
+  #checkTake(): string | undefined {
     if (this.#options.store === undefined) return "the node has no snapshot store";
     if (!takesSnapshots(this.#options.machine) && !this.#isWitness()) return "the state machine does not support it";
     if (!this.#context.running) return "the node is not running";
@@ -238,7 +238,7 @@ export class Snapshots {
   }
 
   #isDue(): boolean {
-    if (this.#untold !== undefined || this.#objection() !== undefined) return false;
+    if (this.#untold !== undefined || this.#checkTake() !== undefined) return false;
     const { applied } = this.#context.core;
     return applied >= this.#found && this.#schedule.isDue(applied, this.#newest?.bytes ?? 0, this.#context.now());
   }
@@ -443,7 +443,7 @@ function readFrom(
     if (error instanceof DamageError && onDamage(error, index)) return SnapshotAnswer.LATER;
     // If the system failed to read it, the error already says what to do.
     if (!(error instanceof StorageError) || error.cause !== undefined) throw error;
-    throw new StorageError(`${error.message}. ${DAMAGED_WAY_OUT}.`, error.file, error.offset);
+    throw new StorageError(`${error.message}. ${DAMAGE_HINT}.`, error.file, error.offset);
   }
 }
 

@@ -1,5 +1,5 @@
 /**
- * What the write-ahead log needs from a file system, and nothing more, so that the simulator can run the same log on a
+ * The file system interface of the log and the snapshots. It is small, so that the simulator can run the same log on a
  * simulated disk and tests can make any call fail. Methods throw or reject with the system's own error and its `code`.
  *
  * Assumptions about a disk: `sync` makes the contents and the size of a file durable. `syncFolder` makes the names in a

@@ -1,4 +1,4 @@
-/** Which folders are on a disk of this machine, whose file systems do as Linux says. */
+/** Detects directories on a local disk, whose file systems keep Linux's guarantees. */
 
 import * as fs from "node:fs";
 

@@ -1,7 +1,7 @@
 /**
  * The write-ahead log's file system on Node. Writes and syncs run on libuv's threads, so that they overlap with the
- * event loop. Reads, opening and renaming are synchronous calls that return quickly from the page cache. Whoever
- * reads much prefetches it, because after a reboot or a long time nothing is there.
+ * event loop. Reads, opening and renaming are synchronous calls that return quickly from the page cache. Long reads
+ * are prefetched, because after a reboot or a long time nothing is there.
  */
 
 import * as fs from "node:fs";

@@ -101,7 +101,7 @@ export class FileWriter implements SnapshotWriter {
       if (this.ended) throw new Error("the image was discarded");
       return action();
     });
-    // Reported to whoever waits, and again by every later call.
+    // Reported to a waiting caller, and again by every later call.
     this.tail.catch(() => undefined);
     return this.tail;
   }

@@ -1,5 +1,5 @@
 /**
- * Where the log's entries are: in the segments, oldest first, then in the batch that is being written, then in the one
+ * The locations of the log's entries: in the segments, oldest first, then in the batch that is being written, then in the one
  * that is being collected. The records in all of these, in this order, contain the log without a gap.
  */
 

@@ -1,5 +1,5 @@
 /**
- * Where the records with entries are: the first index and the offset of each, in ascending order, with 8 bytes per
+ * The index of the records with entries: the first index and the offset of each, in ascending order, with 8 bytes per
  * record. Truncation removes records from the end. A record whose last entries were truncated stays; the first index of
  * the next one says where it ends now.
  */

@@ -46,7 +46,7 @@ export class Writer {
   /** Sequence number up to which writes should become durable. */
   private requested = 0;
   private running: Promise<void> | undefined;
-  /** The mark after the last batch, which may still be under way. */
+  /** The mark after the last batch, which may still be in flight. */
   private mark: Promise<void> = Promise.resolve();
   private removal: Promise<void> = Promise.resolve();
   /** The log before the first write of the collecting batch. */
