@@ -187,7 +187,8 @@ const SATURATED = 60;
 export const thinLines: Experiment = ({ note, open, random, timeout }) => {
   const timeline = open({ nodes: pick(random, [3, 3, 5]), capacity: LARGE });
   const { followers, leader } = timeline.elect();
-  const thin = shuffled(followers, random).slice(0, 1 + random.below(followers.length));
+  // A leader serves its followers by id, so these may be offered an Append that was made for a fast one.
+  const thin = followers.slice(random.oneIn(4) ? 0 : 1 + random.below(followers.length - 1));
   const bandwidth = ((12 + random.below(24)) * KIB) / timeout;
   const uplink = random.oneIn(3) ? new Transmitter(bandwidth * thin.length) : undefined;
   for (const node of thin) {

@@ -22,7 +22,9 @@ function untilAllHaveEverything(timeline: Timeline): void {
  * Its rejection is late, and the leader may be cut off with a minority meanwhile, while clients read by its lease.
  */
 export const olderLog: Experiment = ({ note, open, random, timeout }) => {
-  const timeline = open({ nodes: pick(random, [3, 3, 5]), capacity: { leaseDrift: pick(random, [10, 50, 200]) } });
+  // With little jitter, the next leader is elected soon after the lease should have ended.
+  const capacity = { leaseDrift: pick(random, [10, 50, 200]), electionJitter: timeout / 4 };
+  const timeline = open({ nodes: pick(random, [3, 3, 5]), capacity });
   const { world } = timeline;
   const { followers, leader } = timeline.elect();
   const [returning, ...others] = shuffled(followers, random) as [SimNode, ...SimNode[]];
