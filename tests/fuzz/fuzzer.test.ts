@@ -1,6 +1,7 @@
 /** The fuzzer finds faults, and its targets still fit their parsers. The fuzzing itself is `npm run fuzz`. */
 
 import { expect, test } from "vitest";
+import { log } from "./file-targets.js";
 import { fuzz, type Target } from "./fuzzer.js";
 import { TARGETS } from "./targets.js";
 
@@ -18,4 +19,8 @@ test.each(Object.entries(TARGETS))("%s accepts its samples, and survives a few m
   const { accepted, finding } = await fuzz(target, 1, 0, 50);
   expect(finding).toBeUndefined();
   expect(accepted).toBeGreaterThan(0);
+});
+
+test("a record of the log whose index is beyond 2^53 is damage", async () => {
+  expect(await fuzz(log, 1, 183, 1)).toEqual({ accepted: 0, refused: 1, finding: undefined });
 });

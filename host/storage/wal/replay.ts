@@ -37,6 +37,7 @@ export class Replay {
   apply(segment: Segment, window: FileWindow, at: number, offset: number): void {
     const index = recordIndex(window.view, at);
     const kind = recordKind(window.view, at);
+    if (!Number.isSafeInteger(index + 1)) throw damage(segment.file, offset, `a record with the index ${index}`);
     if (kind === RecordKind.entries) {
       const objection = this.appendRun(segment, window, at, offset);
       if (objection !== undefined) throw damage(segment.file, offset, objection);
