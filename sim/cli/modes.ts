@@ -65,6 +65,7 @@ const MODES: readonly Mode[] = [
     chosenBy: ["machine"],
     takes: ["seed", "nodes", "faults", "minutes", "runs", "share", "jobs", "out", "explore", "verbose", "json"],
   },
+  { name: "--mutant", chosenBy: ["mutant"], takes: ["seed", "minutes", "out", "explore", "verbose"] },
   {
     name: "a single run",
     chosenBy: [],

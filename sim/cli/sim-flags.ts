@@ -24,6 +24,8 @@ export interface SimFlags {
   /** A module with a user's machine, and a failing run of one. */
   readonly machine?: string;
   readonly failure?: string;
+  /** The name of a mutant of the core. */
+  readonly mutant?: string;
   readonly record?: string;
   readonly specTrace?: string;
   readonly shrink?: string;

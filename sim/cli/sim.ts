@@ -19,6 +19,7 @@ import { campaign, campaignOptions } from "./campaign.js";
 import { type HostFlags, simulateHosts } from "./host/host.js";
 import { machineOptions, showFailure, simulateMachine } from "./machine.js";
 import { checkFlags } from "./modes.js";
+import { showMutant } from "./mutant.js";
 import { expectWritable } from "./outputs.js";
 import { realTimeOptions, runInRealTime } from "./real-time.js";
 import { repeatTrace } from "./replay.js";
@@ -37,6 +38,7 @@ Examples:
   metalraft sim --seed 1 --nodes 5 --steps 20000 --json
   metalraft sim --seed 7 --nodes 3 --steps 2000 --core rv32
   metalraft sim --seed 7 --shrink failure.trace              shrink the run if it breaks a rule
+  metalraft sim --mutant up-to-date-by-index-alone           a failing run of a core that lacks one rule
   metalraft sim --trace failure.trace --diagram              the same again, drawn
   metalraft sim --trace failure.trace --explore              the same again, in a browser: watch, go back, try something else
   metalraft sim --trace failure.trace --against other.wasm   the first step at which two cores differ
@@ -87,6 +89,7 @@ export function simCommand(): Command {
       "with --host: whole servers, with their API, users and pods; the seed determines the rest",
       false,
     )
+    .option("--mutant <name>", "in a clone: remove one rule from the core, and show a run that fails for it")
     .option("--record <file>", "write the run as a trace")
     .option("--spec-trace <file>", "write the run for host/tools/tlc.mjs --trace, which checks it against docs/spec/")
     .option("--shrink <file>", "write the shortest trace that breaks the same rule, if one is broken")
@@ -124,6 +127,7 @@ async function sim(given: HostFlags, command: Command): Promise<void> {
   }
   const flags: SimFlags = { ...given, faults: faults(given.faults) };
   if (flags.boundaries) boundaries(flags, command.getOptionValueSource("steps") === "cli");
+  else if (flags.mutant !== undefined) await showMutant(flags.mutant, flags);
   else if (flags.campaign) await campaign(flags);
   else if (flags.timed) runTimedOnce(flags);
   else if (flags.realTime) await runInRealTime(flags);
