@@ -21,7 +21,7 @@ With --json, the last line of standard output is one JSON object, {"error", "mes
 means success: what you asked for is done, or what was checked holds.`;
 
 /** The program, with the flags of the one command that the arguments call. */
-async function program(args: readonly string[]): Promise<Command> {
+export async function program(args: readonly string[]): Promise<Command> {
   const command = new Command("metalraft")
     .description("Raft as one small WebAssembly module, with a durable server and a deterministic simulator around it.")
     .version(packageVersion())

@@ -24,7 +24,7 @@ const USAGE = `usage: node host/tools/run.mjs <task> [arguments]
   build                 compile the core and the TypeScript and bundle the command, as far as they are stale
   explorer [--pictures] build, then make the explorer's page in build/explorer/, or also take the pictures of its manual
   dashboard             take the picture of the dashboard in docs/operations.md; needs prometheus
-  generate [--check]    write (or compare) what is generated from assembly/abi/ and the .proto files
+  generate [--check]    write (or compare) what is generated from assembly/abi/, the .proto files and the commands
   lint                  lint and check the format of everything
   format                rewrite everything in the project's format
   reference             write the pages of the library's reference to build/reference/
@@ -133,7 +133,7 @@ const TASKS = {
   },
   async generate(args) {
     const { generate } = await import("./generate.mjs");
-    process.exitCode = generate(args.includes("--check")) ? 0 : 1;
+    process.exitCode = (await generate(args.includes("--check"))) ? 0 : 1;
   },
   async lint() {
     const { lint } = await import("./lint/lint.mjs");

@@ -51,7 +51,7 @@ export function sum(tallies) {
 /** @returns {Promise<Tally>} */
 async function checkGenerated() {
   const { generate } = await import("../generate.mjs");
-  return verdict(generate(true), "");
+  return verdict(await generate(true), "");
 }
 
 /** @returns {Promise<Tally>} */
@@ -261,7 +261,7 @@ export const PARTS = [
     missing: firmwareIsMissing,
     run: runFirmwareTests,
   },
-  { name: "generated", title: "generated files agree with assembly/", cores: 1, run: checkGenerated },
+  { name: "generated", title: "generated files agree with their sources", cores: 1, run: checkGenerated },
   {
     name: "reference",
     title: "the library's reference, and the links in it",
