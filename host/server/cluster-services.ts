@@ -163,6 +163,11 @@ export class ClusterServices {
           });
   }
 
+  /** Call this when the node has read its log. */
+  started(): void {
+    this.#remoteAuthorizer?.started();
+  }
+
   /** Call this when the node follows another leader, or leads. */
   leaderChanged(): void {
     this.router.leaderChanged();

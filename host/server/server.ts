@@ -171,6 +171,7 @@ export class Server {
       // The API comes first, so that the process shows that it lives while a long log is recovered.
       if (hasSockets) await this.#http.listen(http, metrics);
       await this.node.start();
+      this.#services.started();
       await this.#persistence.recordOwner();
     } catch (error) {
       await this.stop({ handOver: false });

@@ -58,6 +58,8 @@ export class RemoteAuthorizer {
   #isCaughtUp = false;
   /** A member has said since the start that there are no users. */
   #wasToldOpen = false;
+  /** This node was no member when it started, so it has never known whether there are users. */
+  #isNew = false;
   #catchingUp: Promise<void> | undefined;
 
   constructor(private readonly options: RemoteAuthorizerOptions) {
@@ -68,6 +70,11 @@ export class RemoteAuthorizer {
   /** Whether this node's rules may be out of date. */
   get isDoubtful(): boolean {
     return !this.#isCaughtUp || isWitness(this.options.node);
+  }
+
+  /** Call this when the node has read its log. */
+  started(): void {
+    this.#isNew = this.options.node.roles() === 0;
   }
 
   /** Call this when the node follows another leader, or leads. */
@@ -122,11 +129,12 @@ export class RemoteAuthorizer {
     );
   }
 
-  /** A voter would have heard of users, and a node with an empty log has nothing to show. */
+  /** A voter from before this start would have heard of users, and a node with an empty log has nothing to show. */
   #assumesNoUsers(): boolean {
     const { memory, node, rules } = this.options;
     if (memory.hasUsers || rules().isEnabled) return false;
-    return this.#wasToldOpen || (node.roles() & MemberRole.VOTER) !== 0 || node.status.lastIndex === 0;
+    const wasVoter = !this.#isNew && (node.roles() & MemberRole.VOTER) !== 0;
+    return this.#wasToldOpen || wasVoter || node.status.lastIndex === 0;
   }
 
   #catchUpUntil(deadline: number): Promise<void> {

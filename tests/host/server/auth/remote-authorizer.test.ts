@@ -169,3 +169,30 @@ test("a learner that has not caught up lets the leader decide, and decides itsel
   unknown.removed();
   await expect(unknown.allow([{ kind: "login" }], {})).rejects.toThrow("log in");
 });
+
+test("a witness that has just joined shows nothing until a member has said that there are no users", async () => {
+  let roles = 0;
+  let isReachable = false;
+  const address = formatMemberAddress({ raft: "127.0.0.1:1", http: "127.0.0.1:2" });
+  const members = [1, 2].map((id) => ({ id, roles: MemberRole.VOTER, priority: 0, address }));
+  const open = { kind: "answer", response: { status: 200, headers: {}, body: Buffer.alloc(0) } } as const;
+  const witness = new RemoteAuthorizer({
+    node: {
+      status: { id: 2, leader: 0, lastIndex: 7 } as NodeStatus,
+      roles: () => roles,
+      configuration: () => ({ index: 7, committed: true, joint: false, pending: false, members }) as never,
+    },
+    forwarder: { send: async () => (isReachable ? open : { kind: "unreachable", reason: "down" }) },
+    memory: { hasUsers: false, keep: () => undefined },
+    rules: () => NO_RULES,
+    refresh: async () => undefined,
+  });
+  onTestFinished(() => witness.stop());
+  witness.started();
+  roles = MemberRole.VOTER | MemberRole.WITNESS;
+  await expect(witness.allow([{ kind: "login" }], {})).rejects.toMatchObject({ code: "ErrUnhealthy" });
+  isReachable = true;
+  await witness.allow([{ kind: "login" }], {});
+  isReachable = false;
+  await witness.allow([{ kind: "login" }], {});
+});
