@@ -11,6 +11,7 @@ const DASHBOARD = read("host/deploy/chart/files/dashboard.json");
 function isKnown(metric: string, source: string): boolean {
   const [, group = "", field = ""] = /^metalraft_([a-z]+)_(.+?)(_total|_bucket|_count|_sum)?$/.exec(metric) ?? [];
   const camel = field.replace(/_([a-z])/g, (_, letter: string) => letter.toUpperCase());
+  if (source.includes(`"${metric}"`)) return true;
   return source.includes(`"metalraft_${group}_${field}`) || new RegExp(`^  ${camel}: "`, "m").test(source);
 }
 
@@ -23,7 +24,7 @@ test("alerts and panels ask for metrics that a node has", () => {
 
 test("each alert has its entry in the manual, and a test of its rule", () => {
   const names = [...ALERTS.matchAll(/alert: (\w+)/g)].map(([, name]) => name);
-  expect(names).toHaveLength(11);
+  expect(names).toHaveLength(15);
   const manual = read("docs/operations.md");
   const tests = read("host/deploy/alerts.test.yaml");
   expect(names.filter((name) => !manual.includes(`| ${name} |`) || !tests.includes(`alertname: ${name}`))).toEqual([]);
