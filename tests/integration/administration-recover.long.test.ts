@@ -119,16 +119,6 @@ test("goes on without a damaged entry, says so, and changes nothing before --yes
   for (let n = 0; n < KEYS; n++) expect(await get(cluster, 1, `key/${n}`)).toBe(n === 10 ? undefined : `value ${n}`);
 });
 
-test("goes on without the state of snapshots that are all damaged, and says so", async () => {
-  const cluster = await lostCluster(SNAPSHOTS);
-  for (const name of readdirSync(cluster.data(1)).filter((other) => other.endsWith(".snap")))
-    damage(join(cluster.data(1), name));
-  expect((await recover(cluster, "--yes")).stderr).toMatch(/DROPPED: entries 1 to \d+\. The store starts empty/);
-  await cluster.start(1);
-  await cluster.voters();
-  expect([await get(cluster, 1, "key/0"), await put(cluster, 1, "new", "value")]).toEqual([undefined, 200]);
-});
-
 describe("recovery is refused, and changes nothing", () => {
   test("while the node runs", async () => {
     const cluster = new GrowingCluster();

@@ -186,6 +186,20 @@ describe("snapshots and whole files", () => {
     expect(cluster.said(1, "repaired")[0]).toMatch(/the snapshot of index \d+ from node [23]/);
   });
 
+  test("without any snapshot, a recovery keeps the entries that the log still has", async () => {
+    const cluster = await compacted({ segmentBytes: 512 });
+    cluster.remove(1, SNAPSHOT);
+    const stopped = new StoppedNode({ id: 1, folder: FOLDER, fileSystem: cluster.disk(1).mount(), acceptsLoss: true });
+    const [dropped] = (await stopped.read()).loss?.dropped ?? [];
+    expect(dropped?.first).toBe(1);
+    await stopped.write([{ id: 1 }]);
+    stopped.release();
+    // Entry 1 is the leader's empty one.
+    cluster.written.splice(0, (dropped?.last ?? 0) - 1);
+    await cluster.start(1);
+    await cluster.converged();
+  });
+
   test("a damaged newest snapshot needs no peer, and is replaced", async () => {
     const cluster = await compacted();
     const file = cluster.files(1, SNAPSHOT).at(-1) ?? "";
