@@ -21,7 +21,9 @@ export function projectWithPrograms(packages: Readonly<Record<string, string>> =
 /** @returns what the program has printed */
 export async function run(folder: string, program: string, args: readonly string[]): Promise<string> {
   const env = { ...process.env, NO_COLOR: "1", DENO_NO_UPDATE_CHECK: "1", DO_NOT_TRACK: "1" };
-  const { stdout } = await promisify(execFile)(program, args, { cwd: folder, env, timeout: 280_000 });
+  const { stdout } = await promisify(execFile)(program, args, { cwd: folder, env, timeout: 280_000 }).catch(
+    (error: Error & { stdout?: string }) => Promise.reject(new Error(`${error.message}\n${error.stdout}`)),
+  );
   return stdout.trim();
 }
 

@@ -1,11 +1,11 @@
 /** Durable machines in SQLite, and the types of the examples. */
 
-import { cpSync, readdirSync } from "node:fs";
+import { cpSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { RUNTIMES, RUNTIMES_FOLDER } from "../../host/tools/testing/runtimes.mjs";
 import { ROOT } from "../integration/example.js";
-import { makeProject, startExample } from "../integration/library/example-cluster.js";
+import { compiled, makeProject, startExample } from "../integration/library/example-cluster.js";
 import { freePort } from "../integration/ports.js";
 import { projectWithPrograms, run } from "./programs.js";
 
@@ -24,6 +24,15 @@ it("the job queue hands out each job once, although its leader is killed", async
   expect(await one.type("take")).toBe('took "nothing"');
   expect(await one.type("done 1")).toBe("done");
   expect(await restarted.type("count")).toBe("1 jobs");
+});
+
+it("the job queue passes its simulation", async () => {
+  const folder = makeProject(installed("better-sqlite3"));
+  for (const file of ["machine", "machine.test"]) {
+    writeFileSync(join(folder, `${file}.mjs`), compiled("job-queue", file));
+  }
+  const report = await run(folder, process.execPath, ["--test", "--test-reporter=tap", "machine.test.mjs"]);
+  expect(report).toMatch(/^# pass 1$/m);
 });
 
 it.each([
