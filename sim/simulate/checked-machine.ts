@@ -192,7 +192,9 @@ export class CheckedMachine {
         }
         this.run.queried({ call, position, version, outcome, runner });
         return andThen(this.#viewOf(state), (view) => {
-          const difference = findDifference(history.checkpoint(position, version)?.state, view);
+          // A durable store has no checkpoint before its first command.
+          const known = history.checkpoint(position, version);
+          const difference = known && findDifference(known.state, view);
           if (difference === undefined) return;
           const text = `${what} changes the state, which only a command may do.\n  state${difference.path}: ${difference.one} before, ${difference.other} after`;
           this.run.observed(this.process.id, { position, text: `answers ${call.name}`, state: copy(view) });
