@@ -174,7 +174,8 @@ export class UdpTransport implements Transport {
     const stranger = this.#strangers.get(to);
     if (peer === undefined && stranger === undefined) return;
     const { maxMessageBytes, maxQueueBytes } = this.#options;
-    const waiting = this.#socket.getSendQueueSize();
+    // Deno lacks the method.
+    const waiting = this.#socket.getSendQueueSize?.() ?? 0;
     if (bytes.length > maxMessageBytes) {
       const text = `a message of ${bytes.length} bytes was not sent: the limit is ${maxMessageBytes}`;
       this.#drop(to, `${text}; set the plan's maxMessage to that`, "oversized");
