@@ -86,6 +86,8 @@ export class Batch {
   /** Gives up an incomplete batch: the watch reads its events again later. */
   abandon(): void {
     goTo(this.watch, this.#begin.from);
+    // After a full batch, a watch is still in the revision that it has sent.
+    this.watch.taken = this.#begin.taken;
   }
 
   /** Whether a watch is further on after this batch than before it. */

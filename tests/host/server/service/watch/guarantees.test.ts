@@ -139,6 +139,33 @@ test("a long revision waits for memory, and then arrives whole", async () => {
   expect(await messages).toEqual(["1 5000"]);
 });
 
+test("a watch that waits for memory does not repeat the revision before", async () => {
+  const budget = new MemoryBudget(4 << 20);
+  const { fill, store } = openStore(budget);
+  await fill("a/", 1000);
+  await fill("b/", 3000);
+  const startRevision = (await store.deleteRange(prefix("a/"))).header.revision;
+  await store.deleteRange(prefix("b/"));
+  const stream = store.watch();
+  stream.create({ key: Buffer.from("a/"), end: Buffer.from("c"), id: 1, startRevision });
+  expect(await read(stream, 2)).toEqual(["1 created", "1 1000"]);
+  for (const bytes of [2 << 20, 900 << 10]) budget.tryTake(bytes);
+  const refused = new Promise<void>((resolve) => {
+    const tryTake = budget.tryTake.bind(budget);
+    vi.spyOn(budget, "tryTake").mockImplementation((bytes, isLasting) => {
+      const isTaken = tryTake(bytes, isLasting);
+      if (!isTaken) resolve();
+      return isTaken;
+    });
+  });
+  const next = stream.next();
+  await refused;
+  budget.give(2 << 20);
+  const message = await next;
+  const revisions = message?.kind === "events" ? message.events.map(({ kv }) => kv.modRevision) : [];
+  expect([revisions.length, ...new Set(revisions)]).toEqual([3000, startRevision + 1]);
+});
+
 test("an idle watch gets progress at the chosen interval, and not right after an event", async () => {
   vi.useFakeTimers({ toFake: ["setInterval", "clearInterval"] });
   onTestFinished(() => void vi.useRealTimers());
