@@ -131,7 +131,7 @@ export class StoreService {
     this.#turns = runtime.turns;
     this.#reader = new RangeReader(this.#turns, this.budget);
     this.#pending = new PendingRequests(backend.member, Math.floor(runtime.random() * 2 ** 52), runtime);
-    this.#renewals = new Renewals(runtime, (ids, options) => this.#renew(ids, options));
+    this.#renewals = new Renewals(runtime, (ids, limits) => this.#renew(ids, limits));
     const space = () => machine.space;
     this.#rules = machine.space.rules;
     const { passwords = new Passwords() } = options;
@@ -359,8 +359,7 @@ export class StoreService {
   async leaseKeepAlive(id: bigint, options: CallOptions = {}) {
     // A renewal keeps the keys of a lease, so it needs the same permissions as a revocation.
     await this.access.allow(() => requiredPermissions({ kind: "revoke", id }, this.#machine.space.whole()), options);
-    // Concurrent renewals share one request, which is this node's.
-    const { revision, ttl } = await this.#renewals.renew(id, { ...options, caller: THIS_NODE });
+    const { revision, ttl } = await this.#renewals.renew(id, this.#limits(options));
     return { id, ttl, header: this.#header(revision) };
   }
 
@@ -465,8 +464,9 @@ export class StoreService {
     return { caller, deadline: deadline ?? this.runtime.now() + this.#timeout, givesUp, signal };
   }
 
-  async #renew(ids: readonly bigint[], options: CallOptions) {
-    const applied = await this.#submit({ kind: "renew", ids }, options);
+  /** Concurrent renewals share one request, which is this node's. */
+  async #renew(ids: readonly bigint[], limits: CallLimits) {
+    const applied = await this.#submit({ kind: "renew", ids }, { ...limits, caller: THIS_NODE });
     return { renewed: expect(applied.outcome, "renew").result, revision: applied.revision };
   }
 

@@ -1,8 +1,8 @@
 /** Renewals of leases that arrive at about the same time share a log entry, because clients renew often. */
 
 import type { Lease } from "../../../kv/types.js";
-import type { CallOptions } from "../../auth/access-control.js";
 import type { ServerRuntime } from "../../environment/runtime.js";
+import type { CallLimits } from "../backend.js";
 
 interface Renewed {
   readonly renewed: readonly Lease[];
@@ -11,6 +11,7 @@ interface Renewed {
 
 interface Batch {
   readonly ids: Set<bigint>;
+  readonly callers: CallLimits[];
   readonly done: Promise<Renewed>;
 }
 
@@ -22,26 +23,37 @@ export class Renewals {
 
   constructor(
     private readonly runtime: Pick<ServerRuntime, "nextTurn">,
-    private readonly submit: (ids: readonly bigint[], options: CallOptions) => Promise<Renewed>,
+    private readonly submit: (ids: readonly bigint[], limits: CallLimits) => Promise<Renewed>,
   ) {}
 
   /** @returns the time to live in seconds, 0 if there is no such lease */
-  async renew(id: bigint, options: CallOptions): Promise<{ readonly ttl: number; readonly revision: number }> {
-    const batch = this.#batch ?? this.#open(options);
+  async renew(id: bigint, limits: CallLimits): Promise<{ readonly ttl: number; readonly revision: number }> {
+    const batch = this.#batch ?? this.#open();
     batch.ids.add(id);
+    batch.callers.push(limits);
     if (batch.ids.size === LEASES_PER_ENTRY) this.#batch = undefined;
     const { renewed, revision } = await batch.done;
     return { ttl: renewed.find((lease) => lease.id === id)?.ttl ?? 0, revision };
   }
 
-  #open(options: CallOptions): Batch {
+  #open(): Batch {
     const ids = new Set<bigint>();
+    const callers: CallLimits[] = [];
     const done = new Promise<void>((resolve) => this.runtime.nextTurn(resolve)).then(() => {
       if (this.#batch === batch) this.#batch = undefined;
-      return this.submit([...ids], options);
+      return this.submit([...ids], sharedLimits(callers));
     });
-    const batch = { ids, done };
+    const batch = { ids, callers, done };
     this.#batch = batch;
     return batch;
   }
+}
+
+/** A shared entry is tried for as long as one caller waits: a client that is impatient or gone must not fail the others. */
+function sharedLimits(callers: readonly CallLimits[]): CallLimits {
+  return {
+    deadline: callers.reduce((latest, { deadline }) => Math.max(latest, deadline), Number.NEGATIVE_INFINITY),
+    signal: undefined,
+    givesUp: () => callers.every(({ givesUp, signal }) => signal?.aborted === true || givesUp?.() === true),
+  };
 }
