@@ -8,7 +8,7 @@ import { handlerOf, isPromise, type MaybePromise, type StateStore } from "../mac
 import { asyncError } from "../machine/plain.js";
 import type { ReplicaRuntime } from "../runtime.js";
 import type { Interpreter } from "../state/interpreter.js";
-import type { Outcome } from "../state/outcome.js";
+import { detachError, type Outcome } from "../state/outcome.js";
 import type { QueuedMachine } from "../state/queued-machine.js";
 import { type Admission, type CallLimits, type CallOptions, checkCallOptions, NotAppliedError } from "./limits.js";
 
@@ -134,7 +134,7 @@ export class QueryRunner {
     }
     const subject = `query "${pending.name}"`;
     const succeed = (result: unknown) => this.#settle(pending, { result: copyData(result, subject, "result") });
-    const fail = (error: unknown) => this.#settle(pending, { error });
+    const fail = (error: unknown) => this.#settle(pending, { error: detachError(error) });
     try {
       const result = handler.call(machine.queries, store.state, decodeData(pending.input));
       if (!isPromise(result)) return succeed(result);

@@ -21,7 +21,7 @@ import {
 } from "../machine/machine.js";
 import { asyncError } from "../machine/plain.js";
 import { contextOf, decodeEntry, type Entry, EntryKind, isEntry } from "./entry.js";
-import { decodeOutcome, encodeError, encodeResult, type Outcome } from "./outcome.js";
+import { decodeOutcome, detachError, encodeError, encodeResult, type Outcome } from "./outcome.js";
 import { type Activation, type SavedVersions, Versions } from "./versions.js";
 
 const SNAPSHOT_FORMAT = 1;
@@ -226,7 +226,7 @@ export class Interpreter {
     const { name } = entry;
     const failed = (error: unknown) => {
       if (durability?.isFatal(error) === true) throw error;
-      this.#complete(entry, index, place.keep, encodeError(error), { error });
+      this.#complete(entry, index, place.keep, encodeError(error), { error: detachError(error) });
     };
     if (!this.versions.hasCommand(name))
       return failed(new TypeError(`version ${version} of the machine has no command "${name}"`));

@@ -43,6 +43,17 @@ export function decodeOutcome(bytes: Uint8Array): Outcome {
   return { error: status === THREW ? value : Object.assign(new Error(), value) };
 }
 
+/** A thrown value for a caller in this process. An Error keeps its class and its stack; its data must not be the state's own objects. */
+export function detachError(error: unknown): unknown {
+  const copy = (value: unknown) => (typeof value === "object" && isData(value) ? decodeData(encodeData(value)) : value);
+  if (!(error instanceof Error)) return copy(error);
+  for (const key of Object.getOwnPropertyNames(error)) {
+    const value: unknown = key === "stack" ? undefined : Reflect.get(error, key);
+    if (typeof value === "object") Reflect.set(error, key, copy(value));
+  }
+  return error;
+}
+
 function isData(value: unknown): boolean {
   try {
     checkData(value, "", "");

@@ -84,6 +84,34 @@ describe("commands", () => {
     expect(await queries.state(undefined, LOCAL)).toEqual({ lines: [], draws: [expect.any(Number)] });
   });
 
+  it("throw copies of the state's objects", async () => {
+    const handlers = {
+      bare({ job }: { job: object }) {
+        throw job;
+      },
+      inError({ job }: { job: object }) {
+        throw Object.assign(new Refusal("taken", { cause: job }), { job });
+      },
+    };
+    const machine = defineMachine({
+      name: "thrower",
+      initial: () => ({ job: { owner: "ada" } }),
+      commands: handlers,
+      queries: { ...handlers, job: ({ job }) => job },
+    });
+    const cluster = new VirtualCluster(1);
+    const [{ commands, queries }] = await cluster.startAll(machine);
+    for (const { bare, inError } of [commands, queries]) {
+      const [value, error] = await cluster.settle(Promise.all([bare(), inError()].map((call) => call.catch((e) => e))));
+      expect(error).toBeInstanceOf(Refusal);
+      for (const job of [value, error.job, error.cause]) {
+        expect(job).toEqual({ owner: "ada" });
+        job.owner = "bob";
+      }
+    }
+    expect(await queries.job(undefined, LOCAL)).toEqual({ owner: "ada" });
+  });
+
   it("of a megabyte are forwarded", async () => {
     const cluster = new VirtualCluster(3);
     const [, follower] = await cluster.startAll(journal);
