@@ -101,7 +101,7 @@ function visit(value: unknown, levels: Level[], options: WalkOptions): string | 
 function checkBehaviour(value: object, kind: DataKind): string | undefined {
   if (kind === "Uint8Array" && value.constructor.name === "Buffer")
     return "a Buffer, which would return as a Uint8Array";
-  if (kind !== "Object") return undefined;
+  if (kind !== "Object") return checkExtraProperties(value, kind);
   for (const key of Reflect.ownKeys(value)) {
     if (typeof key === "symbol") return "an object with a symbol as a key";
     const property = Object.getOwnPropertyDescriptor(value, key);
@@ -109,6 +109,14 @@ function checkBehaviour(value: object, kind: DataKind): string | undefined {
     if (property.enumerable !== true) return `an object with the hidden property ${key}`;
   }
   return undefined;
+}
+
+/** Only the items of a collection are encoded. The keys of a long array are not listed, because that would block the process. */
+function checkExtraProperties(value: object, kind: DataKind): string | undefined {
+  const length = Array.isArray(value) ? value.length : 0;
+  if (kind === "Uint8Array" || length > VALUES_PER_STEP) return undefined;
+  const key = Object.keys(value)[length];
+  return key === undefined ? undefined : `${kind === "Array" ? "an" : "a"} ${kind} with the extra property ${key}`;
 }
 
 function pathOf(levels: readonly Level[]): string {

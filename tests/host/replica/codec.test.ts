@@ -123,6 +123,8 @@ describe("a state", () => {
     [{ data: Buffer.alloc(1) }, "state.data is a Buffer"],
     [Object.defineProperty({}, "total", { get: () => 1, enumerable: true }), "getter or setter for total"],
     [{ [Symbol()]: 1 }, "symbol as a key"],
+    [{ found: /b/.exec("abc") }, "state.found is an Array with the extra property index"],
+    [{ jobs: Object.assign(new Map(), { next: 1 }) }, "state.jobs is a Map with the extra property next"],
   ])("%o is refused, because its copy would behave differently", (state, message) => {
     expect(() => check(state)).toThrow(message);
   });
