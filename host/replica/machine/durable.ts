@@ -5,6 +5,7 @@ import {
   type BaseDefinition,
   type Commands,
   checkDefinition,
+  isPromise,
   type Machine,
   type MaybePromise,
   type Queries,
@@ -96,7 +97,7 @@ export function defineDurableMachine<Store, C extends Commands<Store>, Q extends
 
 /** Stays synchronous unless the work is not: some stores allow no `await` in a transaction. */
 function after<Store>(work: unknown, store: Store): MaybePromise<Store> {
-  return work instanceof Promise ? work.then(() => store) : store;
+  return isPromise(work) ? Promise.resolve(work).then(() => store) : store;
 }
 
 function storeOf<Store>(definition: DurableDefinition<Store, unknown, unknown>, opened: Store): StateStore<Store> {

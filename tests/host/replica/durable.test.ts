@@ -131,3 +131,11 @@ it("a durable store is migrated once, inside a transaction", async () => {
     await cluster.settle((await cluster.start(storeWith({ ...second, previous: v1 }), 1)).stop());
   expect(file.steps).toEqual(["initial", "from 1"]);
 });
+
+it("a query builder that initial returns is run, like a promise", async () => {
+  const cluster = new VirtualCluster(1);
+  const file = { index: 0, steps: [] as string[] };
+  const builder = { then: (done: (count: number) => void) => void done(file.steps.push("create table")) };
+  await cluster.start(storeWith({ open: () => file, initial: () => builder }), 1);
+  expect(file.steps).toEqual(["create table"]);
+});
