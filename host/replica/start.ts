@@ -148,6 +148,8 @@ function checkOptions(options: ReplicaOptions): void {
       "members founds a cluster, and join enters one: give only one of them. With join, address is this member's",
     );
   }
+  for (const name of ["capacity", "snapshot"] as const)
+    if (options[name] !== undefined) expectObject(name, options[name]);
   if (options.network !== undefined) expectObject("network", options.network, ["attach", "carry"]);
   if (maxPending !== undefined) expectWhole("maxPending", maxPending, 1, Number.MAX_SAFE_INTEGER);
   expectFunction("transport", options.transport);

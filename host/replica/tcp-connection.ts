@@ -71,7 +71,9 @@ async function reachCluster(
       (error: NodeJS.ErrnoException) => error,
     );
     if (greeting instanceof Error) {
-      const isPassing = greeting.syscall !== undefined && greeting.code !== "ECONNRESET";
+      // A name with several addresses fails with an AggregateError.
+      const isOfSocket = greeting.syscall !== undefined || greeting.name === "AggregateError";
+      const isPassing = isOfSocket && greeting.code !== "ECONNRESET";
       if (isPassing && PROCESS_RUNTIME.now() < deadline) continue;
       throw new TransportError(`${cannot}: ${greeting.message || greeting.code}`, { cause: greeting });
     }

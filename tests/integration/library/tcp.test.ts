@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { defineMachine, type Machine, MemoryNetwork, type ReplicaOptions, startReplica } from "../../../host/index.js";
+import { Names } from "../../../host/transport/names.js";
 import { journal } from "../../host/replica/machines.js";
 import { TestAuthority } from "../../host/transport/certificates.js";
 import { freePorts } from "../ports.js";
@@ -94,6 +95,18 @@ describe("replicas over TCP", () => {
       await expect(start(4, { join: members[1], timeout: 50 })).rejects.toThrow("ECONNREFUSED");
   });
 
+  it("wait to join at a name whose addresses all refuse the connection", async () => {
+    const { members, start } = await site();
+    await start(1, { address: members[1] });
+    const refused = Object.assign(new Error("connect"), { code: "ECONNREFUSED", syscall: "connect" });
+    const find = vi.spyOn(Names.prototype, "find").mockResolvedValue([{ address: "127.0.0.1", family: 4 }]);
+    onTestFinished(() => find.mockRestore());
+    // The error of a socket that has tried several addresses.
+    find.mockRejectedValueOnce(Object.assign(new AggregateError([refused, refused]), { code: refused.code }));
+    const second = await start(2, { join: members[1].replace("127.0.0.1", "localhost") });
+    expect(second.members.length).toBe(2);
+  });
+
   it.each([
     [{ folder: "x" }, "no field folder"],
     [{ members: { 1: "a:1" } }, "id is missing"],
@@ -106,6 +119,8 @@ describe("replicas over TCP", () => {
     [{ id: 1, address: "127.0.0.1:1", tls: "/no/such/folder" }, "metalraft certs"],
     [{ tls: "certs" }, "need an address"],
     [{ id: 2, join: "a:1", network: new MemoryNetwork() }, "{ id, address }"],
+    [{ snapshot: 1000 }, "snapshot is 1000: give an object"],
+    [{ capacity: 5 }, "capacity is 5: give an object"],
     [{ timeout: -1 }, "timeout"],
     [{ capacity: { electionTimout: 5 } }, "no field electionTimout"],
   ])("refuse the options %o", async (options, message) => {
