@@ -284,7 +284,14 @@ export class CheckedMachine {
         const text = `the invariant "${name}" does not hold ${where}${who}.${reason === "" ? "" : `\n  ${reason}`}`;
         this.run.report({ rule: `invariant "${name}"`, text });
       };
-      return andThen(earlier, () => settle(() => invariant(state), judge));
+      const evaluate = () => {
+        const holds = invariant(state);
+        if (!this.#isPlain || !isPromise(holds)) return holds;
+        holds.then(undefined, () => undefined);
+        const text = `the invariant "${name}" returns a promise, which only those of a durable machine may do.`;
+        return this.run.report({ rule: `invariant "${name}"`, text });
+      };
+      return andThen(earlier, () => settle(evaluate, judge));
     }, undefined);
   }
 

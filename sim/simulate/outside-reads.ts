@@ -48,12 +48,14 @@ export function watchOutside(): () => void {
 export function withOutside<Result>(outside: Outside, code: () => Result): Result {
   const real = globalThis.Date;
   current = outside;
-  // Replaced only meanwhile: `date.constructor === Date` is false for it.
+  // Both are replaced, so that `date.constructor === Date` stays true.
   globalThis.Date = WATCHED_DATE;
+  real.prototype.constructor = WATCHED_DATE;
   try {
     return code();
   } finally {
     globalThis.Date = real;
+    real.prototype.constructor = real;
     current = undefined;
   }
 }

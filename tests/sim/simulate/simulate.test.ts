@@ -36,6 +36,12 @@ describe("a bug", TIMEOUT, () => {
     expect((await failureOf(bank("throws halfway")({ seed, runs: 1 }))).message).toBe(message);
   });
 
+  it("in an invariant that is async is not blamed on a command", async () => {
+    const invariants = { later: async () => true };
+    const { message } = await failureOf(simulate(counter, { generate: { add: () => 1 }, invariants, runs: 1 }));
+    expect(message).toContain('the invariant "later" returns a promise');
+  });
+
   it("leaves the process's clocks and randomness as they were", async () => {
     const sources = () => [Date, Math.random, performance.now, process.hrtime, crypto.randomUUID];
     const before = sources();
@@ -78,6 +84,17 @@ describe("a correct machine", TIMEOUT, () => {
     const { commands, counts } = await simulate(counter, { generate, members: 1, faults: "none", runs: 1 });
     expect(commands).toBeGreaterThanOrEqual(30);
     expect(counts).toEqual({});
+  });
+
+  it("may recognize a date by its constructor", async () => {
+    const machine = defineMachine({
+      name: "dates",
+      initial: () => ({ isDate: true }),
+      commands: { look: (state, date: Date) => (state.isDate = date.constructor === Date) },
+    });
+    const invariants = { "it is a date": ({ isDate }: { isDate: boolean }) => isDate };
+    await simulate(machine, { generate: { look: () => new Date(0) }, invariants, faults: "none", runs: 1 });
+    expect(new Date().constructor).toBe(Date);
   });
 
   it("takes inputs from fast-check's arbitraries", async () => {
