@@ -5,7 +5,7 @@
  * throws its own name: a spec that is not about effects notices when it causes one.
  */
 
-/** The five import modules of the core; see docs/abi.md. */
+/** The five import modules of the core; see docs/reference/abi.md. */
 const TRAIT_MODULES = new Set(["transport", "storage", "timer", "machine", "observer"]);
 
 /** A stub for every import of a trait module that the compiled spec asks for. */

@@ -16,7 +16,7 @@ IsJoint(c) == c.outgoing # {}
 Voters(c)  == c.voters \union c.outgoing
 Members(c) == Voters(c) \union c.learners
 
-(* Voters that keep payloads: the others never lead (docs/membership.md, "Witnesses").                                *)
+(* Voters that keep payloads: the others never lead (docs/guide/membership.md, "Witnesses").                                *)
 FullVoters(c) == Voters(c) \ c.witnesses
 
 IsMajority(part, whole) == 2 * Cardinality(part \intersect whole) > Cardinality(whole)

@@ -226,7 +226,7 @@ ReportDurable(r, d, left) ==
         ELSE IF index > r.durable /\ index <= r.written /\ hasTerm THEN [r EXCEPT !.durable = index] ELSE r
 
 -----------------------------------------------------------------------------
-(* Messages (docs/abi.md).  They are made from the state that a node has when it flushes, so any that is true of it   *)
+(* Messages (docs/reference/abi.md).  They are made from the state that a node has when it flushes, so any that is true of it   *)
 (* may leave at any time.                                                                                             *)
 
 Message(kind, from, to, term) == [kind |-> kind, from |-> from, to |-> to, term |-> term]

@@ -1,5 +1,5 @@
 /*
- * Configurations in wire form (docs/abi.md): a count, and then the members in the order of their ids.
+ * Configurations in wire form (docs/reference/abi.md): a count, and then the members in the order of their ids.
  *
  *   | u32 count, u32 flags | u32 id, u8 roles, u8 priority, u8 length, 0 | address, padded to 8 | u32 id, ...
  */

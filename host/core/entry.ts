@@ -1,6 +1,6 @@
 /**
  * The framing of an encoded entry: what a host must know to find where one entry ends and the next begins.
- * assembly/abi/ declares the layout, and docs/abi.md describes it.
+ * assembly/abi/ declares the layout, and docs/reference/abi.md describes it.
  */
 
 import { Entry, EntryFrame } from "./abi.js";

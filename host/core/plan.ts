@@ -5,7 +5,7 @@
 
 import { Plan as Layout, PlanLimit } from "./abi.js";
 
-/** Capacities and times of a node; see docs/abi.md for each field's limits. Sizes in bytes, times in ms. */
+/** Capacities and times of a node; see docs/reference/abi.md for each field's limits. Sizes in bytes, times in ms. */
 export interface Capacity {
   readonly nodes: number;
   readonly windowEntries: number;

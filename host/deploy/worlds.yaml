@@ -1,4 +1,4 @@
-# The model checker on many machines: each pod searches one of the worlds in docs/model-checking.md.
+# The model checker on many machines: each pod searches one of the worlds in docs/internals/model-checking.md.
 #
 #   kubectl apply -f host/deploy/worlds.yaml
 #   kubectl wait --for=condition=Complete --timeout=2h job/metalraft-worlds

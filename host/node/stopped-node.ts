@@ -1,6 +1,6 @@
 /**
  * The data folder of a stopped node: its contents, and a new configuration at the end of its log. With that, a cluster
- * whose majority is lost for good can continue from the data of one node (docs/operations.md says when to do this, and
+ * whose majority is lost for good can continue from the data of one node (docs/guide/operations.md says when to do this, and
  * what may be lost). Reading changes nothing. Writing uses the same storage as the node itself, so the node finds
  * records of its own kind at its next start. A power failure at any moment leaves a folder that can be recovered again.
  */

@@ -6,7 +6,7 @@ import { ROOT } from "./process.mjs";
 
 /** @import { Command } from "commander" */
 
-const FILE = "docs/commands.md";
+const FILE = "docs/reference/commands.md";
 const WIDTH = 140;
 
 /** @param {Command} command @param {string} name @returns {string[]} Its section, and those of the commands below it. */

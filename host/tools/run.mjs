@@ -23,7 +23,7 @@ const USAGE = `usage: node host/tools/run.mjs <task> [arguments]
   fuzz [target ...]     build, then feed damaged inputs to the project's own parsers; takes --seed n, --inputs n and --from n
   build                 compile the core and the TypeScript and bundle the command, as far as they are stale
   explorer [--pictures] build, then make the explorer's page in build/explorer/, or also take the pictures of its manual
-  dashboard             take the picture of the dashboard in docs/operations.md; needs prometheus
+  dashboard             take the picture of the dashboard in docs/guide/operations.md; needs prometheus
   generate [--check]    write (or compare) what is generated from assembly/abi/, the .proto files and the commands
   lint                  lint and check the format of everything
   format                rewrite everything in the project's format

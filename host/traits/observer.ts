@@ -1,5 +1,5 @@
 /**
- * The observer trait: numbered events from inside the algorithm (see docs/abi.md), for logs, metrics, traces and tests.
+ * The observer trait: numbered events from inside the algorithm (see docs/reference/abi.md), for logs, metrics, traces and tests.
  * The core masks events by kind, so an unobserved event costs one test.
  */
 

@@ -12,7 +12,7 @@
  * not whole entries, a read above the last index, any call while the storage is not open) throws a plain Error and
  * changes nothing.
  *
- * Storage moves entries and never interprets them. `entries` is a run of whole entries in wire form (see docs/abi.md).
+ * Storage moves entries and never interprets them. `entries` is a run of whole entries in wire form (see docs/reference/abi.md).
  * `abi.Entry.length` is where an entry has the length of its payload, a u32. The entry takes `abi.EntryFrame.HEADER` bytes
  * and the payload, rounded up to `abi.EntryFrame.ALIGNMENT`. An implementation needs to know no more to find where entries
  * begin.

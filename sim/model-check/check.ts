@@ -1,5 +1,5 @@
 /**
- * The model checker: all that can happen in a small world, on the compiled core. docs/model-checking.md says what is
+ * The model checker: all that can happen in a small world, on the compiled core. docs/internals/model-checking.md says what is
  * searched and why nothing is missed.
  */
 

@@ -144,7 +144,7 @@ describe("the C header", () => {
 
 describe("the page", () => {
   it("has tables with the docs", () => {
-    const text = generated(FIXTURE, "docs/abi.md");
+    const text = generated(FIXTURE, "docs/reference/abi.md");
     expect(text).toContain(
       "## Plan\n\nThe plan of a node.\n\n### Plan\n\nEvery size there is | and a bar. 25 bytes.\n",
     );

@@ -25,7 +25,7 @@ test("alerts and panels ask for metrics that a node has", () => {
 test("each alert has its entry in the manual, and a test of its rule", () => {
   const names = [...ALERTS.matchAll(/alert: (\w+)/g)].map(([, name]) => name);
   expect(names).toHaveLength(15);
-  const manual = read("docs/operations.md");
+  const manual = read("docs/guide/operations.md");
   const tests = read("host/deploy/alerts.test.yaml");
   expect(names.filter((name) => !manual.includes(`| ${name} |`) || !tests.includes(`alertname: ${name}`))).toEqual([]);
 });
@@ -44,7 +44,7 @@ test("the dashboard's panels do not overlap, and have ids of their own", () => {
 test("manifests name the image by the version of the package, as the manual does", () => {
   const { version } = JSON.parse(read("package.json")) as { version: string };
   expect(read("host/deploy/chart/Chart.yaml")).toContain(`appVersion: ${version}\n`);
-  expect(read("docs/kubernetes.md")).toContain(`docker build -t metalraft:${version} `);
+  expect(read("docs/guide/kubernetes.md")).toContain(`docker build -t metalraft:${version} `);
   // Without a version, machines would look for a newer image elsewhere.
   for (const job of ["campaign", "worlds"])
     expect(read(`host/deploy/${job}.yaml`)).toContain(`image: metalraft:${version}\n`);

@@ -34,7 +34,7 @@ typedef enum metalraft_fault_kind {
   METALRAFT_FAULT_MODULE = 2,
   /* The module speaks another version of the ABI. */
   METALRAFT_FAULT_ABI = 3,
-  /* The plan breaks a limit of the core (docs/abi.md). */
+  /* The plan breaks a limit of the core (docs/reference/abi.md). */
   METALRAFT_FAULT_PLAN = 4,
   /* The plan is sound, but its arena does not fit what is left of the arenas' memory. */
   METALRAFT_FAULT_ARENA = 5,
@@ -87,7 +87,7 @@ typedef struct metalraft_effects {
   void (*event)(void *context, uint32_t kind, uint64_t first, uint64_t second);
 } metalraft_effects;
 
-/* METALRAFT_EXPORT_<name>: the exports, numbered in the order of docs/abi.md. */
+/* METALRAFT_EXPORT_<name>: the exports, numbered in the order of docs/reference/abi.md. */
 #define METALRAFT_EXPORT_NUMBER(name, signature) METALRAFT_EXPORT_##name,
 typedef enum metalraft_export { METALRAFT_EXPORTS(METALRAFT_EXPORT_NUMBER) METALRAFT_EXPORT_COUNT } metalraft_export;
 

@@ -1,5 +1,5 @@
 /**
- * "metalraft/machine": the input and the output of a .wasm machine, in AssemblyScript (docs/wasm-machines.md). The addresses are
+ * "metalraft/machine": the input and the output of a .wasm machine, in AssemblyScript (docs/guide/wasm-machines.md). The addresses are
  * those of host/machine/layout.ts. Nothing here allocates.
  */
 

@@ -15,7 +15,7 @@ import { shellWord } from "../process/shell-word.js";
 import { copyFolder } from "./folder-copy.js";
 
 const EXAMPLES = `
-Only for a cluster whose majority is lost for good, or that reports entries-lost; docs/operations.md says how to choose the
+Only for a cluster whose majority is lost for good, or that reports entries-lost; docs/guide/operations.md says how to choose the
 folder. Stop all nodes that remain. Without --yes, this says what it would do and what may be lost, and changes nothing.
 
 Example: nodes 2 and 3 are gone, and node 1 continues alone, under a new name so that the lost ones can never reach it:

@@ -17,7 +17,7 @@ Example:
    "else":    [{"get": {"key": "owner"}}]}
   END
 
-docs/http.md lists the comparisons and operations. The exit status is 0 if "then" was done, and 2 if a comparison did not hold.`;
+docs/reference/http.md lists the comparisons and operations. The exit status is 0 if "then" was done, and 2 if a comparison did not hold.`;
 
 /** Exit status when "else" was done. */
 const ELSE = 2;

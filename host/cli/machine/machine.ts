@@ -17,7 +17,7 @@ Examples:
   metalraft boards --machine thermostat.wasm
 
 The source is AssemblyScript that exports apply() and query(). The same file runs in Node, in the simulator and on boards.
-docs/wasm-machines.md has the interface and the limits.`;
+docs/guide/wasm-machines.md has the interface and the limits.`;
 
 export function machineCommand(): Command {
   const build = new Command("build")

@@ -47,7 +47,7 @@ neither port authenticates its callers (metalraft help certs).
 To start a node again, its folder is enough. Repeat only the flags about its behaviour (--election-timeout and so on):
   metalraft serve --data data/1
 
-Example, a cluster with boards (docs/firmware.md), this node and two of them:
+Example, a cluster with boards (docs/guide/firmware.md), this node and two of them:
   metalraft serve --id 1 --cluster 0x1 --data data/1 --transport udp --member 1=10.0.0.1:7400,http=10.0.0.1:8080 \\
     --member 2=10.0.0.21:7400,board --member 3=10.0.0.22:7400,board
 and a node that a running cluster of boards adds later (\`learner 4 10.0.0.4:7400,http=10.0.0.4:8080\` at the leader):

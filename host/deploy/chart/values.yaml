@@ -18,7 +18,7 @@ env: []
 envFrom: []
 
 storage:
-  # To change it later, see docs/kubernetes.md.
+  # To change it later, see docs/guide/kubernetes.md.
   size: 10Gi
   # Empty: the cluster's default class.
   className: ""
@@ -29,7 +29,7 @@ storage:
 
 resources:
   requests: { cpu: 250m, memory: 512Mi }
-  # The store's quota follows from the memory limit: see docs/kubernetes.md.
+  # The store's quota follows from the memory limit: see docs/guide/kubernetes.md.
   limits: { memory: 2Gi }
 
 # A pod stops within seconds. Only one that is scaled away may need this long: it stays until the remaining pods have a majority without it.
@@ -67,7 +67,7 @@ service:
   annotations: {}
   loadBalancerSourceRanges: []
 
-# Names a secret with tls.crt, tls.key and ca.crt, one for all nodes: docs/security.md says what the certificate has to name. With an issuer of
+# Names a secret with tls.crt, tls.key and ca.crt, one for all nodes: docs/guide/security.md says what the certificate has to name. With an issuer of
 # cert-manager the chart asks for it, and the secret may be left out.
 tls:
   secret: ""

@@ -1,4 +1,4 @@
-# Amazon EKS: three nodes in three zones on gp3 volumes, with nightly backups to S3. docs/kubernetes.md has the steps.
+# Amazon EKS: three nodes in three zones on gp3 volumes, with nightly backups to S3. docs/guide/kubernetes.md has the steps.
 # Replace the account, the region, the bucket and the role with your own.
 image:
   repository: 111122223333.dkr.ecr.eu-central-1.amazonaws.com/metalraft

@@ -22,7 +22,7 @@ export function generatedFiles(sources) {
   return new Map([
     ["host/core/abi.ts", emitTypeScript(abi, NOTICE)],
     ["firmware/include/metalraft_abi.h", emitC(abi, NOTICE)],
-    ["docs/abi.md", emitMarkdown(abi, NOTICE)],
+    ["docs/reference/abi.md", emitMarkdown(abi, NOTICE)],
   ]);
 }
 

@@ -1,5 +1,5 @@
 /**
- * Writes the ABI for people: docs/abi.md.
+ * Writes the ABI for people: docs/reference/abi.md.
  */
 
 import { literal } from "./model.mjs";

@@ -1,5 +1,5 @@
 /**
- * Takes the picture of the dashboard in docs/operations.md: a Prometheus watches three nodes that serve clients and lose
+ * Takes the picture of the dashboard in docs/guide/operations.md: a Prometheus watches three nodes that serve clients and lose
  * their leader, and what its answers look like in the dashboard's panels is drawn. Needs `prometheus` on the PATH.
  */
 

@@ -1,4 +1,4 @@
-/** Takes the pictures of docs/explorer.md: the built page in a Chromium, doing what the manual tells of. */
+/** Takes the pictures of docs/guide/explorer.md: the built page in a Chromium, doing what the manual tells of. */
 
 import { spawn } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";

@@ -13,8 +13,8 @@ import { ROOT, run, runNode, runNpm } from "../process.mjs";
 const REQUIRED_FILES = [
   "README.md",
   "LICENSE",
-  "docs/embedding.md",
-  "docs/operations.md",
+  "docs/guide/embedding.md",
+  "docs/guide/operations.md",
   "build/metalraft.wasm",
   "build/packages/LICENCES.md",
   "build/program/main.js",

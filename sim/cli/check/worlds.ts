@@ -1,4 +1,4 @@
-/** The worlds of docs/model-checking.md, by number, and their reports as one: so that several machines can share them. */
+/** The worlds of docs/internals/model-checking.md, by number, and their reports as one: so that several machines can share them. */
 
 import * as v from "#included/valibot";
 import { say, sayJson, UsageError } from "../../../host/cli/process/output.js";

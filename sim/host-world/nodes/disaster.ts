@@ -1,5 +1,5 @@
 /**
- * A quorum is lost for good, and the operator follows docs/operations.md: stops every remaining node, takes the folder
+ * A quorum is lost for good, and the operator follows docs/guide/operations.md: stops every remaining node, takes the folder
  * with the most data, recovers it, and starts it as a cluster under another name. The tool runs on that node's
  * simulated disk, with the same faults as the node: calls fail, power fails between any two of them, and the operator
  * starts again. Later the lost nodes may return with their old disks, as members of the old cluster, and the new one

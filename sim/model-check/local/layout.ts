@@ -4,7 +4,7 @@
  *
  * What is not live is one of three. CONSTANT fields are as init left them, and that is checked after every step. DEAD
  * fields are written before they are read again, or are not read in the node's role; that is tested by filling them with
- * junk (local-model.ts). ABSTRACTED fields do have an influence, of which docs/model-checking.md says why it does no
+ * junk (local-model.ts). ABSTRACTED fields do have an influence, of which docs/internals/model-checking.md says why it does no
  * harm to leave it out: they are counters and times, and are 0 or set by the input.
  */
 

@@ -1,6 +1,6 @@
 /**
  * What a node's state says about the messages that can still have an effect on it, as one number: its durable term, and
- * the term in which it campaigns or leads. docs/model-checking.md, "Spent messages", has the argument.
+ * the term in which it campaigns or leads. docs/internals/model-checking.md, "Spent messages", has the argument.
  */
 
 import { MessageFlag, MessageKind, Role } from "../../../host/core/abi.js";

@@ -133,7 +133,7 @@ test("every event is in the manual", () => {
   const text = sources.map((name) => readFileSync(`host/cli/${name}`, "utf8")).join("\n");
   const names = [...text.matchAll(/(?:#say\("\w+", |log\.\w+\(\{ event: )"([a-z-]+)"/g)].map(([, name]) => name);
   expect(names.length).toBeGreaterThan(15);
-  const manual = readFileSync("docs/operations.md", "utf8");
+  const manual = readFileSync("docs/guide/operations.md", "utf8");
   expect(names.filter((name) => !manual.includes(`\`${name}\``))).toEqual([]);
 });
 

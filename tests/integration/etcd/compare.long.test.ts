@@ -1,4 +1,4 @@
-/** The same random requests to etcd and to a server in memory: every field of the answers is the same, but for what docs/etcd.md lists. */
+/** The same random requests to etcd and to a server in memory: every field of the answers is the same, but for what docs/guide/etcd.md lists. */
 
 import { spawn } from "node:child_process";
 import { expect, onTestFinished, test } from "vitest";

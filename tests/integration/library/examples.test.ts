@@ -32,7 +32,7 @@ it("the cron job runs once in each period", { timeout: EXAMPLE_TIMEOUT }, async 
 });
 
 it("the guide's first program prints what it says", { timeout: EXAMPLE_TIMEOUT }, async () => {
-  const [, block = ""] = /```js\n([\s\S]*?)```/.exec(readFileSync(join(ROOT, "docs/embedding.md"), "utf8")) ?? [];
+  const [, block = ""] = /```js\n([\s\S]*?)```/.exec(readFileSync(join(ROOT, "docs/guide/embedding.md"), "utf8")) ?? [];
   expect(announced(block)).not.toBe("");
   expect(await runExample(new Map([["example.mjs", block]]), "example.mjs")).toBe(announced(block));
 });

@@ -7,7 +7,7 @@ import { expect, it } from "vitest";
 import { ROOT } from "../../integration/example.js";
 import { temporaryFolder } from "../../integration/harness.js";
 
-const GUIDE = readFileSync(join(ROOT, "docs/simulate.md"), "utf8");
+const GUIDE = readFileSync(join(ROOT, "docs/guide/simulate.md"), "utf8");
 const blocks = (kind: string) =>
   [...GUIDE.matchAll(new RegExp(`\`\`\`${kind}\\n(.*?)\`\`\``, "gs"))].map(([, text = ""]) => text);
 const SIM = [join(ROOT, "dist/host/cli/main.js"), "sim"];

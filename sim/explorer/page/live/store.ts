@@ -1,4 +1,4 @@
-/** The store of the cluster, as the key browser asks for it; docs/http.md has the JSON. */
+/** The store of the cluster, as the key browser asks for it; docs/reference/http.md has the JSON. */
 
 import * as v from "#included/valibot";
 import { toText } from "../../../base/bytes.js";

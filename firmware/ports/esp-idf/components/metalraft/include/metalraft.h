@@ -120,7 +120,7 @@ uint32_t metalraft_replica_leader(void);
 #define METALRAFT_LINE_BYTES 512u
 #define METALRAFT_RESPONSE_BYTES 544u
 
-/* Carries out a line of the console, such as "status" or "remove 3" (docs/firmware.md). */
+/* Carries out a line of the console, such as "status" or "remove 3" (docs/guide/firmware.md). */
 void metalraft_replica_console(const char *line, char response[METALRAFT_RESPONSE_BYTES]);
 
 /* Erases a log, while the member is stopped. The member needs a new id afterwards. Returns NULL, or the problem. */
