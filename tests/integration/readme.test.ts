@@ -5,8 +5,12 @@ import { join } from "node:path";
 import { expect, it } from "vitest";
 import { announced, EXAMPLE_TIMEOUT, ROOT, runExample } from "./example.js";
 
-it.each(["README.md", "docs/internals/hosts.md"])("the program of %s runs", { timeout: EXAMPLE_TIMEOUT }, async (page) => {
-  const block = /```js\n([\s\S]*?)```/.exec(readFileSync(join(ROOT, page), "utf8"))?.[1]?.trim();
-  if (block === undefined) throw new Error(`${page} has no block of js`);
-  expect(await runExample(new Map([["example.mjs", block]]), "example.mjs")).toBe(announced(block));
-});
+it.each(["README.md", "docs/internals/hosts.md"])(
+  "the program of %s runs",
+  { timeout: EXAMPLE_TIMEOUT },
+  async (page) => {
+    const block = /```js\n([\s\S]*?)```/.exec(readFileSync(join(ROOT, page), "utf8"))?.[1]?.trim();
+    if (block === undefined) throw new Error(`${page} has no block of js`);
+    expect(await runExample(new Map([["example.mjs", block]]), "example.mjs")).toBe(announced(block));
+  },
+);

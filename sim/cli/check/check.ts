@@ -105,7 +105,11 @@ export function checkCommand(): Command {
     .option("--minutes <n>", "most time", wholeNumber(1, MAX_MINUTES), minutes)
     .option("--verbose", "also print the speed of the search", false)
     .option("--json", "end with one JSON object on standard output")
-    .option("--world <n>", "a world of docs/internals/model-checking.md, instead of bounds", wholeNumber(0, WORLDS.length - 1))
+    .option(
+      "--world <n>",
+      "a world of docs/internals/model-checking.md, instead of bounds",
+      wholeNumber(0, WORLDS.length - 1),
+    )
     .option("--sum <file>", "make one report of what --json wrote on several machines (-: standard input)")
     .addHelpText("after", EXAMPLES)
     .action(runCheck);
