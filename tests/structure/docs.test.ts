@@ -55,6 +55,6 @@ describe("documents", () => {
   it("a link without a target is found", () => {
     expect(problemOf("README.md", "docs/no-such-page.md")).toContain("no such file");
     expect(problemOf("README.md", "docs/internals/testing.md#no-such-heading")).toContain("no such heading");
-    expect(problemOf("README.md", "docs/internals/testing.md#liveness")).toBeUndefined();
+    expect(problemOf("README.md", "docs/internals/testing.md#campaigns")).toBeUndefined();
   });
 });
