@@ -5,6 +5,7 @@
  */
 
 import type { Logger } from "#included/pino";
+import { UsageError } from "../../base/usage-error.js";
 import { SERVER_CAPACITY } from "../../core/plan.js";
 import type { SocketAddress } from "../../transport/address.js";
 import { NO_IDENTITY } from "../../transport/cluster-identity.js";
@@ -50,7 +51,7 @@ export class Pod {
   /**
    * The node to start.
    * @returns undefined if the signal was aborted first
-   * @throws {UsageError} if the other pods run another cluster, which counts on this pod
+   * @throws {UsageError} if the other pods run another cluster, which counts on this pod, or a new cluster would hide a damaged node's data
    */
   async chooseNode(signal: AbortSignal): Promise<PodNode | undefined> {
     const { volume } = this.options;
@@ -119,7 +120,10 @@ export class Pod {
       }
       const { data, id } = volume.draw(runtime.randomBytes);
       const origin = "join" in plan ? "joined" : "first";
-      if (origin === "first") await restore?.(data, set.member(id));
+      if (origin === "first") {
+        expectNoDamagedNode(volume);
+        await restore?.(data, set.member(id));
+      }
       log.info({ node: id }, origin === "first" ? "creating a cluster" : "joining the cluster as a new node");
       return this.#node({ id, data, origin, identity: former ?? NO_IDENTITY }, "join" in plan ? plan.join : others);
     }
@@ -144,4 +148,14 @@ export class Pod {
   #node({ data, id, identity, origin }: Omit<StoredNode, "others">, join: readonly SocketAddress[]): PodNode {
     return { id, data, origin, identity, join, members: origin === "first" ? [this.options.set.member(id)] : [] };
   }
+}
+
+/** @throws {UsageError} if the volume may hold the data of a cluster, which a new one would hide */
+function expectNoDamagedNode(volume: PodVolume): void {
+  const directory = volume.damagedDirectory();
+  if (directory === undefined) return;
+  throw new UsageError(
+    `${directory} holds a log, but its node.json is damaged, so this pod creates no cluster. To keep the data, write that file again: ` +
+      '{"cluster": "0x...", "id": the name of the folder, "origin": "first" or "joined"}. To give the data up, delete the folder',
+  );
 }

@@ -12,7 +12,14 @@ import type { FileSystem } from "../../storage/fs/file-system.js";
 import { replaceFile } from "../../storage/fs/replace-file.js";
 import { parseAddress, type SocketAddress } from "../../transport/address.js";
 import { formatCluster, NO_IDENTITY } from "../../transport/cluster-identity.js";
-import { type NodeIdentity, readIdentity, readIfThere, UnfinishedFolderError } from "../lifecycle/data-dir.js";
+import {
+  hasLog,
+  isIdentityLost,
+  type NodeIdentity,
+  readIdentity,
+  readIfThere,
+  UnfinishedFolderError,
+} from "../lifecycle/data-dir.js";
 
 /** Ids above those that people give by hand. Drawn at random, none is ever used twice: so no record of them has to survive. */
 const MIN_DRAWN_ID = 1_000_000;
@@ -54,6 +61,15 @@ export class PodVolume {
   formerCluster(): bigint | undefined {
     const identities = this.#ids().flatMap((id) => this.#removedBy(id) ?? []);
     return identities.find((identity) => identity !== NO_IDENTITY) ?? identities[0];
+  }
+
+  /** A directory with a log whose node.json is damaged, and has no copy. It may hold the only data of a cluster. */
+  damagedDirectory(): string | undefined {
+    const { fileSystem } = this.options;
+    return this.#ids()
+      .filter((id) => this.#read(id) === undefined)
+      .map((id) => this.#directory(id))
+      .find((directory) => hasLog(directory, fileSystem) && isIdentityLost(directory, fileSystem));
   }
 
   /** The id and directory of a new node. */
