@@ -25,7 +25,7 @@ import { type ClusterKind, SERVER_CLUSTER } from "./cluster/cluster-kind.js";
 import { LeaderHistory } from "./cluster/leader-history.js";
 import type { LeaderRouter } from "./cluster/leader-router.js";
 import type { AdministeredNode, ServedNode } from "./cluster/served-node.js";
-import { type ServerRuntime, SYSTEM_RUNTIME } from "./environment/runtime.js";
+import { type ServerRuntime, SYSTEM_RUNTIME, sleep } from "./environment/runtime.js";
 import { ConnectionLimiter } from "./net/connection-limiter.js";
 import { refuseForeignPage, withoutDialog } from "./net/http/browsers.js";
 import { HttpError, type HttpErrorName } from "./net/http/http-error.js";
@@ -104,6 +104,8 @@ export class HttpServer {
   readonly #requestTimeout: number;
   readonly #tracer: Tracer | undefined;
   readonly #onError: (error: unknown) => void;
+  /** The requests in flight that came without a socket. */
+  readonly #local = new Set<Promise<unknown>>();
   #closing = false;
 
   constructor(options: HttpServerOptions) {
@@ -218,7 +220,12 @@ export class HttpServer {
    * @example await server.handle({ method: "PUT", url: "/v1/kv/greeting", body: "hello" })
    */
   handle(request: LocalRequest): Promise<LocalResponse> {
-    return requestInProcess(this.#onRequest, request, this.#runtime.turns);
+    if (this.#closing) return Promise.reject(new Error("the server is stopping, and accepts no requests"));
+    const response = requestInProcess(this.#onRequest, request, this.#runtime.turns);
+    const forget = () => this.#local.delete(response);
+    this.#local.add(response);
+    response.then(forget, forget);
+    return response;
   }
 
   /** The port listened on. */
@@ -251,7 +258,14 @@ export class HttpServer {
   async close(): Promise<void> {
     this.#closing = true;
     const patience = this.#requestTimeout + CLOSE_GRACE_MS;
-    await Promise.all([this.#listener.close(patience), this.#probes.close(patience)]);
+    await Promise.all([this.#listener.close(patience), this.#probes.close(patience), this.#drainLocal(patience)]);
+  }
+
+  /** Waits for the requests without a socket, for at most `timeout` ms. */
+  async #drainLocal(timeout: number): Promise<void> {
+    const drained = new AbortController();
+    void Promise.allSettled(this.#local).then(() => drained.abort());
+    await sleep(this.#runtime, timeout, drained.signal);
   }
 
   readonly #onRequest: RequestHandler = (request, response) => {

@@ -48,8 +48,8 @@ export const SERVER_MUTANTS: readonly HostMutant[] = [
   {
     name: "server-writes-into-another-cluster",
     rule: "A member refuses a forwarded request of another cluster.",
-    file: "host/server/cluster/forwarder.ts",
-    text: "      ...(cluster && clusterHeaders(cluster())),\n",
+    file: "host/server/http-server.ts",
+    text: "      expectOwnCluster(this.#cluster(), exchange);\n",
     instead: "",
     ...FOUND_BY_SERVERS,
   },

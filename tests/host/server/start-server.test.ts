@@ -1,5 +1,8 @@
 import { expect, it, onTestFinished } from "vitest";
+import { pino } from "#included/pino";
 import { type ServerMember, type ServerOptions, startServer } from "../../../host/server/index.js";
+import { SYSTEM_ENVIRONMENT } from "../../../host/server/lifecycle/system-environment.js";
+import { Server } from "../../../host/server/server.js";
 import { eventually, temporaryFolder } from "../../integration/harness.js";
 import { freePort } from "../../integration/ports.js";
 
@@ -95,4 +98,31 @@ it.each<[ServerOptions, string]>([
   [{ heartbeat: -1 }, "heartbeat is -1"],
 ])("options that do not fit are refused: %j", async (options, message) => {
   await expect(startServer(options)).rejects.toThrow(message);
+});
+
+it("a server that stops finishes the requests that came without a socket, and accepts no others", async () => {
+  const own = { id: 1, raft: "node:1", http: "node:2", witness: false, priority: 0 };
+  const http = { host: "node", port: 2 };
+  const log = pino({ level: "silent" });
+  const server = new Server(
+    {
+      ...QUICK,
+      id: 1,
+      cluster: 1n,
+      data: temporaryFolder(),
+      origin: "first",
+      members: [own],
+      listen: undefined,
+      http,
+      log,
+    },
+    { ...SYSTEM_ENVIRONMENT, hasSockets: false },
+  );
+  await server.start();
+  // It waits for the first election.
+  const write = server.handle({ method: "PUT", url: "/v1/kv/k", body: "v" });
+  const stopped = server.stop({ handOver: false });
+  await expect(server.handle({ method: "GET", url: "/v1/status" })).rejects.toThrow("the server is stopping");
+  expect((await write).status).toBe(200);
+  await stopped;
 });
