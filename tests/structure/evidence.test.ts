@@ -1,0 +1,24 @@
+/** The evidence in docs/evidence/ is of the core that is built, so a change of the core must be proven again. */
+
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { describe, expect, it } from "vitest";
+import { builtCore, coreRow, DIRECTORY, missingPieces, PIECES, ROOT } from "../../host/tools/evidence/pieces.mjs";
+
+const HINT = "`npm run evidence` says what is missing, and how to produce it";
+
+describe("the evidence", () => {
+  const core = builtCore();
+
+  it("has no report of another core", () => {
+    const reports = readdirSync(join(ROOT, DIRECTORY)).filter((name) => /-[0-9a-f]{12}\.md$/.test(name));
+    const isOfOther = (name: string) => !readFileSync(join(ROOT, DIRECTORY, name), "utf8").includes(coreRow(core));
+    expect(reports.length).toBeGreaterThan(0);
+    expect(reports.filter(isOfOther), HINT).toEqual([]);
+  });
+
+  it("does not count for another core, even one whose first digits are the same", () => {
+    const other = core.slice(0, 12).padEnd(core.length, "0");
+    expect(missingPieces(other)).toEqual(PIECES.filter(({ isOfCore }) => isOfCore));
+  });
+});
