@@ -75,8 +75,6 @@ export class Watch {
   readonly #leaders = new Map<number, NodeId>();
   readonly #seen = new Map<number, Seen>();
   readonly #comparesSnapshots: boolean;
-  /** After one difference, all later results may differ. */
-  #hasOtherResults = false;
   /** The first snapshot after each command, by the index of that. */
   readonly #snapshots = new Map<number, Source & { readonly checksum: number }>();
 
@@ -205,8 +203,8 @@ export class Watch {
     if (seen === undefined || result instanceof Promise) return;
     const text = inspect(result, RESULT_FORMAT);
     seen.result ??= text;
-    if (seen.result === text || this.#hasOtherResults) return;
-    this.#hasOtherResults = true;
+    // Once a rule is broken, all later results may differ.
+    if (seen.result === text || this.broken.length > 0) return;
     const cause = isRestored
       ? `node ${id} has restored a snapshot: does that hold the whole state?`
       : "does it read a clock, or draw a random number?";

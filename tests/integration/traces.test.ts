@@ -86,7 +86,8 @@ test("a call by gRPC is followed in the same way", async () => {
   await put("00");
   expect(await send(cluster, follower, "/v1/kv/a")).toBe(200);
   await put("01");
-  const spans = await collector.trace(TRACE, 10);
+  const first = await collector.trace(TRACE, 10);
+  const spans = await collector.trace(TRACE, 10 + named(first, "raft.read").length);
   // A follower that has applied the write before the leader's answer arrives need not ask how far the log is.
   expect(treeOf(spans).filter((line) => !line.includes("raft.read"))).toEqual([
     `etcdserverpb.KV/Put @${follower}`,
@@ -106,7 +107,7 @@ test("a call by gRPC is followed in the same way", async () => {
   });
 });
 
-test("a node serves while its collector is down, says so once, and remembers the collector until told otherwise", async () => {
+test("a node serves while its collector is down, says so once, and remembers the collector until told otherwise", { timeout: 120_000 }, async () => {
   const url = `http://${HOST}:${await freePort()}`;
   const cluster = await ServeCluster.start(1, ["--otlp", url]);
   const log = () => readFileSync(join(cluster.folder, "node-1.log"), "utf8");

@@ -531,7 +531,7 @@ describe("clocks that keep to no bound", () => {
   function brokenRules(faults: readonly Fault[], isJudged: boolean): Set<string> {
     const rules = new Set<string>();
     const weights = { ...WEIGHTS, heal: 3, query: 200, time: 120 };
-    for (let seed = 21; seed <= 24; seed++) {
+    for (let seed = 21; seed <= 36; seed++) {
       const capacity = { ...ROOMY_CAPACITY, leaseDrift: 200 };
       const run = open({ seed, nodes: 3, faults, weights, capacity });
       if (isJudged) run.world.leasesHold = true;
