@@ -3,7 +3,7 @@
 import { type DamageError, StorageError } from "../../traits/storage.js";
 import type { FileSystem, WalFile } from "../fs/file-system.js";
 import { damage } from "./errors.js";
-import { FileWindow } from "./file-window.js";
+import { FileWindow, WINDOW_BYTES } from "./file-window.js";
 import { decodeSegmentHeader, recordSize, SEGMENT_HEADER_BYTES } from "./format.js";
 import type { Log } from "./log.js";
 import type { Segment } from "./segment.js";
@@ -31,7 +31,7 @@ export class Scrubber {
         return true;
       }
       const from = segment.number === this.#number ? this.#offset : 0;
-      await this.fs.prefetch?.(segment.file, from, left);
+      await this.fs.prefetch?.(segment.file, from, reachOf(segment, from + left) - from);
       if (!this.log.index.segments.includes(segment)) continue;
       const reached = this.#verify(segment, from, Math.min(segment.durable, from + left));
       left -= reached - from;
@@ -74,6 +74,12 @@ export class Scrubber {
     const next = slot + Number(hasEntries);
     return next < index.count ? index.offset(next) : durable;
   }
+}
+
+/** The end of what verifying up to an offset reads: the rest of the record there, and a window. */
+function reachOf({ durable, index }: Segment, offset: number): number {
+  const slot = index.findOffset(offset);
+  return Math.min(durable, (slot < index.count ? index.offset(slot) : durable) + WINDOW_BYTES);
 }
 
 /** A sector that the system cannot read is as lost as one with wrong bytes. */
