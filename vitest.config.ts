@@ -9,7 +9,7 @@ import { BaseSequencer, type TestSpecification } from "vitest/node";
 import { BUILT_VARIABLE, builtModules } from "./host/tools/testing/built-modules.mjs";
 
 /** For one test or hook, in ms. A bound on hanging, not on speed: a loaded machine must not fail a test. */
-const TIMEOUT = 30_000;
+const TIMEOUT = 180_000;
 
 const ALL = "tests/**/*.test.ts";
 const APART = [

@@ -107,7 +107,7 @@ test("a call by gRPC is followed in the same way", async () => {
   });
 });
 
-test("a node serves while its collector is down, says so once, and remembers the collector until told otherwise", { timeout: 120_000 }, async () => {
+test("a node serves while its collector is down, says so once, and remembers the collector until told otherwise", async () => {
   const url = `http://${HOST}:${await freePort()}`;
   const cluster = await ServeCluster.start(1, ["--otlp", url]);
   const log = () => readFileSync(join(cluster.folder, "node-1.log"), "utf8");

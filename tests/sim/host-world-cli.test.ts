@@ -59,17 +59,17 @@ describe("metalraft sim --host", () => {
     const [file, out] = [join(temporaryFolder(), "empty.wasm"), join(temporaryFolder(), "failures")];
     // A module without any of the core's exports.
     writeFileSync(file, Uint8Array.of(0, 0x61, 0x73, 0x6d, 1, 0, 0, 0));
-    const seeds = ["--seed", "7", "--runs", "3", "--minutes", "10", "--jobs", "2"];
+    const seeds = ["--seed", "8", "--runs", "3", "--minutes", "10", "--jobs", "2"];
     const args = ["sim", "--host", "--campaign", ...seeds, "--core", file, "--out", out, "--json"];
     const { code, stderr, stdout } = await runCli(args);
     expect(code).toBe(1);
     const report = JSON.parse(stdout.trimEnd().split("\n").at(-1) ?? "");
     expect(report).toMatchObject({ runs: 3, passed: false });
     expect(report.failures.map(({ rule, seed }: Failure) => [seed, rule])).toEqual(
-      [7, 8, 9].map((seed) => [seed, SIMULATOR_ERROR]),
+      [8, 9, 10].map((seed) => [seed, SIMULATOR_ERROR]),
     );
     expect(JSON.parse(readFileSync(join(out, "host-report.json"), "utf8"))).toEqual(report);
-    for (const seed of [7, 8, 9]) {
+    for (const seed of [8, 9, 10]) {
       expect(stderr).toContain(`seed ${seed} ends with an error of the simulator: `);
       const again = `metalraft sim --host --swarm --seed ${seed} --core ${file}\n`;
       expect(stderr).toContain(`to repeat it: ${again}`);

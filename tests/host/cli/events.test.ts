@@ -129,11 +129,11 @@ test("a disk that fills up is mentioned once, and again after there was room", a
 });
 
 test("every event is in the manual", () => {
-  const sources = readdirSync("host/cli", { recursive: true, encoding: "utf8" }).filter((name) => name.endsWith(".ts"));
-  const text = sources.map((name) => readFileSync(`host/cli/${name}`, "utf8")).join("\n");
+  const sources = readdirSync("host", { recursive: true, encoding: "utf8" }).filter((name) => name.endsWith(".ts"));
+  const text = sources.map((name) => readFileSync(`host/${name}`, "utf8")).join("\n");
   const names = [...text.matchAll(/(?:#say\("\w+", |log\.\w+\(\{ event: )"([a-z-]+)"/g)].map(([, name]) => name);
   expect(names.length).toBeGreaterThan(15);
-  const manual = readFileSync("docs/guide/operations.md", "utf8");
+  const manual = ["operations", "repair"].map((page) => readFileSync(`docs/guide/${page}.md`, "utf8")).join("\n");
   expect(names.filter((name) => !manual.includes(`\`${name}\``))).toEqual([]);
 });
 

@@ -96,6 +96,15 @@ test("no command reads a file in another way", () => {
       name.endsWith(".ts") &&
       /import \{[^}]*\breadFile(Sync)?\b[^}]*\} from "node:fs/.test(readFileSync(join(root, name), "utf8")),
   );
-  // The version of this package, and what Kubernetes puts into each pod: no person writes them.
-  expect(others.toSorted()).toEqual([join("host", "cli", "output.ts"), join("host", "cli", "pod", "kubernetes.ts")]);
+  // No person writes these as text: .wasm files, the version of this package, a pod's own files, a simulated store.
+  expect(others.toSorted()).toEqual(
+    [
+      "host/cli/boards/boards.ts",
+      "host/cli/boards/plan.ts",
+      "host/cli/machine/machine.ts",
+      "host/cli/pod/kubernetes.ts",
+      "host/cli/process/output.ts",
+      "sim/host-world/replicas/machine-directory.ts",
+    ].map((name) => join(name)),
+  );
 });

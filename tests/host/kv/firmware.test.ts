@@ -3,14 +3,14 @@
  * the firmware says that it cannot follow. Needs a C compiler, as the tests of the firmware do.
  */
 
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import fc from "fast-check";
-import { afterAll, beforeAll, expect, it } from "vitest";
+import { afterAll, beforeAll, expect, test } from "vitest";
 import { encodeCommand, encodeLimited, type KvCommand, type KvOperation } from "../../../host/kv/command.js";
 import { KvMachine } from "../../../host/kv/machine.js";
 import { type Envelope, encodeEnvelope } from "../../../host/session/envelope.js";
@@ -19,18 +19,22 @@ import { byExtent } from "../../extent.js";
 
 const FIRMWARE = fileURLToPath(new URL("../../../firmware/", import.meta.url));
 
+const hasCompiler = spawnSync("cc", ["--version"]).status === 0;
+const it = test.runIf(hasCompiler);
+
 let folder: string;
 let program: string;
 
 beforeAll(() => {
   folder = mkdtempSync(join(tmpdir(), "metalraft-kv-"));
   program = join(folder, "kv_replay");
+  if (!hasCompiler) return;
   const base = readdirSync(join(FIRMWARE, "base")).filter((name) => name.endsWith(".c") && !name.includes("test"));
   const sources = [
     ...base.map((name) => join(FIRMWARE, "base", name)),
     ...["kv.c", "kv_reader.c", "kv_replay.c"].map((name) => join(FIRMWARE, "kv", name)),
   ];
-  const flags = ["-std=c99", "-O1", `-I${join(FIRMWARE, "base")}`, `-I${join(FIRMWARE, "kv")}`];
+  const flags = ["-std=c99", "-O1", ...["base", "include", "kv"].map((name) => `-I${join(FIRMWARE, name)}`)];
   execFileSync("cc", [...flags, ...sources, "-o", program]);
 });
 
