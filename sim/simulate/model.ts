@@ -1,6 +1,7 @@
 /**
  * The machine as its own model. After a run, one more copy applies the run's commands in order, without a cluster or a fault, and
- * answers its queries. A second copy does the same, but moves to a new store through a snapshot every few commands.
+ * answers its queries. A second copy does the same, but every few commands it moves to a new store through a snapshot,
+ * or crashes inside a transaction of its durable store.
  */
 
 import { TimeSlicer } from "../../host/base/time-slicer.js";
@@ -12,15 +13,15 @@ import { type Answer, causeOf, differenceOfOutcomes, line } from "./history.js";
 import { andThen, settle } from "./maybe-async.js";
 import type { Call } from "./plan.js";
 
-/** A snapshot follows each call whose id is a multiple of this, which does not change when a run is shrunk. */
-const SNAPSHOT_INTERVAL = { inMemory: 5, durable: 13 };
+/** One call in this many has a snapshot, and one a crash. Its id decides, which does not change when a run is shrunk. */
+const FAULT_INTERVAL = { inMemory: 5, durable: 13 };
 
 /** In a run with an upgrade, the model has the older version, and stops where the cluster left that. */
 export async function runModels(run: CheckContext, answers: readonly Answer[]): Promise<void> {
-  for (const takesSnapshots of [false, true]) {
+  for (const hasFaults of [false, true]) {
     const model = new Model(run, answers);
     try {
-      if (!run.isBroken()) await model.follow(takesSnapshots);
+      if (!run.isBroken()) await model.follow(hasFaults);
     } finally {
       await model.close();
     }
@@ -28,6 +29,7 @@ export async function runModels(run: CheckContext, answers: readonly Answer[]): 
 }
 
 class Model {
+  readonly #process = { id: 0, isRestart: false, isAlive: () => true };
   readonly #checked: CheckedMachine;
   #directory = new MachineDirectory();
   #store: StateStore | undefined;
@@ -39,35 +41,54 @@ class Model {
     private readonly answers: readonly Answer[],
   ) {
     const { machine, previous } = run.simulation;
-    const process = { id: 0, isRestart: false, isAlive: () => true };
-    this.#checked = new CheckedMachine(previous ?? machine, process, {
+    this.#checked = new CheckedMachine(previous ?? machine, this.#process, {
       ...run,
       queried: (answer) => this.#compare(answer),
     });
   }
 
-  async follow(takesSnapshots: boolean): Promise<void> {
-    const { commands, initial, queries, version } = this.#checked.machine;
+  async follow(hasFaults: boolean): Promise<void> {
+    const { commands, queries, version } = this.#checked.machine;
+    const { history } = this.run;
+    const crashed = new Set<Call>();
     let store = await this.#open();
-    const keep = (state: unknown) => {
-      store.state = state ?? store.state;
-    };
-    await change(store, 1, () => andThen(initial?.(store.state), keep));
-    await this.#checked.replaced(0, store.state, version);
-    const interval = store.durability === undefined ? SNAPSHOT_INTERVAL.inMemory : SNAPSHOT_INTERVAL.durable;
-    for (let position = 0; !this.run.isBroken(); position++) {
+    let position = await this.#resume(store);
+    const interval = store.durability === undefined ? FAULT_INTERVAL.inMemory : FAULT_INTERVAL.durable;
+    while (!this.run.isBroken()) {
       for (const answer of this.answers) {
         if (answer.position !== position || answer.version !== version) continue;
         this.#expected = answer;
         await invoke(queries, store, answer.call, 0, 0);
       }
-      const next = this.run.history.commands[position];
+      const next = history.commands[position++];
       if (next?.version !== version) return;
-      await change(store, next.index, () => invoke(commands, store, next.call, next.index, next.now));
-      if (!takesSnapshots || next.call.id % interval !== 0) continue;
-      store = await this.#moveBySnapshot(store);
-      await this.#checked.replaced(next.index, store.state, version);
+      const { call, index, now } = next;
+      const crashes = hasFaults && store.durability !== undefined && call.id % interval === 1 && !crashed.has(call);
+      const crash = () => (crashes ? this.#directory.crash(false) : undefined);
+      await change(store, index, () => andThen(invoke(commands, store, call, index, now), crash));
+      if (crashes) {
+        crashed.add(call);
+        await store.close?.();
+        this.#process.isRestart = true;
+        store = await this.#open();
+        position = await this.#resume(store);
+      } else if (hasFaults && call.id % interval === 0) {
+        store = await this.#moveBySnapshot(store);
+        await this.#checked.replaced(index, store.state, version);
+      }
     }
+  }
+
+  /** Sets up a store that holds nothing. @returns the position at which it goes on */
+  async #resume(store: StateStore): Promise<number> {
+    const { initial, version } = this.#checked.machine;
+    const index = (await store.durability?.appliedIndex()) ?? 0;
+    const keep = (state: unknown) => {
+      store.state = state ?? store.state;
+    };
+    if (index === 0) await change(store, 1, () => andThen(initial?.(store.state), keep));
+    await this.#checked.replaced(index, store.state, version);
+    return this.run.history.positionAt(index);
   }
 
   async close(): Promise<void> {

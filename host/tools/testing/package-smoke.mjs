@@ -25,7 +25,7 @@ const REQUIRED_FILES = [
   "dist/sim/index.d.ts",
 ];
 const ALLOWED_FILES =
-  /^(package\.json|(.+\/)?README\.md|LICENSE|docs\/.+|build\/metalraft\.wasm|build\/(explorer|packages|program)\/.+|dist\/(host|sim)\/.+)$/;
+  /^(package\.json|(.+\/)?README\.md|LICENSE|docs\/.+|firmware\/(examples|wasm\/assembly)\/.+|build\/metalraft\.wasm|build\/(explorer|packages|program)\/.+|dist\/(host|sim)\/.+)$/;
 const FORBIDDEN_FILES = /^dist\/host\/tools\/|\.tsbuildinfo$|\.map$|^dist\/.*\.test\./;
 
 /** Uses every entry of the exports map. Runs in a process of its own. */
