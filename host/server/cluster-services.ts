@@ -181,9 +181,13 @@ export class ClusterServices {
   /** Ends watches, and what is done regularly. Requests in flight may still need the leader. */
   stop(): void {
     this.#version?.stop();
-    this.#identity?.stop();
     this.#remoteAuthorizer?.stop();
     this.#removal?.stop();
     this.service.close();
+  }
+
+  /** Call it after the last request: the leader refuses a forwarded one until this node has learned the cluster's identity. */
+  close(): void {
+    this.#identity?.stop();
   }
 }

@@ -195,6 +195,7 @@ export class Server {
     this.#services.stop();
     this.#etcd.close();
     await this.#http.close();
+    this.#services.close();
     this.#kind.stop();
     this.#network.memberClient.close();
     await this.#persistence.close();
