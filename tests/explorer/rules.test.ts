@@ -9,7 +9,9 @@ const FOLDERS = ["sim/core-world", "sim/checkers"];
 
 test("every rule that can be broken has a sentence of its own", () => {
   const sources = FOLDERS.flatMap((folder) =>
-    readdirSync(folder).map((name) => readFileSync(join(folder, name), "utf8")),
+    readdirSync(folder, { recursive: true, encoding: "utf8" })
+      .filter((name) => name.endsWith(".ts"))
+      .map((name) => readFileSync(join(folder, name), "utf8")),
   );
   const reported = sources.flatMap((source) =>
     [...source.matchAll(/\breport\(\s*"([^"]+)"/g)].map(([, rule = ""]) => rule),

@@ -24,11 +24,19 @@ function named(spans: readonly TakenSpan[], name: string): TakenSpan[] {
   return spans.filter((span) => span.name === name);
 }
 
+/** Until a follower has learned the cluster's identity, it forwards a request several times, and each attempt has spans. */
+async function identified(cluster: ServeCluster): Promise<void> {
+  await eventually(
+    "the cluster's identity",
+    async () => (await cluster.settled()).every((status) => "identity" in status) || undefined,
+  );
+}
+
 test("a write through a follower explains itself", async () => {
   const collector = await TestCollector.start();
   const cluster = await ServeCluster.start(3, ["--otlp", collector.url]);
   const leader = await cluster.leader();
-  await cluster.settled();
+  await identified(cluster);
   const [follower = 0, other = 0] = cluster.ids.filter((id) => id !== leader);
   const headers = { traceparent: `00-${TRACE}-${CALLER}-01`, tracestate: "vendor=1" };
   expect(await send(cluster, follower, "/v1/kv/secret-key", headers)).toBe(200);
@@ -72,7 +80,7 @@ test("a call by gRPC is followed in the same way", async () => {
   const collector = await TestCollector.start();
   const cluster = await ServeCluster.start(2, ["--otlp", `${collector.url}/`, "--otlp-ratio", "0"]);
   const leader = await cluster.leader();
-  await cluster.settled();
+  await identified(cluster);
   const follower = cluster.ids.find((id) => id !== leader) ?? 0;
   const client = new GrpcClient(`http://${HOST}:${cluster.port(follower)}`);
   onTestFinished(() => client.close());

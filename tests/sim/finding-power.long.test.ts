@@ -11,9 +11,9 @@ import { byExtent } from "../extent.js";
 import { compileNamed } from "./check-mutants.js";
 import { huntInMix } from "./mix-hunt.js";
 
-/** Seeds of a mix within which it has to find its mutant. Only those stand here that one seed in two or three finds: with
- * other draws, too, one of so many does. */
+/** Seeds of a mix within which it has to find its mutant. One seed in two or three finds most of them, one in thirty the last. */
 const MAX_SEEDS = 12;
+const MORE_SEEDS: Readonly<Record<string, number>> = { "late answers": 120 };
 /** Bound on compiling a core, in ms: against hanging. */
 const COMPILING = 120_000;
 
@@ -29,16 +29,17 @@ const FOUND = [
 
 // Each core has to be compiled: a quick run takes two.
 describe.each(FOUND.slice(0, byExtent({ quick: 2, all: FOUND.length })))("%s", (name, mix, rule) => {
+  const seeds = MORE_SEEDS[mix] ?? MAX_SEEDS;
   let module: CoreModule;
   beforeAll(async () => {
     module = await compileNamed(name);
   }, COMPILING);
 
   it(`is found by the mix "${mix}"`, () => {
-    expect(huntInMix(mix, MAX_SEEDS, new V8Core(module))).toMatchObject({ rule });
+    expect(huntInMix(mix, seeds, new V8Core(module))).toMatchObject({ rule });
   });
 
   it("and nothing is found in the core as it is", () => {
-    expect(huntInMix(mix, MAX_SEEDS, new V8Core())).toBeNull();
+    expect(huntInMix(mix, seeds, new V8Core())).toBeNull();
   });
 });
