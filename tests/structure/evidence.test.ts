@@ -17,6 +17,13 @@ describe("the evidence", () => {
     expect(reports.filter(isOfOther), HINT).toEqual([]);
   });
 
+  it("is complete", () => {
+    expect(
+      missingPieces(core).map(({ name }) => name),
+      HINT,
+    ).toEqual([]);
+  });
+
   it("does not count for another core, even one whose first digits are the same", () => {
     const other = core.slice(0, 12).padEnd(core.length, "0");
     expect(missingPieces(other)).toEqual(PIECES.filter(({ isOfCore }) => isOfCore));
