@@ -26,7 +26,7 @@ export interface WalkOptions {
   readonly subject: string;
   /** The first step of a path. */
   readonly root: string;
-  /** The value is a state: its copy must also behave alike, so Buffers, getters and symbol keys are refused. */
+  /** The value is a state: its copy must also behave alike, so Buffers, getters and hidden properties are refused. */
   readonly isState: boolean;
   /** Called for each object. @returns whether to check its contents; or why it is refused */
   enter(object: object, depth: number): boolean | string;
@@ -93,7 +93,7 @@ function visit(value: unknown, levels: Level[], options: WalkOptions): string | 
   if (kind === undefined) return `an instance of ${value.constructor?.name || "a class"}`;
   const entered = options.enter(value, levels.length);
   if (entered !== true) return entered === false ? undefined : entered;
-  const problem = options.isState ? checkBehaviour(value, kind) : undefined;
+  const problem = checkKeys(value, kind) ?? (options.isState ? checkBehaviour(value, kind) : undefined);
   if (problem === undefined) levels.push({ kind, items: itemsOf(value, kind), next: 0 });
   return problem;
 }
@@ -101,9 +101,8 @@ function visit(value: unknown, levels: Level[], options: WalkOptions): string | 
 function checkBehaviour(value: object, kind: DataKind): string | undefined {
   if (kind === "Uint8Array" && value.constructor.name === "Buffer")
     return "a Buffer, which would return as a Uint8Array";
-  if (kind !== "Object") return checkExtraProperties(value, kind);
-  for (const key of Reflect.ownKeys(value)) {
-    if (typeof key === "symbol") return "an object with a symbol as a key";
+  if (kind !== "Object") return undefined;
+  for (const key of Object.getOwnPropertyNames(value)) {
     const property = Object.getOwnPropertyDescriptor(value, key);
     if (property?.writable === undefined) return `an object with a getter or setter for ${key}`;
     if (property.enumerable !== true) return `an object with the hidden property ${key}`;
@@ -111,8 +110,13 @@ function checkBehaviour(value: object, kind: DataKind): string | undefined {
   return undefined;
 }
 
-/** Only the items of a collection are encoded. The keys of a long array are not listed, because that would block the process. */
-function checkExtraProperties(value: object, kind: DataKind): string | undefined {
+/**
+ * Only the string keys of an object and the items of a collection are encoded.
+ * The keys of a long array are not listed, because that would block the process.
+ */
+function checkKeys(value: object, kind: DataKind): string | undefined {
+  if (kind === "Object")
+    return Object.getOwnPropertySymbols(value).length > 0 ? "an object with a symbol as a key" : undefined;
   const length = Array.isArray(value) ? value.length : 0;
   if (kind === "Uint8Array" || length > VALUES_PER_STEP) return undefined;
   const key = Object.keys(value)[length];

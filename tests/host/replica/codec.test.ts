@@ -65,6 +65,9 @@ describe("plain data", () => {
     [new (class Jobs extends Map {})(), "input is an instance of Jobs"],
     [new Float32Array(1), "Float32Array"],
     [Promise.resolve(), "Promise"],
+    [{ job: { [Symbol()]: 1 } }, "input.job is an object with a symbol as a key"],
+    [{ found: /b/.exec("abc") }, "input.found is an Array with the extra property index"],
+    [Object.assign(new Set(), { next: 1 }), "input is a Set with the extra property next"],
   ])("%o is refused with its path", (value, message) => {
     expect(() => copyData(value, "test", "input")).toThrow(message);
   });
