@@ -93,7 +93,10 @@ async function attempt(extent, args) {
     const reporters = ["--reporter=default", "--reporter=json", `--outputFile.json=${file}`];
     const env = { [EXTENT_VARIABLE]: extent, [BUILT_VARIABLE]: "yes" };
     const { status } = await runNode("node_modules/vitest/vitest.mjs", ["run", ...args, ...reporters], { env });
-    return { report: readIfThere(file), status };
+    const report = readIfThere(file);
+    if (report === undefined)
+      progress(`vitest ended with status ${status} and no report: a test's process may have crashed`);
+    return { report, status };
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }

@@ -13,6 +13,7 @@ import { AuthService } from "../../api/etcd/messages.js";
 import { FrameReader, frameOf } from "../../net/grpc/frames.js";
 import { describeMethod, type MethodName, type MethodOf } from "../../net/grpc/method.js";
 import { Code, RpcError } from "../../net/grpc/status.js";
+import { destroySoon } from "../../net/http2/destroy.js";
 import { type DraftOf, decode, type Fields } from "../../net/protobuf/codec.js";
 
 type RequestOf<Type extends DescMethod> = DraftOf<Type["input"]>;
@@ -113,7 +114,7 @@ export class GrpcClient {
   }
 
   close(): void {
-    this.#session.destroy();
+    destroySoon(this.#session);
   }
 }
 

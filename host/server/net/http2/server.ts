@@ -11,6 +11,7 @@ import type { Socket } from "node:net";
 import type { ClientResources } from "../backpressure.js";
 import type { RequestHandler } from "../http/message.js";
 import { LINGER_MS, type Timeouts } from "../timeouts.js";
+import { destroySoon } from "./destroy.js";
 import { NEEDS_RESET_FILTER, withoutResets } from "./reset-filter.js";
 import { type Http2Request, Http2Response, requestOf, STREAM_WINDOW } from "./stream.js";
 
@@ -122,12 +123,12 @@ class Http2Connection {
     this.#lastId = id;
     this.#streams.set(id, stream);
     stream.on("error", ignore).once("close", () => this.#ended(id, stream));
-    if (wasReset) stream.destroy();
-    if (stream.closed || stream.destroyed) return;
+    if (wasReset) destroySoon(stream);
+    if (wasReset || stream.closed || stream.destroyed) return;
     try {
       this.#serve(stream, fields);
     } catch (error) {
-      stream.destroy(new Error("the handler failed"));
+      destroySoon(stream, new Error("the handler failed"));
       this.options.onError(error);
     }
   }

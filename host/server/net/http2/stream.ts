@@ -8,6 +8,7 @@ import { type ClientResources, Outbox } from "../backpressure.js";
 import { cutShort, type HttpError, noRoom, tooSlow } from "../http/http-error.js";
 import type { BodyReader, HttpRequest, HttpResponse } from "../http/message.js";
 import { LINGER_MS } from "../timeouts.js";
+import { destroySoon } from "./destroy.js";
 
 /** Bytes that a client may send ahead on one stream. */
 export const STREAM_WINDOW = 1 << 20;
@@ -130,6 +131,7 @@ export class Http2Response extends Outbox implements HttpResponse {
   readonly #stream: ServerHttp2Stream;
   readonly #body: Http2Body;
   #hasEnded = false;
+  #isBrokenOff = false;
 
   constructor(stream: ServerHttp2Stream, { body }: Http2Request, resources: ClientResources) {
     super(stream, resources, () => stream.destroy(new Error("the client reads too slowly")));
@@ -138,7 +140,7 @@ export class Http2Response extends Outbox implements HttpResponse {
   }
 
   get closed(): boolean {
-    return this.#stream.closed || this.#stream.destroyed;
+    return this.#isBrokenOff || this.#stream.closed || this.#stream.destroyed;
   }
 
   get headersSent(): boolean {
@@ -186,7 +188,8 @@ export class Http2Response extends Outbox implements HttpResponse {
   }
 
   destroy(): void {
-    this.#stream.destroy(new Error("the response was broken off"));
+    this.#isBrokenOff = true;
+    destroySoon(this.#stream, new Error("the response was broken off"));
   }
 
   /** Node ends the response to HEAD, and a 304, by itself. */

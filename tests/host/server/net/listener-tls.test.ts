@@ -9,6 +9,7 @@ import { type ConnectionOptions, connect } from "node:tls";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { makeCertificates } from "../../../../host/cli/certs/certs-folder.js";
 import { sendAnswer, textAnswer } from "../../../../host/server/net/http/response.js";
+import { destroySoon } from "../../../../host/server/net/http2/destroy.js";
 import { ClientListener, type ClientListenerOptions } from "../../../../host/server/net/listener.js";
 import { TestAuthority } from "../../transport/certificates.js";
 import { HOST, raw } from "../api/v1/http-fixture.js";
@@ -132,7 +133,7 @@ test("over HTTP/2, too, clients without a certificate may look whether the node 
   const statuses = [];
   for (const options of [trusted, { ca: trusted.ca }]) {
     const client = connectHttp2(`https://${HOST}:${port}`, options);
-    onTestFinished(() => void client.destroy());
+    onTestFinished(() => destroySoon(client));
     const call = { ":method": "POST", "content-type": "application/grpc" };
     // Strangers are refused before their requests have come.
     const held = options === trusted ? { ":path": "/" } : { ":method": "PUT", ":path": "/" };

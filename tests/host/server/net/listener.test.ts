@@ -7,6 +7,7 @@ import { connect, Socket } from "node:net";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { ConnectionLimiter, maxConnectionsFor } from "../../../../host/server/net/connection-limiter.js";
 import type { HttpResponse } from "../../../../host/server/net/http/message.js";
+import { destroySoon } from "../../../../host/server/net/http2/destroy.js";
 import { ClientListener, type ClientListenerOptions } from "../../../../host/server/net/listener.js";
 import { RateLimiter } from "../../../../host/server/net/rate-limiter.js";
 import { protocolOf } from "../../../../host/server/net/sniff.js";
@@ -80,7 +81,7 @@ test("HTTP/1.1 and HTTP/2 are served on one port", async () => {
   expect(await raw(port, "GET / HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n")).toContain("GET for x");
 
   const client = connectHttp2(`http://${HOST}:${port}`);
-  onTestFinished(() => void client.destroy());
+  onTestFinished(() => destroySoon(client));
   const stream = client.request({ ":path": "/", ":authority": "y" }).setEncoding("utf8");
   let text = "";
   for await (const part of stream) text += part;
@@ -138,7 +139,7 @@ test("so does an idle connection of HTTP/2, but not while anything is under way"
   });
   const http2 = () => {
     const client = connectHttp2(`http://${HOST}:${port}`).on("error", () => undefined);
-    onTestFinished(() => void client.destroy());
+    onTestFinished(() => destroySoon(client));
     return client;
   };
   const [waits, idle] = [http2(), http2()];

@@ -15,6 +15,7 @@ import { frameOf } from "../../../../../host/server/net/grpc/frames.js";
 import { GrpcServer } from "../../../../../host/server/net/grpc/grpc-server.js";
 import type { Streaming } from "../../../../../host/server/net/grpc/method.js";
 import { Code, RpcError } from "../../../../../host/server/net/grpc/status.js";
+import { destroySoon } from "../../../../../host/server/net/http2/destroy.js";
 import { ClientListener } from "../../../../../host/server/net/listener.js";
 import { bytes } from "../../api/etcd/served.js";
 
@@ -71,7 +72,7 @@ async function serve(maxMessageBytes = 1000, budget = new MemoryBudget()) {
   await listener.listen({ host: "127.0.0.1", port: 0 });
   const client = connect(`http://127.0.0.1:${listener.port}`);
   onTestFinished(() => {
-    client.destroy();
+    destroySoon(client);
     return listener.close(0);
   });
   const open = (headers = {}) =>
