@@ -179,6 +179,9 @@ export class CheckedMachine {
     const what = `query "${call.name}"`;
     const outside = this.#outside(call, SOME_TIME);
     const [position, runner] = [this.#position, this.#runner];
+    // Members may differ in the order of a map. A change of that order is the query's only if it was the same before.
+    const before = this.#isPlain ? history.checkpoint(position, version) : undefined;
+    const isOrdered = before !== undefined && findDifference(before.state, state, true) === undefined;
     const checked = this.#attempt(
       call,
       outside,
@@ -194,7 +197,7 @@ export class CheckedMachine {
         return andThen(this.#viewOf(state), (view) => {
           // A durable store has no checkpoint before its first command.
           const known = history.checkpoint(position, version);
-          const difference = known && findDifference(known.state, view);
+          const difference = known && findDifference(known.state, view, isOrdered);
           if (difference === undefined) return;
           const text = `${what} changes the state, which only a command may do.\n  state${difference.path}: ${difference.one} before, ${difference.other} after`;
           this.run.observed(this.process.id, { position, text: `answers ${call.name}`, state: copy(view) });

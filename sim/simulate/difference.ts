@@ -33,8 +33,11 @@ interface Pair {
   readonly step?: () => string;
 }
 
-/** Without recursion, because a state may be deep or circular. */
-export function findDifference(one: unknown, other: unknown): Difference | undefined {
+/**
+ * Without recursion, because a state may be deep or circular.
+ * @param isOrdered whether the order of the entries of maps and sets counts after all
+ */
+export function findDifference(one: unknown, other: unknown, isOrdered = false): Difference | undefined {
   const compared = new Map<object, Set<unknown>>();
   const stack: Pair[] = [{ one, other }];
   for (let pair = stack.pop(); pair !== undefined; pair = stack.pop()) {
@@ -42,7 +45,7 @@ export function findDifference(one: unknown, other: unknown): Difference | undef
     const partners = isObject(pair.one) ? (compared.get(pair.one) ?? new Set()) : undefined;
     if (partners?.has(pair.other) === true) continue;
     if (partners !== undefined) compared.set(pair.one as object, partners.add(pair.other));
-    const children = childrenOf(pair);
+    const children = childrenOf(pair, isOrdered);
     if (children === undefined) return { path: pathOf(pair), one: show(pair.one), other: show(pair.other) };
     for (const child of children.reverse()) stack.push(child);
   }
@@ -59,7 +62,7 @@ export function propertyStep(key: string): string {
 }
 
 /** The pairs of parts that may differ; undefined if the values differ as a whole. */
-function childrenOf(parent: Pair): Pair[] | undefined {
+function childrenOf(parent: Pair, isOrdered: boolean): Pair[] | undefined {
   const { one, other } = parent;
   if (!isObject(one) || !isObject(other)) return undefined;
   const kind = dataKindOf(one);
@@ -67,7 +70,11 @@ function childrenOf(parent: Pair): Pair[] | undefined {
   if (kind === "Date") return Object.is(Number(one), Number(other)) ? [] : undefined;
   if (kind === "Uint8Array" && Buffer.compare(one as Uint8Array, other as Uint8Array) === 0) return [];
   if (kind === "Array" || kind === "Uint8Array") return itemPairs(parent, one as unknown[], other as unknown[], "");
-  if (kind === "Set" || kind === "Map") return collectionPairs(parent, one as Set<unknown>, other as Set<unknown>);
+  if (kind === "Set" || kind === "Map") {
+    const [mine, theirs] = [one as Collection, other as Collection];
+    const order = isOrdered ? itemPairs(parent, [...mine.keys()], [...theirs.keys()], ".keys()") : [];
+    return [...collectionPairs(parent, mine, theirs), ...order];
+  }
   const valueIn = (object: object, key: string) => (Object.hasOwn(object, key) ? Reflect.get(object, key) : ABSENT);
   const keys = [...Object.keys(one), ...Object.keys(other).filter((key) => !Object.hasOwn(one, key))];
   return keys.map((key) => ({

@@ -23,6 +23,9 @@ export async function loadSimulation(
         ? { ...module.default, ...module }
         : { machine: module.default, ...module };
     if (exported.machine === undefined || exported.generate === undefined) throw new Error(FORM);
+    // Other exports are ignored, so with this slip every run would pass unchecked.
+    if (exported.invariants === undefined && typeof exported.invariant === "object")
+      throw new Error("the export invariant would be ignored: rename it to invariants");
     const options = Object.fromEntries(
       EXPORTS.flatMap((name) => (exported[name] === undefined ? [] : [[name, exported[name]]])),
     );

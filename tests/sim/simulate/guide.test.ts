@@ -45,4 +45,10 @@ it("the guide's bug is found, and its fix holds", { timeout: 300_000 }, () => {
     stdout: expect.stringMatching(/no rule is broken in 4 runs\n$/),
   });
   expect(run([...SIM, "--machine", "bank.test.js"]).stderr).toContain("there is no file bank.test.js");
+
+  writeFileSync(join(cwd, "typo.mjs"), bank.replace("const invariants", "const invariant"));
+  expect(run([...SIM, "--machine", "typo.mjs", "--runs", "1"])).toMatchObject({
+    status: 1,
+    stderr: expect.stringContaining("rename it to invariants"),
+  });
 });

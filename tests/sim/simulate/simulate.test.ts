@@ -42,6 +42,19 @@ describe("a bug", TIMEOUT, () => {
     expect(message).toContain('the invariant "later" returns a promise');
   });
 
+  it("in a query that only reorders a map is not blamed on a command", async () => {
+    const touch = (cache: Map<number, boolean>, key: number) => cache.delete(key) && cache.set(key, true).has(key);
+    const machine = defineMachine({
+      name: "lru",
+      initial: () => ({ cache: new Map([1, 2, 3].map((key) => [key, true])) }),
+      commands: { oldest: ({ cache }) => [...cache.keys()][0] },
+      queries: { has: ({ cache }, key: number) => touch(cache, key) },
+    });
+    const generate = { oldest: () => undefined, has: () => 1 };
+    const { message } = await failureOf(simulate(machine, { generate, faults: "none", runs: 1 }));
+    expect(message).toMatch(/query "has" changes the state.*\n {2}state\.cache\.keys\(\)\[0\]: 1 before, 2 after/);
+  });
+
   it("leaves the process's clocks and randomness as they were", async () => {
     const sources = () => [Date, Math.random, performance.now, process.hrtime, crypto.randomUUID];
     const before = sources();
