@@ -205,7 +205,8 @@ export class WalStorage implements Storage {
       await settle(this.fs, recovered);
       if (recovered.torn !== undefined) this.onNotice(recovered.torn);
     }
-    await this.removeLeftovers(recovered?.replay.index.segments[0]?.number ?? 0);
+    await this.removeUnfinished();
+    await this.removeReplaced(recovered?.replay.index.segments[0]?.number ?? 0);
 
     const log = new Log(recovered?.replay.state ?? new LogState(), recovered?.replay.index ?? new LogIndex());
     const reader = new LogReader(this.fs, log);
@@ -221,11 +222,15 @@ export class WalStorage implements Storage {
     return { log, writer, reader, lock, events, scrubber, isDamaged: false };
   }
 
-  /** Removes unfinished files, and the segments before the first one of the log. */
-  private async removeLeftovers(first: number): Promise<void> {
+  private async removeUnfinished(): Promise<void> {
     const { folder, fs } = this;
     await discardRewrite(fs, folder);
     for (const name of fs.list(folder).filter(isUnfinishedSegment)) await fs.remove(`${folder}/${name}`);
+  }
+
+  /** Removes the segments before the first one of the log. */
+  private async removeReplaced(first: number): Promise<void> {
+    const { folder, fs } = this;
     const replaced = listSegments(fs, folder).numbers.filter((number) => number < first);
     // The process that renamed the base may have been killed before it synced the folder.
     if (replaced.length > 0) await fs.syncFolder(folder);

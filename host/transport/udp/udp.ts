@@ -116,6 +116,11 @@ export class UdpTransport implements Transport {
     this.#onRpc = receive;
   }
 
+  /** @deprecated The earlier name of {@link onRpc}. */
+  onAsk(receive: (bytes: Uint8Array) => void): void {
+    this.onRpc(receive);
+  }
+
   /** A copy of the counters as they are now. */
   get stats(): Readonly<UdpStats> {
     return { ...this.#stats };
