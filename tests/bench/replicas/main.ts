@@ -35,7 +35,8 @@ const OWN: readonly System[] = [
 ];
 const OTHERS: readonly System[] = [
   { name: "hashicorp/raft with raft-wal", command: [PEERS, "hashicorp"], roles: ["leader"] },
-  { name: "dragonboat", command: [PEERS, "dragonboat"], roles: ["leader", "follower"] },
+  // Its followers take commands too, but may fail to complete one under this load, and the member does not retry.
+  { name: "dragonboat", command: [PEERS, "dragonboat"], roles: ["leader"] },
 ];
 
 function startMember(
