@@ -15,12 +15,12 @@ const ALL = "tests/**/*.test.ts";
 const APART = [
   // It counts the sockets of its process.
   "tests/host/transport/tcp/tcp.test.ts",
-  "tests/sim/host-world-checksum.test.ts",
-  "tests/sim/host-world-memory.test.ts",
+  "tests/sim/host-world/checksum.test.ts",
+  "tests/sim/host-world/memory.test.ts",
 ];
 
 /** Files that wait for the processes that they start. */
-const WAITING = /[\\/]tests[\\/](integration|firmware)[\\/]/;
+const WAITING = /[\\/]tests[\\/](e2e|firmware)[\\/]/;
 
 /** Long tests are for `npm run test:all`, and for who names them. */
 const LONG = "tests/**/*.long.test.ts";
@@ -29,9 +29,9 @@ const takesLong =
 
 const exclude = [
   ...configDefaults.exclude,
-  "tests/explorer/browser/**",
-  "tests/integration/etcd/**",
-  "tests/integration/kubernetes/**",
+  "tests/sim/explorer/browser/**",
+  "tests/e2e/etcd/**",
+  "tests/e2e/kubernetes/**",
   "tests/runtimes/**",
   ...(takesLong ? [] : [LONG]),
 ];

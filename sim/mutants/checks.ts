@@ -27,7 +27,7 @@ const LIMITS: Readonly<Record<CheckName, number>> = {
   tests: 400_000,
 };
 
-/** Where the contract's scenarios find the core that they judge (tests/contract/cores.ts). */
+/** Where the contract's scenarios find the core that they judge (tests/contract/support/cores.ts). */
 const MODULE_VARIABLE = "METALRAFT_MODULE";
 /** The hunter of a checkout. */
 const HUNTER = "dist/sim/mutants/hunt.js";

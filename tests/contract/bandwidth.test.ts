@@ -7,8 +7,8 @@ import { describe, expect, it } from "vitest";
 import { MemberRole, MessageKind } from "../../host/core/abi.js";
 import type { Capacity } from "../../host/core/plan.js";
 import { kindOf } from "../../sim/core-world/network.js";
-import { cores } from "./cores.js";
-import { CAPACITY, OK, Scenario } from "./scenario.js";
+import { cores } from "./support/cores.js";
+import { CAPACITY, OK, Scenario } from "./support/scenario.js";
 
 /** Bytes in a ms: 6,400 in an election timeout. */
 const BANDWIDTH = 64;

@@ -3,8 +3,8 @@
 import { describe, expect, it } from "vitest";
 import { ConfigurationFlag, MemberRole, ReadKind } from "../../host/core/abi.js";
 import type { MemberInfo } from "../../host/core/configuration.js";
-import { cores } from "./cores.js";
-import { CAPACITY, OK, type Read, Scenario, type ScenarioOptions } from "./scenario.js";
+import { cores } from "./support/cores.js";
+import { CAPACITY, OK, type Read, Scenario, type ScenarioOptions } from "./support/scenario.js";
 
 const { VOTER, OUTGOING, LEARNER, WITNESS, PROMOTE } = MemberRole;
 const { JOINT, AUTO_LEAVE } = ConfigurationFlag;

@@ -7,8 +7,8 @@ import { describe, expect, it } from "vitest";
 import { ConfigurationFlag, EntryKind, MemberRole } from "../../host/core/abi.js";
 import { encodeConfiguration } from "../../host/core/configuration.js";
 import { encodeAppend, encodeVoteRequest } from "../../sim/base/messages.js";
-import { cores } from "./cores.js";
-import { from, Scenario } from "./scenario.js";
+import { cores } from "./support/cores.js";
+import { from, Scenario } from "./support/scenario.js";
 
 const { VOTER, OUTGOING, LEARNER } = MemberRole;
 

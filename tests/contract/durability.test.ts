@@ -4,8 +4,8 @@ import { describe, expect, it } from "vitest";
 import { EntryKind, MemberRole } from "../../host/core/abi.js";
 import { encodeAppend } from "../../sim/base/messages.js";
 import { FailingEffect } from "../../sim/core-world/sim-node.js";
-import { cores } from "./cores.js";
-import { entriesOf, from, Scenario } from "./scenario.js";
+import { cores } from "./support/cores.js";
+import { entriesOf, from, Scenario } from "./support/scenario.js";
 
 describe.each(cores)("durability on $name", ({ make }) => {
   it("a vote request, a vote and an acknowledgement wait for the disk; a leader's appends do not", () => {

@@ -4,8 +4,8 @@ import { describe, expect, it } from "vitest";
 import { Role } from "../../host/core/abi.js";
 import { encodeAppend, encodeVoteReply, encodeVoteRequest } from "../../sim/base/messages.js";
 import { FailingEffect } from "../../sim/core-world/sim-node.js";
-import { cores } from "./cores.js";
-import { CAPACITY, from, OK, Scenario, text } from "./scenario.js";
+import { cores } from "./support/cores.js";
+import { CAPACITY, from, OK, Scenario, text } from "./support/scenario.js";
 
 /** The logs in the paper's figure 7: the leader's, then (a) to (f). */
 const FIGURE_7 = [

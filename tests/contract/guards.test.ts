@@ -17,8 +17,8 @@ import {
   TimerKind,
 } from "../../host/core/abi.js";
 import { encodeAppend } from "../../sim/base/messages.js";
-import { cores } from "./cores.js";
-import { CAPACITY, from, OK, Scenario } from "./scenario.js";
+import { cores } from "./support/cores.js";
+import { CAPACITY, from, OK, Scenario } from "./support/scenario.js";
 
 const { LEARNER, OUTGOING, PROMOTE, VOTER, WITNESS } = MemberRole;
 const { AUTO_LEAVE, JOINT } = ConfigurationFlag;

@@ -5,8 +5,8 @@
 
 import { describe, expect, it } from "vitest";
 import { ConfigurationFlag, MemberRole, ReadKind } from "../../host/core/abi.js";
-import { cores } from "./cores.js";
-import { CAPACITY, OK, Scenario, type ScenarioOptions } from "./scenario.js";
+import { cores } from "./support/cores.js";
+import { CAPACITY, OK, Scenario, type ScenarioOptions } from "./support/scenario.js";
 
 const { VOTER, OUTGOING, LEARNER, WITNESS } = MemberRole;
 

@@ -4,8 +4,8 @@ import { describe, expect, it } from "vitest";
 import { EntryKind, MemberRole } from "../../host/core/abi.js";
 import { encodeConfiguration, type MemberInfo } from "../../host/core/configuration.js";
 import { encodeAppend, encodeVoteRequest, membersOf } from "../../sim/base/messages.js";
-import { cores } from "./cores.js";
-import { CAPACITY, from, OK, Scenario, type ScenarioOptions } from "./scenario.js";
+import { cores } from "./support/cores.js";
+import { CAPACITY, from, OK, Scenario, type ScenarioOptions } from "./support/scenario.js";
 
 const { VOTER, LEARNER, WITNESS, PROMOTE } = MemberRole;
 

@@ -6,8 +6,8 @@
 import { describe, expect, it } from "vitest";
 import { MemberRole, ReadKind } from "../../host/core/abi.js";
 import { UNARMED } from "../../sim/core-world/sim-node.js";
-import { cores } from "./cores.js";
-import { CAPACITY, OK, Scenario, type ScenarioOptions } from "./scenario.js";
+import { cores } from "./support/cores.js";
+import { CAPACITY, OK, Scenario, type ScenarioOptions } from "./support/scenario.js";
 
 const { LEARNER } = MemberRole;
 /** Idle rounds before a group rests. */

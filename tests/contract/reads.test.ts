@@ -7,8 +7,8 @@
 import { describe, expect, it } from "vitest";
 import { ConfigurationFlag, MemberRole, ReadKind } from "../../host/core/abi.js";
 import { encodeAppendReply } from "../../sim/base/messages.js";
-import { cores } from "./cores.js";
-import { CAPACITY, from, OK, Scenario, type ScenarioOptions, text } from "./scenario.js";
+import { cores } from "./support/cores.js";
+import { CAPACITY, from, OK, Scenario, type ScenarioOptions, text } from "./support/scenario.js";
 
 const { VOTER, OUTGOING, LEARNER, WITNESS } = MemberRole;
 

@@ -6,8 +6,8 @@
 import { describe, expect, it } from "vitest";
 import { ReadKind } from "../../host/core/abi.js";
 import { encodeAppend, encodeAppendReply } from "../../sim/base/messages.js";
-import { cores } from "./cores.js";
-import { CAPACITY, entriesOf, from, OK, Scenario, text } from "./scenario.js";
+import { cores } from "./support/cores.js";
+import { CAPACITY, entriesOf, from, OK, Scenario, text } from "./support/scenario.js";
 
 describe.each(cores)("replication on $name", ({ make }) => {
   // Paper figure 8 and 5.4.2.

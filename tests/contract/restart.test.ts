@@ -2,8 +2,8 @@
 
 import { describe, expect, it } from "vitest";
 import { encodeAppend } from "../../sim/base/messages.js";
-import { cores } from "./cores.js";
-import { from, Scenario } from "./scenario.js";
+import { cores } from "./support/cores.js";
+import { from, Scenario } from "./support/scenario.js";
 
 describe.each(cores)("restarts on $name", ({ make }) => {
   it("a node whose log is longer than its window applies all of it again, in order", () => {

@@ -7,8 +7,8 @@ import { describe, expect, it } from "vitest";
 import { Header, InstallSnapshot, MemberRole } from "../../host/core/abi.js";
 import { encodeAppend, encodeVoteReply, encodeVoteRequest } from "../../sim/base/messages.js";
 import { FailingEffect } from "../../sim/core-world/sim-node.js";
-import { cores } from "./cores.js";
-import { CAPACITY, from, OK, Scenario, type ScenarioOptions, text } from "./scenario.js";
+import { cores } from "./support/cores.js";
+import { CAPACITY, from, OK, Scenario, type ScenarioOptions, text } from "./support/scenario.js";
 
 const { LEARNER } = MemberRole;
 

@@ -1,8 +1,8 @@
 /** Whole runs, compared line by line: a change of behaviour changes a transcript. */
 
 import { describe, expect, it } from "vitest";
-import { cores } from "./cores.js";
-import { Scenario, text } from "./scenario.js";
+import { cores } from "./support/cores.js";
+import { Scenario, text } from "./support/scenario.js";
 
 describe.each(cores)("transcripts on $name", ({ make }) => {
   it("an election, two proposals, and how followers learn of the commit", () => {

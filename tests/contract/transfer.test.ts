@@ -6,8 +6,8 @@
 import { describe, expect, it } from "vitest";
 import { ConfigurationFlag, MemberRole } from "../../host/core/abi.js";
 import { encodeVoteRequest } from "../../sim/base/messages.js";
-import { cores } from "./cores.js";
-import { CAPACITY, from, OK, Scenario, type ScenarioOptions, text } from "./scenario.js";
+import { cores } from "./support/cores.js";
+import { CAPACITY, from, OK, Scenario, type ScenarioOptions, text } from "./support/scenario.js";
 
 const { VOTER, OUTGOING, LEARNER, WITNESS } = MemberRole;
 /** Number of heartbeats after which a transfer times out. */

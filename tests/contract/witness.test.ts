@@ -8,8 +8,8 @@ import { describe, expect, it } from "vitest";
 import { ConfigurationFlag, EntryKind, MemberRole, PlanLimit } from "../../host/core/abi.js";
 import { configurationLength, encodeConfiguration } from "../../host/core/configuration.js";
 import { encodeVoteRequest } from "../../sim/base/messages.js";
-import { cores } from "./cores.js";
-import { CAPACITY, from, OK, Scenario, type ScenarioOptions } from "./scenario.js";
+import { cores } from "./support/cores.js";
+import { CAPACITY, from, OK, Scenario, type ScenarioOptions } from "./support/scenario.js";
 
 const { VOTER, OUTGOING, LEARNER, WITNESS } = MemberRole;
 

@@ -6,7 +6,7 @@ import { encodeConfiguration } from "../../host/core/configuration.js";
 import type { CoreInstance } from "../../host/core/instance.js";
 import { CoreNode, planBytes } from "../../host/core/node.js";
 import { MICRO_CAPACITY } from "../../host/core/plan.js";
-import { byExtent } from "../extent.js";
+import { byExtent } from "../support/extent.js";
 import { type Effect, RecordingEffects } from "./disk.js";
 import { newInstance, PLAN, TestNode } from "./node-kit.js";
 import { Random } from "./random.js";

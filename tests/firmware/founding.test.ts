@@ -2,10 +2,10 @@
 
 import { dirname, join } from "node:path";
 import { describe, expect, it } from "vitest";
-import { BOARD, Board, type BoardOptions, boardIsBuilt } from "../integration/board.js";
-import { eventually, temporaryFolder } from "../integration/harness.js";
-import { MixedCluster } from "../integration/mixed.js";
-import { freePorts } from "../integration/ports.js";
+import { BOARD, Board, type BoardOptions, boardIsBuilt } from "../support/processes/board.js";
+import { eventually, temporaryFolder } from "../support/processes/harness.js";
+import { MixedCluster } from "../support/processes/mixed.js";
+import { freePorts } from "../support/processes/ports.js";
 
 const COUNTER = join(dirname(BOARD), "metalraft-node-counter");
 

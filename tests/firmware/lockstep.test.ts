@@ -9,8 +9,8 @@ import { DrivenCore } from "../../sim/engines/driven-core.js";
 import { type EngineName, engineCommand, engineIsBuilt } from "../../sim/engines/engines.js";
 import { type Numbering, Recorder } from "../../sim/engines/lockstep/recorder.js";
 import { compare, type Player } from "../../sim/engines/lockstep/replay.js";
-import { TESTED_ENGINES } from "../contract/cores.js";
-import { byExtent } from "../extent.js";
+import { TESTED_ENGINES } from "../contract/support/cores.js";
+import { byExtent } from "../support/extent.js";
 import { Chaos } from "./chaos.js";
 
 /** Inputs of all tapes together, at least. */

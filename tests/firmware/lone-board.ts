@@ -3,8 +3,8 @@
 import { join } from "node:path";
 import { onTestFinished } from "vitest";
 import { EmulatedBoard, type EmulatedBoardOptions } from "../../host/cli/boards/emulated-board.js";
-import { eventually, temporaryFolder } from "../integration/harness.js";
-import { freePorts } from "../integration/ports.js";
+import { eventually, temporaryFolder } from "../support/processes/harness.js";
+import { freePorts } from "../support/processes/ports.js";
 
 export async function boardOf(options: Partial<EmulatedBoardOptions> = {}) {
   const [port = 0] = await freePorts(1);

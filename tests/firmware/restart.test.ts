@@ -7,9 +7,9 @@ import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { shippedCore } from "../../host/core/module.js";
-import { BOARD, Board, type BoardStatus } from "../integration/board.js";
-import { temporaryFolder } from "../integration/harness.js";
-import { freePorts } from "../integration/ports.js";
+import { BOARD, Board, type BoardStatus } from "../support/processes/board.js";
+import { temporaryFolder } from "../support/processes/harness.js";
+import { freePorts } from "../support/processes/ports.js";
 
 const FAILING = join(dirname(BOARD), "metalraft-node-faults");
 const IDS = [1, 2, 3];

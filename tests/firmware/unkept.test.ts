@@ -18,9 +18,9 @@ import {
   UdpTransport,
 } from "../../host/index.js";
 import type { Envelope } from "../../host/session/envelope.js";
-import { Board, boardIsBuilt } from "../integration/board.js";
-import { temporaryFolder } from "../integration/harness.js";
-import { freePorts } from "../integration/ports.js";
+import { Board, boardIsBuilt } from "../support/processes/board.js";
+import { temporaryFolder } from "../support/processes/harness.js";
+import { freePorts } from "../support/processes/ports.js";
 
 const CLUSTER = 78n;
 const HOST = "127.0.0.1";

@@ -13,9 +13,9 @@ import { At } from "../../host/machine/layout.js";
 import { MachineTrapError } from "../../host/machine/program.js";
 import { loadMachine } from "../../host/machine/wasm-machine.js";
 import { ENGINES } from "../../host/tools/firmware-rv32.mjs";
-import { Board, boardIsBuilt } from "../integration/board.js";
-import { eventually, temporaryFolder } from "../integration/harness.js";
-import { freePorts } from "../integration/ports.js";
+import { Board, boardIsBuilt } from "../support/processes/board.js";
+import { eventually, temporaryFolder } from "../support/processes/harness.js";
+import { freePorts } from "../support/processes/ports.js";
 import { boardOf } from "./lone-board.js";
 
 const built = (path: string) => fileURLToPath(new URL(`../../build/firmware/${path}`, import.meta.url));

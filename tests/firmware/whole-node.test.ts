@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import { whyNoBoards } from "../../host/cli/boards/emulated-board.js";
 import { shippedCore } from "../../host/core/module.js";
-import { eventually } from "../integration/harness.js";
+import { eventually } from "../support/processes/harness.js";
 import { boardOf } from "./lone-board.js";
 
 describe.each(["classic", "fast", "wasm2c"] as const)("a board with the engine %s", (interpreter) => {

@@ -44,7 +44,7 @@ export const tcpFrames: Target = {
   },
 };
 
-/** Datagrams, and the payloads of frames that the hosts read. Raft's own messages are fuzzed in tests/core/fuzz.test.ts. */
+/** Datagrams, and the payloads of frames that the hosts read. Raft's own messages are fuzzed in tests/core/fuzz/messages.test.ts. */
 export const peerMessages: Target = {
   samples: () => [HELLO, PACKET, encodeDatagram(PACKET)],
   parse(input) {

@@ -71,7 +71,7 @@ describe("files that run once more", () => {
     JSON.stringify({
       testResults: [
         {
-          name: join(ROOT, "tests/integration/good.test.ts"),
+          name: join(ROOT, "tests/e2e/good.test.ts"),
           status: "passed",
           assertionResults: [{ status: "passed" }],
         },
@@ -83,9 +83,9 @@ describe("files that run once more", () => {
       ],
     });
   const [serve, board, page] = [
-    "tests/integration/serve.test.ts",
+    "tests/e2e/server/serve.test.ts",
     "tests/firmware/board.test.ts",
-    "tests/explorer/browser/live.test.ts",
+    "tests/sim/explorer/browser/live.test.ts",
   ];
 
   it("are the few with real processes", () => {
@@ -95,7 +95,7 @@ describe("files that run once more", () => {
 
   it("are none if anything else failed, many did, or one cannot be loaded", () => {
     expect(filesToRepeat(failed(serve, "tests/host/node/node.test.ts"))).toEqual([]);
-    expect(filesToRepeat(failed(serve, board, page, "tests/integration/users.test.ts"))).toEqual([]);
+    expect(filesToRepeat(failed(serve, board, page, "tests/e2e/cli/users.test.ts"))).toEqual([]);
     const unloaded = { name: join(ROOT, serve), status: "failed", assertionResults: [] };
     expect(filesToRepeat(JSON.stringify({ testResults: [unloaded] }))).toEqual([]);
     expect(filesToRepeat(undefined)).toEqual([]);

@@ -4,9 +4,9 @@ import { execFile } from "node:child_process";
 import { cpSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { ROOT } from "../integration/example.js";
-import { makeProject } from "../integration/library/example-cluster.js";
-import { freePorts } from "../integration/ports.js";
+import { makeProject } from "../e2e/library/example-cluster.js";
+import { ROOT } from "../support/processes/example.js";
+import { freePorts } from "../support/processes/ports.js";
 
 /** What in-memory.mjs returns, and what on-disk.mjs prints. */
 export const IN_MEMORY = "102 5 1180591620717411303424 7 größer 😀";

@@ -9,8 +9,8 @@ import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { chromiumPath } from "../../host/tools/pictures/chromium.mjs";
 import { RUNTIMES } from "../../host/tools/testing/runtimes.mjs";
 import { TestAuthority } from "../host/transport/certificates.js";
-import { ROOT } from "../integration/example.js";
-import { freePort } from "../integration/ports.js";
+import { ROOT } from "../support/processes/example.js";
+import { freePort } from "../support/processes/ports.js";
 import { IN_MEMORY, ON_DISK, projectWithPrograms, run, threePorts } from "./programs.js";
 
 const COMMANDS = {

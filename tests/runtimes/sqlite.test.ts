@@ -4,9 +4,9 @@ import { cpSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { RUNTIMES, RUNTIMES_FOLDER } from "../../host/tools/testing/runtimes.mjs";
-import { ROOT } from "../integration/example.js";
-import { compiled, makeProject, startExample } from "../integration/library/example-cluster.js";
-import { freePort } from "../integration/ports.js";
+import { compiled, makeProject, startExample } from "../e2e/library/example-cluster.js";
+import { ROOT } from "../support/processes/example.js";
+import { freePort } from "../support/processes/ports.js";
 import { projectWithPrograms, run } from "./programs.js";
 
 const installed = (...names: string[]) =>

@@ -99,7 +99,7 @@ async function browserIsMissing() {
 async function runExplorer(/** @type {Extent} */ extent) {
   const { buildExplorer } = await import("../build.mjs");
   await buildExplorer();
-  return runVitest(extent, "--config", "tests/explorer/browser/vitest.config.ts");
+  return runVitest(extent, "--config", "tests/sim/explorer/browser/vitest.config.ts");
 }
 
 /** The command lines of several, as one. @param {readonly (string | undefined)[]} lines */
@@ -134,7 +134,7 @@ async function etcdClientsAreMissing() {
 
 /** @returns {Promise<Tally>} */
 function runEtcdClients(/** @type {Extent} */ extent) {
-  return runVitest(extent, "--config", "tests/integration/etcd/vitest.config.ts");
+  return runVitest(extent, "--config", "tests/e2e/etcd/vitest.config.ts");
 }
 
 async function runtimesAreMissing() {
@@ -275,7 +275,7 @@ export const PARTS = [
     cores: 2,
     isLong: true,
     missing: kubernetesIsMissing,
-    run: (extent) => runVitest(extent, "--config", "tests/integration/kubernetes/vitest.config.ts"),
+    run: (extent) => runVitest(extent, "--config", "tests/e2e/kubernetes/vitest.config.ts"),
   },
   {
     name: "explorer",

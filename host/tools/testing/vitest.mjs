@@ -12,11 +12,11 @@ import { BUILT_VARIABLE } from "./built-modules.mjs";
 
 /** @import { Extent, Tally } from "./parts.mjs" */
 
-/** Where tests and tools read the extent of the run; see tests/extent.ts. */
+/** Where tests and tools read the extent of the run; see tests/support/extent.ts. */
 export const EXTENT_VARIABLE = "METALRAFT_TESTS";
 
 /** Folders of files with real processes. */
-const REAL_TIME = ["tests/integration/", "tests/firmware/", "tests/explorer/browser/"];
+const REAL_TIME = ["tests/e2e/", "tests/firmware/", "tests/sim/explorer/browser/"];
 /** If more files fail than this, the machine is not the reason. */
 const MAX_REPEATED = 3;
 

@@ -12,12 +12,16 @@ const SNAPSHOTS = "host/node/snapshot/snapshots.ts";
 const STOPPED_NODE = "host/node/stopped-node.ts";
 const SESSION_TABLE = "host/session/session-table.ts";
 
-const ANSWERS = "tests/host/node/answers.test.ts";
+const ANSWERS = "tests/host/node/proposals/proposal-outcome.test.ts";
 const GUARDS = "tests/host/node/guards.test.ts";
 const BARRIER_TESTS = ["tests/host/node/barrier.test.ts", "tests/host/node/durability.test.ts"];
 const CRASH_TESTS = ["tests/host/node/crash.test.ts", "tests/host/node/snapshot/snapshots.test.ts"];
 const NODE_TESTS = ["tests/host/node/node.test.ts", "tests/host/node/parts.test.ts", "tests/host/node/crash.test.ts"];
-const READ_TESTS = ["tests/host/node/reads.test.ts", "tests/host/node/parts.test.ts", "tests/host/node/node.test.ts"];
+const READ_TESTS = [
+  "tests/host/node/reads/reads.test.ts",
+  "tests/host/node/parts.test.ts",
+  "tests/host/node/node.test.ts",
+];
 const STOPPED_TESTS = ["tests/host/node/stopped-node.test.ts"];
 const SESSION_TESTS = ["tests/host/session/session.test.ts", "tests/host/session/session-model.test.ts"];
 
@@ -308,7 +312,7 @@ export const NODE_MUTANTS: readonly HostMutant[] = [
     file: CORE_NODE,
     text: "this.#heardBefore === undefined || this.quiet ?",
     instead: "this.#heardBefore === undefined ?",
-    tests: ["tests/host/node/staleness.test.ts"],
+    tests: ["tests/host/node/reads/staleness.test.ts"],
   },
   {
     name: "newest-snapshot-removed",

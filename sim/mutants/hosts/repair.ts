@@ -104,7 +104,7 @@ export const REPAIR_MUTANTS: readonly HostMutant[] = [
     file: "host/storage/wal/tail.ts",
     text: "return isTorn(tail, bad) ? undefined",
     instead: "return isTorn(tail, bad) || bad > 0 ? undefined",
-    tests: ["tests/host/storage/wal-damage.test.ts"],
+    tests: ["tests/host/storage/wal/damage.test.ts"],
   },
   {
     name: "checkpoint-ignored-at-the-tail",

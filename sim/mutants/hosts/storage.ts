@@ -9,12 +9,12 @@ const FORMAT = "host/storage/wal/format.ts";
 const SNAPSHOT_WRITER = "host/storage/snapshot/writer.ts";
 
 /** Crashes and damage at every place, on a simulated disk. */
-const CRASH = "tests/host/storage/wal-crash.test.ts";
-const DAMAGE = "tests/host/storage/wal-damage.test.ts";
-const FAULTS = "tests/host/storage/wal-faults.test.ts";
-const COMMIT = "tests/host/storage/wal-commit.test.ts";
+const CRASH = "tests/host/storage/wal/crash.test.ts";
+const DAMAGE = "tests/host/storage/wal/damage.test.ts";
+const FAULTS = "tests/host/storage/wal/faults.test.ts";
+const COMMIT = "tests/host/storage/wal/commit.test.ts";
 const WAL = [CRASH, DAMAGE, FAULTS, COMMIT];
-const SNAPSHOTS = ["tests/host/storage/snapshot-store.test.ts", "tests/host/node/crash.test.ts"];
+const SNAPSHOTS = ["tests/host/storage/snapshot/snapshot-store.test.ts", "tests/host/node/crash.test.ts"];
 
 export const STORAGE_MUTANTS: readonly HostMutant[] = [
   {

@@ -11,7 +11,7 @@ import { createInterface } from "node:readline";
 import { setTimeout } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
-import { freePorts } from "../../integration/ports.js";
+import { freePorts } from "../../support/processes/ports.js";
 import { BenchError, BUILT, build, expectTools } from "../programs.js";
 
 const IN_FLIGHT = [1, 64, 1024] as const;

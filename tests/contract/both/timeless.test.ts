@@ -1,7 +1,7 @@
 /** The stories without time, on every engine. */
 
 import { describe, it } from "vitest";
-import { cores } from "../cores.js";
+import { cores } from "../support/cores.js";
 import { STORIES } from "./stories/index.js";
 import { TimelessDriver } from "./timeless.js";
 

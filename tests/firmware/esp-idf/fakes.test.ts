@@ -8,7 +8,7 @@ import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { shippedCore } from "../../../host/core/module.js";
-import { freePorts } from "../../integration/ports.js";
+import { freePorts } from "../../support/processes/ports.js";
 import { symbolsTaken } from "./compile.js";
 import { BUILT, PROJECT, partition, rootOf, writeSdkconfig } from "./project.js";
 

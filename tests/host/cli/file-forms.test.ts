@@ -10,7 +10,7 @@ import { readIdentity } from "../../../host/server/lifecycle/data-dir.js";
 import { readReports } from "../../../sim/cli/reports.js";
 import { formatHostTrace, readHostTrace, recordHostRun } from "../../../sim/host-world/index.js";
 import { formatTrace, readTrace, recordRun } from "../../../sim/trace/index.js";
-import { temporaryFolder } from "../../integration/harness.js";
+import { temporaryFolder } from "../../support/processes/harness.js";
 import { TestAuthority } from "../transport/certificates.js";
 
 const FORMS: readonly (readonly [name: string, save: (text: string) => Uint8Array | string])[] = [

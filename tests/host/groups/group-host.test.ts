@@ -15,7 +15,7 @@ import {
   MemoryTransport,
   WalStorage,
 } from "../../../host/index.js";
-import { QUICK, Recorder, text, until } from "../memory-cluster.js";
+import { QUICK, Recorder, text, until } from "../../support/memory-cluster.js";
 
 function folder(): string {
   const made = mkdtempSync(join(tmpdir(), "metalraft-group-host-"));

@@ -17,7 +17,7 @@ import {
   type SnapshotThresholds,
   type TransportEvents,
 } from "../../../host/index.js";
-import { QUICK, Recorder, text, until } from "../memory-cluster.js";
+import { QUICK, Recorder, text, until } from "../../support/memory-cluster.js";
 import { drawFrom, FaultyDisk } from "../storage/faulty-disk.js";
 
 const HOSTS = [1, 2, 3];

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { type EntryPosition, GroupHost, GroupWal, TcpTransport } from "../../../host/index.js";
-import { Recorder, text, until } from "../memory-cluster.js";
+import { Recorder, text, until } from "../../support/memory-cluster.js";
 
 const GROUPS = [1, 2, 3, 4, 5, 6, 7, 8, 9, 10];
 const IDS = [1, 2, 3];

@@ -23,7 +23,7 @@ import {
   split,
   type Write,
 } from "../../../sim/conformance/log-model.js";
-import { byExtent } from "../../extent.js";
+import { byExtent } from "../../support/extent.js";
 import { type Draw, drawFrom, FaultyDisk } from "../storage/faulty-disk.js";
 
 const FOLDER = "/groups";

@@ -2,7 +2,7 @@
 
 import { afterEach, describe, expect, test } from "vitest";
 import { abi } from "../../../host/index.js";
-import { until } from "../memory-cluster.js";
+import { until } from "../../support/memory-cluster.js";
 import { GroupCluster } from "./group-hosts.js";
 
 const GROUPS = 50;

@@ -15,7 +15,7 @@ import {
   plainPut,
 } from "../../../host/kv/command.js";
 import { KvMachine } from "../../../host/kv/machine.js";
-import { byExtent } from "../../extent.js";
+import { byExtent } from "../../support/extent.js";
 import { snapshotOf } from "../session/session-tape.js";
 
 const bytes = (text: string) => new TextEncoder().encode(text);

@@ -15,7 +15,7 @@ import { encodeCommand, encodeLimited, type KvCommand, type KvOperation } from "
 import { KvMachine } from "../../../host/kv/machine.js";
 import { type Envelope, encodeEnvelope } from "../../../host/session/envelope.js";
 import { NO_SESSIONS } from "../../../host/session/limits.js";
-import { byExtent } from "../../extent.js";
+import { byExtent } from "../../support/extent.js";
 
 const FIRMWARE = fileURLToPath(new URL("../../../firmware/", import.meta.url));
 

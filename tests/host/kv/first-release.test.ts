@@ -11,7 +11,7 @@ import { DiskSnapshotStore } from "../../../host/storage/snapshot/disk.js";
 import { WalStorage } from "../../../host/storage/wal/wal.js";
 import { RealTimers } from "../../../host/timer/real.js";
 import { MemoryNetwork, MemoryTransport } from "../../../host/transport/memory.js";
-import { eventually, temporaryFolder } from "../../integration/harness.js";
+import { eventually, temporaryFolder } from "../../support/processes/harness.js";
 
 const RELEASED = fileURLToPath(new URL("first-release/", import.meta.url));
 const CLUSTER = 0x2496c37213ae9ed2n;

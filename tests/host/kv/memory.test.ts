@@ -4,7 +4,7 @@ import { expect, test, vi } from "vitest";
 import { encodeCommand } from "../../../host/kv/command.js";
 import { KvMachine } from "../../../host/kv/machine.js";
 import { KeyHistory } from "../../../host/kv/mvcc/key-history.js";
-import { bufferBytes } from "../../garbage.js";
+import { bufferBytes } from "../../support/garbage.js";
 
 test("a key that stays does not keep the compacted changes after it in memory", () => {
   const history = new KeyHistory();

@@ -7,7 +7,7 @@ import type { Allocator } from "../../../host/kv/mvcc/allocator.js";
 import { SLAB_BYTES, SLABS, Slabs } from "../../../host/kv/mvcc/slabs.js";
 import { RangeRead } from "../../../host/kv/range-read.js";
 import { SESSION_LIMITS } from "../../../host/session/limits.js";
-import { bufferBytes, untilCollected } from "../../garbage.js";
+import { bufferBytes, untilCollected } from "../../support/garbage.js";
 import { Nodes, places } from "../server/service/nodes.js";
 
 const RUBBISH = 0xee;

@@ -16,7 +16,7 @@ import {
   StorageError,
   WalStorage,
 } from "../../../host/index.js";
-import { QUICK, Recorder, text, until } from "../memory-cluster.js";
+import { QUICK, Recorder, text, until } from "../../support/memory-cluster.js";
 import { FaultyDisk } from "../storage/faulty-disk.js";
 
 const FOLDER = "/node";

@@ -15,7 +15,7 @@ import {
 import type { OpenMode, WalFile } from "../../../host/storage/fs/file-system.js";
 import { NodeFileSystem } from "../../../host/storage/fs/node-file-system.js";
 import { prefetch } from "../../../host/storage/fs/prefetch.js";
-import { MemoryCluster, QUICK, text, until } from "../memory-cluster.js";
+import { MemoryCluster, QUICK, text, until } from "../../support/memory-cluster.js";
 
 const STATE_BYTES = 9 << 20;
 

@@ -11,8 +11,8 @@ import {
   WalStorage,
 } from "../../../host/index.js";
 import { EVENT_LOOP } from "../../../host/node/runtime.js";
-import { byExtent } from "../../extent.js";
-import { Recorder, SMALL, text, until } from "../memory-cluster.js";
+import { byExtent } from "../../support/extent.js";
+import { Recorder, SMALL, text, until } from "../../support/memory-cluster.js";
 import { type Draw, drawFrom, FaultyDisk } from "../storage/faulty-disk.js";
 
 const FOLDER = "/node";

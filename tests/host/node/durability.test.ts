@@ -12,7 +12,7 @@ import { Barrier } from "../../../host/node/barrier.js";
 import { makeEffects } from "../../../host/node/effects.js";
 import type { Reads } from "../../../host/node/reads/reads.js";
 import type { Snapshots } from "../../../host/node/snapshot/snapshots.js";
-import { MemoryCluster, text, until } from "../memory-cluster.js";
+import { MemoryCluster, text, until } from "../../support/memory-cluster.js";
 import { drawFrom, FaultyDisk } from "../storage/faulty-disk.js";
 
 /** Turns, a millisecond each, in which a cluster of memory transports elects and commits several times over; fewer than

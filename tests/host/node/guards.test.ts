@@ -17,7 +17,7 @@ import { LostError } from "../../../host/node/errors.js";
 import { PendingProposals } from "../../../host/node/proposals/pending.js";
 import { Reads } from "../../../host/node/reads/reads.js";
 import { SnapshotReceiver } from "../../../host/node/snapshot/receiver.js";
-import { Recorder } from "../memory-cluster.js";
+import { Recorder } from "../../support/memory-cluster.js";
 
 /** Longer than the test takes, in ms. */
 const LONG = 60_000;

@@ -2,7 +2,7 @@
 
 import { afterEach, expect, it } from "vitest";
 import type { EntryPosition, NodeNotice, StateMachine } from "../../../host/index.js";
-import { MemoryCluster, Recorder, text } from "../memory-cluster.js";
+import { MemoryCluster, Recorder, text } from "../../support/memory-cluster.js";
 
 let cluster: MemoryCluster | undefined;
 

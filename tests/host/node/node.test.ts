@@ -13,7 +13,7 @@ import {
   StoppedError,
   TooLargeError,
 } from "../../../host/index.js";
-import { MemoryCluster, text, until } from "../memory-cluster.js";
+import { MemoryCluster, text, until } from "../../support/memory-cluster.js";
 
 let cluster: MemoryCluster | undefined;
 

@@ -12,7 +12,7 @@ import {
   TcpTransport,
 } from "../../../host/index.js";
 import { startServer } from "../../../host/server/index.js";
-import { MemoryCluster, Recorder, text } from "../memory-cluster.js";
+import { MemoryCluster, Recorder, text } from "../../support/memory-cluster.js";
 
 type Options = RaftNodeOptions<unknown>;
 

@@ -3,8 +3,8 @@
 import { writeFileSync } from "node:fs";
 import { afterEach, expect, test } from "vitest";
 import { RealTimers, StorageError, WalStorage } from "../../../host/index.js";
-import { temporaryFolder } from "../../integration/harness.js";
-import { MemoryCluster, text, until } from "../memory-cluster.js";
+import { MemoryCluster, text, until } from "../../support/memory-cluster.js";
+import { temporaryFolder } from "../../support/processes/harness.js";
 
 let cluster: MemoryCluster | undefined;
 

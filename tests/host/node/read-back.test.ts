@@ -3,7 +3,7 @@
 import { expect, onTestFinished, test } from "vitest";
 import { MemoryStorage } from "../../../host/index.js";
 import { TURN_BYTES } from "../../../host/node/reads/follower-reads.js";
-import { MemoryCluster, QUICK, text, until } from "../memory-cluster.js";
+import { MemoryCluster, QUICK, text, until } from "../../support/memory-cluster.js";
 
 const MAX_MESSAGE = 2 << 20;
 

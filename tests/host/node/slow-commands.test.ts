@@ -4,7 +4,7 @@ import { afterEach, expect, it } from "vitest";
 import { TimeSlicer } from "../../../host/base/time-slicer.js";
 import { NodeFailedError, OutcomeUnknownError } from "../../../host/index.js";
 import { Applier } from "../../../host/node/applier.js";
-import { MemoryCluster, type Part, QUICK, text, until } from "../memory-cluster.js";
+import { MemoryCluster, type Part, QUICK, text, until } from "../../support/memory-cluster.js";
 
 const LEASES = { ...QUICK, electionTimeout: 500, electionJitter: 10, leaseDrift: 100 };
 /** A small window and no entries kept after a snapshot: a follower that was away needs the snapshot. */

@@ -16,7 +16,7 @@ import {
   StoppedError,
   type StorageEvents,
 } from "../../../host/index.js";
-import { Recorder, text, until } from "../memory-cluster.js";
+import { Recorder, text, until } from "../../support/memory-cluster.js";
 
 /** A disk that takes its time. */
 class SlowStorage extends MemoryStorage {

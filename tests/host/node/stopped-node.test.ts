@@ -19,7 +19,7 @@ import {
   StorageError,
   WalStorage,
 } from "../../../host/index.js";
-import { Recorder, text, until } from "../memory-cluster.js";
+import { Recorder, text, until } from "../../support/memory-cluster.js";
 
 const THREE = [{ id: 1 }, { id: 2 }, { id: 3 }];
 const LEAP = 1_000_000;

@@ -1,5 +1,5 @@
 import { afterEach, expect, it, onTestFinished, vi } from "vitest";
-import { MemoryCluster } from "../memory-cluster.js";
+import { MemoryCluster } from "../../support/memory-cluster.js";
 
 afterEach(() => void vi.restoreAllMocks());
 

@@ -10,7 +10,7 @@ import {
   SEGMENT_HEADER_BYTES,
   sealRecord,
 } from "../../../host/storage/wal/format.js";
-import { eventually } from "../../integration/harness.js";
+import { eventually } from "../../support/processes/harness.js";
 import { Nodes, places } from "./service/nodes.js";
 
 const IDS = [1, 2, 3];

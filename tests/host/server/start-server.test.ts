@@ -3,8 +3,8 @@ import { pino } from "#included/pino";
 import { type ServerMember, type ServerOptions, startServer } from "../../../host/server/index.js";
 import { SYSTEM_ENVIRONMENT } from "../../../host/server/lifecycle/system-environment.js";
 import { Server } from "../../../host/server/server.js";
-import { eventually, temporaryFolder } from "../../integration/harness.js";
-import { freePort } from "../../integration/ports.js";
+import { eventually, temporaryFolder } from "../../support/processes/harness.js";
+import { freePort } from "../../support/processes/ports.js";
 
 const QUICK = { electionTimeout: 300, electionJitter: 300, heartbeat: 50 };
 

@@ -7,7 +7,7 @@ import { ClientSession } from "../../../host/session/client.js";
 import { encodeEnvelope } from "../../../host/session/envelope.js";
 import { LogClock } from "../../../host/session/log-clock.js";
 import { SessionMachine } from "../../../host/session/machine.js";
-import { QUICK, until } from "../memory-cluster.js";
+import { QUICK, until } from "../../support/memory-cluster.js";
 import { snapshotOf, Tape, TEXT_RESULTS, text } from "./session-tape.js";
 
 const SIZE = 5;

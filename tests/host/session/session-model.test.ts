@@ -10,7 +10,7 @@ import type { SessionAnswer } from "../../../host/session/answers.js";
 import { type Envelope, encodeEnvelope } from "../../../host/session/envelope.js";
 import type { SessionLimits } from "../../../host/session/limits.js";
 import { SessionMachine } from "../../../host/session/machine.js";
-import { byExtent } from "../../extent.js";
+import { byExtent } from "../../support/extent.js";
 import { snapshotOf, Tape, TEXT_RESULTS, text } from "./session-tape.js";
 
 const RUNS = byExtent({ quick: 80, all: 200 });

@@ -3,7 +3,7 @@
 import { afterEach, expect, test } from "vitest";
 import { MemoryTransport, type NodeId, TooLargeError } from "../../../host/index.js";
 import { splitToFit } from "../../../host/transport/message-splitting.js";
-import { MemoryCluster, QUICK, text, until } from "../memory-cluster.js";
+import { MemoryCluster, QUICK, text, until } from "../../support/memory-cluster.js";
 
 const SHORT = 1024;
 const LONG = 4096;

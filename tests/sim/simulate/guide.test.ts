@@ -4,8 +4,8 @@ import { spawnSync } from "node:child_process";
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { ROOT } from "../../integration/example.js";
-import { temporaryFolder } from "../../integration/harness.js";
+import { ROOT } from "../../support/processes/example.js";
+import { temporaryFolder } from "../../support/processes/harness.js";
 
 const GUIDE = readFileSync(join(ROOT, "docs/guide/simulate.md"), "utf8");
 const blocks = (kind: string) =>

@@ -6,7 +6,7 @@ import { afterEach, expect, test, vi } from "vitest";
 import { configure } from "../../../../host/cli/flags/configuration.js";
 import { acceptUnits } from "../../../../host/cli/flags/units.js";
 import { serveCommand } from "../../../../host/cli/serve/serve.js";
-import { temporaryFolder } from "../../../integration/harness.js";
+import { temporaryFolder } from "../../../support/processes/harness.js";
 
 afterEach(() => void vi.unstubAllEnvs());
 

@@ -10,7 +10,7 @@ import { fileURLToPath } from "node:url";
 import { afterEach, expect, test, vi } from "vitest";
 import { INDEX_HEADER, TERM_HEADER } from "../../../../host/server/api/v1/backup-routes.js";
 import { DrivenPipe } from "../../../../sim/engines/driven/pipe.js";
-import { temporaryFolder } from "../../../integration/harness.js";
+import { temporaryFolder } from "../../../support/processes/harness.js";
 
 const MAIN = fileURLToPath(new URL("../../../../dist/host/cli/main.js", import.meta.url));
 

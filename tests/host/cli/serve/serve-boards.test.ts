@@ -8,7 +8,7 @@ import { BOARD_STORE_BYTES, planBoards } from "../../../../host/cli/serve/serve-
 import { CoreInstance } from "../../../../host/core/instance.js";
 import { shippedCore } from "../../../../host/core/module.js";
 import { planBytes } from "../../../../host/core/node.js";
-import { runCli, temporaryFolder } from "../../../integration/harness.js";
+import { runCli, temporaryFolder } from "../../../support/processes/harness.js";
 
 const TIMES = { electionTimeout: 1000, electionJitter: 1000, heartbeat: 100, leaseDrift: 0, quiesceRounds: 0 };
 const UDP = { ...TIMES, transport: "udp" } as const;

@@ -2,7 +2,7 @@ import fc from "fast-check";
 import { expect, onTestFinished, test } from "vitest";
 import type { Use } from "../../../../host/kv/mvcc/allocator.js";
 import { MIN_BLOCK_BYTES, SLAB_BYTES, Slabs } from "../../../../host/kv/mvcc/slabs.js";
-import { bufferBytes, untilCollected } from "../../../garbage.js";
+import { bufferBytes, untilCollected } from "../../../support/garbage.js";
 
 const MIB = 1 << 20;
 

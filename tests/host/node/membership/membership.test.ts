@@ -15,7 +15,7 @@ import {
   OutcomeUnknownError,
   UnknownNodeError,
 } from "../../../../host/index.js";
-import { MemoryCluster, QUICK, text, until } from "../../memory-cluster.js";
+import { MemoryCluster, QUICK, text, until } from "../../../support/memory-cluster.js";
 
 const { MemberRole } = abi;
 

@@ -13,7 +13,7 @@ import {
   RealTimers,
   WalStorage,
 } from "../../../../host/index.js";
-import { Recorder, SMALL, text } from "../../memory-cluster.js";
+import { Recorder, SMALL, text } from "../../../support/memory-cluster.js";
 import { drawFrom, FaultyDisk } from "../../storage/faulty-disk.js";
 
 export const FOLDER = "/node";

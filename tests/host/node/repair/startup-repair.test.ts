@@ -5,7 +5,7 @@ import { Header, MessageKind } from "../../../../host/core/abi.js";
 import { StoppedNode } from "../../../../host/node/stopped-node.js";
 import { DamageError } from "../../../../host/traits/storage.js";
 import { isPacket } from "../../../../host/transport/requests/format.js";
-import { text } from "../../memory-cluster.js";
+import { text } from "../../../support/memory-cluster.js";
 import { drawFrom, FaultyDisk } from "../../storage/faulty-disk.js";
 import { command, DiskCluster, FOLDER, LOG, SNAPSHOT } from "./disk-cluster.js";
 

@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished } from "vitest";
 import { Header, InstallSnapshot, MessageFlag, MessageFormat, MessageKind } from "../../../../host/core/abi.js";
-import { MemoryCluster, SMALL, text, until } from "../../memory-cluster.js";
+import { MemoryCluster, SMALL, text, until } from "../../../support/memory-cluster.js";
 
 const OFFSET = Header.size + InstallSnapshot.offset;
 

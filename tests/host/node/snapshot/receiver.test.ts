@@ -8,7 +8,7 @@ import type { NodeContext } from "../../../../host/node/context.js";
 import { PromiseMonitor } from "../../../../host/node/monitors/promise-monitor.js";
 import { Snapshots } from "../../../../host/node/snapshot/snapshots.js";
 import { MemorySnapshotStore } from "../../../../host/storage/snapshot/memory.js";
-import { Recorder, until } from "../../memory-cluster.js";
+import { Recorder, until } from "../../../support/memory-cluster.js";
 
 const TERM = 1;
 const CONFIGURATION = encodeConfiguration([{ id: 1 }]);

@@ -11,7 +11,7 @@ import {
   type StateMachine,
   StorageError,
 } from "../../../../host/index.js";
-import { MemoryCluster, Recorder, SMALL, text, until } from "../../memory-cluster.js";
+import { MemoryCluster, Recorder, SMALL, text, until } from "../../../support/memory-cluster.js";
 
 let cluster: MemoryCluster | undefined;
 

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { StoreError } from "../../../../host/kv/errors.js";
-import { eventually } from "../../../integration/harness.js";
+import { eventually } from "../../../support/processes/harness.js";
 import { Nodes, places } from "../service/nodes.js";
 import { AS_ROOT, basic, ROOT_PASSWORD } from "./served-users.js";
 

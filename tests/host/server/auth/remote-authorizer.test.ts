@@ -8,7 +8,7 @@ import { StoreError } from "../../../../host/kv/errors.js";
 import type { NodeStatus } from "../../../../host/node/raft-node.js";
 import { RemoteAuthorizer } from "../../../../host/server/auth/remote-authorizer.js";
 import { formatMemberAddress } from "../../../../host/server/cluster/member-address.js";
-import { eventually } from "../../../integration/harness.js";
+import { eventually } from "../../../support/processes/harness.js";
 import { Nodes, places } from "../service/nodes.js";
 import { AS_ROOT, basic, ROOT_PASSWORD } from "./served-users.js";
 

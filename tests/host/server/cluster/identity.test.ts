@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { expect, onTestFinished, test } from "vitest";
 import { Forwarder } from "../../../../host/server/cluster/forwarder.js";
 import type { Server } from "../../../../host/server/server.js";
-import { eventually } from "../../../integration/harness.js";
+import { eventually } from "../../../support/processes/harness.js";
 import { Nodes, places } from "../service/nodes.js";
 
 /** The name that all {@link Nodes} have. */

@@ -9,7 +9,7 @@ import { Pod } from "../../../../host/server/pod/pod.js";
 import { StatefulSet } from "../../../../host/server/pod/stateful-set.js";
 import { PodVolume } from "../../../../host/server/pod/volume.js";
 import { NodeFileSystem } from "../../../../host/storage/fs/node-file-system.js";
-import { temporaryFolder } from "../../../integration/harness.js";
+import { temporaryFolder } from "../../../support/processes/harness.js";
 
 /** The node of the only pod, whose volume has a directory with these files. */
 function chooseNode(files: Record<string, string>) {

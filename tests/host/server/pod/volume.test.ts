@@ -8,7 +8,7 @@ import { expect, test } from "vitest";
 import { markUnfinished, writeIdentity } from "../../../../host/server/lifecycle/data-dir.js";
 import { PodVolume } from "../../../../host/server/pod/volume.js";
 import { NodeFileSystem } from "../../../../host/storage/fs/node-file-system.js";
-import { temporaryFolder } from "../../../integration/harness.js";
+import { temporaryFolder } from "../../../support/processes/harness.js";
 
 function newVolume() {
   const path = temporaryFolder();

@@ -4,7 +4,7 @@ import { createServer } from "node:http";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { StoreError } from "../../../../host/kv/errors.js";
 import type { StoreService } from "../../../../host/server/service/store-service.js";
-import { eventually } from "../../../integration/harness.js";
+import { eventually } from "../../../support/processes/harness.js";
 import { Nodes, places } from "./nodes.js";
 
 const bytes = (text: string) => new TextEncoder().encode(text);

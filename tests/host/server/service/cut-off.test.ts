@@ -7,7 +7,7 @@ import type { Call } from "../../../../host/server/net/grpc/call.js";
 import type { StoreBackend } from "../../../../host/server/service/backend.js";
 import { Readiness } from "../../../../host/server/service/readiness.js";
 import type { StoreService } from "../../../../host/server/service/store-service.js";
-import { eventually } from "../../../integration/harness.js";
+import { eventually } from "../../../support/processes/harness.js";
 import { AN_HOUR, Nodes, places } from "./nodes.js";
 
 test("a node without a leader soon sends clients of etcd to another one, also with writes", async () => {

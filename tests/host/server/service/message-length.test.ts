@@ -4,7 +4,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { abi } from "../../../../host/index.js";
 import { MemberTransport } from "../../../../host/server/cluster/member-address.js";
 import { longestMessage } from "../../../../host/server/service/message-length.js";
-import { eventually } from "../../../integration/harness.js";
+import { eventually } from "../../../support/processes/harness.js";
 
 const HOST = "127.0.0.1";
 const MIB = 1 << 20;

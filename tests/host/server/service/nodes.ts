@@ -5,8 +5,8 @@ import { pino } from "#included/pino";
 import { firstFilesOf, holderOf } from "../../../../host/cli/certs/certs-folder.js";
 import { identifyAs } from "../../../../host/client/admin-client.js";
 import { Server } from "../../../../host/server/server.js";
-import { eventually, temporaryFolder } from "../../../integration/harness.js";
-import { freePort } from "../../../integration/ports.js";
+import { eventually, temporaryFolder } from "../../../support/processes/harness.js";
+import { freePort } from "../../../support/processes/ports.js";
 
 const HOST = "127.0.0.1";
 /** A time limit for which no test waits. */

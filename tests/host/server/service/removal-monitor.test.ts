@@ -5,7 +5,7 @@ import { MemberRole } from "../../../../host/core/abi.js";
 import type { NodeStatus } from "../../../../host/node/raft-node.js";
 import { formatMemberAddress } from "../../../../host/server/cluster/member-address.js";
 import { RemovalMonitor } from "../../../../host/server/service/removal-monitor.js";
-import { eventually } from "../../../integration/harness.js";
+import { eventually } from "../../../support/processes/harness.js";
 import { Nodes, places } from "./nodes.js";
 
 test("it asks the others, and ends what its clients wait for", async () => {

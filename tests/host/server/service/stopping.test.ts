@@ -2,7 +2,7 @@
 
 import { connect, createServer, type Socket } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
-import { eventually } from "../../../integration/harness.js";
+import { eventually } from "../../../support/processes/harness.js";
 import { AN_HOUR, Nodes, places } from "./nodes.js";
 
 /** ms that a request takes to the leader. */

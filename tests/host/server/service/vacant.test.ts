@@ -10,8 +10,8 @@ import type { StoreBackend } from "../../../../host/server/service/backend.js";
 import { StoreService } from "../../../../host/server/service/store-service.js";
 import { encodeEnvelope } from "../../../../host/session/envelope.js";
 import { SESSION_LIMITS } from "../../../../host/session/limits.js";
-import { untilCollected } from "../../../garbage.js";
-import { eventually } from "../../../integration/harness.js";
+import { untilCollected } from "../../../support/garbage.js";
+import { eventually } from "../../../support/processes/harness.js";
 
 const KEY = Buffer.from("k");
 const ALL = { key: NO_END, end: NO_END };

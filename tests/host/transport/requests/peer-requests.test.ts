@@ -22,7 +22,7 @@ import { EVENT_LOOP } from "../../../../host/node/runtime.js";
 import { MAX_PAYLOAD_BYTES } from "../../../../host/transport/requests/channel.js";
 import { encodePacket, PacketType } from "../../../../host/transport/requests/format.js";
 import { Random } from "../../../../sim/index.js";
-import { MemoryCluster } from "../../memory-cluster.js";
+import { MemoryCluster } from "../../../support/memory-cluster.js";
 
 const ECHO = RequestKind.APPLICATION;
 const cluster = 7n;

@@ -5,7 +5,7 @@ import { CLIENT } from "../../../../../host/cli/certs/certs-folder.js";
 import { GrpcClient } from "../../../../../host/server/api/etcd/grpc-client.js";
 import { ClusterService, KVService } from "../../../../../host/server/api/etcd/messages.js";
 import { checkNodeIdentity } from "../../../../../host/transport/tls/node-name.js";
-import { eventually } from "../../../../integration/harness.js";
+import { eventually } from "../../../../support/processes/harness.js";
 import { TestAuthority } from "../../../transport/certificates.js";
 import { Nodes, places } from "../../service/nodes.js";
 import { bytes } from "./served.js";

@@ -2,7 +2,7 @@
 
 import { afterEach, expect, test, vi } from "vitest";
 import { IdleLimit } from "../../../../../host/server/net/http/read-on.js";
-import { collectGarbage } from "../../../../garbage.js";
+import { collectGarbage } from "../../../../support/garbage.js";
 
 const MINUTE = 60_000;
 

@@ -1,0 +1,59 @@
+/**
+ * The chart on a real Kubernetes: Helm installs it, the StatefulSet's controller makes the pods, and the test plays the
+ * machines that run them.
+ */
+
+import { expect, test } from "vitest";
+import { eventually } from "../../support/processes/harness.js";
+import { Load } from "./load.js";
+import { NAME, Release } from "./release.js";
+
+/** The next pod is replaced half a minute after the one before is ready. */
+const UPGRADE = { patience: 120_000 };
+
+test("members follow the StatefulSet through scaling, an upgrade, a lost volume and a pause, and no write is lost", async () => {
+  const release = await Release.install("replicas=1");
+  const { plane, pods } = release;
+  await release.voters(1);
+  const [[, founder] = []] = await release.podIds();
+  const load = new Load(pods);
+  await release.set("upgrade", "replicas=3");
+  await release.voters(3);
+  await release.set("upgrade", "replicas=5");
+  await release.voters(5);
+  await release.set("upgrade", "replicas=3");
+  const three = await release.voters(3);
+  const tested = await plane.helm("test", "demo");
+  expect(tested.stdout).toMatch(/Phase: +Succeeded/);
+
+  const before = await release.podIds();
+  expect(before.get(`${NAME}-0`), "scaling starts no pod again").toBe(founder);
+  await release.set("upgrade", "podAnnotations.release=second");
+  for (const name of [`${NAME}-2`, `${NAME}-1`, `${NAME}-0`]) {
+    await eventually(
+      `a new ${name}`,
+      async () => {
+        const uid = (await release.podIds()).get(name);
+        return uid === undefined || uid === before.get(name) ? undefined : true;
+      },
+      UPGRADE,
+    );
+  }
+  expect(await release.voters(3)).toEqual(three);
+
+  await plane.kubectl("delete", "pvc", `data-${NAME}-1`, "--wait=false");
+  await plane.kubectl("delete", "pod", `${NAME}-1`, "--wait=false");
+  const replaced = await eventually("the pod's new node", async () => {
+    const voters = await release.voters(3);
+    return voters.get(`${NAME}-1`) === three.get(`${NAME}-1`) ? undefined : voters;
+  });
+  expect(replaced.get(`${NAME}-0`)).toBe(three.get(`${NAME}-0`));
+
+  await release.set("upgrade", "replicas=0");
+  await eventually("no pods", async () => ((await release.podIds()).size === 0 ? true : undefined));
+  await release.set("upgrade", "replicas=3");
+  expect(await release.voters(3)).toEqual(replaced);
+  const { lost, written } = await load.stop();
+  expect(written).toBeGreaterThan(100);
+  expect(lost).toEqual([]);
+});

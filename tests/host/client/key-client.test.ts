@@ -1,0 +1,26 @@
+/** How commands for keys try again. */
+
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { expect, onTestFinished, test } from "vitest";
+import { TIMEOUT_HEADER } from "../../../host/server/cluster/forwarder.js";
+import { complaintOf } from "../cli/complaint.js";
+
+test("a write is not tried again when there is no time for an answer", async () => {
+  const granted: number[] = [];
+  const leaderless = createServer((request, response) => {
+    const isWrite = request.method === "POST";
+    const time = Number(request.headers[TIMEOUT_HEADER]);
+    if (isWrite) granted.push(time);
+    const refusal = JSON.stringify({ error: "no leader", message: "no leader is known", definite: true });
+    // It waits for a leader, as nodes do, and does not tell the members.
+    setTimeout(() => response.writeHead(isWrite ? 503 : 403).end(refusal), isWrite ? time / 2 : 0);
+  });
+  await new Promise<void>((resolve) => leaderless.listen(0, "127.0.0.1", resolve));
+  onTestFinished(() => void leaderless.close());
+  const { port } = leaderless.address() as AddressInfo;
+  const complaint = await complaintOf(["put", "a", "b", "--node", `127.0.0.1:${port}`, "--timeout", "1"]);
+  expect(complaint).toMatch(/\nmetalraft: no leader is known\n$/);
+  expect(granted.length).toBeGreaterThan(1);
+  expect(Math.min(...granted)).toBeGreaterThanOrEqual(100);
+});

@@ -1,0 +1,166 @@
+/** The page of a running cluster. */
+
+import { join } from "node:path";
+import type { Page } from "playwright-core";
+import { expect, test } from "vitest";
+import { CliProcess, eventually, QUICK, temporaryFolder } from "../../../support/processes/harness.js";
+import { freePort } from "../../../support/processes/ports.js";
+import { elect, useExplorer } from "./browser.js";
+import { forgetRefusals, signInForm } from "./sign-in-form.js";
+
+const explorer = useExplorer();
+const HOSTILE = "<img src=x onerror=alert(1)>";
+
+test("a cluster shows its members, its logs and its keys, which can be changed", async () => {
+  const ports = ["--http-port", `${await freePort(3)}`, "--raft-port", `${await freePort(3)}`];
+  const command = new CliProcess(["cluster", ...QUICK, "--data", join(temporaryFolder(), "data"), ...ports]);
+  const url = await eventually("the address", () => /see: {2}(\S+)/.exec(command.stdout)?.[1]);
+  const page = await explorer().visit(url);
+  await page.getByText("All 3 members answer.").waitFor();
+  const leader = Number(/Node (\d) leads/.exec((await page.locator(".summary").textContent()) ?? "")?.[1]);
+  await page.getByRole("button", { name: `Node ${leader}: leader` }).waitFor();
+
+  await page.getByLabel("New key", { exact: true }).fill("../a/b");
+  await page.getByLabel("Value of the new key").fill(HOSTILE);
+  await page.getByRole("button", { name: "Add" }).click();
+  for (const name of ["../ folder", "../a/ folder"]) await page.getByRole("button", { name }).click();
+  await page.getByRole("button", { name: `../a/b ${HOSTILE}` }).click();
+  const value = page.getByLabel("Value of ../a/b");
+  await expect.poll(() => value.inputValue()).toBe(HOSTILE);
+  await value.fill("2");
+  await page.getByRole("button", { name: "Save" }).click();
+  await page.getByText("set 2 times").waitFor();
+  await page.getByRole("button", { name: "Delete" }).click();
+  await page.getByRole("button", { name: "Keep it" }).click();
+  await page.getByRole("button", { name: "Delete" }).click();
+  await page.getByRole("button", { name: "Yes, delete" }).click();
+  await page.getByRole("button", { name: "All keys" }).click();
+  await page.getByText("No key yet.").waitFor();
+
+  await page.getByLabel("New key", { exact: true }).fill("lines");
+  await page.getByLabel("Value of the new key").fill("a\nb");
+  await page.getByRole("button", { name: "Add" }).click();
+  await expect.poll(async () => (await fetch(`${url}v1/kv/lines`)).text()).toBe("a\nb");
+
+  // What is edited keeps its line ends and its lease.
+  const post = (path: string, body: unknown) => fetch(`${url}${path}`, { method: "POST", body: JSON.stringify(body) });
+  const { id } = (await (await post("v1/leases", { ttl: 1000 })).json()) as { id: string };
+  await fetch(`${url}v1/leases/${id}/windows`, { method: "PUT", body: "a\r\nb\r\n" });
+  await page.getByRole("button", { name: /^windows/ }).click();
+  await page.getByText(new RegExp(`lease ${id}: \\d+ of 1000 s left`)).waitFor();
+  await page.getByLabel("Value of windows").fill("a\nc\n");
+  await page.getByRole("button", { name: "Save" }).click();
+  await expect.poll(async () => (await fetch(`${url}v1/kv/windows`)).text()).toBe("a\r\nc\r\n");
+  expect(await (await fetch(`${url}v1/leases/${id}`)).json()).toMatchObject({ keys: ["windows"] });
+
+  // A folder with more keys than a page of the list hides none of those after it.
+  const then = Array.from({ length: 120 }, (_, i) => ({ put: { key: `many/${i}`, value: "" } }));
+  await post("v1/txn", { then: [...then, { put: { key: "zebra", value: "" } }] });
+  await page.getByRole("button", { name: /^zebra/ }).waitFor();
+  expect(await page.getByRole("button", { name: /^many/ }).count()).toBe(1);
+
+  await keepWhatIsWritten(page, url);
+  await keepTheRun(page);
+
+  // Node 1 serves the page. The others hang: one that ended would be restarted.
+  const pidOf = (node: number) => Number(new RegExp(`node ${node} .* pid (\\d+)`).exec(command.stdout)?.[1]);
+  try {
+    process.kill(pidOf(2), "SIGSTOP");
+    await page.getByText("Node 2 is unreachable").waitFor();
+    process.kill(pidOf(3), "SIGSTOP");
+    await page.getByRole("alert").getByText("Nodes 2 and 3 are unreachable: no quorum").waitFor();
+  } finally {
+    for (const node of [2, 3]) process.kill(pidOf(node), "SIGCONT");
+  }
+  await page.getByRole("link", { name: "Simulator" }).click();
+  await page
+    .getByRole("button", { name: "Play" })
+    .or(page.getByRole("button", { name: "Pause" }))
+    .first()
+    .waitFor();
+  command.kill("SIGINT");
+  await command.ended;
+  await page.context().close();
+});
+
+/** What is being written stays until it is saved, and the list of keys is up to date once the node answers again. */
+async function keepWhatIsWritten(page: Page, url: string): Promise<void> {
+  const change = (method: string, key: string) => fetch(`${url}v1/kv/${key}`, { method });
+  await change("PUT", "session");
+  await page.getByRole("button", { name: /^session/ }).click();
+  await page.getByLabel("Value of session").fill("a long text");
+  await change("DELETE", "session");
+  await change("PUT", "other");
+  await page.getByRole("button", { name: /^other/ }).waitFor();
+  await page.getByRole("button", { name: "Save" }).click();
+  await page.getByText("It has changed since you opened it.").waitFor();
+  expect(await page.getByLabel("Value of session").inputValue()).toBe("a long text");
+  await page.getByRole("button", { name: /^session/ }).click();
+  await expect.poll(() => page.getByRole("button", { name: /^session/ }).count()).toBe(0);
+
+  // The node does not answer for a while, and nothing changes meanwhile.
+  await page.route("**/v1/keys?*", (route) => route.fulfill({ status: 200, body: "a proxy's page" }));
+  await page.getByLabel("Keys that begin with").fill("no such");
+  await page.getByText("The keys cannot be read").waitFor();
+  await page.unroute("**/v1/keys?*");
+  await page.getByText("No key begins like that.").waitFor();
+  expect(await page.getByText("The keys cannot be read").count()).toBe(0);
+}
+
+/** The simulated run is still there after a look at the cluster. */
+async function keepTheRun(page: Page): Promise<void> {
+  await page.getByRole("link", { name: "Simulator" }).click();
+  await elect(page);
+  await page.getByLabel("Command").fill("mine=1");
+  await page.getByRole("button", { name: "Write", exact: true }).click();
+  await page.locator(".entry.committed", { hasText: "mine=1" }).first().waitFor();
+  await page.getByRole("link", { name: "Cluster" }).click();
+  await page.getByText("All 3 members answer.").waitFor();
+  await page.goBack();
+  await page.locator(".entry.committed", { hasText: "mine=1" }).first().waitFor();
+  await page.getByRole("link", { name: "Cluster" }).click();
+}
+
+/** Gives a cluster its first user, who may do everything. */
+async function addRoot(url: string, password: string): Promise<void> {
+  const root = { name: "root", password, user: "root", role: "root" };
+  for (const what of ["user/add", "role/add", "user/grant", "enable"]) {
+    const response = await fetch(`${url}v3/auth/${what}`, { method: "POST", body: JSON.stringify(root) });
+    if (!response.ok) throw new Error(`${what}: ${await response.text()}`);
+  }
+}
+
+test("where the cluster has users, the page asks who is there", async () => {
+  const ports = ["--http-port", `${await freePort(1)}`, "--raft-port", `${await freePort(1)}`];
+  const command = new CliProcess(["cluster", "--nodes", "1", "--data", join(temporaryFolder(), "data"), ...ports]);
+  const url = await eventually("the address", () => /see: {2}(\S+)/.exec(command.stdout)?.[1]);
+  await addRoot(url, "grüße");
+  const page = await explorer().visit(url);
+  const { form, signIn } = signInForm(page);
+  await form.getByText("This cluster has users").waitFor();
+  await signIn("wrong");
+  await form
+    .getByText(/password/)
+    .first()
+    .waitFor();
+  await signIn("grüße");
+  await page.getByText("No key yet.").waitFor();
+  await page.getByRole("button", { name: "Sign out root" }).click();
+  await form.waitFor();
+  await page.context().close();
+  command.kill("SIGINT");
+  await command.ended;
+  forgetRefusals(explorer());
+});
+
+test("--no-explorer leaves the page out", async () => {
+  const ports = ["--http-port", `${await freePort(1)}`, "--raft-port", `${await freePort(1)}`];
+  const data = join(temporaryFolder(), "data");
+  const command = new CliProcess(["cluster", "--nodes", "1", "--data", data, ...ports, "--no-explorer"]);
+  const url = await eventually("the address", () => /node 1 {2}(\S+)/.exec(command.stdout)?.[1]);
+  expect((await fetch(url)).status).toBe(404);
+  expect((await fetch(`${url}/v1/status`)).status).toBe(200);
+  command.kill("SIGINT");
+  await command.ended;
+  expect(command.stdout).not.toContain("in a browser");
+});

@@ -1,0 +1,106 @@
+/** Runs that come from elsewhere: trace files, links, and the simulator's command. */
+
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import type { Page } from "playwright-core";
+import { expect, test } from "vitest";
+import { CliProcess, eventually, jsonOf, runCli, temporaryFolder } from "../../../support/processes/harness.js";
+import { brokenTrace } from "../../trace/broken-trace.js";
+import { elect, pause, useExplorer } from "./browser.js";
+
+const explorer = useExplorer();
+const RUN = ["sim", "--seed", "7", "--nodes", "3", "--steps", "1500"];
+
+test("a trace that is opened ends with the digest that the command printed", async () => {
+  const file = join(temporaryFolder(), "run.trace");
+  const args = [...RUN, "--record", file, "--json"];
+  const { digest } = jsonOf<{ digest: string }>(args, await runCli(args));
+  const page = await explorer().open();
+  await page.getByRole("button", { name: "Runs" }).click();
+  await page.getByLabel("Trace file").setInputFiles(file);
+  await page.getByText(`digest ${digest}`).waitFor();
+  await page.context().close();
+});
+
+test("a trace may be dropped; a file that is none changes nothing", async () => {
+  const file = join(temporaryFolder(), "run.trace");
+  const args = [...RUN, "--record", file, "--json"];
+  const { digest } = jsonOf<{ digest: string }>(args, await runCli(args));
+  const page = await explorer().open("#nodes=3");
+  const leader = await elect(page);
+  await drop(page, "holiday.jpg", "no trace at all");
+  await page.getByRole("alert").getByText("holiday.jpg").waitFor();
+  await page.getByRole("button", { name: `Node ${leader}: leader` }).waitFor();
+  await drop(page, "run.trace", readFileSync(file, "utf8"));
+  await page.getByText(`digest ${digest}`).waitFor();
+  expect(await page.getByRole("alert").count()).toBe(0);
+  await page.context().close();
+});
+
+/** Drops a file onto the page. */
+async function drop(page: Page, name: string, text: string): Promise<void> {
+  const dropped = `const dataTransfer = new DataTransfer();
+    dataTransfer.items.add(new File([${JSON.stringify(text)}], ${JSON.stringify(name)}));
+    document.body.dispatchEvent(new DragEvent("drop", { dataTransfer, bubbles: true, cancelable: true }));`;
+  await page.evaluate(dropped);
+}
+
+test("another run begins with what is its own: nothing is left of the one before", async () => {
+  const page = await explorer().open();
+  await elect(page);
+  for (const text of ["x=1", "x=2"]) {
+    await page.getByLabel("Command").fill(text);
+    await page.getByRole("button", { name: "Write", exact: true }).click();
+    await page.locator(".entry.committed", { hasText: text }).first().waitFor();
+  }
+  await page.getByRole("link", { name: "Tour" }).click();
+  await page.getByText("1 of 10", { exact: true }).waitFor();
+  await expect.poll(() => page.locator(".lanes li").count()).toBe(1);
+  await page.getByLabel("Speed").selectOption("2");
+  await page.getByRole("button", { name: "Write", exact: true }).click();
+  await page.getByRole("region", { name: "Tour" }).getByRole("status").waitFor();
+  await page.context().close();
+});
+
+test("--explore shows the run in a page of its own, until it is stopped", async () => {
+  const command = new CliProcess([...RUN, "--explore"]);
+  const url = await eventually("the address", () => /see it at (\S+)/.exec(command.stderr)?.[1]);
+  const page = await explorer().visit(url);
+  const digest = /digest (\w+)/.exec(command.stdout)?.[1];
+  await page.getByText(`digest ${digest}`).waitFor();
+  await page.context().close();
+  command.kill("SIGINT");
+  expect(await command.ended).toEqual({ code: 0, signal: null });
+});
+
+test("a run that breaks a rule opens at the fault, and the command's last line says how", async () => {
+  const file = join(temporaryFolder(), "broken.trace");
+  writeFileSync(file, brokenTrace());
+  const args = ["sim", "--trace", file];
+  const { code, stderr } = await runCli(args);
+  expect([code, stderr.trimEnd().split("\n").at(-1)]).toEqual([
+    1,
+    `metalraft: to see it in a browser: metalraft ${args.join(" ")} --explore`,
+  ]);
+  const command = new CliProcess([...args, "--explore"]);
+  const url = await eventually("the address", () => /see it at (\S+)/.exec(command.stderr)?.[1]);
+  const page = await explorer().visit(url);
+  await page.getByRole("alert", { name: "A rule is broken" }).getByText("Broken: commit quorum").waitFor();
+  await page.context().close();
+});
+
+test("a link tells a story again", async () => {
+  const page = await explorer().open();
+  await elect(page);
+  await pause(page);
+  await page.getByLabel("Command").fill("grüße=1");
+  await page.getByRole("button", { name: "Write", exact: true }).click();
+  await page.getByRole("button", { name: "Runs" }).click();
+  await page.getByRole("button", { name: "Make a link" }).click();
+  const link = await page.getByLabel("Link").inputValue();
+  const again = await explorer().visit(link);
+  await again.locator(".entry", { hasText: "grüße=1" }).first().waitFor();
+  expect(await again.locator(".notice").count()).toBe(0);
+  await page.context().close();
+  await again.context().close();
+});

@@ -1,0 +1,27 @@
+/** A campaign runs for hours in one process: what a run leaves behind is let go. */
+
+import { expect, test } from "vitest";
+import { Mount } from "../../../sim/host-world/disk/mount.js";
+import { Volume } from "../../../sim/host-world/disk/volume.js";
+import { EventQueue } from "../../../sim/host-world/kernel/event-queue.js";
+import { Faults } from "../../../sim/host-world/kernel/faults.js";
+import { Rng } from "../../../sim/host-world/kernel/rng.js";
+import { collectGarbage } from "../../support/garbage.js";
+
+test("nothing holds what waits for the disk of a process that is gone", async () => {
+  const queue = new EventQueue();
+  const faults = new Faults(new Map(), new Rng(1), queue);
+  const volume = new Volume({ node: 1, queue, random: new Rng(2), faults, mayDamage: () => false });
+  const gone = { alive: false, later: () => undefined, onCall: () => undefined };
+  const disk = new Mount(volume, gone);
+  const waiter = async (held: object) => {
+    await disk.syncFolder("/node");
+    return held;
+  };
+  const held = new WeakRef({});
+  void waiter(held.deref() ?? {});
+  // References are kept until the turn that looked at them is over.
+  await new Promise((resolve) => setImmediate(resolve));
+  collectGarbage();
+  expect(held.deref()).toBeUndefined();
+});
