@@ -18,7 +18,7 @@ const WAYS_OUT: Readonly<Record<string, string>> = {
   ENAMETOOLONG: "Choose a shorter path",
   ELOOP: "Check the path: its links lead in a circle",
 };
-const DEFAULT_WAY_OUT = "Remove the cause, then";
+const DEFAULT_HINT = "Remove the cause, then";
 
 /** The system's message consists of its code, what that means, and the call with its path. */
 const SYSTEM_MESSAGE = /^E[A-Z0-9]+: (.+?)(?:, \w+(?: .*)?)?$/s;
@@ -35,7 +35,7 @@ export function fileProblem(action: string, file: string, cause: unknown, next =
   const message = reasonOf(cause);
   const meaning = SYSTEM_MESSAGE.exec(message)?.[1] ?? message;
   const detail = code === undefined ? meaning : `${meaning} (${code})`;
-  const hint = WAYS_OUT[code ?? ""] ?? DEFAULT_WAY_OUT;
+  const hint = WAYS_OUT[code ?? ""] ?? DEFAULT_HINT;
   return `cannot ${action} ${file}: ${detail}. ${hint.endsWith("then") ? `${hint} ${next}` : hint}.`;
 }
 

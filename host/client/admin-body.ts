@@ -102,7 +102,7 @@ const memberSchema = v.object({
 });
 export type MemberBody = v.InferOutput<typeof memberSchema>;
 
-/** The answer to `GET /v1/members`. */
+/** The response to `GET /v1/members`. */
 export const membersSchema = v.object({
   /** The index of the configuration in the log. */
   index,
@@ -119,19 +119,19 @@ export const membersSchema = v.object({
 });
 export type MembersBody = v.InferOutput<typeof membersSchema>;
 
-/** The answer to a change of members, once it is committed. */
+/** The response to a change of members, once it is committed. */
 export interface ChangedBody {
   readonly index: number;
 }
 
-/** The answer to `POST /v1/transfer`, once another node leads. */
+/** The response to `POST /v1/transfer`, once another node leads. */
 export const transferredSchema = v.object({ leader: id, term: index });
 export type TransferredBody = v.InferOutput<typeof transferredSchema>;
 
-/** The answer to `POST /v1/snapshot`, once it is durable. */
+/** The response to `POST /v1/snapshot`, once it is durable. */
 export const snapshotTakenSchema = v.object({ id, index, term: index });
 export type SnapshotTakenBody = v.InferOutput<typeof snapshotTakenSchema>;
 
-/** The body of a refusal; see refusal.ts. */
-export const refusalSchema = v.object({ error: v.string(), message: v.string(), definite: v.boolean() });
-export type ErrorBody = v.InferOutput<typeof refusalSchema>;
+/** The body of an error; see refusal.ts. */
+export const errorSchema = v.object({ error: v.string(), message: v.string(), definite: v.boolean() });
+export type ErrorBody = v.InferOutput<typeof errorSchema>;

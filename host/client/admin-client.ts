@@ -13,12 +13,12 @@ import { Dialer } from "../transport/dialer.js";
 import type { CredentialSource } from "../transport/tls/credentials.js";
 import {
   type ErrorBody,
+  errorSchema,
   IDENTITY_HEADER,
   MEMBERS_PATH,
   type MembersBody,
   MISDIRECTED,
   membersSchema,
-  refusalSchema,
 } from "./admin-body.js";
 import { TIMEOUT_HEADER } from "./headers.js";
 
@@ -29,7 +29,9 @@ const RESPONSE_TIMEOUT_MS = 10_000;
 /** ms that a node may take to list the members. Without a leader it would wait for one, and another node may know
  * one. */
 const LIST_TIMEOUT_MS = 1500;
-/** ms for one more attempt at a write. With less, a refusal would come too late, and the write might have taken effect. */
+/**
+ * ms for one more attempt at a write. With less, an error would come too late, and the write might have taken effect.
+ */
 export const MIN_WRITE_MS = 250;
 /** The part of the time limit in which the node is told to answer. */
 const RESPONSE_SHARE = 0.9;
@@ -47,7 +49,7 @@ export interface AdminRequest {
 export type AdminReply =
   | { readonly kind: "done"; readonly body: unknown }
   | { readonly kind: "refused"; readonly status: number; readonly refusal: ErrorBody }
-  /** No node gave an answer, but one of them may have carried out the request. */
+  /** No node gave a response, but one of them may have carried out the request. */
   | {
       readonly kind: "silent";
       readonly reason: string;
@@ -210,7 +212,7 @@ export function usable(http: string | null): SocketAddress[] {
   }
 }
 
-/** Why a node gave no answer. What OpenSSL says of TLS is not for people. */
+/** Why a node gave no response. What OpenSSL says of TLS is not for people. */
 export function whyUnanswered(error: unknown): string {
   const code = codeOf(error instanceof UnsentError ? error.cause : error) ?? "";
   if (code === "EPROTO")
@@ -224,7 +226,7 @@ export class UnsentError extends Error {
   override readonly name = "UnsentError";
 }
 
-/** Sends a request to one node. Rejects if it gives no answer. `timeoutMs` is in ms. */
+/** Sends a request to one node. Rejects if it gives no response. `timeoutMs` is in ms. */
 export function askNode(
   node: SocketAddress,
   asked: AdminRequest,
@@ -239,12 +241,12 @@ export function failureOf(reply: Exclude<AdminReply, { kind: "done" }>): UsageEr
   return refusedWith(reply.refusal);
 }
 
-/** A refusal of a node, with what helps on the command line. */
+/** An error of a node, with what helps on the command line. */
 export function refusedWith({ error, message }: Pick<ErrorBody, "error" | "message">): UsageError {
   return new UsageError(message === NOBODY ? `${message} with --user NAME` : message, error);
 }
 
-/** Parses the body of an answer. @throws {UsageError} if it has another format, because another program answers
+/** Parses the body of a response. @throws {UsageError} if it has another format, because another program answers
  * there. */
 export function parseBody<Output>(schema: v.GenericSchema<unknown, Output>, body: unknown): Output {
   const result = v.safeParse(schema, body);
@@ -312,8 +314,8 @@ function parseResponse({ status, text }: HttpResponse): AdminReply {
     body = undefined;
   }
   if (status >= 200 && status < 300) return { kind: "done", body };
-  const refusal = v.safeParse(refusalSchema, body);
-  if (refusal.success) return { kind: "refused", status, refusal: refusal.output };
+  const error = v.safeParse(errorSchema, body);
+  if (error.success) return { kind: "refused", status, refusal: error.output };
   const etcdError = v.safeParse(etcdErrorSchema, body);
   if (etcdError.success) return { kind: "refused", status, refusal: etcdError.output };
   throw new Error(`HTTP status ${status}, and not from a metalraft node`);

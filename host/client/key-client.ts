@@ -8,7 +8,7 @@ import type { IncomingMessage, OutgoingHttpHeaders } from "node:http";
 import * as v from "#included/valibot";
 import { UsageError } from "../base/usage-error.js";
 import { formatAddress, type SocketAddress } from "../transport/address.js";
-import { MEMBERS_PATH, MISDIRECTED, membersSchema, refusalSchema } from "./admin-body.js";
+import { errorSchema, MEMBERS_PATH, MISDIRECTED, membersSchema } from "./admin-body.js";
 import {
   addressesIn,
   identityHeaders,
@@ -25,13 +25,13 @@ import { TIMEOUT_HEADER } from "./headers.js";
 const RESPONSE_TIMEOUT_MS = 10_000;
 /** Longest wait for the list of members, in ms: each node answers from what it has. */
 const LIST_TIMEOUT_MS = 1500;
-/** The part of the time limit in which the node is told to answer, and the ms that the answer needs for its way. */
+/** The part of the time limit in which the node is told to answer, and the ms that the response needs for its way. */
 const RESPONSE_SHARE = 0.9;
 const RESPONSE_MARGIN_MS = 100;
 /** ms between two rounds of all nodes: doubles up to the second. */
 const PAUSE_MIN_MS = 20;
 const PAUSE_MAX_MS = 500;
-/** Longest refusal that is read, in bytes. */
+/** Longest error that is read, in bytes. */
 const MAX_ERROR_BYTES = 1 << 16;
 
 const OK = 200;
@@ -61,7 +61,7 @@ export interface RetryOptions {
 
 /** The result of a request to one node. */
 type Attempt<T> =
-  | { readonly kind: "done"; readonly answer: T }
+  | { readonly kind: "done"; readonly response: T }
   /** `next`: who can be asked instead: nobody, another node, or any node a little later. */
   | { readonly kind: "failed"; readonly error: UsageError; readonly next: "nobody" | "another" | "later" };
 
@@ -84,12 +84,12 @@ export class KeyClient {
     this.#timeout = timeout * 1000;
   }
 
-  /** The body of the answer. @throws {UsageError} if the request is refused, or nobody answers in time */
+  /** The body of the response. @throws {UsageError} if the request is refused, or nobody answers in time */
   bytes(asked: KeyRequest, retry?: RetryOptions): Promise<Buffer> {
     return this.#ask(asked, wholeBody, retry);
   }
 
-  /** The JSON of the answer. */
+  /** The JSON of the response. */
   async json<Output>(
     schema: v.GenericSchema<unknown, Output>,
     asked: KeyRequest,
@@ -98,7 +98,7 @@ export class KeyClient {
     return parseBody(schema, jsonIn(await this.bytes(asked, retry)));
   }
 
-  /** An answer without an end. The connection is closed if it is silent for `silence` ms. */
+  /** A response without an end. The connection is closed if it is silent for `silence` ms. */
   stream(asked: KeyRequest, silence: number, retry?: RetryOptions): Promise<IncomingMessage> {
     const begin = async (response: IncomingMessage) => {
       response.socket.setTimeout(silence);
@@ -144,7 +144,7 @@ export class KeyClient {
         const tried = await attempt(node, asked, timeoutMs, read);
         if (tried.kind === "done") {
           this.#prefer(node);
-          return tried.answer;
+          return tried.response;
         }
         if (tried.next === "nobody") throw tried.error;
         failures.push(tried);
@@ -177,10 +177,10 @@ export class KeyClient {
   }
 }
 
-/** A refusal by one node is more important than the silence of others. */
+/** An error by one node is more important than the silence of others. */
 function errorOf(errors: readonly UsageError[]): UsageError {
-  const refusal = errors.find(({ kind }) => kind !== "no answer");
-  if (refusal !== undefined) return refusal;
+  const error = errors.find(({ kind }) => kind !== "no answer");
+  if (error !== undefined) return error;
   const problems = errors.length === 0 ? "no time was left" : errors.map(({ message }) => message).join("; ");
   return new UsageError(`no node answers (${problems}): name one that runs with --node`, "no answer");
 }
@@ -210,7 +210,7 @@ async function attempt<T>(
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
       const own = {
         "content-length": Buffer.byteLength(body),
-        // The node's answer arrives before this side gives up.
+        // The node's response arrives before this side gives up.
         [TIMEOUT_HEADER]: Math.max(1, responseTimeout(timeoutMs)),
       };
       const { asked: request, opened } = requestTo(
@@ -229,7 +229,7 @@ async function attempt<T>(
       request.end(body);
     });
     if (response.statusCode !== undefined && response.statusCode >= OK && response.statusCode < 300) {
-      return { kind: "done", answer: await read(response) };
+      return { kind: "done", response: await read(response) };
     }
     return { kind: "failed", ...(await errorIn(response, name, isRepeatable)) };
   } catch (error) {
@@ -244,12 +244,12 @@ async function attempt<T>(
 
 async function errorIn(response: IncomingMessage, name: string, isRepeatable: boolean) {
   const { statusCode = 0 } = response;
-  const refusal = v.safeParse(refusalSchema, jsonIn(await wholeBody(response, MAX_ERROR_BYTES)));
-  if (!refusal.success) {
+  const rejection = v.safeParse(errorSchema, jsonIn(await wholeBody(response, MAX_ERROR_BYTES)));
+  if (!rejection.success) {
     const message = `${name}: HTTP status ${statusCode}, and not from a metalraft node`;
     return { error: new UsageError(message, "no answer"), next: "another" } as const;
   }
-  const { definite, error: kind, message } = refusal.output;
+  const { definite, error: kind, message } = rejection.output;
   if (statusCode === MISDIRECTED)
     return { error: new UsageError(`${name}: ${message}`, "no answer"), next: "later" } as const;
   const error = refusedWith({ error: kind, message });

@@ -78,7 +78,7 @@ export const MICRO_CAPACITY: Capacity = {
 const MAX_INCARNATION = 2 ** 52;
 
 /**
- * Draws a number for a node's next run, so that a late answer to a read from an earlier run matches no ticket of this
+ * Draws a number for a node's next run, so that a late response to a read from an earlier run matches no ticket of this
  * one.
  * @param random draws a number from [0, 1)
  */

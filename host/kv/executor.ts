@@ -96,7 +96,7 @@ export class Executor {
     try {
       return this.#short(asked, this.#moment(context));
     } catch (error) {
-      return refusalOf(error);
+      return errorOf(error);
     }
   }
 
@@ -124,7 +124,7 @@ export class Executor {
         }
       }
     } catch (error) {
-      return refusalOf(error);
+      return errorOf(error);
     }
   }
 
@@ -352,7 +352,7 @@ function hasRange({ compare, failure, success }: TxnRequest): boolean {
   return compare.some(({ end }) => end !== undefined) || success.some(isLong) || failure.some(isLong);
 }
 
-function refusalOf(error: unknown): StoreOutcome {
+function errorOf(error: unknown): StoreOutcome {
   if (error instanceof StoreError) return { kind: "error", error };
   throw error;
 }

@@ -31,7 +31,7 @@ export type KvResult =
   | {
       readonly kind: "session";
       readonly index: number;
-      readonly answer: Exclude<SessionAnswer<KvStoreResult>, { readonly kind: "plain" }>;
+      readonly response: Exclude<SessionAnswer<KvStoreResult>, { readonly kind: "plain" }>;
     };
 
 /** This machine stores what the boards among the members do not: their states would diverge. */
@@ -72,7 +72,7 @@ export class KvMachine implements Required<StateMachine<KvResult>>, MakesRoom, A
     return this.#store.space;
   }
 
-  /** The receiver of answers to requests, and of changes; one at a time. */
+  /** The receiver of responses to requests, and of changes; one at a time. */
   listen(listener: StoreListener): void {
     this.#store.listener = listener;
   }
@@ -99,14 +99,14 @@ export class KvMachine implements Required<StateMachine<KvResult>>, MakesRoom, A
 
   apply(guardedBytes: Uint8Array, position: EntryPosition): KvResult {
     const { entry: bytes, revision } = unguarded(guardedBytes);
-    // Before the sessions: a client that sends it again must not get this for an answer.
+    // Before the sessions: a client that sends it again must not get this for a response.
     if (!isCurrent(this.space.rules, revision)) return this.#store.passOver(commandIn(bytes), position);
     const { logTime } = this.#machine;
-    const answer = this.#machine.apply(bytes, position);
+    const response = this.#machine.apply(bytes, position);
     this.#checkKept(bytes);
-    const isRead = answer.kind === "plain" && answer.result.kind === "get";
+    const isRead = response.kind === "plain" && response.result.kind === "get";
     if (!isRead || this.#machine.logTime !== logTime) this.#digest = undefined;
-    return answer.kind === "plain" ? answer.result : { kind: "session", index: position.index, answer };
+    return response.kind === "plain" ? response.result : { kind: "session", index: position.index, response };
   }
 
   get isBusy(): boolean {

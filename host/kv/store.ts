@@ -55,11 +55,11 @@ export type KvStoreResult =
   /** The rules by which the entry was allowed no longer apply: nothing changed. */
   | { readonly kind: "outdated"; readonly index: number };
 
-/** Receives the answers to requests, and changes, on this node. */
+/** Receives the responses to requests, and changes, on this node. */
 export interface StoreListener {
   /** Whether this client waits on this node. */
   awaits(requestId: RequestId): boolean;
-  answer(requestId: RequestId, outcome: StoreOutcome, revision: number): void;
+  respond(requestId: RequestId, outcome: StoreOutcome, revision: number): void;
   /** Something may have changed. */
   changed(): void;
   /** A snapshot replaced the state, or the state was given up for one. */
@@ -155,7 +155,7 @@ export class KvStore implements InnerMachine<KvStoreResult> {
     if (done !== true) return undefined;
     this.#unfinished = undefined;
     this.#space.history.complete();
-    const result = this.#answer(begun, value);
+    const result = this.#respond(begun, value);
     this.#endChange();
     return result;
   }
@@ -179,7 +179,7 @@ export class KvStore implements InnerMachine<KvStoreResult> {
     if (isRequest(command) && this.listener !== undefined) {
       const { requestId } = decodeRequest(command);
       const outcome = { kind: "error", error: outdated() } as const;
-      if (this.listener.awaits(requestId)) this.listener.answer(requestId, outcome, this.#space.revision);
+      if (this.listener.awaits(requestId)) this.listener.respond(requestId, outcome, this.#space.revision);
     }
     return { kind: "outdated", index };
   }
@@ -229,10 +229,10 @@ export class KvStore implements InnerMachine<KvStoreResult> {
     const wanted = this.listener?.awaits(requestId) ?? false;
     const client = { requestId, index, wanted };
     if (versionOf(asked) > this.#space.clusterVersion)
-      return this.#answer(client, { kind: "error", error: tooEarly() });
+      return this.#respond(client, { kind: "error", error: tooEarly() });
     const context = { index, logTime, wanted };
     if (isLongRequest(asked)) return this.#begin({ ...client, steps: this.#executor.steps(asked, context) });
-    return this.#answer(client, this.#executor.run(asked, context));
+    return this.#respond(client, this.#executor.run(asked, context));
   }
 
   /** Takes the first step of a request. */
@@ -240,14 +240,14 @@ export class KvStore implements InnerMachine<KvStoreResult> {
     const { history } = this.#space;
     const before = history.revision;
     const { done, value } = begun.steps.next();
-    if (done === true) return this.#answer(begun, value);
+    if (done === true) return this.#respond(begun, value);
     history.suspend(before);
     this.#unfinished = begun;
     return { kind: "request", index: begun.index, done: true };
   }
 
-  #answer({ requestId, index, wanted }: Client, outcome: StoreOutcome): KvStoreResult {
-    if (wanted) this.listener?.answer(requestId, outcome, this.#space.revision);
+  #respond({ requestId, index, wanted }: Client, outcome: StoreOutcome): KvStoreResult {
+    if (wanted) this.listener?.respond(requestId, outcome, this.#space.revision);
     return { kind: "request", index, done: outcome.kind !== "error" };
   }
 

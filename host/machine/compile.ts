@@ -41,8 +41,10 @@ interface Compiler {
 /** The compiler of the source's project, or else the one beside this package. */
 async function findCompiler(source: string): Promise<Compiler> {
   for (const from of [source, fileURLToPath(import.meta.url)]) {
-    const folders = createRequire(from).resolve.paths("assemblyscript") ?? [];
-    const file = folders.map((folder) => join(folder, "assemblyscript/dist/asc.js")).find((path) => existsSync(path));
+    const directories = createRequire(from).resolve.paths("assemblyscript") ?? [];
+    const file = directories
+      .map((directory) => join(directory, "assemblyscript/dist/asc.js"))
+      .find((path) => existsSync(path));
     if (file !== undefined) return import(pathToFileURL(file).href);
   }
   throw new MachineFileError("the compiler is not installed: run npm install --save-dev assemblyscript@0.28");

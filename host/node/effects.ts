@@ -44,13 +44,13 @@ export interface EffectTargets<Result> extends NodeTurns {
 export function makeEffects<Result>(targets: EffectTargets<Result>): Effects {
   const { applier, barrier, disk, failed, instance, observer, storage, timers, transport } = targets;
   const slice = (address: number, length: number) => instance.bytes.subarray(address, address + length);
-  /** Runs something that may throw; if it does, the core stops with this answer. */
-  const attempt = (action: () => number, answer: number): number => {
+  /** Runs something that may throw; if it does, the core stops with this response. */
+  const attempt = (action: () => number, response: number): number => {
     try {
       return action();
     } catch (error) {
       failed(error);
-      return answer;
+      return response;
     }
   };
   /** Does a write and returns whether it is already durable. */
@@ -73,10 +73,10 @@ export function makeEffects<Result>(targets: EffectTargets<Result>): Effects {
       return write(() => storage.truncate(from));
     },
     append: (first, count, lastTerm, entries, length) => {
-      const answer = write(() => storage.append(first, slice(entries, length)));
-      if (answer === StorageAnswer.TAKEN) barrier.appended(storage.written, first + count - 1, lastTerm);
+      const response = write(() => storage.append(first, slice(entries, length)));
+      if (response === StorageAnswer.TAKEN) barrier.appended(storage.written, first + count - 1, lastTerm);
       targets.snapshots().appended(length);
-      return answer;
+      return response;
     },
     compact: (index) => write(() => storage.compact(targets.snapshots().compaction(index))),
     read: (index, count, into, capacity) =>
@@ -109,7 +109,7 @@ export function makeEffects<Result>(targets: EffectTargets<Result>): Effects {
       }, SnapshotAnswer.FAILED),
     writeSnapshot: (index, term, offset, bytes, length, last) =>
       targets.snapshots().writeChunk(index, term, offset, slice(bytes, length), last),
-    reads: (ticket, _index, answered) => applier.after(() => targets.reads().answer(ticket, answered)),
+    reads: (ticket, _index, answered) => applier.after(() => targets.reads().respond(ticket, answered)),
     event: (kind, first, second) => {
       if (kind === EventKind.LEADER) targets.leaderChanged(first, second);
       if (kind === EventKind.CONFIGURATION) targets.configurationChanged();

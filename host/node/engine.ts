@@ -41,7 +41,7 @@ import { ProposalBatching } from "./proposals/proposal-batching.js";
 import { CommittedLog } from "./proposals/proposal-outcome.js";
 import { Reads } from "./reads/reads.js";
 import { type FoundSnapshot, findSnapshot, restoreCore } from "./recovery.js";
-import { refusal } from "./refusal.js";
+import { errorOf } from "./refusal.js";
 import { Healer } from "./repair/healer.js";
 import { EVENT_LOOP, type Runtime } from "./runtime.js";
 import type { PreparedSnapshot } from "./snapshot/loader.js";
@@ -134,7 +134,7 @@ export class Engine<Result> implements NodeContext {
     });
     const instance = options.instance ?? new CoreInstance(this.module);
     const { cluster, group = 0, id, machine, members, onConfiguration, storage, transport } = options;
-    // Drawn again at each start: a late answer to a read from before the restart must not match a ticket of this run.
+    // Drawn again at each start: a late response to a read from before the restart must not match a ticket of this run.
     const incarnation = drawIncarnation(() => runtime.random());
     const plan = { ...SERVER_CAPACITY, ...options.capacity, cluster, group, id, incarnation };
     this.requests = new PeerRequests({ cluster, group, id, transport, runtime });
@@ -356,10 +356,10 @@ export class Engine<Result> implements NodeContext {
     if (command.length > this.#carried && core.members > 1) {
       return new TooLargeError(command.length, this.#carried, "transport");
     }
-    if (this.#backlog !== undefined) return refusal(StatusCode.BUSY, core);
+    if (this.#backlog !== undefined) return errorOf(StatusCode.BUSY, core);
     const status = core.propose(command);
     if (status === StatusCode.TOO_LARGE) return new TooLargeError(command.length, core.maxPayload);
-    if (status !== StatusCode.OK) return refusal(status, core);
+    if (status !== StatusCode.OK) return errorOf(status, core);
     this.#batching.noteEntries();
     return undefined;
   }
@@ -475,7 +475,7 @@ export class Engine<Result> implements NodeContext {
     const restored = restoreCore(this.core, storage, recovered, newest, bootstrap, notice, pause);
     const grown = await restored.catch((error: unknown) => {
       const isRefused = error instanceof CoreError && error.status === StatusCode.BAD_CONFIGURATION;
-      throw isRefused ? refusal(error.status, this.core, members) : error;
+      throw isRefused ? errorOf(error.status, this.core, members) : error;
     });
     if (this.core.configurationIndex === 0) expectFirst(first, this.#founders);
     this.snapshots.recovered(newest, stored, grown);

@@ -21,7 +21,7 @@ export class NotLeaderError extends RaftError {
 }
 
 /** The request was refused and had no effect. */
-abstract class RefusalError extends RaftError {
+abstract class RejectionError extends RaftError {
   readonly definite = true;
 }
 
@@ -70,7 +70,7 @@ export class OutcomeUnknownError extends RaftError {
 
 /** The leader has not committed an entry of its own term yet, so it does not know everything that is committed. Until
  * then it does not change members or answer reads (thesis 4.1, 6.4). Try again shortly. */
-export class NotReadyError extends RefusalError {
+export class NotReadyError extends RejectionError {
   override readonly name = "NotReadyError";
   constructor() {
     super("the leader has not committed an entry of its own term yet: try again shortly");
@@ -78,7 +78,7 @@ export class NotReadyError extends RefusalError {
 }
 
 /** The read was abandoned: leadership changed before it was certain that nothing newer is committed elsewhere. */
-export class ReadRefusedError extends RefusalError {
+export class ReadRefusedError extends RejectionError {
   override readonly name = "ReadRefusedError";
   constructor() {
     super("leadership changed while the read waited: try again");
@@ -86,7 +86,7 @@ export class ReadRefusedError extends RefusalError {
 }
 
 /** The leader is transferring leadership and accepts nothing new meanwhile. */
-export class TransferringError extends RefusalError {
+export class TransferringError extends RejectionError {
   override readonly name = "TransferringError";
   constructor() {
     super("the leader is transferring leadership: try again shortly, on the next leader");
@@ -100,7 +100,7 @@ export class TransferFailedError extends RaftError {
 }
 
 /** Another membership change is not complete yet; there can be only one at a time. */
-export class ChangePendingError extends RefusalError {
+export class ChangePendingError extends RejectionError {
   override readonly name = "ChangePendingError";
   constructor() {
     super("another membership change is not committed yet: try again when it is");
@@ -108,7 +108,7 @@ export class ChangePendingError extends RefusalError {
 }
 
 /** A new voter does not hold the log yet. */
-export class NotCaughtUpError extends RefusalError {
+export class NotCaughtUpError extends RejectionError {
   override readonly name = "NotCaughtUpError";
   constructor() {
     super(
@@ -118,12 +118,12 @@ export class NotCaughtUpError extends RefusalError {
 }
 
 /** There is no such member, or it cannot do what was requested. */
-export class UnknownNodeError extends RefusalError {
+export class UnknownNodeError extends RejectionError {
   override readonly name = "UnknownNodeError";
 }
 
 /** A voter would leave, and no majority of the remaining ones responds: nothing could be committed any more. */
-export class NoQuorumError extends RefusalError {
+export class NoQuorumError extends RejectionError {
   override readonly name = "NoQuorumError";
   constructor() {
     super(
@@ -134,7 +134,7 @@ export class NoQuorumError extends RefusalError {
 }
 
 /** The change would leave no voter that can lead. */
-export class NoVoterError extends RefusalError {
+export class NoVoterError extends RejectionError {
   override readonly name = "NoVoterError";
   constructor() {
     super("the change would leave no voter that can lead: witnesses cannot");
@@ -142,22 +142,22 @@ export class NoVoterError extends RefusalError {
 }
 
 /** The configuration cannot follow the current one. */
-export class BadChangeError extends RefusalError {
+export class BadChangeError extends RejectionError {
   override readonly name = "BadChangeError";
 }
 
 /** The configuration is invalid, or does not fit the capacity plan. */
-export class BadConfigurationError extends RefusalError {
+export class BadConfigurationError extends RejectionError {
   override readonly name = "BadConfigurationError";
 }
 
 /** A snapshot could not be taken. The node continues with the ones it has. */
-export class SnapshotError extends RefusalError {
+export class SnapshotError extends RejectionError {
   override readonly name = "SnapshotError";
 }
 
 /** This node's state differs from that of a majority of the members, so it serves no reads. */
-export class CorruptError extends RefusalError {
+export class CorruptError extends RejectionError {
   override readonly name = "CorruptError";
   constructor() {
     super("this node's state differs from that of the other members: read from another one, and replace this one");

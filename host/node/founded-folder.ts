@@ -1,4 +1,6 @@
-/** The data folder of a node that founds a cluster with the state of a snapshot, as if it had run and been stopped. */
+/**
+ * The data directory of a node that founds a cluster with the state of a snapshot, as if it had run and been stopped.
+ */
 
 import type { MemberInfo } from "../core/configuration.js";
 import { DiskSnapshotStore } from "../storage/snapshot/disk.js";
@@ -14,23 +16,28 @@ export interface FoundingState {
 }
 
 /**
- * Writes snapshot and log into a folder that has neither.
+ * Writes snapshot and log into a directory that has neither.
  * @param members as for {@link StoppedNode.write}
  * @throws {StorageError} when the snapshot is damaged, or the disk fails
  */
-export async function foundFolder(
-  folder: string,
+export async function foundDirectory(
+  directory: string,
   id: NodeId,
   members: readonly MemberInfo[],
   snapshot: FoundingState,
   disk: Pick<WalOptions, "fileSystem" | "random"> = {},
 ): Promise<WrittenConfiguration> {
-  const log = new WalStorage({ ...disk, folder });
+  const log = new WalStorage({ ...disk, folder: directory });
   await log.open({ durable: () => undefined, failed: () => undefined });
   await log.close();
-  const node = new StoppedNode({ ...disk, folder, id, storage: (lock) => new WalStorage({ ...disk, folder, lock }) });
+  const node = new StoppedNode({
+    ...disk,
+    folder: directory,
+    id,
+    storage: (lock) => new WalStorage({ ...disk, folder: directory, lock }),
+  });
   try {
-    const store = new DiskSnapshotStore({ ...disk, folder });
+    const store = new DiskSnapshotStore({ ...disk, folder: directory });
     const writer = store.begin(snapshot.info);
     try {
       for (const piece of snapshot.pieces()) await writer.write(piece);

@@ -1,4 +1,4 @@
-/** The typed errors for refusals of the core. */
+/** The typed errors for rejections of the core. */
 
 import { StatusCode } from "../core/abi.js";
 import type { MemberInfo } from "../core/configuration.js";
@@ -22,7 +22,7 @@ import {
 import { configurationProblem } from "./membership/configuration-problem.js";
 
 /** Errors that have the same text whichever core refused; undefined for the others. */
-export function plainRefusal(status: number): RaftError | undefined {
+export function plainErrorOf(status: number): RaftError | undefined {
   switch (status) {
     case StatusCode.BUSY:
       return new BusyError();
@@ -50,7 +50,7 @@ export function plainRefusal(status: number): RaftError | undefined {
 }
 
 /** The error for what this node's core refused. @param members of the configuration that it was given, if it was one */
-export function refusal(status: number, core: CoreNode, members: readonly MemberInfo[] = []): RaftError {
+export function errorOf(status: number, core: CoreNode, members: readonly MemberInfo[] = []): RaftError {
   switch (status) {
     case StatusCode.NOT_LEADER:
       return new NotLeaderError(core.leader);
@@ -66,6 +66,6 @@ export function refusal(status: number, core: CoreNode, members: readonly Member
         "the state machine or an observer called the node that was calling it: do that in a later turn, as with setImmediate()",
       );
     default:
-      return plainRefusal(status) ?? new StoppedError(`the node accepts no input: ${statusName(status)}`);
+      return plainErrorOf(status) ?? new StoppedError(`the node accepts no input: ${statusName(status)}`);
   }
 }

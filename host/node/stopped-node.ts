@@ -1,8 +1,9 @@
 /**
- * The data folder of a stopped node: its contents, and a new configuration at the end of its log. With that, a cluster
- * whose majority is lost for good can continue from the data of one node (docs/guide/operations.md says when to do this, and
- * what may be lost). Reading changes nothing. Writing uses the same storage as the node itself, so the node finds
- * records of its own kind at its next start. A power failure at any moment leaves a folder that can be recovered again.
+ * The data directory of a stopped node: its contents, and a new configuration at the end of its log. With that, a
+ * cluster whose majority is lost for good can continue from the data of one node (docs/guide/operations.md says when to
+ * do this, and what may be lost). Reading changes nothing. Writing uses the same storage as the node itself, so the
+ * node finds records of its own kind at its next start. A power failure at any moment leaves a directory that can be
+ * recovered again.
  */
 
 import { expectNodeId, expectText } from "../base/checks.js";
@@ -36,7 +37,7 @@ import { Salvaged } from "./repair/salvaged.js";
 /** By how much the term rises: more than any majority can have gone through since this node last heard of it. With one
  * election per second, that takes eleven days without a pause. */
 const TERM_LEAP = 1_000_000;
-/** What to do if a cluster cannot continue from this folder. */
+/** What to do if a cluster cannot continue from this directory. */
 const DAMAGE_HINT =
   "Nothing was changed. Recover from another node's folder, or accept the loss with metalraft recover";
 
@@ -44,14 +45,14 @@ export interface StoppedNodeOptions {
   readonly id: NodeId;
   readonly folder: string;
   readonly fileSystem?: FileSystem;
-  /** With a damaged folder, go on without what is lost. By default it is refused. */
+  /** With a damaged directory, go on without what is lost. By default it is refused. */
   readonly acceptsLoss?: boolean;
-  /** Creates the write-ahead log that is written to. It is not open yet, but its folder is already locked. Tests can
+  /** Creates the write-ahead log that is written to. It is not open yet, but its directory is already locked. Tests can
    * watch it. */
   readonly storage?: (lock: FolderLock) => Storage;
 }
 
-/** The contents of a folder. */
+/** The contents of a directory. */
 export interface StoppedState {
   readonly term: number;
   /** Index of the last entry, or of the snapshot if there is none after it. */
@@ -66,11 +67,11 @@ export interface StoppedState {
   readonly configuration: ConfigurationInfo | undefined;
   /** Why newer snapshots cannot be used; undefined if there are none. */
   readonly damagedSnapshots: string | undefined;
-  /** Only for a damaged folder. */
+  /** Only for a damaged directory. */
   readonly loss?: Loss;
 }
 
-/** What a recovery drops from a damaged folder. */
+/** What a recovery drops from a damaged directory. */
 export interface Loss {
   /** One sentence for each damaged place. */
   readonly damage: readonly string[];
@@ -85,25 +86,31 @@ export interface WrittenConfiguration {
   readonly index: number;
 }
 
-/** The folder of a stopped node, locked until `release`. */
+/** The directory of a stopped node, locked until `release`. */
 export class StoppedNode {
   readonly #id: NodeId;
-  readonly #folder: string;
+  readonly #directory: string;
   readonly #fs: FileSystem;
   readonly #storage: (lock: FolderLock) => Storage;
   readonly #lock: FolderLock;
   readonly #acceptsLoss: boolean;
 
-  /** @throws {StorageError} if there is no such folder, or the node is running. */
-  constructor({ acceptsLoss = false, fileSystem = new NodeFileSystem(), folder, id, storage }: StoppedNodeOptions) {
+  /** @throws {StorageError} if there is no such directory, or the node is running. */
+  constructor({
+    acceptsLoss = false,
+    fileSystem = new NodeFileSystem(),
+    folder: directory,
+    id,
+    storage,
+  }: StoppedNodeOptions) {
     expectNodeId("id", id);
-    expectText("folder", folder);
+    expectText("folder", directory);
     this.#id = id;
     this.#acceptsLoss = acceptsLoss;
-    this.#folder = folder;
+    this.#directory = directory;
     this.#fs = new CheckedFileSystem(fileSystem);
-    this.#storage = storage ?? ((lock) => new WalStorage({ folder, fileSystem, lock }));
-    this.#lock = lock(this.#fs, folder);
+    this.#storage = storage ?? ((lock) => new WalStorage({ folder: directory, fileSystem, lock }));
+    this.#lock = lock(this.#fs, directory);
   }
 
   release(): void {
@@ -131,7 +138,7 @@ export class StoppedNode {
   }
 
   async #withSalvage<T>(use: (salvaged: Salvaged, log: LossyLog, salvage: Salvage) => Promise<T>): Promise<T> {
-    const options = { folder: this.#folder, fileSystem: this.#fs };
+    const options = { folder: this.#directory, fileSystem: this.#fs };
     const salvage = await new WalStorage({ ...options, lock: this.#lock }).repair.salvage();
     const store = new DiskSnapshotStore(options);
     try {
@@ -142,7 +149,10 @@ export class StoppedNode {
     }
   }
 
-  /** Replaces a damaged log in one step. The folder must never be an intact one of the old cluster with less than it acknowledged. */
+  /**
+   * Replaces a damaged log in one step. The directory must never be an intact one of the old cluster with less than it
+   * acknowledged.
+   */
   #writeLossy(term: number, entry: Uint8Array): Promise<void> {
     return this.#withSalvage(async ({ damagedSnapshots }, log, salvage) => {
       function* entries() {
@@ -150,17 +160,17 @@ export class StoppedNode {
         yield entry;
       }
       await salvage.replace({ term, vote: 0, compacted: log.snapshot?.index ?? 0 }, entries());
-      const store = new DiskSnapshotStore({ folder: this.#folder, fileSystem: this.#fs });
+      const store = new DiskSnapshotStore({ folder: this.#directory, fileSystem: this.#fs });
       for (const index of damagedSnapshots) await store.remove(index);
     });
   }
 
   async #readIntact(): Promise<StoppedState> {
-    const recovered = await recover(this.#fs, this.#folder);
+    const recovered = await recover(this.#fs, this.#directory);
     if (recovered === undefined) {
       throw new StorageError(
-        `${this.#folder} contains no log. Give the folder of a stopped node that has run before.`,
-        this.#folder,
+        `${this.#directory} contains no log. Give the folder of a stopped node that has run before.`,
+        this.#directory,
       );
     }
     const { index, state } = recovered.replay;
@@ -173,7 +183,7 @@ export class StoppedNode {
         damagedSnapshots = message;
       };
       const stored = this.#snapshots();
-      const store = new DiskSnapshotStore({ folder: this.#folder, fileSystem: this.#fs });
+      const store = new DiskSnapshotStore({ folder: this.#directory, fileSystem: this.#fs });
       const load = (index: number) => examine(store, index);
       const snapshot = await chooseSnapshot(store, stored, log, notice, DAMAGE_HINT, load).finally(() => store.close());
       const isLogSuperseded = snapshot !== undefined && !continuesFrom(log, snapshot);
@@ -256,21 +266,21 @@ export class StoppedNode {
 
   /** Indexes of the snapshots, newest first. */
   #snapshots(): number[] {
-    const indexes = this.#fs.list(this.#folder).map(snapshotIndex);
+    const indexes = this.#fs.list(this.#directory).map(snapshotIndex);
     return indexes.filter((index) => index !== undefined).sort((a, b) => b - a);
   }
 }
 
-function lock(fs: FileSystem, folder: string): FolderLock {
+function lock(fs: FileSystem, directory: string): FolderLock {
   try {
-    return fs.lock(folder);
+    return fs.lock(directory);
   } catch (error) {
     const { cause } = error as Error;
     if (!(cause instanceof Error && "code" in cause && (cause.code === "ENOENT" || cause.code === "ENOTDIR")))
       throw error;
     throw new StorageError(
-      `${folder} is not a folder. Give the folder of a stopped node that has run before.`,
-      folder,
+      `${directory} is not a folder. Give the folder of a stopped node that has run before.`,
+      directory,
       undefined,
       {
         cause,

@@ -13,23 +13,23 @@ import { fullNameOf, type ReplicaData } from "./parts.js";
 
 /** Locks the directory first, so that a second process does not even open the machine's store. */
 export async function openDataDirectory(
-  folder: string,
+  directory: string,
   machine: Machine,
   id: NodeId,
   options: Pick<WalOptions, "random" | "segmentBytes"> & { readonly fileSystem?: FileSystem } = {},
 ): Promise<ReplicaData> {
   const { fileSystem = new NodeFileSystem() } = options;
   const checked = new CheckedFileSystem(fileSystem);
-  await checked.makeFolder(folder);
-  const lock = await checked.lockWhenFree(folder);
+  await checked.makeFolder(directory);
+  const lock = await checked.lockWhenFree(directory);
   try {
     return {
-      record: new ReplicaRecord(new OwnerFile(folder, fileSystem, RECORD_FILE), fullNameOf(machine), id),
-      storage: new WalStorage({ ...options, folder, fileSystem, lock }),
-      snapshots: new DiskSnapshotStore({ folder, fileSystem }),
+      record: new ReplicaRecord(new OwnerFile(directory, fileSystem, RECORD_FILE), fullNameOf(machine), id),
+      storage: new WalStorage({ ...options, folder: directory, fileSystem, lock }),
+      snapshots: new DiskSnapshotStore({ folder: directory, fileSystem }),
       directory: async () => {
-        await checked.makeFolder(`${folder}/machine`);
-        return `${folder}/machine`;
+        await checked.makeFolder(`${directory}/machine`);
+        return `${directory}/machine`;
       },
       release: () => lock.release(),
     };

@@ -32,7 +32,7 @@ import { HttpError, type HttpErrorName } from "./net/http/http-error.js";
 import { type LocalRequest, type LocalResponse, requestInProcess } from "./net/http/in-process.js";
 import type { HttpRequest, HttpResponse, RequestHandler } from "./net/http/message.js";
 import { RequestContext } from "./net/http/request-context.js";
-import { type Answer, jsonAnswer, refusalAnswer, sendAnswer } from "./net/http/response.js";
+import { type BufferedResponse, errorResponse, jsonResponse, sendResponse } from "./net/http/response.js";
 import { findHandler, findRoute, type Route, type RouteAccess } from "./net/http/route.js";
 import { ClientListener, type ClientListenerOptions } from "./net/listener.js";
 import type { RateLimiter } from "./net/rate-limiter.js";
@@ -67,8 +67,8 @@ export interface HttpServerOptions extends Omit<NodeSources, "status"> {
   readonly admits?: ClientListenerOptions["admits"];
   /** Called when a request failed because of a bug in this program. */
   readonly onError?: (error: unknown) => void;
-  /** The data folder, whose disk the metrics describe. */
-  readonly folder?: string;
+  /** The data directory, whose disk the metrics describe. */
+  readonly directory?: string;
   /** Limits the requests that one address may make, without calls of gRPC. */
   readonly rates?: RateLimiter | undefined;
   /** Follows requests. */
@@ -131,13 +131,13 @@ export class HttpServer {
     this.#onError = options.onError ?? (() => undefined);
     const sources: NodeSources = { status: () => node.status, storage, transport };
     const {
-      folder,
+      directory,
       storeStats = () => ({ keys: machine.size, bytes: 0, usedBytes: 0, quotaBytes: 0, revision: 0, watchers: 0 }),
     } = options;
     const traces = tracer === undefined ? undefined : () => tracer.stats;
     this.#metrics = new Metrics({
       ...sources,
-      folder,
+      directory,
       health: () => node.health,
       report: () => node.report(),
       store: storeStats,
@@ -273,24 +273,24 @@ export class HttpServer {
   };
 
   async #serve(request: HttpRequest, response: HttpResponse, routes: readonly Route[]): Promise<void> {
-    const exchange = new RequestContext(request, response, {
+    const context = new RequestContext(request, response, {
       budget: this.#budget,
       runtime: this.#runtime,
       timeout: this.#requestTimeout,
     });
-    const route = findRoute(routes, exchange.target.path);
+    const route = findRoute(routes, context.target.path);
     const span = route === undefined ? undefined : this.#tracer?.http(request, route.path);
-    const answering = () => this.#answer(exchange, route, routes);
-    const answer = await (span?.run(answering) ?? answering());
-    exchange.end();
-    await sendAnswer(request, response, answer, this.#closing, exchange.hasUnreadBody);
-    span?.end(answer.status);
+    const answering = () => this.#respond(context, route, routes);
+    const reply = await (span?.run(answering) ?? answering());
+    context.end();
+    await sendResponse(request, response, reply, this.#closing, context.hasUnreadBody);
+    span?.end(reply.status);
     const { method } = request;
-    const known = route !== undefined && Object.hasOwn(route.methods, exchange.method) ? method : "other";
-    const seconds = (this.#runtime.now() - exchange.started) / 1000;
+    const known = route !== undefined && Object.hasOwn(route.methods, context.method) ? method : "other";
+    const seconds = (this.#runtime.now() - context.started) / 1000;
     // The node that sent it has counted it under its own name.
-    const name = exchange.forwardedBy === undefined ? (route?.name ?? "other") : "forwarded";
-    this.#metrics.observeRequest(known, name, answer.status, seconds);
+    const name = context.forwardedBy === undefined ? (route?.name ?? "other") : "forwarded";
+    this.#metrics.observeRequest(known, name, reply.status, seconds);
   }
 
   /** @throws {HttpError} when the cluster has users, and this one may not use the resource */
@@ -300,23 +300,27 @@ export class HttpServer {
     await permit(this.#store.access, () => [need], { caller, deadline });
   }
 
-  async #answer(exchange: RequestContext, route: Route | undefined, routes: readonly Route[]): Promise<Answer> {
+  async #respond(
+    context: RequestContext,
+    route: Route | undefined,
+    routes: readonly Route[],
+  ): Promise<BufferedResponse> {
     try {
-      if (this.#hosts !== undefined && routes === this.#routes) expectKnownHost(this.#hosts, exchange);
-      expectOwnCluster(this.#cluster(), exchange);
-      const handle = findHandler(routes, route, exchange.method);
-      if (exchange.method !== "GET") refuseForeignPage(exchange.request);
-      if (route?.access !== "store") await this.#admit(exchange, route?.access);
-      if (route?.isConditional !== true && exchange.method !== "GET") refusePreconditions(exchange);
-      return await handle(exchange);
+      if (this.#hosts !== undefined && routes === this.#routes) expectKnownHost(this.#hosts, context);
+      expectOwnCluster(this.#cluster(), context);
+      const handle = findHandler(routes, route, context.method);
+      if (context.method !== "GET") refuseForeignPage(context.request);
+      if (route?.access !== "store") await this.#admit(context, route?.access);
+      if (route?.isConditional !== true && context.method !== "GET") refusePreconditions(context);
+      return await handle(context);
     } catch (error) {
       if (error instanceof HttpError) {
         this.refused(error.error);
-        return withoutDialog(refusalAnswer(error), exchange.request);
+        return withoutDialog(errorResponse(error), context.request);
       }
       this.#onError(error);
       // The error may have come after the command was proposed.
-      return jsonAnswer(500, { error: "internal error", message: "see the log of this node", definite: false });
+      return jsonResponse(500, { error: "internal error", message: "see the log of this node", definite: false });
     }
   }
 }

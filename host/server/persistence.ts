@@ -16,7 +16,7 @@ import type { ServerConfig } from "./config.js";
 import type { ServerEnvironment } from "./environment/environment.js";
 import { formatMember } from "./lifecycle/cluster-spec.js";
 import {
-  checkFolder,
+  checkDirectory,
   expectLog,
   isIdentityDamaged,
   isIdentityLost,
@@ -90,7 +90,7 @@ export function openPersistence(
     usersMemory,
     stats: () => storage.stats,
     verify: () => {
-      checkFolder(data, identity, fileSystem);
+      checkDirectory(data, identity, fileSystem);
       expectLog(data, fileSystem);
       record.load(config.identity);
       if (isIdentityDamaged(data, fileSystem)) {

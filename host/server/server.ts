@@ -327,7 +327,7 @@ export class Server {
       tracer: tracing?.tracer,
       routes: [...this.#services.routes, ...this.#etcd.routes, backupRoute(backups), ...(explorer ? pageRoutes() : [])],
       kind: this.#kind,
-      ...(data === undefined ? {} : { folder: data }),
+      ...(data === undefined ? {} : { directory: data }),
       admits: () => store.admits(),
       hosts: {
         listen: this.#config.http.host,

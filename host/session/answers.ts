@@ -7,12 +7,12 @@ export type SessionRefusal =
   /** The session has expired, was closed, or never existed. It is no longer known whether the command was applied while
    * the session was open; it never will be from now on. */
   | "unknown session"
-  /** The client said that it has the answer, so the command was applied or abandoned. */
+  /** The client said that it has the response, so the command was applied or abandoned. */
   | "already acknowledged"
   /** Too many sequence numbers wait for the client's acknowledgement. The same one may come again once there are
    * fewer. */
   | "too far ahead"
-  /** The command was applied before, but its answer was too long to be stored, or could not be encoded or decoded. */
+  /** The command was applied before, but its response was too long to be stored, or could not be encoded or decoded. */
   | "answer not kept"
   /** The idempotency key belongs to another command, which was applied. */
   | "key reused"
@@ -27,14 +27,14 @@ export interface Refused {
   readonly reason: string;
 }
 
-/** The answers of a state machine with sessions. */
+/** The responses of a state machine with sessions. */
 export type SessionAnswer<Result> =
   /** A command without an envelope was applied. */
   | { readonly kind: "plain"; readonly result: Result }
   | {
       readonly kind: "applied";
       readonly result: Result;
-      /** True: it was applied earlier, and this is the answer from then. */
+      /** True: it was applied earlier, and this is the response from then. */
       readonly replayed: boolean;
     }
   | { readonly kind: "registered"; readonly session: number }
@@ -53,11 +53,11 @@ export class SessionRefusedError extends Error {
   }
 }
 
-/** The result of a command. @throws {SessionRefusedError} if it was not applied, or its answer was not stored */
-export function resultOf<Result>(answer: SessionAnswer<Result>): Result {
-  if (answer.kind === "plain" || answer.kind === "applied") return answer.result;
-  if (answer.kind === "refused") throw new SessionRefusedError(answer.refusal, answer.reason);
-  throw new TypeError(`"${answer.kind}" is the answer to no command`);
+/** The result of a command. @throws {SessionRefusedError} if it was not applied, or its response was not stored */
+export function resultOf<Result>(response: SessionAnswer<Result>): Result {
+  if (response.kind === "plain" || response.kind === "applied") return response.result;
+  if (response.kind === "refused") throw new SessionRefusedError(response.refusal, response.reason);
+  throw new TypeError(`"${response.kind}" is the answer to no command`);
 }
 
 export function refused(refusal: SessionRefusal, reason: string): Refused {

@@ -1,6 +1,6 @@
 /**
  * A client's side of a session: assigns sequence numbers to commands, and tracks which answers have arrived. It sends
- * nothing. You may encode and propose a command again, on any node, until its answer arrives.
+ * nothing. You may encode and propose a command again, on any node, until its response arrives.
  */
 
 import { expectWhole } from "../base/checks.js";
@@ -8,15 +8,15 @@ import { encodeEnvelope } from "./envelope.js";
 
 export class ClientSession {
   #next = 1;
-  /** Sequence numbers without an answer, in rising order. */
+  /** Sequence numbers without a response, in rising order. */
   readonly #open = new Set<number>();
 
-  /** @param id the answer to the registration. */
+  /** @param id the response to the registration. */
   constructor(readonly id: number) {
     expectWhole("the session's id", id, 1, Number.MAX_SAFE_INTEGER);
   }
 
-  /** The lowest sequence number without an answer. */
+  /** The lowest sequence number without a response. */
   get lowest(): number {
     for (const sequence of this.#open) return sequence;
     return this.#next;
@@ -29,7 +29,7 @@ export class ClientSession {
     return sequence;
   }
 
-  /** The answer to this sequence number has arrived, or the client gave up for good: it will not ask again. */
+  /** The response to this sequence number has arrived, or the client gave up for good: it will not ask again. */
   end(sequence: number): void {
     this.#open.delete(sequence);
   }

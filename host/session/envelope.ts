@@ -25,7 +25,7 @@ export type Envelope =
       readonly time: number;
       readonly session: number;
       readonly sequence: number;
-      /** The client has all answers below this sequence number, so they need not be stored. */
+      /** The client has all responses below this sequence number, so they need not be stored. */
       readonly lowest: number;
       readonly command: Uint8Array;
     }

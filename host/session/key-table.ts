@@ -10,7 +10,7 @@ import { refused } from "./answers.js";
 import { idempotencyKeyProblem, readKey } from "./envelope.js";
 import type { SessionLimits } from "./limits.js";
 import { inPieces } from "./pieces.js";
-import { answerNotKept, type Place, readAnswer, writeAnswer } from "./session-table.js";
+import { type Place, readResponse, responseNotKept, writeResponse } from "./session-table.js";
 
 /** Bytes stored of the command's sha256: enough that two different commands never look the same. */
 const FINGERPRINT_BYTES = 16;
@@ -22,7 +22,7 @@ interface Keyed {
   readonly time: number;
   readonly fingerprint: Uint8Array;
   /** Encoded; null if it was not kept. */
-  readonly answer: Uint8Array | null;
+  readonly response: Uint8Array | null;
   /** The key that was applied after this one. */
   next: Keyed | undefined;
 }
@@ -58,9 +58,9 @@ export class KeyTable {
       const reason = `${this.#limits.maxKeys} idempotency keys have come within ${this.#limits.keyPromise} ms`;
       return refused("too many keys", `${reason}, as many as are kept: try again later`);
     }
-    const keep = (answer: Uint8Array | null) => {
-      const kept = answer !== null && answer.length <= this.#limits.maxKeyBytes ? answer : null;
-      this.#add({ key, time: now, fingerprint, answer: kept, next: undefined });
+    const keep = (response: Uint8Array | null) => {
+      const kept = response !== null && response.length <= this.#limits.maxKeyBytes ? response : null;
+      this.#add({ key, time: now, fingerprint, response: kept, next: undefined });
     };
     return { kind: "new", keep };
   }
@@ -83,7 +83,7 @@ export class KeyTable {
       if (problem !== undefined) reader.fail(problem);
       if (this.#keys.has(key)) reader.fail(`the idempotency key ${key} occurs twice`);
       if (time < last || time > now) reader.fail(`the idempotency key ${key} is not in the order of application`);
-      this.#add({ key, time, fingerprint, answer: readAnswer(reader), next: undefined });
+      this.#add({ key, time, fingerprint, response: readResponse(reader), next: undefined });
       last = time;
     }
   }
@@ -113,19 +113,19 @@ export class KeyTable {
   }
 }
 
-function writeKeyed(writer: FieldWriter, { answer, fingerprint, key, time }: Keyed): void {
+function writeKeyed(writer: FieldWriter, { response, fingerprint, key, time }: Keyed): void {
   writer.u8(key.length);
   writer.bytes(encoder.encode(key));
   writer.u64(time);
   writer.bytes(fingerprint);
-  writeAnswer(writer, answer);
+  writeResponse(writer, response);
 }
 
-function replay({ answer, fingerprint }: Keyed, asked: Uint8Array): Place {
+function replay({ response, fingerprint }: Keyed, asked: Uint8Array): Place {
   if (Buffer.compare(fingerprint, asked) !== 0) {
     return refused("key reused", "the idempotency key was used for another command: use a new key for each command");
   }
-  return answer === null ? answerNotKept() : { kind: "answered", answer };
+  return response === null ? responseNotKept() : { kind: "answered", response };
 }
 
 function fingerprintOf(command: Uint8Array): Uint8Array {

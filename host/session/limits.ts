@@ -8,10 +8,10 @@ export interface SessionLimits {
   readonly maxSessions: number;
   /** ms of log time after which an unused session expires. */
   readonly sessionLifetime: number;
-  /** How far a session's sequence number may be ahead of the lowest one whose answer is not acknowledged. A client that
+  /** How far a session's sequence number may be ahead of the lowest one whose response is not acknowledged. A client that
    * never acknowledges is refused at some point. */
   readonly maxResponses: number;
-  /** Bytes of stored answers per session. If an answer does not fit, only the fact that its command was applied is
+  /** Bytes of stored answers per session. If a response does not fit, only the fact that its command was applied is
    * stored. */
   readonly maxSessionBytes: number;
   /** Most idempotency keys. */
@@ -25,7 +25,7 @@ export interface SessionLimits {
   readonly maxKeyBytes: number;
 }
 
-/** At most 64 MiB of answers for sessions and 32 MiB for keys. Allows two thousand commands with keys per second,
+/** At most 64 MiB of responses for sessions and 32 MiB for keys. Allows two thousand commands with keys per second,
  * indefinitely. */
 export const SESSION_LIMITS: SessionLimits = {
   maxSessions: 1024,
@@ -38,7 +38,7 @@ export const SESSION_LIMITS: SessionLimits = {
   maxKeyBytes: 256,
 };
 
-/** Nothing is stored for clients. For clusters with boards, which have no room for answers. The boards' store
+/** Nothing is stored for clients. For clusters with boards, which have no room for responses. The boards' store
  * (firmware/kv/kv.c) does the same: it refuses everything that needs a session or a key, and only the log time
  * changes. */
 export const NO_SESSIONS: SessionLimits = { ...SESSION_LIMITS, maxSessions: 0, maxKeys: 0 };

@@ -1,6 +1,6 @@
 /**
  * Sessions for any state machine: a wrapper that applies each command of a client once, however often the log contains
- * it, and gives the repetitions the first answer (Ongaro's thesis, 6.3).
+ * it, and gives the repetitions the first response (Ongaro's thesis, 6.3).
  *
  * The log alone decides everything here. Time comes from the proposers, in the envelopes. The machine remembers the
  * latest time it has seen, and reads no clock.
@@ -16,7 +16,7 @@ import { refused, type SessionAnswer } from "./answers.js";
 import { decodeEnvelope, type Envelope, EnvelopeError, isEnvelope } from "./envelope.js";
 import { KeyTable } from "./key-table.js";
 import { SESSION_LIMITS, type SessionLimits } from "./limits.js";
-import { answerNotKept, type Place, SessionTable } from "./session-table.js";
+import { type Place, responseNotKept, SessionTable } from "./session-table.js";
 import { damaged, SessionSnapshotReader, WholeSnapshot } from "./snapshot-reader.js";
 
 export { SessionSnapshotError } from "./snapshot-reader.js";
@@ -29,7 +29,7 @@ export interface InnerMachine<Result> extends Required<StateMachine<Result>>, Pa
   finish?(): Result | undefined;
 }
 
-/** How answers are stored for a client that asks again. If it throws an error, the answer counts as not kept: the command
+/** How answers are stored for a client that asks again. If it throws an error, the response counts as not kept: the command
  * was applied, and the node continues. */
 export interface ResultCodec<Result> {
   encode(result: Result): Uint8Array;
@@ -170,9 +170,9 @@ export class SessionMachine<Result> implements Required<StateMachine<SessionAnsw
 
   #once(place: Place, command: Uint8Array, position: EntryPosition): SessionAnswer<Result> {
     if (place.kind === "refused") return place;
-    if (place.kind === "answered") return this.#repeated(place.answer);
+    if (place.kind === "answered") return this.#repeated(place.response);
     const first = this.#inner.apply(command, position, this.#logTime);
-    // The answer is kept now.
+    // The response is kept now.
     const result = this.#inner.finish?.() ?? first;
     place.keep(this.#encode(result));
     return { kind: "applied", result, replayed: false };
@@ -180,18 +180,18 @@ export class SessionMachine<Result> implements Required<StateMachine<SessionAnsw
 
   #encode(result: Result): Uint8Array | null {
     try {
-      const answer = this.#codec.encode(result);
-      return isBytes(answer) ? answer : null;
+      const response = this.#codec.encode(result);
+      return isBytes(response) ? response : null;
     } catch {
       return null;
     }
   }
 
-  #repeated(answer: Uint8Array): SessionAnswer<Result> {
+  #repeated(response: Uint8Array): SessionAnswer<Result> {
     try {
-      return { kind: "applied", result: this.#codec.decode(answer), replayed: true };
+      return { kind: "applied", result: this.#codec.decode(response), replayed: true };
     } catch {
-      return answerNotKept();
+      return responseNotKept();
     }
   }
 }

@@ -1,5 +1,5 @@
 /**
- * The sessions of a state machine (Ongaro's thesis, 6.3): for each, the answers that its client has not acknowledged
+ * The sessions of a state machine (Ongaro's thesis, 6.3): for each, the responses that its client has not acknowledged
  * yet. Sessions are in the order of their last use. Because log time never goes back, those that expire first come
  * first.
  */
@@ -16,7 +16,7 @@ interface Session {
   /** Lower sequence numbers are acknowledged; those from here up to `maxResponses` further can be applied. Never goes
    * back. */
   lowest: number;
-  /** Encoded answers from `lowest` on, by sequence number, in the order of application; null if an answer was not
+  /** Encoded answers from `lowest` on, by sequence number, in the order of application; null if a response was not
    * kept. */
   readonly answers: Map<number, Uint8Array | null>;
   /** Bytes of the stored answers; at most `maxSessionBytes`. */
@@ -25,10 +25,10 @@ interface Session {
 
 /** What to do with a command of a session. */
 export type Place =
-  /** It was applied before: its answer. */
-  | { readonly kind: "answered"; readonly answer: Uint8Array }
+  /** It was applied before: its response. */
+  | { readonly kind: "answered"; readonly response: Uint8Array }
   /** It must be applied now, and its encoded answer passed to this function, or null if it has none. */
-  | { readonly kind: "new"; readonly keep: (answer: Uint8Array | null) => void }
+  | { readonly kind: "new"; readonly keep: (response: Uint8Array | null) => void }
   | Refused;
 
 export class SessionTable {
@@ -66,7 +66,7 @@ export class SessionTable {
     return undefined;
   }
 
-  /** Counts as a use, and discards the answers below `lowest`. */
+  /** Counts as a use, and discards the responses below `lowest`. */
   keepAlive(id: number, lowest: number, now: number): Refused | undefined {
     const session = this.#use(id, lowest, now);
     return session === undefined ? unknownSession(id) : undefined;
@@ -77,7 +77,7 @@ export class SessionTable {
   }
 
   /** The stored answers of a session, by sequence number; undefined if there is no such session. It does not count as a use. */
-  answersOf(id: number): ReadonlyMap<number, Uint8Array | null> | undefined {
+  responsesOf(id: number): ReadonlyMap<number, Uint8Array | null> | undefined {
     return this.#sessions.get(id)?.answers;
   }
 
@@ -86,7 +86,7 @@ export class SessionTable {
     const session = this.#use(id, lowest, now);
     if (session === undefined) return unknownSession(id);
     const known = session.answers.get(sequence);
-    if (known !== undefined) return known === null ? answerNotKept() : { kind: "answered", answer: known };
+    if (known !== undefined) return known === null ? responseNotKept() : { kind: "answered", response: known };
     if (sequence < session.lowest) {
       return refused("already acknowledged", `session ${id} has acknowledged everything below ${session.lowest}`);
     }
@@ -95,7 +95,7 @@ export class SessionTable {
       const waiting = `session ${id} has acknowledged nothing from ${session.lowest} on`;
       return refused("too far ahead", `${waiting}, and may go up to ${end - 1}: acknowledge answers first`);
     }
-    return { kind: "new", keep: (answer) => this.#keep(session, sequence, answer) };
+    return { kind: "new", keep: (response) => this.#keep(session, sequence, response) };
   }
 
   /** The sessions as they are now, for `read`, in pieces that can be made later. */
@@ -118,8 +118,8 @@ export class SessionTable {
       if (session.lowest < 1) reader.fail(`session ${session.id} counts from 0`);
       if (this.#sessions.has(session.id)) reader.fail(`session ${session.id} occurs twice`);
       if (session.used < last || session.used > now) reader.fail(`session ${session.id} is not in the order of use`);
-      const answers = reader.u32();
-      for (let read = 0; read < answers && reader.fault === undefined; read++) readInto(session, reader);
+      const responses = reader.u32();
+      for (let read = 0; read < responses && reader.fault === undefined; read++) readInto(session, reader);
       this.#sessions.set(session.id, session);
       last = session.used;
     }
@@ -139,8 +139,8 @@ export class SessionTable {
     return session;
   }
 
-  #keep(session: Session, sequence: number, answer: Uint8Array | null): void {
-    const kept = answer !== null && session.bytes + answer.length <= this.#limits.maxSessionBytes ? answer : null;
+  #keep(session: Session, sequence: number, response: Uint8Array | null): void {
+    const kept = response !== null && session.bytes + response.length <= this.#limits.maxSessionBytes ? response : null;
     session.answers.set(sequence, kept);
     session.bytes += kept?.length ?? 0;
   }
@@ -148,10 +148,10 @@ export class SessionTable {
 
 function acknowledge(session: Session, lowest: number): void {
   session.lowest = lowest;
-  for (const [sequence, answer] of session.answers) {
+  for (const [sequence, response] of session.answers) {
     if (sequence >= lowest) continue;
     session.answers.delete(sequence);
-    session.bytes -= answer?.length ?? 0;
+    session.bytes -= response?.length ?? 0;
   }
 }
 
@@ -163,9 +163,9 @@ function writeSession(writer: FieldWriter, { answers, id, lowest, used }: Frozen
   writer.u64(used);
   writer.u64(lowest);
   writer.u32(answers.length);
-  for (const [sequence, answer] of answers) {
+  for (const [sequence, response] of answers) {
     writer.u64(sequence);
-    writeAnswer(writer, answer);
+    writeResponse(writer, response);
   }
 }
 
@@ -174,24 +174,24 @@ function readInto(session: Session, reader: FieldReader): void {
   if (sequence < session.lowest || session.answers.has(sequence)) {
     reader.fail(`session ${session.id} has an impossible answer to sequence ${sequence}`);
   }
-  const answer = readAnswer(reader);
-  session.answers.set(sequence, answer);
-  session.bytes += answer?.length ?? 0;
+  const response = readResponse(reader);
+  session.answers.set(sequence, response);
+  session.bytes += response?.length ?? 0;
 }
 
-/** Reads whether an answer was stored, and the answer. */
-export function writeAnswer(writer: FieldWriter, answer: Uint8Array | null): void {
-  writer.u8(answer === null ? 0 : 1);
-  if (answer !== null) writer.value(answer);
+/** Reads whether a response was stored, and the response. */
+export function writeResponse(writer: FieldWriter, response: Uint8Array | null): void {
+  writer.u8(response === null ? 0 : 1);
+  if (response !== null) writer.value(response);
 }
 
-export function readAnswer(reader: FieldReader): Uint8Array | null {
+export function readResponse(reader: FieldReader): Uint8Array | null {
   const kept = reader.u8();
   if (kept > 1) reader.fail("an answer is marked neither as stored nor as missing");
   return kept === 1 ? reader.value() : null;
 }
 
-export function answerNotKept(): Refused {
+export function responseNotKept(): Refused {
   return refused(
     "answer not kept",
     "the command was applied, but its answer was too long to be stored, or could not be encoded",

@@ -15,8 +15,8 @@ import { inTurn } from "./turn.mjs";
  * @typedef {object} BuildStep
  * @property {string} name
  * @property {string} title For the progress line.
- * @property {readonly string[]} inputs Files and folders.
- * @property {RegExp} matching The files in those folders that count.
+ * @property {readonly string[]} inputs Files and directories.
+ * @property {RegExp} matching The files in those directories that count.
  * @property {readonly string[]} outputs
  * @property {string} stamp File that remembers what the outputs were made from.
  * @property {(source: string) => readonly string[]} outputsOf What is made of one source alone: removed with it.
@@ -131,7 +131,7 @@ function fingerprint(files) {
   return hash.digest("hex");
 }
 
-/** @param {BuildStep} step @returns {{ files?: string[], content?: string, isUnderWay?: boolean }} */
+/** @param {BuildStep} step @returns {{ files?: string[], content?: string, isInFlight?: boolean }} */
 function readStamp(step) {
   try {
     return JSON.parse(readFileSync(join(ROOT, step.stamp), "utf8"));
@@ -165,10 +165,10 @@ async function runStep(step) {
   for (const gone of stamp.files?.filter((file) => !files.includes(file)) ?? []) {
     for (const output of step.outputsOf(gone)) rmSync(join(ROOT, output), { force: true });
   }
-  writeStamp(step, { files, isUnderWay: true });
+  writeStamp(step, { files, isInFlight: true });
   const [compiler, ...args] = step.command;
   // A run that was interrupted may have left any part of the outputs.
-  const all = stamp.isUnderWay ? [...args, ...step.afresh] : args;
+  const all = stamp.isInFlight ? [...args, ...step.afresh] : args;
   const { status, output } = await runNode(compiler, all, { capture: true });
   const ok = status === 0;
   writeStamp(step, ok ? { files, content } : { files });

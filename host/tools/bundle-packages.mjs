@@ -3,10 +3,10 @@
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join, posix } from "node:path";
 import { build } from "esbuild";
-import { INCLUDED, INCLUDED_FOLDER, REQUIRE } from "./included.mjs";
+import { INCLUDED, INCLUDED_DIRECTORY, REQUIRE } from "./included.mjs";
 import { ROOT } from "./process.mjs";
 
-const PACKAGE_FOLDER = /^(.*node_modules\/(?:@[^/]+\/)?[^/]+)\//;
+const PACKAGE_DIRECTORY = /^(.*node_modules\/(?:@[^/]+\/)?[^/]+)\//;
 const RELATIVE_IMPORT = /(?:from |import\()"(\.[^"]*)\.js"/g;
 
 /** @param {string} specifier @returns {Promise<string[]>} Its exports, whichever kind of module it is. */
@@ -28,7 +28,7 @@ function copyTypes(path, copied) {
   if (copied.has(path)) return;
   copied.add(path);
   const text = readFileSync(join(ROOT, "node_modules", path), "utf8");
-  const target = join(INCLUDED_FOLDER, "types", path);
+  const target = join(INCLUDED_DIRECTORY, "types", path);
   mkdirSync(dirname(target), { recursive: true });
   writeFileSync(target, text);
   for (const [, relative] of text.matchAll(RELATIVE_IMPORT)) {
@@ -51,12 +51,12 @@ function declarationsOf(sources) {
   return lines.join("");
 }
 
-/** The text that a package's licence asks for. @param {string} folder */
-function licenceOf(folder) {
-  const { license, name, version } = JSON.parse(readFileSync(join(ROOT, folder, "package.json"), "utf8"));
-  const files = readdirSync(join(ROOT, folder)).filter((each) => /^(licen[cs]e|notice)\b/i.test(each));
-  const paths = files.length > 0 ? files.map((file) => join(folder, file)) : LICENCE_FILES[name];
-  if (paths === undefined) throw new Error(`${folder} has no file with its licence, so it cannot be included`);
+/** The text that a package's licence asks for. @param {string} directory */
+function licenceOf(directory) {
+  const { license, name, version } = JSON.parse(readFileSync(join(ROOT, directory, "package.json"), "utf8"));
+  const files = readdirSync(join(ROOT, directory)).filter((each) => /^(licen[cs]e|notice)\b/i.test(each));
+  const paths = files.length > 0 ? files.map((file) => join(directory, file)) : LICENCE_FILES[name];
+  if (paths === undefined) throw new Error(`${directory} has no file with its licence, so it cannot be included`);
   const texts = paths.map((path) => licenceIn(path));
   return `## ${name} ${version} (${license})\n\n${texts.join("\n\n")}\n`;
 }
@@ -74,9 +74,9 @@ const LICENCE_FILES = {
   ),
 };
 
-mkdirSync(INCLUDED_FOLDER, { recursive: true });
+mkdirSync(INCLUDED_DIRECTORY, { recursive: true });
 /** @type {Set<string>} */
-const folders = new Set();
+const directories = new Set();
 for (const [name, sources] of Object.entries(INCLUDED)) {
   const { metafile, outputFiles } = await build({
     stdin: { contents: (await Promise.all(sources.map(reexport))).join(""), resolveDir: ROOT },
@@ -92,15 +92,15 @@ for (const [name, sources] of Object.entries(INCLUDED)) {
     write: false,
   });
   const text = outputFiles.map((file) => file.text).join("");
-  writeFileSync(join(INCLUDED_FOLDER, `${name}.js`), text.includes("__require(") ? `${REQUIRE}\n${text}` : text);
-  writeFileSync(join(INCLUDED_FOLDER, `${name}.d.ts`), declarationsOf(sources));
+  writeFileSync(join(INCLUDED_DIRECTORY, `${name}.js`), text.includes("__require(") ? `${REQUIRE}\n${text}` : text);
+  writeFileSync(join(INCLUDED_DIRECTORY, `${name}.d.ts`), declarationsOf(sources));
   for (const input of Object.keys(metafile.inputs)) {
-    const folder = PACKAGE_FOLDER.exec(input)?.[1];
-    if (folder !== undefined) folders.add(folder);
+    const directory = PACKAGE_DIRECTORY.exec(input)?.[1];
+    if (directory !== undefined) directories.add(directory);
   }
 }
-const licences = [...folders].sort().map(licenceOf);
+const licences = [...directories].sort().map(licenceOf);
 writeFileSync(
-  join(INCLUDED_FOLDER, "LICENCES.md"),
+  join(INCLUDED_DIRECTORY, "LICENCES.md"),
   `# Licences of the packages in this folder\n\n${licences.join("\n")}`,
 );

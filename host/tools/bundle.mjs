@@ -6,10 +6,10 @@
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { basename, join, relative, sep } from "node:path";
 import { build } from "esbuild";
-import { INCLUDED_FOLDER, REQUIRE } from "./included.mjs";
+import { INCLUDED_DIRECTORY, REQUIRE } from "./included.mjs";
 import { ROOT } from "./process.mjs";
 
-const FOLDER = join(ROOT, "build/program");
+const DIRECTORY = join(ROOT, "build/program");
 /** What a program starts from; see host/cli/main.ts. */
 const ENTRY = "main.js";
 
@@ -23,7 +23,7 @@ const placesOfModules = {
   setup({ onLoad }) {
     onLoad({ filter: /\.ts$/ }, ({ path }) => {
       const compiled = join(ROOT, "dist", relative(ROOT, path)).replace(/\.ts$/, ".js");
-      const place = JSON.stringify(relative(FOLDER, compiled).split(sep).join("/"));
+      const place = JSON.stringify(relative(DIRECTORY, compiled).split(sep).join("/"));
       const text = readFileSync(path, "utf8");
       return { contents: text.replaceAll("import.meta.url", `new URL(${place}, import.meta.url).href`), loader: "ts" };
     });
@@ -34,8 +34,11 @@ const placesOfModules = {
 const included = {
   name: "included packages",
   setup({ onResolve }) {
-    const folder = relative(FOLDER, INCLUDED_FOLDER).split(sep).join("/");
-    onResolve({ filter: /^#included\// }, ({ path }) => ({ path: `${folder}/${basename(path)}.js`, external: true }));
+    const directory = relative(DIRECTORY, INCLUDED_DIRECTORY).split(sep).join("/");
+    onResolve({ filter: /^#included\// }, ({ path }) => ({
+      path: `${directory}/${basename(path)}.js`,
+      external: true,
+    }));
   },
 };
 
@@ -60,7 +63,7 @@ const required = {
 
 const { outputFiles } = await build({
   entryPoints: { main: join(ROOT, "host/cli/command.ts") },
-  outdir: FOLDER,
+  outdir: DIRECTORY,
   bundle: true,
   splitting: true,
   format: "esm",
@@ -75,10 +78,10 @@ const { outputFiles } = await build({
 });
 
 // A command that starts meanwhile finds whole files: the new ones have other names, and the entry comes last.
-mkdirSync(FOLDER, { recursive: true });
+mkdirSync(DIRECTORY, { recursive: true });
 const isEntry = (/** @type {{ path: string }} */ { path }) => basename(path) === ENTRY;
 for (const { contents, path } of [...outputFiles.filter((file) => !isEntry(file)), ...outputFiles.filter(isEntry)]) {
   writeFileSync(path, contents);
 }
 const made = new Set(outputFiles.map(({ path }) => basename(path)));
-for (const name of readdirSync(FOLDER)) if (!made.has(name)) rmSync(join(FOLDER, name));
+for (const name of readdirSync(DIRECTORY)) if (!made.has(name)) rmSync(join(DIRECTORY, name));

@@ -8,25 +8,28 @@ import { delimiter, join } from "node:path";
 import { lackingOf, mayInstall, quietly } from "./packages.mjs";
 import { progress, ROOT } from "./process.mjs";
 
-const FOLDER = join(ROOT, "build", "programs");
+const DIRECTORY = join(ROOT, "build", "programs");
 
 /** Path of a program; undefined when it is nowhere. @param {string} program @returns {string | undefined} */
 export function findProgram(program) {
-  const sets = existsSync(FOLDER) ? readdirSync(FOLDER) : [];
-  const folders = [...(process.env["PATH"] ?? "").split(delimiter), ...sets.map((set) => join(FOLDER, set, "bin"))];
-  return folders.map((folder) => join(folder, program)).find((file) => existsSync(file));
+  const sets = existsSync(DIRECTORY) ? readdirSync(DIRECTORY) : [];
+  const directories = [
+    ...(process.env["PATH"] ?? "").split(delimiter),
+    ...sets.map((set) => join(DIRECTORY, set, "bin")),
+  ];
+  return directories.map((directory) => join(directory, program)).find((file) => existsSync(file));
 }
 
 /**
  * The command line that installs programs that the machine lacks; undefined when it lacks none. Installs them first where allowed.
- * @param {string} set Names their folder.
+ * @param {string} set Names their directory.
  * @param {readonly string[]} programs
  * @param {readonly string[]} packages With their versions.
  */
 export async function missingOfConda(set, programs, packages) {
   const tools = programs.map((name) => ({ name, isThere: async () => findProgram(name) !== undefined, packages: [] }));
   if ((await lackingOf(tools)).length === 0) return undefined;
-  const place = ["--prefix", join(FOLDER, set), "--channel", "conda-forge"];
+  const place = ["--prefix", join(DIRECTORY, set), "--channel", "conda-forge"];
   const install = ["create", "--yes", "--quiet", ...place, ...packages];
   const line = ["micromamba", ...install].join(" ");
   if (!mayInstall()) return line;

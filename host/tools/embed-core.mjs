@@ -3,7 +3,7 @@
 import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { INCLUDED_FOLDER } from "./included.mjs";
+import { INCLUDED_DIRECTORY } from "./included.mjs";
 import { ROOT } from "./process.mjs";
 
 const CORE = join(ROOT, "build/metalraft.wasm");
@@ -19,8 +19,8 @@ export function embedCore() {
 
 /** @param {string} name @param {string} text */
 function update(name, text) {
-  const file = join(INCLUDED_FOLDER, name);
+  const file = join(INCLUDED_DIRECTORY, name);
   if (existsSync(file) && readFileSync(file, "utf8") === text) return;
-  mkdirSync(INCLUDED_FOLDER, { recursive: true });
+  mkdirSync(INCLUDED_DIRECTORY, { recursive: true });
   writeFileSync(file, text);
 }

@@ -19,13 +19,13 @@ export const ENGINES = ["fast", "classic", "wasm2c"];
 const RUN_TIMEOUT = 20_000;
 
 /** Where the images of an engine are built (firmware.mjs). @param {Engine} engine */
-function folderOf(engine) {
+function directoryOf(engine) {
   return join(ROOT, "build", "firmware", `qemu-rv32-${engine}`);
 }
 
 /** @param {Engine} engine @param {Image} image */
 export function imageFile(engine, image) {
-  return join(folderOf(engine), `metalraft-${image}.elf`);
+  return join(directoryOf(engine), `metalraft-${image}.elf`);
 }
 
 /**
@@ -101,7 +101,7 @@ export function runBench(engine, options = {}) {
 export function sealCost(engine) {
   const { lines, status } = runImage(imageFile(engine, "seal"), {});
   if (status !== 0) throw new Error(`the benchmark of sealed datagrams failed: ${lines.at(-1)}`);
-  const { parts } = flashOf(readFileSync(join(folderOf(engine), "metalraft-node.map"), "utf8"));
+  const { parts } = flashOf(readFileSync(join(directoryOf(engine), "metalraft-node.map"), "utf8"));
   return { ...JSON.parse(lines[0] ?? ""), flash: parts[SEAL] ?? 0 };
 }
 
@@ -206,7 +206,7 @@ function commitCost(engine) {
 
 /** The images have to be there. @param {Engine} engine @returns {Sizes} */
 export function sizes(engine) {
-  const map = readFileSync(join(folderOf(engine), "metalraft-board.map"), "utf8");
+  const map = readFileSync(join(directoryOf(engine), "metalraft-board.map"), "utf8");
   const large = runBench(engine, { members: RAM_MEMBERS });
   if ("problem" in large) throw new Error(`a node does not fit the board's RAM: ${large.problem}`);
   const pool = large.poolUsed;
@@ -216,6 +216,6 @@ export function sizes(engine) {
     ".data and .bss": symbolOf(map, "bss_end") - symbolOf(map, "data_start"),
   };
   const ram = { total: sumOf(parts), parts, stackUsed: large.stackUsed };
-  const node = nodeSizesOf(readFileSync(join(folderOf(engine), "metalraft-node.map"), "utf8"), pool);
+  const node = nodeSizesOf(readFileSync(join(directoryOf(engine), "metalraft-node.map"), "utf8"), pool);
   return { engine, flash: flashOf(map), ram, ...commitCost(engine), node };
 }

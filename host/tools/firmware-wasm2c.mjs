@@ -22,15 +22,15 @@ const FUNCTION = /^ {2}FUNC_PROLOGUE;\n([\s\S]*?)^}/gm;
 
 /** @param {string} file @param {string} name The module's name in C. @returns {{ header: string, source: string }} */
 function runWasm2c(file, name) {
-  const folder = mkdtempSync(join(tmpdir(), "metalraft-wasm2c-"));
+  const directory = mkdtempSync(join(tmpdir(), "metalraft-wasm2c-"));
   try {
-    execFileSync(process.execPath, [WASM2C, file, "-n", name, "-o", join(folder, "module.c")], { stdio: "inherit" });
+    execFileSync(process.execPath, [WASM2C, file, "-n", name, "-o", join(directory, "module.c")], { stdio: "inherit" });
     return {
-      header: readFileSync(join(folder, "module.h"), "utf8"),
-      source: readFileSync(join(folder, "module.c"), "utf8").replace('#include "module.h"', ""),
+      header: readFileSync(join(directory, "module.h"), "utf8"),
+      source: readFileSync(join(directory, "module.c"), "utf8").replace('#include "module.h"', ""),
     };
   } finally {
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   }
 }
 

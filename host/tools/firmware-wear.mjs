@@ -60,13 +60,13 @@ async function countErases(flash, { bytes, others }) {
   }
 }
 
-const folder = mkdtempSync(join(tmpdir(), "metalraft-wear-"));
+const directory = mkdtempSync(join(tmpdir(), "metalraft-wear-"));
 try {
   for (const [at, load] of LOADS.entries()) {
-    const erases = await countErases(join(folder, `${at}`), load);
+    const erases = await countErases(join(directory, `${at}`), load);
     const days = Math.round((SECTORS * ENDURANCE * WRITES) / erases / SECONDS_PER_DAY);
     process.stdout.write(`${load.name}: ${erases} erases in ${WRITES} writes, ${days} days\n`);
   }
 } finally {
-  rmSync(folder, { recursive: true, force: true });
+  rmSync(directory, { recursive: true, force: true });
 }

@@ -13,9 +13,9 @@ import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { crateFolder, findMbedtls } from "./firmware/firmware-crates.mjs";
+import { crateDirectory, findMbedtls } from "./firmware/firmware-crates.mjs";
 import { ENGINES } from "./firmware-rv32.mjs";
-import { answers, lackingOf, missingOf, quietly } from "./packages.mjs";
+import { lackingOf, missingOf, quietly, responds } from "./packages.mjs";
 import { progress, ROOT } from "./process.mjs";
 
 /** @import { Engine } from "./firmware-rv32.mjs" */
@@ -23,10 +23,10 @@ import { progress, ROOT } from "./process.mjs";
 
 /**
  * @typedef {object} Image
- * @property {string} name Its folder, too.
- * @property {string} port Folder of firmware/ports/.
+ * @property {string} name Its directory, too.
+ * @property {string} port Directory of firmware/ports/.
  * @property {Engine} engine
- * @property {readonly string[]} outputs Files in its folder.
+ * @property {readonly string[]} outputs Files in its directory.
  * @property {readonly Tool[]} tools
  * @property {readonly string[]} settings For cmake, besides those that all have.
  * @property {(() => Promise<readonly string[]>)} [found] Settings that take a look at what is installed.
@@ -42,17 +42,17 @@ const OLDEST_CARGO = [1, 85];
 const RUSTUP = "curl --proto '=https' --tlsv1.2 -sSf https://sh.rustup.rs | sh -s -- -y --profile minimal";
 const MANIFEST = "firmware/ports/posix/Cargo.toml";
 const LWIP_MANIFEST = "firmware/ports/qemu-rv32/Cargo.toml";
-const FOLDER = "build/firmware";
+const DIRECTORY = "build/firmware";
 
 /** The sources of the machines that tests and examples run. The engine wasm2c has them compiled in. */
 const MACHINES = ["firmware/examples/thermostat.ts", "firmware/wasm/test/probe.ts"];
 
 /** @param {string} source */
-const machineFile = (source) => join(ROOT, FOLDER, "machines", `${basename(source, ".ts")}.wasm`);
+const machineFile = (source) => join(ROOT, DIRECTORY, "machines", `${basename(source, ".ts")}.wasm`);
 
 async function cargoIsThere() {
   if (wamrRootOfUser() !== undefined) return true;
-  if (!(await answers("cargo"))) return false;
+  if (!(await responds("cargo"))) return false;
   const { output } = await quietly("cargo", ["--version"]);
   const [, major, minor] = /(\d+)\.(\d+)/.exec(output) ?? [];
   const [oldestMajor = 0, oldestMinor = 0] = OLDEST_CARGO;
@@ -61,7 +61,7 @@ async function cargoIsThere() {
 
 /** Picolibc has no program: its compiler finds its specs, or not. */
 async function picolibcIsThere() {
-  if (!(await answers("riscv64-unknown-elf-gcc"))) return false;
+  if (!(await responds("riscv64-unknown-elf-gcc"))) return false;
   return (
     (await quietly("riscv64-unknown-elf-gcc", ["--specs=picolibc.specs", "-E", "-x", "c", "/dev/null"])).status === 0
   );
@@ -69,9 +69,9 @@ async function picolibcIsThere() {
 
 /** @type {Record<string, Tool>} */
 const TOOLS = {
-  cmake: { name: "cmake", isThere: () => answers("cmake"), packages: ["cmake"] },
-  make: { name: "make", isThere: () => answers("make"), packages: ["make"] },
-  cc: { name: "a C compiler", isThere: () => answers("cc"), packages: ["gcc", "libc6-dev"] },
+  cmake: { name: "cmake", isThere: () => responds("cmake"), packages: ["cmake"] },
+  make: { name: "make", isThere: () => responds("make"), packages: ["make"] },
+  cc: { name: "a C compiler", isThere: () => responds("cc"), packages: ["gcc", "libc6-dev"] },
   cargo: { name: `cargo ${OLDEST_CARGO.join(".")}`, isThere: cargoIsThere, packages: [], otherwise: RUSTUP },
   riscv: {
     name: "a compiler for RISC-V",
@@ -80,7 +80,7 @@ const TOOLS = {
   },
   qemu: {
     name: "qemu-system-riscv32",
-    isThere: () => answers("qemu-system-riscv32"),
+    isThere: () => responds("qemu-system-riscv32"),
     packages: ["qemu-system-misc"],
   },
 };
@@ -126,7 +126,7 @@ function emulated(engine) {
     ],
     tools: tools("cmake", "make", "riscv", "qemu", "cargo"),
     settings: [`-DCMAKE_TOOLCHAIN_FILE=${join(ROOT, "firmware/ports/qemu-rv32/toolchain.cmake")}`],
-    found: async () => [`-DLWIP_ROOT=${join(await crateFolder(LWIP_MANIFEST, "lwip"), "src")}`],
+    found: async () => [`-DLWIP_ROOT=${join(await crateDirectory(LWIP_MANIFEST, "lwip"), "src")}`],
   };
 }
 
@@ -154,11 +154,11 @@ function wamrRootOfUser() {
   return root === "" ? undefined : root;
 }
 
-/** The folder of WAMR's sources. @returns {Promise<string>} */
+/** The directory of WAMR's sources. @returns {Promise<string>} */
 async function findWamr() {
   const given = wamrRootOfUser();
   if (given !== undefined) return given;
-  return join(await crateFolder(MANIFEST, "wamrx-sys"), "wasm-micro-runtime");
+  return join(await crateDirectory(MANIFEST, "wamrx-sys"), "wasm-micro-runtime");
 }
 
 /** Digest of everything that goes into an image but the tools. @param {Image} image */
@@ -185,34 +185,35 @@ function fingerprint(image) {
 
 /** @param {Image} image @param {string} content */
 function isFresh(image, content) {
-  const folder = join(ROOT, FOLDER, image.name);
-  const stamp = join(folder, "stamp");
+  const directory = join(ROOT, DIRECTORY, image.name);
+  const stamp = join(directory, "stamp");
   return (
     existsSync(stamp) &&
     readFileSync(stamp, "utf8") === content &&
-    statSync(join(folder, "CMakeCache.txt")).mtimeMs <= statSync(stamp).mtimeMs &&
-    image.outputs.every((output) => existsSync(join(folder, output)))
+    statSync(join(directory, "CMakeCache.txt")).mtimeMs <= statSync(stamp).mtimeMs &&
+    image.outputs.every((output) => existsSync(join(directory, output)))
   );
 }
 
 /**
- * Whether CMake configured this folder when it was somewhere else: it refuses to go on once a clone has been moved or copied.
- * @param {string} folder
+ * Whether CMake configured this directory when it was somewhere else: it refuses to go on once a clone has been moved
+ * or copied.
+ * @param {string} directory
  */
-export function wasMoved(folder) {
-  const cache = join(folder, "CMakeCache.txt");
+export function wasMoved(directory) {
+  const cache = join(directory, "CMakeCache.txt");
   if (!existsSync(cache)) return false;
   const [, made] = /^CMAKE_CACHEFILE_DIR:INTERNAL=(.*)$/m.exec(readFileSync(cache, "utf8")) ?? [];
-  return made !== undefined && made !== folder;
+  return made !== undefined && made !== directory;
 }
 
 /** Builds the machines with the command, unless they are newer than all that they are made from. */
 async function buildMachines() {
-  const tools = ["host/machine", "firmware/wasm/assembly"].flatMap((folder) =>
-    readdirSync(join(ROOT, folder)).map((name) => `${folder}/${name}`),
+  const tools = ["host/machine", "firmware/wasm/assembly"].flatMap((directory) =>
+    readdirSync(join(ROOT, directory)).map((name) => `${directory}/${name}`),
   );
   const changed = Math.max(...[...MACHINES, ...tools].map((file) => statSync(join(ROOT, file)).mtimeMs));
-  mkdirSync(join(ROOT, FOLDER, "machines"), { recursive: true });
+  mkdirSync(join(ROOT, DIRECTORY, "machines"), { recursive: true });
   for (const source of MACHINES) {
     const file = machineFile(source);
     if (existsSync(file) && statSync(file).mtimeMs > changed) continue;
@@ -234,10 +235,10 @@ async function buildImage(image) {
   await buildMachines();
   const content = fingerprint(image);
   if (isFresh(image, content)) return { name, ok: true, output: "" };
-  progress(`building ${FOLDER}/${name}`);
-  const folder = join(ROOT, FOLDER, name);
-  if (wasMoved(folder)) rmSync(folder, { recursive: true });
-  mkdirSync(folder, { recursive: true });
+  progress(`building ${DIRECTORY}/${name}`);
+  const directory = join(ROOT, DIRECTORY, name);
+  if (wasMoved(directory)) rmSync(directory, { recursive: true });
+  mkdirSync(directory, { recursive: true });
   const chosen = [
     `-DMETALRAFT_PORT=${image.port}`,
     `-DMETALRAFT_INTERPRETER=${image.engine}`,
@@ -245,13 +246,13 @@ async function buildImage(image) {
   ];
   const sources = [`-DWAMR_ROOT=${await findWamr()}`, `-DMBEDTLS_ROOT=${await findMbedtls()}`];
   const settings = [...sources, ...chosen, ...image.settings, ...((await image.found?.()) ?? [])];
-  // Also resets a machine in C that was tried in this folder.
+  // Also resets a machine in C that was tried in this directory.
   settings.push("-DMETALRAFT_MACHINE_SOURCES=");
-  const configure = ["-S", join(ROOT, "firmware"), "-B", folder, ...settings];
+  const configure = ["-S", join(ROOT, "firmware"), "-B", directory, ...settings];
   const configured = await quietly("cmake", configure);
   if (configured.status !== 0) return { name, ok: false, output: configured.output };
-  const { status, output } = await quietly("cmake", ["--build", folder, "--parallel", "2"]);
-  if (status === 0) writeFileSync(join(folder, "stamp"), content);
+  const { status, output } = await quietly("cmake", ["--build", directory, "--parallel", "2"]);
+  if (status === 0) writeFileSync(join(directory, "stamp"), content);
   return { name, ok: status === 0, output };
 }
 
@@ -286,7 +287,7 @@ async function main(names) {
   const outcomes = await buildFirmware(possible);
   for (const { name, ok, output } of outcomes) {
     if (!ok) process.stderr.write(`${output}\n`);
-    progress(`${FOLDER}/${name} ${ok ? "is built" : "cannot be built"}`);
+    progress(`${DIRECTORY}/${name} ${ok ? "is built" : "cannot be built"}`);
   }
   if (line !== undefined)
     progress(`left out, as ${lacking.map(({ name }) => name).join(", ")} is missing: install with ${line}`);

@@ -12,7 +12,7 @@ import { ROOT } from "./process.mjs";
  */
 export const REQUIRE = `import { createRequire as requireFrom } from "node:module";\nconst require = requireFrom(import.meta.url ?? "/");`;
 
-export const INCLUDED_FOLDER = join(ROOT, "build/packages");
+export const INCLUDED_DIRECTORY = join(ROOT, "build/packages");
 
 /**
  * @typedef {object} Source

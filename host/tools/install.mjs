@@ -32,7 +32,7 @@ export const INSTALLING = "METALRAFT_INSTALLING";
 
 /**
  * @param {string} file Relative to the root.
- * @returns {Map<string, LockedPackage> | undefined} The packages by folder, or undefined when there is no such file.
+ * @returns {Map<string, LockedPackage> | undefined} The packages by directory, or undefined when there is no such file.
  */
 function lockedPackages(file) {
   let text;
@@ -43,7 +43,7 @@ function lockedPackages(file) {
   }
   try {
     const { packages = {} } = JSON.parse(text);
-    return new Map(Object.entries(packages).filter(([folder]) => folder !== ""));
+    return new Map(Object.entries(packages).filter(([directory]) => directory !== ""));
   } catch (error) {
     // The record of an install that was interrupted says nothing.
     if (file === RECORD) return undefined;
@@ -56,8 +56,8 @@ function lockedPackages(file) {
  * other systems.
  * @param {ReadonlyMap<string, LockedPackage>} wanted
  * @param {ReadonlyMap<string, LockedPackage>} found
- * @param {(folder: string) => boolean} isThere
- * @returns {string[]} Their folders.
+ * @param {(directory: string) => boolean} isThere
+ * @returns {string[]} Their directories.
  */
 export function lacking(wanted, found, isThere) {
   const libc = [...found.values()].find((one) => one.libc !== undefined)?.libc;
@@ -68,14 +68,14 @@ export function lacking(wanted, found, isThere) {
     fits(os, process.platform) && fits(cpu, process.arch) && (own === undefined || libc?.[0] === own[0]);
   // npm's commands do not agree on whether the lock file lists what another package contains and does not need.
   const excess = [...found]
-    .filter(([folder, { inBundle }]) => !wanted.has(folder) && inBundle !== true)
-    .map(([folder]) => folder);
-  const missing = [...wanted].filter(([folder, asked]) => {
-    const there = found.get(folder);
+    .filter(([directory, { inBundle }]) => !wanted.has(directory) && inBundle !== true)
+    .map(([directory]) => directory);
+  const missing = [...wanted].filter(([directory, asked]) => {
+    const there = found.get(directory);
     if (there === undefined) return asked.optional !== true || (asked.os !== undefined && isForHere(asked));
-    return there.version !== asked.version || there.integrity !== asked.integrity || !isThere(folder);
+    return there.version !== asked.version || there.integrity !== asked.integrity || !isThere(directory);
   });
-  return [...excess, ...missing.map(([folder]) => folder)];
+  return [...excess, ...missing.map(([directory]) => directory)];
 }
 
 /** Whether node_modules/ holds what package-lock.json asks for. */
@@ -84,7 +84,7 @@ export function dependenciesAreInstalled() {
   if (wanted === undefined) throw new Error("package-lock.json is missing: restore it from the repository");
   const found = lockedPackages(RECORD);
   if (found === undefined) return false;
-  return lacking(wanted, found, (folder) => existsSync(join(ROOT, folder, "package.json"))).length === 0;
+  return lacking(wanted, found, (directory) => existsSync(join(ROOT, directory, "package.json"))).length === 0;
 }
 
 /** Installs the dependencies unless they are there. Throws an error that says what to do when that fails. */

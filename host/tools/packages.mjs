@@ -33,7 +33,7 @@ export function quietly(program, args, env = {}) {
 }
 
 /** Whether a program is there and answers. @param {string} program @param {string} [argument] */
-export async function answers(program, argument = "--version") {
+export async function responds(program, argument = "--version") {
   try {
     return (await quietly(program, [argument])).status === 0;
   } catch {

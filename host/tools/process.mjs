@@ -6,7 +6,7 @@ import { spawn } from "node:child_process";
 import { constants } from "node:os";
 import { fileURLToPath } from "node:url";
 
-/** The folder of package.json; every program is run from there. */
+/** The directory of package.json; every program is run from there. */
 export const ROOT = fileURLToPath(new URL("../../", import.meta.url));
 
 /**

@@ -22,21 +22,21 @@ class Others {
   /** @type {Map<string, { changed: number, looks: number }>} */
   #seen = new Map();
 
-  /** @param {string} folder @param {string} own */
-  constructor(folder, own) {
-    this.folder = folder;
+  /** @param {string} directory @param {string} own */
+  constructor(directory, own) {
+    this.directory = directory;
     this.own = own;
   }
 
   /** Whether another has the turn, or wants it. */
   areThere() {
-    const names = readdirSync(this.folder).filter((name) => name.startsWith(PREFIX) && name !== this.own);
+    const names = readdirSync(this.directory).filter((name) => name.startsWith(PREFIX) && name !== this.own);
     return names.filter((name) => this.#isAlive(name)).length > 0;
   }
 
   /** @param {string} name */
   #isAlive(name) {
-    const file = join(this.folder, name);
+    const file = join(this.directory, name);
     const changed = statSync(file, { throwIfNoEntry: false })?.mtimeMs;
     if (changed === undefined) return false;
     const seen = this.#seen.get(name);
@@ -52,14 +52,14 @@ class Others {
  * Does something when it is this process's turn.
  * @template T
  * @param {() => Promise<T>} act Looks first whether another has done it meanwhile.
- * @param {{ folder?: string, lookMs?: number }} [options] For tests.
+ * @param {{ directory?: string, lookMs?: number }} [options] For tests.
  * @returns {Promise<T>}
  */
-export async function inTurn(act, { folder = join(ROOT, "build"), lookMs = LOOK_MS } = {}) {
-  mkdirSync(folder, { recursive: true });
+export async function inTurn(act, { directory = join(ROOT, "build"), lookMs = LOOK_MS } = {}) {
+  mkdirSync(directory, { recursive: true });
   const own = `${PREFIX}${process.pid}.${Math.random().toString(36).slice(2)}`;
-  const file = join(folder, own);
-  const others = new Others(folder, own);
+  const file = join(directory, own);
+  const others = new Others(directory, own);
   for (let isTold = false; ; ) {
     if (others.areThere()) {
       if (!isTold) progress("waiting for another run that installs or builds in this checkout");
@@ -88,7 +88,7 @@ function touch(file) {
   try {
     utimesSync(file, now, now);
   } catch {
-    // Somebody emptied the folder: there is nothing left to hold.
+    // Somebody emptied the directory: there is nothing left to hold.
   }
 }
 

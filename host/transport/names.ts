@@ -18,12 +18,12 @@ import { Resolver } from "node:dns/promises";
 import { isIP, type LookupFunction } from "node:net";
 import { candidatesOf, hostsAddresses, readSearch, type Search } from "./names-files.js";
 
-/** ms that a name server has for its first answer; the second round allows more. */
+/** ms that a name server has for its first response; the second round allows more. */
 const SERVER_TIMEOUT_MS = 400;
 const ROUNDS = 2;
 /** ms for a look-up, whatever the number of name servers. */
 const LOOKUP_TIMEOUT_MS = 4000;
-/** ms for which an answer, or a failure, stays valid. */
+/** ms for which a response, or a failure, stays valid. */
 const LIFETIME_MS = 1000;
 /** ms to wait for the addresses of the other family once those of one have arrived (RFC 8305, 3). */
 const OTHER_FAMILY_MS = 50;
@@ -44,7 +44,7 @@ export interface NamesOptions {
 
 interface Known {
   /** The newest look-up; it never rejects. */
-  readonly answer: Promise<readonly LookupAddress[] | NameError>;
+  readonly response: Promise<readonly LookupAddress[] | NameError>;
   /** Until when that is valid, on the monotonic clock; infinite during the look-up. */
   until: number;
   /** The name's last addresses. */
@@ -90,7 +90,7 @@ export class Names {
   async find(host: string): Promise<readonly LookupAddress[]> {
     const family = isIP(host);
     if (family !== 0) return [{ address: host, family }];
-    const found = await this.#recall(host).answer;
+    const found = await this.#recall(host).response;
     const seen = this.#options.seenAt?.(host);
     const known = found instanceof NameError ? [] : found;
     if (seen !== undefined && known.every(({ address }) => address !== seen)) {
@@ -110,12 +110,12 @@ export class Names {
     const earlier = this.#known.get(host);
     if (earlier !== undefined && performance.now() < earlier.until) return earlier;
     const last = earlier?.last ?? [];
-    const answer = this.#look(host, last).then((found) => {
+    const response = this.#look(host, last).then((found) => {
       known.until = performance.now() + LIFETIME_MS;
       if (!(found instanceof NameError)) known.last = found;
       return found;
     });
-    const known: Known = { answer, until: Number.POSITIVE_INFINITY, last };
+    const known: Known = { response, until: Number.POSITIVE_INFINITY, last };
     this.#known.delete(host);
     this.#known.set(host, known);
     const [oldest = host] = this.#known.keys();
@@ -142,8 +142,8 @@ export class Names {
       // Tries all at once, and returns the first in order that exists.
       const asked = candidatesOf(host, search).map((name) => askFamilies(resolver, name));
       let problem = "ENOTFOUND";
-      for (const answer of asked) {
-        const found = await answer;
+      for (const response of asked) {
+        const found = await response;
         if (typeof found !== "string") return found;
         if (!isMissing(found)) problem = found;
       }
@@ -161,11 +161,11 @@ async function askFamilies(resolver: Resolver, name: string): Promise<readonly L
   const found: LookupAddress[] = [];
   const problems: string[] = [];
   const families = [
-    { family: 4, answer: resolver.resolve4(name) },
-    { family: 6, answer: resolver.resolve6(name) },
-  ].map(async ({ answer, family }) => {
+    { family: 4, response: resolver.resolve4(name) },
+    { family: 6, response: resolver.resolve6(name) },
+  ].map(async ({ response, family }) => {
     try {
-      for (const address of await answer) found.push({ address, family });
+      for (const address of await response) found.push({ address, family });
     } catch (error) {
       problems.push(error instanceof Error && "code" in error ? String(error.code) : "EUNKNOWN");
     }

@@ -19,7 +19,7 @@ export interface Outcome<Trace> {
 }
 
 /** Yields traces to replay, one after the other. */
-export type Search<Trace, Answer = void> = Generator<Trace, Answer, Outcome<Trace>>;
+export type Search<Trace, Reply = void> = Generator<Trace, Reply, Outcome<Trace>>;
 
 export interface Shrunk<Trace> {
   readonly trace: Trace;
@@ -31,9 +31,9 @@ export interface Shrunk<Trace> {
 
 export interface DeltaDebuggingOptions {
   /** What all replays together may cost. */
-  readonly mostCost: number;
+  readonly maxCost: number;
   /** Longest trace of which all pairs of parts are tried. */
-  readonly mostPaired: number;
+  readonly maxPaired: number;
   /** Receives the number of remaining parts. */
   readonly onProgress?: ((parts: number, replays: number) => void) | undefined;
 }
@@ -73,7 +73,7 @@ export abstract class DeltaDebugging<Trace extends { readonly rule: string | nul
   }
 
   protected get isSpent(): boolean {
-    return this.#cost >= this.options.mostCost;
+    return this.#cost >= this.options.maxCost;
   }
 
   /** Continues with a candidate's result if it breaks the same rule and is not longer than allowed. */
@@ -130,7 +130,7 @@ export abstract class DeltaDebugging<Trace extends { readonly rule: string | nul
   /** Removes two parts that only make sense together. Returns whether there were any. */
   protected *leaveOutPairs(): Search<Trace, boolean> {
     const { length } = this;
-    if (length > this.options.mostPaired) return false;
+    if (length > this.options.maxPaired) return false;
     for (let first = 0; first < length; first++) {
       for (let second = first + 1; second < length && !this.isSpent; second++) {
         if (yield* this.leaveOut((_, at) => at !== first && at !== second)) return true;
@@ -141,13 +141,13 @@ export abstract class DeltaDebugging<Trace extends { readonly rule: string | nul
 }
 
 /** Takes a search to its end. */
-export function answer<Trace>(search: Search<Trace>, replay: (candidate: Trace) => Outcome<Trace>): void {
+export function runSearch<Trace>(search: Search<Trace>, replay: (candidate: Trace) => Outcome<Trace>): void {
   let asked = search.next();
   while (asked.done !== true) asked = search.next(replay(asked.value));
 }
 
 /** Takes a search to its end. */
-export async function answerLater<Trace>(
+export async function runSearchAsync<Trace>(
   search: Search<Trace>,
   replay: (candidate: Trace) => Promise<Outcome<Trace>>,
 ): Promise<void> {

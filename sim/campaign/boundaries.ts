@@ -4,7 +4,7 @@
  * faults stop, and the cluster must recover. Every rule is checked all the time.
  *
  * A random crash happens between two flushes, or after a random number of effects (the fault "boundary"). Here, no
- * boundary is left out. What the disk keeps of the writes under way is random for each: usually nothing, otherwise
+ * boundary is left out. What the disk keeps of the writes in flight is random for each: usually nothing, otherwise
  * all or a part.
  *
  * A run of S steps costs S * S / 2 steps for each boundary of a step, because each crash starts from the beginning; a
@@ -32,14 +32,14 @@ export const DENSE_WEIGHTS: Weights = { ...WEIGHTS, snapshot: 40, time: 90, memb
 const MAX_FAILURES = 8;
 /** If a kind of effect occurs in at most this many flushes, none of them is left out. */
 const FEW = 8;
-/** How many of the writes under way a disk keeps if it keeps some, exclusive, and how many entries of the next one. */
+/** How many of the writes in flight a disk keeps if it keeps some, exclusive, and how many entries of the next one. */
 const MAX_KEPT = 4;
 const MAX_TORN = 4;
-/** Stands for all writes under way. */
+/** Stands for all writes in flight. */
 const ALL = 1 << 16;
 
 export interface BoundaryOptions extends Omit<SimulationOptions, "liveness" | "tap"> {
-  readonly mostFailures?: number;
+  readonly maxFailures?: number;
   /**
    * Tries only the boundaries of every n-th flush, and of the first few with each kind of effect. By default it tries
    * all.
@@ -87,7 +87,7 @@ export interface BoundaryReport {
 /** Tries all boundaries of a run.
  * @throws {SimulationError} when an option is out of range */
 export function tryBoundaries(options: BoundaryOptions): BoundaryReport {
-  const { core = new V8Core(), every = 1, mostFailures = MAX_FAILURES, onProgress, ...run } = options;
+  const { core = new V8Core(), every = 1, maxFailures = MAX_FAILURES, onProgress, ...run } = options;
   const { result, trace } = recordRun({ weights: DENSE_WEIGHTS, ...run, core, liveness: true });
   const report: BoundaryReport = {
     ...{ seed: result.seed, core: core.sha256, steps: trace.steps.length },
@@ -102,10 +102,10 @@ export function tryBoundaries(options: BoundaryOptions): BoundaryReport {
   const search = new Search(trace, core, report);
   for (const flush of pick(flushesOf(trace, core), every)) {
     report.flushes++;
-    for (let count = 0; count <= flush.effects && report.failures.length < mostFailures; count++) {
+    for (let count = 0; count <= flush.effects && report.failures.length < maxFailures; count++) {
       search.dieAt(flush, count);
     }
-    if (report.failures.length >= mostFailures) break;
+    if (report.failures.length >= maxFailures) break;
     onProgress?.(flush.step, report);
   }
   return report;

@@ -44,7 +44,7 @@ export function coreSimulator(open: () => CoreUnderTest, allowed: readonly strin
       return late === null ? null : { ...late, timedSeed: timed.seed };
     },
     record: (seed) => withCore((core) => recordRun({ ...drawSwarm(seed), core }).trace),
-    shrink: (trace) => withCore((core) => shrinkTrace(trace, core, { mostActions: SHRINKING }).trace),
+    shrink: (trace) => withCore((core) => shrinkTrace(trace, core, { maxActions: SHRINKING }).trace),
     draw: (trace) => withCore((core) => drawTrace(trace, core)),
     lengthOf: ({ steps }) => steps.length,
     format: formatTrace,

@@ -200,7 +200,7 @@ const MIXES = {
     ],
     steps: 6000,
   },
-  /** Snapshots of many chunks, which are lost and late, like their answers. Newer snapshots come in the middle, and
+  /** Snapshots of many chunks, which are lost and late, like their responses. Newer snapshots come in the middle, and
    * some followers already have what they are sent. */
   chunks: {
     faults: ["snapshot", "unreachable", "delay", "reorder", "drop"],

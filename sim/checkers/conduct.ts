@@ -32,9 +32,9 @@ export class PreVote {
  * Loyalty (thesis 4.2.3): a node that heard from a leader less than an election timeout ago, by its own clock,
  * neither adopts the term of a candidate nor grants it a pre-vote, unless the leader itself is transferring its
  * leadership. A node that has just started is loyal too: it may have heard from a leader before, and a lease may rest
- * on its answer.
+ * on its response.
  *
- * An answer may leave later than the request came, with other messages in between. A pre-vote answers the latest
+ * A response may leave later than the request came, with other messages in between. A pre-vote answers the latest
  * request of its candidate, so it is judged by when that one came.
  */
 export class Loyalty {

@@ -1,6 +1,6 @@
 /**
  * Exactly once (thesis 6.3): a command of a session is applied at one position of the log, however often the log
- * contains it, and each repetition gets the first answer. This is judged by what state machines do: for every entry
+ * contains it, and each repetition gets the first response. This is judged by what state machines do: for every entry
  * on every node, whether the command reached the machine inside the sessions, and what was answered.
  *
  * A node that restarts applies the same positions again, and must get the same results as the others. So a node that
@@ -21,7 +21,7 @@ export interface CommandName {
 /** The result of an entry. */
 interface Outcome {
   readonly executed: boolean;
-  readonly answer: string;
+  readonly response: string;
 }
 
 /** The one position at which a command was applied. */
@@ -41,16 +41,16 @@ export class ExactlyOnce {
    * A node got a result for an entry with a command; `executed` says whether the machine inside the sessions received
    * it.
    */
-  takes(node: number, index: number, command: CommandName, executed: boolean, answer: SessionAnswer<number>): void {
-    const told = describe(answer);
+  takes(node: number, index: number, command: CommandName, executed: boolean, response: SessionAnswer<number>): void {
+    const told = describe(response);
     const known = this.#outcomes.get(index);
-    if (known === undefined) this.#outcomes.set(index, { executed, answer: told });
-    else if (known.executed !== executed || known.answer !== told) {
+    if (known === undefined) this.#outcomes.set(index, { executed, response: told });
+    else if (known.executed !== executed || known.response !== told) {
       const others = `others ${describeOutcome(known)}`;
-      this.report(RULE, `node ${node} ${describeOutcome({ executed, answer: told })} at ${index}, and ${others}`);
+      this.report(RULE, `node ${node} ${describeOutcome({ executed, response: told })} at ${index}, and ${others}`);
     }
-    if (executed) this.#executes(node, index, command, answer);
-    else if (answer.kind === "applied") this.#repeats(node, command, answer.result);
+    if (executed) this.#executes(node, index, command, response);
+    else if (response.kind === "applied") this.#repeats(node, command, response.result);
   }
 
   /** A client received a result. */
@@ -61,13 +61,13 @@ export class ExactlyOnce {
     this.report(RULE, `${describeCommand(command)} is answered with ${result}, and ${was}`);
   }
 
-  #executes(node: number, index: number, command: CommandName, answer: SessionAnswer<number>): void {
-    if (answer.kind !== "applied" || answer.replayed) {
-      this.report(RULE, `node ${node} applies ${describeCommand(command)} and answers ${describe(answer)}`);
+  #executes(node: number, index: number, command: CommandName, response: SessionAnswer<number>): void {
+    if (response.kind !== "applied" || response.replayed) {
+      this.report(RULE, `node ${node} applies ${describeCommand(command)} and answers ${describe(response)}`);
     }
     const name = nameOf(command);
     const known = this.#executions.get(name);
-    if (known === undefined) this.#executions.set(name, { index, result: answer.result });
+    if (known === undefined) this.#executions.set(name, { index, result: response.result });
     else if (known.index !== index) {
       this.report(RULE, `node ${node} applies ${describeCommand(command)} at ${index}, and it was at ${known.index}`);
     }
@@ -89,11 +89,11 @@ function describeCommand({ sequence, session }: CommandName): string {
   return `sequence ${sequence} of session ${session}`;
 }
 
-function describe(answer: SessionAnswer<number>): string {
-  if (answer.kind === "refused") return answer.refusal;
-  return "result" in answer ? `${answer.result}` : answer.kind;
+function describe(response: SessionAnswer<number>): string {
+  if (response.kind === "refused") return response.refusal;
+  return "result" in response ? `${response.result}` : response.kind;
 }
 
-function describeOutcome({ answer, executed }: Outcome): string {
-  return `${executed ? "applies the command" : "does not apply the command"} and answers ${answer}`;
+function describeOutcome({ response, executed }: Outcome): string {
+  return `${executed ? "applies the command" : "does not apply the command"} and answers ${response}`;
 }

@@ -2,7 +2,7 @@
  * Client histories: what the clients of a replicated register requested, what they were answered, and in which order
  * these events happened. Whoever drives the clients records a history, and the linearizability checker judges it.
  *
- * Time is the order of events: each event gets the next integer. An operation without an answer is "unknown": it may
+ * Time is the order of events: each event gets the next integer. An operation without a response is "unknown": it may
  * take effect at any time after its invocation, or never. "failed" is a promise that it never takes effect. A
  * recorder grows by one record per operation, so the run that it records limits its size.
  */
@@ -23,7 +23,7 @@ export type Call =
 /** What a client is answered: the value for a read, whether a cas took place, null for a write or a delete. */
 export type Result = Value | boolean;
 
-/** How a call ended. `returned` is the event number of the answer; null when none came. */
+/** How a call ended. `returned` is the event number of the response; null when none came. */
 export type Completion =
   | { readonly outcome: "ok"; readonly returned: number; readonly result: Result }
   | { readonly outcome: "failed" | "unknown"; readonly returned: number | null };

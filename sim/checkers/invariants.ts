@@ -359,7 +359,7 @@ export class SnapshotsAgree {
 }
 
 /**
- * Reads: the answer to a read reflects everything that was committed when it was requested. Each read is answered or
+ * Reads: the response to a read reflects everything that was committed when it was requested. Each read is answered or
  * refused once.
  */
 export class LinearizableReads {

@@ -1,4 +1,4 @@
-/** `metalraft sim --campaign`: as many seeds as fit the time, a report, and a folder with the failures. */
+/** `metalraft sim --campaign`: as many seeds as fit the time, a report, and a directory with the failures. */
 
 import type { Command } from "#included/commander";
 import { positiveNumber, wholeNumber } from "../../host/cli/flags/flags.js";
@@ -15,7 +15,7 @@ const SEEDS_PER_SHARE = 10_000_000_000;
 /** So many runs reach every rare path. */
 export const SUFFICIENT_RUNS = 6000;
 const DEFAULT_MINUTES = 1;
-const DEFAULT_FOLDER = "sim-failures";
+const DEFAULT_DIRECTORY = "sim-failures";
 
 /** Adds the flags that only a campaign has. */
 export function campaignOptions(command: Command): Command {
@@ -35,7 +35,7 @@ export function campaignOptions(command: Command): Command {
       share,
       0,
     )
-    .option("--out <folder>", "folder for the failures of a campaign", DEFAULT_FOLDER)
+    .option("--out <folder>", "folder for the failures of a campaign", DEFAULT_DIRECTORY)
     .option(
       "--allow <rules>",
       "rules that a campaign may break, separated by commas: it only counts these runs",

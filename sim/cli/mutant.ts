@@ -51,6 +51,6 @@ async function compileMutant(name: string, directory: string): Promise<string> {
   const { compileQuickly, inWorkshop } = await import("../mutants/workshop.js");
   const file = join(directory, `${name}.wasm`);
   mkdirSync(directory, { recursive: true });
-  await inWorkshop(async (folder) => copyFileSync(await compileQuickly(folder, root, mutant), file));
+  await inWorkshop(async (dir) => copyFileSync(await compileQuickly(dir, root, mutant), file));
   return file;
 }

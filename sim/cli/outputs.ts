@@ -15,7 +15,7 @@ export function expectWritable(file: string): void {
   try {
     const found = statSync(file, { throwIfNoEntry: false });
     if (found?.isDirectory() === true) throw new UsageError(`${file} is a folder: give the name of a file to write`);
-    // With a slash at the end, a file does not pass for a folder.
+    // With a slash at the end, a file does not pass for a directory.
     if (found === undefined) place = `${dirname(file)}/`;
     accessSync(place, constants.W_OK);
   } catch (error) {

@@ -3,7 +3,7 @@
 import { type Command, Option } from "#included/commander";
 import { wholeNumber } from "../../host/cli/flags/flags.js";
 import { say, sayJson, tell, UsageError } from "../../host/cli/process/output.js";
-import { makeTemporaryFolder, removeTemporary } from "../../host/cli/process/temporary-folder.js";
+import { makeTemporaryDirectory, removeTemporary } from "../../host/cli/process/temporary-folder.js";
 import { type FaultMix, formatFaultMix } from "../index.js";
 import {
   MOST_REAL_TIME_NODES,
@@ -45,7 +45,7 @@ export async function runInRealTime(flags: RealTimeFlags): Promise<void> {
   if (nodes > MOST_REAL_TIME_NODES)
     throw new UsageError(`a run in real time has at most ${MOST_REAL_TIME_NODES} nodes`);
   const mix = faultsOf(flags.faults);
-  const folder = makeTemporaryFolder("real-time");
+  const directory = makeTemporaryDirectory("real-time");
   const progress = new Progress();
   try {
     const result = await runRealTime({
@@ -53,7 +53,7 @@ export async function runInRealTime(flags: RealTimeFlags): Promise<void> {
       seconds,
       transport,
       seed,
-      folder,
+      folder: directory,
       faults: mix,
       core: moduleOf(flags.core),
       onProgress: (answered) => progress.update(progress.elapsed / (seconds * 1000), `${answered} operations answered`),
@@ -64,7 +64,7 @@ export async function runInRealTime(flags: RealTimeFlags): Promise<void> {
     if (result.explanation !== null) tell(`the answers that clients got are not linearizable: ${result.explanation}`);
     if (result.violations > 0 || !result.linearizable) process.exitCode = 1;
   } finally {
-    removeTemporary(folder);
+    removeTemporary(directory);
   }
 }
 

@@ -33,7 +33,7 @@ export async function readReports<Schema extends v.GenericSchema>(
   });
 }
 
-/** Whether a text is one report over several lines, as a campaign writes it into its folder. */
+/** Whether a text is one report over several lines, as a campaign writes it into its directory. */
 function isJson(text: string): boolean {
   try {
     return typeof JSON.parse(text) === "object";

@@ -1,7 +1,7 @@
 /**
  * The session client of the host world and of runs in real time: commands in a session and under idempotency keys. It
- * repeats a command until it gets an answer. The machine must apply the command once, and always answer with that
- * result. The answers are checked here.
+ * repeats a command until it gets a response. The machine must apply the command once, and always answer with that
+ * result. The responses are checked here.
  */
 
 import { isDeepStrictEqual } from "node:util";
@@ -35,7 +35,7 @@ export interface SessionCounts {
    * often on another node. */
   retried: number;
   moved: number;
-  /** Writes that had already been applied when they were proposed again: the answer is the stored one. */
+  /** Writes that had already been applied when they were proposed again: the response is the stored one. */
   replayed: number;
   /** Writes that were answered, and sent again later. */
   repeated: number;
@@ -78,7 +78,7 @@ export interface SessionClientOptions {
 }
 
 type InEnvelope = Extract<KvResult, { readonly kind: "session" }>;
-type Refusal = Extract<InEnvelope["answer"], { readonly kind: "refused" }>;
+type Rejection = Extract<InEnvelope["response"], { readonly kind: "refused" }>;
 
 /** The result of a command in an envelope. */
 export type Enveloped = Outcome<KvStoreResult> & { readonly envelope: Uint8Array };
@@ -108,13 +108,13 @@ export class SessionClient {
     const { counts, isKept } = this.#options;
     const outcome = await this.#insist(encodeEnvelope({ kind: "register", time: this.#options.now() }));
     if (outcome.kind !== "ok") return false;
-    const { answer, index } = outcome.value;
-    if (isKept && answer.kind === "registered" && answer.session === index) {
+    const { response, index } = outcome.value;
+    if (isKept && response.kind === "registered" && response.session === index) {
       this.#session = new ClientSession(index);
       counts.opened++;
       if (++this.#registrations > 1) counts.reopened++;
-    } else if (!isKept && answer.kind === "refused" && answer.refusal === "no sessions") counts.refused++;
-    else this.#violate("sessions", `registers at index ${index}, and is answered ${JSON.stringify(answer)}`);
+    } else if (!isKept && response.kind === "refused" && response.refusal === "no sessions") counts.refused++;
+    else this.#violate("sessions", `registers at index ${index}, and is answered ${JSON.stringify(response)}`);
     return this.isOpen;
   }
 
@@ -124,11 +124,11 @@ export class SessionClient {
     this.#session = undefined;
     const outcome = await this.#insist(session.close(this.#options.now()));
     if (outcome.kind !== "ok") return;
-    const { answer } = outcome.value;
+    const { response } = outcome.value;
     // It may have expired, or an earlier attempt may have closed it.
-    const isGone = answer.kind === "refused" && answer.refusal === "unknown session";
-    if (isGone || (answer.kind === "closed" && answer.session === session.id)) this.#options.counts.closed++;
-    else this.#violate("sessions", `closes session ${session.id}, and is answered ${JSON.stringify(answer)}`);
+    const isGone = response.kind === "refused" && response.refusal === "unknown session";
+    if (isGone || (response.kind === "closed" && response.session === session.id)) this.#options.counts.closed++;
+    else this.#violate("sessions", `closes session ${session.id}, and is answered ${JSON.stringify(response)}`);
   }
 
   /** The cluster was recovered with its log up to an index. The session is gone, and so are later commands. */
@@ -159,7 +159,7 @@ export class SessionClient {
 
   /**
    * Repeats one of the newest answered commands, like a message that was delayed for long. The only allowed results are
-   * the same answer, or a refusal because it was acknowledged or its session no longer exists.
+   * the same response, or a rejection because it was acknowledged or its session no longer exists.
    * @param draw returns a number below its bound
    */
   async repeat(draw: (bound: number) => number): Promise<void> {
@@ -169,12 +169,13 @@ export class SessionClient {
     const outcome = await this.#insist(envelope);
     if (outcome.kind !== "ok") return;
     this.#options.counts.repeated++;
-    const { answer, index: at } = outcome.value;
-    const isRefused = answer.kind === "refused" && ["already acknowledged", "unknown session"].includes(answer.refusal);
-    const isSame = answer.kind === "applied" && answer.replayed && isDeepStrictEqual(answer.result, result);
-    if (isRefused) this.#options.probe?.(`repeated: ${answer.refusal}`);
+    const { response, index: at } = outcome.value;
+    const isRefused =
+      response.kind === "refused" && ["already acknowledged", "unknown session"].includes(response.refusal);
+    const isSame = response.kind === "applied" && response.replayed && isDeepStrictEqual(response.result, result);
+    if (isRefused) this.#options.probe?.(`repeated: ${response.refusal}`);
     else if (!isSame) {
-      const what = `has its command of index ${result.index} come again at ${at}, and is answered ${JSON.stringify(answer)}`;
+      const what = `has its command of index ${result.index} come again at ${at}, and is answered ${JSON.stringify(response)}`;
       this.#violate("exactly once", what);
     }
   }
@@ -183,24 +184,24 @@ export class SessionClient {
   #resultOf(outcome: Insisted<InEnvelope>): Outcome<KvStoreResult> {
     if (outcome.kind !== "ok") return outcome;
     const { isUncertain, value } = outcome;
-    const { answer } = value;
-    if (answer.kind === "refused") {
-      this.#refused(answer);
+    const { response } = value;
+    if (response.kind === "refused") {
+      this.#refused(response);
       return { kind: isUncertain ? "unknown" : "failed" };
     }
-    if (answer.kind !== "applied") return this.#contradicted(answer.kind);
+    if (response.kind !== "applied") return this.#contradicted(response.kind);
     const { counts, isKept } = this.#options;
     if (!isKept) this.#violate("sessions", "has an answer kept, where none are");
-    if (answer.replayed) {
+    if (response.replayed) {
       counts.replayed++;
       this.#options.probe?.("answers given again");
     }
-    if (answer.replayed && !isUncertain) this.#violate("answers", "asked once, and is answered as if it had before");
-    return { kind: "ok", value: answer.result };
+    if (response.replayed && !isUncertain) this.#violate("answers", "asked once, and is answered as if it had before");
+    return { kind: "ok", value: response.result };
   }
 
   /** An expired session no longer exists; a full table has room again after some time. */
-  #refused({ reason, refusal }: Refusal): void {
+  #refused({ reason, refusal }: Rejection): void {
     this.#options.counts.refused++;
     this.#options.probe?.(`refused: ${refusal}`);
     if (refusal === "unknown session") this.#session = undefined;

@@ -14,7 +14,7 @@ import type { Step, Tap } from "./step.js";
 import type { WorldCounts } from "./world-counts.js";
 
 /** The rule that a malformed message, or one of another version, does nothing. */
-const REFUSALS = "malformed messages are refused";
+const ERRORS = "malformed messages are refused";
 
 /** What the actions need of their world besides its nodes and its network. */
 interface ActedOnWorld extends Cluster {
@@ -122,11 +122,11 @@ export class MessageActions {
     const status = node.receive(envelope);
     const { state } = node.core;
     if (status >= 0)
-      this.world.report(REFUSALS, `node ${node.id} takes a message that it should refuse, with status ${status}`);
+      this.world.report(ERRORS, `node ${node.id} takes a message that it should refuse, with status ${status}`);
     for (const field of Object.keys(before) as (keyof CoreState)[]) {
       if (state[field] === before[field]) continue;
       this.world.report(
-        REFUSALS,
+        ERRORS,
         `node ${node.id} changes ${field} from ${before[field]} to ${state[field]} by what it refuses`,
       );
     }

@@ -218,9 +218,14 @@ export class Network {
   }
 
   /** All messages in flight, in the order of sending. */
-  underWay(): Envelope[] {
+  inFlight(): Envelope[] {
     const all = [...this.#links.flatMap((link) => link.messages), ...this.heldUp];
     return all.sort((a, b) => a.serial - b.serial);
+  }
+
+  /** @deprecated Use {@link inFlight}. */
+  underWay(): Envelope[] {
+    return this.inFlight();
   }
 
   /** Whether a hindered link accepts a message. */

@@ -14,7 +14,7 @@ import { SessionRegisterMachine } from "./clients/session-machine.js";
 import { type Draw, type Fault, RARER_FAULTS, USUAL_FAULTS, WEIGHTS, type Weights } from "./faults/faults.js";
 import { World } from "./world.js";
 
-/** Number of clients in a run; each waits for its answer before its next request. */
+/** Number of clients in a run; each waits for its response before its next request. */
 const CLIENTS = 32;
 
 /** A window and messages so small that every limit is reached all the time. */

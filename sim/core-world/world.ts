@@ -106,7 +106,7 @@ export class World extends Cluster {
 
   /**
    * @param step the step that this proposal is part of, for the trace
-   * @param onStatus called with the answer before the flush
+   * @param onStatus called with the response before the flush
    */
   propose(node: SimNode, command: Uint8Array, step?: Step, onStatus?: (node: SimNode, status: number) => void): number {
     if (this.tap !== null) this.note(step ?? { do: "COMMAND", node: node.id, payload: toText(command) });

@@ -28,7 +28,7 @@ export const HOW_TO_BUILD = "node host/tools/firmware.mjs";
 const PLACES = ["../../build/firmware", "../../../build/firmware"];
 
 interface Process {
-  /** Folder of build/firmware/. */
+  /** Directory of build/firmware/. */
   readonly folder: string;
   readonly image: string;
   readonly command: (image: string) => Command;
@@ -65,10 +65,10 @@ export const ENGINES: readonly EngineName[] = [
   "rv32-wasm2c",
 ];
 
-/** The path of an image in a folder of build/firmware/; undefined when it was not built, or built with another core than the
+/** The path of an image in a directory of build/firmware/; undefined when it was not built, or built with another core than the
  * shipped one. */
-export function firmwareImage({ folder, image }: Pick<Process, "folder" | "image">): string | undefined {
-  const paths = PLACES.map((place) => fileURLToPath(new URL(`${place}/${folder}/${image}`, import.meta.url)));
+export function firmwareImage({ folder: directory, image }: Pick<Process, "folder" | "image">): string | undefined {
+  const paths = PLACES.map((place) => fileURLToPath(new URL(`${place}/${directory}/${image}`, import.meta.url)));
   const path = paths.find((found) => existsSync(found));
   if (path === undefined) return undefined;
   const digest = join(dirname(path), "module.sha256");

@@ -96,39 +96,39 @@ class WasmNode implements NodeUnderTest {
       const to = node.instance.words;
       const from = message.words;
       for (let at = node.inbox >>> 2, i = 0; i < length >>> 2; i++) to[at + i] = from[i] as number;
-      return this.#answer(node.receiveInbox(now, length));
+      return this.#respond(node.receiveInbox(now, length));
     }
-    return this.#answer(node.receive(now, message.bytes.subarray(0, length)));
+    return this.#respond(node.receive(now, message.bytes.subarray(0, length)));
   }
   timer(now: number, kind: number): number {
-    return this.#answer(this.#node.timer(now, kind));
+    return this.#respond(this.#node.timer(now, kind));
   }
   propose(command: Uint8Array): number {
-    return this.#answer(this.#node.propose(command));
+    return this.#respond(this.#node.propose(command));
   }
   durableUpTo(index: number, term: number): number {
-    return this.#answer(this.#node.durableUpTo(index, term));
+    return this.#respond(this.#node.durableUpTo(index, term));
   }
   unreachable(peer: number): number {
-    return this.#answer(this.#node.unreachable(peer));
+    return this.#respond(this.#node.unreachable(peer));
   }
   read(now: number, kind: number): number {
-    return this.#answer(this.#node.read(now, kind));
+    return this.#respond(this.#node.read(now, kind));
   }
   reconfigure(configuration: Uint8Array, force?: boolean): number {
-    return this.#answer(this.#node.reconfigure(configuration, force));
+    return this.#respond(this.#node.reconfigure(configuration, force));
   }
   transfer(now: number, target: number): number {
-    return this.#answer(this.#node.transfer(now, target));
+    return this.#respond(this.#node.transfer(now, target));
   }
   snapshot(index: number, term: number, configuration: Uint8Array): number {
-    return this.#answer(this.#node.snapshot(index, term, configuration));
+    return this.#respond(this.#node.snapshot(index, term, configuration));
   }
   snapshotFailed(): number {
-    return this.#answer(this.#node.snapshotFailed());
+    return this.#respond(this.#node.snapshotFailed());
   }
   flush(now: number): number {
-    return this.#answer(this.#node.flush(now));
+    return this.#respond(this.#node.flush(now));
   }
 
   configuration(): Uint8Array {
@@ -147,7 +147,7 @@ class WasmNode implements NodeUnderTest {
     this.#node.release();
   }
 
-  #answer(status: number): number {
+  #respond(status: number): number {
     this.#refresh();
     return status;
   }

@@ -23,7 +23,7 @@ export type Action =
   /** The links between two nodes. */
   | { readonly do: "cut" | "heal"; readonly from: number; readonly to: number }
   | { readonly do: "heal all" }
-  /** Links heal, nodes restart, and all that is under way is done: then somebody has to lead, and to answer. */
+  /** Links heal, nodes restart, and all that is in flight is done: then somebody has to lead, and to answer. */
   | { readonly do: "recover" }
   | { readonly do: "transfer"; readonly node: number; readonly target: number }
   /** The disk says that all is safe that was written, although it is not. */

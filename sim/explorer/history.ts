@@ -54,9 +54,9 @@ export const NodeColumn = {
   /** When its timers fire, in the world's true time; UNARMED if they do not. */
   ELECTION: 13,
   HEARTBEAT: 14,
-  /** Writes under way to the disk. */
+  /** Writes in flight to the disk. */
   WRITES: 15,
-  /** Reads that wait for their answer. */
+  /** Reads that wait for their response. */
   READS: 16,
   TRANSFER: 17,
   /** Status code with which its core stopped; 0 while it works. */
@@ -106,7 +106,7 @@ export const MessageColumn = {
 
 /** What became of a message. */
 export const Fate = {
-  UNDER_WAY: 0,
+  IN_FLIGHT: 0,
   DELIVERED: 1,
   /** Its receiver was down. */
   UNHEARD: 2,
@@ -121,7 +121,7 @@ export const Fate = {
 export const LinkColumn = { SINCE: 0, FROM: 1, TO: 2, STATE: 3, size: 4 } as const;
 export const LinkState = { WELL: 0, HINDERED: 1, CUT: 2 } as const;
 
-/** Positions from one list of the messages under way to the next. */
+/** Positions from one list of the messages in flight to the next. */
 export const LIST_EVERY = 256;
 
 /** How a run ended that broke a rule. */
@@ -216,12 +216,12 @@ export class History {
   }
 
   /** Numbers of the messages that are neither delivered nor lost at a position, oldest first. */
-  underWay(position: number): number[] {
+  inFlight(position: number): number[] {
     const list = Math.floor(position / LIST_EVERY);
-    const serials = (this.lists[list] ?? []).filter((serial) => this.#isUnderWay(serial, position));
+    const serials = (this.lists[list] ?? []).filter((serial) => this.#isInFlight(serial, position));
     const first = this.moment(list * LIST_EVERY, Moment.MESSAGES) + 1;
     for (let serial = first; serial <= this.moment(position, Moment.MESSAGES); serial++) {
-      if (this.#isUnderWay(serial, position)) serials.push(serial);
+      if (this.#isInFlight(serial, position)) serials.push(serial);
     }
     return serials;
   }
@@ -247,7 +247,7 @@ export class History {
     return copy;
   }
 
-  #isUnderWay(serial: number, position: number): boolean {
+  #isInFlight(serial: number, position: number): boolean {
     const ended = this.message(serial, MessageColumn.ENDED);
     return ended === 0 || ended > position;
   }
@@ -263,7 +263,7 @@ export class History {
 function forget(messages: Table, row: number, position: number): void {
   if (messages.at(row, MessageColumn.ENDED) > position) {
     messages.set(row, MessageColumn.ENDED, 0);
-    messages.set(row, MessageColumn.FATE, Fate.UNDER_WAY);
+    messages.set(row, MessageColumn.FATE, Fate.IN_FLIGHT);
   }
   for (const column of [MessageColumn.LEFT, MessageColumn.HELD, MessageColumn.FREED]) {
     if (messages.at(row, column) > position) messages.set(row, column, 0);

@@ -66,15 +66,15 @@ export class Line {
     return this.watch(() => this.#replay.take(step)) ?? true;
   }
 
-  /** Takes a step that is followed by a flush. If a client hears an answer in it, all answers are judged. */
+  /** Takes a step that is followed by a flush. If a client hears a response in it, all responses are judged. */
   do(step: Step): boolean {
     const isDone = this.take({ step, hold: false });
-    this.judgeAnswers();
+    this.checkResponses();
     return isDone;
   }
 
   /** All that clients heard has to fit one order of their requests. */
-  judgeAnswers(): void {
+  checkResponses(): void {
     const { clients } = this.run;
     if (this.isOver || clients.answered === this.#judged) return;
     this.#judged = clients.answered;
@@ -87,7 +87,7 @@ export class Line {
   recover(): void {
     for (const node of this.paused) this.pause(node, false);
     if (!this.isOver) this.watch(() => recover(this.run));
-    this.judgeAnswers();
+    this.checkResponses();
   }
 
   /** Acts in the world, and writes down what comes of it; undefined if a rule was broken. */

@@ -166,7 +166,7 @@ export class Recorder implements MessageWatcher {
       history.links.push([history.length, step.from, step.to, state]);
     }
     this.#tell();
-    if (history.length % LIST_EVERY === 0) history.lists[history.length / LIST_EVERY] = this.#underWay();
+    if (history.length % LIST_EVERY === 0) history.lists[history.length / LIST_EVERY] = this.#inFlight();
   }
 
   /** Time that passes tells nothing, nor does a node that looks at its clock and finds that it has heard from its leader. */
@@ -185,8 +185,8 @@ export class Recorder implements MessageWatcher {
     return history.node(node, history.length, column) !== history.node(node, history.length - 1, column);
   }
 
-  #underWay(): number[] {
-    const serials = this.world.network.underWay().map(({ serial }) => serial);
+  #inFlight(): number[] {
+    const serials = this.world.network.inFlight().map(({ serial }) => serial);
     return [...serials, ...this.#waiting.map(({ serial }) => serial)].sort((a, b) => a - b);
   }
 

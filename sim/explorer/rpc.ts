@@ -16,7 +16,7 @@ export type Reply =
   /** The core is there. */
   | { readonly id: 0; readonly core: { readonly sha256: string; readonly bytes: number } };
 
-/** The API as the page sees it: every answer comes later. */
+/** The API as the page sees it: every response comes later. */
 export type Remote = {
   readonly [Name in Method]: (...args: Parameters<Api[Name]>) => Promise<Awaited<ReturnType<Api[Name]>>>;
 };

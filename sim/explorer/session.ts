@@ -227,8 +227,10 @@ function expectLength(steps: number): void {
   throw new Error(`the run has ${has} steps, and this page shows up to ${most}`);
 }
 
-/** What is judged only once a run is over: that the cluster recovers, if that is asked for, and the clients' answers. */
+/**
+ * What is judged only once a run is over: that the cluster recovers, if that is asked for, and the clients' responses.
+ */
 function judgeEnd(line: Line): void {
   if (line.settings.liveness) line.recover();
-  else line.judgeAnswers();
+  else line.checkResponses();
 }

@@ -1,4 +1,7 @@
-/** How the explorer's page is built: a folder of static files that works from any address, and loads nothing from elsewhere. */
+/**
+ * How the explorer's page is built: a directory of static files that works from any address, and loads nothing from
+ * elsewhere.
+ */
 
 import { fileURLToPath } from "node:url";
 import { defineConfig, type Plugin } from "vite";

@@ -22,7 +22,7 @@ async function load(url: string): Promise<Api> {
 
 let api: Promise<Api> | undefined;
 
-async function answer({ args, id, method }: Call): Promise<void> {
+async function respond({ args, id, method }: Call): Promise<void> {
   try {
     if (api === undefined) throw new Error("no core is loaded");
     const ready = await api;
@@ -36,7 +36,7 @@ async function answer({ args, id, method }: Call): Promise<void> {
 /** The first message is the address of the core. */
 self.onmessage = ({ data }: MessageEvent<Call | string>) => {
   if (typeof data !== "string") {
-    void answer(data);
+    void respond(data);
     return;
   }
   api = load(data);

@@ -5,7 +5,7 @@
  */
 
 import { type CoreModule, shippedCore } from "../../host/core/module.js";
-import { answerLater, DeltaDebugging, type Search, type Shrunk } from "../base/delta-debugging.js";
+import { DeltaDebugging, runSearchAsync, type Search, type Shrunk } from "../base/delta-debugging.js";
 import { TraceError } from "../trace/json-lines.js";
 import type { Injection } from "./kernel/script.js";
 import { replayHostTrace } from "./replay.js";
@@ -27,7 +27,7 @@ const MAX_PAIRED = 24;
 
 export interface HostShrinkOptions extends HostCode {
   /** Events that all replays together may use. */
-  readonly mostEvents?: number;
+  readonly maxEvents?: number;
   /** Receives the number of remaining faults. */
   readonly onProgress?: (faults: number, replays: number) => void;
 }
@@ -39,14 +39,14 @@ export interface HostShrinkOptions extends HostCode {
 export async function shrinkHostTrace(
   trace: HostTrace,
   core: CoreModule = shippedCore(),
-  { mostEvents = MAX_EVENTS, onProgress, ...code }: HostShrinkOptions = {},
+  { maxEvents = MAX_EVENTS, onProgress, ...code }: HostShrinkOptions = {},
 ): Promise<Shrunk<HostTrace>> {
   const replay = (candidate: HostTrace) => replayHostTrace(candidate, core, code);
   // From now on, a run ends with the violation.
   const { trace: start } = await replay(trace);
   if (start.rule === null) throw new TraceError("the trace breaks no rule with this core: there is nothing to shrink");
-  const shrinker = new Shrinker(start, { mostCost: mostEvents, mostPaired: MAX_PAIRED, onProgress });
-  await answerLater(shrinker.search(), async (candidate) => {
+  const shrinker = new Shrinker(start, { maxCost: maxEvents, maxPaired: MAX_PAIRED, onProgress });
+  await runSearchAsync(shrinker.search(), async (candidate) => {
     const { result, trace: taken } = await replay(candidate);
     return { trace: taken, cost: result.steps + REPLAY_COST };
   });

@@ -42,7 +42,7 @@ export function hostSimulator(
     },
     shrink: async (trace) => {
       const { application, sabotage = {} } = settingsOf(trace.settings.seed);
-      return (await shrinkHostTrace(trace, core, { application, sabotage, mostEvents: SHRINKING })).trace;
+      return (await shrinkHostTrace(trace, core, { application, sabotage, maxEvents: SHRINKING })).trace;
     },
     draw: (trace) => {
       const { application, sabotage = {} } = settingsOf(trace.settings.seed);

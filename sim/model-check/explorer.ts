@@ -132,7 +132,7 @@ export class Explorer {
   }
 
   /**
-   * Adds to a world all messages that nodes can send without changing their own state. While messages stay under way, a
+   * Adds to a world all messages that nodes can send without changing their own state. While messages stay in flight, a
    * world with more of them can do all that one with fewer can: only the former is kept.
    * @param before a world that this was done to, from which `world` comes by one change
    * @returns a rule that one of these messages breaks, or null
@@ -249,7 +249,7 @@ export class Explorer {
     next[set] = this.sets.add(next[set] as number, message);
   }
 
-  /** Adds a set of messages to those under way to a node; answers whether that changes anything. */
+  /** Adds a set of messages to those in flight to a node; answers whether that changes anything. */
   #unite(world: Int32Array, to: number, told: number): boolean {
     const set = this.#nodes + 1 + to;
     const before = world[set] as number;

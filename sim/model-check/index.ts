@@ -6,10 +6,10 @@ export {
   DEFAULT_OPTIONS,
   MAX_COMMAND,
   MAX_FAULTS,
+  MAX_IN_FLIGHT,
   MAX_JOBS,
   MAX_LOG,
   MAX_TERM,
-  MAX_UNDER_WAY,
   MOST_NODES,
 } from "./options.js";
 export type { Trace } from "./trace.js";

@@ -16,9 +16,9 @@ export const InputKind = {
   QUORUM_LOST: 4,
   /** A client proposes a command. */
   PROPOSE: 5,
-  /** The writes of the oldest flush under way become durable, and the core is told. */
+  /** The writes of the oldest flush in flight become durable, and the core is told. */
   PERSIST: 6,
-  /** Crash and restart; the argument is how many writes under way are kept. */
+  /** Crash and restart; the argument is how many writes in flight are kept. */
   CRASH: 7,
   /** The host reports a member as unreachable; the argument is its id. */
   UNREACHABLE: 8,

@@ -1,4 +1,6 @@
-/** What can happen at a node in a state with a set of messages under way to it: one list for each such pair, made once. */
+/**
+ * What can happen at a node in a state with a set of messages in flight to it: one list for each such pair, made once.
+ */
 
 import { MessageKind } from "../../host/core/abi.js";
 import type { MessageSets, Messages } from "./messages.js";
@@ -15,9 +17,9 @@ export interface Change {
   readonly position: number;
   readonly input: number;
   readonly outcome: Outcome;
-  /** The message that is no longer under way then; 0 if all still are. */
+  /** The message that is no longer in flight then; 0 if all still are. */
   readonly taken: number;
-  /** Whether a message arrives and is still under way, of which the run has a budget. */
+  /** Whether a message arrives and is still in flight, of which the run has a budget. */
   readonly isDuplicate: boolean;
 }
 

@@ -7,8 +7,8 @@ export const MAX_TERM = 15;
 export const MAX_LOG = 12;
 /** Most crashes of a node, and most duplicates: each has a field of a few bits in a world. */
 export const MAX_FAULTS = 15;
-/** Highest bound on flushes under way: with more, no search comes to an end. */
-export const MAX_UNDER_WAY = 15;
+/** Highest bound on flushes in flight: with more, no search comes to an end. */
+export const MAX_IN_FLIGHT = 15;
 /** Longest command, in bytes: an entry of it, with its header of 16, is all that fits into a message. */
 export const MAX_COMMAND = 152;
 /** Most workers. */
@@ -16,7 +16,9 @@ export const MAX_JOBS = 64;
 
 /** How writes become durable. */
 export type StorageMode =
-  /** Each flush's writes at a moment of their own, told to the core then; a crash keeps any prefix of those under way. */
+  /**
+   * Each flush's writes at a moment of their own, told to the core then; a crash keeps any prefix of those in flight.
+   */
   | "async"
   /** Each write before it returns; a crash may come between two. */
   | "sync";
@@ -41,10 +43,10 @@ export interface CheckOptions {
   readonly commandBytes: number;
   /** Crashes with a restart, of each node. */
   readonly crashes: number;
-  /** Times that a message is delivered and stays under way, in a whole run; "any": each message any number of times. */
+  /** Times that a message is delivered and stays in flight, in a whole run; "any": each message any number of times. */
   readonly duplicates: number | "any";
   readonly storage: StorageMode;
-  /** Most flushes of a node whose writes are under way, in "async". */
+  /** Most flushes of a node whose writes are in flight, in "async". */
   readonly underWay: number | "any";
   readonly membership: MembershipMode;
   /** Most changes of membership in a log. */

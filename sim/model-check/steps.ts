@@ -43,7 +43,7 @@ export class Steps {
     this.#selfCheck = selfCheck ? new SelfCheck(this, model, messages, renamings) : null;
   }
 
-  /** All that can happen to a node in a state with a set of messages under way to it. */
+  /** All that can happen to a node in a state with a set of messages in flight to it. */
   moves(local: number, set: number): Move[] {
     const moves: Move[] = [];
     for (const input of this.#inputsOf(local)) this.#addMoves(moves, local, input, 0);

@@ -1,6 +1,6 @@
 /**
  * The words of a world: for each node the number of its state; what is committed; for each node the number of the set of
- * messages under way to it; and what is left of the budgets.
+ * messages in flight to it; and what is left of the budgets.
  */
 
 /** What is committed: the number of a log and above it, in the low bits, the term whose leader committed it. */

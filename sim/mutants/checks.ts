@@ -47,31 +47,32 @@ export interface HuntRuns {
  * Asks one check about a core.
  * @param origin the checkout that hunts
  * @param module the core's path
- * @param folder a folder for reports
+ * @param directory a directory for reports
  */
 export async function askAboutCore(
   check: CoreCheck,
-  { folder, module, origin }: { readonly folder: string; readonly module: string; readonly origin: string },
+  { directory, module, origin }: { readonly directory: string; readonly module: string; readonly origin: string },
   { seeds }: HuntRuns,
 ): Promise<Finding> {
   if (check !== "contract") return huntBy(check, origin, module, seeds);
   const env = { [MODULE_VARIABLE]: module };
-  return runTests({ root: origin, folder, files: ["tests/contract"], env, together: true, limit: LIMITS.contract });
+  return runTests({ root: origin, directory, files: ["tests/contract"], env, together: true, limit: LIMITS.contract });
 }
 
 /**
  * Asks one check about a host.
- * @param folder a checkout made of it
+ * @param directory a checkout made of it
  */
 export async function askAboutHost(
   check: HostCheck,
-  folder: string,
+  directory: string,
   { servers = false, tests }: Pick<HostMutant, "servers" | "tests">,
   { worlds }: HuntRuns,
 ): Promise<Finding> {
-  if (check === "tests") return runTests({ root: folder, folder, files: tests, together: false, limit: LIMITS.tests });
-  const module = join(folder, "build/metalraft.wasm");
-  return servers ? huntBy(check, folder, module, SERVER_RUNS, "servers") : huntBy(check, folder, module, worlds);
+  if (check === "tests")
+    return runTests({ root: directory, directory, files: tests, together: false, limit: LIMITS.tests });
+  const module = join(directory, "build/metalraft.wasm");
+  return servers ? huntBy(check, directory, module, SERVER_RUNS, "servers") : huntBy(check, directory, module, worlds);
 }
 
 async function huntBy(

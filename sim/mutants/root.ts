@@ -8,7 +8,7 @@ import { fileURLToPath } from "node:url";
 const PLACES = ["../../", "../../../"];
 
 /**
- * The folder of a checkout.
+ * The directory of a checkout.
  * @throws {Error} in an installed package, which has no sources
  */
 export function rootOfSources(): string {

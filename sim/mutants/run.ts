@@ -126,13 +126,13 @@ async function ask<C extends CheckName>(
 
 /** @param mutant undefined: the core as it is */
 function huntCore(mutant: Mutant | undefined, origin: string, options: Options): Promise<Map<CheckName, Finding>> {
-  return inWorkshop(async (folder) => {
-    const module = await compileQuickly(folder, origin, mutant);
+  return inWorkshop(async (directory) => {
+    const module = await compileQuickly(directory, origin, mutant);
     if (mutant !== undefined && !options.all && options.checks.length === CHECKS.length) {
-      const glance = await askAboutCore("simulator", { folder, module, origin }, GLANCE);
+      const glance = await askAboutCore("simulator", { directory, module, origin }, GLANCE);
       if (glance.outcome === "caught") return new Map([["simulator", glance]]);
     }
-    return ask(options, CORE_CHECKS, (check) => askAboutCore(check, { folder, module, origin }, options.runs));
+    return ask(options, CORE_CHECKS, (check) => askAboutCore(check, { directory, module, origin }, options.runs));
   });
 }
 
@@ -143,9 +143,9 @@ function huntHost(
   origin: string,
   options: Options,
 ): Promise<Map<CheckName, Finding>> {
-  return inWorkshop(async (folder) => {
-    prepareHosts(folder, origin, mutant);
-    return ask(options, HOST_CHECKS, (check) => askAboutHost(check, folder, { ...mutant, tests }, options.runs));
+  return inWorkshop(async (directory) => {
+    prepareHosts(directory, origin, mutant);
+    return ask(options, HOST_CHECKS, (check) => askAboutHost(check, directory, { ...mutant, tests }, options.runs));
   });
 }
 
@@ -231,7 +231,7 @@ async function hunt(options: Options): Promise<number> {
   });
 }
 
-/** Signals that end the hunt, and with it the processes and folders that it has made. */
+/** Signals that end the hunt, and with it the processes and directories that it has made. */
 const SIGNALS = { SIGINT: 130, SIGTERM: 143 } as const;
 
 /**

@@ -7,10 +7,10 @@ import type { Finding } from "./finding.js";
 import { rootOfSources } from "./root.js";
 
 export interface TestRun {
-  /** The folder of the checkout that is tested. */
+  /** The directory of the checkout that is tested. */
   readonly root: string;
-  /** A folder for the report. */
-  readonly folder: string;
+  /** A directory for the report. */
+  readonly directory: string;
   /** Files, or parts of their paths. */
   readonly files: readonly string[];
   readonly env?: Readonly<Record<string, string>>;
@@ -40,8 +40,8 @@ const APART = ["--pool=forks", "--maxWorkers=1"];
  * Runs tests until the first one fails. A runner that dies, and a failure that is no test's, is undecided.
  * @throws {Error} when there are no tests, or when they cannot be loaded
  */
-export async function runTests({ env, files, folder, limit, root, together }: TestRun): Promise<Finding> {
-  const report = join(folder, "report.json");
+export async function runTests({ env, files, directory, limit, root, together }: TestRun): Promise<Finding> {
+  const report = join(directory, "report.json");
   const vitest = join(rootOfSources(), "node_modules/vitest/vitest.mjs");
   const args = ["run", ...files, "--bail=1", "--reporter=json", `--outputFile=${report}`];
   const options = { cwd: root, limit, ...(env === undefined ? {} : { env }) };

@@ -1,12 +1,13 @@
 /**
- * Folders in which mutants are made. Nothing in the checkout is changed, and what is changed there during a hunt has no
- * influence on it: everything is made from one copy of the checkout, the origin, which is taken when the hunt begins.
+ * Directories in which mutants are made. Nothing in the checkout is changed, and what is changed there during a hunt
+ * has no influence on it: everything is made from one copy of the checkout, the origin, which is taken when the hunt
+ * begins.
  */
 
 import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import ts from "typescript";
-import { makeTemporaryFolder, removeTemporary } from "../../host/cli/process/temporary-folder.js";
+import { makeTemporaryDirectory, removeTemporary } from "../../host/cli/process/temporary-folder.js";
 import { type Ending, runProgram } from "./child.js";
 import { applyMutant, type Mutant } from "./mutant.js";
 import { rootOfSources } from "./root.js";
@@ -34,13 +35,13 @@ const WITHOUT_A_RULE = { METALRAFT_WITHOUT_A_RULE: "1" };
 /** Bound on a compilation, in ms: against hanging. */
 const COMPILE_LIMIT = 300_000;
 
-/** Calls `work` with a temporary folder that is removed afterwards. */
-export async function inWorkshop<T>(work: (folder: string) => Promise<T>): Promise<T> {
-  const folder = makeTemporaryFolder("mutant");
+/** Calls `work` with a temporary directory that is removed afterwards. */
+export async function inWorkshop<T>(work: (directory: string) => Promise<T>): Promise<T> {
+  const directory = makeTemporaryDirectory("mutant");
   try {
-    return await work(folder);
+    return await work(directory);
   } finally {
-    removeTemporary(folder);
+    removeTemporary(directory);
   }
 }
 
@@ -51,17 +52,17 @@ function copy(from: string, to: string, names: readonly string[]): void {
   }
 }
 
-/** Makes a folder the origin of all others. */
-export function takeOrigin(folder: string): void {
-  copy(rootOfSources(), folder, [...CORE_INPUTS, ...HOST_INPUTS, ...OTHERS]);
-  symlinkSync(join(rootOfSources(), PACKAGES), join(folder, PACKAGES));
+/** Makes a directory the origin of all others. */
+export function takeOrigin(directory: string): void {
+  copy(rootOfSources(), directory, [...CORE_INPUTS, ...HOST_INPUTS, ...OTHERS]);
+  symlinkSync(join(rootOfSources(), PACKAGES), join(directory, PACKAGES));
 }
 
 /** @returns the files that changed */
-function patchIn(folder: string, mutant: Mutant): Set<string> {
+function patchIn(directory: string, mutant: Mutant): Set<string> {
   const changed = new Set<string>();
   applyMutant(mutant, (file, change) => {
-    const path = join(folder, file);
+    const path = join(directory, file);
     writeFileSync(path, change(readFileSync(path, "utf8")));
     changed.add(file);
   });
@@ -73,33 +74,33 @@ function patchIn(folder: string, mutant: Mutant): Set<string> {
  * @returns the module's path
  * @throws {Error} when it does not compile
  */
-export async function compileIn(folder: string, origin: string, mutant: Mutant | undefined): Promise<string> {
-  copy(origin, folder, CORE_INPUTS);
-  if (mutant !== undefined) patchIn(folder, mutant);
-  mkdirSync(join(folder, "build"));
+export async function compileIn(directory: string, origin: string, mutant: Mutant | undefined): Promise<string> {
+  copy(origin, directory, CORE_INPUTS);
+  if (mutant !== undefined) patchIn(directory, mutant);
+  mkdirSync(join(directory, "build"));
   const asc = join(rootOfSources(), PACKAGES, "assemblyscript/bin/asc.js");
   const ending = await runProgram([asc, "--target", "release", "--transform", "./assembly/out-of-line.mjs"], {
-    cwd: folder,
+    cwd: directory,
     env: mutant === undefined ? {} : WITHOUT_A_RULE,
     limit: COMPILE_LIMIT,
   });
   requireSuccess(ending, mutant);
-  return join(folder, "build/metalraft.wasm");
+  return join(directory, "build/metalraft.wasm");
 }
 
 /**
  * Like `compileIn`, but in this process and without the optimizer, which takes nine tenths of the time. The module behaves the same,
  * and is too large to ship.
  */
-export async function compileQuickly(folder: string, origin: string, mutant: Mutant | undefined): Promise<string> {
-  copy(origin, folder, CORE_INPUTS);
-  if (mutant !== undefined) patchIn(folder, mutant);
+export async function compileQuickly(directory: string, origin: string, mutant: Mutant | undefined): Promise<string> {
+  copy(origin, directory, CORE_INPUTS);
+  if (mutant !== undefined) patchIn(directory, mutant);
   const { default: asc } = await import("assemblyscript/asc");
-  const config = join(folder, "asconfig.json");
-  const args = ["--baseDir", folder, "--config", config, "--target", "none", "--outFile", "mutant.wasm"];
+  const config = join(directory, "asconfig.json");
+  const args = ["--baseDir", directory, "--config", config, "--target", "none", "--outFile", "mutant.wasm"];
   const { error, stderr } = await asc.main(args);
   if (error !== null) throw new Error(`${mutant?.name ?? "the core"} does not compile:\n${stderr.toString()}`);
-  return join(folder, "mutant.wasm");
+  return join(directory, "mutant.wasm");
 }
 
 function requireSuccess({ ended, output, status }: Ending, mutant: Mutant | undefined): void {
@@ -108,12 +109,12 @@ function requireSuccess({ ended, output, status }: Ending, mutant: Mutant | unde
 }
 
 /** Makes a checkout, built, with a rule of a host removed if a mutant is given. */
-export function prepareHosts(folder: string, origin: string, mutant: Mutant | undefined): void {
-  copy(origin, folder, HOST_INPUTS);
-  mkdirSync(join(folder, "build"));
-  for (const name of [...CORE_INPUTS, ...OTHERS, PACKAGES]) symlinkSync(join(origin, name), join(folder, name));
+export function prepareHosts(directory: string, origin: string, mutant: Mutant | undefined): void {
+  copy(origin, directory, HOST_INPUTS);
+  mkdirSync(join(directory, "build"));
+  for (const name of [...CORE_INPUTS, ...OTHERS, PACKAGES]) symlinkSync(join(origin, name), join(directory, name));
   if (mutant === undefined) return;
-  for (const file of patchIn(folder, mutant)) buildIn(folder, file);
+  for (const file of patchIn(directory, mutant)) buildIn(directory, file);
 }
 
 /** As the build does, each file by itself: types are erased, and nothing else depends on another file (isolatedModules). */
@@ -123,12 +124,12 @@ const TRANSPILE: ts.CompilerOptions = {
   verbatimModuleSyntax: true,
 };
 
-function buildIn(folder: string, file: string): void {
-  const source = readFileSync(join(folder, file), "utf8");
+function buildIn(directory: string, file: string): void {
+  const source = readFileSync(join(directory, file), "utf8");
   const options = { compilerOptions: TRANSPILE, fileName: file, reportDiagnostics: true };
   const { diagnostics = [], outputText } = ts.transpileModule(source, options);
   for (const { messageText } of diagnostics) {
     throw new Error(`${file} does not compile: ${ts.flattenDiagnosticMessageText(messageText, "\n")}`);
   }
-  writeFileSync(join(folder, "dist", file.replace(/\.ts$/, ".js")), outputText);
+  writeFileSync(join(directory, "dist", file.replace(/\.ts$/, ".js")), outputText);
 }

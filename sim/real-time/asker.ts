@@ -15,7 +15,7 @@ export type KvLife = Life<KvResult, CheckedKvMachine>;
 
 /** How long a client keeps proposing the same command, in ms: through an election or two. */
 export const MAX_INSISTENCE = 4000;
-/** How long it waits for each answer, in ms: two of the longest election timeouts. */
+/** How long it waits for each response, in ms: two of the longest election timeouts. */
 const PATIENCE = 250;
 /** One attempt in this many is abandoned at once. */
 const IMPATIENCE = 5;

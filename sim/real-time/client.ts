@@ -1,5 +1,5 @@
 /**
- * One client of the key-value machine. It waits for an answer before its next request. It reads through the log, by a
+ * One client of the key-value machine. It waits for a response before its next request. It reads through the log, by a
  * round or by a lease. It writes in its session, under an idempotency key, or without either.
  *
  * It sends reads, and writes without session or key, only once: a definite error promises that nothing happened, and
@@ -146,7 +146,7 @@ export class KvClient {
     return value.kind === "session" ? this.#contradicted(call, value.kind) : this.#told(call, value, command);
   }
 
-  /** The answer to a command must match the entry at which it claims to have been applied. */
+  /** The response to a command must match the entry at which it claims to have been applied. */
   #told(call: Call, result: KvStoreResult, command: Uint8Array): Outcome<Result> {
     const value = toldOf(call, result);
     if (value === undefined) return this.#contradicted(call, result.kind);

@@ -1,6 +1,6 @@
 /**
- * The clients of a run in real time. Everything they saw becomes a history for the linearizability checker. Each answer
- * to a command is also compared with the log at once.
+ * The clients of a run in real time. Everything they saw becomes a history for the linearizability checker. Each
+ * response to a command is also compared with the log at once.
  */
 
 import { SESSION_LIMITS, type SessionLimits } from "../../host/session/limits.js";

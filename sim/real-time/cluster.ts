@@ -56,7 +56,7 @@ export interface RealTimeOptions<Result, Machine extends StateMachine<Result>> e
   readonly strangers?: readonly NodeId[];
   /** Default: in memory. */
   readonly transport?: TransportName;
-  /** The folder for the nodes' logs and snapshots, one subfolder each. Default: in memory. */
+  /** The directory for the nodes' logs and snapshots, one subdirectory each. Default: in memory. */
   readonly folder?: string;
   /** Makes the state machine for each run of a node. */
   readonly machine: (id: NodeId) => Machine & StateMachine<Result>;
@@ -276,8 +276,8 @@ export class RealTimeCluster<Result, Machine extends StateMachine<Result>> {
   }
 
   #makePlace(id: NodeId): void {
-    const { folder } = this.#options;
-    this.#places.set(id, makePlace(folder === undefined ? undefined : join(folder, `node-${id}`)));
+    const { folder: directory } = this.#options;
+    this.#places.set(id, makePlace(directory === undefined ? undefined : join(directory, `node-${id}`)));
   }
 }
 

@@ -1,5 +1,5 @@
 /**
- * Where a node keeps its durable data between two runs: in memory, or in a folder.
+ * Where a node keeps its durable data between two runs: in memory, or in a directory.
  *
  * Fault model. A crash is that of a process: what was passed to the operating system stays, what was still in the
  * process is lost. In memory, every write is durable when it returns, so nothing is lost. Power failures and disks that
@@ -26,18 +26,22 @@ export interface Keeping {
 /** Opens the place again for each run. */
 export type Place = () => Keeping;
 
-/** @param folder created if it does not exist; without one, everything is in memory */
-export function makePlace(folder: string | undefined): Place {
-  if (folder !== undefined) return () => keepOnDisk(folder);
+/** @param directory created if it does not exist; without one, everything is in memory */
+export function makePlace(directory: string | undefined): Place {
+  if (directory !== undefined) return () => keepOnDisk(directory);
   const storage = new MemoryStorage();
   const snapshots = new MemorySnapshotStore();
   return () => ({ storage, snapshots, halt: () => undefined });
 }
 
-function keepOnDisk(folder: string): Keeping {
+function keepOnDisk(directory: string): Keeping {
   const fileSystem = new HaltingFileSystem();
-  const storage = new WalStorage({ folder, fileSystem });
-  return { storage, snapshots: new DiskSnapshotStore({ folder, fileSystem }), halt: () => fileSystem.halt() };
+  const storage = new WalStorage({ folder: directory, fileSystem });
+  return {
+    storage,
+    snapshots: new DiskSnapshotStore({ folder: directory, fileSystem }),
+    halt: () => fileSystem.halt(),
+  };
 }
 
 /** The machine's files, until the process that uses them counts as dead. After that its calls have no effect, and it
@@ -53,14 +57,14 @@ class HaltingFileSystem implements FileSystem {
     return this.#halted;
   }
 
-  async makeFolder(folder: string): Promise<void> {
-    if (!this.#halted) await this.#inner.makeFolder(folder);
+  async makeFolder(directory: string): Promise<void> {
+    if (!this.#halted) await this.#inner.makeFolder(directory);
   }
-  lock(folder: string): FolderLock {
-    return this.#inner.lock(folder);
+  lock(directory: string): FolderLock {
+    return this.#inner.lock(directory);
   }
-  list(folder: string): string[] {
-    return this.#inner.list(folder);
+  list(directory: string): string[] {
+    return this.#inner.list(directory);
   }
   open(file: string, mode: OpenMode): WalFile {
     if (this.#halted && mode !== "read") return NO_FILE;
@@ -72,8 +76,8 @@ class HaltingFileSystem implements FileSystem {
   async remove(file: string): Promise<void> {
     if (!this.#halted) await this.#inner.remove(file);
   }
-  async syncFolder(folder: string): Promise<void> {
-    if (!this.#halted) await this.#inner.syncFolder(folder);
+  async syncFolder(directory: string): Promise<void> {
+    if (!this.#halted) await this.#inner.syncFolder(directory);
   }
 }
 

@@ -56,7 +56,7 @@ export interface RealTimeRunOptions {
   /** Whether the machines keep sessions and idempotency keys. They do by default, except over UDP, like `metalraft
    * serve`: there, boards may be members, which keep none. Then all requests for them must be refused. */
   readonly keepsSessions?: boolean;
-  /** The folder for the nodes' files. Default: in memory. */
+  /** The directory for the nodes' files. Default: in memory. */
   readonly folder?: string;
   /** The core to run; the shipped one unless stated. */
   readonly core?: CoreModule;
@@ -95,7 +95,7 @@ export interface RealTimeRunResult extends ClientCounts {
   /** The broken rule; null if there is none. */
   readonly violation: string | null;
   readonly linearizable: boolean;
-  /** Why the answers are not linearizable; null if they are. */
+  /** Why the responses are not linearizable; null if they are. */
   readonly explanation: string | null;
   /** Whether the cluster committed and agreed once the faults were over; null if a rule was broken before. */
   readonly recovered: boolean | null;
@@ -133,7 +133,16 @@ export async function runRealTime(options: RealTimeRunOptions): Promise<RealTime
 }
 
 function partsOf(settings: Settings): Parts {
-  const { clients = DEFAULT_CLIENTS, core, folder, keepsSessions, nodes, patience, seed, transport } = settings;
+  const {
+    clients = DEFAULT_CLIENTS,
+    core,
+    folder: directory,
+    keepsSessions,
+    nodes,
+    patience,
+    seed,
+    transport,
+  } = settings;
   const random = new Random(seed);
   const judge = (rule: string, detail: string) => cluster.watch.breaks(`${rule}: ${detail}`);
   const applications = new KvAppliedLog(judge);
@@ -153,7 +162,7 @@ function partsOf(settings: Settings): Parts {
     },
     core,
     random: () => random.next() / 2 ** 32,
-    ...(folder === undefined ? {} : { folder }),
+    ...(directory === undefined ? {} : { folder: directory }),
     ...(patience === undefined ? {} : { patience }),
   });
   return {
@@ -204,13 +213,13 @@ type Recovered = RealTimeRunResult["recovered"];
 
 function resultOf(parts: Parts, settings: Settings, recovered: Recovered, wallMs: number): RealTimeRunResult {
   const { clients, cluster, operator } = parts;
-  const { core, folder, keepsSessions, nodes, seconds, seed, transport } = settings;
+  const { core, folder: directory, keepsSessions, nodes, seconds, seed, transport } = settings;
   const broken = [...cluster.watch.broken, ...cluster.failures.map(({ message }) => message)];
   const { carried, lost } = cluster.links.counts;
   return {
     mode: "timefull",
     ...{ seed, nodes, transport, seconds, keepsSessions },
-    storage: folder === undefined ? "memory" : "disk",
+    storage: directory === undefined ? "memory" : "disk",
     faults: operator.counts,
     elections: cluster.watch.elections,
     commits: cluster.watch.applied,

@@ -5,7 +5,7 @@ import { encodeCommand } from "../../host/kv/command.js";
 import type { KvCluster, KvLife } from "./asker.js";
 import { within } from "./waiting.js";
 
-/** How long to wait for the answer to that command before proposing another, in ms. */
+/** How long to wait for the response to that command before proposing another, in ms. */
 const PATIENCE = 1000;
 
 /** @throws {PatienceError} if it does not happen */

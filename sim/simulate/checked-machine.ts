@@ -15,7 +15,7 @@ import { checkState } from "../../host/replica/machine/state-codec.js";
 import { decodeOutcome, encodeError, encodeResult, type Outcome } from "../../host/replica/state/outcome.js";
 import { Random } from "../base/random.js";
 import { findDifference, show } from "./difference.js";
-import { type Answer, causeOf, describe, type Finding, type History, line, type Runner } from "./history.js";
+import { type Completion, causeOf, describe, type Finding, type History, line, type Runner } from "./history.js";
 import { checkInitial } from "./initial-state.js";
 import { andThen, settle } from "./maybe-async.js";
 import type { Simulation } from "./options.js";
@@ -44,7 +44,7 @@ export interface CheckContext {
   /** Has the world wait for a promise. */
   track<Result>(result: Result): Result;
   observed(member: number, observation: Observation): void;
-  queried(answer: Answer): void;
+  queried(response: Completion): void;
 }
 
 export interface MachineProcess {

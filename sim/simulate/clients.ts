@@ -7,17 +7,17 @@ import { RaftError } from "../../host/node/errors.js";
 import type { Outcome } from "../../host/replica/state/outcome.js";
 import type { ReplicaWorld } from "../host-world/replicas/replica-world.js";
 import type { Envelope } from "./checked-machine.js";
-import { type Answer, differenceOfOutcomes, type Finding, type History } from "./history.js";
+import { type Completion, differenceOfOutcomes, type Finding, type History } from "./history.js";
 import type { Call } from "./plan.js";
 
 /** Time until a client tries again if no member is up, in ms. */
 const PAUSE = 100;
 
 export class Clients {
-  readonly answers: Answer[] = [];
+  readonly answers: Completion[] = [];
   /** The member that each call went to. */
   readonly members = new Map<Call, number>();
-  readonly #latestAnswers = new Map<Call, Answer>();
+  readonly #latestResponses = new Map<Call, Completion>();
   /** Commands whose caller was told that they did not happen. */
   readonly #refused: Call[] = [];
   #open = 0;
@@ -35,9 +35,9 @@ export class Clients {
     return this.#open === 0 ? undefined : `${this.#open} calls have no response`;
   }
 
-  queried(answer: Answer): void {
-    this.answers.push(answer);
-    this.#latestAnswers.set(answer.call, answer);
+  queried(response: Completion): void {
+    this.answers.push(response);
+    this.#latestResponses.set(response.call, response);
   }
 
   async call(call: Call): Promise<void> {
@@ -71,9 +71,9 @@ export class Clients {
       if (call.kind === "command" && outcome.error.definite) this.#refused.push(call);
       return;
     }
-    const answer = this.#latestAnswers.get(call);
-    const position = call.kind === "command" ? this.history.positionOf(call) : answer?.position;
-    const expected = call.kind === "command" ? this.history.commands[(position ?? 0) - 1]?.outcome : answer?.outcome;
+    const response = this.#latestResponses.get(call);
+    const position = call.kind === "command" ? this.history.positionOf(call) : response?.position;
+    const expected = call.kind === "command" ? this.history.commands[(position ?? 0) - 1]?.outcome : response?.outcome;
     if (position === undefined || expected === undefined) {
       // The active version may lack it.
       if ("result" in outcome) this.#violate(call, "has a result, and no member ran it");

@@ -37,7 +37,7 @@ export interface Applied {
 }
 
 /** A query, as a runner ran it. */
-export interface Answer {
+export interface Completion {
   readonly call: Call;
   readonly position: number;
   readonly version: number;

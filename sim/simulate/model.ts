@@ -9,7 +9,7 @@ import { decodeData, encodeData } from "../../host/replica/machine/codec.js";
 import { handlerOf, type Machine, type MaybePromise, type StateStore } from "../../host/replica/machine/machine.js";
 import { MachineDirectory } from "../host-world/replicas/machine-directory.js";
 import { type CheckContext, CheckedMachine, type Envelope } from "./checked-machine.js";
-import { type Answer, causeOf, differenceOfOutcomes, line } from "./history.js";
+import { type Completion, causeOf, differenceOfOutcomes, line } from "./history.js";
 import { andThen, settle } from "./maybe-async.js";
 import type { Call } from "./plan.js";
 
@@ -17,9 +17,9 @@ import type { Call } from "./plan.js";
 const FAULT_INTERVAL = { inMemory: 5, durable: 13 };
 
 /** In a run with an upgrade, the model has the older version, and stops where the cluster left that. */
-export async function runModels(run: CheckContext, answers: readonly Answer[]): Promise<void> {
+export async function runModels(run: CheckContext, responses: readonly Completion[]): Promise<void> {
   for (const hasFaults of [false, true]) {
-    const model = new Model(run, answers);
+    const model = new Model(run, responses);
     try {
       if (!run.isBroken()) await model.follow(hasFaults);
     } finally {
@@ -33,17 +33,17 @@ class Model {
   readonly #checked: CheckedMachine;
   #directory = new MachineDirectory();
   #store: StateStore | undefined;
-  /** The member's answer to the query that runs. */
-  #expected: Answer | undefined;
+  /** The member's response to the query that runs. */
+  #expected: Completion | undefined;
 
   constructor(
     private readonly run: CheckContext,
-    private readonly answers: readonly Answer[],
+    private readonly answers: readonly Completion[],
   ) {
     const { machine, previous } = run.simulation;
     this.#checked = new CheckedMachine(previous ?? machine, this.#process, {
       ...run,
-      queried: (answer) => this.#compare(answer),
+      queried: (response) => this.#compare(response),
     });
   }
 
@@ -55,10 +55,10 @@ class Model {
     let position = await this.#resume(store);
     const interval = store.durability === undefined ? FAULT_INTERVAL.inMemory : FAULT_INTERVAL.durable;
     while (!this.run.isBroken()) {
-      for (const answer of this.answers) {
-        if (answer.position !== position || answer.version !== version) continue;
-        this.#expected = answer;
-        await invoke(queries, store, answer.call, 0, 0);
+      for (const response of this.answers) {
+        if (response.position !== position || response.version !== version) continue;
+        this.#expected = response;
+        await invoke(queries, store, response.call, 0, 0);
       }
       const next = history.commands[position++];
       if (next?.version !== version) return;
@@ -121,7 +121,7 @@ class Model {
     return store;
   }
 
-  #compare({ call, outcome, runner }: Answer): void {
+  #compare({ call, outcome, runner }: Completion): void {
     const expected = this.#expected;
     const difference = expected && differenceOfOutcomes(expected.outcome, outcome);
     if (expected === undefined || difference === undefined) return;

@@ -83,7 +83,7 @@ class Run {
         if (this.#moments.at(-1)?.member === 0) this.#moments.pop();
         this.#moments.push({ ...observation, member, at: this.#world.milliseconds });
       },
-      queried: (answer) => this.#clients.queried(answer),
+      queried: (response) => this.#clients.queried(response),
     };
   }
 
@@ -138,7 +138,7 @@ class Run {
     else for (const host of world.hosts) if (step.member === 0 || step.member === host.id) host.skew += step.ms;
   }
 
-  /** A store that cannot be compared shows its contents in its answers. */
+  /** A store that cannot be compared shows its contents in its responses. */
   #queryAllMembers(): void {
     const queries = this.plan.steps.filter(isCall).filter(({ kind }) => kind === "query");
     let id = Math.max(0, ...this.#calls.keys());

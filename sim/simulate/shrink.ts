@@ -1,6 +1,6 @@
 /** Makes a failing run as small as possible: first without faults, then with fewer kinds of them, then step by step. */
 
-import { answerLater, DeltaDebugging, type Search } from "../base/delta-debugging.js";
+import { DeltaDebugging, runSearchAsync, type Search } from "../base/delta-debugging.js";
 import type { Injection } from "../host-world/kernel/script.js";
 import type { Simulation } from "./options.js";
 import { FIRST_CALL, isCall, type Plan, type Step } from "./plan.js";
@@ -24,8 +24,8 @@ interface Candidate {
 type Part = Step | Injection;
 
 export async function shrinkRun(simulation: Simulation, failed: RunResult): Promise<RunResult> {
-  const shrinker = new Shrinker(candidateOf(failed), { mostCost: MAX_EVENTS, mostPaired: MAX_PAIRED });
-  await answerLater(shrinker.search(), async ({ plan }) => {
+  const shrinker = new Shrinker(candidateOf(failed), { maxCost: MAX_EVENTS, maxPaired: MAX_PAIRED });
+  await runSearchAsync(shrinker.search(), async ({ plan }) => {
     const result = await runPlan(simulation, plan);
     return { trace: candidateOf(result), cost: result.events + REPLAY_COST };
   });

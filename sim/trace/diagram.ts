@@ -115,7 +115,7 @@ class Drawing {
       if (changes !== "") this.#line("", world.nodes.map(laneOf), `  ${node.id} ${changes}`);
     }
     this.#seen = world.nodes.map(see);
-    for (const envelope of world.network.underWay()) {
+    for (const envelope of world.network.inFlight()) {
       if (envelope.serial <= this.#serial) continue;
       this.#serial = envelope.serial;
       this.#line("", world.nodes.map(laneOf), `  sent: ${describeMessage(envelope.bytes)}`);
@@ -172,6 +172,6 @@ function mark(lanes: readonly string[], step: Step): readonly string[] {
 }
 
 function messageOf({ network }: World, { from, nth, to }: { from: number; nth: number; to: number }): string {
-  const envelope = network.underWay().find((one) => one.nth === nth && one.from === from && one.to === to);
+  const envelope = network.inFlight().find((one) => one.nth === nth && one.from === from && one.to === to);
   return envelope === undefined ? `${from} -> ${to}` : describeMessage(envelope.bytes);
 }

@@ -5,9 +5,9 @@
  */
 
 import {
-  answer,
   DeltaDebugging,
   type Outcome,
+  runSearch,
   type Search,
   type Shrunk as ShrunkTrace,
 } from "../base/delta-debugging.js";
@@ -39,7 +39,7 @@ export type Shrunk = ShrunkTrace<Trace>;
 
 export interface ShrinkOptions {
   /** Actions that all replays together may use. */
-  readonly mostActions?: number;
+  readonly maxActions?: number;
   /** Receives the number of remaining steps. */
   readonly onProgress?: (steps: number, replays: number) => void;
 }
@@ -52,7 +52,7 @@ export function shrinkTrace(trace: Trace, core: CoreUnderTest, options: ShrinkOp
   const { trace: start } = rerecord(trace, core);
   if (start.rule === null) throw new TraceError("the trace breaks no rule with this core: there is nothing to shrink");
   const shrinker = new Shrinker(start, options);
-  answer(shrinker.search(), (candidate) => replay(candidate, core));
+  runSearch(shrinker.search(), (candidate) => replay(candidate, core));
   return shrinker.result;
 }
 
@@ -64,8 +64,8 @@ function replay(candidate: Trace, core: CoreUnderTest): Outcome<Trace> {
 class Shrinker extends DeltaDebugging<Trace, TraceStep> {
   readonly #random = new Random(0);
 
-  constructor(start: Trace, { mostActions: mostCost = MAX_ACTIONS, onProgress }: ShrinkOptions) {
-    super(start, { mostCost, mostPaired: MAX_PAIRED, onProgress });
+  constructor(start: Trace, { maxActions: maxCost = MAX_ACTIONS, onProgress }: ShrinkOptions) {
+    super(start, { maxCost, maxPaired: MAX_PAIRED, onProgress });
   }
 
   *search(): Search<Trace> {

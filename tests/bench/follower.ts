@@ -30,13 +30,13 @@ class Member {
 
   async start(): Promise<void> {
     this.#process = fork(new URL("./follower-node.js", import.meta.url), { execArgv: serverOptions() });
-    await this.#answer();
+    await this.#respond();
     await this.order({ kind: "start", own: this.place, members: this.members });
   }
 
   order(order: Order): Promise<string> {
     this.#process?.send(order);
-    return this.#answer();
+    return this.#respond();
   }
 
   async kill(): Promise<void> {
@@ -46,23 +46,23 @@ class Member {
   }
 
   async snapshot(): Promise<void> {
-    const answer = await fetch(`http://${HOST}:${this.place.http}/v1/snapshot`, { method: "POST" });
-    if (!answer.ok) throw new Error(`node ${this.place.id} took no snapshot: ${await answer.text()}`);
+    const response = await fetch(`http://${HOST}:${this.place.http}/v1/snapshot`, { method: "POST" });
+    if (!response.ok) throw new Error(`node ${this.place.id} took no snapshot: ${await response.text()}`);
   }
 
   /** Takes its files out of the page cache. That needs GNU's dd. @returns whether it has worked */
   evict(): boolean {
-    const { folder } = this.place;
-    const evict = (name: string) => spawnSync("dd", [`if=${join(folder, name)}`, "iflag=nocache", "count=0"]).status;
-    return readdirSync(folder).every((name) => evict(name) === 0);
+    const { directory } = this.place;
+    const evict = (name: string) => spawnSync("dd", [`if=${join(directory, name)}`, "iflag=nocache", "count=0"]).status;
+    return readdirSync(directory).every((name) => evict(name) === 0);
   }
 
-  #answer(): Promise<string> {
+  #respond(): Promise<string> {
     return new Promise((resolve, reject) => {
       const ended = () => reject(new Error(`node ${this.place.id} has ended: see its messages above`));
-      this.#process?.once("exit", ended).once("message", (answer) => {
+      this.#process?.once("exit", ended).once("message", (response) => {
         this.#process?.off("exit", ended);
-        resolve(String(answer));
+        resolve(String(response));
       });
     });
   }
@@ -120,8 +120,8 @@ async function measure(leader: Member, follower: Member, witness: Member): Promi
   await shrink("the follower gets that snapshot", follower, { kind: "catch up" });
 }
 
-const folder = mkdtempSync(join(tmpdir(), "metalraft-follower-"));
-const places = (await findPlaces(folder, 3)).map((place, i) => ({
+const directory = mkdtempSync(join(tmpdir(), "metalraft-follower-"));
+const places = (await findPlaces(directory, 3)).map((place, i) => ({
   ...place,
   priority: i === 0 ? 1 : 0,
   witness: i === 2,
@@ -131,5 +131,5 @@ try {
   await measure(...(members as [Member, Member, Member]));
 } finally {
   await Promise.all(members.map((member) => member.kill()));
-  rmSync(folder, { recursive: true, force: true });
+  rmSync(directory, { recursive: true, force: true });
 }

@@ -31,9 +31,9 @@ export function expectTools(...tools: readonly Tool[]): void {
   throw new BenchError(`the comparison has to build its programs:\n${each.join("\n")}`);
 }
 
-/** @param folder under tests/bench/ @throws {BenchError} */
-export function build(folder: string, tool: Tool, args: readonly string[]): void {
-  const sources = `tests/bench/${folder}`;
+/** @param directory under tests/bench/ @throws {BenchError} */
+export function build(directory: string, tool: Tool, args: readonly string[]): void {
+  const sources = `tests/bench/${directory}`;
   process.stderr.write(`building ${sources} ...\n`);
   mkdirSync(BUILT, { recursive: true });
   const { status } = spawnSync(tool, args, { cwd: ROOT + sources, stdio: ["ignore", "inherit", "inherit"] });

@@ -171,9 +171,9 @@ async function restart(place: Place): Promise<void> {
 }
 
 if (values.restart === undefined) {
-  const folder = mkdtempSync(join(tmpdir(), "metalraft-store-"));
+  const directory = mkdtempSync(join(tmpdir(), "metalraft-store-"));
   try {
-    const [place] = await findPlaces(folder, 1);
+    const [place] = await findPlaces(directory, 1);
     if (place === undefined) throw new Error("there is no place for the node");
     await fillAndUse(place);
     const given = ["--keys", values.keys, "--leases", values.leases, "--restart", JSON.stringify(place)];
@@ -182,7 +182,7 @@ if (values.restart === undefined) {
       process.exitCode ||= Number(code ?? 1);
     }
   } finally {
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   }
 } else await restart(JSON.parse(values.restart) as Place);
 if (!values.unwatched) turns.stop();

@@ -19,7 +19,7 @@ export const KEPT_ENTRIES = 1000;
 export const PREFIX = { key: Buffer.from("key/"), end: Buffer.from("key0") } as const;
 
 const FIRST_PORT = 24_100;
-/** Changes in a transaction, and transactions under way at a time: the disk is not what is measured, and neither is a turn with more changes than
+/** Changes in a transaction, and transactions in flight at a time: the disk is not what is measured, and neither is a turn with more changes than
  * many clients would send at once. */
 const CHANGES = 100;
 const CLIENTS = 4;
@@ -29,25 +29,25 @@ const clients = new TimeSlicer();
 
 export interface Place {
   readonly id: number;
-  readonly folder: string;
+  readonly directory: string;
   readonly raft: number;
   readonly http: number;
   readonly priority?: number;
   readonly witness?: boolean;
 }
 
-/** Folders and ports for nodes with ids from 1 on. */
-export async function findPlaces(folder: string, count: number): Promise<Place[]> {
+/** Directories and ports for nodes with ids from 1 on. */
+export async function findPlaces(directory: string, count: number): Promise<Place[]> {
   const ports = await findFreePorts(HOST, FIRST_PORT, 2 * count);
   return Array.from({ length: count }, (_, i) => {
     const [raft = 0, http = 0] = ports.slice(2 * i);
-    return { id: i + 1, folder: join(folder, String(i + 1)), raft, http };
+    return { id: i + 1, directory: join(directory, String(i + 1)), raft, http };
   });
 }
 
 export function makeNode(own: Place, members: readonly Place[] = [own]): Server {
   return new Server({
-    ...{ id: own.id, cluster: 0xbe7cn, data: own.folder, origin: "first", join: [], boards: undefined },
+    ...{ id: own.id, cluster: 0xbe7cn, data: own.directory, origin: "first", join: [], boards: undefined },
     members: members.map(({ http, id, priority = 0, raft, witness = false }) => {
       return { id, priority, witness, raft: `${HOST}:${raft}`, http: `${HOST}:${http}` };
     }),

@@ -1,6 +1,6 @@
 /**
- * Slow lines. Where they carry few bytes, what is under way must not keep heartbeats and their answers back for an election timeout.
- * Where they are long, acknowledgements are always about entries from before the latest heartbeat.
+ * Slow lines. Where they carry few bytes, what is in flight must not keep heartbeats and their responses back for an
+ * election timeout. Where they are long, acknowledgements are always about entries from before the latest heartbeat.
  */
 
 import { describe, expect, it } from "vitest";

@@ -454,7 +454,7 @@ describe.each(cores)("combinations on $name", ({ make }) => {
   });
 
   describe("everything at once:", () => {
-    /** A joint change is under way, node 6 receives a snapshot, a transfer is under way, and reads wait. */
+    /** A joint change is in flight, node 6 receives a snapshot, a transfer is in flight, and reads wait. */
     function inTheMiddle(): { w: Scenario; reads: Read[] } {
       const members = [...voters(1, 2, 3), ...learners(4, 5, 6)];
       const w = led({ nodes: 6, members, capacity: { ...SMALL, leaseDrift: 200, quiesceRounds: 5 } });
@@ -489,7 +489,7 @@ describe.each(cores)("combinations on $name", ({ make }) => {
       (n) => {
         const { w, reads } = inTheMiddle();
         for (let i = 0; i < 3 * n; i++) {
-          const [oldest] = w.world.network.underWay();
+          const [oldest] = w.world.network.inFlight();
           if (oldest !== undefined) w.deliver(oldest.from, oldest.to);
         }
         const committed = w.world.committed;

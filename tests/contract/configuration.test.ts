@@ -32,7 +32,7 @@ describe.each(cores)("configurations on $name", ({ make }) => {
     w.forgetLeaders();
     w.expire(3);
     expect(w.describe(3)).toBe("FOLLOWER t1 commit=1");
-    expect(w.underWay(3)).toEqual([]);
+    expect(w.inFlight(3)).toEqual([]);
   });
 
   it("a learner's answers do not keep a leader in office, and its absence does not depose one", () => {
@@ -133,10 +133,10 @@ describe.each(cores)("configurations on $name", ({ make }) => {
     w.expire(4);
     expect(w.describe(4)).toBe("FOLLOWER t0 commit=0");
     w.inject(encodeAppend(from(1, 4, 1), { entries: [{ term: 1, payload: "x" }] }));
-    expect(w.underWay(4)).toEqual(["4 -> 1 APPENDED t1 match=1"]);
+    expect(w.inFlight(4)).toEqual(["4 -> 1 APPENDED t1 match=1"]);
     w.forgetLeaders();
     w.inject(encodeVoteRequest(from(2, 4, 2), { lastIndex: 1, lastTerm: 1 }));
-    expect(w.underWay(4, 2)).toEqual(["4 -> 2 VOTE t2 granted"]);
+    expect(w.inFlight(4, 2)).toEqual(["4 -> 2 VOTE t2 granted"]);
   });
 
   it("of two strangers that ask before a flush one is answered, the other asks again", () => {
@@ -146,8 +146,8 @@ describe.each(cores)("configurations on $name", ({ make }) => {
     for (const id of [3, 4]) w.inject(encodeVoteRequest(from(id, 1, 1), { lastIndex: 0, lastTerm: 0, pre: true }));
     w.world.autoFlush = true;
     w.world.flush(w.node(1));
-    expect(w.underWay()).toEqual(["1 -> 4 PRE-VOTE t1 granted"]);
+    expect(w.inFlight()).toEqual(["1 -> 4 PRE-VOTE t1 granted"]);
     w.inject(encodeVoteRequest(from(3, 1, 1), { lastIndex: 0, lastTerm: 0, pre: true }));
-    expect(w.underWay(1, 3)).toEqual(["1 -> 3 PRE-VOTE t1 granted"]);
+    expect(w.inFlight(1, 3)).toEqual(["1 -> 3 PRE-VOTE t1 granted"]);
   });
 });

@@ -30,7 +30,7 @@ describe.each(cores)("durability on $name", ({ make }) => {
     w.deliver(2, 1);
     w.propose(1, "x");
     expect(w.held(1)).toEqual([]);
-    expect(w.underWay(1, 2).at(-1)).toBe("1 -> 2 APPEND t1 prev=1/1 entries=2:1 commit=1");
+    expect(w.inFlight(1, 2).at(-1)).toBe("1 -> 2 APPEND t1 prev=1/1 entries=2:1 commit=1");
   });
 
   it("a leader counts itself only when its own write is durable", () => {
@@ -79,7 +79,7 @@ describe.each(cores)("durability on $name", ({ make }) => {
     w.forgetLeaders();
     w.expire(1);
     expect(w.describe(1)).toBe("LEADER t1 commit=0");
-    expect(w.underWay()).toEqual([]);
+    expect(w.inFlight()).toEqual([]);
     w.propose(1, "lost");
     w.crash(1);
     w.restart(1);
@@ -126,7 +126,7 @@ describe.each(cores)("durability on $name", ({ make }) => {
     w.deliver(1, 2);
     expect(w.held(2)).toEqual(["2 -> 1 APPENDED t1 match=2"]);
     w.crash(2);
-    expect(w.underWay(2, 1)).toEqual([]);
+    expect(w.inFlight(2, 1)).toEqual([]);
     w.restart(2);
     expect(w.log(2)).toBe("1:1");
     w.heartbeat(1);
@@ -143,7 +143,7 @@ describe.each(cores)("durability on $name", ({ make }) => {
     w.fail(3, effect);
     w.inject(encodeAppend(from(1, 3, 2), { prevIndex: 1, prevTerm: 1, entries: entriesOf([2]) }));
     expect(w.describe(3)).toBe("FOLLOWER t2 commit=0 stopped by STORAGE_FAILED");
-    expect(w.underWay()).toEqual([]);
+    expect(w.inFlight()).toEqual([]);
     expect(w.inject(encodeAppend(from(1, 3, 2), {}))).toBe("STOPPED");
     w.crash(3);
     w.restart(3);

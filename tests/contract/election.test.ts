@@ -36,7 +36,7 @@ describe.each(cores)("elections on $name", ({ make }) => {
       if (id === asker) continue;
       w.inject(encodeVoteRequest(from(asker, id, 8), { lastIndex: log.length, lastTerm: log.at(-1) ?? 0 }));
     }
-    const granted = w.underWay().filter((line) => line.endsWith("granted"));
+    const granted = w.inFlight().filter((line) => line.endsWith("granted"));
     expect(granted).toEqual(granting.map((id) => `${id} -> ${asker} VOTE t8 granted`));
   });
 
@@ -46,7 +46,7 @@ describe.each(cores)("elections on $name", ({ make }) => {
     w.forgetLeaders();
     w.inject(encodeVoteRequest(from(1, 2, 4), { lastIndex: 5, lastTerm: 3 }));
     w.inject(encodeVoteRequest(from(2, 1, 4), { lastIndex: 9, lastTerm: 2 }));
-    expect(w.underWay()).toEqual(["2 -> 1 VOTE t4 granted", "1 -> 2 VOTE t4 denied"]);
+    expect(w.inFlight()).toEqual(["2 -> 1 VOTE t4 granted", "1 -> 2 VOTE t4 denied"]);
   });
 
   it("of two candidates that return from a partition the one with the short log follows; nothing committed is lost", () => {
@@ -72,7 +72,7 @@ describe.each(cores)("elections on $name", ({ make }) => {
     w.forgetLeaders();
     const ask = (candidate: number) => {
       w.inject(encodeVoteRequest(from(candidate, 3, 1), { lastIndex: 0, lastTerm: 0 }));
-      const reply = w.underWay(3, candidate);
+      const reply = w.inFlight(3, candidate);
       w.drop();
       return reply;
     };
@@ -96,7 +96,7 @@ describe.each(cores)("elections on $name", ({ make }) => {
     w.expire(2);
     w.inject(encodeVoteReply(from(1, 2, 1), true, true));
     expect(w.describe(2)).toBe("CANDIDATE t1 commit=0 stopped by STORAGE_FAILED");
-    expect(w.underWay().filter((line) => !line.includes("PRE-"))).toEqual([]);
+    expect(w.inFlight().filter((line) => !line.includes("PRE-"))).toEqual([]);
   });
 
   // The term and the vote are one record, so no crash can separate them.
@@ -112,7 +112,7 @@ describe.each(cores)("elections on $name", ({ make }) => {
       w.forgetLeaders();
       w.inject(encodeVoteRequest(from(2, 3, 4), { lastIndex: 0, lastTerm: 0 }));
       w.durable(3);
-      expect(w.underWay()).toEqual([`3 -> 2 VOTE t4 ${keep === 0 ? "granted" : "denied"}`]);
+      expect(w.inFlight()).toEqual([`3 -> 2 VOTE t4 ${keep === 0 ? "granted" : "denied"}`]);
     }
   });
 
@@ -203,12 +203,12 @@ describe.each(cores)("elections on $name", ({ make }) => {
     w.elect(1);
     w.inject(encodeVoteRequest(from(3, 2, 9), { lastIndex: 9, lastTerm: 8, pre: true }));
     w.inject(encodeVoteRequest(from(3, 2, 9), { lastIndex: 9, lastTerm: 8 }));
-    expect(w.underWay(2, 3)).toEqual(["2 -> 3 PRE-VOTE t8 denied"]);
+    expect(w.inFlight(2, 3)).toEqual(["2 -> 3 PRE-VOTE t8 denied"]);
     expect(w.describe(2)).toBe("FOLLOWER t1 commit=1");
     w.advance(2, CAPACITY.electionTimeout);
     w.drop();
     w.inject(encodeVoteRequest(from(3, 2, 9), { lastIndex: 9, lastTerm: 8 }));
-    expect(w.underWay(2, 3)).toEqual(["2 -> 3 VOTE t9 granted"]);
+    expect(w.inFlight(2, 3)).toEqual(["2 -> 3 VOTE t9 granted"]);
   });
 
   it("a leader is loyal to itself: it keeps its term whoever asks", () => {
@@ -217,7 +217,7 @@ describe.each(cores)("elections on $name", ({ make }) => {
     w.forgetLeaders();
     w.inject(encodeVoteRequest(from(3, 1, 9), { lastIndex: 9, lastTerm: 8 }));
     expect(w.describe(1)).toBe("LEADER t1 commit=1");
-    expect(w.underWay(1, 3)).toEqual([]);
+    expect(w.inFlight(1, 3)).toEqual([]);
   });
 
   it("a node that has just started is loyal too: it may have acknowledged a leader before", () => {
@@ -237,7 +237,7 @@ describe.each(cores)("elections on $name", ({ make }) => {
     w.forgetLeaders();
     w.inject(encodeVoteRequest(from(1, 3, 1), { lastIndex: 0, lastTerm: 0, pre: true }));
     w.inject(encodeVoteRequest(from(2, 3, 1), { lastIndex: 0, lastTerm: 0, pre: true }));
-    expect(w.underWay()).toEqual(["3 -> 1 PRE-VOTE t1 granted", "3 -> 2 PRE-VOTE t1 granted"]);
+    expect(w.inFlight()).toEqual(["3 -> 1 PRE-VOTE t1 granted", "3 -> 2 PRE-VOTE t1 granted"]);
     expect([w.state(3).term, w.state(3).vote]).toEqual([0, 0]);
   });
 

@@ -59,7 +59,7 @@ describe.each(cores)("guards on $name", ({ make }) => {
     w.world.flush(w.node(2));
     expect(w.state(2).role).toBe(Role.FOLLOWER);
     expect(w.rests(2)).toBe(true);
-    expect(w.underWay()).toEqual([]);
+    expect(w.inFlight()).toEqual([]);
   });
 
   it("a joint configuration is not left when the entry before it is committed, only when it is itself", () => {
@@ -113,7 +113,7 @@ describe.each(cores)("guards on $name", ({ make }) => {
     // Until the leader gives up the other full node, and needs the witness.
     w.rounds(1, 2 + CAPACITY.electionTimeout / CAPACITY.heartbeat);
     expect(w.propose(1, "x")).toBe(OK);
-    w.deliverUntil(() => w.underWay().length === 0);
+    w.deliverUntil(() => w.inFlight().length === 0);
     expect(w.node(3).disk.written.last).toBe(1);
     w.durable(1);
     w.deliverAll();
@@ -123,7 +123,7 @@ describe.each(cores)("guards on $name", ({ make }) => {
 
   describe("a snapshot of entries whose terms are not known any more", () => {
     /**
-     * Node 1 leads. Its first entry, which announces no commit, is under way to the others; all of them have the long
+     * Node 1 leads. Its first entry, which announces no commit, is in flight to the others; all of them have the long
      * log.
      */
     function led(): Scenario {
@@ -148,7 +148,7 @@ describe.each(cores)("guards on $name", ({ make }) => {
       expect(w.describe(1)).toBe(`LEADER t${LAST + 1} commit=${LAST + 1}`);
       const log = w.log(3);
       expect(w.inject(chunk(w))).toBe(OK);
-      expect(w.underWay(3, 1)).toEqual([`3 -> 1 APPENDED t${LAST + 1} match=${LAST + 1}`]);
+      expect(w.inFlight(3, 1)).toEqual([`3 -> 1 APPENDED t${LAST + 1} match=${LAST + 1}`]);
       expect(w.node(3).snapshots.isComplete).toBe(false);
       expect(w.log(3)).toBe(log);
     });
@@ -189,7 +189,7 @@ describe.each(cores)("guards on $name", ({ make }) => {
     }
 
     function chunks(w: Scenario): string[] {
-      return w.underWay(1, 3).filter((line) => line.includes("CHUNK"));
+      return w.inFlight(1, 3).filter((line) => line.includes("CHUNK"));
     }
 
     it("the answer to a heartbeat in between does not begin it again", () => {
@@ -208,8 +208,8 @@ describe.each(cores)("guards on $name", ({ make }) => {
     it("an answer about the snapshot before it counts for nothing", () => {
       const w = sending();
       w.deliver(1, 3);
-      const [answer] = w.world.network.link(3, 1).messages;
-      const old = answer?.bytes.slice(0, answer.length) ?? new Uint8Array();
+      const [response] = w.world.network.link(3, 1).messages;
+      const old = response?.bytes.slice(0, response.length) ?? new Uint8Array();
       w.drop();
       w.isolate(3);
       w.commit(1, "newer");

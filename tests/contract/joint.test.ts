@@ -250,7 +250,7 @@ describe.each(cores)("joint consensus on $name", ({ make }) => {
     expect(w.describe(1)).toMatch(/^FOLLOWER/);
     w.forgetLeaders();
     w.expire(1);
-    expect(w.underWay(1)).toEqual([]);
+    expect(w.inFlight(1)).toEqual([]);
   });
 
   it("voters of the old set become learners of the new one when it is entered for good", () => {

@@ -43,7 +43,7 @@ describe.each(cores)("leases on $name", ({ make }) => {
     const w = led({ capacity: { leaseDrift: 0 } });
     const read = w.read(1, ReadKind.LEASE);
     expect(read).toEqual({ status: OK, state: "waiting" });
-    expect(w.underWay()).toHaveLength(2);
+    expect(w.inFlight()).toHaveLength(2);
     w.deliverAll();
     expect(read.state).toBe("answered");
     expect(w.read(1, ReadKind.LEASE).status).toBe(OK);
@@ -61,13 +61,13 @@ describe.each(cores)("leases on $name", ({ make }) => {
   it("a read by lease sends nothing", () => {
     const w = led();
     expect(holds(w)).toBe(true);
-    expect(w.underWay()).toEqual([]);
+    expect(w.inFlight()).toEqual([]);
   });
 
   it("a read that asks for a round gets one, lease or not", () => {
     const w = led();
     expect(w.read(1, ReadKind.INDEX)).toEqual({ status: OK, state: "waiting" });
-    expect(w.underWay()).toHaveLength(2);
+    expect(w.inFlight()).toHaveLength(2);
   });
 
   it("when the lease has run out a read falls back to a round, which gives a new lease", () => {
@@ -285,7 +285,7 @@ describe.each(cores)("leases on $name", ({ make }) => {
       const w = led();
       expect(holds(w)).toBe(true);
       w.transfer(1, 2);
-      expect(w.underWay(1, 2)).toEqual(["1 -> 2 TIMEOUT NOW t1"]);
+      expect(w.inFlight(1, 2)).toEqual(["1 -> 2 TIMEOUT NOW t1"]);
       expect(holds(w)).toBe(false);
     });
 
@@ -306,7 +306,7 @@ describe.each(cores)("leases on $name", ({ make }) => {
       w.heartbeat(1);
       w.deliverAmong(1, 3);
       // Node 2 has the entry; it campaigns, and is elected by node 3, which has just heard from the leader.
-      while (w.underWay(1, 2).some((line) => line.includes("entries"))) w.deliverOnly(1, 2, "entries");
+      while (w.inFlight(1, 2).some((line) => line.includes("entries"))) w.deliverOnly(1, 2, "entries");
       w.isolate(1);
       w.deliverOnly(1, 2, "PRE-VOTE");
       w.deliverAmong(2, 3);
@@ -378,8 +378,8 @@ describe.each(cores)("leases on $name", ({ make }) => {
       w.advance(1, LEASE + 1);
       const read = w.read(3, ReadKind.LEASE);
       w.deliver(3, 1);
-      expect(w.underWay(1, 2)).toEqual(["1 -> 2 APPEND t1 prev=1/1 commit=1"]);
-      expect(w.underWay(1, 3).filter((line) => line.includes("READ"))).toEqual([]);
+      expect(w.inFlight(1, 2)).toEqual(["1 -> 2 APPEND t1 prev=1/1 commit=1"]);
+      expect(w.inFlight(1, 3).filter((line) => line.includes("READ"))).toEqual([]);
       w.deliverAll();
       expect(read.state).toBe("answered");
     });
@@ -403,11 +403,11 @@ describe.each(cores)("leases on $name", ({ make }) => {
       w.drop(3, 1);
       w.heartbeat(1);
       w.deliver(1, 3);
-      expect(w.underWay(3, 1)).toContain("3 -> 1 READ? t1 ticket=2");
+      expect(w.inFlight(3, 1)).toContain("3 -> 1 READ? t1 ticket=2");
       w.deliverAll();
       expect(reads.map(({ state }) => state)).toEqual(["answered", "answered"]);
       const next = w.read(3, ReadKind.LEASE);
-      expect(w.underWay(3, 1)).toEqual(["3 -> 1 READ? t1 ticket=3 by lease"]);
+      expect(w.inFlight(3, 1)).toEqual(["3 -> 1 READ? t1 ticket=3 by lease"]);
       w.deliverAll();
       expect(next.state).toBe("answered");
     });

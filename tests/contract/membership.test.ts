@@ -326,7 +326,7 @@ describe.each(cores)("membership on $name", ({ make }) => {
     w.forgetLeaders();
     for (let i = 0; i < 3; i++) w.expire(1);
     expect(w.describe(1)).toMatch(/^FOLLOWER t[12] /);
-    expect(w.underWay(1)).toEqual([]);
+    expect(w.inFlight(1)).toEqual([]);
     expect(w.state(next).term).toBe(2);
   });
 
@@ -357,7 +357,7 @@ describe.each(cores)("membership on $name", ({ make }) => {
     w.drop();
     w.forgetLeaders();
     w.expire(1);
-    expect(w.underWay(1)).toHaveLength(3);
+    expect(w.inFlight(1)).toHaveLength(3);
     w.drop();
     w.elect(2);
     expect(w.describe(2)).toBe("LEADER t2 commit=3");
@@ -418,7 +418,7 @@ describe.each(cores)("membership on $name", ({ make }) => {
     w.drop();
     w.forgetLeaders();
     w.expire(4);
-    expect(w.underWay(4)).toEqual([]);
+    expect(w.inFlight(4)).toEqual([]);
   });
 
   // Thesis 4.1: a server accepts messages from any node, also from those that are not in its configuration.
@@ -439,7 +439,7 @@ describe.each(cores)("membership on $name", ({ make }) => {
     w.drop();
     w.expire(2);
     w.deliver(2, 4);
-    expect(w.underWay(4, 2)).toEqual(["4 -> 2 PRE-VOTE t2 granted"]);
+    expect(w.inFlight(4, 2)).toEqual(["4 -> 2 PRE-VOTE t2 granted"]);
     w.restart(3);
     w.advance(3, 2 * CAPACITY.electionTimeout);
     w.expire(2);
@@ -519,9 +519,9 @@ describe.each(cores)("membership on $name", ({ make }) => {
     expect(w.reconfigure(1, [...voters(1, 2, 3), learner(4, PROMOTE), learner(5, PROMOTE)])).toBe(OK);
     const seen = [w.members(1)];
     for (let i = 0; i < 100 && seen.length < 3; i++) {
-      if (w.underWay().length === 0) w.heartbeat(1);
-      const before = w.world.network.underWay().length;
-      w.deliverUntil(() => w.world.network.underWay().length !== before || w.members(1) !== seen.at(-1));
+      if (w.inFlight().length === 0) w.heartbeat(1);
+      const before = w.world.network.inFlight().length;
+      w.deliverUntil(() => w.world.network.inFlight().length !== before || w.members(1) !== seen.at(-1));
       if (w.members(1) !== seen.at(-1)) seen.push(w.members(1));
     }
     expect(seen).toEqual(["1 2 3 4LP 5LP", expect.stringMatching(/^1 2 3 (4 5LP|4LP 5)$/), "1 2 3 4 5"]);
@@ -537,7 +537,7 @@ describe.each(cores)("membership on $name", ({ make }) => {
     w.expire(2);
     for (const id of [4, 5]) {
       w.deliver(2, id);
-      expect(w.underWay(id, 2)).toEqual([`${id} -> 2 PRE-VOTE t2 granted`]);
+      expect(w.inFlight(id, 2)).toEqual([`${id} -> 2 PRE-VOTE t2 granted`]);
     }
     w.deliverAll();
     expect(w.describe(2)).toBe("PRE_CANDIDATE t1 commit=2");
@@ -696,7 +696,7 @@ describe.each(cores)("membership on $name", ({ make }) => {
     w.deliverAll();
     w.rounds(1, 2);
     w.heartbeat(1);
-    expect(w.underWay(1, 2)).toEqual([]);
+    expect(w.inFlight(1, 2)).toEqual([]);
     expect([w.applied(3), w.applied(4)]).toEqual(["2:x 4:y", "2:x 4:y"]);
   });
 
@@ -742,11 +742,11 @@ describe.each(cores)("membership on $name", ({ make }) => {
     expect(w.state(1).commit).toBe(1);
     while (w.state(1).commit === 1) {
       w.deliver(1, 2);
-      if (w.underWay(2, 1).length > 0) w.deliver(2, 1);
+      if (w.inFlight(2, 1).length > 0) w.deliver(2, 1);
     }
     // The leader checks when one of them answers next.
     w.heartbeat(1);
-    while (w.underWay(1, 4).length > 0) w.deliver(1, 4);
+    while (w.inFlight(1, 4).length > 0) w.deliver(1, 4);
     w.deliver(4, 1);
     expect(w.members(1)).toBe("1 2 3 4 5LP");
     // With both, nodes 1, 4 and 5 would continue here, and nodes 2 and 3, which do not know of it, elsewhere.

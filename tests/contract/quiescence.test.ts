@@ -195,7 +195,7 @@ describe.each(cores)("rest on $name", ({ make }) => {
       const read = w.read(3);
       w.drop(3, 1);
       w.heartbeat(1);
-      expect(w.underWay(1, 3)[0]).toContain("rest");
+      expect(w.inFlight(1, 3)[0]).toContain("rest");
       w.deliver(1, 3);
       expect(w.rests(3)).toBe(false);
       w.deliverAll();
@@ -355,7 +355,7 @@ describe.each(cores)("rest on $name", ({ make }) => {
       w.world.advanceAll(2 * CAPACITY.electionTimeout);
       w.expire(2);
       w.deliver(2, 3);
-      expect(w.underWay(3, 2)).toEqual(["3 -> 2 PRE-VOTE t1 denied"]);
+      expect(w.inFlight(3, 2)).toEqual(["3 -> 2 PRE-VOTE t1 denied"]);
       expect(w.rests(3)).toBe(false);
       w.live(LONG);
       expect(leaderOf(w)).toBeGreaterThan(1);

@@ -1,7 +1,7 @@
 /**
  * ReadIndex (thesis 6.4): linearizable reads without log entries. A round of heartbeats that was sent after a read
  * confirms that the leader still leads; a follower asks its leader. Every read is answered or refused, and none is
- * stale: the rule "reads" is checked at each answer.
+ * stale: the rule "reads" is checked at each response.
  */
 
 import { describe, expect, it } from "vitest";
@@ -22,7 +22,7 @@ describe.each(cores)("reads on $name", ({ make }) => {
     return w;
   }
 
-  /** The message arrives, and its answer. */
+  /** The message arrives, and its response. */
   function exchange(w: Scenario, leader: number, follower: number): void {
     w.deliver(leader, follower);
     w.deliver(follower, leader);
@@ -33,7 +33,7 @@ describe.each(cores)("reads on $name", ({ make }) => {
       const w = led();
       const read = w.read(1);
       expect(read).toEqual({ status: OK, state: "waiting" });
-      expect(w.underWay()).toEqual(["1 -> 2 APPEND t1 prev=1/1 commit=1", "1 -> 3 APPEND t1 prev=1/1 commit=1"]);
+      expect(w.inFlight()).toEqual(["1 -> 2 APPEND t1 prev=1/1 commit=1", "1 -> 3 APPEND t1 prev=1/1 commit=1"]);
       w.deliver(1, 2);
       expect(read.state).toBe("waiting");
       w.deliver(2, 1);
@@ -69,7 +69,7 @@ describe.each(cores)("reads on $name", ({ make }) => {
       w.batch(1, () => {
         for (let i = 0; i < 100; i++) reads.push(w.read(1));
       });
-      expect(w.underWay(1, 2)).toHaveLength(1);
+      expect(w.inFlight(1, 2)).toHaveLength(1);
       exchange(w, 1, 2);
       expect(reads.filter(({ state }) => state === "answered")).toHaveLength(100);
     });
@@ -161,8 +161,8 @@ describe.each(cores)("reads on $name", ({ make }) => {
       w.heartbeat(2);
       w.deliver(2, 3);
       w.deliver(2, 3);
-      expect(w.underWay(3, 2)).toHaveLength(2);
-      expect(w.underWay(3, 2)[1]).toContain("REJECTED");
+      expect(w.inFlight(3, 2)).toHaveLength(2);
+      expect(w.inFlight(3, 2)[1]).toContain("REJECTED");
       w.deliver(3, 2);
       w.deliver(3, 2);
       expect(w.state(2).commit).toBe(1);
@@ -189,7 +189,7 @@ describe.each(cores)("reads on $name", ({ make }) => {
       w.heartbeat(2);
       exchange(w, 2, 3);
       expect(w.describe(2)).toBe("LEADER t2 commit=1");
-      expect(w.underWay(2, 3).filter((line) => line.includes("READ"))).toEqual([]);
+      expect(w.inFlight(2, 3).filter((line) => line.includes("READ"))).toEqual([]);
       expect(read.state).toBe("waiting");
       w.deliverAll();
       w.rounds(2);
@@ -200,7 +200,7 @@ describe.each(cores)("reads on $name", ({ make }) => {
     it("a single voter answers at once", () => {
       const w = led({ nodes: 1 });
       expect(w.read(1)).toEqual({ status: OK, state: "answered" });
-      expect(w.underWay()).toEqual([]);
+      expect(w.inFlight()).toEqual([]);
     });
 
     it("a single voter answers at once whatever its learners do", () => {
@@ -314,7 +314,7 @@ describe.each(cores)("reads on $name", ({ make }) => {
       const before = w.read(1);
       w.deliver(1, 2);
       w.deliver(1, 3);
-      // Nodes 2 and 3 elect a leader and commit, while all their messages to node 1 are still under way.
+      // Nodes 2 and 3 elect a leader and commit, while all their messages to node 1 are still in flight.
       w.forgetLeaders();
       w.expire(2);
       w.deliverAmong(2, 3);
@@ -410,7 +410,7 @@ describe.each(cores)("reads on $name", ({ make }) => {
       const read = w.read(3);
       w.deliver(3, 1);
       w.deliverAmong(1, 2);
-      // The answer overtakes the entry.
+      // The response overtakes the entry.
       w.deliverOnly(1, 3, "READ t1 ticket=1 index=2");
       expect(w.state(3).applied).toBe(1);
       expect(read.state).toBe("waiting");
@@ -422,10 +422,10 @@ describe.each(cores)("reads on $name", ({ make }) => {
     it("many reads of a follower are one request, and those that come meanwhile are the next one", () => {
       const w = led();
       const first = [w.read(3), w.read(3), w.read(3)];
-      expect(w.underWay(3, 1)).toEqual(["3 -> 1 READ? t1 ticket=1"]);
+      expect(w.inFlight(3, 1)).toEqual(["3 -> 1 READ? t1 ticket=1"]);
       w.deliverUntil(() => first[0]?.state === "answered");
       expect(first.map(({ state }) => state)).toEqual(["answered", "waiting", "waiting"]);
-      expect(w.underWay(3, 1)).toContain("3 -> 1 READ? t1 ticket=3");
+      expect(w.inFlight(3, 1)).toContain("3 -> 1 READ? t1 ticket=3");
       w.deliverAll();
       expect(first.map(({ state }) => state)).toEqual(["answered", "answered", "answered"]);
     });
@@ -438,7 +438,7 @@ describe.each(cores)("reads on $name", ({ make }) => {
         w.deliver(3, 1);
         reads.push(w.read(1));
       });
-      expect(w.underWay(1)).toHaveLength(2);
+      expect(w.inFlight(1)).toHaveLength(2);
       w.deliverAll();
       expect(reads.map(({ state }) => state)).toEqual(["answered", "answered", "answered"]);
     });
@@ -456,7 +456,7 @@ describe.each(cores)("reads on $name", ({ make }) => {
     it("an answer that is lost is asked for again on the next heartbeat", () => {
       const w = led();
       const read = w.read(3);
-      w.deliverUntil(() => w.underWay(1, 3).some((line) => line.includes("READ")));
+      w.deliverUntil(() => w.inFlight(1, 3).some((line) => line.includes("READ")));
       w.drop();
       w.deliverAll();
       expect(read.state).toBe("waiting");
@@ -468,17 +468,17 @@ describe.each(cores)("reads on $name", ({ make }) => {
       const w = led();
       const read = w.read(3);
       w.deliver(3, 1);
-      // The round that the request started is under way. Heartbeats make the follower ask again.
+      // The round that the request started is in flight. Heartbeats make the follower ask again.
       w.deliver(1, 2);
       for (let i = 0; i < 3; i++) {
         w.heartbeat(1);
         w.drop(1, 2);
         w.deliver(1, 3);
-        while (w.underWay(3, 1).length > 1) w.deliverOnly(3, 1, "READ?");
+        while (w.inFlight(3, 1).length > 1) w.deliverOnly(3, 1, "READ?");
         w.drop(3, 1);
       }
       w.deliver(2, 1);
-      expect(w.underWay(1, 3).at(-1)).toBe("1 -> 3 READ t1 ticket=1 index=1");
+      expect(w.inFlight(1, 3).at(-1)).toBe("1 -> 3 READ t1 ticket=1 index=1");
       w.deliverOnly(1, 3, "READ t1");
       expect(read.state).toBe("answered");
     });
@@ -486,7 +486,7 @@ describe.each(cores)("reads on $name", ({ make }) => {
     it("an answer that arrives twice, or out of order, answers nothing that was asked later", () => {
       const w = led();
       const first = w.read(3);
-      w.deliverUntil(() => w.underWay(1, 3).some((line) => line.includes("READ")));
+      w.deliverUntil(() => w.inFlight(1, 3).some((line) => line.includes("READ")));
       w.duplicate(1, 3, "READ t1");
       w.deliverOnly(1, 3, "READ t1");
       expect(first.state).toBe("answered");
@@ -526,7 +526,7 @@ describe.each(cores)("reads on $name", ({ make }) => {
       expect([first.state, second.state]).toEqual(["answered", "waiting"]);
     });
 
-    // Two inputs in one flush: the answer to the first would be sent in the term of the second.
+    // Two inputs in one flush: the response to the first would be sent in the term of the second.
     it("what is owed to a leader's earlier life does not confirm a read of its next one", () => {
       const w = led();
       w.rounds(1, 5);
@@ -546,7 +546,7 @@ describe.each(cores)("reads on $name", ({ make }) => {
       w.deliverOnly(1, 3, " VOTE? t2");
       w.deliverAmong(1, 3);
       expect(w.describe(1)).toMatch(/^LEADER t2/);
-      expect(w.underWay(2, 1)).toEqual(["2 -> 1 VOTE t2 granted"]);
+      expect(w.inFlight(2, 1)).toEqual(["2 -> 1 VOTE t2 granted"]);
       const read = w.read(1);
       w.deliver(2, 1);
       expect(read.state).toBe("waiting");
@@ -555,7 +555,7 @@ describe.each(cores)("reads on $name", ({ make }) => {
     it("a follower that crashed does not take the answer to a read of its earlier life", () => {
       const w = led();
       const lost = w.read(3);
-      w.deliverUntil(() => w.underWay(1, 3).some((line) => line.includes("READ")));
+      w.deliverUntil(() => w.inFlight(1, 3).some((line) => line.includes("READ")));
       w.crash(3);
       w.restart(3);
       expect(lost.state).toBe("refused");
@@ -612,7 +612,7 @@ describe.each(cores)("reads on $name", ({ make }) => {
     it("an answer of a leader of an earlier term is not taken", () => {
       const w = led();
       const old = w.read(3);
-      w.deliverUntil(() => w.underWay(1, 3).some((line) => line.includes("READ")));
+      w.deliverUntil(() => w.inFlight(1, 3).some((line) => line.includes("READ")));
       w.mute(1);
       w.forgetLeaders();
       w.expire(2);
@@ -680,7 +680,7 @@ describe.each(cores)("reads on $name", ({ make }) => {
     it("a read that asks for a round never becomes one by lease, though leases are on and others ask for theirs", () => {
       const w = led({ capacity: { leaseDrift: 200 } });
       const reads = [w.read(3, ReadKind.LEASE), w.read(3, ReadKind.INDEX)];
-      expect(w.underWay(3, 1)).toEqual(["3 -> 1 READ? t1 ticket=1 by lease"]);
+      expect(w.inFlight(3, 1)).toEqual(["3 -> 1 READ? t1 ticket=1 by lease"]);
       // A heartbeat makes the follower ask again, now for both, before the leader has seen the first request.
       w.heartbeat(1);
       w.deliver(1, 3);
@@ -689,7 +689,7 @@ describe.each(cores)("reads on $name", ({ make }) => {
         w.deliverOnly(3, 1, "ticket=1 by lease");
         w.deliverOnly(3, 1, "ticket=2");
       });
-      while (w.underWay(1, 3).length > 0) w.deliver(1, 3);
+      while (w.inFlight(1, 3).length > 0) w.deliver(1, 3);
       expect(reads[1]?.state).toBe("waiting");
       w.deliverAll();
       w.rounds(1);

@@ -25,7 +25,7 @@ describe.each(cores)("replication on $name", ({ make }) => {
     w.forgetLeaders();
     w.expire(1);
     while (w.state(1).term < 4 || w.state(1).leader !== 1) {
-      const next = w.world.network.underWay()[0];
+      const next = w.world.network.inFlight()[0];
       if (next === undefined) throw new Error("node 1 was not elected");
       w.deliver(next.from, next.to);
     }
@@ -56,7 +56,7 @@ describe.each(cores)("replication on $name", ({ make }) => {
     w.inject(encodeAppendReply(from(2, 1, 1), { match: 2 }));
     w.drop();
     w.propose(1, "d");
-    expect(w.underWay(1, 2)).toEqual(["1 -> 2 APPEND t1 prev=4/1 entries=5:1 commit=4"]);
+    expect(w.inFlight(1, 2)).toEqual(["1 -> 2 APPEND t1 prev=4/1 entries=5:1 commit=4"]);
   });
 
   it("appends that overtake each other are all taken in the end", () => {
@@ -99,13 +99,13 @@ describe.each(cores)("replication on $name", ({ make }) => {
     w.elect(1);
     w.isolate(3);
     for (const command of ["a", "b", "c", "d"]) w.propose(1, command);
-    expect(w.underWay(1, 2)).toEqual([
+    expect(w.inFlight(1, 2)).toEqual([
       "1 -> 2 APPEND t1 prev=1/1 entries=2:1 commit=1",
       "1 -> 2 APPEND t1 prev=2/1 entries=3:1 commit=1",
     ]);
     w.deliver(1, 2);
     w.deliver(2, 1);
-    expect(w.underWay(1, 2)).toEqual([
+    expect(w.inFlight(1, 2)).toEqual([
       "1 -> 2 APPEND t1 prev=2/1 entries=3:1 commit=1",
       "1 -> 2 APPEND t1 prev=3/1 entries=4:1,5:1 commit=2",
     ]);
@@ -116,27 +116,27 @@ describe.each(cores)("replication on $name", ({ make }) => {
     w.elect(1);
     w.isolate(3);
     for (let i = 0; i < 6; i++) w.propose(1, "x".repeat(84));
-    // Each entry has 104 bytes: entries are sent until 256 bytes are under way.
-    expect(w.underWay(1, 2)).toHaveLength(3);
+    // Each entry has 104 bytes: entries are sent until 256 bytes are in flight.
+    expect(w.inFlight(1, 2)).toHaveLength(3);
     w.deliver(1, 2);
     w.deliver(2, 1);
-    expect(w.underWay(1, 2)).toHaveLength(3);
+    expect(w.inFlight(1, 2)).toHaveLength(3);
   });
 
   it("the bound on uncommitted bytes refuses proposals, and what the algorithm itself needs passes", () => {
     const w = new Scenario(make(), { nodes: 3 });
     w.elect(1);
     w.isolate(1);
-    const answers: string[] = [];
-    while (answers.at(-1) !== "BUSY") answers.push(w.propose(1, "x".repeat(100)));
+    const responses: string[] = [];
+    while (responses.at(-1) !== "BUSY") responses.push(w.propose(1, "x".repeat(100)));
     // 120 bytes per entry.
-    expect(answers.filter((answer) => answer === OK)).toHaveLength(Math.floor(CAPACITY.uncommittedBytes / 120));
+    expect(responses.filter((response) => response === OK)).toHaveLength(Math.floor(CAPACITY.uncommittedBytes / 120));
     for (let i = 0; i < 12 && w.node(1).leads; i++) w.heartbeat(1);
     w.drop();
     w.heal();
     w.elect(1);
-    expect(w.log(1).split(" ").at(-1)).toBe(`${answers.length + 1}:2`);
-    expect(w.state(1).commit).toBe(answers.length + 1);
+    expect(w.log(1).split(" ").at(-1)).toBe(`${responses.length + 1}:2`);
+    expect(w.state(1).commit).toBe(responses.length + 1);
     expect(w.propose(1, "x")).toBe(OK);
   });
 
@@ -234,7 +234,7 @@ describe.each(cores)("replication on $name", ({ make }) => {
     w.inject(encodeAppendReply(from(2, 1, 1), { rejected: 1, hintIndex: 0, hintTerm: 0 }));
     w.drop();
     w.propose(1, "b");
-    expect(w.underWay(1, 2)).toEqual(["1 -> 2 APPEND t1 prev=2/1 entries=3:1 commit=2"]);
+    expect(w.inFlight(1, 2)).toEqual(["1 -> 2 APPEND t1 prev=2/1 entries=3:1 commit=2"]);
   });
 
   // The echoed clock and the log bound what a correct follower can say.
@@ -279,9 +279,9 @@ describe.each(cores)("replication on $name", ({ make }) => {
     w.propose(1, "x");
     w.deliver(1, 2);
     w.deliver(2, 1);
-    expect(w.underWay()).toEqual(["1 -> 2 APPEND t1 prev=2/1 commit=2 quiet"]);
+    expect(w.inFlight()).toEqual(["1 -> 2 APPEND t1 prev=2/1 commit=2 quiet"]);
     w.deliver(1, 2);
-    expect(w.underWay()).toEqual([]);
+    expect(w.inFlight()).toEqual([]);
     expect(w.applied(2)).toBe("2:x");
   });
 
@@ -305,7 +305,7 @@ describe.each(cores)("replication on $name", ({ make }) => {
     w.drop(1, 3);
     w.world.unreachable(w.node(1), 3);
     w.propose(1, "b");
-    expect(w.underWay(1, 3)).toEqual([]);
+    expect(w.inFlight(1, 3)).toEqual([]);
     w.deliverAll();
     w.heartbeat(1);
     w.deliverAll();
@@ -442,7 +442,7 @@ describe.each(cores)("replication on $name", ({ make }) => {
       w.commitMany(1, 3);
       w.heal();
       w.heartbeat(1);
-      w.deliverUntil(() => w.underWay(3, 1).some((line) => line.includes("REJECTED")));
+      w.deliverUntil(() => w.inFlight(3, 1).some((line) => line.includes("REJECTED")));
       const rejection = w.world.network.link(3, 1).messages.at(-1);
       const late = rejection?.bytes.slice(0, rejection.length) ?? new Uint8Array();
       w.deliverAll();

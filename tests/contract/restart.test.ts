@@ -80,7 +80,7 @@ describe.each(cores)("restarts on $name", ({ make }) => {
     const terms = Array.from({ length: 60 }, (_, i) => i + 1);
     const w = new Scenario(make(), { nodes: [{}, {}, { terms, capacity: { windowEntries: 16, windowBytes: 1024 } }] });
     w.inject(encodeAppend(from(1, 3, 70), { prevIndex: 5, prevTerm: 4 }));
-    const [hint] = /(?<=hint=)\d+/.exec(w.underWay(3, 1).join()) ?? [];
+    const [hint] = /(?<=hint=)\d+/.exec(w.inFlight(3, 1).join()) ?? [];
     expect(Number(hint)).toBeGreaterThan(5);
     w.inject(encodeAppend(from(1, 3, 70), { prevIndex: Number(hint), prevTerm: 69 }));
     expect(w.describe(3)).toBe("FOLLOWER t70 commit=0 stopped by WINDOW_TOO_SMALL");
@@ -115,7 +115,7 @@ describe.each(cores)("restarts on $name", ({ make }) => {
       w.deliver(1, 3);
       w.deliver(3, 1);
     }
-    while (w.underWay(1, 3).length > 0) w.deliver(1, 3);
+    while (w.inFlight(1, 3).length > 0) w.deliver(1, 3);
     expect(w.state(3).last).toBe(61);
     w.drop();
     w.crash(3);

@@ -33,7 +33,7 @@ describe.each(cores)("snapshots on $name", ({ make }) => {
     return w;
   }
 
-  /** The links work again, and the leader's first chunk to node 3 is under way. */
+  /** The links work again, and the leader's first chunk to node 3 is in flight. */
   function sending(w: Scenario): Scenario {
     w.heal();
     w.heartbeat(1);
@@ -43,19 +43,19 @@ describe.each(cores)("snapshots on $name", ({ make }) => {
     return w;
   }
 
-  /** The chunks under way to node 3. */
+  /** The chunks in flight to node 3. */
   function chunks(w: Scenario, leader: number): string[] {
-    return w.underWay(leader, 3).filter((line) => line.includes("CHUNK"));
+    return w.inFlight(leader, 3).filter((line) => line.includes("CHUNK"));
   }
 
-  /** Delivers the chunk under way to node 3, and the answer. */
+  /** Delivers the chunk in flight to node 3, and the response. */
   function exchange(w: Scenario): void {
     w.deliver(1, 3);
     w.deliver(3, 1);
   }
 
   /** A heartbeat is answered: earlier messages have arrived by now, or are lost. The next heartbeat follows. */
-  function answerHeartbeat(w: Scenario): void {
+  function respondToHeartbeat(w: Scenario): void {
     w.heartbeat(1);
     w.deliverOnly(1, 3, "APPEND");
     w.deliver(3, 1);
@@ -111,7 +111,7 @@ describe.each(cores)("snapshots on $name", ({ make }) => {
     expect(w.state(3).last).toBe(LAST);
     w.propose(1, "x");
     w.propose(1, "y");
-    expect(w.underWay(1, 3)).toEqual([
+    expect(w.inFlight(1, 3)).toEqual([
       `1 -> 3 APPEND t1 prev=${LAST}/1 entries=${LAST + 1}:1 commit=${LAST}`,
       `1 -> 3 APPEND t1 prev=${LAST + 1}/1 entries=${LAST + 2}:1 commit=${LAST}`,
     ]);
@@ -125,7 +125,7 @@ describe.each(cores)("snapshots on $name", ({ make }) => {
     w.deliver(2, 1);
     expect(w.state(1).commit).toBe(LAST + 1);
     expect(chunks(w, 1)).toHaveLength(1);
-    expect(w.underWay(1, 3)).toHaveLength(1);
+    expect(w.inFlight(1, 3)).toHaveLength(1);
     const entries = [{ term: 1, payload: "new" }];
     w.inject(encodeAppend(from(1, 3, 1), { prevIndex: LAST, prevTerm: 1, commit: LAST + 1, entries }));
     expect(w.describe(3)).toBe("FOLLOWER t1 commit=1");
@@ -158,7 +158,7 @@ describe.each(cores)("snapshots on $name", ({ make }) => {
     exchange(w);
     const [second] = chunks(w, 1);
     w.drop(1, 3);
-    answerHeartbeat(w);
+    respondToHeartbeat(w);
     expect(chunks(w, 1)).toEqual([second]);
     w.deliverAll();
     expect(w.applied(3)).toBe(w.applied(1));
@@ -169,10 +169,10 @@ describe.each(cores)("snapshots on $name", ({ make }) => {
     const count = w.node(1).counts.chunksRead;
     for (let i = 0; i < 4; i++) w.heartbeat(1);
     expect(chunks(w, 1)).toHaveLength(1);
-    expect(w.underWay(1, 3)).toHaveLength(5);
+    expect(w.inFlight(1, 3)).toHaveLength(5);
     // It arrives before the heartbeats, and is answered before them.
     exchange(w);
-    while (w.underWay(1, 3).some((line) => line.includes("APPEND"))) w.deliverOnly(1, 3, "APPEND");
+    while (w.inFlight(1, 3).some((line) => line.includes("APPEND"))) w.deliverOnly(1, 3, "APPEND");
     expect(w.node(1).counts.chunksRead).toBe(count + 1);
     w.deliverAll();
     expect(w.applied(3)).toBe(w.applied(1));
@@ -182,7 +182,7 @@ describe.each(cores)("snapshots on $name", ({ make }) => {
     const w = sending(leaderAhead());
     w.deliver(1, 3);
     w.drop(3, 1);
-    answerHeartbeat(w);
+    respondToHeartbeat(w);
     expect(chunksTaken(w)).toBe(1);
     w.deliver(1, 3);
     expect(chunksTaken(w)).toBe(1);
@@ -199,7 +199,7 @@ describe.each(cores)("snapshots on $name", ({ make }) => {
     w.deliver(1, 3);
     w.world.duplicate(toLeader, 0);
     w.deliver(3, 1);
-    // Now under way: the first chunk again, and the second; the first answer again.
+    // Now in flight: the first chunk again, and the second; the first response again.
     w.deliverAt(1, 3, 1);
     w.deliverAt(3, 1, 1);
     w.deliver(3, 1);
@@ -212,8 +212,8 @@ describe.each(cores)("snapshots on $name", ({ make }) => {
   it("an answer to an earlier chunk that comes late does not take the leader back to it", () => {
     const w = sending(leaderAhead());
     w.deliver(1, 3);
-    const [answer] = w.world.network.link(3, 1).messages;
-    const late = answer?.bytes.slice(0, answer.length) ?? new Uint8Array();
+    const [response] = w.world.network.link(3, 1).messages;
+    const late = response?.bytes.slice(0, response.length) ?? new Uint8Array();
     for (let i = 0; i < 2; i++) {
       w.advance(1, 1);
       w.deliver(3, 1);
@@ -233,8 +233,8 @@ describe.each(cores)("snapshots on $name", ({ make }) => {
     w.node(3).snapshots.busy = true;
     const [first] = chunks(w, 1);
     exchange(w);
-    expect(w.underWay(1, 3)).toEqual([]);
-    answerHeartbeat(w);
+    expect(w.inFlight(1, 3)).toEqual([]);
+    respondToHeartbeat(w);
     expect(chunks(w, 1)).toEqual([first]);
     w.node(3).snapshots.busy = false;
     w.deliverAll();
@@ -273,7 +273,7 @@ describe.each(cores)("snapshots on $name", ({ make }) => {
     w.heal();
     w.heartbeat(1);
     expect(w.describe(1)).toBe(`LEADER t1 commit=${LAST} stopped by STORAGE_FAILED`);
-    expect(w.underWay(1, 3)).toEqual([]);
+    expect(w.inFlight(1, 3)).toEqual([]);
     w.drop();
     w.elect(2);
     w.rounds(2);
@@ -317,9 +317,9 @@ describe.each(cores)("snapshots on $name", ({ make }) => {
     w.transcript();
     w.elect(2);
     const steps = w.transcript().split("\n");
-    const [first, answer] = steps.filter((line) => line.includes("CHUNK"));
+    const [first, response] = steps.filter((line) => line.includes("CHUNK"));
     expect(first).toContain(`2 -> 3 CHUNK t2 snapshot=${LAST}/1 bytes=0..`);
-    expect(answer).toBe(`3 -> 2 CHUNK OK t2 snapshot=${LAST} next=${first?.split("..")[1]}`);
+    expect(response).toBe(`3 -> 2 CHUNK OK t2 snapshot=${LAST} next=${first?.split("..")[1]}`);
     expect(w.applied(3)).toBe(w.applied(2));
   });
 
@@ -352,7 +352,7 @@ describe.each(cores)("snapshots on $name", ({ make }) => {
     w.commit(1, "newer");
     expect(w.world.takeSnapshot(w.node(1))).toBe(true);
     w.heal();
-    answerHeartbeat(w);
+    respondToHeartbeat(w);
     expect(chunks(w, 1)).toEqual([]);
     w.tell(1);
     w.rounds(1);
@@ -377,9 +377,9 @@ describe.each(cores)("snapshots on $name", ({ make }) => {
     w.restart(3);
     expect([w.log(3), w.applied(3)]).toEqual([before[0], "2:a 3:b"]);
     w.drop();
-    answerHeartbeat(w);
+    respondToHeartbeat(w);
     w.deliver(1, 3);
-    expect(w.underWay(3, 1)).toEqual([`3 -> 1 CHUNK OK t1 snapshot=${LAST + 3} next=0`]);
+    expect(w.inFlight(3, 1)).toEqual([`3 -> 1 CHUNK OK t1 snapshot=${LAST + 3} next=0`]);
     w.deliver(3, 1);
     expect(chunks(w, 1)).toEqual([expect.stringContaining("bytes=0..")]);
     w.deliverAll();
@@ -390,7 +390,7 @@ describe.each(cores)("snapshots on $name", ({ make }) => {
     const w = sending(leaderAhead());
     while (!w.node(3).snapshots.isComplete) {
       w.deliver(1, 3);
-      if (w.underWay(3, 1).length > 0) w.deliver(3, 1);
+      if (w.inFlight(3, 1).length > 0) w.deliver(3, 1);
     }
     w.world.keepSnapshot(w.node(3));
     expect(w.log(3)).toBe("1:1");
@@ -421,8 +421,8 @@ describe.each(cores)("snapshots on $name", ({ make }) => {
   });
 
   /**
-   * Node 3's log has entries up to 20. It knows that those up to 16 are committed, or they are still under way to it.
-   * A snapshot of 17 is under way after them.
+   * Node 3's log has entries up to 20. It knows that those up to 16 are committed, or they are still in flight to it.
+   * A snapshot of 17 is in flight after them.
    */
   function lateSnapshot(): Scenario {
     const w = new Scenario(make(), {
@@ -431,8 +431,8 @@ describe.each(cores)("snapshots on $name", ({ make }) => {
     });
     w.elect(1);
     const exchangeWith2 = () => {
-      while (w.underWay(1, 2).length > 0) w.deliver(1, 2);
-      while (w.underWay(2, 1).length > 0) w.deliver(2, 1);
+      while (w.inFlight(1, 2).length > 0) w.deliver(1, 2);
+      while (w.inFlight(2, 1).length > 0) w.deliver(2, 1);
     };
     for (let i = 2; i <= 16; i++) {
       w.propose(1, `c${i}`);
@@ -441,7 +441,7 @@ describe.each(cores)("snapshots on $name", ({ make }) => {
     for (let i = 17; i <= 20; i++) w.propose(1, `c${i}`);
     w.deliver(1, 2);
     w.deliver(1, 2);
-    while (w.underWay(2, 1).length > 0) w.deliver(2, 1);
+    while (w.inFlight(2, 1).length > 0) w.deliver(2, 1);
     expect(w.state(1).commit).toBe(17);
     w.snapshot(1);
     w.mute(1, 3);
@@ -454,13 +454,13 @@ describe.each(cores)("snapshots on $name", ({ make }) => {
     w.heartbeat(1);
     w.drop(1, 2);
     expect(chunks(w, 1)).toEqual([expect.stringMatching(/snapshot=17.1 bytes=0.*last/)]);
-    expect(w.underWay(1, 3)).toHaveLength(20);
+    expect(w.inFlight(1, 3)).toHaveLength(20);
     return w;
   }
 
   it("a snapshot of what the log already holds is not taken: the log stays, with its later entries", () => {
     const w = lateSnapshot();
-    while (w.underWay(1, 3).length > 0) w.deliver(1, 3);
+    while (w.inFlight(1, 3).length > 0) w.deliver(1, 3);
     expect(chunksTaken(w)).toBe(0);
     expect(w.state(3).last).toBe(20);
     expect(w.describe(3)).toBe("FOLLOWER t1 commit=17");
@@ -473,8 +473,8 @@ describe.each(cores)("snapshots on $name", ({ make }) => {
     const w = lateSnapshot();
     w.deliverAt(1, 3, 19);
     expect(w.node(3).snapshots.isComplete).toBe(true);
-    while (w.underWay(1, 3).length > 0) w.deliver(1, 3);
-    expect(w.underWay(3, 1).some((line) => line.includes("match=20"))).toBe(true);
+    while (w.inFlight(1, 3).length > 0) w.deliver(1, 3);
+    expect(w.inFlight(3, 1).some((line) => line.includes("match=20"))).toBe(true);
     expect(w.install(3)).toBe("STALE");
     expect(w.state(3).last).toBe(20);
     expect(w.describe(3)).toBe("FOLLOWER t1 commit=17");
@@ -518,7 +518,7 @@ describe.each(cores)("snapshots on $name", ({ make }) => {
     w.commit(1, "x");
     const taken = chunksTaken(w);
     expect(w.inject(late)).toBe(OK);
-    expect(w.underWay(3, 1)).toEqual([`3 -> 1 APPENDED t1 match=${LAST + 1}`]);
+    expect(w.inFlight(3, 1)).toEqual([`3 -> 1 APPENDED t1 match=${LAST + 1}`]);
     expect(chunksTaken(w)).toBe(taken);
   });
 
@@ -569,7 +569,7 @@ describe.each(cores)("snapshots on $name", ({ make }) => {
       w.commitMany(1, 10);
       w.heal();
       w.heartbeat(1);
-      // Node 3 has them, and its acknowledgement is under way for a long time.
+      // Node 3 has them, and its acknowledgement is in flight for a long time.
       w.deliverUntil(() => w.state(3).last === w.state(1).last);
       w.deliverAmong(1, 2);
       w.unreachable(1, 3);
@@ -580,7 +580,7 @@ describe.each(cores)("snapshots on $name", ({ make }) => {
       w.snapshot(1);
       expect(w.node(1).disk.compacted).toBe(10);
       w.heartbeat(1);
-      expect(w.underWay(1, 3).join()).toContain("CHUNK");
+      expect(w.inFlight(1, 3).join()).toContain("CHUNK");
       w.drop(1, 3);
       w.deliverAll();
       w.rounds(1, 2);
@@ -707,7 +707,7 @@ describe.each(cores)("snapshots on $name", ({ make }) => {
     w.forgetLeaders();
     w.inject(encodeVoteRequest(from(2, 3, 2), { lastIndex: LAST - 1, lastTerm: 1 }));
     w.inject(encodeVoteRequest(from(2, 3, 3), { lastIndex: LAST, lastTerm: 1 }));
-    expect(w.underWay(3, 2)).toEqual(["3 -> 2 VOTE t2 denied", "3 -> 2 VOTE t3 granted"]);
+    expect(w.inFlight(3, 2)).toEqual(["3 -> 2 VOTE t2 denied", "3 -> 2 VOTE t3 granted"]);
   });
 
   it("a node whose log is a snapshot can be elected, and probes with the snapshot's term", () => {
@@ -733,10 +733,10 @@ describe.each(cores)("snapshots on $name", ({ make }) => {
     while (!w.node(3).snapshots.isComplete) exchange(w);
     w.drop();
     w.install(3);
-    expect(w.underWay(3, 1)).toEqual([]);
+    expect(w.inFlight(3, 1)).toEqual([]);
     expect(w.held(3)).toEqual([`3 -> 1 APPENDED t1 match=${LAST}`]);
     w.durable(3);
-    expect(w.underWay(3, 1)).toEqual([`3 -> 1 APPENDED t1 match=${LAST}`]);
+    expect(w.inFlight(3, 1)).toEqual([`3 -> 1 APPENDED t1 match=${LAST}`]);
     w.deliverAll();
     expect(w.applied(3)).toBe(w.applied(1));
   });
@@ -774,7 +774,7 @@ describe.each(cores)("snapshots on $name", ({ make }) => {
       w.heartbeat(1);
       while (!w.node(3).snapshots.isComplete) {
         w.durable(3);
-        if (w.underWay(3, 1).length > 0) w.deliver(3, 1);
+        if (w.inFlight(3, 1).length > 0) w.deliver(3, 1);
         else w.deliver(1, 3);
       }
       w.durable(3);
@@ -797,7 +797,7 @@ describe.each(cores)("snapshots on $name", ({ make }) => {
     w.fail(1, FailingEffect.COMPACT);
     expect(w.snapshot(1)).toBe(OK);
     expect(w.describe(1)).toBe("LEADER t1 commit=3 stopped by STORAGE_FAILED");
-    expect(w.underWay()).toEqual([]);
+    expect(w.inFlight()).toEqual([]);
     w.crash(1);
     w.restart(1);
     w.elect(1);
@@ -897,6 +897,6 @@ describe.each(cores)("snapshots on $name", ({ make }) => {
     w.heal();
     w.inject(encodeVoteRequest(from(3, 2, 2), { lastIndex: LAST - 1, lastTerm: 1, pre: true }));
     w.inject(encodeVoteRequest(from(3, 2, 2), { lastIndex: LAST, lastTerm: 1, pre: true }));
-    expect(w.underWay(2, 3)).toEqual(["2 -> 3 PRE-VOTE t1 denied", "2 -> 3 PRE-VOTE t2 granted"]);
+    expect(w.inFlight(2, 3)).toEqual(["2 -> 3 PRE-VOTE t1 denied", "2 -> 3 PRE-VOTE t2 granted"]);
   });
 });

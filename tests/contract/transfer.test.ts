@@ -23,9 +23,9 @@ describe.each(cores)("transfer on $name", ({ make }) => {
     return w;
   }
 
-  /** Whether a request to campaign is under way to a node. */
+  /** Whether a request to campaign is in flight to a node. */
   function isAsked(w: Scenario, target: number): boolean {
-    return w.underWay(1, target).some((line) => line.includes("TIMEOUT NOW"));
+    return w.inFlight(1, target).some((line) => line.includes("TIMEOUT NOW"));
   }
 
   /** The leader's messages to its target are slow, and later ones are lost, so the leader sends them again. */
@@ -36,7 +36,7 @@ describe.each(cores)("transfer on $name", ({ make }) => {
       w.deliverAmong(...w.world.nodes.map(({ id }) => id).filter((id) => id !== target));
     }
     expect(w.state(1).transferTarget).toBe(0);
-    expect(w.underWay(1, target)).toEqual([`1 -> ${target} ${slow}`]);
+    expect(w.inFlight(1, target)).toEqual([`1 -> ${target} ${slow}`]);
   }
 
   describe("that succeeds", () => {
@@ -155,10 +155,10 @@ describe.each(cores)("transfer on $name", ({ make }) => {
       const w = led({ nodes: [{}, { synchronous: false }, {}] });
       w.transfer(1, 2);
       w.handOver(1, 2);
-      expect(w.underWay(2)).toEqual([]);
+      expect(w.inFlight(2)).toEqual([]);
       expect(w.held(2)).toHaveLength(2);
       w.durable(2);
-      expect(w.underWay(2)).toHaveLength(2);
+      expect(w.inFlight(2)).toHaveLength(2);
       w.deliverAll();
       expect(w.node(2).leads).toBe(true);
     });
@@ -316,7 +316,7 @@ describe.each(cores)("transfer on $name", ({ make }) => {
         flags: ConfigurationFlag.JOINT,
       });
       expect(w.transfer(1, target)).toBe("UNKNOWN_NODE");
-      expect(w.underWay()).toEqual([]);
+      expect(w.inFlight()).toEqual([]);
       expect(w.state(1).transferTarget).toBe(0);
       expect(w.propose(1, "x")).toBe(OK);
     });
@@ -356,7 +356,7 @@ describe.each(cores)("transfer on $name", ({ make }) => {
       // Node 2 on its own: node 3 neither grants the pre-vote nor a vote, nor adopts the term.
       w.inject(encodeVoteRequest(from(2, 3, 2), { lastIndex: 1, lastTerm: 1, pre: true }));
       w.inject(encodeVoteRequest(from(2, 3, 2), { lastIndex: 1, lastTerm: 1 }));
-      expect(w.underWay(3, 2)).toEqual(["3 -> 2 PRE-VOTE t1 denied"]);
+      expect(w.inFlight(3, 2)).toEqual(["3 -> 2 PRE-VOTE t1 denied"]);
       expect(w.state(3).term).toBe(1);
       w.drop();
       w.isolate(1);
@@ -364,7 +364,7 @@ describe.each(cores)("transfer on $name", ({ make }) => {
       w.transfer(1, 2);
       w.handOver(1, 2);
       w.deliver(2, 3);
-      expect(w.underWay(3, 2)).toEqual(["3 -> 2 VOTE t2 granted"]);
+      expect(w.inFlight(3, 2)).toEqual(["3 -> 2 VOTE t2 granted"]);
     });
 
     it("a target whose log is not up to date is not elected, whoever asked it, and nothing committed is lost", () => {
@@ -414,7 +414,7 @@ describe.each(cores)("transfer on $name", ({ make }) => {
     it("nor one of a leader that has been removed and has a successor", () => {
       const w = led({ nodes: 4 });
       w.reconfigure(1, [{ id: 2 }, { id: 3 }, { id: 4 }]);
-      w.deliverUntil(() => w.underWay(1, 2).some((line) => line.includes("TIMEOUT NOW")));
+      w.deliverUntil(() => w.inFlight(1, 2).some((line) => line.includes("TIMEOUT NOW")));
       expect(w.node(1).leads).toBe(false);
       // Nodes 3 and 4 elect a leader, and node 2 does not hear of it.
       w.forgetLeaders();
@@ -448,7 +448,7 @@ describe.each(cores)("transfer on $name", ({ make }) => {
       w.handOver(1, 3);
       w.deliver(2, 1);
       w.deliver(3, 1);
-      expect([...w.underWay(1, 2), ...w.underWay(1, 3)]).toEqual(["1 -> 2 VOTE t2 granted", "1 -> 3 VOTE t2 denied"]);
+      expect([...w.inFlight(1, 2), ...w.inFlight(1, 3)]).toEqual(["1 -> 2 VOTE t2 granted", "1 -> 3 VOTE t2 denied"]);
     });
 
     it("a message to campaign from an earlier term is ignored", () => {
@@ -566,14 +566,14 @@ describe.each(cores)("transfer on $name", ({ make }) => {
       w.drop();
       w.forgetLeaders();
       w.expire(2);
-      expect(w.underWay(2)).toEqual(["2 -> 1 PRE-VOTE? t3 last=1/1", "2 -> 3 PRE-VOTE? t3 last=1/1"]);
+      expect(w.inFlight(2)).toEqual(["2 -> 1 PRE-VOTE? t3 last=1/1", "2 -> 3 PRE-VOTE? t3 last=1/1"]);
       w.drop();
       w.expire(2);
       w.drop();
       w.expire(2);
       w.deliver(2, 3);
       w.deliver(3, 2);
-      expect(w.underWay(2, 1).at(-1)).toBe("2 -> 1 VOTE? t3 last=1/1");
+      expect(w.inFlight(2, 1).at(-1)).toBe("2 -> 1 VOTE? t3 last=1/1");
     });
   });
 

@@ -48,7 +48,7 @@ describe.each(cores)("witnesses on $name", ({ make }) => {
     w.forgetLeaders();
     w.expire(2);
     w.deliver(2, 3);
-    expect(w.underWay(3, 2)).toEqual(["3 -> 2 PRE-VOTE t2 granted"]);
+    expect(w.inFlight(3, 2)).toEqual(["3 -> 2 PRE-VOTE t2 granted"]);
     w.deliverAll();
     expect(w.describe(2)).toBe("LEADER t2 commit=1");
     // The first entry of the term goes to the witness once the leader knows that it has no other node.
@@ -64,7 +64,7 @@ describe.each(cores)("witnesses on $name", ({ make }) => {
       w.expire(3);
     }
     expect(w.describe(3)).toBe("FOLLOWER t1 commit=1");
-    expect(w.underWay(3)).toEqual([]);
+    expect(w.inFlight(3)).toEqual([]);
   });
 
   it("leadership is never handed to a witness", () => {
@@ -89,18 +89,18 @@ describe.each(cores)("witnesses on $name", ({ make }) => {
   it("while both full nodes are in contact the witness is sent only what is committed", () => {
     const w = led();
     w.propose(1, "x");
-    expect(w.underWay(1)).toEqual(["1 -> 2 APPEND t1 prev=1/1 entries=2:1 commit=1"]);
+    expect(w.inFlight(1)).toEqual(["1 -> 2 APPEND t1 prev=1/1 entries=2:1 commit=1"]);
     w.deliver(1, 2);
-    expect(w.underWay(1, 3)).toEqual([]);
+    expect(w.inFlight(1, 3)).toEqual([]);
     w.deliver(2, 1);
-    expect(w.underWay(1, 3)).toEqual(["1 -> 3 APPEND t1 prev=1/1 entries=2:1(HOLLOW) commit=2"]);
+    expect(w.inFlight(1, 3)).toEqual(["1 -> 3 APPEND t1 prev=1/1 entries=2:1(HOLLOW) commit=2"]);
   });
 
   it("if the leader crashes with what only it has, the other full node wins, as the witness is not ahead of it", () => {
     const w = led();
     w.propose(1, "lost");
     // Whatever the leader sent to the witness arrives, and no other message.
-    while (w.underWay(1, 3).length > 0) w.deliver(1, 3);
+    while (w.inFlight(1, 3).length > 0) w.deliver(1, 3);
     w.crash(1);
     w.drop();
     w.elect(2);
@@ -117,11 +117,11 @@ describe.each(cores)("witnesses on $name", ({ make }) => {
     const w = led();
     w.crash(2);
     w.propose(1, "x");
-    expect(w.underWay(1, 3)).toEqual([]);
+    expect(w.inFlight(1, 3)).toEqual([]);
     aTimeout(w, 1);
     expect(w.describe(1)).toBe("LEADER t1 commit=2");
     w.propose(1, "y");
-    expect(w.underWay(1, 3)).toEqual(["1 -> 3 APPEND t1 prev=2/1 entries=3:1(HOLLOW) commit=2"]);
+    expect(w.inFlight(1, 3)).toEqual(["1 -> 3 APPEND t1 prev=2/1 entries=3:1(HOLLOW) commit=2"]);
     w.deliverAll();
     expect(w.applied(1)).toBe("2:x 3:y");
   });
@@ -135,7 +135,7 @@ describe.each(cores)("witnesses on $name", ({ make }) => {
     w.rounds(1, 2);
     expect(w.applied(2)).toBe("2:x");
     w.propose(1, "y");
-    expect(w.underWay(1).map((line) => line.slice(0, 6))).toEqual(["1 -> 2"]);
+    expect(w.inFlight(1).map((line) => line.slice(0, 6))).toEqual(["1 -> 2"]);
   });
 
   it("what was committed with the witness alone is not lost: it denies the full node that lacks it", () => {
@@ -168,7 +168,7 @@ describe.each(cores)("witnesses on $name", ({ make }) => {
     w.forgetLeaders();
     w.inject(encodeVoteRequest(from(2, 3, 5), { lastIndex: 2, lastTerm: 1 }));
     w.inject(encodeVoteRequest(from(2, 3, 6), { lastIndex: 3, lastTerm: 1 }));
-    expect(w.underWay(3, 2)).toEqual(["3 -> 2 VOTE t5 denied", "3 -> 2 VOTE t6 granted"]);
+    expect(w.inFlight(3, 2)).toEqual(["3 -> 2 VOTE t5 denied", "3 -> 2 VOTE t6 granted"]);
   });
 
   it("without the witness both full nodes are a majority, and it catches up when it is back", () => {
@@ -369,7 +369,7 @@ describe.each(cores)("witnesses on $name", ({ make }) => {
     w.crash(4);
     aTimeout(w, 1);
     expect(w.reconfigure(1, [{ id: 2 }, { id: 3, roles: VOTER | WITNESS }, { id: 4 }])).toBe(OK);
-    expect(w.underWay(1, 3)).toEqual([]);
+    expect(w.inFlight(1, 3)).toEqual([]);
     w.deliverUntil(() => w.state(1).commit === 2);
     w.deliverAll();
     expect(w.node(2).leads).toBe(true);

@@ -139,7 +139,7 @@ export class RecordingEffects implements Effects {
     readonly instance: CoreInstance,
     public disk = new Disk(),
     /** What storage effects answer. */
-    public answer: number = StorageAnswer.TAKEN,
+    public response: number = StorageAnswer.TAKEN,
   ) {}
 
   /** The effects since the last call. */
@@ -171,7 +171,7 @@ export class RecordingEffects implements Effects {
     this.effects.push({ kind: "hardState", term, vote });
     this.disk.term = term;
     this.disk.vote = vote;
-    return this.answer;
+    return this.response;
   }
 
   truncate(from: number): number {
@@ -180,7 +180,7 @@ export class RecordingEffects implements Effects {
     if (from <= this.#kept) throw new Error(`truncate from ${from}, and ${this.#kept} is applied`);
     this.effects.push({ kind: "truncate", from });
     this.disk.entries.length = from - 1 - compacted;
-    return this.answer;
+    return this.response;
   }
 
   compact(index: number): number {
@@ -189,7 +189,7 @@ export class RecordingEffects implements Effects {
     if (index <= this.disk.compacted) throw new Error(`compact up to ${index} once more`);
     this.effects.push({ kind: "compact", index });
     this.disk.compact(index);
-    return this.answer;
+    return this.response;
   }
 
   append(first: number, count: number, term: number, entries: number, length: number): number {
@@ -200,7 +200,7 @@ export class RecordingEffects implements Effects {
     if (termOf(last) !== term) throw new Error(`append up to term ${term}, and it is ${termOf(last)}`);
     this.effects.push({ kind: "append", first, count, term });
     this.disk.entries.push(...parts);
-    return this.answer;
+    return this.response;
   }
 
   readSnapshot(index: number, offset: number, into: number, capacity: number, witness: boolean): number {

@@ -1,6 +1,6 @@
 /**
  * A node that can be put into any state of a harvest by copying that state's arena over its own, and that is watched: no
- * input may trap or break an invariant, a refusal changes nothing, and whatever it has been told, what it sends is
+ * input may trap or break an invariant, a rejection changes nothing, and whatever it has been told, what it sends is
  * well-formed.
  */
 
@@ -158,8 +158,8 @@ export class Fork {
   }
 
   /** Lets out what is due and looks at what is sent. */
-  flush(now: number, answer: number = StorageAnswer.TAKEN): number {
-    this.#effects.answer = answer;
+  flush(now: number, response: number = StorageAnswer.TAKEN): number {
+    this.#effects.response = response;
     const status = this.settle(this.#node.flush(now));
     for (const effect of this.#effects.take()) {
       if (effect.kind === "send") this.#inspector.check(effect.message, this.#id, effect.to);

@@ -276,7 +276,7 @@ export class SmallCluster {
   }
 
   #flush(member: Member): void {
-    member.effects.answer = this.#random.oneIn(5) ? StorageAnswer.DURABLE : StorageAnswer.TAKEN;
+    member.effects.response = this.#random.oneIn(5) ? StorageAnswer.DURABLE : StorageAnswer.TAKEN;
     for (let i = 0; ; i++) {
       const status = member.node.flush(this.now);
       this.#input(member, status);
@@ -290,7 +290,7 @@ export class SmallCluster {
   #carryOut(member: Member, effect: Effect): void {
     if (STORAGE_EFFECTS.includes(effect.kind)) {
       member.written++;
-      if (member.effects.answer === StorageAnswer.DURABLE) this.#sync(member);
+      if (member.effects.response === StorageAnswer.DURABLE) this.#sync(member);
     } else if (effect.kind === "send") {
       const packet = { from: member.id, to: effect.to, message: effect.message };
       if (effect.barrier && member.synced < member.written) member.held.push(packet);
@@ -302,8 +302,8 @@ export class SmallCluster {
     }
   }
 
-  #input(member: Member, status: number, refusals: readonly number[] = []): void {
-    if (status < 0 && !refusals.includes(status)) {
+  #input(member: Member, status: number, errors: readonly number[] = []): void {
+    if (status < 0 && !errors.includes(status)) {
       throw new Error(`node ${member.id} answered ${statusName(status)}`);
     }
     const rule = member.node.brokenInvariant();

@@ -47,9 +47,9 @@ class ChaosNode implements CoreEffects {
   }
 
   hardState(term: number, vote: number): number {
-    const answer = this.chaos.storageAnswer();
-    if (answer !== StorageAnswer.FAILED) Object.assign(this.disk, { term, vote });
-    return answer;
+    const response = this.chaos.storageAnswer();
+    if (response !== StorageAnswer.FAILED) Object.assign(this.disk, { term, vote });
+    return response;
   }
   truncate(from: number): number {
     this.disk.truncate(from);

@@ -42,11 +42,11 @@ const OBLIGING: CoreEffects = {
   event: () => {},
 };
 
-let folder = "";
+let directory = "";
 beforeAll(() => {
-  folder = mkdtempSync(join(tmpdir(), "metalraft-module-"));
+  directory = mkdtempSync(join(tmpdir(), "metalraft-module-"));
 });
-afterAll(() => rmSync(folder, { recursive: true, force: true }));
+afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
 describe.each(["wamr", "wamr-classic"] as const)("the driven core on %s", (engine) => {
   const built = engineIsBuilt(engine);
@@ -61,7 +61,7 @@ describe.each(["wamr", "wamr-classic"] as const)("the driven core on %s", (engin
 
   /** Opens it with another module, whose digest it is told. */
   function openWith(bytes: Uint8Array): DrivenCore {
-    const file = join(folder, `${engine}.wasm`);
+    const file = join(directory, `${engine}.wasm`);
     writeFileSync(file, bytes);
     return open("--core", file, "--sha256", createHash("sha256").update(bytes).digest("hex"));
   }
@@ -78,13 +78,13 @@ describe.each(["wamr", "wamr-classic"] as const)("the driven core on %s", (engin
   }
 
   /** A module with all exports of the core, each of which traps but for those named. */
-  function trapping(answers: Readonly<Record<string, number>>): ModuleFunction[] {
+  function trapping(responses: Readonly<Record<string, number>>): ModuleFunction[] {
     const { exportNames } = open();
     const { exports } = new WebAssembly.Instance(shippedCore().module, noImports());
     return exportNames.map((name) => ({
       name,
       parameters: (exports[name] as (...words: number[]) => number).length,
-      answer: answers[name] ?? null,
+      response: responses[name] ?? null,
     }));
   }
 
@@ -105,7 +105,7 @@ describe.each(["wamr", "wamr-classic"] as const)("the driven core on %s", (engin
   it.skipIf(!built)("refuses a module with another digest than it was built for, and names both", () => {
     const bytes = new Uint8Array(readFileSync(wasmFile()));
     bytes[bytes.length - 1] = (bytes.at(-1) ?? 0) ^ 1;
-    const file = join(folder, "changed.wasm");
+    const file = join(directory, "changed.wasm");
     writeFileSync(file, bytes);
     const fault = faultOf(() => open("--core", file));
     expect(fault.kind).toBe(FaultKind.DIGEST);
@@ -114,15 +114,15 @@ describe.each(["wamr", "wamr-classic"] as const)("the driven core on %s", (engin
   });
 
   it.skipIf(!built)("refuses a module of another ABI version", () => {
-    const fault = faultOf(() => openWith(makeModule([{ name: "abiVersion", parameters: 0, answer: 99 }])));
+    const fault = faultOf(() => openWith(makeModule([{ name: "abiVersion", parameters: 0, response: 99 }])));
     expect(fault.kind).toBe(FaultKind.ABI);
     expect(fault.message).toContain(`version 99, and not ${NodeFormat.ABI_VERSION}`);
   });
 
   it.skipIf(!built)("refuses a module that tells no version, and one without an export", () => {
-    const silent = faultOf(() => openWith(makeModule([{ name: "status", parameters: 1, answer: 0 }])));
+    const silent = faultOf(() => openWith(makeModule([{ name: "status", parameters: 1, response: 0 }])));
     expect([silent.kind, silent.message]).toEqual([FaultKind.ABI, expect.stringContaining("it tells no version")]);
-    const version = { name: "abiVersion", parameters: 0, answer: NodeFormat.ABI_VERSION };
+    const version = { name: "abiVersion", parameters: 0, response: NodeFormat.ABI_VERSION };
     const lacking = faultOf(() => openWith(makeModule([version])));
     expect([lacking.kind, lacking.message]).toEqual([FaultKind.ABI, expect.stringContaining("no export planBytes")]);
   });

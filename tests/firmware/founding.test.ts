@@ -3,7 +3,7 @@
 import { dirname, join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { BOARD, Board, type BoardOptions, boardIsBuilt } from "../support/processes/board.js";
-import { eventually, temporaryFolder } from "../support/processes/harness.js";
+import { eventually, temporaryDirectory } from "../support/processes/harness.js";
 import { MixedCluster } from "../support/processes/mixed.js";
 import { freePorts } from "../support/processes/ports.js";
 
@@ -11,13 +11,13 @@ const COUNTER = join(dirname(BOARD), "metalraft-node-counter");
 
 /** The options of boards 1 to `count`, without members, and a list of some of them as members. */
 async function layout(count: number) {
-  const folder = temporaryFolder();
+  const directory = temporaryDirectory();
   const ports = await freePorts(count);
   const address = (id: number) => `127.0.0.1:${ports[id - 1]}`;
   return {
     address,
     members: (...ids: number[]) => ids.map((id) => `${id}=${address(id)}`).join(),
-    options: (id: number) => ({ id, cluster: 1n, port: ports[id - 1] ?? 0, flash: join(folder, `${id}`) }),
+    options: (id: number) => ({ id, cluster: 1n, port: ports[id - 1] ?? 0, flash: join(directory, `${id}`) }),
   };
 }
 

@@ -5,8 +5,8 @@ import { fileURLToPath } from "node:url";
 import { describe, expect, test } from "vitest";
 
 const FIRMWARE = fileURLToPath(new URL("../../firmware/", import.meta.url));
-const FOLDERS = ["include", "base", "flash", "frame", "kv", "seal", "net", "node", "settings", "console"].map(
-  (folder) => `-I${FIRMWARE}${folder}`,
+const DIRECTORIES = ["include", "base", "flash", "frame", "kv", "seal", "net", "node", "settings", "console"].map(
+  (directory) => `-I${FIRMWARE}${directory}`,
 );
 const SOURCES = ["node/node", "node/wire", "kv/kv_machine", "settings/settings", "console/console"].map(
   (name) => `${FIRMWARE}${name}.c`,
@@ -16,7 +16,7 @@ const hasCompiler = spawnSync("cc", ["--version"]).status === 0;
 /** Compiles without output; returns what the compiler said. */
 function compile(...sizes: string[]): string {
   const flags = ["-std=c99", "-Wall", "-Wextra", "-Werror", "-fsyntax-only", ...sizes.map((size) => `-D${size}`)];
-  return spawnSync("cc", [...flags, ...FOLDERS, ...SOURCES], { encoding: "utf8" }).stderr;
+  return spawnSync("cc", [...flags, ...DIRECTORIES, ...SOURCES], { encoding: "utf8" }).stderr;
 }
 
 describe.skipIf(!hasCompiler)("a port's own sizes", () => {

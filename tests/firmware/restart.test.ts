@@ -8,7 +8,7 @@ import { dirname, join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { shippedCore } from "../../host/core/module.js";
 import { BOARD, Board, type BoardStatus } from "../support/processes/board.js";
-import { temporaryFolder } from "../support/processes/harness.js";
+import { temporaryDirectory } from "../support/processes/harness.js";
 import { freePorts } from "../support/processes/ports.js";
 
 const FAILING = join(dirname(BOARD), "metalraft-node-faults");
@@ -31,11 +31,11 @@ async function until<T>(look: () => Promise<T | undefined>): Promise<T> {
 }
 
 async function boards(program = FAILING): Promise<Board[]> {
-  const folder = temporaryFolder();
+  const directory = temporaryDirectory();
   const ports = await freePorts(IDS.length);
   const members = IDS.map((id, i) => `${id}=127.0.0.1:${ports[i]}`).join();
   const all = IDS.map((id, i) => {
-    return new Board({ id, cluster: 9n, port: ports[i] ?? 0, flash: join(folder, `${id}`), members, program });
+    return new Board({ id, cluster: 9n, port: ports[i] ?? 0, flash: join(directory, `${id}`), members, program });
   });
   await Promise.all(all.map((board) => board.start()));
   return all;
@@ -50,8 +50,8 @@ const leaderOf = (all: readonly Board[]): Promise<Board> =>
 /** Writes a key until that is acknowledged, by whichever board leads. */
 async function write(all: readonly Board[], key: string, value: string): Promise<void> {
   await until(async () => {
-    const answer = await (await leaderOf(all)).ask(`put ${key} ${value}`);
-    return answer.startsWith("ok") ? answer : undefined;
+    const response = await (await leaderOf(all)).ask(`put ${key} ${value}`);
+    return response.startsWith("ok") ? response : undefined;
   });
 }
 

@@ -29,11 +29,11 @@ const STEPS = 600;
 /** For one run of the emulator, in ms: a bound on hanging. */
 const RUN_TIMEOUT = 20_000;
 
-let folder = "";
+let directory = "";
 beforeAll(() => {
-  folder = mkdtempSync(join(tmpdir(), "metalraft-rv32-"));
+  directory = mkdtempSync(join(tmpdir(), "metalraft-rv32-"));
 });
-afterAll(() => rmSync(folder, { recursive: true, force: true }));
+afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
 describe.each(ENGINES)("rv32, engine %s", (interpreter) => {
   const built = engineIsBuilt(ENGINE[interpreter]);
@@ -41,7 +41,7 @@ describe.each(ENGINES)("rv32, engine %s", (interpreter) => {
 
   /** Runs an image on a file of requests until it ends. */
   function runOn(requests: Uint8Array, options: Record<string, string | number> = {}, image: Image = "board") {
-    const path = join(folder, "requests");
+    const path = join(directory, "requests");
     writeFileSync(path, requests);
     const input = openSync(path, "r");
     const { program, args } = emulator(imageFile(interpreter, image), options);

@@ -19,7 +19,7 @@ import {
 } from "../../host/index.js";
 import type { Envelope } from "../../host/session/envelope.js";
 import { Board, boardIsBuilt } from "../support/processes/board.js";
-import { temporaryFolder } from "../support/processes/harness.js";
+import { temporaryDirectory } from "../support/processes/harness.js";
 import { freePorts } from "../support/processes/ports.js";
 
 const CLUSTER = 78n;
@@ -40,12 +40,12 @@ async function until<T>(look: () => Promise<T | undefined>): Promise<T> {
 }
 
 async function mixedCluster() {
-  const folder = temporaryFolder();
+  const directory = temporaryDirectory();
   const ports = await freePorts(1 + BOARDS.length);
   const rows = [SERVER, ...BOARDS].map((id, i) => ({ id, address: `${HOST}:${ports[i]}` }));
   const members = rows.map(({ address, id }) => `${id}=${address}`).join();
   const boards = BOARDS.map((id, i) => {
-    return new Board({ id, cluster: CLUSTER, port: ports[i + 1] ?? 0, flash: join(folder, `${id}`), members });
+    return new Board({ id, cluster: CLUSTER, port: ports[i + 1] ?? 0, flash: join(directory, `${id}`), members });
   });
   const machine = new KvMachine(NO_SESSIONS);
   const node = new RaftNode({
@@ -100,7 +100,7 @@ describe.skipIf(!boardIsBuilt)("in a cluster with boards", () => {
     await letLead(cluster, SERVER);
     for (const envelope of envelopes) {
       const result = await node.propose(encodeEnvelope(envelope));
-      expect(result).toMatchObject({ kind: "session", answer: { kind: "refused" } });
+      expect(result).toMatchObject({ kind: "session", response: { kind: "refused" } });
     }
     await node.propose(put("by nobody"));
     expect(machine.logTime).toBe(time + 4);

@@ -14,7 +14,7 @@ import { MachineTrapError } from "../../host/machine/program.js";
 import { loadMachine } from "../../host/machine/wasm-machine.js";
 import { ENGINES } from "../../host/tools/firmware-rv32.mjs";
 import { Board, boardIsBuilt } from "../support/processes/board.js";
-import { eventually, temporaryFolder } from "../support/processes/harness.js";
+import { eventually, temporaryDirectory } from "../support/processes/harness.js";
 import { freePorts } from "../support/processes/ports.js";
 import { boardOf } from "./lone-board.js";
 
@@ -89,7 +89,7 @@ describe.each(ENGINES)("a machine has the outcomes of V8 on the engine %s", { ti
 
   it.skipIf(!existsSync(program))("as a process", async () => {
     const [port = 0] = await freePorts(1);
-    const flash = join(temporaryFolder(), "flash");
+    const flash = join(temporaryDirectory(), "flash");
     const board = new Board({
       id: 1,
       cluster: 1n,
@@ -114,7 +114,7 @@ describe.each(ENGINES)("a machine has the outcomes of V8 on the engine %s", { ti
 
 describe.skipIf(!boardIsBuilt)("boards and a Node member", { timeout: 120_000 }, () => {
   async function layout() {
-    const folder = temporaryFolder();
+    const directory = temporaryDirectory();
     const ports = await freePorts(3);
     const address = (id: number) => `127.0.0.1:${ports[id - 1]}`;
     return {
@@ -125,7 +125,7 @@ describe.skipIf(!boardIsBuilt)("boards and a Node member", { timeout: 120_000 },
           id,
           cluster: 1n,
           port: ports[id - 1] ?? 0,
-          flash: join(folder, `${id}`),
+          flash: join(directory, `${id}`),
           flags,
           ...(members && { members }),
         });
@@ -133,7 +133,7 @@ describe.skipIf(!boardIsBuilt)("boards and a Node member", { timeout: 120_000 },
         return board;
       },
       async member(id: number, file: string, more: Partial<Parameters<typeof startBoardMember>[1]> = {}) {
-        const options = { id, listen: address(id), data: join(folder, `${id}`), electionTimeout: 300, ...more };
+        const options = { id, listen: address(id), data: join(directory, `${id}`), electionTimeout: 300, ...more };
         const member = await startBoardMember(await loadMachine(file), options);
         onTestFinished(() => member.stop());
         return member;
@@ -191,7 +191,7 @@ it.skipIf(whyNoBoards() !== undefined)(
       "--machine",
       THERMOSTAT,
       "--data",
-      join(temporaryFolder(), "my boards"),
+      join(temporaryDirectory(), "my boards"),
     ]);
     const ended = new Promise((resolve) => child.once("close", resolve));
     onTestFinished(async () => {

@@ -5,7 +5,7 @@ export interface ModuleFunction {
   readonly name: string;
   readonly parameters: number;
   /** What it answers; null: it traps. */
-  readonly answer: number | null;
+  readonly response: number | null;
 }
 
 const I32 = 0x7f;
@@ -45,8 +45,8 @@ export function makeModule(functions: readonly ModuleFunction[]): Uint8Array {
     [...text("__data_end"), 3, 1],
     ...functions.map(({ name }, i) => [...text(name), 0, ...u(i)]),
   ];
-  const bodies = functions.map(({ answer }) => {
-    const body = [0, ...(answer === null ? [0x00] : [0x41, ...s(answer)]), 0x0b];
+  const bodies = functions.map(({ response }) => {
+    const body = [0, ...(response === null ? [0x00] : [0x41, ...s(response)]), 0x0b];
     return [...u(body.length), ...body];
   });
   return Uint8Array.from([

@@ -23,10 +23,10 @@ it.skipIf(whyNoBoards() !== undefined)(
       expect(found).toBeGreaterThanOrEqual(acknowledged);
       expect(found).toBeLessThanOrEqual(tried);
       const cut = new Promise((resolve) => setTimeout(resolve, Math.random() * LONGEST_MS)).then(() => board.kill());
-      for (let answer = ""; answer !== "gone"; ) {
+      for (let response = ""; response !== "gone"; ) {
         tried += 1;
-        answer = await board.ask(`put count ${tried}`);
-        if (answer.startsWith("ok ")) acknowledged = tried;
+        response = await board.ask(`put count ${tried}`);
+        if (response.startsWith("ok ")) acknowledged = tried;
       }
       await cut;
     }

@@ -35,7 +35,7 @@ async function inDirectory<T>(use: (directory: string) => Promise<T>): Promise<T
   }
 }
 
-const openLog = (folder: string) => new WalStorage({ folder, random: () => SALT, notesOwner: false });
+const openLog = (directory: string) => new WalStorage({ folder: directory, random: () => SALT, notesOwner: false });
 
 function entry(term: number): Uint8Array {
   const bytes = Buffer.alloc(Entry.size + 8, "payload!").fill(0, 0, Entry.size);

@@ -93,14 +93,14 @@ export function chunksOf(input: Buffer, random: Random): Buffer[] {
 
 /** @returns false if `parse` throws an error of this class; any other error is a finding */
 export async function accepts(
-  refusal: abstract new (...args: never[]) => Error,
+  rejection: abstract new (...args: never[]) => Error,
   parse: () => unknown,
 ): Promise<boolean> {
   try {
     await parse();
     return true;
   } catch (error) {
-    if (error instanceof refusal) return false;
+    if (error instanceof rejection) return false;
     throw error;
   }
 }

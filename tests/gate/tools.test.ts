@@ -132,14 +132,14 @@ describe("what an install lacks", () => {
 });
 
 describe("two runs in a checkout", () => {
-  function folder() {
+  function directory() {
     const made = mkdtempSync(join(tmpdir(), "metalraft-turn-"));
     onTestFinished(() => rmSync(made, { recursive: true }));
     return made;
   }
 
   it("take turns", async () => {
-    const where = { folder: folder() };
+    const where = { directory: directory() };
     let running = 0;
     const act = async () => {
       running++;
@@ -147,12 +147,12 @@ describe("two runs in a checkout", () => {
       return running--;
     };
     expect(await Promise.all([inTurn(act, where), inTurn(act, where), inTurn(act, where)])).toEqual([1, 1, 1]);
-    expect(readdirSync(where.folder)).toEqual([]);
+    expect(readdirSync(where.directory)).toEqual([]);
   });
 
   it("do not wait for one that was killed", async () => {
-    const where = { folder: folder(), lookMs: 1 };
-    writeFileSync(join(where.folder, "turn.killed"), "");
+    const where = { directory: directory(), lookMs: 1 };
+    writeFileSync(join(where.directory, "turn.killed"), "");
     expect(await inTurn(async () => "done", where)).toBe("done");
   });
 });
@@ -291,27 +291,27 @@ class A {
 
   it("come back, in the core's sources as in this one", () => {
     expect(showDecorators(hideDecorators(source))).toBe(source);
-    const folder = new URL("../../assembly/", import.meta.url);
-    const names = readdirSync(folder, { recursive: true, encoding: "utf8" }).filter((name) => name.endsWith(".ts"));
+    const directory = new URL("../../assembly/", import.meta.url);
+    const names = readdirSync(directory, { recursive: true, encoding: "utf8" }).filter((name) => name.endsWith(".ts"));
     expect(names.length).toBeGreaterThan(0);
     for (const name of names) {
-      const text = readFileSync(new URL(name, folder), "utf8");
+      const text = readFileSync(new URL(name, directory), "utf8");
       expect(showDecorators(hideDecorators(text)), name).toBe(text);
     }
   });
 });
 
 it("a build of the firmware begins anew once its folder has been moved or copied", () => {
-  const folder = mkdtempSync(join(tmpdir(), "metalraft-"));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
-  expect(wasMoved(folder)).toBe(false);
+  const directory = mkdtempSync(join(tmpdir(), "metalraft-"));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  expect(wasMoved(directory)).toBe(false);
   const cache = (made: string) =>
     writeFileSync(
-      join(folder, "CMakeCache.txt"),
+      join(directory, "CMakeCache.txt"),
       `# made by CMake\nCMAKE_CACHEFILE_DIR:INTERNAL=${made}\nOTHER:BOOL=ON\n`,
     );
-  cache(folder);
-  expect(wasMoved(folder)).toBe(false);
+  cache(directory);
+  expect(wasMoved(directory)).toBe(false);
   cache("/elsewhere/build/firmware/posix-fast");
-  expect(wasMoved(folder)).toBe(true);
+  expect(wasMoved(directory)).toBe(true);
 });

@@ -4,10 +4,10 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { describe, expect, it } from "vitest";
 
-const FOLDERS = ["assembly", "docs", "firmware", "host", "sim", "tests"];
-/** Every file and folder of the repository, with its path from the root. */
-const ENTRIES = FOLDERS.flatMap((folder) =>
-  readdirSync(folder, { recursive: true, encoding: "utf8" }).map((name) => `${folder}/${name}`),
+const DIRECTORIES = ["assembly", "docs", "firmware", "host", "sim", "tests"];
+/** Every file and directory of the repository, with its path from the root. */
+const ENTRIES = DIRECTORIES.flatMap((directory) =>
+  readdirSync(directory, { recursive: true, encoding: "utf8" }).map((name) => `${directory}/${name}`),
 );
 const PAGES = ["README.md", ...ENTRIES.filter((name) => name.endsWith(".md"))];
 
@@ -47,7 +47,7 @@ describe("documents", () => {
   });
 
   it.each(PAGES)("%s: files of this repository are where it says", (page) => {
-    const path = new RegExp(`\`((?:${FOLDERS.join("|")})/[\\w./*-]+)\``, "g");
+    const path = new RegExp(`\`((?:${DIRECTORIES.join("|")})/[\\w./*-]+)\``, "g");
     const named = [...proseOf(page).matchAll(path)].map(([, name = ""]) => name);
     expect(named.filter((name) => !isThere(name))).toEqual([]);
   });

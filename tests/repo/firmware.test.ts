@@ -1,4 +1,7 @@
-/** The firmware's folders include each other in one direction, and the files of its node call each other in one direction. */
+/**
+ * The firmware's directories include each other in one direction, and the files of its node call each other in one
+ * direction.
+ */
 
 import { readdirSync, readFileSync } from "node:fs";
 import { basename, dirname } from "node:path";
@@ -12,35 +15,42 @@ const FILES = readdirSync("firmware", { recursive: true, encoding: "utf8" })
 
 const codeOf = (path: string) => readFileSync(path, "utf8").replace(/\/\*.*?\*\//gs, "");
 
-/** A port counts as one folder, and so do the public headers. The ESP-IDF port is two: its component and its example. */
-function folderOf(path: string): string {
+/**
+ * A port counts as one directory, and so do the public headers. The ESP-IDF port is two: its component and its example.
+ */
+function directoryOf(path: string): string {
   return /^firmware\/(ports\/esp-idf\/\w+|ports\/[\w-]+|\w+)/.exec(path)?.[1] ?? "";
 }
 
-/** The folders whose headers a file includes. A header of its own folder comes first, and no folder sees into another port. */
+/**
+ * The directories whose headers a file includes. A header of its own directory comes first, and no directory sees into
+ * another port.
+ */
 function includedBy(path: string): string[] {
   return [...codeOf(path).matchAll(/^#include "(.+)"/gm)].flatMap(([, name = ""]) => {
-    const found = FILES.filter((file) => basename(file) === basename(name) && file.endsWith(`/${name}`)).map(folderOf);
-    return found.includes(folderOf(path)) ? [] : found;
+    const found = FILES.filter((file) => basename(file) === basename(name) && file.endsWith(`/${name}`)).map(
+      directoryOf,
+    );
+    return found.includes(directoryOf(path)) ? [] : found;
   });
 }
 
 describe("the firmware", () => {
-  const folders = new Map(FILES.map((path) => [folderOf(path), [] as string[]]));
-  for (const path of FILES) folders.get(folderOf(path))?.push(...includedBy(path));
+  const directories = new Map(FILES.map((path) => [directoryOf(path), [] as string[]]));
+  for (const path of FILES) directories.get(directoryOf(path))?.push(...includedBy(path));
 
   it("has no folders that include each other in a circle", () => {
-    expect(folders.get("node")).toContain("flash");
-    expect(circles(folders)).toEqual([]);
+    expect(directories.get("node")).toContain("flash");
+    expect(circles(directories)).toEqual([]);
   });
 
   it("has a node that knows no machine, no console and no port", () => {
-    expect([...new Set(folders.get("node"))].sort()).toEqual(["base", "flash", "frame", "include", "net", "seal"]);
+    expect([...new Set(directories.get("node"))].sort()).toEqual(["base", "flash", "frame", "include", "net", "seal"]);
   });
 
   it("has no folder that includes a port, but for the example its component", () => {
-    const users = [...folders].filter(([, used]) => used.some((folder) => folder.startsWith("ports/")));
-    expect(users.map(([folder]) => folder)).toEqual(["ports/esp-idf/main"]);
+    const users = [...directories].filter(([, used]) => used.some((directory) => directory.startsWith("ports/")));
+    expect(users.map(([directory]) => directory)).toEqual(["ports/esp-idf/main"]);
   });
 
   it("has no files in its node that call each other in a circle", () => {

@@ -1,4 +1,4 @@
-/** Folders stay small, and folders side by side import each other in one direction. */
+/** Directories stay small, and directories side by side import each other in one direction. */
 
 import { readdirSync } from "node:fs";
 import { describe, expect, it } from "vitest";
@@ -9,11 +9,11 @@ const MAX_FILES = 22;
 const FORMER_PATHS = ["host/kv/service.ts"];
 
 /**
- * The imports between folders. Each import counts for the two folders at which its paths part: an import of
- * `host/node/x.ts` by `host/server/api/y.ts` is one of `host/node` by `host/server`. The folders of `host` and `sim` count
- * as side by side, because the commands in `host/cli` stand above the simulators.
+ * The imports between directories. Each import counts for the two directories at which its paths part: an import of
+ * `host/node/x.ts` by `host/server/api/y.ts` is one of `host/node` by `host/server`. The directories of `host` and
+ * `sim` count as side by side, because the commands in `host/cli` stand above the simulators.
  */
-function folderGraph(files: ImportGraph): ImportGraph {
+function directoryGraph(files: ImportGraph): ImportGraph {
   const graph = new Map<string, string[]>();
   for (const [file, imports] of files) {
     for (const imported of FORMER_PATHS.includes(file) ? [] : imports) {
@@ -27,17 +27,19 @@ function folderGraph(files: ImportGraph): ImportGraph {
   return graph;
 }
 
-function foldersIn(folder: string): { folder: string; files: number }[] {
-  const entries = readdirSync(folder, { withFileTypes: true });
-  const inner = entries.filter((entry) => entry.isDirectory()).flatMap(({ name }) => foldersIn(`${folder}/${name}`));
-  return [{ folder, files: entries.filter((entry) => entry.isFile()).length }, ...inner];
+function directoriesIn(directory: string): { directory: string; files: number }[] {
+  const entries = readdirSync(directory, { withFileTypes: true });
+  const inner = entries
+    .filter((entry) => entry.isDirectory())
+    .flatMap(({ name }) => directoriesIn(`${directory}/${name}`));
+  return [{ directory, files: entries.filter((entry) => entry.isFile()).length }, ...inner];
 }
 
 describe("folders", () => {
   const files: ImportGraph = new Map([...importGraph("host"), ...importGraph("sim")]);
 
   it("side by side import each other in one direction", () => {
-    const graph = folderGraph(files);
+    const graph = directoryGraph(files);
     expect(graph.get("host/server/api")).toContain("host/server/service");
     expect(circles(graph)).toEqual([]);
   });
@@ -48,7 +50,7 @@ describe("folders", () => {
       ["host/s/b/two.ts", ["host/s/a/two.ts"]],
     ]);
     expect(circles(graph)).toEqual([]);
-    expect(circles(folderGraph(graph))).toEqual([["host/s/a", "host/s/b"]]);
+    expect(circles(directoryGraph(graph))).toEqual([["host/s/a", "host/s/b"]]);
   });
 
   it("outside the command line import neither it nor a simulator", () => {
@@ -60,6 +62,6 @@ describe("folders", () => {
   });
 
   it(`have at most ${MAX_FILES} files`, () => {
-    expect(["host", "sim"].flatMap(foldersIn).filter(({ files: count }) => count > MAX_FILES)).toEqual([]);
+    expect(["host", "sim"].flatMap(directoriesIn).filter(({ files: count }) => count > MAX_FILES)).toEqual([]);
   });
 });

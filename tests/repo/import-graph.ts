@@ -9,14 +9,14 @@ const ROOT = fileURLToPath(new URL("../../", import.meta.url));
 /** An import or export declaration with a relative path; a call of import() is none, because it is only made when needed. */
 const DECLARATION = /^(?:import|export)\s(?:[^"';]*?\sfrom\s+)?["'](\.{1,2}\/[^"']+)["']/gm;
 
-/** For each file, the files it imports, types too; paths are relative to the project's folder. */
+/** For each file, the files it imports, types too; paths are relative to the project's directory. */
 export type ImportGraph = ReadonlyMap<string, readonly string[]>;
 
-/** The graph of all sources in a folder, and of what they import outside it. */
-export function importGraph(folder: string): ImportGraph {
-  const names = readdirSync(join(ROOT, folder), { recursive: true, encoding: "utf8" });
+/** The graph of all sources in a directory, and of what they import outside it. */
+export function importGraph(directory: string): ImportGraph {
+  const names = readdirSync(join(ROOT, directory), { recursive: true, encoding: "utf8" });
   const sources = names.filter((name) => /\.(ts|mjs)$/.test(name) && !name.endsWith(".d.ts"));
-  return new Map(sources.map((name) => join(folder, name)).map((file) => [file, importsOf(file)]));
+  return new Map(sources.map((name) => join(directory, name)).map((file) => [file, importsOf(file)]));
 }
 
 /** The files that a file imports, each once. */

@@ -3,8 +3,8 @@ import { describe, expect, it } from "vitest";
 import { circles, importGraph, loadedWith } from "./import-graph.js";
 
 describe("imports", () => {
-  it.each(["assembly", "host", "sim"])("no files of %s import each other in a circle, not even types", (folder) => {
-    const graph = importGraph(folder);
+  it.each(["assembly", "host", "sim"])("no files of %s import each other in a circle, not even types", (directory) => {
+    const graph = importGraph(directory);
     expect([...graph.values()].flat().length).toBeGreaterThan(graph.size);
     expect(circles(graph)).toEqual([]);
   });

@@ -13,15 +13,15 @@ export const IN_MEMORY = "102 5 1180591620717411303424 7 größer 😀";
 export const ON_DISK = `${IN_MEMORY} 99`;
 
 export function projectWithPrograms(packages: Readonly<Record<string, string>> = {}): string {
-  const folder = makeProject(packages);
-  cpSync(join(ROOT, "tests/runtimes/programs"), folder, { recursive: true });
-  return folder;
+  const directory = makeProject(packages);
+  cpSync(join(ROOT, "tests/runtimes/programs"), directory, { recursive: true });
+  return directory;
 }
 
 /** @returns what the program has printed */
-export async function run(folder: string, program: string, args: readonly string[]): Promise<string> {
+export async function run(directory: string, program: string, args: readonly string[]): Promise<string> {
   const env = { ...process.env, NO_COLOR: "1", DENO_NO_UPDATE_CHECK: "1", DO_NOT_TRACK: "1" };
-  const { stdout } = await promisify(execFile)(program, args, { cwd: folder, env, timeout: 280_000 }).catch(
+  const { stdout } = await promisify(execFile)(program, args, { cwd: directory, env, timeout: 280_000 }).catch(
     (error: Error & { stdout?: string }) => Promise.reject(new Error(`${error.message}\n${error.stdout}`)),
   );
   return stdout.trim();

@@ -38,15 +38,15 @@ describe.each(Object.entries(COMMANDS))("%s", (name, [program, ...flags]) => {
   });
 
   it("runs a durable cluster under TLS", async () => {
-    const args = [...flags, "on-disk.mjs", ...(await threePorts()), new TestAuthority().folder];
+    const args = [...flags, "on-disk.mjs", ...(await threePorts()), new TestAuthority().directory];
     expect(await run(projectWithPrograms(), program, args)).toBe(ON_DISK);
   });
 });
 
 it("a browser runs replicas in memory", async () => {
-  const folder = projectWithPrograms();
-  const outfile = join(folder, "page.js");
-  await build({ entryPoints: [join(folder, "in-memory.mjs")], bundle: true, globalName: "program", outfile });
+  const directory = projectWithPrograms();
+  const outfile = join(directory, "page.js");
+  await build({ entryPoints: [join(directory, "in-memory.mjs")], bundle: true, globalName: "program", outfile });
   const browser = await chromium.launch({ executablePath: chromiumPath() ?? "chromium" });
   onTestFinished(() => browser.close());
   const page = await browser.newPage();
@@ -71,19 +71,19 @@ const config :Workerd.Config = (
 );`;
 
 it("workerd runs replicas in memory", async () => {
-  const [folder, port] = [projectWithPrograms(), await freePort()];
-  const stdin = { contents: WORKER, resolveDir: folder };
+  const [directory, port] = [projectWithPrograms(), await freePort()];
+  const stdin = { contents: WORKER, resolveDir: directory };
   await build({
     stdin,
     bundle: true,
     format: "esm",
     external: ["*.wasm"],
     conditions: ["workerd"],
-    outfile: join(folder, "worker.js"),
+    outfile: join(directory, "worker.js"),
   });
-  copyFileSync(join(ROOT, "build/metalraft.wasm"), join(folder, "core.wasm"));
-  writeFileSync(join(folder, "config.capnp"), WORKERD_CONFIG(port));
-  const server = spawn(RUNTIMES.workerd, ["serve", "config.capnp"], { cwd: folder, stdio: "inherit" });
+  copyFileSync(join(ROOT, "build/metalraft.wasm"), join(directory, "core.wasm"));
+  writeFileSync(join(directory, "config.capnp"), WORKERD_CONFIG(port));
+  const server = spawn(RUNTIMES.workerd, ["serve", "config.capnp"], { cwd: directory, stdio: "inherit" });
   onTestFinished(() => void server.kill());
   const response = await vi.waitFor(() => fetch(`http://127.0.0.1:${port}/`), { timeout: 120_000, interval: 200 });
   expect(await response.text()).toBe(IN_MEMORY);

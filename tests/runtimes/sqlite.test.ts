@@ -3,14 +3,14 @@
 import { cpSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { RUNTIMES, RUNTIMES_FOLDER } from "../../host/tools/testing/runtimes.mjs";
+import { RUNTIMES, RUNTIMES_DIRECTORY } from "../../host/tools/testing/runtimes.mjs";
 import { compiled, makeProject, startExample } from "../e2e/library/example-cluster.js";
 import { ROOT } from "../support/processes/example.js";
 import { freePort } from "../support/processes/ports.js";
 import { projectWithPrograms, run } from "./programs.js";
 
 const installed = (...names: string[]) =>
-  Object.fromEntries(names.map((name) => [name, join(RUNTIMES_FOLDER, "node_modules", name)]));
+  Object.fromEntries(names.map((name) => [name, join(RUNTIMES_DIRECTORY, "node_modules", name)]));
 
 it("the job queue hands out each job once, although its leader is killed", async () => {
   const { leader, one, other, restart } = await startExample("job-queue", installed("better-sqlite3"));
@@ -27,11 +27,11 @@ it("the job queue hands out each job once, although its leader is killed", async
 });
 
 it("the job queue passes its simulation", async () => {
-  const folder = makeProject(installed("better-sqlite3"));
+  const directory = makeProject(installed("better-sqlite3"));
   for (const file of ["machine", "machine.test"]) {
-    writeFileSync(join(folder, `${file}.mjs`), compiled("job-queue", file));
+    writeFileSync(join(directory, `${file}.mjs`), compiled("job-queue", file));
   }
-  const report = await run(folder, process.execPath, ["--test", "--test-reporter=tap", "machine.test.mjs"]);
+  const report = await run(directory, process.execPath, ["--test", "--test-reporter=tap", "machine.test.mjs"]);
   expect(report).toMatch(/^# pass 1$/m);
 });
 
@@ -55,12 +55,12 @@ it.each([
 );
 
 it("the examples of replicas are right by the types of the package", async () => {
-  const folder = makeProject({
+  const directory = makeProject({
     ...installed("better-sqlite3", "@types/better-sqlite3"),
     "@types/node": join(ROOT, "node_modules/@types/node"),
   });
-  cpSync(join(ROOT, "docs/examples"), join(folder, "examples"), { recursive: true });
-  const files = readdirSync(join(folder, "examples"), { recursive: true, encoding: "utf8" }).filter((name) =>
+  cpSync(join(ROOT, "docs/examples"), join(directory, "examples"), { recursive: true });
+  const files = readdirSync(join(directory, "examples"), { recursive: true, encoding: "utf8" }).filter((name) =>
     name.endsWith(".ts"),
   );
   const flags = [
@@ -75,7 +75,7 @@ it("the examples of replicas are right by the types of the package", async () =>
   ];
   const compiler = join(ROOT, "node_modules/typescript/bin/tsc");
   expect(files.length).toBeGreaterThanOrEqual(6);
-  expect(await run(folder, process.execPath, [compiler, ...flags, ...files.map((name) => `examples/${name}`)])).toBe(
+  expect(await run(directory, process.execPath, [compiler, ...flags, ...files.map((name) => `examples/${name}`)])).toBe(
     "",
   );
 });

@@ -6,7 +6,7 @@ import type { IncomingMessage } from "node:http";
 import { dirname } from "node:path";
 import { Command } from "#included/commander";
 import * as v from "#included/valibot";
-import { refusalSchema } from "../../client/admin-body.js";
+import { errorSchema } from "../../client/admin-body.js";
 import { refusedWith, requestTo, whyUnanswered } from "../../client/admin-client.js";
 import { BACKUP_PATH, INDEX_HEADER, TERM_HEADER } from "../../server/api/v1/backup-routes.js";
 import { CheckedFileSystem } from "../../storage/fs/checked-file-system.js";
@@ -26,8 +26,8 @@ Example:
 The file has all that was acknowledged before the command was given. The cluster goes on meanwhile. To use it, see
 metalraft restore. --timeout is how long a node may say nothing.`;
 
-/** Longest refusal that is read, in bytes. */
-const MAX_REFUSAL_BYTES = 1 << 16;
+/** Longest error that is read, in bytes. */
+const MAX_ERROR_BYTES = 1 << 16;
 /** HTTP statuses for who is not logged in, and for who lacks the permission. */
 const REFUSED_BY_ALL: readonly number[] = [401, 403];
 
@@ -39,7 +39,7 @@ export function backupCommand(): Command {
 async function runBackup(file: string, flags: AdminFlags): Promise<void> {
   expectNew(file);
   const problems: string[] = [];
-  let refusal: UsageError | undefined;
+  let rejection: UsageError | undefined;
   for (const node of nodesOf(flags)) {
     const name = formatAddress(node.host, node.port);
     try {
@@ -50,13 +50,13 @@ async function runBackup(file: string, flags: AdminFlags): Promise<void> {
     } catch (error) {
       // Another node would not help.
       if (error instanceof StorageError || error instanceof UsageError) throw error;
-      if (error instanceof PassingRefusal) refusal = error.refusal;
+      if (error instanceof TransientError) rejection = error.refusal;
       problems.push(`${name}: ${whyUnanswered(error)}`);
       tell(`no backup from ${problems.at(-1)}`);
     }
   }
   const problem = `no node gave a backup (${problems.join("; ")})`;
-  if (refusal !== undefined) throw new UsageError(problem, refusal.kind);
+  if (rejection !== undefined) throw new UsageError(problem, rejection.kind);
   throw new UsageError(`${problem}: name one that runs with --node`, "no answer");
 }
 
@@ -69,7 +69,7 @@ function expectNew(file: string): void {
 async function download(node: SocketAddress, file: string, patience: number): Promise<SnapshotInfo> {
   const response = await ask(node, patience);
   const { [INDEX_HEADER]: index, [TERM_HEADER]: term } = response.headers;
-  if (response.statusCode !== 200 || index === undefined || term === undefined) throw await refusalOf(response);
+  if (response.statusCode !== 200 || index === undefined || term === undefined) throw await errorOf(response);
   // Its own, whatever else is there and whoever else makes a backup.
   const partial = `${file}.${randomBytes(4).toString("hex")}.part`;
   const names = { folder: dirname(file), partial, final: file };
@@ -98,7 +98,7 @@ function ask(node: SocketAddress, patience: number): Promise<IncomingMessage> {
 }
 
 /** Another node may not refuse. */
-class PassingRefusal extends Error {
+class TransientError extends Error {
   override readonly name = "PassingRefusal";
 
   constructor(readonly refusal: UsageError) {
@@ -106,15 +106,15 @@ class PassingRefusal extends Error {
   }
 }
 
-async function refusalOf(response: IncomingMessage): Promise<Error> {
+async function errorOf(response: IncomingMessage): Promise<Error> {
   let text = "";
   for await (const piece of response) {
     text += piece;
-    if (text.length > MAX_REFUSAL_BYTES) break;
+    if (text.length > MAX_ERROR_BYTES) break;
   }
   try {
-    const refusal = refusedWith(v.parse(refusalSchema, JSON.parse(text)));
-    return REFUSED_BY_ALL.includes(response.statusCode ?? 0) ? refusal : new PassingRefusal(refusal);
+    const error = refusedWith(v.parse(errorSchema, JSON.parse(text)));
+    return REFUSED_BY_ALL.includes(response.statusCode ?? 0) ? error : new TransientError(error);
   } catch {
     return new Error(`HTTP status ${response.statusCode}, and not from a metalraft node that makes backups`);
   }

@@ -65,8 +65,8 @@ export function certsCommand(): Command {
     .action(runCerts);
 }
 
-function runCerts({ client, days, folder, json, node: named = [], nodes }: CertsFlags): void {
-  const there = holdersIn(folder);
+function runCerts({ client, days, folder: directory, json, node: named = [], nodes }: CertsFlags): void {
+  const there = holdersIn(directory);
   const local = Array.from({ length: nodes ?? DEFAULT_NODES }, (_, i): CertifiedNode => {
     return there.nodes.find(({ id }) => id === i + 1) ?? { id: i + 1, hosts: [] };
   });
@@ -74,7 +74,7 @@ function runCerts({ client, days, folder, json, node: named = [], nodes }: Certs
   const others = nodes !== undefined ? local : named.length > 0 ? [] : usual;
   const wanted = [...others.filter(({ id }) => named.every((one) => one.id !== id)), ...named];
   const clients = client ?? (there.clients.length > 0 ? there.clients : [CLIENT]);
-  const files = makeCertificates(folder, { nodes: wanted, clients, days });
+  const files = makeCertificates(directory, { nodes: wanted, clients, days });
   if (json === true) sayJson({ files });
   else for (const file of files) say(file);
 }

@@ -1,4 +1,4 @@
-/** A copy of the data folder of a stopped node, made before anything in it is changed. */
+/** A copy of the data directory of a stopped node, made before anything in it is changed. */
 
 import {
   closeSync,
@@ -14,21 +14,21 @@ import {
 import { dirname, join } from "node:path";
 import { reasonOf } from "../../base/fs-errors.js";
 import type { StoppedState } from "../../node/stopped-node.js";
-import { makeFolders } from "../../storage/fs/node-file-system.js";
+import { makeDirectories } from "../../storage/fs/node-file-system.js";
 import { UsageError } from "../process/output.js";
 
 const LOCK_PREFIX = "lock.";
 
-/** Copies a folder unchanged and durably. @returns the copy's path. */
-export function copyFolder(folder: string, { lastIndex, term }: StoppedState): string {
-  const target = `${folder.replace(/\/+$/, "")}.backup-${term}-${lastIndex}`;
+/** Copies a directory unchanged and durably. @returns the copy's path. */
+export function copyDirectory(directory: string, { lastIndex, term }: StoppedState): string {
+  const target = `${directory.replace(/\/+$/, "")}.backup-${term}-${lastIndex}`;
   if (existsSync(target)) throw new UsageError(`${target} already exists from an earlier time: move it away`);
   try {
     const mode = constants.COPYFILE_FICLONE;
-    // A link would be copied as a link, to the very folder that is about to change.
-    const real = realpathSync(folder);
+    // A link would be copied as a link, to the very directory that is about to change.
+    const real = realpathSync(directory);
     const filter = (source: string) => !source.startsWith(join(real, LOCK_PREFIX));
-    makeFolders(target);
+    makeDirectories(target);
     cpSync(real, target, { recursive: true, mode, preserveTimestamps: true, filter });
     for (const name of readdirSync(target)) sync(join(target, name));
     sync(target);
@@ -36,7 +36,9 @@ export function copyFolder(folder: string, { lastIndex, term }: StoppedState): s
   } catch (error) {
     rmSync(target, { recursive: true, force: true });
     const reason = reasonOf(error);
-    throw new UsageError(`cannot copy ${folder} to ${target} (${reason}): nothing was changed. Make room for it there`);
+    throw new UsageError(
+      `cannot copy ${directory} to ${target} (${reason}): nothing was changed. Make room for it there`,
+    );
   }
   return target;
 }

@@ -69,7 +69,7 @@ async function untilTransferred(
     if (reply.kind === "done") return parseBody(transferredSchema, reply.body);
     if (reply.kind === "refused" && reply.refusal.error === "unknown node") throw failureOf(reply);
     await attempts.failed(obstacleOf(reply));
-    // The lost answer may have been that of a completed transfer.
+    // The lost response may have been that of a completed transfer.
     const found = to === undefined ? undefined : await see(client, attempts);
     if (found !== undefined && found.leader === to) return { leader: found.leader, term: found.term };
   }

@@ -1,4 +1,6 @@
-/** `metalraft recover`: a cluster that has lost a majority for good continues from the folder of one stopped node. */
+/**
+ * `metalraft recover`: a cluster that has lost a majority for good continues from the directory of one stopped node.
+ */
 
 import { randomBytes } from "node:crypto";
 import { Command } from "#included/commander";
@@ -9,10 +11,10 @@ import { formatMemberAddress } from "../../server/cluster/member-address.js";
 import { memberInfo } from "../../server/lifecycle/cluster-spec.js";
 import { readIdentity, writeIdentity } from "../../server/lifecycle/data-dir.js";
 import { drawIdentity, formatCluster } from "../../transport/cluster-identity.js";
-import { clusterId, folderPath, formatMember, type MemberFlag, memberList, nodeId } from "../flags/flags.js";
+import { clusterId, directoryPath, formatMember, type MemberFlag, memberList, nodeId } from "../flags/flags.js";
 import { say, sayJson, tell, UsageError } from "../process/output.js";
 import { shellWord } from "../process/shell-word.js";
-import { copyFolder } from "./folder-copy.js";
+import { copyDirectory } from "./folder-copy.js";
 
 const EXAMPLES = `
 Only for a cluster whose majority is lost for good, or that reports entries-lost; docs/guide/operations.md says how to choose the
@@ -35,7 +37,7 @@ interface RecoverFlags {
 
 export function recoverCommand(): Command {
   return new Command("recover")
-    .requiredOption("--data <folder>", "the folder of the stopped node with the most data", folderPath)
+    .requiredOption("--data <folder>", "the folder of the stopped node with the most data", directoryPath)
     .requiredOption("--members <ID=host:port,http=host:port,...>", "the members from now on", memberList)
     .option("--id <n>", "this node's id (default: as the folder says)", nodeId)
     .option("--cluster <name>", "the cluster's name from now on, so that lost nodes cannot reach it", clusterId)
@@ -46,9 +48,9 @@ export function recoverCommand(): Command {
 }
 
 async function runRecover(flags: RecoverFlags): Promise<void> {
-  const { data: folder } = flags;
+  const { data: directory } = flags;
   const own = ownId(flags);
-  const node = new StoppedNode({ folder, id: own, acceptsLoss: true });
+  const node = new StoppedNode({ folder: directory, id: own, acceptsLoss: true });
   try {
     const state = await node.read();
     checkMembers(flags.members, own, state);
@@ -60,21 +62,21 @@ async function runRecover(flags: RecoverFlags): Promise<void> {
       process.exitCode = 1;
       return;
     }
-    const backup = copyFolder(folder, state);
+    const backup = copyDirectory(directory, state);
     tell(`a copy of the folder as it was: ${backup}`);
     const written = await node.write(flags.members.map(memberInfo));
     await rewriteIdentity(flags, state);
     if (flags.json === true) sayJson({ ...report, done: true, backup, configuration: written });
     else {
       say(`done: the configuration is entry ${written.index}, of term ${written.term}`);
-      say(`start node ${own} now: metalraft serve --data ${shellWord(folder)}`);
+      say(`start node ${own} now: metalraft serve --data ${shellWord(directory)}`);
     }
   } finally {
     node.release();
   }
 }
 
-/** The id of the node that owns the folder. */
+/** The id of the node that owns the directory. */
 function ownId({ data, id, members }: RecoverFlags): number {
   const said = readIdentity(data)?.id;
   if (said !== undefined && id !== undefined && said !== id) {
@@ -102,7 +104,7 @@ function checkMembers(members: readonly MemberFlag[], own: number, { configurati
   }
 }
 
-/** Has the folder say what is so from now on: `serve` starts from that. */
+/** Has the directory say what is so from now on: `serve` starts from that. */
 async function rewriteIdentity({ cluster, data, members }: RecoverFlags, before: StoppedState): Promise<void> {
   const identity = readIdentity(data);
   const own = members.find(({ id }) => id === identity?.id);
@@ -165,7 +167,7 @@ function warning(own: number, { cluster, members }: RecoverFlags, state: Stopped
   ];
 }
 
-/** What the damage in the folder costs. */
+/** What the damage in the directory costs. */
 function lossWarning({ lastIndex, loss, snapshotIndex }: StoppedState): string[] {
   if (loss === undefined) return [];
   const { damage, dropped, hasLostTail } = loss;

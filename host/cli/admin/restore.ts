@@ -6,13 +6,13 @@ import { Command } from "#included/commander";
 import { SYSTEM_RUNTIME } from "../../server/environment/runtime.js";
 import { type Restored, type RestoreTarget, restoreDirectory } from "../../server/lifecycle/restore.js";
 import { CheckedFileSystem } from "../../storage/fs/checked-file-system.js";
-import { makeFolders, NodeFileSystem } from "../../storage/fs/node-file-system.js";
+import { makeDirectories, NodeFileSystem } from "../../storage/fs/node-file-system.js";
 import { SnapshotFile } from "../../storage/snapshot/file.js";
 import { StorageError } from "../../traits/storage.js";
 import { Credentials } from "../../transport/tls/credentials.js";
 import { expectOwnCertificate } from "../../transport/tls/own-certificate.js";
 import { holderOf } from "../certs/certs-folder.js";
-import { clusterId, folderPath, type MemberFlag, memberList, nodeId } from "../flags/flags.js";
+import { clusterId, directoryPath, type MemberFlag, memberList, nodeId } from "../flags/flags.js";
 import { addTlsFlags, credentialFiles, type TlsFlags } from "../flags/tls-flags.js";
 import { say, sayJson, tell, UsageError } from "../process/output.js";
 import { shellWord } from "../process/shell-word.js";
@@ -25,7 +25,7 @@ Example:
 Then add further nodes with \`metalraft add\`. With --certs, the node speaks TLS from its first start on. Give the new cluster a name of its own, so that nodes of the old one never reach it.
 The file is read to its end before anything is written; if it is damaged or cut short, nothing is.`;
 
-/** What may be in a folder that is as good as empty. */
+/** What may be in a directory that is as good as empty. */
 const FROM_THE_SYSTEM = ["lost+found"];
 
 interface RestoreFlags extends TlsFlags {
@@ -40,7 +40,7 @@ interface RestoreFlags extends TlsFlags {
 export function restoreCommand(): Command {
   const command = new Command("restore")
     .argument("<file>", "a file that metalraft backup or etcdctl snapshot save wrote")
-    .requiredOption("--data <folder>", "the new node's folder: empty, or not there yet", folderPath)
+    .requiredOption("--data <folder>", "the new node's folder: empty, or not there yet", directoryPath)
     .requiredOption("--cluster <name>", "the new cluster's name", clusterId)
     .requiredOption("--members <ID=host:port,http=host:port,...>", "its members, mostly this node alone", memberList)
     .option("--id <n>", "this node's id (default: that of the only member)", nodeId)
@@ -55,7 +55,7 @@ export function restoreCommand(): Command {
 async function runRestore(file: string, flags: RestoreFlags): Promise<void> {
   const own = ownMember(flags);
   const tls = tlsOf(flags, own.id);
-  const { bytes, hasUsers, index, revision } = await restoreFolder(file, { ...flags, tls }, own);
+  const { bytes, hasUsers, index, revision } = await restoreFile(file, { ...flags, tls }, own);
   if (flags.json === true) sayJson({ id: own.id, index, bytes });
   else {
     say(`node ${own.id} has the state up to index ${index}, ${bytes} bytes`);
@@ -83,13 +83,13 @@ function tlsOf(flags: TlsFlags, id: number): RestoreTarget["tls"] {
   return { ca: resolve(ca), cert: resolve(cert), key: resolve(key), anonymousClients: false };
 }
 
-/** Makes the folder of a new cluster's node from a backup. @param own which of the members it is */
-export async function restoreFolder(file: string, target: RestoreTarget, own: MemberFlag): Promise<Restored> {
+/** Makes the directory of a new cluster's node from a backup. @param own which of the members it is */
+export async function restoreFile(file: string, target: RestoreTarget, own: MemberFlag): Promise<Restored> {
   const backup = openWhole(file);
   try {
-    const folder = resolve(target.data);
-    expectEmpty(folder);
-    return await write(backup, { ...target, data: folder }, own);
+    const directory = resolve(target.data);
+    expectEmpty(directory);
+    return await write(backup, { ...target, data: directory }, own);
   } finally {
     backup.close();
   }
@@ -123,23 +123,23 @@ function ownMember({ id, members }: RestoreFlags): MemberFlag & { readonly http:
   return { ...own, http };
 }
 
-function expectEmpty(folder: string): void {
-  makeFolders(folder);
-  const found = readdirSync(folder).filter((name) => !FROM_THE_SYSTEM.includes(name));
+function expectEmpty(directory: string): void {
+  makeDirectories(directory);
+  const found = readdirSync(directory).filter((name) => !FROM_THE_SYSTEM.includes(name));
   if (found.length === 0) return;
   throw new UsageError(
-    `${folder} is not empty (it has ${found.slice(0, 3).join(", ")}): give another --data, or empty it`,
+    `${directory} is not empty (it has ${found.slice(0, 3).join(", ")}): give another --data, or empty it`,
   );
 }
 
-/** All of it, or nothing; if the process is killed meanwhile, the folder says so. */
+/** All of it, or nothing; if the process is killed meanwhile, the directory says so. */
 async function write(backup: SnapshotFile, target: RestoreTarget, own: MemberFlag): Promise<Restored> {
-  const { data: folder } = target;
+  const { data: directory } = target;
   try {
     return await restoreDirectory(backup, target, own, { fileSystem: new NodeFileSystem(), runtime: SYSTEM_RUNTIME });
   } catch (error) {
-    for (const name of readdirSync(folder)) {
-      if (!FROM_THE_SYSTEM.includes(name)) rmSync(join(folder, name), { recursive: true, force: true });
+    for (const name of readdirSync(directory)) {
+      if (!FROM_THE_SYSTEM.includes(name)) rmSync(join(directory, name), { recursive: true, force: true });
     }
     throw error;
   }

@@ -33,17 +33,17 @@ const statusSchema = v.looseObject({
   configurationIndex: v.optional(count),
   members: v.array(v.looseObject({ id: count, role: v.string(), http: v.nullable(v.string()) })),
 });
-type StatusAnswer = v.InferOutput<typeof statusSchema>;
+type StatusResponse = v.InferOutput<typeof statusSchema>;
 /** A board does not list the members. */
 const boardSchema = v.omit(statusSchema, ["members"]);
-type BoardAnswer = v.InferOutput<typeof boardSchema>;
+type BoardResponse = v.InferOutput<typeof boardSchema>;
 
 /** A member, and the result of asking it. */
 interface Asked {
   readonly id: number;
   readonly voter: boolean;
   readonly http: string | null;
-  readonly status: StatusAnswer | BoardAnswer | undefined;
+  readonly status: StatusResponse | BoardResponse | undefined;
   /** Why there is no status. */
   readonly problem: string | undefined;
   /** It answered, and that is what it said. */
@@ -78,18 +78,18 @@ async function runStatus(flags: AdminFlags): Promise<void> {
 }
 
 /** Asks the members by the newest configuration that any of them has: a node that was removed does not learn of it. */
-async function askAll(first: StatusAnswer, client: AdminClient, patience: number) {
+async function askAll(first: StatusResponse, client: AdminClient, patience: number) {
   const told = new Map<string, Asked>();
   const keyOf = ({ http, id }: Pick<Asked, "http" | "id">) => `${id} ${http}`;
   for (let seen = first; ; ) {
     const open = seen.members.filter((member) => !told.has(keyOf(member)));
-    const answers = await Promise.all(open.map((member) => askMember(member, client, first, patience)));
-    for (const answer of answers) told.set(keyOf(answer), answer);
-    const newest = answers.reduce((best, { status }) => (isNewer(status, best) ? status : best), seen);
+    const responses = await Promise.all(open.map((member) => askMember(member, client, first, patience)));
+    for (const response of responses) told.set(keyOf(response), response);
+    const newest = responses.reduce((best, { status }) => (isNewer(status, best) ? status : best), seen);
     if (newest === seen) {
       const asked = seen.members.flatMap((member) => {
-        const answer = told.get(keyOf(member));
-        return answer === undefined ? [] : [{ ...answer, voter: member.role !== "learner" }];
+        const response = told.get(keyOf(member));
+        return response === undefined ? [] : [{ ...response, voter: member.role !== "learner" }];
       });
       return { seen, asked };
     }
@@ -97,7 +97,7 @@ async function askAll(first: StatusAnswer, client: AdminClient, patience: number
   }
 }
 
-function isNewer(status: Asked["status"], than: StatusAnswer): status is StatusAnswer {
+function isNewer(status: Asked["status"], than: StatusResponse): status is StatusResponse {
   if (!v.is(statusSchema, status)) return false;
   const { configurationIndex = 0, term } = status;
   return term === than.term ? configurationIndex > (than.configurationIndex ?? 0) : term > than.term;
@@ -118,7 +118,7 @@ function lostText({ http, id, problem }: Asked): string {
 async function askMember(
   { http, id, role }: { readonly id: number; readonly role: string; readonly http: string | null },
   client: AdminClient,
-  { cluster, identity }: Pick<StatusAnswer, "cluster" | "identity">,
+  { cluster, identity }: Pick<StatusResponse, "cluster" | "identity">,
   patience: number,
 ): Promise<Asked> {
   const member = { id, http, voter: role !== "learner" };
@@ -150,10 +150,10 @@ function unanswered(reply: Exclude<AdminReply, { kind: "done" }>): Told {
 async function askBoard(id: number, client: AdminClient, patience: number): Promise<Told> {
   const reply = await client.send({ method: "GET", path: `/v1/boards/${id}` }, patience);
   if (reply.kind === "done") return { status: parseBody(boardSchema, reply.body), problem: undefined };
-  const refusal = reply.kind === "refused" ? reply.refusal.error : undefined;
-  if (refusal === "unreachable board") return { status: undefined, problem: "it does not answer" };
+  const error = reply.kind === "refused" ? reply.refusal.error : undefined;
+  if (error === "unreachable board") return { status: undefined, problem: "it does not answer" };
   // Only nodes of a cluster with boards know this path.
-  if (refusal === undefined || refusal === "not found") {
+  if (error === undefined || error === "not found") {
     return { status: undefined, problem: "its HTTP address is not known" };
   }
   return unanswered(reply);
@@ -167,12 +167,12 @@ function leaderOf(asked: readonly Asked[]): number {
   return found ?? 0;
 }
 
-function report(seen: StatusAnswer, asked: readonly Asked[], leader: number) {
+function report(seen: StatusResponse, asked: readonly Asked[], leader: number) {
   const members = asked.map(({ http, id, problem, status }) => ({ id, http, status, problem }));
   return { cluster: seen.cluster, identity: seen.identity, leader, members };
 }
 
-function table(seen: StatusAnswer, asked: readonly Asked[], leader: number): string[] {
+function table(seen: StatusResponse, asked: readonly Asked[], leader: number): string[] {
   const rows = asked.map(({ http, id, isRefused, problem, status }) => {
     const name = `${id}${id === leader ? " *" : ""}`;
     if (status === undefined)
@@ -180,14 +180,14 @@ function table(seen: StatusAnswer, asked: readonly Asked[], leader: number): str
     const { applied, commit, lastIndex, role, snapshotIndex = 0, term } = status;
     return [name, role, ...[term, commit, applied, lastIndex, snapshotIndex].map(String), http ?? ""];
   });
-  const refusals = asked.filter(({ isRefused }) => isRefused);
-  const unled = refusals.some(({ voter }) => voter)
+  const errors = asked.filter(({ isRefused }) => isRefused);
+  const unled = errors.some(({ voter }) => voter)
     ? "too few voters say who leads"
     : "no majority of the voters knows a leader";
   const led = leader === 0 ? unled : `node ${leader} leads`;
   return [
     `cluster ${seen.cluster}: ${led}`,
     ...columns([["node", "role", "term", "commit", "applied", "last", "snapshot", "http"], ...rows]),
-    ...refusals.map(({ id, problem }) => `node ${id} refuses: ${problem}`),
+    ...errors.map(({ id, problem }) => `node ${id} refuses: ${problem}`),
   ];
 }

@@ -1,11 +1,11 @@
 /** Four processes on loopback for the benchmark of administration: three members, and one that will be added. */
 
 import { Agent, request } from "node:http";
-import { LOOPBACK, logFile, storageFolder } from "../cluster/cluster-folder.js";
+import { LOOPBACK, logFile, storageDirectory } from "../cluster/cluster-folder.js";
 import { ClusterNode } from "../cluster/cluster-node.js";
 import { UsageError } from "../process/output.js";
 import { findFreePorts } from "../process/ports.js";
-import { makeTemporaryFolder, removeTemporary } from "../process/temporary-folder.js";
+import { makeTemporaryDirectory, removeTemporary } from "../process/temporary-folder.js";
 
 export const MEMBERS = [1, 2, 3];
 /** The node that will be added. */
@@ -24,7 +24,7 @@ interface Place {
 }
 
 export class AdminCluster {
-  readonly #folder = makeTemporaryFolder("bench-admin");
+  readonly #directory = makeTemporaryDirectory("bench-admin");
   readonly #agent = new Agent({ keepAlive: true });
   readonly #places = new Map<number, Place>();
   readonly #nodes = new Map<number, ClusterNode>();
@@ -40,9 +40,9 @@ export class AdminCluster {
   }
 
   startNode(id: number): void {
-    const args = ["serve", "--id", String(id), "--cluster", "bench", "--data", storageFolder(this.#folder, id)];
+    const args = ["serve", "--id", String(id), "--cluster", "bench", "--data", storageDirectory(this.#directory, id)];
     const onReport = () => undefined;
-    const options = { id, logFile: logFile(this.#folder, id), onReport, onEnd: onReport };
+    const options = { id, logFile: logFile(this.#directory, id), onReport, onEnd: onReport };
     this.#nodes.set(id, new ClusterNode({ ...options, args: [...args, ...this.#wayIn(id)] }));
   }
 
@@ -56,7 +56,7 @@ export class AdminCluster {
   async stop(): Promise<void> {
     this.#agent.destroy();
     await Promise.all([...this.#nodes.values()].map((node) => node.stop(STOP_PATIENCE_MS)));
-    removeTemporary(this.#folder);
+    removeTemporary(this.#directory);
   }
 
   member(id: number): { readonly id: number; readonly raft: string; readonly http: string } {
@@ -76,8 +76,8 @@ export class AdminCluster {
     });
   }
 
-  /** Sends a request to a node, and resolves with the JSON answer. It repeats a request that is refused only for the
-   * moment, because the leader has not heard from a follower yet; any other refusal rejects. */
+  /** Sends a request to a node, and resolves with the JSON response. It repeats a request that is refused only for the
+   * moment, because the leader has not heard from a follower yet; any other error rejects. */
   async ask<T>(id: number, method: string, path: string, body?: unknown): Promise<T> {
     for (let attempt = 1; ; attempt++) {
       const { status, text } = await this.#send(id, method, path, body === undefined ? "" : JSON.stringify(body));
@@ -91,21 +91,21 @@ export class AdminCluster {
 
   /** Writes a value. @returns whether it was acknowledged. */
   async write(id: number, key: string): Promise<boolean> {
-    const answer = await this.#send(id, "PUT", `/v1/kv/${key}`, "x").catch(() => undefined);
-    return answer?.status === 200;
+    const response = await this.#send(id, "PUT", `/v1/kv/${key}`, "x").catch(() => undefined);
+    return response?.status === 200;
   }
 
   #send(id: number, method: string, path: string, body: string): Promise<{ status: number; text: string }> {
     return new Promise((resolve, reject) => {
       const port = this.#place(id).http;
       const headers = { "content-length": Buffer.byteLength(body) };
-      const asked = request({ agent: this.#agent, host: LOOPBACK, port, method, path, headers }, (answer) => {
+      const asked = request({ agent: this.#agent, host: LOOPBACK, port, method, path, headers }, (response) => {
         let text = "";
-        answer.setEncoding("utf8").on("data", (part: string) => {
+        response.setEncoding("utf8").on("data", (part: string) => {
           text += part;
         });
-        answer.once("error", reject);
-        answer.once("end", () => resolve({ status: answer.statusCode ?? 0, text }));
+        response.once("error", reject);
+        response.once("end", () => resolve({ status: response.statusCode ?? 0, text }));
       });
       asked.once("error", reject);
       asked.end(body);

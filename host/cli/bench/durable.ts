@@ -6,7 +6,7 @@
 import { Agent, request } from "node:http";
 import { LOOPBACK, settlePlan } from "../cluster/cluster-folder.js";
 import { ClusterRun } from "../cluster/cluster-run.js";
-import { makeTemporaryFolder, removeTemporary } from "../process/temporary-folder.js";
+import { makeTemporaryDirectory, removeTemporary } from "../process/temporary-folder.js";
 import { type BenchResult, timed } from "./result.js";
 
 export interface DurableOptions {
@@ -25,9 +25,9 @@ interface Load {
 
 /** Runs the benchmark on a temporary cluster. */
 export async function runDurable(options: DurableOptions): Promise<BenchResult> {
-  const folder = makeTemporaryFolder("bench");
-  const plan = await settlePlan({ folder, nodes: undefined, httpPort: undefined, raftPort: undefined });
-  const run = new ClusterRun({ folder, plan, flags: [], onLeader: () => undefined });
+  const directory = makeTemporaryDirectory("bench");
+  const plan = await settlePlan({ directory, nodes: undefined, httpPort: undefined, raftPort: undefined });
+  const run = new ClusterRun({ directory, plan, flags: [], onLeader: () => undefined });
   const agent = new Agent({ keepAlive: true, maxSockets: options.clients });
   try {
     run.start();
@@ -55,7 +55,7 @@ export async function runDurable(options: DurableOptions): Promise<BenchResult> 
   } finally {
     agent.destroy();
     await run.stop();
-    removeTemporary(folder);
+    removeTemporary(directory);
   }
 }
 
@@ -78,10 +78,10 @@ async function load(agent: Agent, port: number, prefix: string, options: Durable
 
 function put(agent: Agent, port: number, key: string, value: Buffer): Promise<void> {
   return new Promise((resolve, reject) => {
-    const message = request({ agent, host: LOOPBACK, port, method: "PUT", path: `/v1/kv/${key}` }, (answer) => {
-      answer.resume();
-      answer.once("end", () => {
-        const { statusCode = 0 } = answer;
+    const message = request({ agent, host: LOOPBACK, port, method: "PUT", path: `/v1/kv/${key}` }, (response) => {
+      response.resume();
+      response.once("end", () => {
+        const { statusCode = 0 } = response;
         if (statusCode < 300) resolve();
         else reject(new Error(`a write was answered with HTTP status ${statusCode}`));
       });
@@ -100,13 +100,13 @@ async function syncs(agent: Agent, ports: readonly number[]): Promise<number> {
 
 function syncsOf(agent: Agent, port: number): Promise<number> {
   return new Promise((resolve, reject) => {
-    const message = request({ agent, host: LOOPBACK, port, path: "/metrics" }, (answer) => {
+    const message = request({ agent, host: LOOPBACK, port, path: "/metrics" }, (response) => {
       let text = "";
-      answer.setEncoding("utf8");
-      answer.on("data", (part: string) => {
+      response.setEncoding("utf8");
+      response.on("data", (part: string) => {
         text += part;
       });
-      answer.once("end", () => {
+      response.once("end", () => {
         const found = /^metalraft_wal_fdatasync_total(?:\{[^}]*\})? (\d+)/m.exec(text);
         if (found?.[1] === undefined) reject(new Error("/metrics does not have metalraft_wal_fdatasync_total"));
         else resolve(Number(found[1]));

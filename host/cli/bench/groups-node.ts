@@ -11,11 +11,11 @@ import type { RaftNode } from "../../node/raft-node.js";
 import type { StateMachine } from "../../traits/machine.js";
 import { parseAddress } from "../../transport/address.js";
 import { TcpTransport } from "../../transport/tcp/tcp.js";
-import type { Answer, Ask, Load, Question, Reply, Status } from "./groups-protocol.js";
+import type { Ask, Load, Payload, Question, Reply, Status } from "./groups-protocol.js";
 
 /** Room in the queue to a peer, so that nothing is dropped when all groups send at once. */
 const MESSAGES_PER_GROUP = 16;
-/** How long a client waits after a refusal. */
+/** How long a client waits after an error. */
 const PAUSE_MS = 10;
 /** Wait before memory is measured, so that memory used for starting is free again. */
 const SETTLE_MS = 100;
@@ -37,13 +37,13 @@ class GroupProcess {
   #emptyRssBytes = 0;
 
   constructor(private readonly options: Extract<Ask, { ask: "start" }>) {
-    const { folder, id, members, quiesceRounds } = options;
+    const { directory, id, members, quiesceRounds } = options;
     const own = members.find((member) => member.id === id);
     if (own === undefined) throw new RangeError(`node ${id} is not a member`);
     const { host, port } = parseAddress(own.address);
     const maxQueueMessages = MESSAGES_PER_GROUP * options.groups;
     this.#transport = new TcpTransport({ cluster: 1n, id, host, port, maxQueueMessages });
-    this.#wal = new GroupWal({ folder });
+    this.#wal = new GroupWal({ folder: directory });
     const capacity = { quiesceRounds };
     this.#host = new GroupHost({ cluster: 1n, id, transport: this.#transport, wal: this.#wal, capacity });
   }
@@ -113,7 +113,7 @@ class GroupProcess {
 
 let running: GroupProcess | undefined;
 
-async function answer(ask: Ask): Promise<Answer> {
+async function respond(ask: Ask): Promise<Payload> {
   if (ask.ask === "start") {
     running = new GroupProcess(ask);
     await running.start();
@@ -132,7 +132,7 @@ function pause(milliseconds: number): Promise<void> {
 
 async function reply({ ask, number }: Question): Promise<Reply> {
   try {
-    return { number, answer: await answer(ask) };
+    return { number, response: await respond(ask) };
   } catch (error) {
     return { number, failure: reasonOf(error) };
   }

@@ -1,4 +1,4 @@
-/** The requests of the benchmark of many groups to its processes, and their answers. */
+/** The requests of the benchmark of many groups to its processes, and their responses. */
 
 import type { MemberInfo } from "../../core/configuration.js";
 
@@ -8,7 +8,7 @@ export type Ask =
       readonly id: number;
       readonly members: readonly Required<Pick<MemberInfo, "id" | "address">>[];
       readonly groups: number;
-      readonly folder: string;
+      readonly directory: string;
       readonly quiesceRounds: number;
     }
   | { readonly ask: "status" }
@@ -47,9 +47,9 @@ export interface Load {
   readonly refused: number;
 }
 
-export type Answer = Status | Load | undefined;
+export type Payload = Status | Load | undefined;
 
-/** Format in both directions. An answer has the number of its request, and says what went wrong, if anything. */
+/** Format in both directions. A response has the number of its request, and says what went wrong, if anything. */
 export interface Question {
   readonly number: number;
   readonly ask: Ask;
@@ -57,6 +57,6 @@ export interface Question {
 
 export interface Reply {
   readonly number: number;
-  readonly answer?: Answer;
+  readonly response?: Payload;
   readonly failure?: string;
 }

@@ -10,8 +10,8 @@ import { GROUP_CAPACITY } from "../../groups/capacity.js";
 import { LOOPBACK } from "../cluster/cluster-folder.js";
 import { tell, UsageError } from "../process/output.js";
 import { findFreePorts } from "../process/ports.js";
-import { makeTemporaryFolder, removeTemporary } from "../process/temporary-folder.js";
-import type { Answer, Ask, Load, Question, Reply, Status } from "./groups-protocol.js";
+import { makeTemporaryDirectory, removeTemporary } from "../process/temporary-folder.js";
+import type { Ask, Load, Payload, Question, Reply, Status } from "./groups-protocol.js";
 import { type BenchResult, timed } from "./result.js";
 
 const PROCESSES = 3;
@@ -31,15 +31,15 @@ const OUTSTANDING_ALL = 1;
 /** A process, and its open requests. */
 class Child {
   readonly #process: ChildProcess;
-  readonly #waiting = new Map<number, { resolve: (answer: Answer) => void; reject: (error: Error) => void }>();
+  readonly #waiting = new Map<number, { resolve: (response: Payload) => void; reject: (error: Error) => void }>();
   #asked = 0;
 
   constructor() {
     this.#process = fork(fileURLToPath(new URL("./groups-node.js", import.meta.url)));
-    this.#process.on("message", ({ answer, failure, number }: Reply) => {
+    this.#process.on("message", ({ response, failure, number }: Reply) => {
       const waiting = this.#waiting.get(number);
       this.#waiting.delete(number);
-      if (failure === undefined) waiting?.resolve(answer);
+      if (failure === undefined) waiting?.resolve(response);
       else waiting?.reject(new UsageError(`a process of the benchmark failed: ${failure}`));
     });
     this.#process.on("exit", () => {
@@ -48,7 +48,7 @@ class Child {
     });
   }
 
-  ask(ask: Ask): Promise<Answer> {
+  ask(ask: Ask): Promise<Payload> {
     this.#asked++;
     const question: Question = { number: this.#asked, ask };
     return new Promise((resolve, reject) => {
@@ -70,9 +70,9 @@ class Child {
   }
 }
 
-/** The processes with their groups, and their folder. */
+/** The processes with their groups, and their directory. */
 class GroupProcesses {
-  readonly #folder = makeTemporaryFolder("bench-groups");
+  readonly #directory = makeTemporaryDirectory("bench-groups");
   readonly #children: Child[] = [];
 
   constructor(
@@ -88,7 +88,14 @@ class GroupProcesses {
     const starts = members.map(({ id }) => {
       const child = new Child();
       this.#children.push(child);
-      return child.ask({ ask: "start", id, members, groups, folder: join(this.#folder, String(id)), quiesceRounds });
+      return child.ask({
+        ask: "start",
+        id,
+        members,
+        groups,
+        directory: join(this.#directory, String(id)),
+        quiesceRounds,
+      });
     });
     await Promise.all(starts);
   }
@@ -120,7 +127,7 @@ class GroupProcesses {
   async stop(): Promise<void> {
     await Promise.all(this.#children.map((child) => child.ask({ ask: "stop" }).catch(() => undefined)));
     for (const child of this.#children) child.end();
-    removeTemporary(this.#folder);
+    removeTemporary(this.#directory);
   }
 }
 

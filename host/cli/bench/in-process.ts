@@ -71,7 +71,7 @@ export class InProcessCluster {
     this.leader.timer(this.now, TimerKind.HEARTBEAT);
   }
 
-  /** Flushes every node once, the leader first. Its messages are received at once, and so are the answers. */
+  /** Flushes every node once, the leader first. Its messages are received at once, and so are the responses. */
   turn(): void {
     this.#turns++;
     for (let i = 0; i < NODES; i++) (this.nodes[i] as CoreNode).flush(this.now);

@@ -11,7 +11,7 @@ import { WalStorage } from "../../storage/wal/wal.js";
 import { RealTimers } from "../../timer/real.js";
 import type { StateMachine } from "../../traits/machine.js";
 import { MemoryNetwork, MemoryTransport } from "../../transport/memory.js";
-import { makeTemporaryFolder, removeTemporary } from "../process/temporary-folder.js";
+import { makeTemporaryDirectory, removeTemporary } from "../process/temporary-folder.js";
 import { type BenchResult, timed } from "./result.js";
 
 const NODES = 3;
@@ -19,7 +19,7 @@ const SEGMENT_BYTES = 8 << 20;
 const SNAPSHOT = { entries: 100_000, bytes: 16 << 20 };
 const KEEP_ENTRIES = 10_000;
 /** Proposals in progress at once. */
-const UNDER_WAY = 2048;
+const IN_FLIGHT = 2048;
 /** How often memory and disk space are checked. */
 const LOOKS = 100;
 /** Numbers in the state machine: each command adds to one of them. */
@@ -48,7 +48,7 @@ class Sums implements StateMachine<number> {
 
 /** Measurements at one moment. */
 interface Look {
-  /** Bytes in the three folders. */
+  /** Bytes in the three directories. */
   readonly disk: number;
   /** Bytes of the process in RAM. */
   readonly memory: number;
@@ -56,8 +56,8 @@ interface Look {
 
 /** Commits `commits` commands of `payload` bytes. */
 export async function runSoak(commits: number, payload: number): Promise<BenchResult> {
-  const folder = makeTemporaryFolder("soak");
-  const nodes = makeNodes(folder);
+  const directory = makeTemporaryDirectory("soak");
+  const nodes = makeNodes(directory);
   try {
     for (const node of nodes) await node.start();
     const leader = await leaderOf(nodes);
@@ -65,13 +65,13 @@ export async function runSoak(commits: number, payload: number): Promise<BenchRe
     const begun = process.hrtime.bigint();
     for (let i = 0; i < LOOKS; i++) {
       await commit(leader, Math.ceil(commits / LOOKS), payload);
-      looks.push({ disk: bytesIn(folder), memory: process.memoryUsage().rss });
+      looks.push({ disk: bytesIn(directory), memory: process.memoryUsage().rss });
     }
     const nanoseconds = Number(process.hrtime.bigint() - begun);
     const row = {
       name: "endless load, 3 durable nodes in one process",
       payload,
-      batch: UNDER_WAY,
+      batch: IN_FLIGHT,
       crossingsPerOp: null,
       bytesCopiedPerOp: null,
       extra: { ...summary(looks), snapshotIndex: leader.status.snapshotIndex, commit: leader.status.commit },
@@ -79,15 +79,15 @@ export async function runSoak(commits: number, payload: number): Promise<BenchRe
     return timed(row, Math.ceil(commits / LOOKS) * LOOKS, nanoseconds);
   } finally {
     await Promise.all(nodes.map((node) => node.stop()));
-    removeTemporary(folder);
+    removeTemporary(directory);
   }
 }
 
-function makeNodes(folder: string): RaftNode<number>[] {
+function makeNodes(directory: string): RaftNode<number>[] {
   const network = new MemoryNetwork();
   const members = Array.from({ length: NODES }, (_, i) => ({ id: i + 1, address: `memory:${i + 1}` }));
   return members.map(({ id }) => {
-    const own = join(folder, String(id));
+    const own = join(directory, String(id));
     return new RaftNode({
       cluster: 1n,
       id,
@@ -111,13 +111,13 @@ async function leaderOf(nodes: readonly RaftNode<number>[]): Promise<RaftNode<nu
   }
 }
 
-/** Commits `count` commands, `UNDER_WAY` of them at a time. */
+/** Commits `count` commands, `IN_FLIGHT` of them at a time. */
 async function commit(leader: RaftNode<number>, count: number, payload: number): Promise<void> {
   const command = new Uint8Array(payload);
   const view = new DataView(command.buffer);
-  for (let done = 0; done < count; done += UNDER_WAY) {
+  for (let done = 0; done < count; done += IN_FLIGHT) {
     const proposals: Promise<number>[] = [];
-    for (let i = done; i < Math.min(count, done + UNDER_WAY); i++) {
+    for (let i = done; i < Math.min(count, done + IN_FLIGHT); i++) {
       view.setUint16(0, i % 65536, true);
       proposals.push(leader.propose(command));
     }
@@ -125,12 +125,12 @@ async function commit(leader: RaftNode<number>, count: number, payload: number):
   }
 }
 
-function bytesIn(folder: string): number {
+function bytesIn(directory: string): number {
   let sum = 0;
-  for (const node of readdirSync(folder)) {
-    for (const name of readdirSync(join(folder, node))) {
+  for (const node of readdirSync(directory)) {
+    for (const name of readdirSync(join(directory, node))) {
       // A file may disappear between the listing and the check.
-      sum += statSync(join(folder, node, name), { throwIfNoEntry: false })?.size ?? 0;
+      sum += statSync(join(directory, node, name), { throwIfNoEntry: false })?.size ?? 0;
     }
   }
   return sum;

@@ -8,9 +8,9 @@ import { reasonOf } from "../../base/fs-errors.js";
 import { shippedCore } from "../../core/module.js";
 import { loadMachine } from "../../machine/wasm-machine.js";
 import { lockFolder } from "../../storage/fs/lock/folder-lock.js";
-import { makeFolders } from "../../storage/fs/node-file-system.js";
+import { makeDirectories } from "../../storage/fs/node-file-system.js";
 import { LOOPBACK } from "../cluster/cluster-folder.js";
-import { folderPath, port } from "../flags/flags.js";
+import { directoryPath, port } from "../flags/flags.js";
 import { say, tell, UsageError } from "../process/output.js";
 import { onStopSignals } from "../process/stop-signals.js";
 import { whyNoBoards } from "./emulated-board.js";
@@ -45,7 +45,7 @@ export function boardsCommand(): Command {
     .option(
       "--data <folder>",
       `where the boards' flash and the server's data are kept (default: ${DATA}, or one for each machine)`,
-      folderPath,
+      directoryPath,
     )
     .option("--http-port <port>", "where the server listens (default: as last time, or from 8101)", port)
     .option("--datagram-key <file>", "encrypt datagrams with the key in this file (metalraft certs makes one)")
@@ -60,22 +60,22 @@ async function runBoards({ data, machine: file, ...settings }: BoardsFlags): Pro
     throw new UsageError("only the key-value store is served over HTTP: leave out --http-port with --machine");
   }
   const sha256 = file === undefined ? undefined : await checkMachine(file);
-  const folder = data ?? (sha256 === undefined ? DATA : `${DATA}-${sha256.slice(0, 8)}`);
-  makeFolders(resolve(folder));
-  const lock = lockFolder(folder);
+  const directory = data ?? (sha256 === undefined ? DATA : `${DATA}-${sha256.slice(0, 8)}`);
+  makeDirectories(resolve(directory));
+  const lock = lockFolder(directory);
   const stop = onStopSignals(() => process.exit(1));
   try {
-    const plan = await settleBoards(folder, {
+    const plan = await settleBoards(directory, {
       ...settings,
       machine: file === undefined ? undefined : readFileSync(file),
     });
-    const run = new BoardsRun({ folder, plan, onSay: (board, line) => tell(`board ${board}: ${line}`) });
+    const run = new BoardsRun({ directory, plan, onSay: (board, line) => tell(`board ${board}: ${line}`) });
     try {
       const signal = await Promise.race([run.start(), stop.requested]);
       if (signal !== undefined) return;
-      for (const line of await describe(run, plan, machineFile(folder) !== undefined)) say(line);
+      for (const line of await describe(run, plan, machineFile(directory) !== undefined)) say(line);
       const input = createInterface({ input: process.stdin });
-      input.on("line", (line) => void answer(run, line));
+      input.on("line", (line) => void respond(run, line));
       await stop.requested;
       input.close();
       process.stdin.destroy();
@@ -97,7 +97,7 @@ async function checkMachine(file: string): Promise<string> {
   }
 }
 
-async function answer(run: BoardsRun, line: string): Promise<void> {
+async function respond(run: BoardsRun, line: string): Promise<void> {
   if (line.trim() === "") return;
   try {
     say(await run.type(line));

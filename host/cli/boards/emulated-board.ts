@@ -21,11 +21,11 @@ const FLASH = { bytes: 32 << 20, block: 256 << 10, blocks: 64, used: 4096 };
 /** What the firmware says once the node runs, and when it cannot run any more. */
 const STARTED = /^metalraft: started in term /;
 const STOPPED = /^metalraft: stopped: (.*)$/;
-/** What an answer begins with, as the question did. */
+/** What a response begins with, as the question did. */
 const ANSWER = /^(#\d+) (.*)$/;
 /** Lines that are kept for saying why it ended. */
 const KEPT_LINES = 5;
-/** ms that an answer may take. A board drops lines that its console has no room for. */
+/** ms that a response may take. A board drops lines that its console has no room for. */
 const PATIENCE_MS = 10_000;
 
 const statusSchema = v.object({ role: v.string(), term: v.number(), leader: v.number() });
@@ -66,10 +66,10 @@ function findImage(interpreter: Interpreter = "classic"): string | undefined {
 }
 
 function isOnPath(program: string): boolean {
-  const folders = (process.env["PATH"] ?? "").split(delimiter);
-  return folders.some((folder) => {
+  const directories = (process.env["PATH"] ?? "").split(delimiter);
+  return directories.some((directory) => {
     try {
-      accessSync(join(folder, program), constants.X_OK);
+      accessSync(join(directory, program), constants.X_OK);
       return true;
     } catch {
       return false;
@@ -123,7 +123,7 @@ export class EmulatedBoard {
   #process: ChildProcessByStdio<Writable, Readable, Readable> | undefined;
   #ended: Promise<void> = Promise.resolve();
   #questions = 0;
-  readonly #waiting = new Map<string, (answer: string) => void>();
+  readonly #waiting = new Map<string, (response: string) => void>();
   /** What it and the emulator said last. */
   readonly #said: string[] = [];
 
@@ -161,7 +161,7 @@ export class EmulatedBoard {
     this.#ended = new Promise((resolve) => {
       const ended = () => {
         if (this.#process === started) this.#process = undefined;
-        for (const answer of this.#waiting.values()) answer("gone");
+        for (const respond of this.#waiting.values()) respond("gone");
         this.#waiting.clear();
         resolve();
       };
@@ -172,8 +172,8 @@ export class EmulatedBoard {
     return new Promise((resolve, reject) => {
       void this.#ended.then(() => reject(new UsageError(`board ${this.id} has ended:\n${this.#said.join("\n")}`)));
       createInterface({ input: started.stdout }).on("line", (line) => {
-        const [, question = "", answer = ""] = ANSWER.exec(line) ?? [];
-        this.#waiting.get(question)?.(answer);
+        const [, question = "", response = ""] = ANSWER.exec(line) ?? [];
+        this.#waiting.get(question)?.(response);
         if (!this.#waiting.delete(question)) this.#heard(line);
         if (STARTED.test(line)) resolve();
         const why = STOPPED.exec(line)?.[1];
@@ -188,7 +188,9 @@ export class EmulatedBoard {
     await this.#ended;
   }
 
-  /** Types a line on its console. Resolves with the answer; with "gone" if the board ends first, or does not answer. */
+  /**
+   * Types a line on its console. Resolves with the response; with "gone" if the board ends first, or does not answer.
+   */
   ask(line: string): Promise<string> {
     const board = this.#process;
     if (board === undefined) return Promise.resolve("gone");
@@ -198,9 +200,9 @@ export class EmulatedBoard {
         this.#waiting.delete(question);
         resolve("gone");
       }, PATIENCE_MS);
-      this.#waiting.set(question, (answer) => {
+      this.#waiting.set(question, (response) => {
         clearTimeout(timer);
-        resolve(answer);
+        resolve(response);
       });
       board.stdin.write(`${question} ${line}\n`);
     });
@@ -208,8 +210,8 @@ export class EmulatedBoard {
 
   /** Its part in the cluster; undefined if it does not say. */
   async status(): Promise<v.InferOutput<typeof statusSchema> | undefined> {
-    const answer = await this.ask("status");
-    return answer.startsWith("{") ? v.parse(statusSchema, JSON.parse(answer)) : undefined;
+    const response = await this.ask("status");
+    return response.startsWith("{") ? v.parse(statusSchema, JSON.parse(response)) : undefined;
   }
 
   #heard(line: string): void {

@@ -26,14 +26,14 @@ export interface NodeMember {
   stop(): Promise<unknown>;
 }
 
-export function startServerMember(folder: string, { cluster, datagramKey, server }: BoardsPlan): NodeMember {
+export function startServerMember(directory: string, { cluster, datagramKey, server }: BoardsPlan): NodeMember {
   const sealed = datagramKey === undefined ? [] : ["--datagram-key", datagramKey];
   const places = ["--listen", `${LOOPBACK}:${server.port}`, "--http", `${LOOPBACK}:${server.http}`];
-  const own = ["--id", `${server.id}`, "--cluster", cluster, "--data", join(folder, "server")];
+  const own = ["--id", `${server.id}`, "--cluster", cluster, "--data", join(directory, "server")];
   const node = new ClusterNode({
     id: server.id,
     args: ["serve", ...own, "--transport", "udp", "--join", ...places, ...sealed, ...TIMES],
-    logFile: join(folder, "server.log"),
+    logFile: join(directory, "server.log"),
     onReport: () => undefined,
     onEnd: () => undefined,
   });
@@ -48,7 +48,7 @@ export function startServerMember(folder: string, { cluster, datagramKey, server
 }
 
 export async function startMachineMember(
-  folder: string,
+  directory: string,
   plan: BoardsPlan,
   file: string,
   log: (line: string) => void,
@@ -59,7 +59,7 @@ export async function startMachineMember(
     id: server.id,
     cluster: clusterId(plan.cluster),
     listen: address,
-    data: join(folder, "server"),
+    data: join(directory, "server"),
     ...(datagramKey === undefined ? {} : { keyFile: datagramKey }),
     onFailure: (error) => log(error.message),
   });

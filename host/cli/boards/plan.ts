@@ -1,5 +1,5 @@
 /**
- * The data folder of `metalraft boards`: which boards there are, and on which ports of loopback.
+ * The data directory of `metalraft boards`: which boards there are, and on which ports of loopback.
  *
  *   boards.json    the cluster's id, and the ports, which are in the boards' logs and so stay; and where the key for
  *                  datagrams is, if there is one
@@ -37,20 +37,20 @@ const planSchema = v.object({
 
 export type BoardsPlan = v.InferOutput<typeof planSchema>;
 
-export function flashFile(folder: string, board: number): string {
-  return join(folder, `board-${board}.flash`);
+export function flashFile(directory: string, board: number): string {
+  return join(directory, `board-${board}.flash`);
 }
 
-/** The folder's machine; undefined if its boards run the key-value store. */
-export function machineFile(folder: string): string | undefined {
-  const file = join(folder, MACHINE_FILE);
+/** The directory's machine; undefined if its boards run the key-value store. */
+export function machineFile(directory: string): string | undefined {
+  const file = join(directory, MACHINE_FILE);
   return existsSync(file) ? file : undefined;
 }
 
-const planFile = (folder: string): string => join(folder, "boards.json");
+const planFile = (directory: string): string => join(directory, "boards.json");
 
-export async function savePlan(folder: string, plan: BoardsPlan): Promise<void> {
-  await replaceFile(planFile(folder), `${JSON.stringify(plan, undefined, 2)}\n`);
+export async function savePlan(directory: string, plan: BoardsPlan): Promise<void> {
+  await replaceFile(planFile(directory), `${JSON.stringify(plan, undefined, 2)}\n`);
 }
 
 /** The members with which a board begins, as its firmware takes them; undefined for one that was switched on later, and waits to be
@@ -70,29 +70,29 @@ export interface BoardsSettings {
   readonly machine?: Uint8Array | undefined;
 }
 
-/** Finds the boards of a folder, or plans three on ports that are free.
+/** Finds the boards of a directory, or plans three on ports that are free.
  * @throws {UsageError} when a port that they had is taken, or when there is no key in the file */
 export async function settleBoards(
-  folder: string,
+  directory: string,
   { datagramKey, httpPort, machine }: BoardsSettings,
 ): Promise<BoardsPlan> {
-  const found = readPlan(folder);
-  settleMachine(folder, machine, found === undefined);
+  const found = readPlan(directory);
+  settleMachine(directory, machine, found === undefined);
   const before = found ?? (await newPlan(httpPort));
-  if (found !== undefined) await expectPorts(folder, found, httpPort);
+  if (found !== undefined) await expectPorts(directory, found, httpPort);
   const plan = datagramKey === undefined ? before : { ...before, datagramKey: resolve(datagramKey) };
   if (plan.datagramKey !== undefined) expectKey(plan.datagramKey);
-  if (plan !== found) await savePlan(folder, plan);
+  if (plan !== found) await savePlan(directory, plan);
   return plan;
 }
 
-function settleMachine(folder: string, machine: Uint8Array | undefined, isNew: boolean): void {
-  const file = join(folder, MACHINE_FILE);
+function settleMachine(directory: string, machine: Uint8Array | undefined, isNew: boolean): void {
+  const file = join(directory, MACHINE_FILE);
   if (isNew && machine === undefined) rmSync(file, { force: true });
   if (machine === undefined) return;
   if (isNew) writeFileSync(file, machine, { flush: true });
   else if (!existsSync(file) || !readFileSync(file).equals(machine)) {
-    throw new UsageError(`the boards in ${folder} run another machine: give another --data, or delete the folder`);
+    throw new UsageError(`the boards in ${directory} run another machine: give another --data, or delete the folder`);
   }
 }
 
@@ -108,10 +108,10 @@ function expectKey(file: string): void {
   }
 }
 
-async function expectPorts(folder: string, { boards, server }: BoardsPlan, httpPort?: number): Promise<void> {
+async function expectPorts(directory: string, { boards, server }: BoardsPlan, httpPort?: number): Promise<void> {
   if (httpPort !== undefined && httpPort !== server.http) {
     throw new UsageError(
-      `the boards in ${folder} know port ${server.http}: leave out --http-port, or give another --data`,
+      `the boards in ${directory} know port ${server.http}: leave out --http-port, or give another --data`,
     );
   }
   for (const { port: used } of [...boards, server]) await expectFree(used, await isUdpFree(LOOPBACK, used));
@@ -146,6 +146,6 @@ export async function freeUdpPorts(first: number, count: number): Promise<number
   throw new UsageError(`fewer than ${count} UDP ports from ${first} on are free on ${LOOPBACK}`);
 }
 
-function readPlan(folder: string): BoardsPlan | undefined {
-  return readPlanFile(planFile(folder), planSchema, "it says which cluster the boards belong to");
+function readPlan(directory: string): BoardsPlan | undefined {
+  return readPlanFile(planFile(directory), planSchema, "it says which cluster the boards belong to");
 }

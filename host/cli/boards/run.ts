@@ -19,7 +19,7 @@ export const INPUT_HELP = [
 ];
 
 export interface BoardsRunOptions {
-  readonly folder: string;
+  readonly directory: string;
   readonly plan: BoardsPlan;
   /** A board says a line by itself. */
   readonly onSay: (board: number, line: string) => void;
@@ -40,13 +40,13 @@ export class BoardsRun {
   async start(): Promise<void> {
     const { boards } = this.#plan;
     await Promise.all(boards.map(({ id, port }) => this.#add(id, port, firstMembers(this.#plan, id)).start()));
-    const { folder, onSay } = this.#options;
-    const machine = machineFile(folder);
+    const { directory, onSay } = this.#options;
+    const machine = machineFile(directory);
     const log = (line: string) => onSay(this.#plan.server.id, line);
     this.#member =
       machine === undefined
-        ? startServerMember(folder, this.#plan)
-        : await startMachineMember(folder, this.#plan, machine, log);
+        ? startServerMember(directory, this.#plan)
+        : await startMachineMember(directory, this.#plan, machine, log);
     await this.#addMember(this.#member);
   }
 
@@ -88,14 +88,14 @@ export class BoardsRun {
   }
 
   #add(id: number, port: number, members?: string): EmulatedBoard {
-    const { folder, onSay } = this.#options;
+    const { directory, onSay } = this.#options;
     const { datagramKey } = this.#plan;
-    const machine = machineFile(folder);
+    const machine = machineFile(directory);
     const board = new EmulatedBoard({
       id,
       cluster: clusterId(this.#plan.cluster),
       port,
-      flash: flashFile(folder, id),
+      flash: flashFile(directory, id),
       ...(members === undefined ? {} : { members }),
       ...(datagramKey === undefined ? {} : { datagramKey }),
       ...(machine === undefined ? {} : { machine }),
@@ -111,7 +111,7 @@ export class BoardsRun {
     const id = Math.max(server.id, ...boards.map((board) => board.id)) + 1;
     const [port = 0] = await freeUdpPorts(Math.max(server.port, ...boards.map((board) => board.port)) + 1, 1);
     this.#plan = { ...this.#plan, boards: [...boards, { id, port }] };
-    await savePlan(this.#options.folder, this.#plan);
+    await savePlan(this.#options.directory, this.#plan);
     await this.#add(id, port).start();
     const leader = (await this.leader())?.id ?? "LEADER";
     return `board ${id} waits to be added. Type: ${leader} add ${id} ${LOOPBACK}:${port}`;

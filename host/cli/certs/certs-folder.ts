@@ -1,5 +1,5 @@
 /**
- * A folder of certificates:
+ * A directory of certificates:
  *
  *   ca.pem, ca-key.pem           the authority; its key is needed only to sign, and belongs on no node
  *   node-N.pem, node-N-key.pem   node N
@@ -13,7 +13,7 @@ import { chmodSync, chownSync, existsSync, readdirSync, renameSync, rmSync, stat
 import { join, resolve } from "node:path";
 import { fileProblem } from "../../base/fs-errors.js";
 import { readTextFile } from "../../base/text-file.js";
-import { makeFolders, SHARED_FOLDER } from "../../storage/fs/node-file-system.js";
+import { makeDirectories, SHARED_DIRECTORY } from "../../storage/fs/node-file-system.js";
 import type { NodeId } from "../../traits/transport.js";
 import type { CredentialFiles } from "../../transport/tls/credentials.js";
 import { nodeName } from "../../transport/tls/node-name.js";
@@ -38,7 +38,7 @@ export interface CertifiedNode {
   readonly hosts: readonly string[];
 }
 
-/** Whose certificates a folder has, or is to have. */
+/** Whose certificates a directory has, or is to have. */
 export interface Holders {
   readonly nodes: readonly CertifiedNode[];
   readonly clients: readonly string[];
@@ -49,47 +49,50 @@ export interface WantedCertificates extends Holders {
 }
 
 /** The files of one holder. */
-export function filesOf(folder: string, holder: string) {
+export function filesOf(directory: string, holder: string) {
   return {
-    ca: join(folder, `${AUTHORITY}.pem`),
-    cert: join(folder, `${holder}.pem`),
-    key: join(folder, `${holder}-key.pem`),
+    ca: join(directory, `${AUTHORITY}.pem`),
+    cert: join(directory, `${holder}.pem`),
+    key: join(directory, `${holder}-key.pem`),
   } satisfies CredentialFiles;
 }
 
-export function keyFileOf(folder: string): string {
-  return join(folder, "datagrams.key");
+export function keyFileOf(directory: string): string {
+  return join(directory, "datagrams.key");
 }
 
 export function holderOf(id: NodeId | "*"): string {
   return id === "*" ? "nodes" : `node-${id}`;
 }
 
-/** The files of the first of these holders that has a certificate in a folder. @throws {UsageError} if none of them has */
-export function firstFilesOf(folder: string, holders: readonly [string, ...string[]]) {
-  const found = holders.map((holder) => filesOf(folder, holder)).find(({ cert }) => existsSync(cert));
+/**
+ * The files of the first of these holders that has a certificate in a directory. @throws {UsageError} if none of them
+ * has
+ */
+export function firstFilesOf(directory: string, holders: readonly [string, ...string[]]) {
+  const found = holders.map((holder) => filesOf(directory, holder)).find(({ cert }) => existsSync(cert));
   if (found !== undefined) return found;
   const [holder] = holders;
-  const missing = filesOf(folder, holder);
-  // Without an authority this is no folder of certificates, and whoever reads its files says so.
+  const missing = filesOf(directory, holder);
+  // Without an authority this is no directory of certificates, and whoever reads its files says so.
   if (!existsSync(missing.ca)) return missing;
   const id = holder === holderOf("*") ? "*" : /^node-(\d+)$/.exec(holder)?.[1];
   const flag = id === undefined ? `--client ${holder}` : `--node ${shellWord(`${id}=HOST`)}`;
   throw new UsageError(
-    `${missing.cert} is missing: make it with metalraft certs --folder ${shellWord(folder)} ${flag}, or give --cert and --key`,
+    `${missing.cert} is missing: make it with metalraft certs --folder ${shellWord(directory)} ${flag}, or give --cert and --key`,
   );
 }
 
-/** Whose certificates are in a folder, as far as its authority has signed them. */
-export function holdersIn(folder: string): Holders {
-  const authorityFile = filesOf(folder, AUTHORITY).cert;
+/** Whose certificates are in a directory, as far as its authority has signed them. */
+export function holdersIn(directory: string): Holders {
+  const authorityFile = filesOf(directory, AUTHORITY).cert;
   if (!existsSync(authorityFile)) return { nodes: [], clients: [] };
   const authorities = certificatesIn(readTextFile(authorityFile));
   const nodes: CertifiedNode[] = [];
   const clients: string[] = [];
-  for (const file of readdirSync(folder).sort()) {
+  for (const file of readdirSync(directory).sort()) {
     const holder = /^(.+)-key\.pem$/.exec(file)?.[1] ?? AUTHORITY;
-    const { cert } = filesOf(folder, holder);
+    const { cert } = filesOf(directory, holder);
     if (holder === AUTHORITY || !existsSync(cert)) continue;
     const [certificate] = certificatesIn(readTextFile(cert));
     if (certificate?.subject !== `CN=${holder}`) continue;
@@ -110,19 +113,19 @@ function hostsOf({ subjectAltName = "" }: X509Certificate): string[] {
 /** Makes certificates, in place of those that are there; an authority, and a key for datagrams, only where there is none.
  * @returns the files
  * @throws {UsageError} when the authority's key is missing, or is another one's */
-export function makeCertificates(folder: string, { clients, days, nodes }: WantedCertificates): string[] {
+export function makeCertificates(directory: string, { clients, days, nodes }: WantedCertificates): string[] {
   // Each node has a key of its own there, maybe as another user.
-  makeFolders(resolve(folder), SHARED_FOLDER);
-  const { cert, key } = filesOf(folder, AUTHORITY);
+  makeDirectories(resolve(directory), SHARED_DIRECTORY);
+  const { cert, key } = filesOf(directory, AUTHORITY);
   const written: string[] = [];
-  if (!existsSync(cert)) written.push(...write(folder, AUTHORITY, newAuthority(cert, key)));
+  if (!existsSync(cert)) written.push(...write(directory, AUTHORITY, newAuthority(cert, key)));
   if (!existsSync(key)) {
     throw new UsageError(
       `${key} is missing, with which ${cert} signs: put it back for as long as this takes, ` +
         "or make certificates of a new authority in another folder",
     );
   }
-  const keyFile = keyFileOf(folder);
+  const keyFile = keyFileOf(directory);
   if (!existsSync(keyFile)) {
     writeWhole(keyFile, `${randomBytes(32).toString("hex")}\n`);
     written.push(keyFile);
@@ -136,9 +139,9 @@ export function makeCertificates(folder: string, { clients, days, nodes }: Wante
   checkAuthorityEnd(cert, authority, days);
   for (const { hosts, id } of nodes) {
     const subject = { name: holderOf(id), hosts: [...OWN_HOSTS, ...hosts], uris: [nodeName(id)], days };
-    written.push(...write(folder, holderOf(id), issue(authority, authorityKey, subject)));
+    written.push(...write(directory, holderOf(id), issue(authority, authorityKey, subject)));
   }
-  for (const name of clients) written.push(...write(folder, name, issue(authority, authorityKey, { name, days })));
+  for (const name of clients) written.push(...write(directory, name, issue(authority, authorityKey, { name, days })));
   return written;
 }
 
@@ -160,8 +163,8 @@ function newAuthority(cert: string, key: string): Issued {
 }
 
 /** The certificate last: who looks for changes finds both new then. */
-function write(folder: string, holder: string, { certificate, key }: Issued): string[] {
-  const files = filesOf(folder, holder);
+function write(directory: string, holder: string, { certificate, key }: Issued): string[] {
+  const files = filesOf(directory, holder);
   for (const [file, text] of [
     [files.key, key],
     [files.cert, certificate],

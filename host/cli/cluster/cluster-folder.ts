@@ -1,5 +1,5 @@
 /**
- * The data folder of `metalraft cluster`: which cluster it contains, and which ports that uses.
+ * The data directory of `metalraft cluster`: which cluster it contains, and which ports that uses.
  *
  *   cluster.json   the cluster's id, and the ports of its nodes while nobody else has them
  *   node-N/        the storage of node N
@@ -9,7 +9,7 @@
 import { randomBytes } from "node:crypto";
 import { join, resolve } from "node:path";
 import * as v from "#included/valibot";
-import { makeFolders } from "../../storage/fs/node-file-system.js";
+import { makeDirectories } from "../../storage/fs/node-file-system.js";
 import { replaceFile } from "../../storage/fs/replace-file.js";
 import { tell, UsageError } from "../process/output.js";
 import { findFreePorts, isFree } from "../process/ports.js";
@@ -29,11 +29,11 @@ const planSchema = v.object({
   nodes: v.pipe(v.array(v.object({ id: v.number(), raft: portSchema, http: portSchema })), v.minLength(1)),
 });
 
-/** The cluster in a folder. */
+/** The cluster in a directory. */
 export type ClusterPlan = v.InferOutput<typeof planSchema>;
 
-export interface ClusterFolderOptions {
-  readonly folder: string;
+export interface ClusterDirectoryOptions {
+  readonly directory: string;
   /** The requested number of nodes; if undefined, as many as there are, or three. */
   readonly nodes: number | undefined;
   /** The HTTP port of node 1, followed by those of the others; chosen automatically if undefined. */
@@ -44,26 +44,26 @@ export interface ClusterFolderOptions {
 
 const DEFAULT_NODES = 3;
 
-export function storageFolder(folder: string, id: number): string {
-  return join(folder, `node-${id}`);
+export function storageDirectory(directory: string, id: number): string {
+  return join(directory, `node-${id}`);
 }
 
-export function logFile(folder: string, id: number): string {
-  return join(folder, `node-${id}.log`);
+export function logFile(directory: string, id: number): string {
+  return join(directory, `node-${id}.log`);
 }
 
 /**
- * Finds the cluster in the folder, or creates one, and chooses ports that are free now.
+ * Finds the cluster in the directory, or creates one, and chooses ports that are free now.
  * @throws {UsageError} that says what to do.
  */
-export async function settlePlan(options: ClusterFolderOptions): Promise<ClusterPlan> {
-  const { folder, nodes } = options;
-  makeFolders(resolve(folder));
-  const found = readPlan(folder);
+export async function settlePlan(options: ClusterDirectoryOptions): Promise<ClusterPlan> {
+  const { directory, nodes } = options;
+  makeDirectories(resolve(directory));
+  const found = readPlan(directory);
   const count = nodes ?? found?.nodes.length ?? DEFAULT_NODES;
   if (found !== undefined && found.nodes.length !== count) {
     throw new UsageError(
-      `${folder} contains a cluster of ${found.nodes.length} nodes, whose members are in their logs: ` +
+      `${directory} contains a cluster of ${found.nodes.length} nodes, whose members are in their logs: ` +
         `leave out --nodes, or give another folder with --data for one of ${count}`,
     );
   }
@@ -96,7 +96,7 @@ export async function settlePlan(options: ClusterFolderOptions): Promise<Cluster
     cluster,
     nodes: http[ports].map((port, i) => ({ id: i + 1, http: port, raft: raft[ports][i] ?? 0 })),
   });
-  await replaceFile(planFile(folder), `${JSON.stringify(planOf("kept"), undefined, 2)}\n`);
+  await replaceFile(planFile(directory), `${JSON.stringify(planOf("kept"), undefined, 2)}\n`);
   return planOf("now");
 }
 
@@ -145,13 +145,13 @@ async function firstTaken(ports: readonly number[], except: readonly number[]): 
   return undefined;
 }
 
-function planFile(folder: string): string {
-  return join(folder, "cluster.json");
+function planFile(directory: string): string {
+  return join(directory, "cluster.json");
 }
 
-function readPlan(folder: string): ClusterPlan | undefined {
+function readPlan(directory: string): ClusterPlan | undefined {
   return readPlanFile(
-    planFile(folder),
+    planFile(directory),
     planSchema,
     "it holds the id of the cluster, without which the data of its nodes is useless",
   );

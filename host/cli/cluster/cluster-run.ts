@@ -3,7 +3,7 @@
 import { relative } from "node:path";
 import { tell, UsageError } from "../process/output.js";
 import { shellWord } from "../process/shell-word.js";
-import { type ClusterPlan, LOOPBACK, logFile, storageFolder } from "./cluster-folder.js";
+import { type ClusterPlan, LOOPBACK, logFile, storageDirectory } from "./cluster-folder.js";
 import { ClusterNode, MAIN } from "./cluster-node.js";
 
 /** ms that all nodes may take to serve and to elect a leader. */
@@ -12,7 +12,7 @@ const START_TIMEOUT_MS = 30_000;
 const STOP_PATIENCE_MS = 10_000;
 
 export interface ClusterRunOptions {
-  readonly folder: string;
+  readonly directory: string;
   readonly plan: ClusterPlan;
   /** Further flags for each `serve`. */
   readonly flags: readonly string[];
@@ -41,13 +41,13 @@ export class ClusterRun {
 
   /** Starts the processes. */
   start(): void {
-    const { folder, plan } = this.#options;
+    const { directory, plan } = this.#options;
     for (const { id } of plan.nodes) {
       this.nodes.push(
         new ClusterNode({
           id,
           args: serveArguments(this.#options, id),
-          logFile: logFile(folder, id),
+          logFile: logFile(directory, id),
           onReport: () => this.#heard(),
           onEnd: () => this.#ended(id),
         }),
@@ -153,12 +153,12 @@ export class ClusterRun {
   }
 }
 
-function serveArguments({ folder, plan, flags }: ClusterRunOptions, id: number): string[] {
+function serveArguments({ directory, plan, flags }: ClusterRunOptions, id: number): string[] {
   const members = plan.nodes.flatMap((node) => [
     "--member",
     `${node.id}=${LOOPBACK}:${node.raft},http=${LOOPBACK}:${node.http}`,
   ]);
-  const own = ["--id", String(id), "--cluster", plan.cluster, "--data", storageFolder(folder, id)];
+  const own = ["--id", String(id), "--cluster", plan.cluster, "--data", storageDirectory(directory, id)];
   // The ports may differ from last time.
   const moved = plan.nodes.length > 1 ? ["--moved"] : [];
   return ["serve", ...own, ...members, ...moved, ...flags];

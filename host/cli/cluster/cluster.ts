@@ -5,15 +5,15 @@ import { Command } from "#included/commander";
 import { shippedCore } from "../../core/module.js";
 import { readIdentity } from "../../server/lifecycle/data-dir.js";
 import { lockFolder } from "../../storage/fs/lock/folder-lock.js";
-import { makeFolders } from "../../storage/fs/node-file-system.js";
+import { makeDirectories } from "../../storage/fs/node-file-system.js";
 import { CLIENT, filesOf, makeCertificates } from "../certs/certs-folder.js";
-import { folderPath, port, wholeNumber } from "../flags/flags.js";
+import { directoryPath, port, wholeNumber } from "../flags/flags.js";
 import { addNodeFlags, checkNodeFlags, type NodeFlags, nodeFlagArguments } from "../flags/node-flags.js";
 import { checkTracingFlags } from "../flags/tracing-flags.js";
 import { say, sayJson, tell, UsageError } from "../process/output.js";
 import { shellWord } from "../process/shell-word.js";
 import { onStopSignals, type StopRequest } from "../process/stop-signals.js";
-import { type ClusterPlan, LOOPBACK, settlePlan, storageFolder } from "./cluster-folder.js";
+import { type ClusterPlan, LOOPBACK, settlePlan, storageDirectory } from "./cluster-folder.js";
 import { ClusterRun } from "./cluster-run.js";
 
 /** As many as the capacity plan of `serve` allows. */
@@ -44,7 +44,7 @@ interface ClusterFlags extends NodeFlags {
 export function clusterCommand(): Command {
   const command = new Command("cluster")
     .option("--nodes <count>", "how many nodes (default: those of the data folder, or 3)", wholeNumber(1, MAX_NODES))
-    .option("--data <folder>", "where the data, the logs and the ports used are kept", folderPath, ".metalraft")
+    .option("--data <folder>", "where the data, the logs and the ports used are kept", directoryPath, ".metalraft")
     .option("--http-port <port>", "HTTP port of node 1, the others follow (default: as last time, or from 8101)", port)
     .option("--raft-port <port>", "Raft port of node 1, the others follow (default: as last time, or from 8201)", port);
   command.option("--tls", "speak TLS, with certificates that are made in the data folder");
@@ -58,14 +58,16 @@ async function runCluster(flags: ClusterFlags): Promise<void> {
   checkNodeFlags(flags);
   checkTracingFlags(flags);
   const print = flags.json === true ? tell : say;
-  makeFolders(resolve(flags.data));
+  makeDirectories(resolve(flags.data));
   const lock = lockFolder(flags.data);
   try {
-    const { nodes, httpPort, raftPort, data: folder } = flags;
-    const plan = await settlePlan({ folder, nodes, httpPort, raftPort });
+    const { nodes, httpPort, raftPort, data: directory } = flags;
+    const plan = await settlePlan({ directory, nodes, httpPort, raftPort });
     // Nodes that spoke TLS go on with it.
-    const spokeTls = plan.nodes.some(({ id }) => readIdentity(storageFolder(folder, id))?.start?.tls !== undefined);
-    const certs = flags.tls === true || spokeTls ? join(folder, "certs") : undefined;
+    const spokeTls = plan.nodes.some(
+      ({ id }) => readIdentity(storageDirectory(directory, id))?.start?.tls !== undefined,
+    );
+    const certs = flags.tls === true || spokeTls ? join(directory, "certs") : undefined;
     if (certs !== undefined) {
       makeCertificates(certs, {
         nodes: plan.nodes.map(({ id }) => ({ id, hosts: [] })),
@@ -74,7 +76,7 @@ async function runCluster(flags: ClusterFlags): Promise<void> {
       });
     }
     const run = new ClusterRun({
-      folder,
+      directory,
       plan,
       flags: [...nodeFlagArguments(flags), ...(certs === undefined ? [] : ["--certs", certs])],
       onLeader: (leader, term) => print(`node ${leader} leads now (term ${term})`),

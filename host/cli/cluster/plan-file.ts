@@ -1,4 +1,4 @@
-/** Reads the file that says which cluster a data folder is of. */
+/** Reads the file that says which cluster a data directory is of. */
 
 import * as v from "#included/valibot";
 import { reasonOf } from "../../base/fs-errors.js";

@@ -62,8 +62,11 @@ export function collectorUrl(text: string): string {
   throw new InvalidArgumentError("Leave name and password out, and give them in OTEL_EXPORTER_OTLP_HEADERS.");
 }
 
-/** The path of a folder. An empty one, as of a variable that is not set, would mean the folder in which the command is given. */
-export function folderPath(text: string): string {
+/**
+ * The path of a directory. An empty one, as of a variable that is not set, would mean the directory in which the
+ * command is given.
+ */
+export function directoryPath(text: string): string {
   if (text !== "") return text;
   throw new InvalidArgumentError("Give the path of a folder; . is the one you are in.");
 }

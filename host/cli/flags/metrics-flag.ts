@@ -5,7 +5,7 @@ import type { SocketAddress } from "../../transport/address.js";
 import { address } from "./flags.js";
 
 export interface MetricsFlags {
-  /** False: there is none, whatever the folder says. */
+  /** False: there is none, whatever the directory says. */
   readonly metrics?: SocketAddress | false;
 }
 

@@ -29,7 +29,7 @@ export function addTlsFlags(command: Command): Command {
 }
 
 /** The files that the flags mean; undefined without TLS.
- * @param holders whose files of a folder are taken: the first that are there
+ * @param holders whose files of a directory are taken: the first that are there
  * @throws {UsageError} when something is missing */
 export function credentialFiles(
   flags: TlsFlags,

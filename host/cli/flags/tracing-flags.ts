@@ -8,7 +8,7 @@ import { packageVersion, UsageError } from "../process/output.js";
 import { collectorUrl, share } from "./flags.js";
 
 export interface TracingFlags {
-  /** The collector; false: none, whatever the folder says. */
+  /** The collector; false: none, whatever the directory says. */
   readonly otlp?: string | false;
   readonly otlpRatio?: number;
 }

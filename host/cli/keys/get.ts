@@ -20,7 +20,7 @@ Examples:
 The exit status is 1 if there is no such key.`;
 
 const CONSISTENCIES = ["linearizable", "lease", "local"] as const;
-/** Keys in one answer. */
+/** Keys in one response. */
 const PAGE = 1000;
 
 interface GetFlags extends AdminFlags {

@@ -11,7 +11,7 @@ import { say, sayJson, UsageError } from "../process/output.js";
 import { keyClientOf } from "./connect.js";
 import { standardInput } from "./input.js";
 import { leaseId } from "./lease-id.js";
-import { EARLIER_RELEASE, type TxnAnswer, transact } from "./txn-answer.js";
+import { EARLIER_RELEASE, type TxnResponse, transact } from "./txn-answer.js";
 
 const EXAMPLES = `
 Examples:
@@ -24,7 +24,10 @@ Examples:
 
 If the condition does not hold, nothing is changed, and the exit status is 1.`;
 
-/** Refusals after which the key is put without a transaction. That is possible everywhere, and says how long a value may be. */
+/**
+ * Errors after which the key is put without a transaction. That is possible everywhere, and says how long a value may
+ * be.
+ */
 const SIMPLER = ["not implemented", "too large"];
 
 interface PutFlags extends AdminFlags {
@@ -96,7 +99,7 @@ async function putSimply(client: KeyClient, key: string, body: Uint8Array, ifAbs
   }
 }
 
-function unmet(key: string, { results: [found] }: TxnAnswer, wanted: number | undefined): UsageError {
+function unmet(key: string, { results: [found] }: TxnResponse, wanted: number | undefined): UsageError {
   const entry = found !== undefined && "get" in found ? found.get : null;
   const name = JSON.stringify(key);
   const message =

@@ -11,8 +11,8 @@ const resultSchema = v.union([
   v.object({ get: v.nullable(entrySchema) }),
   v.object({ list: v.array(entrySchema), more: v.boolean() }),
 ]);
-const answerSchema = v.object({ revision: v.number(), succeeded: v.boolean(), results: v.array(resultSchema) });
-export type TxnAnswer = v.InferOutput<typeof answerSchema>;
+const responseSchema = v.object({ revision: v.number(), succeeded: v.boolean(), results: v.array(resultSchema) });
+export type TxnResponse = v.InferOutput<typeof responseSchema>;
 
 /** The kind of error if the node that answers knows no such transactions. */
 export const EARLIER_RELEASE = "earlier release";
@@ -28,11 +28,11 @@ export async function transact(
     readonly else: readonly object[];
   },
   isRepeatable = false,
-): Promise<TxnAnswer> {
+): Promise<TxnResponse> {
   const headers = { "content-type": "application/json" };
   const body = JSON.stringify(transaction);
   try {
-    return await client.json(answerSchema, { method: "POST", path: "/v1/txn", headers, body, isRepeatable });
+    return await client.json(responseSchema, { method: "POST", path: "/v1/txn", headers, body, isRepeatable });
   } catch (error) {
     if (!(error instanceof UsageError) || !FIRST_RELEASE.test(error.message)) throw error;
     throw new UsageError(

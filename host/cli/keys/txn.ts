@@ -21,7 +21,7 @@ docs/reference/http.md lists the comparisons and operations. The exit status is 
 
 /** Exit status when "else" was done. */
 const ELSE = 2;
-const answerSchema = v.looseObject({ succeeded: v.boolean() });
+const responseSchema = v.looseObject({ succeeded: v.boolean() });
 
 export function txnCommand(): Command {
   const command = new Command("txn").argument("[file]", "the transaction as JSON (default: standard input)");
@@ -33,8 +33,8 @@ async function runTxn(file: string | undefined, flags: AdminFlags): Promise<void
     file === undefined ? decodeText(await standardInput("the transaction"), "standard input") : readTextFile(file);
   const headers = { "content-type": "application/json" };
   const request = { method: "POST", path: "/v1/txn", headers, body } as const;
-  const answer = await keyClientOf(flags).json(answerSchema, request);
-  if (!answer.succeeded) process.exitCode = ELSE;
-  if (flags.json === true) sayJson(answer);
-  else say(JSON.stringify(answer, undefined, 2));
+  const response = await keyClientOf(flags).json(responseSchema, request);
+  if (!response.succeeded) process.exitCode = ELSE;
+  if (flags.json === true) sayJson(response);
+  else say(JSON.stringify(response, undefined, 2));
 }

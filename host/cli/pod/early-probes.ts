@@ -5,12 +5,12 @@ import { listenError } from "../../server/net/listener.js";
 import { formatAddress, type SocketAddress } from "../../transport/address.js";
 
 /** @param probed where the node will serve its health. @returns what ends it */
-export async function answerProbes(probed: readonly SocketAddress[]): Promise<() => Promise<void>> {
-  const closing = await Promise.all(probed.map(answerAt));
+export async function serveProbes(probed: readonly SocketAddress[]): Promise<() => Promise<void>> {
+  const closing = await Promise.all(probed.map(listenAt));
   return async () => void (await Promise.all(closing.map((close) => close())));
 }
 
-async function answerAt({ host, port }: SocketAddress): Promise<() => Promise<void>> {
+async function listenAt({ host, port }: SocketAddress): Promise<() => Promise<void>> {
   const server = createServer((request, response) => {
     const [status, text] = request.url === "/healthz" ? [200, "ok\n"] : [503, "looking for the cluster\n"];
     response.writeHead(status, { "content-type": "text/plain", connection: "close" }).end(text);

@@ -10,7 +10,7 @@ import { variable } from "../process/environment.js";
 /** Where a pod finds its service account. */
 export const SERVICE_ACCOUNT = "/var/run/secrets/kubernetes.io/serviceaccount";
 const PATIENCE_MS = 5000;
-const MAX_ANSWER_BYTES = 1 << 20;
+const MAX_RESPONSE_BYTES = 1 << 20;
 
 const statefulSetSchema = v.object({ spec: v.object({ replicas: v.optional(v.number(), 1) }) });
 
@@ -18,7 +18,7 @@ export interface KubernetesAccess {
   /** The API server, as https://host:port. Over http: no token is sent. */
   readonly url: string;
   readonly namespace: string;
-  /** The folder with `token` and `ca.crt`. */
+  /** The directory with `token` and `ca.crt`. */
   readonly account: string;
 }
 
@@ -54,11 +54,11 @@ export async function askReplicas(
       let body = "";
       response.setEncoding("utf8").on("data", (part: string) => {
         body += part;
-        if (body.length > MAX_ANSWER_BYTES) response.destroy(new Error("an answer that is far too long"));
+        if (body.length > MAX_RESPONSE_BYTES) response.destroy(new Error("an answer that is far too long"));
       });
       response.once("error", reject).once("end", () => {
         if (response.statusCode === 200) resolve(body);
-        else reject(new Error(refusalText(response.statusCode, namespace, name)));
+        else reject(new Error(errorText(response.statusCode, namespace, name)));
       });
     };
     const options = { headers, signal, ...(ca === undefined ? {} : { ca }) };
@@ -68,7 +68,7 @@ export async function askReplicas(
   return v.parse(statefulSetSchema, JSON.parse(text)).spec.replicas;
 }
 
-function refusalText(status: number | undefined, namespace: string, name: string): string {
+function errorText(status: number | undefined, namespace: string, name: string): string {
   if (status === 401 || status === 403) {
     return `the pod's service account may not get the StatefulSet ${name} in ${namespace}: allow it with a Role`;
   }

@@ -18,9 +18,9 @@ import { PodVolume } from "../../server/pod/volume.js";
 import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
 import { formatCluster } from "../../transport/cluster-identity.js";
 import { Credentials } from "../../transport/tls/credentials.js";
-import { restoreFolder } from "../admin/restore.js";
+import { restoreFile } from "../admin/restore.js";
 import { holderOf } from "../certs/certs-folder.js";
-import { clusterId, folderPath, port, wholeNumber } from "../flags/flags.js";
+import { clusterId, directoryPath, port, wholeNumber } from "../flags/flags.js";
 import { addNodeFlags, checkNodeFlags, type NodeFlags } from "../flags/node-flags.js";
 import { addTlsFlags, credentialFiles, type TlsFlags } from "../flags/tls-flags.js";
 import { checkTracingFlags } from "../flags/tracing-flags.js";
@@ -29,7 +29,7 @@ import { variable } from "../process/environment.js";
 import { UsageError } from "../process/output.js";
 import { allInterfaces, checkPorts } from "../process/ports.js";
 import { liveAsProcess, type ProcessLife, serveUntilStopped } from "../serve/run-node.js";
-import { answerProbes } from "./early-probes.js";
+import { serveProbes } from "./early-probes.js";
 import { askReplicas, findKubernetes, type KubernetesAccess } from "./kubernetes.js";
 
 const EXAMPLES = `
@@ -61,7 +61,7 @@ interface PodFlags extends NodeFlags, TlsFlags, UserFlags {
 export function podCommand(): Command {
   const command = new Command("pod")
     .requiredOption("--cluster <name>", "the cluster: a name, or its id as 0x and hexadecimal digits", clusterId)
-    .requiredOption("--data <folder>", "the pod's volume", folderPath)
+    .requiredOption("--data <folder>", "the pod's volume", directoryPath)
     .requiredOption(
       "--host <name>",
       `the pods' host names, with ${NUMBER} for a pod's number: metalraft-${NUMBER}.peers`,
@@ -141,7 +141,7 @@ async function live(flags: PodFlags, set: StatefulSet, client: HttpMemberClient,
   const stop = new AbortController();
   void life.stopRequested.then(() => stop.abort());
   for (;;) {
-    const endProbes = await answerProbes(metrics === undefined ? [http] : [http, metrics]);
+    const endProbes = await serveProbes(metrics === undefined ? [http] : [http, metrics]);
     const node = await pod.chooseNode(stop.signal).finally(endProbes);
     if (node === undefined) return;
     const addresses = { listen: { host, port: raftPort }, http, metrics: metrics ?? (false as const) };
@@ -193,6 +193,6 @@ async function restoreBackup(file: string, cluster: bigint, data: string, own: M
     const hint = "name a backup that exists and delete this pod, or leave --restore out to begin with an empty cluster";
     throw new UsageError(`this pod has to create the cluster from ${file}, which is missing: ${hint}`);
   }
-  const { bytes, index } = await restoreFolder(file, { cluster, data, members: [own] }, own);
+  const { bytes, index } = await restoreFile(file, { cluster, data, members: [own] }, own);
   log.info({ node: own.id, file, index, bytes }, "restored a backup");
 }

@@ -1,4 +1,6 @@
-/** Files and folders that a command needs only while it runs. They are removed with it, also when a signal ends it. */
+/**
+ * Files and directories that a command needs only while it runs. They are removed with it, also when a signal ends it.
+ */
 
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -6,20 +8,20 @@ import { join } from "node:path";
 import { statusOf } from "./child.js";
 
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
-/** Processes that still end may write into a folder while it is removed. */
+/** Processes that still end may write into a directory while it is removed. */
 const RETRIES = 5;
 
 const places = new Set<string>();
 
-/** Makes a folder. Only for commands that return to the event loop: others would not notice signals any more.
+/** Makes a directory. Only for commands that return to the event loop: others would not notice signals any more.
  * @param name what it is for */
-export function makeTemporaryFolder(name: string): string {
-  const folder = mkdtempSync(join(tmpdir(), `metalraft-${name}-`));
-  removeAtEnd(folder);
-  return folder;
+export function makeTemporaryDirectory(name: string): string {
+  const directory = mkdtempSync(join(tmpdir(), `metalraft-${name}-`));
+  removeAtEnd(directory);
+  return directory;
 }
 
-/** Has a file or folder removed when the command ends, unless {@link removeTemporary} does it before. */
+/** Has a file or directory removed when the command ends, unless {@link removeTemporary} does it before. */
 export function removeAtEnd(place: string): void {
   if (places.size === 0) {
     process.on("exit", removeAll);
@@ -28,7 +30,7 @@ export function removeAtEnd(place: string): void {
   places.add(place);
 }
 
-/** Removes a file, or a folder with its contents, if it is still there. */
+/** Removes a file, or a directory with its contents, if it is still there. */
 export function removeTemporary(place: string): void {
   rmSync(place, { recursive: true, force: true, maxRetries: RETRIES });
   places.delete(place);

@@ -10,7 +10,7 @@ import { UsageError } from "../process/output.js";
 import type { TransportFlags } from "./serve-boards.js";
 import { planServe, type ServeAddressFlags, type ServePlan } from "./serve-plan.js";
 
-/** What may be left out where the folder says it. */
+/** What may be left out where the directory says it. */
 export interface IdentityFlags extends Partial<TransportFlags>, TlsFlags, TracingFlags, MetricsFlags {
   readonly data: string;
   readonly id?: number;
@@ -18,7 +18,7 @@ export interface IdentityFlags extends Partial<TransportFlags>, TlsFlags, Tracin
   readonly anonymousClients?: boolean;
 }
 
-/** Who the node is, by its flags and else by its folder. @throws {UsageError} when neither says it */
+/** Who the node is, by its flags and else by its directory. @throws {UsageError} when neither says it */
 export function identify(flags: IdentityFlags, said?: NodeIdentity) {
   const { cluster, data, id, datagramKey, maxDatagram, metrics, otlp, otlpRatio, storeBytes, transport } = flags;
   const missing = [...(id === undefined ? ["--id"] : []), ...(cluster === undefined ? ["--cluster"] : [])];
@@ -71,14 +71,14 @@ export interface StartPlan extends ServePlan {
   readonly isOverruled: boolean;
 }
 
-/** How to start a node, new or not, by its flags and its folder. @throws {UsageError} if they do not say it, or contradict each
+/** How to start a node, new or not, by its flags and its directory. @throws {UsageError} if they do not say it, or contradict each
  * other */
 export function planStart(
   flags: ServeAddressFlags & { readonly moved?: boolean },
-  folder: string,
+  directory: string,
   said?: NodeIdentity,
 ): StartPlan {
-  const again = planAgain(flags, folder, said);
+  const again = planAgain(flags, directory, said);
   const plan = again ?? planServe(flags);
   const moved = flags.moved === true ? (flags.member ?? plan.members) : [];
   if (flags.moved === true && moved.length < 2) {
@@ -94,7 +94,7 @@ export function planStart(
   return { ...plan, ...goOnWith(founders, plan.members), moved };
 }
 
-/** Until the first change, nothing but the folder says who the members are: a node that took others for them could lead without a
+/** Until the first change, nothing but the directory says who the members are: a node that took others for them could lead without a
  * majority. Where they are, and their priorities, may be new. */
 function goOnWith(founders: readonly MemberFlag[], given: readonly MemberFlag[]) {
   const now = new Map(given.map((one) => [one.id, one]));
@@ -109,15 +109,15 @@ function foundersIn(members: readonly string[]): MemberFlag[] {
 }
 
 /** How it was started the last time, at other addresses if flags say so; undefined when the flags say all of it anew.
- * @throws {UsageError} when the folder lacks it */
-function planAgain(flags: ServeAddressFlags, folder: string, said?: NodeIdentity): ServePlan | undefined {
+ * @throws {UsageError} when the directory lacks it */
+function planAgain(flags: ServeAddressFlags, directory: string, said?: NodeIdentity): ServePlan | undefined {
   const { bootstrap, http, join, listen, member: members } = flags;
   if (said === undefined || bootstrap === true || join !== undefined || members !== undefined) return undefined;
   const { origin, start } = said;
   if (start === undefined) {
     const way = origin === "joined" ? "--join, --listen and --http" : "--member or --bootstrap";
     throw new UsageError(
-      `${folder} does not say where its node listens, as an earlier version wrote it: give ${way} as the first time. ` +
+      `${directory} does not say where its node listens, as an earlier version wrote it: give ${way} as the first time. ` +
         "From then on --data is enough",
     );
   }

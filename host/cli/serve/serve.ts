@@ -8,7 +8,7 @@ import { addConfigFlag } from "../flags/configuration.js";
 import {
   address,
   clusterId,
-  folderPath,
+  directoryPath,
   httpAddress,
   member,
   nodeId,
@@ -78,7 +78,7 @@ export function serveCommand(): Command {
     .requiredOption(
       "--data <folder>",
       "this node's data folder; created if it does not exist. Enough to start the node again",
-      folderPath,
+      directoryPath,
     )
     .option("--id <n>", "this node's id, never used again once the node has lost its disk", nodeId)
     .option("--cluster <name>", "the cluster: a name, or its id as 0x and hexadecimal digits", clusterId)

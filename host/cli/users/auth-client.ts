@@ -31,7 +31,7 @@ export async function askAuth<Output>(
   throw new UsageError(meaningOf(message, WAYS_IN), message === NOT_LOGGED_IN ? "not logged in" : kind);
 }
 
-/** A request whose answer says nothing more. */
+/** A request whose response says nothing more. */
 export async function changeAuth(
   flags: AdminFlags,
   path: string,

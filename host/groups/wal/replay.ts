@@ -31,13 +31,13 @@ export class Replay {
   readonly groups = new Map<number, GroupLog>();
   /** Bytes of all records so far. */
   position = 0;
-  readonly #folder: string;
+  readonly #directory: string;
   readonly #unfinished = new Map<number, Unfinished>();
   /** Groups whose records so far followed a checkpoint that is gone; a later one must follow. */
   readonly #headless = new Set<number>();
 
-  constructor(folder: string) {
-    this.#folder = folder;
+  constructor(directory: string) {
+    this.#directory = directory;
   }
 
   /** Takes the next entries of the underlying log. */
@@ -48,8 +48,8 @@ export class Replay {
       const record = decodeRecord(view, at);
       const objection = record === undefined ? "is not a record of a group" : this.#take(record, carrier, bytes, view);
       if (objection !== undefined) {
-        const what = `entry ${carrier} of the log in ${this.#folder} ${objection}`;
-        throw new StorageError(`${what}: this is not the log of a group host. ${DAMAGE_HINT}.`, this.#folder);
+        const what = `entry ${carrier} of the log in ${this.#directory} ${objection}`;
+        throw new StorageError(`${what}: this is not the log of a group host. ${DAMAGE_HINT}.`, this.#directory);
       }
       const size = entrySizeAt(view, at);
       this.position += size;
@@ -61,8 +61,8 @@ export class Replay {
   finish(): void {
     const [group] = this.#headless;
     if (group === undefined) return;
-    const what = `the log in ${this.#folder} lacks the beginning of group ${group}`;
-    throw new StorageError(`${what}. ${DAMAGE_HINT}.`, this.#folder);
+    const what = `the log in ${this.#directory} lacks the beginning of group ${group}`;
+    throw new StorageError(`${what}. ${DAMAGE_HINT}.`, this.#directory);
   }
 
   /** @returns what is wrong with the record, or undefined if nothing is. */

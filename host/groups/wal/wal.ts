@@ -38,7 +38,7 @@ export interface GroupWalStats extends WalStats {
 }
 
 export class GroupWal implements GroupOwner {
-  readonly #folder: string;
+  readonly #directory: string;
   readonly #wal: WalStorage;
   readonly #garbageBytes: number;
   readonly #schedule: (task: () => void) => void;
@@ -51,7 +51,7 @@ export class GroupWal implements GroupOwner {
 
   constructor(options: GroupWalOptions) {
     const { garbageBytes, schedule, segmentBytes = DEFAULT_GROUP_SEGMENT_BYTES, ...rest } = options;
-    this.#folder = options.folder;
+    this.#directory = options.folder;
     // Each group has a note of its own.
     this.#wal = new WalStorage({ ...rest, segmentBytes, notesOwner: false });
     this.#garbageBytes = garbageBytes ?? segmentBytes;
@@ -91,7 +91,7 @@ export class GroupWal implements GroupOwner {
     };
     const recovered = await this.#wal.open(events);
     try {
-      const replay = new Replay(this.#folder);
+      const replay = new Replay(this.#directory);
       const runs = new RecoveredRuns();
       for (const run of recovered.entries) {
         replay.apply(run);

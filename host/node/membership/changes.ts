@@ -14,7 +14,7 @@ import {
 import type { NodeContext } from "../context.js";
 import { BadConfigurationError, LostError, OutcomeUnknownError, type RaftError, StoppedError } from "../errors.js";
 import type { CommittedLog } from "../proposals/proposal-outcome.js";
-import { refusal } from "../refusal.js";
+import { errorOf } from "../refusal.js";
 import { EVENT_LOOP, type Runtime } from "../runtime.js";
 import { type ChangePlan, isVoter } from "./change-plan.js";
 
@@ -66,7 +66,7 @@ export class Changes {
     const { core } = this.#context;
     const status = this.#context.input(() => core.reconfigure(configuration, force));
     if (status === undefined) throw new StoppedError();
-    if (status !== StatusCode.OK) throw refusal(status, core, members);
+    if (status !== StatusCode.OK) throw errorOf(status, core, members);
     await this.#completion(timeout, promoted === undefined ? () => true : (info) => hasPromoted(info, promoted));
   }
 

@@ -166,8 +166,8 @@ export class Membership {
       const now = this.#context.now();
       const progress = progressOf(core, now);
       // If it is not a member yet, the core decides.
-      const answers = (id: NodeId) => id === self || (progress.get(id)?.silentFor ?? 0) <= now - began;
-      if (2 * staying.filter(answers).length > staying.length || core.role !== Role.LEADER) return;
+      const responds = (id: NodeId) => id === self || (progress.get(id)?.silentFor ?? 0) <= now - began;
+      if (2 * staying.filter(responds).length > staying.length || core.role !== Role.LEADER) return;
       if (now - began >= core.plan.electionTimeout) throw new NoQuorumError();
       await new Promise<void>((resolve) => void this.#runtime.after(pause, resolve));
     }

@@ -5,7 +5,7 @@ import { Role, StatusCode } from "../../core/abi.js";
 import type { NodeId } from "../../traits/transport.js";
 import type { NodeContext } from "../context.js";
 import { type RaftError, StoppedError, TransferFailedError } from "../errors.js";
-import { refusal } from "../refusal.js";
+import { errorOf } from "../refusal.js";
 import type { Runtime } from "../runtime.js";
 
 interface Waiting {
@@ -48,7 +48,7 @@ export class Transfers {
     const { core } = this.#context;
     const status = this.#context.input(() => core.transfer(this.#context.now(), target));
     if (status === undefined) throw new StoppedError();
-    if (status !== StatusCode.OK) throw refusal(status, core);
+    if (status !== StatusCode.OK) throw errorOf(status, core);
     const { term } = core;
     return new Promise((resolve, reject) => {
       const cancel = this.#runtime.after(this.#timeout, () => {

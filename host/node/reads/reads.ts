@@ -6,7 +6,7 @@
 import { ReadKind, Role, StatusCode } from "../../core/abi.js";
 import type { NodeContext } from "../context.js";
 import { type RaftError, ReadRefusedError } from "../errors.js";
-import { refusal } from "../refusal.js";
+import { errorOf } from "../refusal.js";
 
 /**
  * How a read is made linearizable. "index": a round of heartbeats confirms the leader (ReadIndex, thesis 6.4). "lease":
@@ -54,7 +54,7 @@ export class Reads {
       this.#leaseAt = now;
       return READY;
     }
-    if (status !== StatusCode.OK) return Promise.reject(refusal(status, core));
+    if (status !== StatusCode.OK) return Promise.reject(errorOf(status, core));
     const batch = makeBatch(core.readTicket);
     this.#waiting.push(batch);
     if (kind === "index") this.#indexBatch = batch;
@@ -86,7 +86,7 @@ export class Reads {
   }
 
   /** Reads up to this ticket may be answered now, or are refused. */
-  answer(ticket: number, answered: boolean): void {
+  respond(ticket: number, answered: boolean): void {
     while (this.#waiting[0] !== undefined && this.#waiting[0].ticket <= ticket) {
       const batch = this.#waiting.shift();
       if (answered) batch?.resolve();

@@ -1,4 +1,4 @@
-/** A node's answer to the question which entries and snapshots it has, and which it may have had. */
+/** A node's response to the question which entries and snapshots it has, and which it may have had. */
 
 import { MemberRole } from "../../core/abi.js";
 import type { MemberInfo } from "../../core/configuration.js";

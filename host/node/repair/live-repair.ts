@@ -242,10 +242,10 @@ export class LiveRepair implements Holdings {
     const { core, id } = context;
     const peers =
       core.members === 0 ? [] : decodeConfiguration(core.configuration).members.filter((one) => one.id !== id);
-    const answers = await Promise.all(
+    const responses = await Promise.all(
       peers.map(async (peer) => [peer.id, await client.inventory(peer.id, 1)] as const),
     );
-    return new Map(answers.flatMap(([peer, inventory]) => (inventory === undefined ? [] : [[peer, inventory]])));
+    return new Map(responses.flatMap(([peer, inventory]) => (inventory === undefined ? [] : [[peer, inventory]])));
   }
 
   /** Patches as much of a lost span as the peers have. */

@@ -90,7 +90,7 @@ export class StartupRepair {
     for (const member of configuration.members) if (member.id !== id) peers.add(member.id);
   }
 
-  /** Asks all peers, until their answers suffice. */
+  /** Asks all peers, until their responses suffice. */
   async #decide(salvaged: Salvaged, round: number) {
     const { client, id, peers, store } = this.#options;
     const { endsAtSnapshot, own, vote } = salvaged;

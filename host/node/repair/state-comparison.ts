@@ -142,8 +142,8 @@ export class StateComparison {
       const ask = (member: NodeId) => (member === id ? this.#digest(request) : this.#ask<string>(member, request));
       const digests = await Promise.all(holders.map(ask));
       this.#lastRound = context.now();
-      const answers = holders.flatMap((member, i) => (digests[i] ? [[member, digests[i]] as const] : []));
-      const result = judge(this.result, request.index, new Map(answers), holders);
+      const responses = holders.flatMap((member, i) => (digests[i] ? [[member, digests[i]] as const] : []));
+      const result = judge(this.result, request.index, new Map(responses), holders);
       this.#adopt(result);
       for (const member of members) if (member.id !== id) void this.#ask(member.id, { get: "nothing", result });
     }

@@ -25,7 +25,7 @@ import { SnapshotReceiver } from "./receiver.js";
 /** Bytes of a snapshot that are written at a time. */
 const PIECE_BYTES = 1 << 20;
 
-/** The answer to a chunk that is not accepted. */
+/** The response to a chunk that is not accepted. */
 const CHUNK_REFUSED = 1;
 /** What to do if the newest snapshot turns out to be damaged while it is sent to a follower. */
 const DAMAGE_HINT =
@@ -166,7 +166,7 @@ export class Snapshots {
     const demands = this.#demands;
     if (core.applied === (this.#untold?.index ?? core.snapshotIndex) && !this.#wantsRenewal) {
       this.#demands = [];
-      for (const demand of demands) this.#answerPresent(demand);
+      for (const demand of demands) this.#respondToPresent(demand);
       return;
     }
     const term = this.#options.termAt(core.applied);
@@ -243,7 +243,7 @@ export class Snapshots {
     return applied >= this.#found && this.#schedule.isDue(applied, this.#newest?.bytes ?? 0, this.#context.now());
   }
 
-  #answerPresent({ reject, resolve }: Demand): void {
+  #respondToPresent({ reject, resolve }: Demand): void {
     const present = this.#untold ?? this.#newest;
     if (present === undefined) reject(new SnapshotError("no snapshot can be taken: nothing has been applied yet"));
     else resolve({ index: present.index, term: present.term, bytes: present.bytes });

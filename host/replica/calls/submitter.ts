@@ -159,15 +159,15 @@ export class Submitter implements SessionClient {
   }
 
   restored(sessions: SessionTable): void {
-    const answers = sessions.answersOf(this.session);
+    const responses = sessions.responsesOf(this.session);
     for (const pending of this.#queued()) {
-      const answer = answers === undefined ? null : answers.get(pending.sequence);
-      if (!pending.isSent || answer === undefined) continue;
+      const response = responses === undefined ? null : responses.get(pending.sequence);
+      if (!pending.isSent || response === undefined) continue;
       const lost = `command "${pending.name}" may have taken effect, but the snapshot that this member received lacks its result`;
-      this.#settle(pending, answer === null ? { error: new OutcomeUnknownError(lost) } : decodeOutcome(answer));
+      this.#settle(pending, response === null ? { error: new OutcomeUnknownError(lost) } : decodeOutcome(response));
     }
     // Also if the snapshot covers the entry that opens the session.
-    if (answers === undefined) this.#dropSession();
+    if (responses === undefined) this.#dropSession();
     this.activated();
   }
 

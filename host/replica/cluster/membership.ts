@@ -150,7 +150,7 @@ export class Membership {
         refusal: `member ${other.id} has the address ${address}: give another, or call node.removeMember(${other.id}) on the leader first`,
       };
     }
-    // The promotion may take as long as the snapshot does. Only a refusal comes at once.
+    // The promotion may take as long as the snapshot does. Only a rejection comes at once.
     await Promise.race([node.addMember({ id, address }, { promote: true }), node.read("index")]);
     return {};
   }

@@ -237,7 +237,7 @@ export class Interpreter {
       );
     }
     const input = decodeData(entry.body);
-    let answer: Uint8Array;
+    let response: Uint8Array;
     let result: unknown;
     try {
       result = handler.call(machine.commands, state, input, contextOf(entry, index, this.#time));
@@ -248,35 +248,41 @@ export class Interpreter {
         encoded.catch(() => undefined);
         throw asyncError(`command "${name}"`);
       }
-      answer = encodeResult(name, result);
+      response = encodeResult(name, result);
     } catch (error) {
       return failed(error);
     }
-    this.#complete(entry, index, place.keep, answer, typeof result === "object" ? undefined : { result });
+    this.#complete(entry, index, place.keep, response, typeof result === "object" ? undefined : { result });
   }
 
   /** @param own for a caller on this member: a result that needs no copy, or the error itself with its class and its stack */
-  #complete(entry: Entry, index: number, keep: (answer: Uint8Array) => void, answer: Uint8Array, own?: Outcome): void {
+  #complete(
+    entry: Entry,
+    index: number,
+    keep: (response: Uint8Array) => void,
+    response: Uint8Array,
+    own?: Outcome,
+  ): void {
     const { observer, onChange, store } = this.#options;
-    keep(answer);
+    keep(response);
     if (entry.session === this.client?.session) {
-      this.#notifications.push(() => this.client?.completed(entry.sequence, own ?? decodeOutcome(answer)));
+      this.#notifications.push(() => this.client?.completed(entry.sequence, own ?? decodeOutcome(response)));
     }
-    observer?.applied?.(this.#describe(entry, index, answer), store.state);
+    observer?.applied?.(this.#describe(entry, index, response), store.state);
     const listener = onChange();
     if (listener === undefined) return;
-    const command = this.#describe(entry, index, answer);
+    const command = this.#describe(entry, index, response);
     this.#notifications.push(() => listener(index, command));
   }
 
-  #describe(entry: Entry, index: number, answer: Uint8Array): AppliedCommand {
+  #describe(entry: Entry, index: number, response: Uint8Array): AppliedCommand {
     const { name, sequence, session } = entry;
     const now = this.#time;
     return {
       index,
       name,
       input: decodeData(entry.body),
-      outcome: decodeOutcome(answer),
+      outcome: decodeOutcome(response),
       version: this.versions.machine.version,
       session,
       sequence,

@@ -8,9 +8,9 @@ import type { Caller } from "../net/caller.js";
 export interface CallOptions {
   /** Who asks. Where the cluster has users, nobody is served without it. */
   readonly caller?: Caller | undefined;
-  /** The deadline for the answer, by the runtime's `now()`. By default, the service's own limit. */
+  /** The deadline for the response, by the runtime's `now()`. By default, the service's own limit. */
   readonly deadline?: number | undefined;
-  /** Aborted when the answer is no longer needed. A proposed write may still take effect. */
+  /** Aborted when the response is no longer needed. A proposed write may still take effect. */
   readonly signal?: AbortSignal | undefined;
   /** Asked between two attempts to reach a leader: whether to refuse the call now, before its deadline. */
   readonly givesUp?: (() => boolean) | undefined;
@@ -25,7 +25,7 @@ export interface Permit {
 
 /** Who may do what: the one place where that is decided, for requests of the store and for all others. */
 export interface AccessControl {
-  /** Whether the caller may do all of this: there is an answer at once where the cluster has no users, and usually also where it
+  /** Whether the caller may do all of this: there is a response at once where the cluster has no users, and usually also where it
    * has. Rejects with a {@link StoreError} if they may not. */
   allow(needs: () => readonly RequiredPermission[], options: CallOptions): Permit | Promise<Permit>;
 }

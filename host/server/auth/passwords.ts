@@ -30,7 +30,7 @@ const COST: Cost = { ln: 14, r: 8, p: 5 };
 const SALT_BYTES = 16;
 const KEY_BYTES = 32;
 const HASH = /^\$scrypt\$ln=(\d{1,2}),r=(\d{1,2}),p=(\d{1,2})\$([\w+/=]+)\$([\w+/=]+)$/;
-/** Different passwords that may wait. After a restart all users log in at once, and clients take a refusal as final. */
+/** Different passwords that may wait. After a restart all users log in at once, and clients take an error as final. */
 export const MAX_WAITING = 1024;
 /** Those of them from one subnet. */
 export const MAX_WAITING_PER_SUBNET = 512;

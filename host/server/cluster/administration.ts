@@ -118,8 +118,8 @@ export class Administration {
   }
 }
 
-/** How each refusal of the node is answered. If one is missing here, the leader router tries again. */
-const REFUSALS: readonly (readonly [new (...args: never[]) => RaftError, number, HttpErrorName])[] = [
+/** How each error of the node is answered. If one is missing here, the leader router tries again. */
+const ERRORS: readonly (readonly [new (...args: never[]) => RaftError, number, HttpErrorName])[] = [
   [ChangePendingError, 409, "change pending"],
   [NotCaughtUpError, 409, "not caught up"],
   [TransferFailedError, 409, "transfer failed"],
@@ -131,12 +131,12 @@ const REFUSALS: readonly (readonly [new (...args: never[]) => RaftError, number,
   [SnapshotError, 409, "snapshot failed"],
 ];
 
-/** Turns a permanent refusal of the node into a refusal of the request. */
+/** Turns a permanent error of the node into an error of the request. */
 export async function refusing<T>(act: () => Promise<T>): Promise<T> {
   try {
     return await act();
   } catch (error) {
-    for (const [kind, status, name] of REFUSALS) {
+    for (const [kind, status, name] of ERRORS) {
       if (error instanceof kind) throw new HttpError(status, name, error.message, error.definite);
     }
     throw error;

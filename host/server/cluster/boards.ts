@@ -27,7 +27,7 @@ import {
 } from "../../node/errors.js";
 import { type ChangePlan, rolesOf } from "../../node/membership/change-plan.js";
 import type { RaftNode } from "../../node/raft-node.js";
-import { plainRefusal } from "../../node/refusal.js";
+import { plainErrorOf } from "../../node/refusal.js";
 import { formatCluster } from "../../transport/tcp/hello.js";
 import type { RequestOptions, RpcClient } from "../../transport/udp/rpc-client.js";
 import { RpcKind, type RpcResponse, RpcStatus } from "../../transport/udp/rpc-format.js";
@@ -39,12 +39,12 @@ import { HttpError, outcomeUnknown } from "../net/http/http-error.js";
  * whole time.
  */
 const GREETING_MS = 600;
-const REMOVED_WAY_OUT = `GET ${MEMBERS_PATH} of another node tells, or a board's console`;
+const REMOVED_HINT = `GET ${MEMBERS_PATH} of another node tells, or a board's console`;
 /** ms between two checks of this node's log. */
 const POLL_MS = 10;
-/** The answers of the firmware's store to a command that is in the log (firmware/kv/kv.h). */
+/** The responses of the firmware's store to a command that is in the log (firmware/kv/kv.h). */
 const Applied = { APPLIED: 0, REJECTED: 1, UNEQUAL: 2, OVER_LIMIT: 3, ABSENT: 4, UNKEPT: 5 } as const;
-/** The index in the answer for a command that the board did not put into the log. */
+/** The index in the response for a command that the board did not put into the log. */
 const NOT_PROPOSED = 0;
 const HOLDS_LESS =
   "the boards hold less than this server says with --store-bytes, and refuse what it writes: start it with as much as they hold";
@@ -58,7 +58,7 @@ const lineSchema = v.object({
   ...{ snapshot: count, keys: count, digest: v.string(), core: v.string() },
 });
 
-/** The answer to `GET /v1/boards/<id>`. */
+/** The response to `GET /v1/boards/<id>`. */
 export interface BoardBody {
   readonly cluster: string;
   readonly id: number;
@@ -128,7 +128,10 @@ export class Boards {
     asker.onRequest((request) => service.serve(request));
   }
 
-  /** Lets the leading board propose a command; resolves with its outcome there. @throws {RaftError | Refusal} if it did not */
+  /**
+   * Lets the leading board propose a command; resolves with its outcome there. @throws {RaftError | Error} if it did
+   * not
+   */
   async propose(command: Uint8Array, asked: KvCommand, timeout: number): Promise<KvStoreResult> {
     const { code: result, index } = await this.#ask({ kind: RpcKind.PROPOSE, payload: command, timeout });
     if (result === Applied.OVER_LIMIT && index === NOT_PROPOSED) throw new HttpError(507, "full", HOLDS_LESS, true);
@@ -163,7 +166,7 @@ export class Boards {
     const { node } = this.#options;
     if (!members.some((member) => member.id === node.status.id && stays(member))) {
       // Reported at once: this node will not learn more later.
-      throw outcomeUnknown("this node is removed by the change, and hears no more of it", REMOVED_WAY_OUT);
+      throw outcomeUnknown("this node is removed by the change, and hears no more of it", REMOVED_HINT);
     }
     const isDone = () => {
       const present = node.configuration();
@@ -219,7 +222,7 @@ export class Boards {
     this.#options.asker.close();
   }
 
-  /** Sends a request to the leader; resolves with the answer if it was carried out. */
+  /** Sends a request to the leader; resolves with the response if it was carried out. */
   async #ask(asked: Pick<RequestOptions, "kind" | "payload" | "timeout">): Promise<RpcResponse> {
     const { asker, node } = this.#options;
     const { leader, term } = node.status;
@@ -233,9 +236,9 @@ export class Boards {
     const outcome = await asker.request({ ...asked, to: leader, term, timeout });
     if (outcome.kind === "busy" || (outcome.kind === "silent" && outcome.sent === 0)) throw new BusyError();
     if (outcome.kind === "silent") throw new OutcomeUnknownError(`node ${leader}, a board, gave no answer in time`);
-    const { response: answer, sent } = outcome;
-    if (answer.status !== StatusCode.OK) throw this.#refusal(answer, sent, asked.payload?.length ?? 0);
-    return answer;
+    const { response, sent } = outcome;
+    if (response.status !== StatusCode.OK) throw this.#refusal(response, sent, asked.payload?.length ?? 0);
+    return response;
   }
 
   #refusal({ from, leader, status }: RpcResponse, sent: number, length: number): RaftError {
@@ -257,7 +260,7 @@ export class Boards {
         );
       default:
         return (
-          plainRefusal(status) ?? new StoppedError(`node ${from}, a board, takes no request: ${statusName(status)}`)
+          plainErrorOf(status) ?? new StoppedError(`node ${from}, a board, takes no request: ${statusName(status)}`)
         );
     }
   }

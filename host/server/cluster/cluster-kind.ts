@@ -7,7 +7,7 @@ import type { DatagramOptions } from "../environment/environment.js";
 import type { ServerRuntime } from "../environment/runtime.js";
 import { HttpError } from "../net/http/http-error.js";
 import { expectParameters, memberId } from "../net/http/request-target.js";
-import { jsonAnswer } from "../net/http/response.js";
+import { jsonResponse } from "../net/http/response.js";
 import type { Handler, Route } from "../net/http/route.js";
 import { type BoardBody, type BoardPlan, Boards, type BoardsOptions, SilentBoardError } from "./boards.js";
 
@@ -136,7 +136,7 @@ class BoardCluster implements ClusterKind {
     expectParameters(target.query, []);
     const id = memberId(target.path.slice(BOARD_PREFIX.length));
     try {
-      return jsonAnswer(200, await this.#boards.status(id, deadline - this.runtime.now()));
+      return jsonResponse(200, await this.#boards.status(id, deadline - this.runtime.now()));
     } catch (error) {
       if (!(error instanceof RaftError)) throw error;
       const message = error instanceof SilentBoardError ? `node ${id} answers no request over UDP` : error.message;

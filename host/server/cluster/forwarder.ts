@@ -30,7 +30,7 @@ export const IDEMPOTENCY_HEADER = "idempotency-key";
 const OWN_HEADERS = "metalraft-";
 
 /** The other node must answer before this one gives up, because it knows more about the outcome. */
-const ANSWER_MARGIN_MS = 100;
+const RESPONSE_MARGIN_MS = 100;
 
 export interface ForwarderOptions {
   /** By default, a client over sockets. */
@@ -88,7 +88,7 @@ export class Forwarder {
   /**
    * Never rejects. `timeout` is in ms.
    * @param caller whose request it is
-   * @param watch gets a function that ends the wait for an answer; what it returns is called once that is over
+   * @param watch gets a function that ends the wait for a response; what it returns is called once that is over
    */
   async send(
     to: SocketAddress,
@@ -101,7 +101,7 @@ export class Forwarder {
     const { cluster, onMisdirected } = this.options;
     const headers = {
       [FORWARDED_HEADER]: this.from,
-      [TIMEOUT_HEADER]: Math.max(1, Math.floor(timeout - ANSWER_MARGIN_MS)),
+      [TIMEOUT_HEADER]: Math.max(1, Math.floor(timeout - RESPONSE_MARGIN_MS)),
       ...(cluster && clusterHeaders(cluster())),
       ...callerHeaders(caller),
       ...(idempotencyKey === undefined ? {} : { [IDEMPOTENCY_HEADER]: idempotencyKey }),
@@ -119,7 +119,7 @@ export class Forwarder {
     return { kind: "answer", response: { ...outcome.response, headers: passedOn(outcome.response) } };
   }
 
-  /** Closes all connections: call this when no request is under way. */
+  /** Closes all connections: call this when no request is in flight. */
   close(): void {
     this.#client.close();
   }

@@ -49,7 +49,7 @@ const KEY_REUSED = 422;
 export interface Origin {
   /** Id of the node that forwarded it; undefined if it came from a client. */
   readonly forwardedBy: string | undefined;
-  /** The deadline for the answer, by the runtime's clock. */
+  /** The deadline for the response, by the runtime's clock. */
   readonly deadline: number;
   /** Whether no further attempt is wanted: the client has disconnected, or had better ask another node. */
   readonly isGone: boolean;
@@ -58,7 +58,7 @@ export interface Origin {
 }
 
 export interface Work<Result> {
-  /** Carries it out on this node, within `remaining` ms. An error that is not a RaftError is the request's refusal. */
+  /** Carries it out on this node, within `remaining` ms. An error that is not a RaftError is the request's error. */
   act(remaining: number): Promise<Result>;
   /** Lets a leader without HTTP carry it out, within `remaining` ms; omitted if there cannot be one. */
   readonly ask?: ((remaining: number) => Promise<Result>) | undefined;
@@ -140,11 +140,11 @@ export class LeaderRouter {
       uncertain ||= outcome.uncertain;
       if (outcome.kind === "applied") return { ...outcome, uncertain };
       const { error, reason } = outcome;
-      const refusal = () => (uncertain ? outcomeUnknown(reason, work.hint) : unavailable(error, reason));
-      if (uncertain && work.effect === "again") throw refusal();
-      if (error === "shutting down" || (origin.forwardedBy !== undefined && error !== "busy")) throw refusal();
+      const errorOf = () => (uncertain ? outcomeUnknown(reason, work.hint) : unavailable(error, reason));
+      if (uncertain && work.effect === "again") throw errorOf();
+      if (error === "shutting down" || (origin.forwardedBy !== undefined && error !== "busy")) throw errorOf();
       await this.#waitForLeader(backoff * (0.5 + runtime.random() / 2));
-      if (origin.isGone || isRemoved?.() === true || origin.deadline - runtime.now() < MIN_ATTEMPT_MS) throw refusal();
+      if (origin.isGone || isRemoved?.() === true || origin.deadline - runtime.now() < MIN_ATTEMPT_MS) throw errorOf();
     }
   }
 
@@ -243,8 +243,8 @@ export class LeaderRouter {
 }
 
 /**
- * Judges the answer to an attempt if an earlier one may have taken effect. The earlier one may be the reason for a
- * refusal now, so the refusal does not say that nothing happened. A conflict may be temporary, and then shows the
+ * Judges the response to an attempt if an earlier one may have taken effect. The earlier one may be the reason for a
+ * error now, so the error does not say that nothing happened. A conflict may be temporary, and then shows the
  * outcome of the first attempt.
  */
 async function afterUncertain<Result>(
@@ -271,18 +271,18 @@ function retry(error: HttpErrorName, reason: string, uncertain = false): Retry {
   return { kind: "retry", error, reason, uncertain };
 }
 
-/** What an error of the node means for the request; undefined if it is the request's refusal. */
+/** What an error of the node means for the request; undefined if it is the request's error. */
 function retryAfter(error: unknown, effect: Work<unknown>["effect"]): Retry | undefined {
   if (!(error instanceof RaftError) || error instanceof TooLargeError) return undefined;
   if (error instanceof StoppedError) {
     return retry("shutting down", "this node is not running: ask another", !error.definite && effect !== "none");
   }
-  if (error.definite) return retry(refusalName(error), error.message);
+  if (error.definite) return retry(errorName(error), error.message);
   if (effect === "none") return retry("no leader", "the leader could not reach a quorum in time");
   return retry("no leader", error.message, true);
 }
 
-function refusalName(error: RaftError): HttpErrorName {
+function errorName(error: RaftError): HttpErrorName {
   if (error instanceof BusyError) return "busy";
   if (error instanceof SilentBoardError) return "unreachable leader";
   if (error instanceof NotReadyError) return "not ready";

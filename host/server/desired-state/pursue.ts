@@ -21,7 +21,7 @@ const PAUSE_MAX_MS = 500;
 /** ms until a message of which only the numbers have changed is news. */
 const NEWS_MS = 10_000;
 
-/** Refusals that may not apply later, or after another check. */
+/** Errors that may not apply later, or after another check. */
 const PASSING = [
   ...["change pending", "not ready", "transferring", "busy", "unknown node"],
   ...["no leader", "not leader", "unreachable leader", "shutting down", "outcome unknown"],
@@ -159,7 +159,7 @@ async function ask(client: AdminClient, request: AdminRequest, patience: number)
   return reply.kind === "done" ? undefined : obstacleOf(reply);
 }
 
-/** Why a request failed for now. @throws {UsageError} for a permanent refusal. */
+/** Why a request failed for now. @throws {UsageError} for a permanent error. */
 export function obstacleOf(reply: Exclude<AdminReply, { kind: "done" }>): string {
   if (reply.kind === "silent") return reply.reason;
   const { error, message } = reply.refusal;

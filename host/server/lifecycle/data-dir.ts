@@ -1,5 +1,5 @@
 /**
- * node.json in a node's data folder says which node the data belongs to. A node must never start with another node's
+ * node.json in a node's data directory says which node the data belongs to. A node must never start with another node's
  * log, as a node of another cluster, or by creating a second cluster when it is a member of the first.
  */
 
@@ -71,31 +71,31 @@ const identitySchema = v.object({
   start: v.optional(startSchema),
 });
 
-/** What stands there while a command fills the folder. */
+/** What stands there while a command fills the directory. */
 const unfinishedSchema = v.object({ unfinished: v.string() });
 
-/** Whose folder it is. */
+/** Whose directory it is. */
 export type NodeIdentity = v.InferOutput<typeof identitySchema>;
 
 /** The contents of a file that existed when power failed but was not on disk yet. Earlier versions could leave
  * node.json like that. It counts as missing. */
 const isEmptied = (bytes: Uint8Array) => bytes.every((byte) => byte === 0);
 
-/** Undefined if the folder does not exist or does not say. @throws {UsageError} if the file cannot be read. */
-export function readIdentity(folder: string, fileSystem = SYSTEM_FILES): NodeIdentity | undefined {
-  const file = join(folder, FILE);
+/** Undefined if the directory does not exist or does not say. @throws {UsageError} if the file cannot be read. */
+export function readIdentity(directory: string, fileSystem = SYSTEM_FILES): NodeIdentity | undefined {
+  const file = join(directory, FILE);
   const bytes = readIfThere(file, fileSystem);
   const { isFromCopy, text = "" } = readCopies(file, fileSystem);
   if (bytes === undefined || (isEmptied(bytes) && !isFromCopy)) return undefined;
   try {
     const found: unknown = JSON.parse(isFromCopy ? text : decodeText(bytes, file));
     const unfinished = v.safeParse(unfinishedSchema, found);
-    if (unfinished.success) return refuseUnfinished(folder, unfinished.output.unfinished);
+    if (unfinished.success) return refuseUnfinished(directory, unfinished.output.unfinished);
     return v.parse(identitySchema, found);
   } catch (error) {
     if (error instanceof UsageError) throw error;
     // An earlier release kept no copy. Like an emptied file, the flags replace it.
-    if (!/crc32c|clusterVersion/.test(text) && hasLog(folder, fileSystem)) return undefined;
+    if (!/crc32c|clusterVersion/.test(text) && hasLog(directory, fileSystem)) return undefined;
     const reason = reasonOf(error);
     throw new UsageError(
       `${file} cannot be read (${reason}). It holds {"cluster": "0x...", "id": ..., "origin": "first" or "joined"}: ` +
@@ -112,44 +112,48 @@ function readCopies(file: string, fileSystem: FileSystem): MirroredText {
 }
 
 /** Whether node.json is damaged, and its copy is used. */
-export function isIdentityDamaged(folder: string, fileSystem = SYSTEM_FILES): boolean {
-  return readCopies(join(folder, FILE), fileSystem).isFromCopy;
+export function isIdentityDamaged(directory: string, fileSystem = SYSTEM_FILES): boolean {
+  return readCopies(join(directory, FILE), fileSystem).isFromCopy;
 }
 
-/** A command was interrupted while it filled the folder. */
-export class UnfinishedFolderError extends UsageError {}
+/** A command was interrupted while it filled the directory. */
+export class UnfinishedDirectoryError extends UsageError {}
 
-function refuseUnfinished(folder: string, command: string): never {
-  throw new UnfinishedFolderError(
-    `${folder} is what an interrupted ${command} left: empty the folder, and give that command again`,
+function refuseUnfinished(directory: string, command: string): never {
+  throw new UnfinishedDirectoryError(
+    `${directory} is what an interrupted ${command} left: empty the folder, and give that command again`,
   );
 }
 
-/** Has every start refuse the folder until it has an identity. */
-export async function markUnfinished(folder: string, command: string, fileSystem = SYSTEM_FILES): Promise<void> {
-  await replaceFile(join(folder, FILE), `${JSON.stringify({ unfinished: command })}\n`, fileSystem);
+/** Has every start refuse the directory until it has an identity. */
+export async function markUnfinished(directory: string, command: string, fileSystem = SYSTEM_FILES): Promise<void> {
+  await replaceFile(join(directory, FILE), `${JSON.stringify({ unfinished: command })}\n`, fileSystem);
 }
 
 /** Whether a power failure or damage took what node.json said. */
-export function isIdentityLost(folder: string, fileSystem = SYSTEM_FILES): boolean {
-  const bytes = readIfThere(join(folder, FILE), fileSystem);
-  return bytes !== undefined && readIdentity(folder, fileSystem) === undefined;
+export function isIdentityLost(directory: string, fileSystem = SYSTEM_FILES): boolean {
+  const bytes = readIfThere(join(directory, FILE), fileSystem);
+  return bytes !== undefined && readIdentity(directory, fileSystem) === undefined;
 }
 
 /** Durable when it resolves. If the file already has these contents, nothing is written, so a full disk does not
  * matter. */
-export async function writeIdentity(folder: string, identity: NodeIdentity, fileSystem = SYSTEM_FILES): Promise<void> {
-  const file = join(folder, FILE);
+export async function writeIdentity(
+  directory: string,
+  identity: NodeIdentity,
+  fileSystem = SYSTEM_FILES,
+): Promise<void> {
+  const file = join(directory, FILE);
   const transport = identity.clusterVersion === undefined ? identity.transport : `${identity.transport}${BARRIER}`;
   const text = `${JSON.stringify({ ...identity, transport }, undefined, 2)}\n`;
   const found = readCopies(file, fileSystem);
   if (!found.isIntact || found.text !== text) await writeMirrored(file, text, fileSystem);
 }
 
-/** Whether a node has run in this folder, which may lack its node.json. */
-export function hasLog(folder: string, fileSystem = SYSTEM_FILES): boolean {
+/** Whether a node has run in this directory, which may lack its node.json. */
+export function hasLog(directory: string, fileSystem = SYSTEM_FILES): boolean {
   try {
-    return fileSystem.list(folder).some((name) => LOG.test(name));
+    return fileSystem.list(directory).some((name) => LOG.test(name));
   } catch (error) {
     if (isMissing(error)) return false;
     throw error;
@@ -176,38 +180,38 @@ function isMissing(error: unknown): boolean {
   return ["ENOENT", "ENOTDIR"].includes(codeOf(error) ?? "");
 }
 
-/** A node has had a log since before its folder says who it is. Started without, it would have forgotten what it acknowledged and
+/** A node has had a log since before its directory says who it is. Started without, it would have forgotten what it acknowledged and
  * whom it voted for. @throws {UsageError} if the log is missing */
-export function expectLog(folder: string, fileSystem = SYSTEM_FILES): void {
-  const found = readIdentity(folder, fileSystem);
-  if (found === undefined || hasLog(folder, fileSystem)) return;
+export function expectLog(directory: string, fileSystem = SYSTEM_FILES): void {
+  const found = readIdentity(directory, fileSystem);
+  if (found === undefined || hasLog(directory, fileSystem)) return;
   // The checkpoint has the vote, and peers have the entries.
-  if (readCheckpoint(fileSystem, folder).checkpoint !== undefined) return;
-  throw new UsageError(`${folder} holds node ${found.id}, but its log (wal-*.log) is missing. ${DAMAGE_HINT}`);
+  if (readCheckpoint(fileSystem, directory).checkpoint !== undefined) return;
+  throw new UsageError(`${directory} holds node ${found.id}, but its log (wal-*.log) is missing. ${DAMAGE_HINT}`);
 }
 
-/** @throws {UsageError} if the folder belongs to another node. */
-export function checkFolder(folder: string, own: NodeIdentity, fileSystem = SYSTEM_FILES): void {
-  const found = readIdentity(folder, fileSystem);
+/** @throws {UsageError} if the directory belongs to another node. */
+export function checkDirectory(directory: string, own: NodeIdentity, fileSystem = SYSTEM_FILES): void {
+  const found = readIdentity(directory, fileSystem);
   if (found === undefined) return;
   if (found.id !== own.id) {
-    throw new UsageError(`${folder} holds the data of node ${found.id}: leave --id out, or give another --data`);
+    throw new UsageError(`${directory} holds the data of node ${found.id}: leave --id out, or give another --data`);
   }
   if (BigInt(found.cluster) !== BigInt(own.cluster)) {
     throw new UsageError(
-      `${folder} contains a node of cluster ${found.cluster}, but this is cluster ${own.cluster}: leave --cluster out, or give ` +
+      `${directory} contains a node of cluster ${found.cluster}, but this is cluster ${own.cluster}: leave --cluster out, or give ` +
         "another --data",
     );
   }
   if (found.transport !== own.transport) {
     throw new UsageError(
-      `node ${own.id} in ${folder} belongs to a cluster that uses ${found.transport.toUpperCase()}: start it with --transport ${found.transport}`,
+      `node ${own.id} in ${directory} belongs to a cluster that uses ${found.transport.toUpperCase()}: start it with --transport ${found.transport}`,
     );
   }
   if (found.origin === own.origin) return;
   throw new UsageError(
     found.origin === "joined"
-      ? `node ${own.id} in ${folder} was started with --join: start it with --join again, or with --data alone. Otherwise it would start a second cluster`
-      : `node ${own.id} in ${folder} is one of the first members of its cluster: start it with the same flags as the first time, without --join, or with --data alone`,
+      ? `node ${own.id} in ${directory} was started with --join: start it with --join again, or with --data alone. Otherwise it would start a second cluster`
+      : `node ${own.id} in ${directory} is one of the first members of its cluster: start it with the same flags as the first time, without --join, or with --data alone`,
   );
 }

@@ -1,7 +1,7 @@
 /** The restore of a backup: it fills the data directory of a new cluster's first node. */
 
 import { restoredImage } from "../../kv/restored-image.js";
-import { type FoundingState, foundFolder } from "../../node/founded-folder.js";
+import { type FoundingState, foundDirectory } from "../../node/founded-folder.js";
 import type { FileSystem } from "../../storage/fs/file-system.js";
 import type { SnapshotInfo } from "../../storage/snapshot/store.js";
 import { drawIdentity, formatCluster } from "../../transport/cluster-identity.js";
@@ -44,7 +44,7 @@ export async function restoreDirectory(
   const { hasUsers, pieces, revision } = restoredImage(backup.pieces(), options);
   await markUnfinished(data, "metalraft restore", fileSystem);
   const random = () => Buffer.from(randomBytes(4)).readUInt32LE();
-  await foundFolder(data, id, members.map(memberInfo), { info, pieces: () => pieces }, { fileSystem, random });
+  await foundDirectory(data, id, members.map(memberInfo), { info, pieces: () => pieces }, { fileSystem, random });
   const start = { listen: raft, http, members: members.map(formatMember), join: [], ...(tls && { tls }) };
   await writeIdentity(
     data,

@@ -13,11 +13,11 @@ import { SYSTEM_RUNTIME } from "../environment/runtime.js";
 import { ConnectionLimiter } from "./connection-limiter.js";
 import { HttpError, type HttpErrorName } from "./http/http-error.js";
 import type { HttpRequest, RequestHandler } from "./http/message.js";
-import { refusalAnswer, sendAnswer } from "./http/response.js";
+import { errorResponse, sendResponse } from "./http/response.js";
 import { Http1Server } from "./http1/server.js";
 import { type CallHandler, Http2Server } from "./http2/server.js";
 import type { RateLimiter } from "./rate-limiter.js";
-import { type ClientSecurity, isHealthCheck, isTrusted, refusalOf, refusePlain, refuseTls } from "./security.js";
+import { type ClientSecurity, errorOf, isHealthCheck, isTrusted, refusePlain, refuseTls } from "./security.js";
 import { type Protocol, recognize } from "./sniff.js";
 import { DEFAULT_TIMEOUTS, type Timeouts } from "./timeouts.js";
 
@@ -83,11 +83,11 @@ export class ClientListener {
     const onRefused = (reason: HttpErrorName) => options.onRefused?.(reason);
     const onRequest: RequestHandler = (request, response) => {
       if (request.socket !== undefined) this.#places.touch(request.socket);
-      const error = tooMany(rates, request) ?? refusalOf(security, request) ?? checkExpectation(request);
+      const error = tooMany(rates, request) ?? errorOf(security, request) ?? checkExpectation(request);
       if (error === undefined) options.onRequest(request, response);
       else {
         onRefused(error.error);
-        sendAnswer(request, response, refusalAnswer(error), true).catch(onError);
+        sendResponse(request, response, errorResponse(error), true).catch(onError);
       }
     };
     const shared = { budget, runtime: SYSTEM_RUNTIME, timeouts: this.#timeouts, onRequest, onError };

@@ -30,7 +30,7 @@ export function isTrusted(security: ClientSecurity | undefined, socket: Socket):
 }
 
 /** Why a request is refused; undefined if it is not. */
-export function refusalOf(security: ClientSecurity | undefined, request: HttpRequest): HttpError | undefined {
+export function errorOf(security: ClientSecurity | undefined, request: HttpRequest): HttpError | undefined {
   const { socket } = request;
   if (socket === undefined || isTrusted(security, socket) || isHealthCheck(request)) return undefined;
   const reason = verifyPeer(socket as TLSSocket);

@@ -24,8 +24,8 @@ export interface MetricSources {
   store(): StoreStats;
   /** Undefined if no traces are sent. */
   readonly traces?: (() => TracerStats) | undefined;
-  /** The folder on the disk to report on; undefined for a node without one. */
-  readonly folder: string | undefined;
+  /** The directory on the disk to report on; undefined for a node without one. */
+  readonly directory: string | undefined;
 }
 
 export interface StoreStats {
@@ -143,7 +143,7 @@ export class Metrics {
     );
     this.#health(sources);
     followers(registers, sources);
-    if (sources.folder !== undefined) diskSpace(registers, sources.folder);
+    if (sources.directory !== undefined) diskSpace(registers, sources.directory);
     this.#syncs = new Histogram({
       name: "metalraft_wal_sync_duration_seconds",
       help: "Time that the disk takes to make the log durable.",
@@ -284,14 +284,14 @@ function followers(registers: Registry[], sources: Pick<MetricSources, "report" 
   });
 }
 
-function diskSpace(registers: Registry[], folder: string): void {
+function diskSpace(registers: Registry[], directory: string): void {
   new Gauge({
     name: "metalraft_disk_bytes",
     help: "Size of the disk with the log and the snapshots, and what is free of it.",
     labelNames: ["kind"],
     registers,
     async collect() {
-      const disk = await statfs(folder).catch(() => undefined);
+      const disk = await statfs(directory).catch(() => undefined);
       if (disk === undefined) return;
       this.set({ kind: "size" }, disk.blocks * disk.bsize);
       this.set({ kind: "free" }, disk.bavail * disk.bsize);

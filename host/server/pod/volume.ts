@@ -18,7 +18,7 @@ import {
   type NodeIdentity,
   readIdentity,
   readIfThere,
-  UnfinishedFolderError,
+  UnfinishedDirectoryError,
 } from "../lifecycle/data-dir.js";
 
 /** Ids above those that people give by hand. Drawn at random, none is ever used twice: so no record of them has to survive. */
@@ -117,7 +117,7 @@ export class PodVolume {
       const others = found.start?.join.map(parseAddress) ?? [];
       return { id, data, origin: found.origin, identity: BigInt(found.identity ?? NO_IDENTITY), others };
     } catch (error) {
-      if (error instanceof UnfinishedFolderError) return id < MIN_DRAWN_ID ? undefined : "unfinished";
+      if (error instanceof UnfinishedDirectoryError) return id < MIN_DRAWN_ID ? undefined : "unfinished";
       throw error;
     }
   }

@@ -18,7 +18,7 @@ export interface Applied {
 interface Waiting {
   readonly resolve: (applied: Applied) => void;
   readonly reject: (error: StoreError) => void;
-  /** The timer runs only once the proposal has ended without an answer. */
+  /** The timer runs only once the proposal has ended without a response. */
   cancelTimer: (() => void) | undefined;
 }
 
@@ -45,17 +45,17 @@ export class PendingRequests {
   }
 
   /** @param pin is called only if the client still waits: nobody else would end the pin */
-  answer({ number }: RequestId, outcome: StoreOutcome, revision: number, pin: () => Pin | undefined): void {
+  respond({ number }: RequestId, outcome: StoreOutcome, revision: number, pin: () => Pin | undefined): void {
     const waiting = this.#end(number);
     if (outcome.kind === "error") waiting?.reject(outcome.error);
     else waiting?.resolve({ outcome, revision, pin: pin() });
   }
 
   /**
-   * Resolves with the answer, from wherever it arrives first: an entry may be applied here although its proposal had
+   * Resolves with the response, from wherever it arrives first: an entry may be applied here although its proposal had
    * an unknown outcome.
    * @param propose puts the request into the log, and rejects if that failed or the outcome is unknown
-   * @param isOver whether no answer will come any more that is not here by then: asked only after an unknown outcome
+   * @param isOver whether no response will come any more that is not here by then: asked only after an unknown outcome
    * @throws {StoreError}
    */
   ask(
@@ -87,7 +87,7 @@ export class PendingRequests {
     }
   }
 
-  /** Rejects at the deadline, unless the answer is there by then. Usually it is there already. */
+  /** Rejects at the deadline, unless the response is there by then. Usually it is there already. */
   #giveUpAt(deadline: number, number: number, reason: () => StoreError): void {
     const waiting = this.#waiting.get(number);
     if (waiting === undefined) return;

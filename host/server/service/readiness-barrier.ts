@@ -1,6 +1,7 @@
 /**
  * The readiness barrier lets clients in when this node can serve them. After its start they wait until it knows a leader, has applied what was committed by
- * then, and knows which requests all members understand. Clients take an earlier refusal for final, and a watch that ends so is lost.
+ * then, and knows which requests all members understand. Clients take an earlier error for final, and a watch that ends
+ * so is lost.
  */
 
 import { type ServerRuntime, sleep } from "../environment/runtime.js";

@@ -12,12 +12,12 @@ import { MEMBER_PATH } from "../net/http/forwarded-paths.js";
 
 /** ms between two looks. */
 const LOOK_MS = 500;
-/** The time limit for a member's answer, in ms. */
-const ANSWER_MS = 900;
+/** The time limit for a member's response, in ms. */
+const RESPONSE_MS = 900;
 
 /** What a member answers that has a leader: whether this node belongs to the configuration with that index. */
-const answerSchema = v.object({ member: v.boolean(), index: v.number() });
-type Answer = v.InferOutput<typeof answerSchema>;
+const responseSchema = v.object({ member: v.boolean(), index: v.number() });
+type Reply = v.InferOutput<typeof responseSchema>;
 
 export interface RemovalMonitorOptions {
   readonly node: Pick<RaftNode<unknown>, "configuration" | "roles" | "status">;
@@ -76,23 +76,23 @@ export class RemovalMonitor {
     this.#isAsking = true;
     const { id } = node.status;
     const others = node.configuration().members.filter((member) => member.id !== id);
-    const answers = await Promise.all(others.map((other) => this.#askMember(other.id).catch(() => [])));
+    const responses = await Promise.all(others.map((other) => this.#askMember(other.id).catch(() => [])));
     this.#isAsking = false;
     // The latest configuration counts, unless this node has a later one.
-    const [latest] = answers.flat().sort((one, other) => other.index - one.index);
+    const [latest] = responses.flat().sort((one, other) => other.index - one.index);
     if (latest === undefined || latest.member || latest.index < node.configuration().index) return;
     if (node.status.leader === 0 && !this.#isRemoved) this.#found();
   }
 
   /** @returns nothing if the member does not answer, or cannot tell, like those of older releases */
-  async #askMember(id: number): Promise<readonly Answer[]> {
+  async #askMember(id: number): Promise<readonly Reply[]> {
     const { forwarder, node } = this.#options;
     const address = httpAddressOf(node, id);
     if (address === undefined) return [];
     const target = `${MEMBER_PATH}?id=${node.status.id}`;
-    const outcome = await forwarder.send(address, question(target), ANSWER_MS);
+    const outcome = await forwarder.send(address, question(target), RESPONSE_MS);
     if (outcome.kind !== "answer" || outcome.response.status !== 200) return [];
-    const answer = v.safeParse(answerSchema, JSON.parse(outcome.response.body.toString()));
-    return answer.success ? [answer.output] : [];
+    const response = v.safeParse(responseSchema, JSON.parse(outcome.response.body.toString()));
+    return response.success ? [response.output] : [];
   }
 }

@@ -484,9 +484,9 @@ export class StoreService {
   #listenTo(machine: KvMachine): void {
     machine.listen({
       awaits: (requestId) => this.#pending.awaits(requestId),
-      answer: (requestId, outcome, revision) => {
+      respond: (requestId, outcome, revision) => {
         const pin = () => (outcome.kind === "txn" ? pinRanges(machine.space, outcome.result) : undefined);
-        this.#pending.answer(requestId, outcome, revision, pin);
+        this.#pending.respond(requestId, outcome, revision, pin);
       },
       changed: () => this.#changed(),
       restored: () => {

@@ -26,8 +26,8 @@ import type { BackendNode } from "./node-backend.js";
 
 /** ms between two rounds of questions, until all members understand requests. */
 const ROUND_MS = 1000;
-/** The time limit for a member's answer, in ms. */
-const ANSWER_MS = 900;
+/** The time limit for a member's response, in ms. */
+const RESPONSE_MS = 900;
 /** The same if the member has to write to its disk. */
 const PREPARE_MS = 2000;
 
@@ -149,12 +149,12 @@ export class VersionMonitor {
     const started = all.filter(({ isSilent }) => isSilent !== true);
     if (started.some(({ level }) => level < CLUSTER_VERSION)) this.#isNew = false;
     const hasMajority = this.#isNew && this.#rounds >= MAJORITY_ROUND && 2 * started.length > all.length;
-    const answers = hasMajority && node.isLeader && !this.#replicatesToSilent(all) ? started : all;
-    const lowest = answers.reduce((one, other) => (other.level < one.level ? other : one));
+    const responses = hasMajority && node.isLeader && !this.#replicatesToSilent(all) ? started : all;
+    const lowest = responses.reduce((one, other) => (other.level < one.level ? other : one));
     const mayPass = this.#isNew && this.#rounds <= LAST_FOUNDING_ROUND;
     if (lowest.problem !== undefined && !mayPass) this.#reason = lowest.problem;
     if (lowest.level <= level() || !node.isLeader) return;
-    await this.#prepare(lowest.level, answers);
+    await this.#prepare(lowest.level, responses);
     // A member that was added meanwhile has not been asked.
     if (node.configuration().index !== index) return;
     await take(encodeRequest({ kind: "clusterVersion", version: lowest.level }, { node: 0, number: 0 }));
@@ -202,15 +202,15 @@ export class VersionMonitor {
     return { level, problem: `node ${id} runs an older release, which does not understand this request: upgrade it` };
   }
 
-  /** @returns undefined without an answer, 0 for the answer of an older release */
+  /** @returns undefined without a response, 0 for the response of an older release */
   async #ask(address: SocketAddress): Promise<number | undefined> {
     const request = question(LEVEL_PATH);
-    const outcome = await this.#options.forwarder.send(address, request, ANSWER_MS);
+    const outcome = await this.#options.forwarder.send(address, request, RESPONSE_MS);
     if (outcome.kind !== "answer") return undefined;
     const { body, status } = outcome.response;
     if (status !== 200) return 0;
-    const answer: unknown = JSON.parse(body.toString());
-    const isLevel = typeof answer === "object" && answer !== null && "level" in answer;
-    return isLevel && typeof answer.level === "number" ? answer.level : 0;
+    const response: unknown = JSON.parse(body.toString());
+    const isLevel = typeof response === "object" && response !== null && "level" in response;
+    return isLevel && typeof response.level === "number" ? response.level : 0;
   }
 }

@@ -27,7 +27,7 @@ const ETCD_PREFIX = "/v3/";
 const BETA_PREFIX = "/v3beta/";
 const METHODS = new Set(["GET", "HEAD", "PUT", "POST", "DELETE"]);
 /** A route that takes whatever follows it. */
-const FOLDER = /^(\/v1\/\w+\/|\/v3(?:beta)?\/)(.+)$/s;
+const DIRECTORY = /^(\/v1\/\w+\/|\/v3(?:beta)?\/)(.+)$/s;
 const FIXED_PATHS = new Set([REQUESTS_PATH, ...Object.keys(JSON_PATHS).map((name) => `${ETCD_PREFIX}${name}`)]);
 /** What stands for something that is left out. */
 const REDACTED = "REDACTED";
@@ -42,12 +42,15 @@ export function routeName(route: string, target: string): string | undefined {
   return `${route}{${route === KEY_PREFIX ? "key" : "id"}}`;
 }
 
-/** The path of a request, without its query. What follows a folder may be a user's text, unless it is a known name or a number. */
+/**
+ * The path of a request, without its query. What follows a directory may be a user's text, unless it is a known name or
+ * a number.
+ */
 export function redactedPath(target: string): string {
   const path = pathOf(target);
-  const [, folder, rest = ""] = FOLDER.exec(path) ?? [];
-  if (folder === undefined || FIXED_PATHS.has(path)) return path;
-  return folder !== KEY_PREFIX && /^\d+$/.test(rest) ? path : `${folder}${REDACTED}`;
+  const [, directory, rest = ""] = DIRECTORY.exec(path) ?? [];
+  if (directory === undefined || FIXED_PATHS.has(path)) return path;
+  return directory !== KEY_PREFIX && /^\d+$/.test(rest) ? path : `${directory}${REDACTED}`;
 }
 
 /** A method that is not one of HTTP's usual ones could be anything. */

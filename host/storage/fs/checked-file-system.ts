@@ -38,21 +38,21 @@ export class CheckedFileSystem implements FileSystem {
     return { ...this.counters };
   }
 
-  makeFolder(folder: string): Promise<void> {
-    return attemptLater("create the folder", folder, () => this.inner.makeFolder(folder), this.next);
+  makeFolder(directory: string): Promise<void> {
+    return attemptLater("create the folder", directory, () => this.inner.makeFolder(directory), this.next);
   }
 
-  lock(folder: string): FolderLock {
-    return attempt("lock the folder", folder, () => this.inner.lock(folder), this.next);
+  lock(directory: string): FolderLock {
+    return attempt("lock the folder", directory, () => this.inner.lock(directory), this.next);
   }
 
-  async lockWhenFree(folder: string): Promise<FolderLock> {
+  async lockWhenFree(directory: string): Promise<FolderLock> {
     const { inner } = this;
-    if (inner.lockWhenFree === undefined) return this.lock(folder);
+    if (inner.lockWhenFree === undefined) return this.lock(directory);
     return attemptLater(
       "lock the folder",
-      folder,
-      async () => inner.lockWhenFree?.(folder) ?? inner.lock(folder),
+      directory,
+      async () => inner.lockWhenFree?.(directory) ?? inner.lock(directory),
       this.next,
     );
   }
@@ -65,8 +65,8 @@ export class CheckedFileSystem implements FileSystem {
     await this.inner.prefetch?.(file, at, length);
   }
 
-  list(folder: string): string[] {
-    return attempt("list the folder", folder, () => this.inner.list(folder), this.next);
+  list(directory: string): string[] {
+    return attempt("list the folder", directory, () => this.inner.list(directory), this.next);
   }
 
   open(file: string, mode: OpenMode): WalFile {
@@ -82,8 +82,8 @@ export class CheckedFileSystem implements FileSystem {
     return attemptLater("remove", file, () => this.inner.remove(file), this.next);
   }
 
-  syncFolder(folder: string): Promise<void> {
-    return attemptLater("sync the folder", folder, () => this.inner.syncFolder(folder), this.next);
+  syncFolder(directory: string): Promise<void> {
+    return attemptLater("sync the folder", directory, () => this.inner.syncFolder(directory), this.next);
   }
 }
 

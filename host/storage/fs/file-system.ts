@@ -3,7 +3,7 @@
  * simulated disk and tests can make any call fail. Methods throw or reject with the system's own error and its `code`.
  *
  * Assumptions about a disk: `sync` makes the contents and the size of a file durable. `syncFolder` makes the names in a
- * folder durable (creation, renaming, removal). Before that, a crash may keep any part of what was done: each
+ * directory durable (creation, renaming, removal). Before that, a crash may keep any part of what was done: each
  * sector of a write is kept, missing or zero. `rename` replaces the target in one step.
  */
 
@@ -24,35 +24,35 @@ export interface WalFile {
   close(): void;
 }
 
-/** Exclusive ownership of a folder. */
+/** Exclusive ownership of a directory. */
 export interface FolderLock {
   release(): void;
-  /** Resolves when the next owner of the folder is sure to find what was durable before the call. Rejects if the folder
+  /** Resolves when the next owner of the directory is sure to find what was durable before the call. Rejects if the directory
    * may already belong to another one. If this method is missing, ownership cannot be lost. */
   confirm?(): Promise<void>;
-  /** Resolves when another owner has taken over the folder. */
+  /** Resolves when another owner has taken over the directory. */
   readonly lost?: Promise<Error>;
 }
 
 export interface FileSystem {
   /** The unit in which a crash tears a write, in bytes. Default: 512. */
   readonly sectorBytes?: number | undefined;
-  /** Creates the folder and its parents if necessary, durably. */
-  makeFolder(folder: string): Promise<void>;
-  /** Locks the folder for this instance. Throws a StorageError that names the owner if there is one. */
-  lock(folder: string): FolderLock;
+  /** Creates the directory and its parents if necessary, durably. */
+  makeFolder(directory: string): Promise<void>;
+  /** Locks the directory for this instance. Throws a StorageError that names the owner if there is one. */
+  lock(directory: string): FolderLock;
   /** The same, but waits for an owner in another container or on another host to end. */
-  lockWhenFree?(folder: string): Promise<FolderLock>;
+  lockWhenFree?(directory: string): Promise<FolderLock>;
   /** Lets other work run before a long read continues. If this method is missing, it continues at once. */
   pause?(): Promise<void>;
   /** Resolves when these bytes of a file can be read without waiting for the disk. Never rejects. */
   prefetch?(file: string, at: number, length: number): Promise<void>;
   /** Resolves after a moment, for what need not be written at once. If this method is missing, nothing waits. */
   lull?(): Promise<void>;
-  /** The names in a folder, in any order. */
-  list(folder: string): string[];
+  /** The names in a directory, in any order. */
+  list(directory: string): string[];
   open(file: string, mode: OpenMode): WalFile;
   rename(from: string, to: string): void;
   remove(file: string): Promise<void>;
-  syncFolder(folder: string): Promise<void>;
+  syncFolder(directory: string): Promise<void>;
 }

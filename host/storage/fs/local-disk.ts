@@ -6,9 +6,9 @@ import * as fs from "node:fs";
 const LOCAL: readonly number[] = [0xef53, 0x58465342, 0x9123683e, 0xf2f52010, 0x01021994, 0x794c7630];
 
 /** False where that is unknown. */
-export function isLocal(folder: string): boolean {
+export function isLocal(directory: string): boolean {
   try {
-    return process.platform === "linux" && LOCAL.includes(fs.statfsSync(folder).type);
+    return process.platform === "linux" && LOCAL.includes(fs.statfsSync(directory).type);
   } catch {
     return false;
   }

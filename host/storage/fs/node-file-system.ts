@@ -9,7 +9,7 @@ import * as path from "node:path";
 import { codeOf } from "../../base/fs-errors.js";
 import type { FileSystem, FolderLock, OpenMode, WalFile } from "./file-system.js";
 import { isLocal } from "./local-disk.js";
-import { type LockWaiting, lockFolder, lockFolderWhenFree } from "./lock/folder-lock.js";
+import { type LockWaiting, lockDirectoryWhenFree, lockFolder } from "./lock/folder-lock.js";
 import { prefetch } from "./prefetch.js";
 import { removeFile } from "./remove-file.js";
 import { readWhole, writeWhole } from "./whole.js";
@@ -21,32 +21,32 @@ const FLAGS: Readonly<Record<OpenMode, string>> = { read: "r", update: "r+", cre
 const WRITE_THROUGH = fs.constants.O_RDWR | fs.constants.O_DSYNC;
 /** Data, hashes of passwords and the key that signs tokens are for the user alone who runs the node. */
 const PRIVATE_FILE = 0o600;
-const PRIVATE_FOLDER = 0o700;
+const PRIVATE_DIRECTORY = 0o700;
 /** What the process's umask leaves of it. */
-export const SHARED_FOLDER = 0o777;
+export const SHARED_DIRECTORY = 0o777;
 /** The moment for which what is not urgent waits, in ms. */
 const LULL_MS = 50;
 
 export class NodeFileSystem implements FileSystem {
   constructor(private readonly waiting: LockWaiting = {}) {}
 
-  async makeFolder(folder: string): Promise<void> {
-    const target = path.resolve(folder);
-    // Each new folder is a name in its parent, and durable only together with that. Even an existing folder may have
-    // been created by a process that was killed before it synced the parent.
-    const first = makeFolders(target) ?? target;
+  async makeFolder(directory: string): Promise<void> {
+    const target = path.resolve(directory);
+    // Each new directory is a name in its parent, and durable only together with that. Even an existing directory may
+    // have been created by a process that was killed before it synced the parent.
+    const first = makeDirectories(target) ?? target;
     for (let made = target; made.length >= first.length; made = path.dirname(made)) {
       await this.syncFolder(path.dirname(made));
       if (made === path.dirname(made)) break;
     }
   }
 
-  lock(folder: string): FolderLock {
-    return lockFolder(folder);
+  lock(directory: string): FolderLock {
+    return lockFolder(directory);
   }
 
-  lockWhenFree(folder: string): Promise<FolderLock> {
-    return lockFolderWhenFree(folder, this.waiting);
+  lockWhenFree(directory: string): Promise<FolderLock> {
+    return lockDirectoryWhenFree(directory, this.waiting);
   }
 
   pause(): Promise<void> {
@@ -61,8 +61,8 @@ export class NodeFileSystem implements FileSystem {
     return new Promise((resolve) => void setTimeout(resolve, LULL_MS).unref());
   }
 
-  list(folder: string): string[] {
-    return fs.readdirSync(folder);
+  list(directory: string): string[] {
+    return fs.readdirSync(directory);
   }
 
   open(file: string, mode: OpenMode): WalFile {
@@ -79,8 +79,8 @@ export class NodeFileSystem implements FileSystem {
     return removeFile(file);
   }
 
-  async syncFolder(folder: string): Promise<void> {
-    const handle = await fs.promises.open(folder, "r");
+  async syncFolder(directory: string): Promise<void> {
+    const handle = await fs.promises.open(directory, "r");
     try {
       await handle.sync();
     } finally {
@@ -89,27 +89,28 @@ export class NodeFileSystem implements FileSystem {
   }
 }
 
-/** Makes a folder where it is missing, its parents too. Node's own way of doing that never ends where the system makes no
- * folder in one that is there, as in /proc.
- * @param mode of the folder if it is new. Its parents hold nothing but folders, and are shared
+/** Makes a directory where it is missing, its parents too. Node's own way of doing that never ends where the system makes no
+ * directory in one that is there, as in /proc.
+ * @param mode of the directory if it is new. Its parents hold nothing but directories, and are shared
  * @returns the first one that was made */
-export function makeFolders(folder: string, mode = PRIVATE_FOLDER): string | undefined {
-  const parent = path.dirname(folder);
+export function makeDirectories(directory: string, mode = PRIVATE_DIRECTORY): string | undefined {
+  const parent = path.dirname(directory);
   try {
-    return makeFolderIn(folder, mode);
+    return makeDirectoryIn(directory, mode);
   } catch (error) {
-    if (codeOf(error) !== "ENOENT" || parent === folder) throw error;
+    if (codeOf(error) !== "ENOENT" || parent === directory) throw error;
   }
-  const first = makeFolders(parent, SHARED_FOLDER);
-  return makeFolderIn(folder, mode) === undefined ? first : (first ?? folder);
+  const first = makeDirectories(parent, SHARED_DIRECTORY);
+  return makeDirectoryIn(directory, mode) === undefined ? first : (first ?? directory);
 }
 
-function makeFolderIn(folder: string, mode: number): string | undefined {
+function makeDirectoryIn(directory: string, mode: number): string | undefined {
   try {
-    fs.mkdirSync(folder, mode);
-    return folder;
+    fs.mkdirSync(directory, mode);
+    return directory;
   } catch (error) {
-    if (codeOf(error) !== "ENOENT" && fs.statSync(folder, { throwIfNoEntry: false })?.isDirectory()) return undefined;
+    if (codeOf(error) !== "ENOENT" && fs.statSync(directory, { throwIfNoEntry: false })?.isDirectory())
+      return undefined;
     throw error;
   }
 }

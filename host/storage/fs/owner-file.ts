@@ -1,4 +1,4 @@
-/** `owner.json` in the folder of a log: whose log it is. Under another name, any other note in that folder. */
+/** `owner.json` in the directory of a log: whose log it is. Under another name, any other note in that directory. */
 
 import type { OwnerNote } from "../../traits/storage.js";
 import { CheckedFileSystem } from "./checked-file-system.js";
@@ -12,11 +12,11 @@ export class OwnerFile implements OwnerNote {
   readonly #file: string;
 
   constructor(
-    private readonly folder: string,
+    private readonly directory: string,
     private readonly fileSystem: FileSystem,
     private readonly name = NAME,
   ) {
-    this.#file = `${folder}/${name}`;
+    this.#file = `${directory}/${name}`;
   }
 
   read(): string | undefined {
@@ -42,7 +42,7 @@ export class OwnerFile implements OwnerNote {
 
   #readFile(name: string): string | undefined {
     const fs = new CheckedFileSystem(this.fileSystem);
-    if (!fs.list(this.folder).includes(name.slice(this.folder.length + 1))) return undefined;
+    if (!fs.list(this.directory).includes(name.slice(this.directory.length + 1))) return undefined;
     const file = fs.open(name, "read");
     try {
       const bytes = new Uint8Array(file.size());

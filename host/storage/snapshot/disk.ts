@@ -1,6 +1,6 @@
 /**
- * Snapshots on disk, one file each. They may share a folder with a write-ahead log, because the names differ, and the
- * log's lock protects both. format.ts describes the files, writer.ts how they are written.
+ * Snapshots on disk, one file each. They may share a directory with a write-ahead log, because the names differ, and
+ * the log's lock protects both. format.ts describes the files, writer.ts how they are written.
  */
 
 import { resolve } from "node:path";
@@ -25,18 +25,18 @@ import type { LoadedSnapshot, SnapshotInfo, SnapshotStore, SnapshotWriter } from
 import { FileWriter } from "./writer.js";
 
 export interface DiskSnapshotStoreOptions {
-  /** The folder of the snapshots of one node; created if it does not exist. Each group of a host needs its own. */
+  /** The directory of the snapshots of one node; created if it does not exist. Each group of a host needs its own. */
   readonly folder: string;
   readonly fileSystem?: FileSystem;
 }
 
-/** Folders that nodes of this process have reserved. */
+/** Directories that nodes of this process have reserved. */
 const reserved = new Map<string, DiskSnapshotStore>();
 
 export class DiskSnapshotStore implements SnapshotStore {
   readonly place: string;
   private readonly folder: string;
-  /** The folder's full path, if it is on the disk of this machine. */
+  /** The directory's full path, if it is on the disk of this machine. */
   private readonly path: string | undefined;
   private readonly fs: FileSystem;
   private readonly prefetcher: Prefetcher;

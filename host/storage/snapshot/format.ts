@@ -38,13 +38,13 @@ const MAGIC = 0x3153524d;
 const NAME = /^snapshot-(\d{16})\.snap$/;
 const PARTIAL = /^snapshot-\d{16}\.\d+\.new$/;
 
-export function snapshotFile(folder: string, index: number): string {
-  return `${folder}/snapshot-${String(index).padStart(16, "0")}.snap`;
+export function snapshotFile(directory: string, index: number): string {
+  return `${directory}/snapshot-${String(index).padStart(16, "0")}.snap`;
 }
 
 /** The file of a snapshot that is being written; `attempt` distinguishes those with the same index. */
-export function partialFile(folder: string, index: number, attempt: number): string {
-  return `${folder}/snapshot-${String(index).padStart(16, "0")}.${attempt}.new`;
+export function partialFile(directory: string, index: number, attempt: number): string {
+  return `${directory}/snapshot-${String(index).padStart(16, "0")}.${attempt}.new`;
 }
 
 /** The index of the snapshot with this file name; undefined for any other file. */

@@ -46,7 +46,7 @@ export interface SnapshotStore {
   reserve?(): void;
   /**
    * Finds the stored snapshots, and deletes those that were never committed. Call it after the log's storage was
-   * opened, whose lock protects a shared folder.
+   * opened, whose lock protects a shared directory.
    * @returns the indexes of the snapshots, newest first; loading one shows whether it is valid
    */
   open(): Promise<readonly number[]>;

@@ -60,7 +60,7 @@ export class FileWriter implements SnapshotWriter {
 
   async commit(): Promise<SnapshotInfo> {
     const { index, term } = this.position;
-    const { final, folder, partial } = this.names;
+    const { final, folder: directory, partial } = this.names;
     let bytes = 0;
     await this.enqueue(async () => {
       bytes = this.block * BLOCK_BYTES + this.filled;
@@ -71,7 +71,7 @@ export class FileWriter implements SnapshotWriter {
       await file.sync();
       this.closeFile();
       this.fs.rename(partial, final);
-      await this.fs.syncFolder(folder);
+      await this.fs.syncFolder(directory);
     });
     this.end();
     return { index, term, bytes };

@@ -33,7 +33,7 @@ export interface Checkpoint {
   readonly lastTerm: number;
 }
 
-export async function writeCheckpoint(fs: FileSystem, folder: string, checkpoint: Checkpoint): Promise<void> {
+export async function writeCheckpoint(fs: FileSystem, directory: string, checkpoint: Checkpoint): Promise<void> {
   const { lastTerm, number, offset, salt, state } = checkpoint;
   const bytes = new Uint8Array(SLOTS[1] + SLOT_BYTES);
   const view = new DataView(bytes.buffer);
@@ -41,21 +41,21 @@ export async function writeCheckpoint(fs: FileSystem, folder: string, checkpoint
   putInteger(view, LAST_TERM, lastTerm);
   view.setUint32(CRC, crc32c(bytes.subarray(0, CRC)), true);
   bytes.copyWithin(SLOTS[1], 0, SLOT_BYTES);
-  const exists = fs.list(folder).includes(CHECKPOINT_NAME);
-  const file = fs.open(`${folder}/${CHECKPOINT_NAME}`, exists ? "update" : "create");
+  const exists = fs.list(directory).includes(CHECKPOINT_NAME);
+  const file = fs.open(`${directory}/${CHECKPOINT_NAME}`, exists ? "update" : "create");
   try {
     await file.write(bytes, 0);
     await file.sync();
   } finally {
     file.close();
   }
-  if (!exists) await fs.syncFolder(folder);
+  if (!exists) await fs.syncFolder(directory);
 }
 
 /** The newest valid slot, and whether both are valid. */
-export function readCheckpoint(fs: FileSystem, folder: string): { checkpoint?: Checkpoint; isIntact: boolean } {
-  if (!fs.list(folder).includes(CHECKPOINT_NAME)) return { isIntact: false };
-  const name = `${folder}/${CHECKPOINT_NAME}`;
+export function readCheckpoint(fs: FileSystem, directory: string): { checkpoint?: Checkpoint; isIntact: boolean } {
+  if (!fs.list(directory).includes(CHECKPOINT_NAME)) return { isIntact: false };
+  const name = `${directory}/${CHECKPOINT_NAME}`;
   const file = fs.open(name, "read");
   const found: Checkpoint[] = [];
   try {

@@ -1,7 +1,7 @@
 /**
  * The layout of the write-ahead log on disk. Little-endian; the CRC is CRC32C (Castagnoli).
  *
- * A folder holds segments, `wal-<number>.log` with the number in ten digits, numbered without a gap. A segment is a
+ * A directory holds segments, `wal-<number>.log` with the number in ten digits, numbered without a gap. A segment is a
  * header and a sequence of records, each 8-byte aligned. It gets its name only once its header is durable, so a segment
  * with a bad header is damaged, never torn. The log begins with the last segment that names no previous length (rewrite.ts).
  *

@@ -1,5 +1,5 @@
 /**
- * Recovery: reads the segments of a folder in order and finds the log they contain, or refuses them as damaged. It
+ * Recovery: reads the segments of a directory in order and finds the log they contain, or refuses them as damaged. It
  * changes nothing before it has read and checked everything. Then `settle` repairs the end of the log. Other work
  * continues while a long log is read.
  */
@@ -28,7 +28,7 @@ export interface TornTail {
   readonly bytes: number;
 }
 
-/** What was found in a folder with segments. */
+/** What was found in a directory with segments. */
 export interface RecoveredLog {
   readonly replay: Replay;
   readonly last: Segment;
@@ -38,15 +38,15 @@ export interface RecoveredLog {
   readonly torn: TornTail | undefined;
 }
 
-/** @returns the log in the folder; undefined if there is no segment in it. */
-export async function recover(fs: FileSystem, folder: string): Promise<RecoveredLog | undefined> {
-  const { checkpoint } = readCheckpoint(fs, folder);
-  const headers = await readHeaders(fs, folder, checkpoint?.number ?? 0);
+/** @returns the log in the directory; undefined if there is no segment in it. */
+export async function recover(fs: FileSystem, directory: string): Promise<RecoveredLog | undefined> {
+  const { checkpoint } = readCheckpoint(fs, directory);
+  const headers = await readHeaders(fs, directory, checkpoint?.number ?? 0);
   const replay = new Replay();
   const window = new FileWindow();
   let recovered: RecoveredLog | undefined;
   for (const [i, header] of headers.entries()) {
-    const segment = new Segment(folder, header.number, header.salt);
+    const segment = new Segment(directory, header.number, header.salt);
     const file = fs.open(segment.file, "read");
     try {
       window.use(file);
@@ -100,19 +100,20 @@ async function rewrite(file: WalFile, from: number, to: number): Promise<void> {
 }
 
 /** The headers of the log's segments, in order. @param known the number of a segment that is known to have existed */
-async function readHeaders(fs: FileSystem, folder: string, known: number): Promise<SegmentHeader[]> {
-  const { numbers } = listSegments(fs, folder);
+async function readHeaders(fs: FileSystem, directory: string, known: number): Promise<SegmentHeader[]> {
+  const { numbers } = listSegments(fs, directory);
   const headers: SegmentHeader[] = [];
   let expected = Math.max(known, numbers.at(-1) ?? 0);
   const missing = () => {
-    const file = segmentFile(folder, expected);
-    const sign = headers.length === 0 ? "the checkpoint names it" : `${segmentFile(folder, expected + 1)} follows it`;
+    const file = segmentFile(directory, expected);
+    const sign =
+      headers.length === 0 ? "the checkpoint names it" : `${segmentFile(directory, expected + 1)} follows it`;
     return new DamageError(`${file} is missing, although ${sign}. ${DAMAGE_HINT}.`, file);
   };
   if (numbers.length === 0 && known > 0) throw missing();
   for (const number of numbers.toReversed()) {
     if (number !== expected) throw missing();
-    const header = await readHeader(fs, folder, expected--);
+    const header = await readHeader(fs, directory, expected--);
     headers.unshift(header);
     // A rewrite has replaced the earlier ones.
     if (header.previousLength === 0) break;
@@ -120,8 +121,8 @@ async function readHeaders(fs: FileSystem, folder: string, known: number): Promi
   return headers;
 }
 
-export async function readHeader(fs: FileSystem, folder: string, number: number): Promise<SegmentHeader> {
-  const name = segmentFile(folder, number);
+export async function readHeader(fs: FileSystem, directory: string, number: number): Promise<SegmentHeader> {
+  const name = segmentFile(directory, number);
   await fs.prefetch?.(name, 0, SEGMENT_HEADER_BYTES);
   const file = fs.open(name, "read");
   try {

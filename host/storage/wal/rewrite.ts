@@ -64,16 +64,16 @@ export class Rewrite {
 
   /** Makes the new segments the log. */
   async commit(): Promise<void> {
-    const { folder, fs } = this.#options;
-    const name = segmentFile(folder, this.#number);
+    const { folder: directory, fs } = this.#options;
+    const name = segmentFile(directory, this.#number);
     fs.rename(name + PENDING_BASE, name);
-    await fs.syncFolder(folder);
+    await fs.syncFolder(directory);
   }
 
   async #begin(): Promise<void> {
-    const { folder, fs, random } = this.#options;
+    const { folder: directory, fs, random } = this.#options;
     const previous = this.segments.at(-1);
-    const segment = new Segment(folder, this.#number + this.segments.length, random());
+    const segment = new Segment(directory, this.#number + this.segments.length, random());
     const header = {
       number: segment.number,
       salt: segment.salt,
@@ -84,12 +84,12 @@ export class Rewrite {
     if (previous !== undefined) {
       await this.#file?.sync();
       this.#close();
-      this.#file = await createSegment(fs, folder, header);
+      this.#file = await createSegment(fs, directory, header);
       return;
     }
     this.#file = fs.open(segment.file + PENDING_BASE, "create");
     await this.#file.write(encodeSegmentHeader(header), 0);
-    await fs.syncFolder(folder);
+    await fs.syncFolder(directory);
   }
 
   /** @param last the index of the batch's last entry */
@@ -112,10 +112,10 @@ export class Rewrite {
 }
 
 /** Removes the files of a rewrite that was not committed. Its base goes last, because that one hides the others. */
-export async function discardRewrite(fs: FileSystem, folder: string): Promise<void> {
-  const { pending } = listSegments(fs, folder);
+export async function discardRewrite(fs: FileSystem, directory: string): Promise<void> {
+  const { pending } = listSegments(fs, directory);
   for (const name of pending) {
     await fs.remove(name);
-    await fs.syncFolder(folder);
+    await fs.syncFolder(directory);
   }
 }

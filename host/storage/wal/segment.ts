@@ -11,8 +11,8 @@ const UNFINISHED = ".new";
 /** The first segment of a rewrite has this after its name until the rewrite is committed. */
 export const PENDING_BASE = ".repair";
 
-export function segmentFile(folder: string, number: number): string {
-  return `${folder}/wal-${String(number).padStart(10, "0")}.log`;
+export function segmentFile(directory: string, number: number): string {
+  return `${directory}/wal-${String(number).padStart(10, "0")}.log`;
 }
 
 /** The number of the segment with this file name; undefined for any other file. */
@@ -27,8 +27,8 @@ export function isUnfinishedSegment(name: string): boolean {
 }
 
 /** The numbers of the log's segments in ascending order, and the files of an uncommitted rewrite with its base last. */
-export function listSegments(fs: FileSystem, folder: string): { numbers: number[]; pending: string[] } {
-  const names = fs.list(folder);
+export function listSegments(fs: FileSystem, directory: string): { numbers: number[]; pending: string[] } {
+  const names = fs.list(directory);
   const numbersOf = (some: readonly string[]) =>
     some.flatMap((name) => segmentNumber(name) ?? []).sort((a, b) => a - b);
   const all = numbersOf(names);
@@ -36,8 +36,8 @@ export function listSegments(fs: FileSystem, folder: string): { numbers: number[
     names.flatMap((name) => (name.endsWith(PENDING_BASE) ? name.slice(0, -PENDING_BASE.length) : [])),
   );
   const limit = bases[0] ?? Number.POSITIVE_INFINITY;
-  const pending = all.filter((number) => number > limit).map((number) => segmentFile(folder, number));
-  pending.push(...bases.map((number) => segmentFile(folder, number) + PENDING_BASE));
+  const pending = all.filter((number) => number > limit).map((number) => segmentFile(directory, number));
+  pending.push(...bases.map((number) => segmentFile(directory, number) + PENDING_BASE));
   return { numbers: all.filter((number) => number <= limit), pending };
 }
 
@@ -53,11 +53,11 @@ export class Segment {
   durable = SEGMENT_HEADER_BYTES;
 
   constructor(
-    private readonly folder: string,
+    private readonly directory: string,
     readonly number: number,
     readonly salt: number,
   ) {
-    this.file = segmentFile(folder, number);
+    this.file = segmentFile(directory, number);
   }
 
   /** Takes the records of a batch that is durable at `offset`. */
@@ -70,7 +70,7 @@ export class Segment {
 
   /** A copy for reading, which later truncations do not change. */
   clone(): Segment {
-    const copy = new Segment(this.folder, this.number, this.salt);
+    const copy = new Segment(this.directory, this.number, this.salt);
     copy.durable = this.durable;
     copy.index.copyFrom(this.index);
     return copy;
@@ -81,8 +81,8 @@ export class Segment {
  * Creates a segment, and replaces one with the same number if there is one. It gets its name when its header is
  * durable, and the promise resolves when the name is durable.
  */
-export async function createSegment(fs: FileSystem, folder: string, header: SegmentHeader): Promise<WalFile> {
-  const name = segmentFile(folder, header.number);
+export async function createSegment(fs: FileSystem, directory: string, header: SegmentHeader): Promise<WalFile> {
+  const name = segmentFile(directory, header.number);
   const file = fs.open(name + UNFINISHED, "create");
   try {
     await file.write(encodeSegmentHeader(header), 0);
@@ -91,6 +91,6 @@ export async function createSegment(fs: FileSystem, folder: string, header: Segm
     file.close();
   }
   fs.rename(name + UNFINISHED, name);
-  await fs.syncFolder(folder);
+  await fs.syncFolder(directory);
   return fs.open(name, "update");
 }

@@ -44,13 +44,13 @@ interface SurveyedSpan extends Span {
   readonly records: (RecordPlace & { readonly first: number })[];
 }
 
-export async function survey(fs: FileSystem, folder: string, snapshotIndex: number): Promise<LogSurvey> {
-  const { checkpoint } = readCheckpoint(fs, folder);
-  const { numbers } = listSegments(fs, folder);
+export async function survey(fs: FileSystem, directory: string, snapshotIndex: number): Promise<LogSurvey> {
+  const { checkpoint } = readCheckpoint(fs, directory);
+  const { numbers } = listSegments(fs, directory);
   const newest = Math.max(numbers.at(-1) ?? 0, checkpoint?.number ?? 0);
   const headers = new Map<number, SegmentHeader | DamageError>();
   for (const number of numbers.toReversed()) {
-    const header = await readHeader(fs, folder, number).catch((error: unknown) => {
+    const header = await readHeader(fs, directory, number).catch((error: unknown) => {
       if (error instanceof DamageError) return error;
       throw error;
     });
@@ -60,10 +60,10 @@ export async function survey(fs: FileSystem, folder: string, snapshotIndex: numb
   const result = new Survey(fs, snapshotIndex);
   let expected = Math.min(newest, ...headers.keys());
   for (const number of [...headers.keys()].reverse()) {
-    if (number > expected) result.missing(segmentFile(folder, expected));
+    if (number > expected) result.missing(segmentFile(directory, expected));
     expected = number + 1;
     const next = headers.get(expected);
-    await new SegmentSurvey(fs, result, segmentFile(folder, number)).read({
+    await new SegmentSurvey(fs, result, segmentFile(directory, number)).read({
       header: headers.get(number) as SegmentHeader | DamageError,
       length: next instanceof DamageError ? undefined : next?.previousLength,
       isLast: number === newest,
@@ -71,7 +71,7 @@ export async function survey(fs: FileSystem, folder: string, snapshotIndex: numb
     });
   }
   if (checkpoint !== undefined && newest >= expected) {
-    result.missing(segmentFile(folder, newest));
+    result.missing(segmentFile(directory, newest));
     result.adoptVote(checkpoint.state);
   }
   return result;

@@ -1,6 +1,6 @@
 /**
  * Storage on disk: a write-ahead log of segments (format.ts) with group commit (writer.ts), a recovery that
- * distinguishes a torn tail from damage (recovery.ts, tail.ts), and a lock on the folder (../fs/lock/).
+ * distinguishes a torn tail from damage (recovery.ts, tail.ts), and a lock on the directory (../fs/lock/).
  * docs/adr/R11-storage-durability.md explains the decisions.
  *
  * Memory: two batches, each at most what the caller writes during one sync (batch.ts); 8 bytes per record for the
@@ -42,15 +42,15 @@ export const MIN_SEGMENT_BYTES = 256;
 export const MAX_SEGMENT_BYTES = 1024 * 1024 * 1024;
 
 export interface WalOptions {
-  /** The log's folder; created if it does not exist. */
+  /** The log's directory; created if it does not exist. */
   readonly folder: string;
   /** A segment is closed before it would grow beyond this; MIN_SEGMENT_BYTES to MAX_SEGMENT_BYTES. */
   readonly segmentBytes?: number;
   readonly fileSystem?: FileSystem;
-  /** The lock of a folder that the caller has locked and will release. By default the storage takes a lock of its
+  /** The lock of a directory that the caller has locked and will release. By default the storage takes a lock of its
    * own. */
   readonly lock?: FolderLock;
-  /** How to wait for a folder that a node in another container, or on another host, still uses. */
+  /** How to wait for a directory that a node in another container, or on another host, still uses. */
   readonly waiting?: LockWaiting;
   /** Whether a node notes in `owner.json` whose log this is; true by default. */
   readonly notesOwner?: boolean;
@@ -199,7 +199,7 @@ export class WalStorage implements Storage {
 
   private async start(events: StorageEvents, lock: FolderLock): Promise<Parts> {
     const recovered = await recover(this.fs, this.folder);
-    // Reading a long log takes a while. From here on, the folder is changed.
+    // Reading a long log takes a while. From here on, the directory is changed.
     if (lock.confirm !== undefined) await lock.confirm();
     if (recovered !== undefined) {
       await settle(this.fs, recovered);
@@ -223,18 +223,18 @@ export class WalStorage implements Storage {
   }
 
   private async removeUnfinished(): Promise<void> {
-    const { folder, fs } = this;
-    await discardRewrite(fs, folder);
-    for (const name of fs.list(folder).filter(isUnfinishedSegment)) await fs.remove(`${folder}/${name}`);
+    const { folder: directory, fs } = this;
+    await discardRewrite(fs, directory);
+    for (const name of fs.list(directory).filter(isUnfinishedSegment)) await fs.remove(`${directory}/${name}`);
   }
 
   /** Removes the segments before the first one of the log. */
   private async removeReplaced(first: number): Promise<void> {
-    const { folder, fs } = this;
-    const replaced = listSegments(fs, folder).numbers.filter((number) => number < first);
-    // The process that renamed the base may have been killed before it synced the folder.
-    if (replaced.length > 0) await fs.syncFolder(folder);
-    for (const number of replaced) await fs.remove(segmentFile(folder, number));
+    const { folder: directory, fs } = this;
+    const replaced = listSegments(fs, directory).numbers.filter((number) => number < first);
+    // The process that renamed the base may have been killed before it synced the directory.
+    if (replaced.length > 0) await fs.syncFolder(directory);
+    for (const number of replaced) await fs.remove(segmentFile(directory, number));
   }
 
   /** Notes damage in an open log. @param index an entry of the damaged record @returns whether the node repairs it */
@@ -277,16 +277,16 @@ export class WalStorage implements Storage {
 
   private async salvage(): Promise<Salvage> {
     if (this.parts !== undefined) throw new Error("the storage is open");
-    const { folder, fs, random, segmentBytes } = this;
-    const lock = this.held ?? (await fs.lockWhenFree(folder));
+    const { folder: directory, fs, random, segmentBytes } = this;
+    const lock = this.held ?? (await fs.lockWhenFree(directory));
     return {
-      survey: (snapshotIndex) => survey(fs, folder, snapshotIndex),
+      survey: (snapshotIndex) => survey(fs, directory, snapshotIndex),
       replace: async (base, entries) => {
         await lock.confirm?.();
-        await discardRewrite(fs, folder);
-        const known = readCheckpoint(fs, folder).checkpoint?.number ?? 0;
-        const number = Math.max(known, ...listSegments(fs, folder).numbers) + 1;
-        const rewrite = new Rewrite({ fs, folder, random, segmentBytes }, number);
+        await discardRewrite(fs, directory);
+        const known = readCheckpoint(fs, directory).checkpoint?.number ?? 0;
+        const number = Math.max(known, ...listSegments(fs, directory).numbers) + 1;
+        const rewrite = new Rewrite({ fs, folder: directory, random, segmentBytes }, number);
         await rewrite.write(base, entries);
         await lock.confirm?.();
         await rewrite.commit();

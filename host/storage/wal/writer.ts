@@ -25,7 +25,7 @@ export interface WriterOptions {
   readonly segmentBytes: number;
   /** Draws a random u32. */
   readonly random: () => number;
-  /** Of the folder. */
+  /** Of the directory. */
   readonly lock: FolderLock;
 }
 
@@ -252,12 +252,12 @@ export class Writer {
   }
 
   private save(checkpoint: Checkpoint): Promise<void> {
-    const { folder, fs } = this.options;
+    const { folder: directory, fs } = this.options;
     this.saved = checkpoint;
     this.candidate = undefined;
     const written = this.saving.then(async () => {
       await this.confirm();
-      await writeCheckpoint(fs, folder, checkpoint);
+      await writeCheckpoint(fs, directory, checkpoint);
     });
     this.saving = written.catch(() => undefined);
     return written;
@@ -315,7 +315,7 @@ export class Writer {
     this.removal = this.removal.then(() => this.remove(segment.file)).catch((error: unknown) => this.fail(error));
   }
 
-  /** Makes sure that this node still owns the folder. */
+  /** Makes sure that this node still owns the directory. */
   private async confirm(): Promise<void> {
     const { lock } = this.options;
     if (lock.confirm !== undefined) await lock.confirm();
@@ -324,9 +324,9 @@ export class Writer {
   private async remove(file: string): Promise<void> {
     if (this.failure !== undefined) return;
     await this.confirm();
-    const { folder, fs } = this.options;
+    const { folder: directory, fs } = this.options;
     // The damage that led to a rewrite may be that it is gone.
-    if (fs.list(folder).includes(file.slice(folder.length + 1))) await fs.remove(file);
-    await fs.syncFolder(folder);
+    if (fs.list(directory).includes(file.slice(directory.length + 1))) await fs.remove(file);
+    await fs.syncFolder(directory);
   }
 }

@@ -27,7 +27,7 @@ export function generatedFiles(sources) {
 }
 
 /**
- * The sources of the ABI in a folder that is laid out like the project.
+ * The sources of the ABI in a directory that is laid out like the project.
  * @param {string} root
  * @returns {Map<string, string>}
  */

@@ -10,12 +10,12 @@ import { ROOT } from "../process.mjs";
 const PLATFORM = "x86_64-unknown-linux-gnu";
 
 /**
- * The folder of a crate.
+ * The directory of a crate.
  * @param {string} manifest Cargo.toml that pins it, relative to the root; its Cargo.lock lies beside it.
  * @param {string} name
  * @returns {Promise<string>}
  */
-export async function crateFolder(manifest, name) {
+export async function crateDirectory(manifest, name) {
   const where = ["--manifest-path", join(ROOT, manifest), "--filter-platform", PLATFORM];
   const { status, output } = await quietly("cargo", ["metadata", "--locked", "--format-version", "1", ...where]);
   const start = output.indexOf('{"packages"');
@@ -27,9 +27,11 @@ export async function crateFolder(manifest, name) {
   return join(crate.manifest_path, "..");
 }
 
-/** The folder of mbedTLS's sources: the one that the user names, or the pinned crate's. @returns {Promise<string>} */
+/**
+ * The directory of mbedTLS's sources: the one that the user names, or the pinned crate's. @returns {Promise<string>}
+ */
 export async function findMbedtls() {
   const given = process.env["MBEDTLS_ROOT"] ?? "";
   if (given !== "") return given;
-  return join(await crateFolder("firmware/seal/Cargo.toml", "psa-crypto-sys"), "vendor");
+  return join(await crateDirectory("firmware/seal/Cargo.toml", "psa-crypto-sys"), "vendor");
 }

@@ -9,7 +9,7 @@ import { wasMoved } from "../firmware.mjs";
 import { ROOT, run } from "../process.mjs";
 import { findMbedtls } from "./firmware-crates.mjs";
 
-const FOLDER = join(ROOT, "build/firmware/tests");
+const DIRECTORY = join(ROOT, "build/firmware/tests");
 
 /**
  * Reads ctest's closing summary; a run that ends without one is a failure.
@@ -26,13 +26,13 @@ export function readCtest(output, status) {
 
 /** Builds the tests and runs them; shows what failed on standard error. */
 export async function runFirmwareTests() {
-  if (wasMoved(FOLDER)) rmSync(FOLDER, { recursive: true });
-  mkdirSync(FOLDER, { recursive: true });
+  if (wasMoved(DIRECTORY)) rmSync(DIRECTORY, { recursive: true });
+  mkdirSync(DIRECTORY, { recursive: true });
   const settings = ["-DCMAKE_BUILD_TYPE=Release", `-DMBEDTLS_ROOT=${await findMbedtls()}`];
   const steps = [
-    ["cmake", "-S", join(ROOT, "firmware/node"), "-B", FOLDER, ...settings],
-    ["cmake", "--build", FOLDER, "--parallel", "2"],
-    ["ctest", "--test-dir", FOLDER, "--output-on-failure", "-j2"],
+    ["cmake", "-S", join(ROOT, "firmware/node"), "-B", DIRECTORY, ...settings],
+    ["cmake", "--build", DIRECTORY, "--parallel", "2"],
+    ["ctest", "--test-dir", DIRECTORY, "--output-on-failure", "-j2"],
   ];
   let tally = { passed: 0, failed: 1 };
   for (const [program = "", ...args] of steps) {

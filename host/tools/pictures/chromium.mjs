@@ -8,9 +8,9 @@ import { missingOf } from "../packages.mjs";
 export function chromiumPath() {
   const stated = process.env["METALRAFT_CHROMIUM"];
   if (stated !== undefined && stated !== "") return stated;
-  const folders = (process.env["PATH"] ?? "").split(delimiter).filter((folder) => folder !== "");
+  const directories = (process.env["PATH"] ?? "").split(delimiter).filter((directory) => directory !== "");
   const names = ["chromium", "chromium-browser", "google-chrome"];
-  return folders.flatMap((folder) => names.map((name) => join(folder, name))).find(isProgram);
+  return directories.flatMap((directory) => names.map((name) => join(directory, name))).find(isProgram);
 }
 
 /** @param {string} path */

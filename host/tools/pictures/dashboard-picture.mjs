@@ -90,9 +90,9 @@ function drawStat({ fieldConfig, gridPos }, series) {
   return `<text class="stat" x="${(gridPos.w * COLUMN - GAP) / 2}" y="${gridPos.h * ROW - 36}" text-anchor="middle">${text}</text>`;
 }
 
-/** @param {ReadonlyMap<Panel, readonly Series[]>} answers @param {number} seconds that the picture covers */
-export function drawDashboard(answers, seconds) {
-  const panels = [...answers].map(([panel, series]) => {
+/** @param {ReadonlyMap<Panel, readonly Series[]>} responses @param {number} seconds that the picture covers */
+export function drawDashboard(responses, seconds) {
+  const panels = [...responses].map(([panel, series]) => {
     const { gridPos, title, type } = panel;
     const at = `translate(${gridPos.x * COLUMN + GAP},${gridPos.y * ROW + GAP})`;
     if (type === "row") return `<g transform="${at}"><text class="row" x="2" y="16">${escaped(title)}</text></g>`;
@@ -101,7 +101,7 @@ export function drawDashboard(answers, seconds) {
     return `<g transform="${at}"><rect class="card" rx="4" ${size}/><text class="title" x="12" y="18">${escaped(title)}</text>
 ${content}</g>`;
   });
-  const bottom = Math.max(...[...answers.keys()].map(({ gridPos }) => gridPos.y + gridPos.h));
+  const bottom = Math.max(...[...responses.keys()].map(({ gridPos }) => gridPos.y + gridPos.h));
   const [width, height] = [24 * COLUMN + GAP, bottom * ROW + GAP];
   return `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${width} ${height}" width="${width}" height="${height}">
 <title>The dashboard of a cluster</title>

@@ -1,6 +1,6 @@
 /**
  * Takes the picture of the dashboard in docs/guide/operations.md: a Prometheus watches three nodes that serve clients and lose
- * their leader, and what its answers look like in the dashboard's panels is drawn. Needs `prometheus` on the PATH.
+ * their leader, and what its responses look like in the dashboard's panels is drawn. Needs `prometheus` on the PATH.
  */
 
 import { spawn } from "node:child_process";
@@ -36,10 +36,10 @@ function start(program, args) {
   return child;
 }
 
-/** @param {string} folder @param {number} id */
-function startNode(folder, id) {
+/** @param {string} directory @param {number} id */
+function startNode(directory, id) {
   const members = NODES.flatMap((one) => ["--member", `${one}=${HOST}:${RAFT + one},http=${HOST}:${HTTP + one}`]);
-  const place = ["--id", `${id}`, "--cluster", "picture", "--data", join(folder, `node-${id}`)];
+  const place = ["--id", `${id}`, "--cluster", "picture", "--data", join(directory, `node-${id}`)];
   return start(process.execPath, ["dist/host/cli/main.js", "serve", ...place, ...members]);
 }
 
@@ -100,14 +100,14 @@ async function ask(panel, from, to) {
 }
 
 export async function takeDashboardPicture() {
-  const folder = mkdtempSync(join(tmpdir(), "metalraft-dashboard-"));
+  const directory = mkdtempSync(join(tmpdir(), "metalraft-dashboard-"));
   const time = { isOver: false };
   try {
-    const nodes = new Map(NODES.map((id) => [id, startNode(folder, id)]));
+    const nodes = new Map(NODES.map((id) => [id, startNode(directory, id)]));
     const targets = NODES.map(
       (id) => `{ targets: ["${HOST}:${HTTP + id}"], labels: { namespace: demo, instance: node-${id} } }`,
     );
-    const config = join(folder, "prometheus.yaml");
+    const config = join(directory, "prometheus.yaml");
     writeFileSync(
       config,
       `global: { scrape_interval: ${STEP}s }
@@ -116,7 +116,10 @@ scrape_configs:
     static_configs: [${targets}]
 `,
     );
-    const place = [`--web.listen-address=${HOST}:${PROMETHEUS}`, `--storage.tsdb.path=${join(folder, "prometheus")}`];
+    const place = [
+      `--web.listen-address=${HOST}:${PROMETHEUS}`,
+      `--storage.tsdb.path=${join(directory, "prometheus")}`,
+    ];
     start("prometheus", [`--config.file=${config}`, ...place]);
     await leader();
     const from = Date.now() / 1000;
@@ -126,7 +129,7 @@ scrape_configs:
     progress(`killing node ${lost}, which leads`);
     nodes.get(lost)?.kill("SIGKILL");
     await pause(TIMES.back - TIMES.killed);
-    startNode(folder, lost);
+    startNode(directory, lost);
     await pause(TIMES.end - TIMES.back);
     time.isOver = true;
     await Promise.all(clients);
@@ -134,15 +137,15 @@ scrape_configs:
     /** @type {{ panels: Panel[] }} */
     const { panels } = JSON.parse(readFileSync(join(ROOT, DASHBOARD), "utf8"));
     /** @type {Map<Panel, Series[]>} */
-    const answers = new Map();
-    for (const panel of panels) answers.set(panel, await ask(panel, from, from + TIMES.end));
-    writeFileSync(join(ROOT, PICTURE), drawDashboard(answers, TIMES.end));
+    const responses = new Map();
+    for (const panel of panels) responses.set(panel, await ask(panel, from, from + TIMES.end));
+    writeFileSync(join(ROOT, PICTURE), drawDashboard(responses, TIMES.end));
     progress(`wrote ${PICTURE}`);
   } finally {
     time.isOver = true;
     const ended = [...running].map((child) => new Promise((resolve) => child.once("exit", resolve)));
     for (const child of running) child.kill("SIGKILL");
     await Promise.all(ended);
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   }
 }

@@ -11,7 +11,7 @@ import { chromiumPath } from "./chromium.mjs";
 
 /** @typedef {import("playwright-core").Page} Page */
 
-const FOLDER = join(ROOT, "docs/pictures");
+const DIRECTORY = join(ROOT, "docs/pictures");
 const DESKTOP = { width: 1120, height: 700 };
 const PHONE = { width: 390, height: 844 };
 /** Ports that hardly anybody uses. */
@@ -31,7 +31,7 @@ async function elect(page) {
   return leader;
 }
 
-/** Some writes under way. @param {Page} page */
+/** Some writes in flight. @param {Page} page */
 async function write(page) {
   for (const text of ["x=5", "y=7", "x=6"]) {
     await page.getByLabel("Command").fill(text);
@@ -141,14 +141,14 @@ export async function takePictures() {
       void ended.then(() => reject(new Error("the cluster did not start")));
     });
     browser = await chromium.launch({ executablePath });
-    mkdirSync(FOLDER, { recursive: true });
+    mkdirSync(DIRECTORY, { recursive: true });
     for (const [name, { hash, play, prepare, scheme = "light", size = DESKTOP }] of Object.entries(PICTURES)) {
       const page = await browser.newPage({ viewport: size, colorScheme: scheme, reducedMotion: "reduce" });
       await prepare?.(page);
       await page.goto(`${url}${hash}`);
       await play(page);
       await page.mouse.move(0, 0);
-      await page.screenshot({ path: join(FOLDER, `${name}.png`) });
+      await page.screenshot({ path: join(DIRECTORY, `${name}.png`) });
       await page.close();
     }
   } finally {

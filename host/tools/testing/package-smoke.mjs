@@ -71,10 +71,10 @@ const CONSUMER_TSCONFIG = {
   files: ["consumer.ts"],
 };
 
-/** @param {string} folder Where to leave the package. @returns {Promise<{ archive: string, files: string[] }>} */
-async function pack(folder) {
+/** @param {string} directory Where to leave the package. @returns {Promise<{ archive: string, files: string[] }>} */
+async function pack(directory) {
   const { status, output } = await runNpm(
-    ["pack", "--json", "--ignore-scripts", "--loglevel=error", "--pack-destination", folder],
+    ["pack", "--json", "--ignore-scripts", "--loglevel=error", "--pack-destination", directory],
     {
       capture: true,
     },
@@ -93,17 +93,19 @@ export function problemWithFiles(files) {
 }
 
 /**
- * @param {string} folder The unpacked package.
+ * @param {string} directory The unpacked package.
  * @param {readonly string[]} files
  * @returns {string | undefined} The links of its pages to files that it lacks.
  */
-function deadLinks(folder, files) {
+function deadLinks(directory, files) {
   const dead = files
     .filter((file) => file.endsWith(".md") && !file.startsWith("build/"))
     .flatMap((page) => {
-      const prose = readFileSync(join(folder, page), "utf8").replace(/^```.*?^```/gms, "");
+      const prose = readFileSync(join(directory, page), "utf8").replace(/^```.*?^```/gms, "");
       const links = [...prose.matchAll(/\]\((?![a-z]+:)([^)#\s]+)/g)].map(([, link = ""]) => link);
-      return links.filter((link) => !existsSync(join(folder, dirname(page), link))).map((link) => `${page}: ${link}`);
+      return links
+        .filter((link) => !existsSync(join(directory, dirname(page), link)))
+        .map((link) => `${page}: ${link}`);
     });
   return dead.length > 0 ? `links to files outside the package:\n${dead.join("\n")}` : undefined;
 }

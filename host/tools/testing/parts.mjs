@@ -82,8 +82,8 @@ export function readAsPect(output, status) {
 
 /** @returns {Promise<Tally>} */
 async function runAsPect() {
-  const folder = "assembly/__tests__";
-  const configs = ["--config", `${folder}/as-pect.config.js`, "--as-config", `${folder}/as-pect.asconfig.json`];
+  const directory = "assembly/__tests__";
+  const configs = ["--config", `${directory}/as-pect.config.js`, "--as-config", `${directory}/as-pect.asconfig.json`];
   const { status, output } = await runNode("node_modules/@as-pect/cli/bin/asp.js", configs, { capture: true });
   const tally = readAsPect(output, status);
   if (tally.failed > 0) process.stderr.write(stripVTControlCharacters(output));
@@ -109,23 +109,23 @@ function together(lines) {
 }
 
 async function kubernetesIsMissing() {
-  const { answers, missingOf } = await import("../packages.mjs");
+  const { responds, missingOf } = await import("../packages.mjs");
   const { missingOfConda } = await import("../conda.mjs");
   const programs = ["kube-apiserver", "kube-controller-manager", "kubectl", "helm", "rclone"];
   const packages = ["kubernetes-server=1.34.3", "kubernetes-client=1.34.3", "kubernetes-helm=4.2.0", "rclone=1.73.3"];
-  const promtool = { name: "promtool", isThere: () => answers("promtool"), packages: ["prometheus"] };
+  const promtool = { name: "promtool", isThere: () => responds("promtool"), packages: ["prometheus"] };
   return together([await missingOf([promtool]), await missingOfConda("kubernetes", programs, packages)]);
 }
 
 async function etcdClientsAreMissing() {
-  const { answers, missingOf } = await import("../packages.mjs");
+  const { responds, missingOf } = await import("../packages.mjs");
   const { missingOfConda } = await import("../conda.mjs");
   const { POSTGRES } = await import("../postgres.mjs");
   const debian = await missingOf([
-    { name: "etcd", isThere: () => answers("etcd"), packages: ["etcd-server"] },
-    { name: "etcdctl", isThere: () => answers("etcdctl", "version"), packages: ["etcd-client"] },
-    { name: "openssl", isThere: () => answers("openssl", "version"), packages: ["openssl"] },
-    { name: "patroni", isThere: () => answers("patroni"), packages: ["patroni"] },
+    { name: "etcd", isThere: () => responds("etcd"), packages: ["etcd-server"] },
+    { name: "etcdctl", isThere: () => responds("etcdctl", "version"), packages: ["etcd-client"] },
+    { name: "openssl", isThere: () => responds("openssl", "version"), packages: ["openssl"] },
+    { name: "patroni", isThere: () => responds("patroni"), packages: ["patroni"] },
     POSTGRES,
   ]);
   // Debian's Go is older than the client of etcd needs.
@@ -180,16 +180,16 @@ const CAMPAIGN_MINUTES = 30;
 /** The same seeds on every machine. A broken rule fails it and, unless it is quick, a rare path that no seed reaches.
  * @param {Extent} extent @returns {Promise<Tally>} */
 async function runCampaign(extent) {
-  const folder = mkdtempSync(join(tmpdir(), "metalraft-campaign-"));
+  const directory = mkdtempSync(join(tmpdir(), "metalraft-campaign-"));
   try {
     const runs = CAMPAIGN_RUNS[extent];
     const bounds = ["--seed", "1", "--runs", `${runs}`, "--minutes", `${CAMPAIGN_MINUTES}`, "--jobs", "2"];
-    const campaign = ["sim", "--campaign", ...bounds, "--out", folder];
+    const campaign = ["sim", "--campaign", ...bounds, "--out", directory];
     const { status, output } = await runNode("dist/host/cli/main.js", campaign, { capture: true });
     const isWhole = new RegExp(`\\b${runs} runs\\b`).test(output);
     return verdict(status === 0 && isWhole, isWhole ? output : `it did not come to its ${runs} runs:\n${output}`);
   } finally {
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   }
 }
 

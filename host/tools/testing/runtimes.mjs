@@ -5,8 +5,8 @@ import { join } from "node:path";
 import { mayInstall } from "../packages.mjs";
 import { progress, ROOT, runNpm } from "../process.mjs";
 
-export const RUNTIMES_FOLDER = join(ROOT, "build/runtimes");
-const MODULES = join(RUNTIMES_FOLDER, "node_modules");
+export const RUNTIMES_DIRECTORY = join(ROOT, "build/runtimes");
+const MODULES = join(RUNTIMES_DIRECTORY, "node_modules");
 const NODE = `npm:node-${process.platform}-${process.arch}`;
 
 const MANIFEST = JSON.stringify({
@@ -32,7 +32,7 @@ export const RUNTIMES = {
 };
 
 /** Written when all is in place. better-sqlite3 is compiled for one version of Node. */
-const STAMP = join(RUNTIMES_FOLDER, "installed.txt");
+const STAMP = join(RUNTIMES_DIRECTORY, "installed.txt");
 const STAMPED = `${process.versions.modules} ${MANIFEST}`;
 
 /** The command line that installs them; undefined when they are there. Installs them first where allowed. */
@@ -41,9 +41,9 @@ export async function missing() {
   const line = "npm run test:all -- runtimes";
   if (!mayInstall()) return line;
   progress("installing Node 22 and 24, Bun, Deno, workerd and better-sqlite3 (npm)");
-  mkdirSync(RUNTIMES_FOLDER, { recursive: true });
-  writeFileSync(join(RUNTIMES_FOLDER, "package.json"), MANIFEST);
-  const npm = (/** @type {string[]} */ ...args) => runNpm([...args, "--prefix", RUNTIMES_FOLDER], { capture: true });
+  mkdirSync(RUNTIMES_DIRECTORY, { recursive: true });
+  writeFileSync(join(RUNTIMES_DIRECTORY, "package.json"), MANIFEST);
+  const npm = (/** @type {string[]} */ ...args) => runNpm([...args, "--prefix", RUNTIMES_DIRECTORY], { capture: true });
   // Without their links, the two other Nodes do not take the place of this one in the scripts of the installation.
   let outcome = await npm("install", "--no-audit", "--no-fund", "--no-bin-links", "--ignore-scripts");
   if (outcome.status === 0)

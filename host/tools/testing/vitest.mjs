@@ -15,7 +15,7 @@ import { BUILT_VARIABLE } from "./built-modules.mjs";
 /** Where tests and tools read the extent of the run; see tests/support/extent.ts. */
 export const EXTENT_VARIABLE = "METALRAFT_TESTS";
 
-/** Folders of files with real processes. */
+/** Directories of files with real processes. */
 const REAL_TIME = ["tests/e2e/", "tests/firmware/", "tests/sim/explorer/browser/"];
 /** If more files fail than this, the machine is not the reason. */
 const MAX_REPEATED = 3;
@@ -65,7 +65,7 @@ export function filesToRepeat(report) {
   if (report === undefined) return [];
   const failed = failedFiles(report);
   const names = failed.map(({ name }) => relative(ROOT, name).split(sep).join("/"));
-  const isRealTime = (/** @type {string} */ name) => REAL_TIME.some((folder) => name.startsWith(folder));
+  const isRealTime = (/** @type {string} */ name) => REAL_TIME.some((directory) => name.startsWith(directory));
   return failed.every(({ tests }) => tests > 0) && names.length <= MAX_REPEATED && names.every(isRealTime) ? names : [];
 }
 
@@ -87,8 +87,8 @@ export async function runVitest(extent, ...args) {
 
 /** @param {Extent} extent @param {readonly string[]} args @returns {Promise<{ report: string | undefined, status: number }>} */
 async function attempt(extent, args) {
-  const folder = mkdtempSync(join(tmpdir(), "metalraft-test-"));
-  const file = join(folder, "vitest.json");
+  const directory = mkdtempSync(join(tmpdir(), "metalraft-test-"));
+  const file = join(directory, "vitest.json");
   try {
     const reporters = ["--reporter=default", "--reporter=json", `--outputFile.json=${file}`];
     const env = { [EXTENT_VARIABLE]: extent, [BUILT_VARIABLE]: "yes" };
@@ -98,7 +98,7 @@ async function attempt(extent, args) {
       progress(`vitest ended with status ${status} and no report: a test's process may have crashed`);
     return { report, status };
   } finally {
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   }
 }
 

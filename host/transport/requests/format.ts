@@ -50,7 +50,7 @@ export const RequestKind = {
   DIGEST: 2,
   /** The identity of a member's cluster. */
   IDENTITY: 3,
-  /** Has a server close its folder to releases that lack a cluster version. */
+  /** Has a server close its directory to releases that lack a cluster version. */
   PREPARE_VERSION: 15,
   /** Commands that a replica forwards to its leader. */
   FORWARD: 16,

@@ -51,8 +51,8 @@ export class Requester {
 
   request(peer: NodeId, kind: number, payload: Uint8Array, options: RequestOptions): Promise<Uint8Array> {
     const { signal, timeout = DEFAULT_TIMEOUT } = options;
-    const refusal = this.#refusal(payload, signal);
-    if (refusal !== undefined) return Promise.reject(refusal);
+    const error = this.#refusal(payload, signal);
+    if (error !== undefined) return Promise.reject(error);
     const { fragmentBytes, runtime } = this.#channel;
     const requestId = this.#nextId ?? Math.floor(runtime.random() * MAX_FIRST_ID);
     this.#nextId = requestId + 1;

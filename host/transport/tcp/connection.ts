@@ -172,8 +172,8 @@ export class Connection implements Ranked {
       this.#end({ kind: "refused", reason: `the node there ${foreign}` });
       return;
     }
-    const refusal = this.#decoder.push(chunk);
-    if (refusal !== undefined) this.#endBadFrame(refusal);
+    const error = this.#decoder.push(chunk);
+    if (error !== undefined) this.#endBadFrame(error);
   }
 
   /** This node may have learned its cluster's identity since the hellos. */
@@ -191,7 +191,7 @@ export class Connection implements Ranked {
       this.#context.events.message(payload);
     } else if (known && kind === FRAME_KIND.ping && empty) {
       this.#pongDue = true;
-      this.#answerPing();
+      this.#respondToPing();
     } else if (this.#pingOut && kind === FRAME_KIND.pong && empty) {
       this.#pingOut = false;
       this.#owner?.alive(performance.now() - this.#pingedAt);
@@ -263,7 +263,7 @@ export class Connection implements Ranked {
     this.#write(PING);
   }
 
-  #answerPing(): void {
+  #respondToPing(): void {
     if (!this.#pongDue || this.#state !== "open" || !this.#paced.isDrained) return;
     this.#pongDue = false;
     this.#write(PONG);
@@ -274,8 +274,8 @@ export class Connection implements Ranked {
       // When a socket is destroyed, it also reports the data that it had, as written or as failed, and may still hold
       // it.
       if (this.#state === "closed" || error) return;
-      // Before more is written: between one batch and the next, an answer would never get its turn.
-      this.#answerPing();
+      // Before more is written: between one batch and the next, a response would never get its turn.
+      this.#respondToPing();
       done?.();
     });
   }
@@ -287,10 +287,10 @@ export class Connection implements Ranked {
     return { kind: "connect-failed", reason: this.#error ?? "closed the connection without a hello" };
   }
 
-  #endBadFrame(refusal: string): void {
+  #endBadFrame(error: string): void {
     if (this.#state === "closed") return;
     this.#context.stats.badFrames += 1;
-    this.#end({ kind: "bad-frame", reason: `received ${refusal}` });
+    this.#end({ kind: "bad-frame", reason: `received ${error}` });
   }
 
   /** The only way in which it ends without `close`. */

@@ -25,7 +25,7 @@ export const FRAME_KIND = {
   message: 2,
   /** Asks whether the peer is still there. No payload. */
   ping: 3,
-  /** The answer to a ping. No payload. */
+  /** The response to a ping. No payload. */
   pong: 4,
   /** The last frame on a connection that is closed gracefully, because another one replaces it or the peer is no longer
    * needed. It is not a failure. No payload. */

@@ -1,5 +1,6 @@
 /**
- * The check of a node's own certificate: its name, its purposes and its issuer. An error here is clearer than the refusals of other nodes.
+ * The check of a node's own certificate: its name, its purposes and its issuer. An error here is clearer than the
+ * rejections of other nodes.
  */
 
 import type { X509Certificate } from "node:crypto";

@@ -311,7 +311,7 @@ export class UdpTransport implements Transport {
     return undefined;
   }
 
-  /** A sender that was never added gets its answers at the address it sent from: a node that is being added knows
+  /** A sender that was never added gets its responses at the address it sent from: a node that is being added knows
    * nobody yet. */
   #remember(sender: NodeId, { address, port }: RemoteInfo): void {
     if (this.#peers.has(sender)) return;

@@ -1,9 +1,9 @@
 /**
- * Says why the operations on a key are not linearizable: the first answer that nothing can explain, the longest
+ * Says why the operations on a key are not linearizable: the first response that nothing can explain, the longest
  * linearizable history before it, and what could not come next.
  *
  * If a history can be linearized, so can each of its prefixes, in which later answers are unknown. So there is a
- * first answer with which the history stops being linearizable, and bisection finds it.
+ * first response with which the history stops being linearizable, and bisection finds it.
  */
 import type { Operation, Value } from "../history.js";
 import type { Model } from "./model.js";
@@ -27,7 +27,7 @@ export interface Explanation {
   readonly prefix: readonly Operation[];
   /** The value of the key after the prefix. */
   readonly value: Value;
-  /** The operation whose answer cannot be explained. */
+  /** The operation whose response cannot be explained. */
   readonly culprit: Operation;
   /** The operations open when the culprit returned, the culprit first. None of them can come next and be continued. */
   readonly blocked: readonly Operation[];
@@ -137,6 +137,6 @@ function origin(culprit: Operation, operations: readonly Operation[], model: Mod
 function describe(operation: Operation): string {
   const { client, invoked, returned, outcome } = operation;
   const argument = "argument" in operation ? ` ${JSON.stringify(operation.argument)}` : "";
-  const answer = outcome === "ok" ? JSON.stringify(operation.result) : outcome;
-  return `[${invoked}, ${returned ?? "open"}] client ${client}: ${operation.kind}${argument} -> ${answer}`;
+  const response = outcome === "ok" ? JSON.stringify(operation.result) : outcome;
+  return `[${invoked}, ${returned ?? "open"}] client ${client}: ${operation.kind}${argument} -> ${response}`;
 }

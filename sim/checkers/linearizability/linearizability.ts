@@ -1,5 +1,5 @@
 /**
- * The linearizability checker: can one order of the operations explain the answers that the clients got, so that each
+ * The linearizability checker: can one order of the operations explain the responses that the clients got, so that each
  * operation takes effect at one moment between its invocation and its return?
  *
  * Operations on different keys are independent, so the history is judged key by key (P-compositionality: a history is

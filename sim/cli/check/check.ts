@@ -11,10 +11,10 @@ import {
   DEFAULT_OPTIONS,
   MAX_COMMAND,
   MAX_FAULTS,
+  MAX_IN_FLIGHT,
   MAX_JOBS,
   MAX_LOG,
   MAX_TERM,
-  MAX_UNDER_WAY,
   MOST_NODES,
   type Trace,
 } from "../../model-check/index.js";
@@ -86,7 +86,7 @@ export function checkCommand(): Command {
     .option(
       "--under-way <n>",
       "with async: most flushes of a node whose writes are under way, or any",
-      countOrAny(MAX_UNDER_WAY, 1),
+      countOrAny(MAX_IN_FLIGHT, 1),
       underWay,
     )
     .addOption(

@@ -1,4 +1,4 @@
-/** `metalraft sim --host --campaign`: many runs of complete nodes, a report, and a folder with the failures. */
+/** `metalraft sim --host --campaign`: many runs of complete nodes, a report, and a directory with the failures. */
 
 import { runHostCampaign } from "../../host-world/index.js";
 import { firstSeed } from "../campaign.js";

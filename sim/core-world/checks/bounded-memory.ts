@@ -1,10 +1,10 @@
 /**
  * What a node makes others keep stays within bounds that follow from its plan. This is checked after each flush. The
  * core has no allocator, so only what its host keeps for it could grow: messages that wait for writes, reads that
- * wait for an answer, and entries that clients wait for.
+ * wait for a response, and entries that clients wait for.
  *
  * The node does not decide how long a disk takes. So messages may wait as long as writes do, and each input during
- * that time may add one for each peer: an answer, or what a timer sends. Beyond that, one in-flight window of
+ * that time may add one for each peer: a response, or what a timer sends. Beyond that, one in-flight window of
  * messages may wait, and no more.
  */
 
@@ -13,7 +13,7 @@ import type { SimNode } from "../sim-node.js";
 
 /** Messages to a peer beyond those of its in-flight window: one of each kind. */
 const KINDS = Object.keys(MessageKind).length;
-/** Reads that wait on a node: several times the number of clients in a run, each of which waits for one answer. */
+/** Reads that wait on a node: several times the number of clients in a run, each of which waits for one response. */
 const MAX_READS = 256;
 const RULE = "bounded memory";
 

@@ -1,4 +1,4 @@
-/** Actions of a world whose answers are checked or sent to clients. A random driver and a replay share them. */
+/** Actions of a world whose responses are checked or sent to clients. A random driver and a replay share them. */
 
 import { ReadKind, StatusCode } from "../../../host/core/abi.js";
 import { type ClientQuery, type ClientRequest, type Clients, RegisterMachine } from "../clients/clients.js";
@@ -11,7 +11,7 @@ import type { World } from "../world.js";
 const READ_STATUSES: readonly number[] = [StatusCode.OK, StatusCode.READY, StatusCode.NOT_LEADER, StatusCode.NOT_READY];
 
 export class CheckedActions {
-  /** The position must be known before the flush, because the answer may come within it. */
+  /** The position must be known before the flush, because the response may come within it. */
   readonly #onProposed = (node: SimNode, status: number) => {
     if (status === StatusCode.OK) this.clients.taken(node.id, node.core.state.last, node.core.state.term);
   };
@@ -68,7 +68,7 @@ export class CheckedActions {
     const { machine } = node;
     if (!(machine instanceof RegisterMachine)) throw new TypeError(`node ${node.id} keeps no registers`);
     const done = this.clients.query(node.id, query);
-    // If clocks exceed the drift bound, a lease guarantees nothing: the client ignores the answer.
+    // If clocks exceed the drift bound, a lease guarantees nothing: the client ignores the response.
     const counts = kind !== ReadKind.LEASE || this.world.leasesHold;
     node.pendingReads.onNext = (answered) => done(answered && counts ? machine.value(query.key) : undefined);
     const status = this.world.read(node, kind, query);

@@ -33,7 +33,7 @@ export class LastRequests {
   ) {}
 
   /**
-   * Whether a client waits for an answer that a member still owes. It does not if the entry is gone, or if its effect
+   * Whether a client waits for a response that a member still owes. It does not if the entry is gone, or if its effect
    * came with a snapshot.
    */
   isWriteAwaited(members: readonly SimNode[]): boolean {

@@ -30,10 +30,10 @@ const MAX_AT_ONCE = 200_000;
 /** Messages on a link beyond those with entries: votes, heartbeats, and answers to both. */
 const BESIDE_WINDOW = 16;
 /**
- * How many messages one early message may lead to while no time passes: its answer, what the answer releases, and
- * reads that followers repeat with every answer until they have caught up.
+ * How many messages one early message may lead to while no time passes: its response, what the response releases, and
+ * reads that followers repeat with every response until they have caught up.
  */
-const ANSWERS = 16;
+const RESPONSES = 16;
 /** The rate of an exact clock, in its ms per second. */
 const TRUE_RATE = 1000;
 const RULE = "liveness";
@@ -76,7 +76,7 @@ class Recovering {
     this.#until(() => this.#isSettled());
     this.#until(() => this.#isWritten());
     this.#until(() => this.#isSettled());
-    this.#until(() => this.#haveSessionsAnswers());
+    this.#until(() => this.#haveSessionsResponses());
     const givenUp = this.#requests.giveUp(this.#members());
     this.#requests.ask(this.#members());
     this.#until(() => this.#leader() !== null && this.#requests.areEnded(this.#members()));
@@ -121,7 +121,7 @@ class Recovering {
     const window = (nodes[0] as SimNode).plan.inflightMessages + BESIDE_WINDOW;
     // Messages that waited for a disk leave now.
     const begun = nodes.reduce((sum, node) => sum + node.held.length, network.count);
-    const most = begun * ANSWERS + network.links.length * window;
+    const most = begun * RESPONSES + network.links.length * window;
     while (this.#serve() || this.#deliver()) {
       if (network.count > most) {
         this.open.world.report("bounded memory", `${network.count} messages are under way, where ${most} may be`);
@@ -243,7 +243,7 @@ class Recovering {
   }
 
   /** Clients with sessions repeat their requests to the leader; returns whether all of them are answered. */
-  #haveSessionsAnswers(): boolean {
+  #haveSessionsResponses(): boolean {
     const { sessions } = this.open.clients;
     const leader = this.#leader();
     if (sessions === null) return true;

@@ -6,7 +6,7 @@ import type { OpenRun, Settings } from "../settings.js";
 import type { World } from "../world.js";
 import { type Recovery, recover } from "./liveness.js";
 
-/** The rule that one order of the requests can explain the clients' answers. */
+/** The rule that one order of the requests can explain the clients' responses. */
 export const LINEARIZABILITY = "linearizability";
 /** The rule that the core never traps because of outside input. */
 const NO_TRAP = "the core never traps";
@@ -17,7 +17,7 @@ export interface Verdict {
   /** What was violated, and the latest actions; null if nothing was. */
   readonly violation: string | null;
   /**
-   * Why the clients' answers are not linearizable: what cannot be explained, or what was not decided within the
+   * Why the clients' responses are not linearizable: what cannot be explained, or what was not decided within the
    * checker's limits; null if they are.
    */
   readonly explanation: string | null;

@@ -3,7 +3,7 @@
  * linearizability checker can judge a random run. Reads and writes both go through the log. Every write has a unique
  * value.
  *
- * A client gets its answer from the node that it asked. If that node crashes, or the client gives up, the client does
+ * A client gets its response from the node that it asked. If that node crashes, or the client gives up, the client does
  * not know the operation's outcome, and starts another operation. Clients with sessions repeat their requests
  * instead: they are in session-clients.ts.
  */
@@ -212,7 +212,7 @@ export class Clients {
     for (const request of this.#open) if (request !== null) yield request;
   }
 
-  /** A node crashed: its clients never get an answer. */
+  /** A node crashed: its clients never get a response. */
   crashed(node: number): void {
     const open = this.#openAt(node);
     for (let next = open.first; next !== undefined; next = open.first) this.#end(next, Outcome.UNKNOWN, 0);

@@ -37,12 +37,12 @@ export class SessionAttempts {
     const attempt = this.#mapOf(node).get(index);
     if (attempt === undefined) return null;
     this.#mapOf(node).delete(index);
-    // Another entry is committed at its index, and its client is on another node: there is no answer.
+    // Another entry is committed at its index, and its client is on another node: there is no response.
     return attempt.term === term ? attempt : null;
   }
 
   /** The attempts that are in a node's log and not yet applied there. */
-  *underWay({ context, core, disk, id }: SimNode): Generator<Attempt> {
+  *inFlight({ context, core, disk, id }: SimNode): Generator<Attempt> {
     for (const [index, attempt] of this.#mapOf(id)) {
       const { applied } = core.state;
       if (index > applied && context.tree.term(disk.written.at(index)) === attempt.term) yield attempt;
@@ -63,7 +63,7 @@ export class SessionAttempts {
     return clock.now();
   }
 
-  /** A node crashed: its clients get no answer. */
+  /** A node crashed: its clients get no response. */
   crashed(node: number): void {
     this.#mapOf(node).clear();
     this.#clocks[node] = undefined;

@@ -1,6 +1,6 @@
 /**
  * Clients with sessions (thesis 6.3). Each opens a session, numbers its commands, and repeats a request, on any node,
- * until it has an answer. So the log contains a command several times, one after the other and under several leaders,
+ * until it has a response. So the log contains a command several times, one after the other and under several leaders,
  * and it must be applied once. A session is lost when it expires by log time, or when other sessions replace it. Then
  * the client does not know the outcome of its open commands, and opens another session.
  */
@@ -137,7 +137,7 @@ export class SessionClients {
         return { envelope: session.keepAlive(time), attempt };
       case "CLOSE":
         if (open.size > 0) return null;
-        // It does not wait for the answer, because a client that closes its session does not need it.
+        // It does not wait for the response, because a client that closes its session does not need it.
         known.session = null;
         this.counts.closed++;
         return { envelope: session.close(time), attempt };
@@ -150,12 +150,17 @@ export class SessionClients {
   }
 
   /** A node applied the entry (index, term), and answers. */
-  applied(node: number, index: number, term: number, answer: Exclude<SessionAnswer<number>, { kind: "plain" }>): void {
+  applied(
+    node: number,
+    index: number,
+    term: number,
+    response: Exclude<SessionAnswer<number>, { kind: "plain" }>,
+  ): void {
     const attempt = this.#attempts.applied(node, index, term);
-    if (attempt !== null) this.#hears(attempt, answer);
+    if (attempt !== null) this.#hears(attempt, response);
   }
 
-  /** A node crashed: its clients get no answer. */
+  /** A node crashed: its clients get no response. */
   crashed(node: number): void {
     this.#attempts.crashed(node);
   }
@@ -179,11 +184,11 @@ export class SessionClients {
    * way.
    */
   *unasked(node: SimNode): Generator<Extract<Step, { do: "RETRY" }>> {
-    const underWay = new Set<string>();
-    for (const { client, sequence } of this.#attempts.underWay(node)) underWay.add(`${client}/${sequence}`);
+    const inFlight = new Set<string>();
+    for (const { client, sequence } of this.#attempts.inFlight(node)) inFlight.add(`${client}/${sequence}`);
     for (const [client, { open }] of this.#clients.entries()) {
       for (const sequence of open.keys()) {
-        if (!underWay.has(`${client}/${sequence}`)) yield { do: "RETRY", node: node.id, client, sequence };
+        if (!inFlight.has(`${client}/${sequence}`)) yield { do: "RETRY", node: node.id, client, sequence };
       }
     }
   }
@@ -220,39 +225,39 @@ export class SessionClients {
     return { envelope: session.encode(sequence, bytes, time), attempt };
   }
 
-  #hears({ client, sequence, session }: Attempt, answer: Exclude<SessionAnswer<number>, { kind: "plain" }>): void {
+  #hears({ client, sequence, session }: Attempt, response: Exclude<SessionAnswer<number>, { kind: "plain" }>): void {
     const known = this.#client(client);
-    if (answer.kind === "registered") {
+    if (response.kind === "registered") {
       // If a registration was sent twice, one of its two sessions remains unused.
       if (known.session !== null) return;
-      known.session = new ClientSession(answer.session);
+      known.session = new ClientSession(response.session);
       this.counts.opened++;
       return;
     }
-    if (answer.kind === "applied") {
-      if (answer.replayed) this.counts.replayed++;
-      this.once.acknowledged({ session, sequence }, answer.result);
+    if (response.kind === "applied") {
+      if (response.replayed) this.counts.replayed++;
+      this.once.acknowledged({ session, sequence }, response.result);
     }
     if (known.session?.id !== session) return;
-    if (answer.kind === "refused" && answer.refusal === "unknown session") this.#loses(known);
+    if (response.kind === "refused" && response.refusal === "unknown session") this.#loses(known);
     const command = known.open.get(sequence);
     if (command === undefined) return;
-    if (answer.kind === "applied") {
-      this.#end(known, command, answer.result);
+    if (response.kind === "applied") {
+      this.#end(known, command, response.result);
       this.counts.answered++;
-    } else if (answer.kind === "refused") {
-      this.#isRefused(known, command, answer.refusal);
+    } else if (response.kind === "refused") {
+      this.#isRefused(known, command, response.refusal);
     }
   }
 
-  #isRefused(client: Client, command: Command, refusal: string): void {
-    if (refusal === "too far ahead") this.counts.tooFarAhead++;
-    else if (refusal === "answer not kept") {
+  #isRefused(client: Client, command: Command, error: string): void {
+    if (error === "too far ahead") this.counts.tooFarAhead++;
+    else if (error === "answer not kept") {
       // All writes have the same result.
       this.#end(client, command, command.isWrite ? command.id : null);
       this.counts.notKept++;
     } else {
-      this.#report("sessions", `client ${command.client} waits for ${command.sequence}, and is refused: ${refusal}`);
+      this.#report("sessions", `client ${command.client} waits for ${command.sequence}, and is refused: ${error}`);
     }
   }
 

@@ -1,6 +1,6 @@
 /**
  * The commands of clients with sessions. To the linearizability checker, each is one operation, from its first
- * request to its first answer.
+ * request to its first response.
  */
 
 import type { Operation } from "../../checkers/history.js";
@@ -10,7 +10,7 @@ const FIRST_ID = 0x40000000;
 /** The lowest number of such a client in a history. */
 const FIRST_CLIENT = 1000;
 
-/** A command, from its first request to its answer. */
+/** A command, from its first request to its response. */
 export interface Command {
   readonly id: number;
   readonly client: number;

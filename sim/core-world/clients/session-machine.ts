@@ -13,8 +13,8 @@ import type { Region } from "../../engines/core-under-test.js";
 import { type Clients, RegisterMachine } from "./clients.js";
 import type { SessionClients } from "./session-clients.js";
 
-/** Length of an answer in bytes: a request's number. */
-const ANSWER_BYTES = 4;
+/** Length of a response in bytes: a request's number. */
+const RESPONSE_BYTES = 4;
 /**
  * So small that every limit is reached: room for the sessions of all clients and a few unused ones, and a window of
  * answers whose last one is not stored.
@@ -24,7 +24,7 @@ export const TIGHT_LIMITS: SessionLimits = {
   maxSessions: 10,
   sessionLifetime: 1000,
   maxResponses: 4,
-  maxSessionBytes: 2 * ANSWER_BYTES,
+  maxSessionBytes: 2 * RESPONSE_BYTES,
 };
 
 const CODEC: ResultCodec<number> = {
@@ -52,10 +52,10 @@ export class SessionRegisterMachine extends RegisterMachine {
     const bytes = memory.bytes.subarray(offset, offset + length);
     const command = commandIn(bytes);
     this.#executed = false;
-    const answer = this.#machine.apply(bytes, { index, term });
-    if (command !== null) this.#sessions.once.takes(this.node, index, command, this.#executed, answer);
-    if (answer.kind === "plain") this.clients.applied(this.node, index, term, answer.result);
-    else this.#sessions.applied(this.node, index, term, answer);
+    const response = this.#machine.apply(bytes, { index, term });
+    if (command !== null) this.#sessions.once.takes(this.node, index, command, this.#executed, response);
+    if (response.kind === "plain") this.clients.applied(this.node, index, term, response.result);
+    else this.#sessions.applied(this.node, index, term, response);
   }
   override save(): Uint8Array {
     return joinBytes(this.#machine.snapshot());

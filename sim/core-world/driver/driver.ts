@@ -26,7 +26,7 @@ import { type Act, type DrawCounts, type Lot, WeightedChoice } from "./weighted-
 export type { DrawCounts } from "./weighted-choice.js";
 
 /** With more messages in flight than this, the driver only delivers: a network that loses nothing is bounded, too. */
-const MAX_UNDER_WAY = 256;
+const MAX_IN_FLIGHT = 256;
 /** After this many draws without a possible action, time passes. */
 const DRAWS = 8;
 
@@ -77,7 +77,7 @@ export class RandomDriver {
 
   #act(): void {
     const { all } = this.#lots;
-    if (this.world.network.count > MAX_UNDER_WAY) {
+    if (this.world.network.count > MAX_IN_FLIGHT) {
       if (!this.#take(all.deliver)) this.#process.awakeAll();
       return;
     }

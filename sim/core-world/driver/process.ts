@@ -43,7 +43,7 @@ export class RandomProcess {
   }
 
   /**
-   * Whether nothing reaches the node now. Ask only while some node is held, because for slow nodes the answer is
+   * Whether nothing reaches the node now. Ask only while some node is held, because for slow nodes the response is
    * drawn.
    */
   isHeld(node: SimNode): boolean {

@@ -51,7 +51,7 @@ export interface Death {
   readonly torn: number;
 }
 
-/** The answer of a machine that did not apply. */
+/** The response of a machine that did not apply. */
 const NOT_APPLIED = -1;
 const NONE: Death = { keep: 0, torn: 0 };
 

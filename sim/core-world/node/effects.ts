@@ -77,7 +77,7 @@ export class NodeEffects implements CoreEffects {
     const fails = this.#fails(FailingEffect.HARD_STATE);
     if (fails && !this.#failedIsKept) return StorageAnswer.FAILED;
     this.writeHardState(term, vote);
-    return fails ? StorageAnswer.FAILED : this.#answerWrite();
+    return fails ? StorageAnswer.FAILED : this.#respondToWrite();
   }
 
   truncate(from: number): number {
@@ -95,7 +95,7 @@ export class NodeEffects implements CoreEffects {
     if (fails && !this.#failedIsKept) return StorageAnswer.FAILED;
     this.disk.truncate(from);
     this.counts.truncations++;
-    return fails ? StorageAnswer.FAILED : this.#answerWrite();
+    return fails ? StorageAnswer.FAILED : this.#respondToWrite();
   }
 
   append(first: number, count: number, lastTerm: number, memory: Region, offset: number, length: number): number {
@@ -123,7 +123,7 @@ export class NodeEffects implements CoreEffects {
     }
     this.disk.append(this.#ids, count);
     this.counts.appends++;
-    return fails ? StorageAnswer.FAILED : this.#answerWrite();
+    return fails ? StorageAnswer.FAILED : this.#respondToWrite();
   }
 
   compact(index: number): number {
@@ -137,7 +137,7 @@ export class NodeEffects implements CoreEffects {
     if (fails && !this.#failedIsKept) return StorageAnswer.FAILED;
     this.disk.compact(index);
     this.counts.compactions++;
-    return fails ? StorageAnswer.FAILED : this.#answerWrite();
+    return fails ? StorageAnswer.FAILED : this.#respondToWrite();
   }
 
   readSnapshot(
@@ -274,7 +274,7 @@ export class NodeEffects implements CoreEffects {
     return true;
   }
 
-  #answerWrite(): number {
+  #respondToWrite(): number {
     if (!this.node.synchronous) {
       this.counts.writesLater++;
       return StorageAnswer.TAKEN;

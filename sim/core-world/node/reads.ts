@@ -1,4 +1,6 @@
-/** Reads that wait on a simulated node, and what was committed when each was requested: the answer must reflect it. */
+/**
+ * Reads that wait on a simulated node, and what was committed when each was requested: the response must reflect it.
+ */
 
 import { ReadKind, StatusCode } from "../../../host/core/abi.js";
 import type { SimulatedNode } from "../context.js";
@@ -6,7 +8,7 @@ import type { SimulatedNode } from "../context.js";
 /** A read that waits. */
 interface Waiting {
   readonly ticket: number;
-  /** What was committed at the time of the request: the answer must reflect it, if that is checked. */
+  /** What was committed at the time of the request: the response must reflect it, if that is checked. */
   readonly committed: number;
   readonly done: ((answered: boolean) => void) | undefined;
 }
@@ -18,7 +20,7 @@ export class NodeReads {
 
   constructor(readonly node: SimulatedNode) {}
 
-  /** Number of reads that wait for their answer. */
+  /** Number of reads that wait for their response. */
   get count(): number {
     return this.#waiting.length;
   }
@@ -32,7 +34,7 @@ export class NodeReads {
     this.onNext = undefined;
     const status = node.core.read(node.clock, kind);
     if (status === StatusCode.OK) this.#waiting.push({ ticket: node.core.state.readTicket, committed, done });
-    else if (status === StatusCode.READY) this.#answer(committed, node.core.state.applied, done);
+    else if (status === StatusCode.READY) this.#respond(committed, node.core.state.applied, done);
     else done?.(false);
     return status;
   }
@@ -42,7 +44,7 @@ export class NodeReads {
     let next = this.#waiting[0];
     while (next !== undefined && next.ticket <= ticket) {
       this.#waiting.shift();
-      if (answered) this.#answer(next.committed, index, next.done);
+      if (answered) this.#respond(next.committed, index, next.done);
       else {
         this.node.counts.readsRefused++;
         next.done?.(false);
@@ -51,13 +53,13 @@ export class NodeReads {
     }
   }
 
-  /** The node crashed: its reads get no answer. */
+  /** The node crashed: its reads get no response. */
   lost(): void {
     for (const { done } of this.#waiting) done?.(false);
     this.#waiting.length = 0;
   }
 
-  #answer(committed: number, index: number, done: Waiting["done"]): void {
+  #respond(committed: number, index: number, done: Waiting["done"]): void {
     this.node.counts.readsAnswered++;
     this.node.context.rules.reads.answers(this.node.id, committed, index);
     done?.(true);

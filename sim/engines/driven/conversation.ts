@@ -1,4 +1,4 @@
-/** The frames of the driven protocol: requests go out, effects come in and their answers go out, replies come in. */
+/** The frames of the driven protocol: requests go out, effects come in and their responses go out, replies come in. */
 
 import type { CoreEffects } from "../core-under-test.js";
 import type { ImportHandler } from "./effects.js";
@@ -63,7 +63,7 @@ export class Conversation {
 
   /**
    * Sends a request, handles the effects that arrive, and returns the reply.
-   * @throws what an effect threw; the process has been ended then, because it still waits for that effect's answer
+   * @throws what an effect threw; the process has been ended then, because it still waits for that effect's response
    */
   request(kind: number, node: number, words: readonly number[], bytes: Uint8Array = NO_BYTES): Frame {
     if (this.#isRunning) throw new Error("a core was called from inside one of its own effects");
@@ -84,7 +84,7 @@ export class Conversation {
     this.#pipe.write(frames);
   }
 
-  /** Sends a request together with the answers to its effects, and returns everything that comes back. */
+  /** Sends a request together with the responses to its effects, and returns everything that comes back. */
   replay(frames: Uint8Array, see: (frame: Frame) => void): void {
     see(this.#untilReply(() => this.#pipe.write(frames), see));
   }
@@ -133,10 +133,10 @@ export class Conversation {
     if (handle === undefined || effects === undefined) {
       throw new Error(`the core's process sent a frame of kind ${frame.kind} for node ${frame.node}`);
     }
-    const answer = handle(effects, frame);
-    if (answer === undefined) return;
-    if (typeof answer === "number") this.#send(FrameKind.ANSWER, frame.node, [answer, 0], NO_BYTES);
-    else this.#send(FrameKind.ANSWER, frame.node, [answer.status, 0], answer.bytes);
+    const response = handle(effects, frame);
+    if (response === undefined) return;
+    if (typeof response === "number") this.#send(FrameKind.ANSWER, frame.node, [response, 0], NO_BYTES);
+    else this.#send(FrameKind.ANSWER, frame.node, [response.status, 0], response.bytes);
   }
 }
 

@@ -4,14 +4,14 @@ import type { CoreEffects } from "../core-under-test.js";
 import type { Frame } from "./frames.js";
 import { padded, region } from "./region.js";
 
-/** An answer with bytes. */
-export interface BytesAnswer {
+/** A response with bytes. */
+export interface BytesResponse {
   readonly status: number;
   readonly bytes: Uint8Array;
 }
 
 /** Handles an import's frame. Returns nothing, a number, or a number and bytes, depending on the import. */
-export type ImportHandler = (effects: CoreEffects, frame: Frame) => number | BytesAnswer | undefined;
+export type ImportHandler = (effects: CoreEffects, frame: Frame) => number | BytesResponse | undefined;
 
 const HIGH_WORD = 2 ** 32;
 const NO_BYTES = new Uint8Array(0);
@@ -34,7 +34,7 @@ function bytesBehind(frame: Frame, count: number): number {
 let scratch = region(1 << 12);
 
 /** Lets a reading effect write into a buffer, and returns what it wrote. */
-function reading(capacity: number, read: (place: typeof scratch) => number): BytesAnswer {
+function reading(capacity: number, read: (place: typeof scratch) => number): BytesResponse {
   if (capacity > scratch.bytes.length) scratch = region(2 * capacity);
   const status = read(scratch);
   return { status, bytes: status > 0 ? scratch.bytes.subarray(0, status) : NO_BYTES };

@@ -54,12 +54,12 @@ export class DrivenPipe {
 
   constructor(command: Command) {
     this.#command = command;
-    const folder = mkdtempSync(join(tmpdir(), "metalraft-driven-"));
-    const to = makePipe(join(folder, "to"));
-    const from = makePipe(join(folder, "from"));
-    this.#complaint = openSync(join(folder, "stderr"), "w+");
+    const directory = mkdtempSync(join(tmpdir(), "metalraft-driven-"));
+    const to = makePipe(join(directory, "to"));
+    const from = makePipe(join(directory, "from"));
+    this.#complaint = openSync(join(directory, "stderr"), "w+");
     // All is open, and needs no name. So nothing is left when a signal ends this process.
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
     this.#to = to.write;
     this.#from = from.read;
     this.#child = spawn(command.program, command.args, { stdio: [to.read, from.write, this.#complaint] });

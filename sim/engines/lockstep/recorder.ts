@@ -53,24 +53,24 @@ class TapedEffects implements Effects {
 
   hardState(term: number, vote: number): number {
     this.#tell("storage.hardState", [low(term), high(term), vote]);
-    return this.#answer(this.to.hardState(term, vote));
+    return this.#respond(this.to.hardState(term, vote));
   }
   truncate(from: number): number {
     this.#tell("storage.truncate", [low(from), high(from)]);
-    return this.#answer(this.to.truncate(from));
+    return this.#respond(this.to.truncate(from));
   }
   append(first: number, count: number, lastTerm: number, entries: number, length: number): number {
     const words = [low(first), high(first), count, low(lastTerm), high(lastTerm), 0, length];
     this.#tell("storage.append", words, entries, length);
-    return this.#answer(this.to.append(first, count, lastTerm, this.recorder.instance, entries, length));
+    return this.#respond(this.to.append(first, count, lastTerm, this.recorder.instance, entries, length));
   }
   compact(index: number): number {
     this.#tell("storage.compact", [low(index), high(index)]);
-    return this.#answer(this.to.compact(index));
+    return this.#respond(this.to.compact(index));
   }
   read(index: number, count: number, into: number, capacity: number): number {
     this.#tell("storage.read", [low(index), high(index), count, 0, capacity]);
-    return this.#answer(this.to.read(index, count, this.recorder.instance, into, capacity), into);
+    return this.#respond(this.to.read(index, count, this.recorder.instance, into, capacity), into);
   }
   send(to: number, message: number, length: number, barrier: boolean): void {
     this.#tell("transport.send", [to, 0, length, barrier ? 1 : 0], message, length);
@@ -86,18 +86,18 @@ class TapedEffects implements Effects {
   }
   apply(index: number, term: number, command: number, length: number): number {
     this.#tell("machine.apply", [low(index), high(index), low(term), high(term), 0, length], command, length);
-    return this.#answer(this.to.apply(index, term, this.recorder.instance, command, length));
+    return this.#respond(this.to.apply(index, term, this.recorder.instance, command, length));
   }
   readSnapshot(index: number, place: number, into: number, capacity: number, witness: boolean): number {
     const words = [low(index), high(index), low(place), high(place), 0, capacity, witness ? 1 : 0];
     this.#tell("machine.readSnapshot", words);
     const { instance } = this.recorder;
-    return this.#answer(this.to.readSnapshot(index, place, instance, into, capacity, witness), into);
+    return this.#respond(this.to.readSnapshot(index, place, instance, into, capacity, witness), into);
   }
   writeSnapshot(index: number, term: number, place: number, bytes: number, length: number, last: boolean): number {
     const words = [low(index), high(index), low(term), high(term), low(place), high(place), 0, length, last ? 1 : 0];
     this.#tell("machine.writeSnapshot", words, bytes, length);
-    return this.#answer(this.to.writeSnapshot(index, term, place, this.recorder.instance, bytes, length, last));
+    return this.#respond(this.to.writeSnapshot(index, term, place, this.recorder.instance, bytes, length, last));
   }
   reads(ticket: number, index: number, answered: boolean): void {
     this.#tell("machine.reads", [low(ticket), high(ticket), low(index), high(index), answered ? 1 : 0]);
@@ -114,12 +114,12 @@ class TapedEffects implements Effects {
     came.add(FrameKind.EFFECT + this.recorder.importNumber(name), this.number, words, bytes);
   }
 
-  /** Tapes an answer with the bytes that were written. */
-  #answer(answer: number, place?: number): number {
-    const length = place === undefined ? 0 : Math.max(answer, 0);
+  /** Tapes a response with the bytes that were written. */
+  #respond(response: number, place?: number): number {
+    const length = place === undefined ? 0 : Math.max(response, 0);
     const { tape, instance } = this.recorder;
-    tape.answer(this.number, answer, length === 0 ? NO_BYTES : instance.bytes.slice(place, (place ?? 0) + length));
-    return answer;
+    tape.respond(this.number, response, length === 0 ? NO_BYTES : instance.bytes.slice(place, (place ?? 0) + length));
+    return response;
   }
 }
 

@@ -1,5 +1,5 @@
 /**
- * Everything that a driver would send to a core, call by call, with the answers to the core's effects, and the digest
+ * Everything that a driver would send to a core, call by call, with the responses to the core's effects, and the digest
  * of the core's results after each call. Engines that play the same tape must produce the same digests.
  */
 
@@ -48,9 +48,9 @@ export class Tape {
   request(kind: number, node: number, words: readonly number[], bytes: Uint8Array): void {
     this.#add(kind, node, words, bytes);
   }
-  /** The answer to an effect of the request. */
-  answer(node: number, answer: number, bytes = NO_BYTES): void {
-    this.#add(FrameKind.ANSWER, node, [answer, 0], bytes);
+  /** The response to an effect of the request. */
+  respond(node: number, response: number, bytes = NO_BYTES): void {
+    this.#add(FrameKind.ANSWER, node, [response, 0], bytes);
   }
   /** The request ended with these frames. */
   end(title: string, came: FrameBuffer, isInput: boolean): void {

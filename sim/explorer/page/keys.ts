@@ -51,7 +51,7 @@ function onKey(player: Player, event: KeyboardEvent): boolean {
   }
 }
 
-/** The next message that is under way. */
+/** The next message that is in flight. */
 function selectMessage(player: Player): void {
   const { scene, selection } = player.state;
   const serials = scene?.messages.filter(({ fate }) => fate !== "lost").map(({ serial }) => serial) ?? [];

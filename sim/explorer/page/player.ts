@@ -1,6 +1,6 @@
 /**
  * Where the page stands, and how it goes on: a place in a branch, whether time runs, and how fast. Each frame asks the worker
- * for the scene of its moment; there is never more than one such question under way.
+ * for the scene of its moment; there is never more than one such question in flight.
  */
 
 import type { Action } from "../actions.js";

@@ -21,7 +21,7 @@ interface Due {
   readonly step: Step;
 }
 
-/** How long a message is under way: always the same for the same one. */
+/** How long a message is in flight: always the same for the same one. */
 export function latencyOf(serial: number): number {
   return LATENCY + ((Math.imul(serial, 0x9e3779b1) >>> 16) % SPREAD);
 }
@@ -37,9 +37,9 @@ export class Director {
 
   /** Lets everything happen that is due up to a time. Answers whether that time was reached: a broken rule ends a run, and
    * so do more steps than may be taken at once. */
-  run(until: number, mostSteps: number): boolean {
+  run(until: number, maxSteps: number): boolean {
     const { history } = this.line;
-    for (const end = history.length + mostSteps; history.length < end; ) {
+    for (const end = history.length + maxSteps; history.length < end; ) {
       if (this.line.isOver) return true;
       const next = this.next();
       if (next === null || next.at > until) return true;
@@ -139,7 +139,7 @@ export class Director {
     return Math.max(this.now, history.moment(left, Moment.ELAPSED) + latencyOf(serial));
   }
 
-  /** When the oldest write under way becomes durable. */
+  /** When the oldest write in flight becomes durable. */
   #written(id: number): number {
     const { history } = this.line;
     const rows = history.nodes[id];

@@ -17,7 +17,7 @@ const ROLES: readonly RoleWord[] = ["follower", "pre-candidate", "candidate", "l
 /** For how long a message that its link has lost is still seen, in ms. */
 const SEEN_LOST = 120;
 /** Most messages of one scene: more than anybody can tell apart. */
-const MOST_MESSAGES = 400;
+const MAX_MESSAGES = 400;
 
 export interface View {
   readonly run: number;
@@ -154,7 +154,7 @@ function entriesOf(line: Line, id: number, position: number, [first, last]: read
 }
 
 function messagesOf(history: History, position: number, tick: number): MessageView[] {
-  const shown = history.underWay(position).slice(-MOST_MESSAGES);
+  const shown = history.inFlight(position).slice(-MAX_MESSAGES);
   return [...shown, ...justLost(history, position, tick)].map((serial) => messageView(history, serial, position));
 }
 

@@ -44,7 +44,7 @@ export interface NodeView {
   readonly snapshot: number;
   /** The first index that its log still has. */
   readonly first: number;
-  /** Writes under way to its disk. */
+  /** Writes in flight to its disk. */
   readonly writes: number;
   readonly reads: number;
   readonly transferTarget: number;

@@ -64,7 +64,7 @@ function firstWith(past: Past, node: number, position: number, column: number, i
   return rows.at(row, NodeColumn.SINCE);
 }
 
-/** The first answer of each node that says that it has an entry. */
+/** The first response of each node that says that it has an entry. */
 function firstReplies(past: Past, leader: number, range: readonly [number, number], index: number): Heard[] {
   const replies = past.heard(leader, range, MessageKind.APPEND_REPLY);
   const telling = replies.filter(({ serial }) => readMatch(past.history.bytesOf(serial)) >= index);

@@ -1,4 +1,4 @@
-/** What an answer to "why?" is made of. */
+/** What a response to "why?" is made of. */
 
 /** What may be asked about a node, as things stand at a position. */
 export type Topic =

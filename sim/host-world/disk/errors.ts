@@ -14,10 +14,10 @@ export function isSimulated(error: unknown): boolean {
   return false;
 }
 
-/** What is wrong with a storage error: it must name the file or folder, and say what to do. */
-export function checkErrorMessage(error: unknown, folder: string): string | undefined {
+/** What is wrong with a storage error: it must name the file or directory, and say what to do. */
+export function checkErrorMessage(error: unknown, directory: string): string | undefined {
   if (!(error instanceof StorageError)) return `not a StorageError: ${describeError(error)}`;
-  if (error.message.includes(folder) && /\. [A-Z].*\.$/s.test(error.message)) return undefined;
+  if (error.message.includes(directory) && /\. [A-Z].*\.$/s.test(error.message)) return undefined;
   return `names no file, or no way out: ${error.message}`;
 }
 

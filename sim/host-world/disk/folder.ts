@@ -1,2 +1,2 @@
 /** Where a node keeps its files. */
-export const FOLDER = "/node";
+export const DIRECTORY = "/node";

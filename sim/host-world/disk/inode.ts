@@ -127,8 +127,8 @@ export class Inode {
   /** Power fails. @returns whether something is lost that a sync had reported as durable */
   powerLoss(fates: Fates): boolean {
     const { faults, place, random } = fates;
-    const underWay = [...this.#started].map((write) => ({ ...write, serial: ++this.#serial, lied: false }));
-    const changes: Change[] = [...this.#pending, ...underWay];
+    const inFlight = [...this.#started].map((write) => ({ ...write, serial: ++this.#serial, lied: false }));
+    const changes: Change[] = [...this.#pending, ...inFlight];
     this.#pending = [];
     this.#started.clear();
     const isReordered = changes.length > 1 && faults.chance("reorder");

@@ -42,11 +42,11 @@ export class Mount implements FileSystem {
     return this.volume.sectorBytes;
   }
 
-  async makeFolder(_folder: string): Promise<void> {
+  async makeFolder(_directory: string): Promise<void> {
     await this.later("makeFolder", SYNC_TIME);
   }
 
-  lock(_folder: string): FolderLock {
+  lock(_directory: string): FolderLock {
     this.call("lock");
     const { process, volume } = this;
     if (volume.owner?.alive === true) throw new DiskError("ELOCKED");
@@ -58,9 +58,9 @@ export class Mount implements FileSystem {
     };
   }
 
-  list(folder: string): string[] {
+  list(directory: string): string[] {
     this.call("list");
-    const start = `${folder}/`;
+    const start = `${directory}/`;
     return [...this.volume.names.keys()]
       .filter((name) => name.startsWith(start))
       .map((name) => name.slice(start.length));
@@ -91,7 +91,7 @@ export class Mount implements FileSystem {
     this.volume.changeName({ remove: file });
   }
 
-  async syncFolder(_folder: string): Promise<void> {
+  async syncFolder(_directory: string): Promise<void> {
     const { volume } = this;
     const serial = volume.nameSerial;
     await this.later("syncFolder", SYNC_TIME);
@@ -157,7 +157,7 @@ export class Mount implements FileSystem {
 
 class SimFile implements WalFile {
   private open = true;
-  private underWay = 0;
+  private inFlight = 0;
 
   constructor(
     private readonly mount: Mount,
@@ -195,14 +195,14 @@ class SimFile implements WalFile {
     const { place, options } = this.volume;
     const { faults, random } = options;
     const { serial } = inode;
-    this.underWay++;
+    this.inFlight++;
     try {
       await mount.later("sync", SYNC_TIME);
     } catch (error) {
       inode.forget(serial);
       throw error;
     } finally {
-      this.underWay--;
+      this.inFlight--;
     }
     if (faults.draws("fsync-fail", random, place)) {
       faults.count("fsync-fail", () => "a sync fails, and its pages count as clean");
@@ -225,7 +225,7 @@ class SimFile implements WalFile {
 
   close(): void {
     // The descriptor may belong to another file by the time these calls end.
-    if (this.underWay > 0 && this.mount.alive) throw new Error("a file was closed while calls on it were under way");
+    if (this.inFlight > 0 && this.mount.alive) throw new Error("a file was closed while calls on it were under way");
     if (!this.open) throw new DiskError("EBADF");
     this.open = false;
     if (this.mount.alive) this.volume.openFiles--;
@@ -241,7 +241,7 @@ class SimFile implements WalFile {
     const length = upToSector(this.shorten(bytes.length));
     const write: Write = { at, bytes: bytes.subarray(0, length), stray: volume.stray(inode, at) };
     inode.start(write);
-    this.underWay++;
+    this.inFlight++;
     let done = 0;
     try {
       await this.mount.later("write", WRITE_TIME);
@@ -257,7 +257,7 @@ class SimFile implements WalFile {
       throw error;
     } finally {
       inode.finish(write, Math.max(0, done));
-      this.underWay--;
+      this.inFlight--;
     }
   }
 

@@ -65,7 +65,7 @@ export class KvApplication implements Application, KvContext {
     await this.#clients[0]?.touch();
   }
 
-  /** Reads all keys once more, and checks the answers that clients received. */
+  /** Reads all keys once more, and checks the responses that clients received. */
   async checkResults(): Promise<void> {
     await Promise.all(this.keys.map((key) => this.#clients[0]?.look(key)));
     for (const generation of this.#generations.keys()) this.#checkHistory(generation);

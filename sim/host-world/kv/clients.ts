@@ -18,7 +18,7 @@ import type { KvContext } from "./context.js";
 import { readLocally } from "./local-reads.js";
 import { bytesOf, drawValue, textOf } from "./values.js";
 
-/** ms that a client waits for one answer, at most, and between two attempts. */
+/** ms that a client waits for one response, at most, and between two attempts. */
 const TIMEOUT_MS = 2500;
 const BACKOFF = 120;
 /** One attempt in this many is abandoned soon: what it asked for may still happen. */

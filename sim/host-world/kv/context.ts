@@ -18,7 +18,7 @@ export interface KvProcess {
 /** The application's records of one generation of the cluster. */
 export interface KvGeneration {
   readonly log: KvAppliedLog;
-  /** The clients' requests, and the answers. */
+  /** The clients' requests, and the responses. */
   readonly history: History;
 }
 

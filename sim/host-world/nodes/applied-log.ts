@@ -78,7 +78,7 @@ export class AppliedLog {
     return false;
   }
 
-  /** The command that a client got an answer for must be at this index. */
+  /** The command that a client got a response for must be at this index. */
   acknowledged(index: number, command: Uint8Array): void {
     const known = this.#chain.get(index)?.command;
     if (known === Buffer.from(command).toString("base64")) return;

@@ -1,14 +1,14 @@
 /**
- * Checks a node's answer "it is lost, and will never be committed" against what the node itself knows to be committed.
- * The committed part of its log must have another entry at that index, or an entry of a later term before it. Otherwise
- * another member may still commit what was lost here.
+ * Checks a node's response "it is lost, and will never be committed" against what the node itself knows to be
+ * committed. The committed part of its log must have another entry at that index, or an entry of a later term before
+ * it. Otherwise another member may still commit what was lost here.
  */
 
 import { Node as NodeLayout } from "../../../host/core/abi.js";
 import { LostError } from "../../../host/node/errors.js";
 import type { NodeContext, SimulatedHost } from "./context.js";
 
-/** Sends a request to a running node for one entry of its log, and checks the answer. */
+/** Sends a request to a running node for one entry of its log, and checks the response. */
 export async function checkLoss<T>(world: NodeContext, host: SimulatedHost, ask: () => Promise<T>): Promise<T> {
   const running = host.up;
   if (running === undefined) return ask();

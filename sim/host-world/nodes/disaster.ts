@@ -1,9 +1,9 @@
 /**
- * A quorum is lost for good, and the operator follows docs/guide/operations.md: stops every remaining node, takes the folder
- * with the most data, recovers it, and starts it as a cluster under another name. The tool runs on that node's
- * simulated disk, with the same faults as the node: calls fail, power fails between any two of them, and the operator
- * starts again. Later the lost nodes may return with their old disks, as members of the old cluster, and the new one
- * must ignore them.
+ * A quorum is lost for good, and the operator follows docs/guide/operations.md: stops every remaining node, takes the
+ * directory with the most data, recovers it, and starts it as a cluster under another name. The tool runs on that
+ * node's simulated disk, with the same faults as the node: calls fail, power fails between any two of them, and the
+ * operator starts again. Later the lost nodes may return with their old disks, as members of the old cluster, and the
+ * new one must ignore them.
  */
 
 import type { MemberInfo } from "../../../host/core/configuration.js";
@@ -13,7 +13,7 @@ import { WalStorage } from "../../../host/storage/wal/wal.js";
 import { shuffled } from "../../base/random.js";
 import { CheckedStorage } from "../disk/checked-storage.js";
 import { checkErrorMessage, describeError, isSimulated } from "../disk/errors.js";
-import { FOLDER } from "../disk/folder.js";
+import { DIRECTORY } from "../disk/folder.js";
 import { Mount } from "../disk/mount.js";
 import { EventLabel } from "../kernel/event-queue.js";
 import { Incarnation } from "../kernel/incarnation.js";
@@ -33,7 +33,7 @@ const MAX_PRESENCE = 6_000_000;
 /** Power failed under the tool. */
 class Interrupted extends Error {}
 
-/** A remaining node, and the contents of its folder. */
+/** A remaining node, and the contents of its directory. */
 interface Survivor {
   readonly host: SimulatedHost;
   readonly state: StoppedState;
@@ -110,7 +110,7 @@ export class Disaster {
 
   async #write(host: SimulatedHost, state: StoppedState, members: readonly MemberInfo[]): Promise<void> {
     if (state.isLogSuperseded) this.world.probe("recoveries from a leader's snapshot");
-    // An interrupted attempt may have changed the folder.
+    // An interrupted attempt may have changed the directory.
     const now = await this.#atLast(host, async (node) => {
       const read = await node.read();
       await node.write(members);
@@ -120,7 +120,7 @@ export class Disaster {
     if (!now.isLogSuperseded) this.#checkWritten(host);
   }
 
-  /** The tool's report must match the actual contents of the folder. */
+  /** The tool's report must match the actual contents of the directory. */
   #checkRead({ id }: SimulatedHost, { isLogSuperseded, lastIndex, lastTerm }: StoppedState): void {
     const found = this.#found;
     if (found === undefined || isLogSuperseded) return;
@@ -177,7 +177,7 @@ export class Disaster {
     }
   }
 
-  /** Runs an operation of the tool on a folder, as often as necessary. */
+  /** Runs an operation of the tool on a directory, as often as necessary. */
   async #atLast<T>(host: SimulatedHost, act: (node: StoppedNode) => Promise<T>): Promise<T> {
     for (;;) {
       await this.world.sleep(PAUSE);
@@ -192,13 +192,13 @@ export class Disaster {
 
   /** The tool may fail because of an injected disk error, and must say what to do. */
   #checkError({ id }: SimulatedHost, error: unknown): void {
-    const problem = checkErrorMessage(error, FOLDER);
+    const problem = checkErrorMessage(error, DIRECTORY);
     if (!isSimulated(error)) this.world.violate("recovery", `node ${id} is refused: ${describeError(error)}`);
     else if (problem !== undefined) this.world.violate("errors", `recovery of node ${id}: ${problem}`);
     else this.world.probe("recoveries that met an error of the disk");
   }
 
-  /** Runs an operation of the tool on a folder. @throws {Interrupted} if power fails meanwhile */
+  /** Runs an operation of the tool on a directory. @throws {Interrupted} if power fails meanwhile */
   #once<T>(host: SimulatedHost, act: (node: StoppedNode) => Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       const incarnation = this.#process(host, () => {
@@ -240,7 +240,7 @@ export class Disaster {
     const mounted = new Mount(volume, incarnation);
     const fileSystem = sabotage.fileSystem?.(mounted) ?? mounted;
     const storage = (lock: FolderLock) => this.#storage(host, incarnation, fileSystem, lock);
-    const node = new StoppedNode({ id, folder: FOLDER, fileSystem, storage });
+    const node = new StoppedNode({ id, folder: DIRECTORY, fileSystem, storage });
     try {
       return await act(node);
     } finally {
@@ -258,7 +258,7 @@ export class Disaster {
     const random = this.#random;
     const { segmentBytes } = world.settings;
     const wal = new WalStorage({
-      folder: FOLDER,
+      folder: DIRECTORY,
       notesOwner: false,
       fileSystem,
       lock,

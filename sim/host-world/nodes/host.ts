@@ -10,7 +10,7 @@ import type { NodeNotice } from "../../../host/node/options.js";
 import { DamageError, StorageError } from "../../../host/traits/storage.js";
 import { SnapshotRecord } from "../disk/checked-snapshots.js";
 import { checkErrorMessage, describeError, isSimulated } from "../disk/errors.js";
-import { FOLDER } from "../disk/folder.js";
+import { DIRECTORY } from "../disk/folder.js";
 import { type Finding, LogRecord, type LogView } from "../disk/log-record.js";
 import { Volume } from "../disk/volume.js";
 import { Votes } from "../disk/votes.js";
@@ -317,7 +317,7 @@ export class Host implements SimulatedHost {
   }
 
   #checkMessage(error: unknown): void {
-    const problem = checkErrorMessage(error, FOLDER);
+    const problem = checkErrorMessage(error, DIRECTORY);
     if (problem !== undefined) this.world.violate("errors", `node ${this.id}: ${problem}`);
   }
 

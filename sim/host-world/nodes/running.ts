@@ -9,7 +9,7 @@ import { WalStorage } from "../../../host/storage/wal/wal.js";
 import { isPacket } from "../../../host/transport/requests/format.js";
 import { CheckedSnapshots } from "../disk/checked-snapshots.js";
 import { CheckedStorage } from "../disk/checked-storage.js";
-import { FOLDER } from "../disk/folder.js";
+import { DIRECTORY } from "../disk/folder.js";
 import type { Finding } from "../disk/log-record.js";
 import { Mount } from "../disk/mount.js";
 import { Incarnation } from "../kernel/incarnation.js";
@@ -75,7 +75,7 @@ export function makeRunning(world: NodeContext, place: Place, events: RunningEve
   const fileSystem = sabotage.fileSystem?.(mounted) ?? mounted;
   const onNotice = () => world.probe("torn tails cut off");
   const wal = new WalStorage({
-    folder: FOLDER,
+    folder: DIRECTORY,
     notesOwner: false,
     segmentBytes,
     fileSystem,
@@ -100,7 +100,7 @@ export function makeRunning(world: NodeContext, place: Place, events: RunningEve
       starts: () => !running.isUp,
       voted: (detail) => world.violate("votes", `node ${id} ${detail}`),
     }),
-    snapshots: new CheckedSnapshots(new DiskSnapshotStore({ folder: FOLDER, fileSystem }), {
+    snapshots: new CheckedSnapshots(new DiskSnapshotStore({ folder: DIRECTORY, fileSystem }), {
       record: snapshots,
       takes: () => running.machine.takes(),
       isAlive: () => incarnation.alive,

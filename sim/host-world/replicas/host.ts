@@ -7,7 +7,7 @@ import { Events } from "../../../host/replica/events.js";
 import type { Machine, StateStore } from "../../../host/replica/machine/machine.js";
 import { createReplica, type RunningReplica } from "../../../host/replica/replica.js";
 import { isSimulated } from "../disk/errors.js";
-import { FOLDER } from "../disk/folder.js";
+import { DIRECTORY } from "../disk/folder.js";
 import { Mount } from "../disk/mount.js";
 import { Volume } from "../disk/volume.js";
 import type { ChaosTarget, Ending } from "../kernel/chaos.js";
@@ -145,7 +145,7 @@ export class ReplicaHost implements MemberHost, ChaosTarget {
     const { capacity, members, snapshotEntries } = world.settings;
     const { incarnation } = process;
     const { machine, observer } = world.programOf({ id, isRestart, isUpgraded, isAlive: () => incarnation.alive });
-    const data = await openDataDirectory(FOLDER, machine, id, {
+    const data = await openDataDirectory(DIRECTORY, machine, id, {
       fileSystem: new Mount(this.volume, incarnation),
       segmentBytes: SEGMENT_BYTES,
       random: () => Math.floor(incarnation.random() * 2 ** 32),

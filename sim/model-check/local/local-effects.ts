@@ -2,7 +2,7 @@
  * What a node's effects do to its disk and which messages leave, judged by the rules that look at one node.
  *
  * Fault model of the disk: writes become durable in order, those of one flush together, when the search says so; a crash
- * keeps any prefix of the writes under way, and of an append any prefix of its entries. A message with a barrier leaves
+ * keeps any prefix of the writes in flight, and of an append any prefix of its entries. A message with a barrier leaves
  * when all writes before it are durable.
  */
 
@@ -24,7 +24,7 @@ export class LocalEffects implements Effects {
   diskTip = EMPTY;
   /** The log as handed over. */
   written = EMPTY;
-  /** Writes under way, oldest first. */
+  /** Writes in flight, oldest first. */
   writes: Write[] = [];
   /** What the disk held after each write of this step that was durable at once. */
   turn: Write[] = [];
@@ -92,12 +92,12 @@ export class LocalEffects implements Effects {
       ended = write.ends;
       for (const message of write.held) this.#leave(message);
     }
-    // Not what a truncation under way will reach.
+    // Not what a truncation in flight will reach.
     const ends = [this.diskTip, ...this.writes.map((write) => write.tip)];
     return Math.min(...ends.map((tip) => this.paths.index(tip)));
   }
 
-  /** Loses the writes under way but the oldest `kept`, and what waited for them. */
+  /** Loses the writes in flight but the oldest `kept`, and what waited for them. */
   crash(kept: number): void {
     for (const write of this.writes.slice(0, kept)) this.#end(write);
     this.writes = [];
@@ -116,7 +116,7 @@ export class LocalEffects implements Effects {
     this.sends.length = 0;
   }
 
-  get flushesUnderWay(): number {
+  get flushesInFlight(): number {
     return this.writes.filter((write) => write.ends).length;
   }
 
@@ -144,16 +144,16 @@ export class LocalEffects implements Effects {
     }
     const { words } = this.instance;
     let at = entries;
-    let answer: number = StorageAnswer.TAKEN;
+    let response: number = StorageAnswer.TAKEN;
     for (let i = 0; i < count; i++) {
       this.written = this.paths.add(this.written, words, at >> 2);
-      answer = this.#issue({ tip: this.written });
+      response = this.#issue({ tip: this.written });
       at += entrySizeOf(words[(at >> 2) + 2] as number);
     }
     if (at !== entries + length || this.paths.term(this.written) !== lastTerm) {
       reportBroken("append order", `node ${this.self} appends ${count} entries up to term ${lastTerm}, and others`);
     }
-    return answer;
+    return response;
   }
 
   read(index: number): number {

@@ -51,7 +51,7 @@ export class LocalModel {
   readonly #record = new Int32Array(RECORD_WORDS);
   readonly #monotonic = new Monotonic(reportBroken);
   readonly #invariants = new CoreInvariants(reportBroken);
-  readonly #mostUnderWay: number;
+  readonly #maxInFlight: number;
   /** The payload of every proposal. */
   readonly #command: Uint8Array;
 
@@ -66,7 +66,7 @@ export class LocalModel {
   ) {
     const { commandBytes, nodes, storage, underWay } = options;
     this.#command = new Uint8Array(commandBytes).fill(1);
-    this.#mostUnderWay = underWay === "any" ? Number.POSITIVE_INFINITY : underWay;
+    this.#maxInFlight = underWay === "any" ? Number.POSITIVE_INFINITY : underWay;
     this.#instance = new CoreInstance(core);
     this.#effects = new LocalEffects(this.#instance, messages, paths, storage, nodes);
     this.format = new LocalFormat(nodes + 1);
@@ -291,7 +291,7 @@ export class LocalModel {
   /** Whether a node has come to what the search has no room for, or does not allow. */
   #isOutside(node: CoreNode): boolean {
     const { maxLog, maxTerm } = this.options;
-    if (node.last > maxLog || node.term > maxTerm || this.#effects.flushesUnderWay > this.#mostUnderWay) return true;
+    if (node.last > maxLog || node.term > maxTerm || this.#effects.flushesInFlight > this.#maxInFlight) return true;
     return node.role >= Role.CANDIDATE && !mayCampaign(this.options, node.plan.id, node.term);
   }
 

@@ -16,18 +16,18 @@ export const Local = {
   DISK_TIP: 4,
   /** The log in the arena. */
   TIP: 5,
-  /** Writes under way. */
+  /** Writes in flight. */
   WRITES: 6,
-  /** Here the live words of the Node begin, and after them those of the Peers; then the writes under way. */
+  /** Here the live words of the Node begin, and after them those of the Peers; then the writes in flight. */
   CORE: 7,
 } as const;
 
-/** Words of a write under way before the messages that wait for it: term, vote and log as they will be, and a count. */
+/** Words of a write in flight before the messages that wait for it: term, vote and log as they will be, and a count. */
 const WRITE_WORDS = 4;
 /** In place of the count: this write and the next are of one flush. */
 const UNFINISHED = -1;
 
-/** A write under way: what is durable once it is done. */
+/** A write in flight: what is durable once it is done. */
 export interface Write {
   term: number;
   vote: number;
@@ -45,7 +45,7 @@ export type Renaming = Int32Array;
 export class LocalFormat {
   /** Where the first Peer's live words begin. */
   readonly peers = Local.CORE + NODE_WORDS.live.length;
-  /** Where the writes under way begin. */
+  /** Where the writes in flight begin. */
   readonly writes: number;
   readonly #role = Local.CORE + NODE_WORDS.position("role");
   readonly #term = Local.CORE + NODE_WORDS.position("term");
@@ -94,7 +94,7 @@ export class LocalFormat {
     return word >= this.peers && word < this.writes && field === PEER_WORDS.position("vote");
   }
 
-  /** The writes under way of the record at `start`. */
+  /** The writes in flight of the record at `start`. */
   readWrites(words: Int32Array, start: number): Write[] {
     const writes: Write[] = [];
     let at = start + this.writes;
@@ -113,7 +113,7 @@ export class LocalFormat {
     return writes;
   }
 
-  /** Writes the writes under way into a record; answers where it ends. */
+  /** Writes the writes in flight into a record; answers where it ends. */
   putWrites(record: Int32Array, writes: readonly Write[]): number {
     record[Local.WRITES] = writes.length;
     let at = this.writes;

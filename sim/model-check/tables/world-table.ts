@@ -3,9 +3,9 @@
  * key, the numbers of the nodes' states and what is committed; then for each node the number of the set of messages under
  * way to it, and what is left of the budgets. Words are compared, not fingerprints of them.
  *
- * Only worlds are kept that no other one covers: one with the same key in which at least the same messages are under way
- * and at least as much is left of the budgets can do whatever the other can. Worlds with one key hang in a chain, which is
- * changed under one of many locks.
+ * Only worlds are kept that no other one covers: one with the same key in which at least the same messages are in
+ * flight and at least as much is left of the budgets can do whatever the other can. Worlds with one key hang in a
+ * chain, which is changed under one of many locks.
  */
 
 import type { MessageSets } from "../messages.js";

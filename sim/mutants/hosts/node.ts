@@ -12,7 +12,7 @@ const SNAPSHOTS = "host/node/snapshot/snapshots.ts";
 const STOPPED_NODE = "host/node/stopped-node.ts";
 const SESSION_TABLE = "host/session/session-table.ts";
 
-const ANSWERS = "tests/host/node/proposals/proposal-outcome.test.ts";
+const RESPONSES = "tests/host/node/proposals/proposal-outcome.test.ts";
 const GUARDS = "tests/host/node/guards.test.ts";
 const BARRIER_TESTS = ["tests/host/node/barrier.test.ts", "tests/host/node/durability.test.ts"];
 const CRASH_TESTS = ["tests/host/node/crash.test.ts", "tests/host/node/snapshot/snapshots.test.ts"];
@@ -136,7 +136,7 @@ export const NODE_MUTANTS: readonly HostMutant[] = [
       earlier.reject(new LostError());
     }
 `,
-    tests: [GUARDS, ANSWERS],
+    tests: [GUARDS, RESPONSES],
   },
   {
     name: "change-lost-when-truncated",
@@ -145,7 +145,7 @@ export const NODE_MUTANTS: readonly HostMutant[] = [
     text: "    const fate = waiting.committed ?",
     instead: `    const isGone = this.#context.core.configurationIndex < waiting.index;
     const fate = isGone ? "lost" : waiting.committed ?`,
-    tests: [...NODE_TESTS, ANSWERS],
+    tests: [...NODE_TESTS, RESPONSES],
   },
   {
     name: "log-compacted-to-the-newest-snapshot",

@@ -42,10 +42,10 @@ const OTHERS: readonly System[] = [
 function startMember(
   { command: [program, ...args], name }: System,
   id: number,
-  folder: string,
+  directory: string,
   addresses: readonly string[],
 ) {
-  const child = spawn(program, [...args, String(id), `${folder}/${id}`, ...addresses], {
+  const child = spawn(program, [...args, String(id), `${directory}/${id}`, ...addresses], {
     stdio: ["pipe", "pipe", "inherit"],
   });
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
@@ -76,11 +76,11 @@ async function findMember(members: readonly Member[], role: Role): Promise<Membe
 
 /** Prints a line for each role. */
 async function measure(system: System, ms: number): Promise<void> {
-  // Not the folder of temporary files, which may be in memory.
+  // Not the directory of temporary files, which may be in memory.
   mkdirSync(BUILT, { recursive: true });
-  const folder = mkdtempSync(`${BUILT}/replicas-`);
+  const directory = mkdtempSync(`${BUILT}/replicas-`);
   const addresses = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
-  const members = [1, 2, 3].map((id) => startMember(system, id, folder, addresses));
+  const members = [1, 2, 3].map((id) => startMember(system, id, directory, addresses));
   try {
     for (const role of system.roles) {
       const rates: string[] = [];
@@ -96,7 +96,7 @@ async function measure(system: System, ms: number): Promise<void> {
       process.stdout.write(`  ${await (await findMember(members, "leader")).ask(`snapshot ${STATE_MB}`)}\n`);
   } finally {
     await Promise.all(members.map((member) => member.end()));
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   }
 }
 

@@ -1,5 +1,6 @@
 /**
- * One member of `npm run bench -- --replicas`. Arguments: "replica" or "node", the id, a folder, and the three addresses.
+ * One member of `npm run bench -- --replicas`. Arguments: "replica" or "node", the id, a directory, and the three
+ * addresses.
  *
  * Like the members in peers/, it answers each line of its input: "role" with "leader", "follower" or "none"; and "load N MS" with the commands
  * a second that it completes while it keeps N in flight for MS ms. A replica also answers "snapshot MB" with a sentence about a snapshot of so large a state.
@@ -22,7 +23,7 @@ const COMMAND = new Uint8Array(128).fill(7);
 /** Each takes about 200 bytes in a snapshot. */
 const RECORDS_PER_MB = 5000;
 
-const [kind, idText, folder = "", ...addresses] = process.argv.slice(2);
+const [kind, idText, directory = "", ...addresses] = process.argv.slice(2);
 const id = Number(idText);
 
 interface Member {
@@ -44,7 +45,7 @@ async function startAsReplica(): Promise<Member> {
     },
   });
   const members = Object.fromEntries(addresses.map((address, at) => [at + 1, address]));
-  const { commands, node } = await startReplica(counter, { id, data: folder, members });
+  const { commands, node } = await startReplica(counter, { id, data: directory, members });
   const snapshot = async (megabytes: number) => {
     for (let count = 0; count < megabytes; count++) await commands.grow();
     const [term, began] = [node.term, performance.now()];
@@ -62,8 +63,8 @@ async function startAsNode(): Promise<Member> {
     id,
     members: addresses.map((address, at) => ({ id: at + 1, address })),
     transport: new TcpTransport({ cluster: 1n, id, ...parseAddress(addresses[id - 1] ?? "") }),
-    storage: new WalStorage({ folder }),
-    snapshots: new DiskSnapshotStore({ folder }),
+    storage: new WalStorage({ folder: directory }),
+    snapshots: new DiskSnapshotStore({ folder: directory }),
     timers: new RealTimers(),
     machine: {
       apply: (command) => (bytes[0] = (bytes[0] ?? 0) + command.length),

@@ -11,7 +11,7 @@ import { reasonOf } from "../../../host/base/fs-errors.js";
 import { CLIENT, filesOf, makeCertificates } from "../../../host/cli/certs/certs-folder.js";
 import { LOOPBACK, settlePlan } from "../../../host/cli/cluster/cluster-folder.js";
 import { ClusterRun } from "../../../host/cli/cluster/cluster-run.js";
-import { makeTemporaryFolder, removeTemporary } from "../../../host/cli/process/temporary-folder.js";
+import { makeTemporaryDirectory, removeTemporary } from "../../../host/cli/process/temporary-folder.js";
 import { median } from "../../../sim/mutants/report.js";
 import { BenchError, BUILT, build, expectTools } from "../programs.js";
 
@@ -40,28 +40,28 @@ export async function compareTls(): Promise<string> {
 }
 
 async function measure(): Promise<Pair[]> {
-  const folder = makeTemporaryFolder("bench");
+  const directory = makeTemporaryDirectory("bench");
   try {
-    const certs = join(folder, "certs");
+    const certs = join(directory, "certs");
     makeCertificates(certs, { nodes: NODES, clients: [CLIENT], days: 1 });
-    return await withCluster(join(folder, "plain"), [], (plain) =>
-      withCluster(join(folder, "secure"), ["--certs", certs], (secure) =>
+    return await withCluster(join(directory, "plain"), [], (plain) =>
+      withCluster(join(directory, "secure"), ["--certs", certs], (secure) =>
         runClients({ plain, secure, ...filesOf(certs, CLIENT) }),
       ),
     );
   } finally {
-    removeTemporary(folder);
+    removeTemporary(directory);
   }
 }
 
 /** Runs a cluster while `use` works with the address of its leader. */
 async function withCluster<Result>(
-  folder: string,
+  directory: string,
   flags: readonly string[],
   use: (leader: string) => Promise<Result>,
 ): Promise<Result> {
-  const plan = await settlePlan({ folder, nodes: NODES.length, httpPort: undefined, raftPort: undefined });
-  const run = new ClusterRun({ folder, plan, flags, onLeader: () => undefined });
+  const plan = await settlePlan({ directory, nodes: NODES.length, httpPort: undefined, raftPort: undefined });
+  const run = new ClusterRun({ directory, plan, flags, onLeader: () => undefined });
   try {
     run.start();
     await run.ready();

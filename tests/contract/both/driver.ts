@@ -48,7 +48,7 @@ export interface Offer extends Asked {
   readonly state: "waiting" | "committed" | "refused" | "lost" | "unknown";
   readonly why: string;
   /** What the state machine answered. */
-  readonly answer: string;
+  readonly response: string;
 }
 
 /** A read, a change of members or a transfer that was requested. */
@@ -133,7 +133,7 @@ export function downView(id: number): NodeView {
 export type Settled<T> = { -readonly [Field in keyof T]: T[Field] };
 
 export function newOffer(node: number, term: number): Settled<Offer> {
-  return { node, term, state: "waiting", why: "", answer: "" };
+  return { node, term, state: "waiting", why: "", response: "" };
 }
 export function newRequest(node: number, term: number): Settled<Request> {
   return { node, term, state: "waiting", why: "", seen: [] };
@@ -303,7 +303,7 @@ export abstract class Driver implements ClusterDriver {
     }
   }
 
-  /** Waits for the answer, or until there is a later leader: a removed node may never hear of its own changes. */
+  /** Waits for the response, or until there is a later leader: a removed node may never hear of its own changes. */
   async #settled(what: string, request: Request): Promise<void> {
     await this.until(what, () => request.state !== "waiting" || this.#isOvertaken(request));
   }

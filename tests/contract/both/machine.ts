@@ -6,7 +6,7 @@ import type { SimMachine } from "../../../sim/core-world/machine.js";
 import type { Region } from "../../../sim/engines/core-under-test.js";
 import { Tape, TEXT_RESULTS } from "../../host/session/session-tape.js";
 
-export type Answer = SessionAnswer<string>;
+export type Reply = SessionAnswer<string>;
 
 export class StoryMachine extends SessionMachine<string> {
   readonly #tape: Tape;
@@ -21,36 +21,36 @@ export class StoryMachine extends SessionMachine<string> {
   }
 }
 
-/** The state machine's answer as text. */
-export function describeAnswer(answer: Answer): string {
-  switch (answer.kind) {
+/** The state machine's response as text. */
+export function describeResponse(response: Reply): string {
+  switch (response.kind) {
     case "plain":
-      return answer.result;
+      return response.result;
     case "applied":
-      return answer.replayed ? `${answer.result} again` : answer.result;
+      return response.replayed ? `${response.result} again` : response.result;
     case "refused":
-      return `refused: ${answer.refusal}`;
+      return `refused: ${response.refusal}`;
     default:
-      return `${answer.session}`;
+      return `${response.session}`;
   }
 }
 
-/** The same machine in a simulated node; it also stores its answers. */
+/** The same machine in a simulated node; it also stores its responses. */
 export class HostedMachine implements SimMachine {
   inner = new StoryMachine();
   /** Answers since the last start, by index. */
-  readonly #answers = new Map<number, { readonly term: number; readonly answer: Answer }>();
+  readonly #responses = new Map<number, { readonly term: number; readonly response: Reply }>();
 
   apply(index: number, term: number, memory: Region, offset: number, length: number): void {
     const position: EntryPosition = { index, term };
-    const answer = this.inner.apply(memory.bytes.slice(offset, offset + length), position);
-    this.#answers.set(index, { term, answer });
+    const response = this.inner.apply(memory.bytes.slice(offset, offset + length), position);
+    this.#responses.set(index, { term, response });
   }
 
-  /** The answer to the command of this term at an index; undefined if another one, or none, was applied there. */
-  answer(index: number, term: number): Answer | undefined {
-    const found = this.#answers.get(index);
-    return found?.term === term ? found.answer : undefined;
+  /** The response to the command of this term at an index; undefined if another one, or none, was applied there. */
+  respond(index: number, term: number): Reply | undefined {
+    const found = this.#responses.get(index);
+    return found?.term === term ? found.response : undefined;
   }
 
   save(): Uint8Array {
@@ -58,7 +58,7 @@ export class HostedMachine implements SimMachine {
   }
 
   load(state: Uint8Array): void {
-    this.#answers.clear();
+    this.#responses.clear();
     this.inner = new StoryMachine();
     if (state.length > 0) this.inner.restore(state);
   }

@@ -52,7 +52,7 @@ export const REASONS: readonly Reason[] = [
   {
     name: "the wire",
     why: "It states what is said, not only what comes of it: a transcript, what is under way, what is held back.",
-    words: ["transcript", "underWay", "held"],
+    words: ["transcript", "inFlight", "held"],
   },
   {
     name: "timers",

@@ -18,7 +18,7 @@ import {
   type Request,
   type Settled,
 } from "./driver.js";
-import { type Answer, describeAnswer, StoryMachine } from "./machine.js";
+import { describeResponse, type Reply, StoryMachine } from "./machine.js";
 import { membersOf, type Setting, STORY_CAPACITY, strangersOf } from "./story.js";
 
 /** The limit of a wait, in ms. */
@@ -44,12 +44,12 @@ const STATUS_OF: Readonly<Record<string, string>> = {
 };
 
 export class RealTimeDriver extends Driver {
-  readonly cluster: RealTimeCluster<Answer, StoryMachine>;
+  readonly cluster: RealTimeCluster<Reply, StoryMachine>;
 
-  /** @param folder for the nodes' files; without one they use memory */
-  constructor(transport: TransportName, setting: Setting, folder?: string) {
+  /** @param directory for the nodes' files; without one they use memory */
+  constructor(transport: TransportName, setting: Setting, directory?: string) {
     super();
-    this.cluster = new RealTimeCluster<Answer, StoryMachine>({
+    this.cluster = new RealTimeCluster<Reply, StoryMachine>({
       transport,
       members: membersOf(setting),
       strangers: strangersOf(setting).map(({ id }) => id),
@@ -57,7 +57,7 @@ export class RealTimeDriver extends Driver {
       capacity: { ...STORY_CAPACITY, ...setting.capacity },
       patience: PATIENCE,
       node: { proposalTimeout: PATIENCE, changeTimeout: PATIENCE, transferTimeout: PATIENCE },
-      ...(folder === undefined ? {} : { folder }),
+      ...(directory === undefined ? {} : { folder: directory }),
     });
   }
 
@@ -115,9 +115,9 @@ export class RealTimeDriver extends Driver {
     this.#running(id)
       .propose(bytes)
       .then(
-        (answer) => {
+        (response) => {
           offer.state = "committed";
-          offer.answer = describeAnswer(answer);
+          offer.response = describeResponse(response);
         },
         (error: unknown) => {
           offer.why = statusOf(error);

@@ -12,14 +12,14 @@ export interface StepScenario {
   readonly words: ReadonlySet<string>;
 }
 
-const FOLDER = new URL("../", import.meta.url);
+const DIRECTORY = new URL("../", import.meta.url);
 const ENDING = ".test.ts";
 
-/** The scenarios of all files beside this folder. */
+/** The scenarios of all files beside this directory. */
 export function readScenarios(): StepScenario[] {
-  const files = readdirSync(FOLDER).filter((name) => name.endsWith(ENDING));
+  const files = readdirSync(DIRECTORY).filter((name) => name.endsWith(ENDING));
   return files.sort().flatMap((name) => {
-    const source = readFileSync(new URL(name, FOLDER), "utf8");
+    const source = readFileSync(new URL(name, DIRECTORY), "utf8");
     return scenariosOf(name.slice(0, -ENDING.length), ts.createSourceFile(name, source, ts.ScriptTarget.ES2022, true));
   });
 }

@@ -21,7 +21,7 @@ export interface Setting {
 export interface Story {
   readonly title: string;
   readonly setting: Setting;
-  /** Titles of the scenarios whose outcome it states; they are in the files beside this folder. */
+  /** Titles of the scenarios whose outcome it states; they are in the files beside this directory. */
   readonly states: readonly string[];
   readonly tell: (c: ClusterDriver) => Promise<void>;
 }

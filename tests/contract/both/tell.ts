@@ -28,8 +28,8 @@ export function tellInRealTime(transport: TransportName, memory: Memory): void {
 }
 
 async function tell(story: Story, transport: TransportName, memory: Memory): Promise<void> {
-  const folder = memory === "on disk" ? mkdtempSync(join(tmpdir(), "metalraft-story-")) : undefined;
-  const c = new RealTimeDriver(transport, story.setting, folder);
+  const directory = memory === "on disk" ? mkdtempSync(join(tmpdir(), "metalraft-story-")) : undefined;
+  const c = new RealTimeDriver(transport, story.setting, directory);
   try {
     await c.cluster.start();
     await story.tell(c);
@@ -37,6 +37,6 @@ async function tell(story: Story, transport: TransportName, memory: Memory): Pro
     expect(c.cluster.watch.broken).toEqual([]);
   } finally {
     await c.cluster.stop();
-    if (folder !== undefined) rmSync(folder, { recursive: true, force: true });
+    if (directory !== undefined) rmSync(directory, { recursive: true, force: true });
   }
 }

@@ -24,7 +24,7 @@ import {
   type Request,
   type Settled,
 } from "./driver.js";
-import { describeAnswer, HostedMachine } from "./machine.js";
+import { describeResponse, HostedMachine } from "./machine.js";
 import { membersOf, type Setting, STORY_CAPACITY, strangersOf } from "./story.js";
 
 /** The limit of a wait in steps: some hundred election timeouts. */
@@ -98,7 +98,7 @@ export class TimelessDriver extends Driver {
   mute(from: number, ...to: readonly number[]): void {
     for (const other of to) {
       const link = this.world.network.link(from, other);
-      // Messages under way would have arrived by now, or be lost.
+      // Messages in flight would have arrived by now, or be lost.
       while (link.messages.length > 0) this.world.drop(link, 0);
       if (!link.blocked) this.world.block(link);
     }
@@ -179,12 +179,12 @@ export class TimelessDriver extends Driver {
     while (first.clock < end) await this.step();
   }
 
-  /** One round: all messages under way, or the next timer. */
+  /** One round: all messages in flight, or the next timer. */
   protected async step(): Promise<void> {
     const { world } = this;
-    const underWay = world.network.links.filter(({ messages }) => messages.length > 0);
-    const counts = underWay.map(({ messages }) => messages.length);
-    for (const [i, link] of underWay.entries()) {
+    const inFlight = world.network.links.filter(({ messages }) => messages.length > 0);
+    const counts = inFlight.map(({ messages }) => messages.length);
+    for (const [i, link] of inFlight.entries()) {
       for (let left = Math.min(counts[i] ?? 0, link.messages.length); left > 0; left--) this.#deliver(link);
     }
     for (const node of world.nodes) {
@@ -192,7 +192,7 @@ export class TimelessDriver extends Driver {
       world.keepSnapshot(node);
       world.tellSnapshot(node);
     }
-    if (underWay.length === 0) this.#goOn();
+    if (inFlight.length === 0) this.#goOn();
     this.#look();
   }
 
@@ -252,15 +252,15 @@ export class TimelessDriver extends Driver {
     });
   }
 
-  /** @param isGone says which offers will never get an answer */
+  /** @param isGone says which offers will never get a response */
   #settle(isGone: (waiting: Waiting) => boolean): void {
     this.#waiting = this.#waiting.filter((waiting) => {
       const { index, node, offer, term } = waiting;
-      const answer = this.#machine(node).answer(index, term);
+      const response = this.#machine(node).respond(index, term);
       if (isGone(waiting)) offer.state = "unknown";
-      else if (answer !== undefined) {
+      else if (response !== undefined) {
         offer.state = "committed";
-        offer.answer = describeAnswer(answer);
+        offer.response = describeResponse(response);
       } else if (this.world.node(node).core.state.applied >= index) {
         offer.state = this.world.node(node).core.state.snapshotIndex >= index ? "unknown" : "lost";
       }

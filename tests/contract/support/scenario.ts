@@ -68,7 +68,7 @@ export class Scenario {
   latency = 0;
   /** Bytes of the first message of a link that have arrived. */
   readonly #arrived = new Map<Link, number>();
-  /** When the messages under way arrive, in ms of `live`, by their number. */
+  /** When the messages in flight arrive, in ms of `live`, by their number. */
   readonly #arrivals = new Map<number, number>();
   #lived = 0;
   #lines: string[] = [];
@@ -153,7 +153,7 @@ export class Scenario {
   deliverAll(): void {
     for (let i = 0; i < DELIVERIES; i++) {
       this.#finishWrites();
-      const [oldest] = this.world.network.underWay();
+      const [oldest] = this.world.network.inFlight();
       if (oldest === undefined) return;
       this.deliver(oldest.from, oldest.to);
     }
@@ -165,7 +165,7 @@ export class Scenario {
     for (const node of this.world.nodes) if (node.isUp && node.snapshots.isComplete) this.install(node.id);
   }
 
-  /** Loses all messages under way, or those on one link. */
+  /** Loses all messages in flight, or those on one link. */
   drop(from?: number, to?: number): void {
     for (const link of this.world.network.links) {
       if ((from !== undefined && link.from !== from) || (to !== undefined && link.to !== to)) continue;
@@ -202,7 +202,7 @@ export class Scenario {
   restart(id: number): void {
     this.world.restart(this.node(id));
   }
-  /** A stopped node's disk loses its log from an index on, like a folder that is replaced by an older copy. */
+  /** A stopped node's disk loses its log from an index on, like a directory that is replaced by an older copy. */
   loseLog(id: number, from: number): void {
     this.node(id).disk.rollBack(from);
   }
@@ -246,7 +246,7 @@ export class Scenario {
     this.askConsent(leader, target);
     this.deliverOnly(leader, target, "PRE-VOTE t");
   }
-  /** The same, but the leader's consent is still under way. */
+  /** The same, but the leader's consent is still in flight. */
   askConsent(leader: number, target: number): void {
     this.deliverOnly(leader, target, "TIMEOUT NOW");
     this.deliverOnly(target, leader, "PRE-VOTE?");
@@ -307,10 +307,10 @@ export class Scenario {
     return `${RoleName[role] ?? role} t${term} commit=${commit}${stopped}`;
   }
 
-  /** The messages under way, in the order of sending; optionally those on one link. */
-  underWay(from?: number, to?: number): string[] {
+  /** The messages in flight, in the order of sending; optionally those on one link. */
+  inFlight(from?: number, to?: number): string[] {
     return this.world.network
-      .underWay()
+      .inFlight()
       .filter((envelope) => (from ?? envelope.from) === envelope.from && (to ?? envelope.to) === envelope.to)
       .map(describe);
   }
@@ -354,7 +354,7 @@ export class Scenario {
   /** Delivers the oldest message until a condition is met. Meanwhile, no snapshot is installed. */
   deliverUntil(holds: () => boolean): void {
     for (let i = 0; i < DELIVERIES && !holds(); i++) {
-      const [oldest] = this.world.network.underWay();
+      const [oldest] = this.world.network.inFlight();
       if (oldest === undefined) break;
       this.deliver(oldest.from, oldest.to);
     }
@@ -371,8 +371,8 @@ export class Scenario {
 
   /** The position of the oldest message on a link whose line contains a text. */
   #find(from: number, to: number, part: string): number {
-    const position = this.underWay(from, to).findIndex((line) => line.includes(part));
-    if (position < 0) throw new Error(`no ${part} is under way from ${from} to ${to}: ${this.underWay(from, to)}`);
+    const position = this.inFlight(from, to).findIndex((line) => line.includes(part));
+    if (position < 0) throw new Error(`no ${part} is under way from ${from} to ${to}: ${this.inFlight(from, to)}`);
     return position;
   }
 
@@ -384,7 +384,7 @@ export class Scenario {
   /** Delivers everything between some nodes until nothing is left there. */
   deliverAmong(...ids: readonly number[]): void {
     for (let i = 0; i < DELIVERIES; i++) {
-      const next = this.world.network.underWay().find(({ from, to }) => ids.includes(from) && ids.includes(to));
+      const next = this.world.network.inFlight().find(({ from, to }) => ids.includes(from) && ids.includes(to));
       if (next === undefined) return;
       this.deliver(next.from, next.to);
     }

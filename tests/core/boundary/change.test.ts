@@ -75,7 +75,7 @@ describe("a change of membership", () => {
 
   it("is refused while the window is full of entries that are not durable", () => {
     const node = leader({ plan: { windowEntries: 16 } });
-    node.effects.answer = StorageAnswer.TAKEN;
+    node.effects.response = StorageAnswer.TAKEN;
     while (node.node.propose(new Uint8Array(0)) === OK) node.flush();
     expect(node.refusal(() => node.node.reconfigure(FOUR))).toBe(BUSY);
     expect(node.node.members).toBe(3);

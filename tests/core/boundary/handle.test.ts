@@ -154,7 +154,7 @@ describe("from inside an import", () => {
   });
 });
 
-/** Imports whose answer can stop a node, with the answers that do, and the status code that says so. */
+/** Imports whose response can stop a node, with the responses that do, and the status code that says so. */
 const FAILURES: readonly (readonly [ImportName, readonly number[], number])[] = [
   ["hardState", [-1, -7, -(2 ** 31)], STORAGE_FAILED],
   ["truncate", [-1, -7, -(2 ** 31)], STORAGE_FAILED],
@@ -164,17 +164,19 @@ const FAILURES: readonly (readonly [ImportName, readonly number[], number])[] = 
   ["readSnapshot", [-2, -7, -(2 ** 31)], STORAGE_FAILED],
   ["apply", [1, -1, -(2 ** 31)], MACHINE_FAILED],
 ];
-const CASES = FAILURES.flatMap(([name, answers, reason]) => answers.map((answer) => ({ name, answer, reason })));
+const CASES = FAILURES.flatMap(([name, responses, reason]) =>
+  responses.map((response) => ({ name, response, reason })),
+);
 
-function failing(instance: CoreInstance, name: ImportName, answer: number): TestNode {
+function failing(instance: CoreInstance, name: ImportName, response: number): TestNode {
   const node = SCENARIOS[name](instance);
-  Object.defineProperty(node.effects, name, { value: () => answer });
+  Object.defineProperty(node.effects, name, { value: () => response });
   return node;
 }
 
-describe.each(CASES)("a node that stopped because $name answered $answer", ({ name, answer, reason }) => {
+describe.each(CASES)("a node that stopped because $name answered $answer", ({ name, response, reason }) => {
   it("says so, tells the observer last, and sends nothing that relied on it", () => {
-    const node = failing(newInstance(), name, answer);
+    const node = failing(newInstance(), name, response);
     node.node.observe(1 << EventKind.STOPPED);
     expect(statusName(node.node.flush(node.now))).toBe(statusName(reason));
     expect(node.node.failure).toBe(reason);
@@ -185,13 +187,13 @@ describe.each(CASES)("a node that stopped because $name answered $answer", ({ na
   });
 
   it.each([...Object.entries(RESTORES), ...Object.entries(INPUTS)])("refuses %s for good", (_, call) => {
-    const node = failing(newInstance(), name, answer);
+    const node = failing(newInstance(), name, response);
     node.node.flush(node.now);
     expect(node.refusal(() => call(node.node.instance.exports, node.handle))).toBe(STOPPED);
   });
 
   it("still tells its status and its invariants", () => {
-    const node = failing(newInstance(), name, answer);
+    const node = failing(newInstance(), name, response);
     node.node.flush(node.now);
     expect(node.node.instance.exports.status(node.handle)).toBe(STOPPED);
     expect(node.node.brokenInvariant()).toBe(0);

@@ -121,7 +121,7 @@ describe("a report of durability", () => {
     const node = new TestNode();
     node.append({}, {}, [noop(1)]);
     node.flush();
-    node.effects.answer = 0;
+    node.effects.response = 0;
     node.append({}, { prevIndex: 1, prevTerm: 1 }, [entry(1, "two")]);
     node.flush();
     node.append({}, { prevIndex: 2, prevTerm: 1 }, [entry(1, "three")]);

@@ -1,6 +1,6 @@
 /**
  * Messages that are refused, each for one reason: every case is a message that is taken, with one thing changed. A
- * refusal leaves the node as it was; the observer hears of it.
+ * rejection leaves the node as it was; the observer hears of it.
  */
 
 import { describe, expect, it } from "vitest";

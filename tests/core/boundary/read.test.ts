@@ -158,7 +158,7 @@ describe("a lease", () => {
 
 describe("a follower", () => {
   const flagsOf = (message: Uint8Array) => new DataView(message.buffer).getUint32(4, true);
-  const answer = (node: TestNode, ticket: number, index: number) =>
+  const respond = (node: TestNode, ticket: number, index: number) =>
     node.receive(node.message(MessageKind.READ_REPLY, {}, { ticket, index }));
 
   it.each([
@@ -181,7 +181,7 @@ describe("a follower", () => {
     const first = node.node.readTicket;
     node.node.read(node.now, INDEX);
     expect(node.sent()).toEqual([]);
-    expect(answer(node, first, 1)).toBe(OK);
+    expect(respond(node, first, 1)).toBe(OK);
     const effects = node.flush();
     expect(effects.map(({ kind }) => kind)).toEqual(["send", "reads"]);
     expect(effects).toContainEqual({ kind: "reads", ticket: first, index: 1, answered: true });
@@ -201,7 +201,7 @@ describe("a follower", () => {
     node.node.read(node.now, INDEX);
     const ticket = node.node.readTicket;
     node.flush();
-    answer(node, ticket, 2);
+    respond(node, ticket, 2);
     expect(told(node)).toEqual([]);
     node.append({}, { prevIndex: 1, prevTerm: 1, commit: 2 }, [entry(1, "two")]);
     expect(node.flush().map(({ kind }) => kind)).toEqual(["append", "send", "apply", "reads"]);

@@ -371,7 +371,7 @@ describe("a node restored with a snapshot", () => {
 describe("compaction", () => {
   it("that storage refuses stops the node before it sends anything", () => {
     const node = SCENARIOS.compact(new TestNode().node.instance);
-    node.effects.answer = StorageAnswer.FAILED;
+    node.effects.response = StorageAnswer.FAILED;
     expect(node.node.flush(node.now)).toBe(StatusCode.STORAGE_FAILED);
     expect(node.effects.take().map(({ kind }) => kind)).toEqual(["compact"]);
   });

@@ -44,7 +44,7 @@ type Input =
   /** What came in is complete, or lost. */
   | { readonly kind: "incoming"; readonly lost: boolean }
   | { readonly kind: "observe"; readonly mask: number }
-  | { readonly kind: "flush"; readonly answer: number };
+  | { readonly kind: "flush"; readonly response: number };
 
 const { VOTER, OUTGOING, LEARNER, WITNESS, PROMOTE } = MemberRole;
 const { JOINT, AUTO_LEAVE } = ConfigurationFlag;
@@ -94,7 +94,7 @@ const inputArbitrary: fc.Arbitrary<Input> = fc.oneof(
   fc.record({ kind: fc.constant("observe" as const), mask: fc.constantFrom(0, 0xffffffff) }),
   fc.record({
     kind: fc.constant("flush" as const),
-    answer: fc.constantFrom(StorageAnswer.TAKEN, StorageAnswer.DURABLE),
+    response: fc.constantFrom(StorageAnswer.TAKEN, StorageAnswer.DURABLE),
   }),
 );
 
@@ -113,7 +113,7 @@ const {
 } = StatusCode;
 
 /** What each input may answer, and some input of the run does. Messages are those of correct nodes, but of other clusters and to other nodes. */
-const ANSWERS: Readonly<Record<Input["kind"], readonly number[]>> = {
+const RESPONSES: Readonly<Record<Input["kind"], readonly number[]>> = {
   receive: [OK, STALE, CONTRADICTION, FOREIGN],
   timer: [OK, BAD_ARGUMENT],
   time: [OK],
@@ -129,7 +129,7 @@ const ANSWERS: Readonly<Record<Input["kind"], readonly number[]>> = {
   flush: [OK],
 };
 /** What an input may answer besides. */
-const RARELY: Partial<typeof ANSWERS> = { reconfigure: [BUSY, NO_VOTER, NO_QUORUM], flush: [MORE] };
+const RARELY: Partial<typeof RESPONSES> = { reconfigure: [BUSY, NO_VOTER, NO_QUORUM], flush: [MORE] };
 
 const ONE = encodeConfiguration([{ id: 2 }, { id: 3 }, { id: 5 }]);
 const instance = newInstance();
@@ -191,7 +191,7 @@ class Run {
         this.observed = input.mask !== 0;
         return OK;
       case "flush":
-        return this.fork.flush(this.now, input.answer);
+        return this.fork.flush(this.now, input.response);
     }
   }
 
@@ -214,14 +214,14 @@ class Run {
   }
 
   /** Takes an input and checks what must hold then. False once the node has stopped. */
-  step(input: Input, answers: Map<string, number>): boolean {
+  step(input: Input, responses: Map<string, number>): boolean {
     const { node } = this.fork;
     const { term, vote, commit, applied } = node;
     const status = this.fork.watch(() => this.take(input), this.observed);
     if (node.failure === StatusCode.WINDOW_TOO_SMALL) return false;
-    const answer = `${input.kind} ${status}`;
-    answers.set(answer, (answers.get(answer) ?? 0) + 1);
-    if (!ANSWERS[input.kind].includes(status) && !RARELY[input.kind]?.includes(status)) {
+    const response = `${input.kind} ${status}`;
+    responses.set(response, (responses.get(response) ?? 0) + 1);
+    if (!RESPONSES[input.kind].includes(status) && !RARELY[input.kind]?.includes(status)) {
       throw new Error(`${input.kind} answers ${statusName(status)}`);
     }
     if (node.term < term) throw new Error(`the term falls from ${term} to ${node.term}`);
@@ -237,22 +237,22 @@ describe("a sequence of inputs", () => {
     () => {
       const inputs = fc.array(inputArbitrary, { minLength: 1, maxLength: 30 });
       let taken = 0;
-      const answers = new Map<string, number>();
+      const responses = new Map<string, number>();
       fc.assert(
         fc.property(fc.nat(0xffff), inputs, (number, sequence) => {
           const state = pick(states, number);
           const run = new Run(pick(forks, state.shape), state);
           for (const input of sequence) {
             taken++;
-            if (!run.step(input, answers)) return;
+            if (!run.step(input, responses)) return;
           }
         }),
         { seed: SEED, numRuns: RUNS },
       );
       expect(taken).toBeGreaterThan(5 * RUNS);
-      // The inputs reach what they are meant for: each answer there is to each comes.
-      const expected = Object.entries(ANSWERS).flatMap(([kind, all]) => all.map((status) => `${kind} ${status}`));
-      expect([...answers.keys()]).toEqual(expect.arrayContaining(expected));
+      // The inputs reach what they are meant for: each response there is to each comes.
+      const expected = Object.entries(RESPONSES).flatMap(([kind, all]) => all.map((status) => `${kind} ${status}`));
+      expect([...responses.keys()]).toEqual(expect.arrayContaining(expected));
     },
     TIMEOUT,
   );

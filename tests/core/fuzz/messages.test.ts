@@ -155,11 +155,11 @@ describe("the receive path", () => {
         { seed: SEED, numRuns: RUNS },
       );
       expect(tally.mutated).toBeGreaterThanOrEqual(DELIVERIES);
-      // The mutations reach what they are meant for: much is taken, and every reason for a refusal occurs.
+      // The mutations reach what they are meant for: much is taken, and every reason for a rejection occurs.
       expect(tally.of(StatusCode.OK)).toBeGreaterThan(DELIVERIES / 10);
       expect(tally.of(StatusCode.STALE)).toBeGreaterThan(DELIVERIES / 10);
-      for (const refusal of ["MALFORMED", "BAD_VERSION", "FOREIGN", "OVERSIZED", "CONTRADICTION"] as const) {
-        expect(tally.of(StatusCode[refusal]), refusal).toBeGreaterThan(0);
+      for (const error of ["MALFORMED", "BAD_VERSION", "FOREIGN", "OVERSIZED", "CONTRADICTION"] as const) {
+        expect(tally.of(StatusCode[error]), error).toBeGreaterThan(0);
       }
     },
     TIMEOUT,

@@ -24,7 +24,7 @@ test("a new cluster has what the old one had, and a file or a folder that cannot
   await cluster.start(1);
   await cluster.voters();
   for (let n = 0; n < KEYS; n++) expect(await ask(cluster, "PUT", `key-${n}`, `${n}${LARGE}`)).toMatch(/^200/);
-  const file = join(cluster.folder, "monday.backup");
+  const file = join(cluster.directory, "monday.backup");
   // Somebody else's.
   writeFileSync(`${file}.new`, "stays");
   const saved = await cluster.done<{ bytes: number; index: number }>("backup", file);
@@ -35,12 +35,12 @@ test("a new cluster has what the old one had, and a file or a folder that cannot
     stderr: expect.stringContaining("is there already"),
   });
   if (process.platform !== "win32") {
-    const cut = ["backup", join(cluster.folder, "no-room"), "--node", `${HOST}:${cluster.port(1)}`];
+    const cut = ["backup", join(cluster.directory, "no-room"), "--node", `${HOST}:${cluster.port(1)}`];
     expect(await runCli(cut, { fileBlocks: 64 })).toMatchObject({
       code: 1,
       stderr: expect.stringMatching(/no-room.*Raise the limit on the size of files \(ulimit -f\), then try again\.$/m),
     });
-    expect(readdirSync(cluster.folder).filter((name) => name.startsWith("no-room"))).toEqual([]);
+    expect(readdirSync(cluster.directory).filter((name) => name.startsWith("no-room"))).toEqual([]);
   }
   expect(await ask(cluster, "PUT", "key-0", "after the backup")).toMatch(/^200/);
   await cluster.end(1, "SIGKILL");
@@ -52,13 +52,13 @@ test("a new cluster has what the old one had, and a file or a folder that cannot
   const bytes = readFileSync(file);
   const damaged = Buffer.from(bytes);
   damaged.writeUInt8(damaged.readUInt8(bytes.length >> 1) ^ 1, bytes.length >> 1);
-  const data = join(cluster.folder, "new");
+  const data = join(cluster.directory, "new");
   for (const [name, content, message] of [
     ["damaged", damaged, /damaged is damaged at byte \d+: the checksum of a block is wrong\. Nothing was written/],
     ["cut", bytes.subarray(0, bytes.length - 1), /cut is damaged at byte \d+: it has \d+ bytes but should have/],
     ["text", Buffer.from("{}\n"), /text is damaged at byte 3: it ends inside its header/],
   ] as const) {
-    const bad = join(cluster.folder, name);
+    const bad = join(cluster.directory, name);
     writeFileSync(bad, content);
     expect(await restore(bad, data)).toMatchObject({ code: 1, stderr: expect.stringMatching(message) });
     expect(existsSync(data)).toBe(false);
@@ -82,7 +82,7 @@ test("a new cluster has what the old one had, and a file or a folder that cannot
 
 test("a folder whose restoration was interrupted is not started", async () => {
   const cluster = new GrowingCluster();
-  const data = cluster.folder;
+  const data = cluster.directory;
   writeFileSync(join(data, "node.json"), '{"unfinished": "metalraft restore"}\n');
   const { code, stderr } = await runCli(["serve", "--data", data]);
   expect(stderr).toContain("is what an interrupted metalraft restore left: empty the folder");

@@ -1,4 +1,4 @@
-/** `metalraft recover` on the folders of real nodes, after a majority is lost. */
+/** `metalraft recover` on the directories of real nodes, after a majority is lost. */
 
 import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -46,10 +46,10 @@ function damage(file: string): void {
   writeFileSync(file, bytes);
 }
 
-/** The files of a folder with their bytes, but for locks. */
-function contents(folder: string): Map<string, string> {
-  const names = readdirSync(folder).filter((name) => !name.startsWith("lock."));
-  return new Map(names.map((name) => [name, readFileSync(join(folder, name)).toString("base64")]));
+/** The files of a directory with their bytes, but for locks. */
+function contents(directory: string): Map<string, string> {
+  const names = readdirSync(directory).filter((name) => !name.startsWith("lock."));
+  return new Map(names.map((name) => [name, readFileSync(join(directory, name)).toString("base64")]));
 }
 
 describe.each([
@@ -74,7 +74,7 @@ describe.each([
     // Whatever terms the lost nodes went through, they are below this one.
     expect(report.configuration.term).toBe(report.term + 1_000_000);
 
-    // The folder says all that is needed.
+    // The directory says all that is needed.
     cluster.startAgain(1);
     expect(await cluster.voters()).toEqual([1]);
     for (let n = 0; n < KEYS; n++) expect(await get(cluster, 1, `key/${n}`)).toBe(`value ${n}`);
@@ -131,10 +131,16 @@ describe("recovery is refused, and changes nothing", () => {
 
   test("for what is no folder of a node, or not of this one", async () => {
     const cluster = await lostCluster([]);
-    const absent = await runCli(["recover", "--data", join(cluster.folder, "absent"), "--members", cluster.member(1)]);
+    const absent = await runCli([
+      "recover",
+      "--data",
+      join(cluster.directory, "absent"),
+      "--members",
+      cluster.member(1),
+    ]);
     expect(absent).toMatchObject({ code: 1, stderr: expect.stringContaining("is not a folder") });
-    expect(existsSync(join(cluster.folder, "absent"))).toBe(false);
-    const empty = await runCli(["recover", "--data", cluster.folder, "--members", cluster.member(1)]);
+    expect(existsSync(join(cluster.directory, "absent"))).toBe(false);
+    const empty = await runCli(["recover", "--data", cluster.directory, "--members", cluster.member(1)]);
     expect(empty).toMatchObject({ code: 1, stderr: expect.stringContaining("contains no log") });
     const stranger = await runCli(["recover", "--data", cluster.data(1), "--members", cluster.member(2), "--yes"]);
     expect(stranger).toMatchObject({ code: 1, stderr: expect.stringContaining("--members lacks node 1") });
@@ -144,12 +150,12 @@ describe("recovery is refused, and changes nothing", () => {
 
   test("when there is a copy from an earlier time under the same name", async () => {
     const cluster = await lostCluster([]);
-    const saved = join(cluster.folder, "saved");
+    const saved = join(cluster.directory, "saved");
     cpSync(cluster.data(1), saved, { recursive: true });
     const first = await recover(cluster, "--yes", "--json");
     const { backup } = JSON.parse(first.stdout);
     expect(backup).toMatch(/node-1\.backup-\d+-\d+$/);
-    // The human has second thoughts, puts the folder back and tries again.
+    // The human has second thoughts, puts the directory back and tries again.
     rmSync(cluster.data(1), { recursive: true });
     cpSync(saved, cluster.data(1), { recursive: true });
     const { code, stderr } = await recover(cluster, "--yes");

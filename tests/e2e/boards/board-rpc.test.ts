@@ -17,7 +17,7 @@ import {
 } from "../../../host/transport/udp/rpc-format.js";
 import { decodeDatagram, encodeDatagram } from "../../../host/transport/udp/udp-frame.js";
 import { Board, boardIsBuilt } from "../../support/processes/board.js";
-import { eventually, temporaryFolder } from "../../support/processes/harness.js";
+import { eventually, temporaryDirectory } from "../../support/processes/harness.js";
 import { freePorts } from "../../support/processes/ports.js";
 
 const CLUSTER = 77n;
@@ -36,15 +36,15 @@ class Lone {
   ) {
     socket.on("message", (datagram) => {
       const message = decodeDatagram(datagram, 2000);
-      const answer = typeof message === "string" ? undefined : decodeResponse(message);
-      if (answer !== undefined) this.answers.push(answer);
+      const response = typeof message === "string" ? undefined : decodeResponse(message);
+      if (response !== undefined) this.answers.push(response);
     });
   }
 
   /** A cluster of one board, which leads, and a socket to ask it from. */
   static async start(): Promise<Lone> {
     const [port = 0] = await freePorts(1);
-    const flash = join(temporaryFolder(), "1.flash");
+    const flash = join(temporaryDirectory(), "1.flash");
     const board = new Board({ id: 1, cluster: CLUSTER, port, flash, members: `1=${HOST}:${port}` });
     await board.start();
     const socket = createSocket("udp4");
@@ -86,7 +86,7 @@ class Lone {
     const { lane = 0, number = 1 } = fields;
     const count = this.answers.length;
     this.ask(fields);
-    const isIts = (answer: RpcResponse) => answer.lane === lane && answer.number === number;
+    const isIts = (response: RpcResponse) => response.lane === lane && response.number === number;
     return await eventually("an answer", () => this.answers.slice(count).find(isIts));
   }
 
@@ -223,8 +223,8 @@ describe.skipIf(!boardIsBuilt)("an ask", () => {
 
   it("tells how the board is, whoever leads", async () => {
     const lone = await Lone.start();
-    const answer = await lone.asked({ kind: RpcKind.STATUS, term: 0, payload: new Uint8Array(0) });
-    expect(JSON.parse(new TextDecoder().decode(answer.payload))).toEqual(await lone.board.status());
+    const response = await lone.asked({ kind: RpcKind.STATUS, term: 0, payload: new Uint8Array(0) });
+    expect(JSON.parse(new TextDecoder().decode(response.payload))).toEqual(await lone.board.status());
   });
 
   it("that is none is passed over", async () => {

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { encodeDatagram } from "../../../host/transport/udp/udp-frame.js";
 import { BOARD, Board, type BoardOptions, boardIsBuilt } from "../../support/processes/board.js";
-import { eventually, temporaryFolder } from "../../support/processes/harness.js";
+import { eventually, temporaryDirectory } from "../../support/processes/harness.js";
 import { freePorts } from "../../support/processes/ports.js";
 
 const HOST = "127.0.0.1";
@@ -54,7 +54,7 @@ describe.skipIf(!boardIsBuilt)("a firmware node", () => {
     expect(run("extra")).toEqual({ status: 2, text: expect.stringContaining('unknown option "extra"') });
     expect(run("--members", "1=a:1,1=b:1").text).toContain('--members has "1=b:1": its id is there twice');
     expect(run("--members", "1=a").text).toContain('--members has "1=a": its address must be HOST:PORT');
-    const started = ["--id", "1", "--cluster", "0x5", "--flash", join(temporaryFolder(), "flash"), "--listen"];
+    const started = ["--id", "1", "--cluster", "0x5", "--flash", join(temporaryDirectory(), "flash"), "--listen"];
     expect(run(...started, `${HOST}:0`).status).toBe(0);
     expect(run(...started, `${HOST}:70000`)).toEqual({
       status: 1,
@@ -74,7 +74,7 @@ describe.skipIf(!boardIsBuilt)("a firmware node", () => {
 
   it("says for how many members it is built", async () => {
     const [port = 0] = await freePorts(1);
-    const flash = join(temporaryFolder(), "flash");
+    const flash = join(temporaryDirectory(), "flash");
     const members = [1, 2, 3, 4, 5, 6].map((id) => `${id}=${HOST}:${port + id - 1}`);
     const args = argumentsOf({ id: 1, cluster: 5n, port, flash });
     expect(run(...args, "--members", members.join())).toEqual({
@@ -85,7 +85,7 @@ describe.skipIf(!boardIsBuilt)("a firmware node", () => {
   });
 
   it("starts only from flash that is its own, and from any once that is formatted", async () => {
-    const flash = join(temporaryFolder(), "flash");
+    const flash = join(temporaryDirectory(), "flash");
     const options = await alone(flash);
     writeFileSync(flash, randomFillSync(new Uint8Array(64 * 4096)));
     const refused = run(...argumentsOf(options));
@@ -113,7 +113,7 @@ describe.skipIf(!boardIsBuilt)("a firmware node", () => {
   });
 
   it("tells damage, and does not start from it", async () => {
-    const flash = join(temporaryFolder(), "flash");
+    const flash = join(temporaryDirectory(), "flash");
     const options = await alone(flash);
     const board = await leading(options);
     for (let i = 0; i < 5; i++) await board.ask(`put key${i} value`);
@@ -127,7 +127,7 @@ describe.skipIf(!boardIsBuilt)("a firmware node", () => {
   });
 
   it("serves through a flood of strange datagrams, and tells of it now and then", async () => {
-    const options = await alone(join(temporaryFolder(), "flash"));
+    const options = await alone(join(temporaryDirectory(), "flash"));
     const board = await leading(options);
     const socket = createSocket("udp4");
     onTestFinished(() => new Promise((resolve) => socket.close(() => resolve())));
@@ -150,10 +150,10 @@ describe.skipIf(!boardIsBuilt)("a firmware node", () => {
 
   it("keeps the members that it began with: others given later make no other cluster", async () => {
     const [first = 0, second = 0] = await freePorts(2);
-    const folder = temporaryFolder();
+    const directory = temporaryDirectory();
     const members = `1=${HOST}:${first},2=${HOST}:${second}`;
-    const one = { id: 1, cluster: 5n, port: first, flash: join(folder, "1") };
-    const two = { id: 2, cluster: 5n, port: second, flash: join(folder, "2") };
+    const one = { id: 1, cluster: 5n, port: first, flash: join(directory, "1") };
+    const two = { id: 2, cluster: 5n, port: second, flash: join(directory, "2") };
     const asked = async (options: BoardOptions) => {
       const board = new Board(options);
       await board.start();
@@ -181,12 +181,12 @@ describe.skipIf(!boardIsBuilt)("a firmware node", () => {
   });
 
   it("changes no member whose id or address was not what was typed", async () => {
-    const options = await alone(join(temporaryFolder(), "flash"));
+    const options = await alone(join(temporaryDirectory(), "flash"));
     const board = await leading(options);
     const id = "refused: an id is a number from 1 to 4294967295";
     const address = "refused: an address is HOST:PORT, that of a server HOST:PORT,http=HOST:PORT";
     expect(await board.ask(`learner 2 ${HOST}:9,http=${HOST}:10 `)).toBe("ok");
-    for (const [line, answer] of [
+    for (const [line, response] of [
       ["remove 4294967298", id],
       ["remove 2x", id],
       ["remove 2 1", id],
@@ -200,7 +200,7 @@ describe.skipIf(!boardIsBuilt)("a firmware node", () => {
       ["add 3 127.0.0.1:9 4", address],
       ["add 3 127.0.0.1:9,board", address],
     ] as const) {
-      expect(await board.ask(line), line).toBe(answer);
+      expect(await board.ask(line), line).toBe(response);
     }
     expect(await board.ask("members")).toBe(`1 voter ${HOST}:${options.port}, 2 learner ${HOST}:9,http=${HOST}:10`);
     expect(await board.ask(`learner 2 ${HOST}:9`)).toBe(
@@ -212,7 +212,7 @@ describe.skipIf(!boardIsBuilt)("a firmware node", () => {
   });
 
   it("shows a value whole, whatever a line can set", async () => {
-    const board = await leading(await alone(join(temporaryFolder(), "flash")));
+    const board = await leading(await alone(join(temporaryDirectory(), "flash")));
     const value = "v".repeat(500);
     expect(await board.ask(`put v ${value}`)).toMatch(/^ok/);
     expect(await board.ask("get v")).toMatch(new RegExp(`^value \\d+ ${value}$`));
@@ -225,11 +225,11 @@ describe.skipIf(!boardIsBuilt)("a firmware node", () => {
   });
 
   it("refuses what does not fit, and goes on", async () => {
-    const board = await leading(await alone(join(temporaryFolder(), "flash")));
+    const board = await leading(await alone(join(temporaryDirectory(), "flash")));
     const value = "v".repeat(400);
-    const answers: string[] = [];
-    for (let i = 0; i < 12; i++) answers.push(await board.ask(`put k${i} ${value}`));
-    expect(answers.at(-1)).toBe("refused: the store is full");
+    const responses: string[] = [];
+    for (let i = 0; i < 12; i++) responses.push(await board.ask(`put k${i} ${value}`));
+    expect(responses.at(-1)).toBe("refused: the store is full");
     expect(await board.ask("delete k0")).toMatch(/^ok/);
     expect(await board.ask(`put k12 ${value}`)).toMatch(/^ok/);
     expect(await board.ask("get k0")).toBe("none");

@@ -8,7 +8,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { whyNoBoards } from "../../../host/cli/boards/emulated-board.js";
-import { CliProcess, eventually, temporaryFolder } from "../../support/processes/harness.js";
+import { CliProcess, eventually, temporaryDirectory } from "../../support/processes/harness.js";
 import { HOST } from "../../support/processes/http-client.js";
 import { Kept } from "../../support/processes/kept.js";
 import { MixedCluster, Registers } from "../../support/processes/mixed.js";
@@ -63,8 +63,8 @@ it.skipIf(!canRun)(
   async () => {
     const http = await freePort();
     const url = `http://${HOST}:${http}/v1/kv/greeting`;
-    const args = ["boards", "--data", temporaryFolder(), "--http-port", String(http)];
-    const datagramKey = join(temporaryFolder(), "datagrams.key");
+    const args = ["boards", "--data", temporaryDirectory(), "--http-port", String(http)];
+    const datagramKey = join(temporaryDirectory(), "datagrams.key");
     writeFileSync(datagramKey, randomBytes(32).toString("hex"));
     const start = async (...more: string[]) => {
       const command = new CliProcess([...args, ...more], { input: true });

@@ -21,7 +21,7 @@ import { HttpServer } from "../../../host/server/http-server.js";
 import { emptyStats } from "../../../host/transport/tcp/context.js";
 import { UdpTransport } from "../../../host/transport/udp/udp.js";
 import { Board, type BoardStatus, boardIsBuilt } from "../../support/processes/board.js";
-import { temporaryFolder } from "../../support/processes/harness.js";
+import { temporaryDirectory } from "../../support/processes/harness.js";
 import { freePorts } from "../../support/processes/ports.js";
 
 const CLUSTER = 77n;
@@ -137,7 +137,7 @@ class MixedCluster {
   readonly acknowledged = new Map<string, string>();
   /** Of as many members as a plan holds, whether they are started or not. */
   readonly rows: readonly Row[];
-  readonly #folder = temporaryFolder();
+  readonly #directory = temporaryDirectory();
 
   private constructor(ports: readonly number[]) {
     this.rows = ports.map((port, i) => ({ id: i + 1, address: `${HOST}:${port}` }));
@@ -156,7 +156,7 @@ class MixedCluster {
 
   board({ address, id }: Row, members: readonly Row[]): Board {
     const text = members.map((row) => `${row.id}=${row.address}`).join(",");
-    const flash = join(this.#folder, `${id}.flash`);
+    const flash = join(this.#directory, `${id}.flash`);
     const port = Number(address.split(":")[1]);
     return new Board({ id, cluster: CLUSTER, port, flash, ...(text === "" ? {} : { members: text }) });
   }
@@ -185,8 +185,8 @@ class MixedCluster {
   /** Writes until it is acknowledged. */
   async put(key: string, value: string): Promise<void> {
     for (;;) {
-      const answer = await (await this.leader()).ask(`put ${key} ${value}`);
-      if (answer.startsWith("ok")) break;
+      const response = await (await this.leader()).ask(`put ${key} ${value}`);
+      if (response.startsWith("ok")) break;
       await pause();
     }
     this.acknowledged.set(key, value);
@@ -300,8 +300,8 @@ describe.skipIf(!boardIsBuilt)("a Node process and two firmware nodes", () => {
     const url = `http://${HOST}:${service.port}/v1`;
     for (const [key, value] of cluster.acknowledged) {
       // Linearizable: the learner asks the board that leads.
-      const answer = await fetch(`${url}/kv/${key}`);
-      expect([answer.status, await answer.text()]).toEqual([200, value]);
+      const response = await fetch(`${url}/kv/${key}`);
+      expect([response.status, await response.text()]).toEqual([200, value]);
     }
     const status = (await (await fetch(`${url}/status`)).json()) as { leader: number };
     expect([1, 2, 3]).toContain(status.leader);

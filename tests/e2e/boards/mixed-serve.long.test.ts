@@ -8,7 +8,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { boardIsBuilt } from "../../support/processes/board.js";
-import { eventually, runCli, type Status, temporaryFolder } from "../../support/processes/harness.js";
+import { eventually, runCli, type Status, temporaryDirectory } from "../../support/processes/harness.js";
 import { HOST } from "../../support/processes/http-client.js";
 import { Kept } from "../../support/processes/kept.js";
 import { MixedCluster, Registers } from "../../support/processes/mixed.js";
@@ -212,7 +212,7 @@ describe("serve --transport udp", () => {
     await new Promise<void>((resolve) => socket.bind(taken, HOST, resolve));
     onTestFinished(() => new Promise<void>((resolve) => socket.close(() => resolve())));
     const member = `1=${HOST}:${taken},http=${HOST}:${await freePort()}`;
-    const data = join(temporaryFolder(), "data");
+    const data = join(temporaryDirectory(), "data");
     const args = ["serve", "--id", "1", "--cluster", "0x1", "--data", data, "--transport", "udp", "--member", member];
     const { code, stderr } = await runCli(args);
     expect([code, stderr]).toEqual([
@@ -226,7 +226,7 @@ describe("serve --transport udp", () => {
     await cluster.start(1, { first: [1] });
     await cluster.leader([1]);
     await cluster.end(1, "SIGTERM");
-    const args = ["serve", "--id", "1", "--cluster", "0x4d", "--data", join(cluster.folder, "server-1")];
+    const args = ["serve", "--id", "1", "--cluster", "0x4d", "--data", join(cluster.directory, "server-1")];
     const { code, stderr } = await runCli([...args, "--transport", "tcp", "--member", cluster.member(1)]);
     expect([code, stderr]).toEqual([
       1,
@@ -247,7 +247,7 @@ describe.skipIf(!boardIsBuilt)("a server whose datagrams are too small for the b
       await cluster.run("transfer", "2");
       await cluster.onConsole([2, 3], `put k ${"x".repeat(450)}`);
       await eventually("a word about it", () => {
-        const log = readFileSync(join(cluster.folder, "1.log"), "utf8");
+        const log = readFileSync(join(cluster.directory, "1.log"), "utf8");
         return /its message has \d+ bytes, but the limit is 504: set the same maxMessage/.test(log) ? true : undefined;
       });
     },

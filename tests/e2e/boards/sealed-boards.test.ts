@@ -5,7 +5,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { Board, boardIsBuilt } from "../../support/processes/board.js";
-import { eventually, temporaryFolder } from "../../support/processes/harness.js";
+import { eventually, temporaryDirectory } from "../../support/processes/harness.js";
 import { Kept } from "../../support/processes/kept.js";
 import { MixedCluster } from "../../support/processes/mixed.js";
 import { freePorts } from "../../support/processes/ports.js";
@@ -18,7 +18,7 @@ describe.skipIf(!boardIsBuilt)("with a key for datagrams", () => {
   it(
     "a server and two boards agree, also after restarts and with a new key",
     async () => {
-      const datagramKey = join(temporaryFolder(), "datagrams.key");
+      const datagramKey = join(temporaryDirectory(), "datagrams.key");
       const [old, next] = [newKey(), newKey()];
       writeFileSync(datagramKey, `${old}\n`);
       const cluster = await MixedCluster.plan("server", "board", "board");
@@ -43,17 +43,17 @@ describe.skipIf(!boardIsBuilt)("with a key for datagrams", () => {
   it(
     "a board without it is not heard, unless the others are told to",
     async () => {
-      const folder = temporaryFolder();
-      const datagramKey = join(folder, "datagrams.key");
+      const directory = temporaryDirectory();
+      const datagramKey = join(directory, "datagrams.key");
       writeFileSync(datagramKey, newKey());
       const ports = await freePorts(3);
       const members = ports.map((port, at) => `${at + 1}=127.0.0.1:${port}`).join(",");
       const make = (id: number, more: { readonly datagramKey?: string; readonly flags?: readonly string[] }) =>
-        new Board({ id, cluster: 5n, port: ports[id - 1] ?? 0, flash: join(folder, `${id}`), members, ...more });
+        new Board({ id, cluster: 5n, port: ports[id - 1] ?? 0, flash: join(directory, `${id}`), members, ...more });
       const put = async (boards: readonly Board[]) => {
         await eventually("a write", async () => {
-          const answers = await Promise.all(boards.map((board) => board.ask("put key value")));
-          return answers.some((answer) => answer.startsWith("ok")) ? true : undefined;
+          const responses = await Promise.all(boards.map((board) => board.ask("put key value")));
+          return responses.some((response) => response.startsWith("ok")) ? true : undefined;
         });
       };
 
@@ -79,10 +79,10 @@ describe.skipIf(!boardIsBuilt)("with a key for datagrams", () => {
   );
 
   it("a board says what is wrong with the file", async () => {
-    const folder = temporaryFolder();
+    const directory = temporaryDirectory();
     const [port = 0] = await freePorts(1);
-    const datagramKey = join(folder, "datagrams.key");
-    const board = new Board({ id: 1, cluster: 5n, port, flash: join(folder, "flash"), datagramKey });
+    const datagramKey = join(directory, "datagrams.key");
+    const board = new Board({ id: 1, cluster: 5n, port, flash: join(directory, "flash"), datagramKey });
     await expect(board.start()).rejects.toThrow(`--datagram-key ${datagramKey}: No such file`);
     writeFileSync(datagramKey, "secret");
     await expect(board.start()).rejects.toThrow("a key has 64 hexadecimal digits");

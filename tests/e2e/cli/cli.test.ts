@@ -3,7 +3,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { runCli, temporaryFolder } from "../../support/processes/harness.js";
+import { runCli, temporaryDirectory } from "../../support/processes/harness.js";
 
 const MEMBER = ["--member", "1=127.0.0.1:1,http=127.0.0.1:2"];
 const SERVE = ["serve", "--id", "1", "--cluster", "c", "--data", "unused", ...MEMBER];
@@ -63,7 +63,7 @@ describe("what the command says", () => {
     [["snapshot", "--node", "a:1", "--node", "b:1"], "give --node once"],
     [["recover", "--data", "absent", "--members", "1=a:1,http=a:2"], "absent is not a folder"],
   ])("%j is refused with a way out", async (args, message) => {
-    const { code, stdout, stderr } = await runCli(args, { cwd: temporaryFolder() });
+    const { code, stdout, stderr } = await runCli(args, { cwd: temporaryDirectory() });
     expect(stderr).toContain(message);
     expect({ code, stdout }).toEqual({ code: 1, stdout: "" });
   });
@@ -109,7 +109,7 @@ describe("inspect", () => {
   });
 
   test("a module that breaks the gate is told of", async () => {
-    const file = join(temporaryFolder(), "empty.wasm");
+    const file = join(temporaryDirectory(), "empty.wasm");
     writeFileSync(file, Uint8Array.of(0, 0x61, 0x73, 0x6d, 1, 0, 0, 0));
     const { code, stdout, stderr } = await runCli(["inspect", file, "--json"]);
     expect(code).toBe(1);
@@ -118,7 +118,7 @@ describe("inspect", () => {
   });
 
   test("what is no module is refused", async () => {
-    const file = join(temporaryFolder(), "text.wasm");
+    const file = join(temporaryDirectory(), "text.wasm");
     writeFileSync(file, "not a module");
     const { code, stderr } = await runCli(["inspect", file]);
     expect(code).toBe(1);

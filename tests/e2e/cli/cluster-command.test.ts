@@ -6,7 +6,7 @@ import { createServer } from "node:net";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { filesOf } from "../../../host/cli/certs/certs-folder.js";
-import { CliProcess, eventually, QUICK, runCli, temporaryFolder } from "../../support/processes/harness.js";
+import { CliProcess, eventually, QUICK, runCli, temporaryDirectory } from "../../support/processes/harness.js";
 import { HOST, HttpClient } from "../../support/processes/http-client.js";
 import { sharedByTests, untilTestEnds } from "../../support/processes/lifetime.js";
 import { freePort } from "../../support/processes/ports.js";
@@ -38,10 +38,10 @@ async function startCluster(args: readonly string[], lifetime = untilTestEnds) {
   return { command, nodes };
 }
 
-/** A cluster for several tests, in a folder of its own. */
+/** A cluster for several tests, in a directory of its own. */
 function sharedCluster(...flags: readonly string[]) {
   return sharedByTests(async (lifetime) => {
-    const data = join(temporaryFolder(lifetime), "data");
+    const data = join(temporaryDirectory(lifetime), "data");
     return { data, ...(await startCluster(["--data", data, ...flags, ...(await portFlags())], lifetime)) };
   });
 }
@@ -55,20 +55,20 @@ function isRunning(pid: number): boolean {
   }
 }
 
-/** Processes of the command line that name a folder. */
-function processesWith(folder: string): number[] {
+/** Processes of the command line that name a directory. */
+function processesWith(directory: string): number[] {
   const pids = readdirSync("/proc").filter((name) => /^\d+$/.test(name));
   return pids.map(Number).filter((pid) => {
     try {
       const words = readFileSync(`/proc/${pid}/cmdline`, "utf8").split("\0");
-      return words.includes("serve") && words.some((word) => word.startsWith(folder));
+      return words.includes("serve") && words.some((word) => word.startsWith(directory));
     } catch {
       return false;
     }
   });
 }
 
-/** @returns the status of the answer. */
+/** @returns the status of the response. */
 function secureRequest(options: RequestOptions, body: string): Promise<number | undefined> {
   return new Promise((resolve, reject) => {
     const asked = httpsRequest({ host: HOST, agent: false, ...options }, (response) => {
@@ -88,7 +88,7 @@ async function request(node: RunningNode | undefined, method: string, path: stri
 }
 
 test("starts, serves, survives a node, stops, and goes on later", async () => {
-  const data = join(temporaryFolder(), "data");
+  const data = join(temporaryDirectory(), "data");
   const ports = await portFlags();
   const { command, nodes } = await startCluster(["--data", data, ...ports]);
   expect(nodes).toHaveLength(3);
@@ -118,7 +118,7 @@ test("starts, serves, survives a node, stops, and goes on later", async () => {
 });
 
 test("goes on without a node that was removed", async () => {
-  const data = join(temporaryFolder(), "data");
+  const data = join(temporaryDirectory(), "data");
   const { command, nodes } = await startCluster(["--data", data, ...(await portFlags())]);
   expect(await request(nodes[0], "PUT", "/v1/kv/a", "1")).toMatchObject({ status: 200 });
   const removed = await runCli(["remove", "3", "--node", `${HOST}:${nodes[0]?.port}`]);
@@ -133,7 +133,7 @@ test("goes on without a node that was removed", async () => {
 });
 
 test("goes on on other ports, also after a snapshot, and returns to its own once they are free", async () => {
-  const data = join(temporaryFolder(), "data");
+  const data = join(temporaryDirectory(), "data");
   const [http, raft] = [await freePort(3), await freePort(3)];
   const ports = ["--http-port", String(http), "--raft-port", String(raft)];
   const { command, nodes } = await startCluster(["--data", data, ...ports]);
@@ -159,7 +159,7 @@ describe("a cluster that runs", () => {
   const cluster = sharedCluster();
 
   test("refuses another in its folder, as one refuses a port that is taken", async () => {
-    const unused = join(temporaryFolder(), "data");
+    const unused = join(temporaryDirectory(), "data");
     const port = await freePort(3);
     const holder = createServer();
     await new Promise<void>((resolve) => holder.listen(port, HOST, resolve));
@@ -235,7 +235,7 @@ describe("a cluster with --tls", () => {
 
 for (const signal of ["SIGINT", "SIGKILL"] as const) {
   test(`${signal} while the nodes are being loaded leaves none of them`, async () => {
-    const data = join(temporaryFolder(), "data");
+    const data = join(temporaryDirectory(), "data");
     const command = new CliProcess(["cluster", "--data", data, ...(await portFlags())]);
     const nodes = await eventually("the processes", () => {
       const found = processesWith(join(data, "node-"));

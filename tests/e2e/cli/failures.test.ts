@@ -4,7 +4,7 @@ import { spawn } from "node:child_process";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { MAIN, runCli, temporaryFolder } from "../../support/processes/harness.js";
+import { MAIN, runCli, temporaryDirectory } from "../../support/processes/harness.js";
 import { freePort } from "../../support/processes/ports.js";
 
 const NOBODY = ["--node", "127.0.0.1:1"];
@@ -20,7 +20,7 @@ describe("with --json", () => {
     [["serve", "--data", ""], "usage", "Give the path of a folder"],
     [["clustr"], "usage", "unknown command 'clustr'"],
   ])("%j ends with an object that says why", async (args, error, message) => {
-    const { code, stderr, stdout } = await runCli([...args, "--json"], { cwd: temporaryFolder() });
+    const { code, stderr, stdout } = await runCli([...args, "--json"], { cwd: temporaryDirectory() });
     expect(code).toBe(1);
     expect(JSON.parse(stdout)).toEqual({ error, message: expect.stringContaining(message) });
     expect(stderr).not.toBe("");
@@ -51,7 +51,7 @@ describe("what the system refuses is explained", () => {
       /cannot write to no\/: .*\(ENOENT\)\. Check/,
     ],
   ])("%s", async (_, args, message) => {
-    const cwd = temporaryFolder();
+    const cwd = temporaryDirectory();
     writeFileSync(join(cwd, "file"), "");
     mkdirSync(join(cwd, "folder"));
     const { code, stderr } = await runCli(args, { cwd });
@@ -59,7 +59,7 @@ describe("what the system refuses is explained", () => {
     expect(code).toBe(1);
   });
 
-  // Node's own way of making folders never returns there.
+  // Node's own way of making directories never returns there.
   test.runIf(process.platform === "linux")("a folder where none can be made", async () => {
     const { code, stderr } = await runCli(serve("/proc/metalraft/1"));
     expect(stderr).toMatch(/cannot create the folder \/proc\/metalraft\/1: .*\(ENOENT\)/);
@@ -68,7 +68,7 @@ describe("what the system refuses is explained", () => {
 });
 
 test.skipIf(process.platform === "win32")("a node that can write nothing says why, and ends", async () => {
-  const data = join(temporaryFolder(), "node");
+  const data = join(temporaryDirectory(), "node");
   const address = `127.0.0.1:${await freePort()}`;
   const flags = ["--bootstrap", "--listen", address, "--http", `127.0.0.1:${await freePort()}`];
   const ran = await runCli(["serve", "--id", "1", "--cluster", "c", "--data", data, ...flags], { fileBlocks: 0 });

@@ -47,7 +47,7 @@ describe("one node", () => {
     const cluster = node();
     const { done, json, pipe, run } = commands(cluster);
     const bytes = randomBytes(200_000);
-    const file = join(cluster.folder, "value");
+    const file = join(cluster.directory, "value");
     writeFileSync(file, bytes);
     const odd = "../a b?#%2F\u00fc\n/";
     expect(await done("put", odd, "--", "-5")).toBe("OK\n");
@@ -109,11 +109,11 @@ describe("one node", () => {
     expect((await run("get", "leased")).code).toBe(1);
     expect(await run("lease", "show", lease)).toMatchObject({ code: 1, stderr: expect.stringContaining(lease) });
 
-    const owned = join(cluster.folder, "txn.json");
+    const owned = join(cluster.directory, "txn.json");
     const take = { compare: [{ key: "owner", absent: true }], then: [{ put: { key: "owner", value: "a" } }], else: [] };
     writeFileSync(owned, JSON.stringify(take));
     expect([(await run("txn", owned)).code, (await run("txn", owned)).code]).toEqual([0, 2]);
-    expect(await run("txn", join(cluster.folder, "none"))).toMatchObject({
+    expect(await run("txn", join(cluster.directory, "none"))).toMatchObject({
       code: 1,
       stderr: expect.stringMatching(/none/),
     });
@@ -122,7 +122,7 @@ describe("one node", () => {
   test("a lock lets one command run at a time, passes signals on, and ends the command before it is lost", async () => {
     const cluster = node();
     const { done, run, start } = commands(cluster);
-    const busy = join(cluster.folder, "busy");
+    const busy = join(cluster.directory, "busy");
     // Fails if another one runs.
     const alone = ["sh", "-c", `mkdir "${busy}" && sleep 0.2 && rmdir "${busy}"`];
     const ran = await Promise.all([1, 2, 3].map(() => run("lock", "job", "--", ...alone)));

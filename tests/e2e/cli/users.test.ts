@@ -21,7 +21,7 @@ async function statusOf(port: number, path: string): Promise<number | undefined>
 test("users are made, log in, and are still there in a restored cluster; metrics have a port of their own", async () => {
   const metrics = await freePort();
   const cluster = await ServeCluster.start(1, ["--metrics", `${HOST}:${metrics}`]);
-  const [password, annsPassword] = [join(cluster.folder, "root.txt"), join(cluster.folder, "ann.txt")];
+  const [password, annsPassword] = [join(cluster.directory, "root.txt"), join(cluster.directory, "ann.txt")];
   writeFileSync(password, "toor\n");
   writeFileSync(annsPassword, "s3cret\n");
   const run = async (...args: string[]) => {
@@ -53,7 +53,7 @@ test("users are made, log in, and are still there in a restored cluster; metrics
   expect(await statusOf(metrics, "/readyz")).toBe(200);
   expect(await statusOf(metrics, "/v1/status")).toBe(404);
 
-  const file = join(cluster.folder, "saved.backup");
+  const file = join(cluster.directory, "saved.backup");
   for (const command of [["backup", file], ["get", "a"], ["watch", "a"], ["members"]]) {
     expect(await run(...command)).toContain("this cluster has users: say who you are with --user NAME");
   }
@@ -68,8 +68,8 @@ test("users are made, log in, and are still there in a restored cluster; metrics
   expect(await statusWithToken()).toBe(200);
   await cluster.end(1, "SIGTERM");
 
-  // By the folder alone.
-  const again = new CliProcess(["serve", "--data", join(cluster.folder, "node-1")]);
+  // By the directory alone.
+  const again = new CliProcess(["serve", "--data", join(cluster.directory, "node-1")]);
   await eventually("the port for metrics", async () =>
     (await statusOf(metrics, "/readyz")) === 200 ? true : undefined,
   );
@@ -77,7 +77,7 @@ test("users are made, log in, and are still there in a restored cluster; metrics
   again.kill("SIGTERM");
   await again.ended;
 
-  const data = join(cluster.folder, "restored");
+  const data = join(cluster.directory, "restored");
   const member = `1=${HOST}:${await freePort()},http=${HOST}:${cluster.port(1)}`;
   const restore = (to: string, ...flags: readonly string[]) =>
     runCli(["restore", file, "--data", to, "--cluster", "new", "--members", member, ...flags]);
@@ -94,9 +94,9 @@ test("users are made, log in, and are still there in a restored cluster; metrics
   restored.kill("SIGTERM");
   await restored.ended;
 
-  // Its folder alone has it speak TLS.
-  const certs = new TestAuthority().folder;
-  const encrypted = join(cluster.folder, "encrypted");
+  // Its directory alone has it speak TLS.
+  const certs = new TestAuthority().directory;
+  const encrypted = join(cluster.directory, "encrypted");
   expect((await restore(encrypted, "--certs", certs)).stderr).toBe("");
   const secured = new CliProcess(["serve", "--data", encrypted]);
   const address = ["--node", `${HOST}:${cluster.port(1)}`, "--user", "ann:s3cret"];
@@ -110,7 +110,7 @@ test("users are made, log in, and are still there in a restored cluster; metrics
 test.each(["with", "without"])("a node joins a cluster with users %s a user, if root adds it", async (kind) => {
   const cluster = await ServeCluster.start(1);
   const node = `${HOST}:${cluster.port(1)}`;
-  const password = join(cluster.folder, "root.txt");
+  const password = join(cluster.directory, "root.txt");
   writeFileSync(password, "toor\n");
   const login = ["--user", "root", "--password-file", password];
   const run = async (...args: string[]) => (await runCli([...args, "--node", node])).code;
@@ -118,7 +118,7 @@ test.each(["with", "without"])("a node joins a cluster with users %s a user, if 
   expect(await run("auth", "enable")).toBe(0);
   const [raft, http] = [await freePort(), await freePort()];
   const where = ["--listen", `${HOST}:${raft}`, "--http", `${HOST}:${http}`, "--join", node];
-  const data = join(cluster.folder, "node-2");
+  const data = join(cluster.directory, "node-2");
   const as = kind === "with" ? login : [];
   const second = new CliProcess(["serve", "--id", "2", "--cluster", "integration", "--data", data, ...where, ...as]);
   expect(await run("add", `2=${HOST}:${raft},http=${HOST}:${http}`, ...login)).toBe(0);

@@ -2,7 +2,7 @@
 
 import { join } from "node:path";
 import { beforeAll, expect, test } from "vitest";
-import { eventually, ServeCluster, temporaryFolder } from "../../support/processes/harness.js";
+import { eventually, ServeCluster, temporaryDirectory } from "../../support/processes/harness.js";
 import { runProgram } from "./programs.js";
 
 /** Compiling the client of etcd for the first time. */
@@ -17,14 +17,14 @@ async function startCluster(): Promise<string> {
   const cluster = await ServeCluster.start(3);
   const endpoints = cluster.members.map(({ http }) => `127.0.0.1:${http}`);
   await eventually("a leader", async () => {
-    const answers = await Promise.all(endpoints.map((endpoint) => fetch(`http://${endpoint}/health`)));
-    return answers.every(({ ok }) => ok) ? true : undefined;
+    const responses = await Promise.all(endpoints.map((endpoint) => fetch(`http://${endpoint}/health`)));
+    return responses.every(({ ok }) => ok) ? true : undefined;
   });
   return endpoints.join(",");
 }
 
 test("Go's clientv3 with its recipes", { timeout: BUILD_MS }, async () => {
-  const program = join(temporaryFolder(), "client");
+  const program = join(temporaryDirectory(), "client");
   await runProgram("go", ["build", "-o", program, "."], { cwd: GO, env: { CGO_ENABLED: "0" } });
   expect(await runProgram(program, [await startCluster()])).toMatch(/ok\n$/);
 });
@@ -51,7 +51,7 @@ test("etcdctl", { timeout: BUILD_MS }, async () => {
   expect(await etcdctl("del", "greeting")).toBe("1\n");
   // It takes a snapshot from one member only, and checks that the digest is there.
   const [one = ""] = endpoints.split(",");
-  const save = ["snapshot", "save", join(temporaryFolder(), "saved")];
+  const save = ["snapshot", "save", join(temporaryDirectory(), "saved")];
   const saved = await runProgram("etcdctl", save, { env: { ...env, ETCDCTL_ENDPOINTS: one } });
   expect(saved).toContain("Snapshot saved");
 });

@@ -1,4 +1,4 @@
-/** Sends the same requests to two servers, and tells where their answers differ. */
+/** Sends the same requests to two servers, and tells where their responses differ. */
 
 import type { GrpcClient } from "../../../host/server/api/etcd/grpc-client.js";
 import { KVService, WatchService } from "../../../host/server/api/etcd/messages.js";
@@ -19,7 +19,7 @@ export async function compareServers(one: GrpcClient, other: GrpcClient, seed: n
   const differences: Difference[] = [];
   for (let i = 0; i < count; i++) {
     const { name, request, send } = requests.next();
-    const [left, right] = await Promise.all([answerOf(() => send(one)), answerOf(() => send(other))]);
+    const [left, right] = await Promise.all([responseOf(() => send(one)), responseOf(() => send(other))]);
     const answers = [show(left), show(right)] as const;
     if (answers[0] !== answers[1]) differences.push({ name, request: show(request), answers });
     requests.revision = revisionOf(left) ?? requests.revision;
@@ -30,7 +30,7 @@ export async function compareServers(one: GrpcClient, other: GrpcClient, seed: n
   return differences;
 }
 
-async function answerOf(send: () => Promise<unknown>): Promise<unknown> {
+async function responseOf(send: () => Promise<unknown>): Promise<unknown> {
   try {
     return await send();
   } catch (error) {
@@ -39,8 +39,8 @@ async function answerOf(send: () => Promise<unknown>): Promise<unknown> {
   }
 }
 
-function revisionOf(answer: unknown): number | undefined {
-  const { header } = answer as { readonly header?: { readonly revision: bigint } };
+function revisionOf(response: unknown): number | undefined {
+  const { header } = response as { readonly header?: { readonly revision: bigint } };
   return header === undefined ? undefined : Number(header.revision);
 }
 

@@ -5,8 +5,8 @@ import { chownSync, existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { onTestFinished } from "vitest";
 import { findProgram } from "../../../host/tools/conda.mjs";
-import { postgresFolder } from "../../../host/tools/postgres.mjs";
-import { eventually, temporaryFolder } from "../../support/processes/harness.js";
+import { postgresDirectory } from "../../../host/tools/postgres.mjs";
+import { eventually, temporaryDirectory } from "../../support/processes/harness.js";
 import { HOST } from "../../support/processes/http-client.js";
 import { freePort } from "../../support/processes/ports.js";
 import { runProgram } from "./programs.js";
@@ -16,7 +16,7 @@ import { runProgram } from "./programs.js";
  * The store can elect a leader meanwhile, also on a busy machine. Patroni 4 makes every lease last for 20 seconds or more.
  */
 const TIMES = { ttl: 10, loop_wait: 1, retry_timeout: 4 };
-/** A change of roles can take longer than a lease, and each answer of Patroni costs it a query. */
+/** A change of roles can take longer than a lease, and each response of Patroni costs it a query. */
 const WAITING = { patience: 60_000, pause: 250 };
 
 /** Runs Patroni until it ends or its standard input closes, as it does when this process is killed. Patroni then stops its server. */
@@ -47,14 +47,14 @@ function accountOfServer(): Account | undefined {
 }
 
 function programsOfServer(): string {
-  const folder = postgresFolder();
-  if (folder === undefined) throw new Error("PostgreSQL is missing: `npm test etcd` says how to install it");
-  return folder;
+  const directory = postgresDirectory();
+  if (directory === undefined) throw new Error("PostgreSQL is missing: `npm test etcd` says how to install it");
+  return directory;
 }
 
 /** One server and its Patroni. Both end with the test; what they wrote is shown if it fails. */
 export class PatroniNode {
-  readonly #folder = temporaryFolder();
+  readonly #directory = temporaryDirectory();
   readonly #programs = programsOfServer();
   readonly #account = accountOfServer();
   #output = "";
@@ -72,7 +72,7 @@ export class PatroniNode {
   ) {
     // YAML contains JSON.
     writeFileSync(this.#file("patroni.yml"), JSON.stringify(this.#configuration(store)));
-    if (this.#account !== undefined) chownSync(this.#folder, this.#account.uid, this.#account.gid);
+    if (this.#account !== undefined) chownSync(this.#directory, this.#account.uid, this.#account.gid);
     onTestFinished(async ({ task }) => {
       await this.#end("SIGQUIT");
       if (task.result?.state === "fail") process.stderr.write(`--- ${name}\n${this.#output}\n`);
@@ -90,9 +90,9 @@ export class PatroniNode {
     // In a group of its own, with the programs that create a server.
     const patroni = spawn("sh", args, {
       ...this.#account,
-      cwd: this.#folder,
+      cwd: this.#directory,
       detached: true,
-      env: { PATH: process.env["PATH"], HOME: this.#folder },
+      env: { PATH: process.env["PATH"], HOME: this.#directory },
       stdio: ["pipe", "pipe", "pipe"],
     });
     for (const stream of [patroni.stdout, patroni.stderr]) {
@@ -114,10 +114,10 @@ export class PatroniNode {
 
   /** Whether the server has this role. Patroni already calls it primary while it is being promoted and refuses writes. */
   async is(role: Role): Promise<boolean> {
-    const answer = await this.#ask(role);
-    if (answer === undefined) return false;
-    const { role: own } = (await answer.json()) as PatroniStatus;
-    return answer.ok && (own === "replica") === (role !== "primary");
+    const response = await this.#ask(role);
+    if (response === undefined) return false;
+    const { role: own } = (await response.json()) as PatroniStatus;
+    return response.ok && (own === "replica") === (role !== "primary");
   }
 
   /** Waits until the server has this role. */
@@ -134,9 +134,9 @@ export class PatroniNode {
   }
 
   async status(): Promise<PatroniStatus> {
-    const answer = await this.#ask("patroni");
-    if (answer === undefined) throw new Error(`the Patroni of ${this.name} does not answer`);
-    return (await answer.json()) as PatroniStatus;
+    const response = await this.#ask("patroni");
+    if (response === undefined) throw new Error(`the Patroni of ${this.name} does not answer`);
+    return (await response.json()) as PatroniStatus;
   }
 
   /** @returns what it answers, without headings */
@@ -150,7 +150,7 @@ export class PatroniNode {
   }
 
   #file(name: string): string {
-    return join(this.#folder, name);
+    return join(this.#directory, name);
   }
 
   #configuration(store: readonly string[]): object {
@@ -174,9 +174,9 @@ export class PatroniNode {
         remove_data_directory_on_diverged_timelines: true,
         basebackup: [{ checkpoint: "fast" }],
         parameters: {
-          // In the server's folder, so that nothing is left when it was killed.
+          // In the server's directory, so that nothing is left when it was killed.
           dynamic_shared_memory_type: "mmap",
-          unix_socket_directories: this.#folder,
+          unix_socket_directories: this.#directory,
           // Only processes are killed here, and the system keeps what they wrote.
           fsync: "off",
         },

@@ -15,12 +15,12 @@ test("etcdctl and openssl speak TLS with a cluster, and the certificate says who
   timeout: PATIENCE_MS,
 }, async () => {
   const authority = new TestAuthority();
-  makeCertificates(authority.folder, { nodes: [], clients: ["root", "ann"], days: 1 });
-  const cluster = await ServeCluster.start(3, ["--certs", authority.folder]);
+  makeCertificates(authority.directory, { nodes: [], clients: ["root", "ann"], days: 1 });
+  const cluster = await ServeCluster.start(3, ["--certs", authority.directory]);
   await eventually("a leader", async () => {
     const asked = cluster.ids.map((id) => cluster.http.send(cluster.port(id), "GET", "/health"));
-    const answers = await Promise.all(asked);
-    return answers.every((answer) => answer.kind === "reply" && answer.status === 200) ? true : undefined;
+    const responses = await Promise.all(asked);
+    return responses.every((response) => response.kind === "reply" && response.status === 200) ? true : undefined;
   });
   const endpoints = cluster.ids.map((id) => `https://${HOST}:${cluster.port(id)}`).join();
   const env = { ETCDCTL_API: "3", ETCDCTL_ENDPOINTS: endpoints, ETCDCTL_CACERT: authority.files("client").ca };
@@ -54,10 +54,10 @@ test("etcdctl and openssl speak TLS with a cluster, and the certificate says who
     ["-tls1_3", "TLSv1.3"],
     ["-tls1_2", "TLSv1.2"],
   ] as const) {
-    const answer = ask(flag, ...asRoot);
-    expect(answer).toContain(`Protocol version: ${version}\n`);
-    expect(answer).toContain("Verification: OK\n");
-    expect(answer).toMatch(/HTTP\/1\.1 200 OK[\s\S]*\r\n\r\n1$/);
+    const response = ask(flag, ...asRoot);
+    expect(response).toContain(`Protocol version: ${version}\n`);
+    expect(response).toContain("Verification: OK\n");
+    expect(response).toMatch(/HTTP\/1\.1 200 OK[\s\S]*\r\n\r\n1$/);
     expect(ask(flag)).toContain("HTTP/1.1 401 Unauthorized");
   }
   // Whoever is older than that gets no connection.

@@ -5,7 +5,7 @@ import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { findProgram } from "../../../host/tools/conda.mjs";
-import { eventually, temporaryFolder } from "../../support/processes/harness.js";
+import { eventually, temporaryDirectory } from "../../support/processes/harness.js";
 import { freePort } from "../../support/processes/ports.js";
 import type { KubeObject } from "./control-plane.js";
 import { NAME, Release } from "./release.js";
@@ -17,16 +17,16 @@ const FOREIGN = ["0-manual", "2020-01-01T00-00-00Z", "2020-01-01T00-00-00Z.other
   .concat(`2020-01-01T00-00-00Z.default.${NAME}.0123456789abcdef`)
   .map((name) => `${name}.backup`);
 
-/** Makes two backups beside foreign ones in a folder, of which one is to stay. @returns its name */
-async function backUpTwice({ plane, pods }: Release, folder: string): Promise<string> {
-  mkdirSync(folder, { recursive: true });
-  for (const name of FOREIGN) writeFileSync(join(folder, name), "not the job's");
+/** Makes two backups beside foreign ones in a directory, of which one is to stay. @returns its name */
+async function backUpTwice({ plane, pods }: Release, directory: string): Promise<string> {
+  mkdirSync(directory, { recursive: true });
+  for (const name of FOREIGN) writeFileSync(join(directory, name), "not the job's");
   for (const value of ["first", "second"]) {
     expect((await fetch(`http://${pods.http(0)}/v1/kv/kept`, { method: "PUT", body: value })).status).toBe(200);
     await plane.kubectl("create", "job", value, `--from=cronjob/${NAME}-backup`);
     await plane.kubectl("wait", "--for=condition=Complete", "--timeout=60s", `job/${value}`);
   }
-  const names = readdirSync(folder).sort();
+  const names = readdirSync(directory).sort();
   expect(names).toEqual([
     ...[...FOREIGN].sort(),
     expect.stringMatching(/Z\.default\.demo-metalraft\.[0-9a-f]{16}\.backup$/),
@@ -45,28 +45,28 @@ async function reinstall(release: Release, ...values: readonly string[]): Promis
   return await (await fetch(`http://${pods.http(0)}/v1/kv/kept`)).text();
 }
 
-/** A bucket named "backups" in a folder. */
-async function startBucket(): Promise<{ readonly folder: string; readonly endpoint: string }> {
-  const folder = temporaryFolder();
-  mkdirSync(join(folder, "backups"));
+/** A bucket named "backups" in a directory. */
+async function startBucket(): Promise<{ readonly directory: string; readonly endpoint: string }> {
+  const directory = temporaryDirectory();
+  mkdirSync(join(directory, "backups"));
   const address = `127.0.0.1:${await freePort()}`;
-  const args = ["serve", "s3", folder, "--addr", address, "--auth-key", `${KEY.id},${KEY.secret}`];
+  const args = ["serve", "s3", directory, "--addr", address, "--auth-key", `${KEY.id},${KEY.secret}`];
   const server = spawn(findProgram("rclone") ?? "rclone", args, { stdio: "ignore" });
   onTestFinished(() => void server.kill("SIGKILL"));
   const endpoint = `http://${address}`;
   await eventually("the bucket", () => fetch(endpoint).catch(() => undefined));
-  return { folder: join(folder, "backups", "demo"), endpoint };
+  return { directory: join(directory, "backups", "demo"), endpoint };
 }
 
 test("a Job writes backups to a bucket and removes old ones, and a new release begins with the newest", async () => {
-  const { endpoint, folder } = await startBucket();
+  const { endpoint, directory } = await startBucket();
   const release = await Release.install("replicas=1", "s3.secret=bucket", `s3.endpoint=${endpoint}`);
   const { plane } = release;
   const literals = [`AWS_ACCESS_KEY_ID=${KEY.id}`, `AWS_SECRET_ACCESS_KEY=${KEY.secret}`];
   await plane.kubectl("create", "secret", "generic", "bucket", ...literals.map((one) => `--from-literal=${one}`));
   await release.set("upgrade", "backup.schedule=@yearly", "backup.bucket=backups/demo", "backup.keep=1");
   await release.voters(1);
-  const newest = await backUpTwice(release, folder);
+  const newest = await backUpTwice(release, directory);
   expect(await reinstall(release, "restore.bucket=backups", `restore.file=demo/${newest}`)).toBe("second");
 });
 
@@ -82,7 +82,7 @@ test("the same with a claim, which only Jobs mount; the restore settings may sta
   const claims = "/api/v1/namespaces/default/persistentvolumeclaims";
   const claim = await plane.ask<KubeObject>("POST", claims, { metadata: { name: "backups" }, spec });
   await release.voters(1);
-  const newest = await backUpTwice(release, pods.folder(claim?.metadata.uid ?? ""));
+  const newest = await backUpTwice(release, pods.directory(claim?.metadata.uid ?? ""));
   expect(await reinstall(release, "restore.claim=backups", `restore.file=${newest}`)).toBe("second");
   await plane.kubectl("delete", "pvc", "backups", "--wait=false");
   await release.set("upgrade", "replicas=2");

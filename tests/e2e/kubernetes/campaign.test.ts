@@ -21,7 +21,15 @@ interface JobPod extends KubeObject {
 async function runPod(plane: ControlPlane, { metadata, spec }: JobPod): Promise<string> {
   const index = metadata.annotations[INDEX] ?? "";
   const args = (spec.containers[0]?.args ?? []).map((argument) => argument.replace("$(JOB_COMPLETION_INDEX)", index));
-  const run = await runCli([...args, "--runs", `${RUNS}`, "--jobs", "1", "--out", join(plane.folder, metadata.name)]);
+  const run = await runCli([
+    ...args,
+    "--runs",
+    `${RUNS}`,
+    "--jobs",
+    "1",
+    "--out",
+    join(plane.directory, metadata.name),
+  ]);
   // The exit status also says that so few runs do not reach every rare path.
   const phase = run.stdout.includes('"failures":[]') ? "Succeeded" : "Failed";
   await plane.ask("PATCH", `${PODS}/${metadata.name}/status`, { status: { phase } });
@@ -39,7 +47,7 @@ test("each pod of the Job takes its share of the seeds, and one report sums them
   for (const pod of pods) logs.push(await runPod(plane, pod));
   await plane.kubectl("wait", "--for=condition=Complete", "--timeout=60s", "job/metalraft-campaign");
 
-  const file = join(plane.folder, "logs");
+  const file = join(plane.directory, "logs");
   writeFileSync(file, logs.join(""));
   const args = ["sim", "--sum", file, "--json"];
   const sum = await runCli(args);

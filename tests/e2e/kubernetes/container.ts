@@ -26,8 +26,8 @@ export interface Container {
   readonly volumeMounts?: readonly Mount[];
 }
 
-/** The folder of this machine that stands for a volume, by the volume's name. */
-export type Folders = ReadonlyMap<string, string>;
+/** The directory of this machine that stands for a volume, by the volume's name. */
+export type Directories = ReadonlyMap<string, string>;
 
 export interface Surroundings {
   readonly plane: ControlPlane;
@@ -35,23 +35,23 @@ export interface Surroundings {
   readonly pod: string;
   /** Where a node serves HTTP; undefined if none is ready. */
   readonly node: string | undefined;
-  readonly folders: Folders;
+  readonly directories: Directories;
 }
 
 /** A text of a container, with the paths that it has on this machine. */
-export function placed(text: string, mounts: readonly Mount[] = [], folders: Folders): string {
+export function placed(text: string, mounts: readonly Mount[] = [], directories: Directories): string {
   return mounts.reduce((found, { mountPath, name }) => {
     const path = new RegExp(`(?<![\\w.:/-])${mountPath}(?![\\w.-])`, "g");
-    return found.replace(path, folders.get(name) ?? mountPath);
+    return found.replace(path, directories.get(name) ?? mountPath);
   }, text);
 }
 
 /** @returns what went wrong; undefined if it succeeded */
 export async function runScript(container: Container, around: Surroundings): Promise<string | undefined> {
-  const { folders, node, plane, pod } = around;
-  for (const folder of folders.values()) mkdirSync(folder, { recursive: true });
+  const { directories, node, plane, pod } = around;
+  for (const directory of directories.values()) mkdirSync(directory, { recursive: true });
   // What the images have on their paths.
-  const programs = join(plane.folder, "programs");
+  const programs = join(plane.directory, "programs");
   mkdirSync(programs, { recursive: true });
   writeFileSync(join(programs, "metalraft"), `#!/bin/sh\nexec node "${MAIN}" "$@"\n`, { mode: 0o755 });
   const path = [programs, process.env["PATH"], dirname(findProgram("rclone") ?? "")].join(delimiter);
@@ -60,9 +60,9 @@ export async function runScript(container: Container, around: Surroundings): Pro
     const { secretKeyRef } = valueFrom ?? {};
     // Of the pod's fields, only its name is asked for.
     const found = secretKeyRef === undefined ? (value ?? (valueFrom ? pod : "")) : await secretOf(plane, secretKeyRef);
-    env[name] = placed(found, container.volumeMounts, folders);
+    env[name] = placed(found, container.volumeMounts, directories);
   }
-  const script = placed((container.args ?? []).join(" "), container.volumeMounts, folders);
+  const script = placed((container.args ?? []).join(" "), container.volumeMounts, directories);
   const reached = script.replaceAll(/--node \S+/g, `--node ${node}`);
   return promisify(execFile)("sh", ["-c", reached], { env }).then(() => undefined, String);
 }

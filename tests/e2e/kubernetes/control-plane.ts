@@ -12,7 +12,7 @@ import { onTestFinished } from "vitest";
 import { startServer } from "../../../host/server/index.js";
 import { findProgram } from "../../../host/tools/conda.mjs";
 import type { CredentialFiles } from "../../../host/transport/tls/credentials.js";
-import { eventually, temporaryFolder } from "../../support/processes/harness.js";
+import { eventually, temporaryDirectory } from "../../support/processes/harness.js";
 import { freePort } from "../../support/processes/ports.js";
 
 const TOKEN = "administrator";
@@ -53,10 +53,10 @@ async function storeInMemory(): Promise<ObjectStore> {
 }
 
 export class ControlPlane {
-  readonly folder = temporaryFolder();
+  readonly directory = temporaryDirectory();
   /** Where `kubectl proxy` answers as an administrator, and as the account of the chart's pods. */
   readonly url: string;
-  readonly #kubeconfig = join(this.folder, "kubeconfig");
+  readonly #kubeconfig = join(this.directory, "kubeconfig");
 
   private constructor(
     private readonly port: number,
@@ -116,17 +116,17 @@ export class ControlPlane {
   }
 
   #startApiServer({ files, urls }: ObjectStore): void {
-    const key = join(this.folder, "accounts.key");
+    const key = join(this.directory, "accounts.key");
     const { privateKey } = generateKeyPairSync("rsa", { modulusLength: 2048 });
     writeFileSync(key, privateKey.export({ type: "pkcs8", format: "pem" }));
-    const tokens = join(this.folder, "tokens.csv");
+    const tokens = join(this.directory, "tokens.csv");
     writeFileSync(tokens, `${TOKEN},administrator,1,system:masters\n`);
     this.#spawn("kube-apiserver", [
       ...["--etcd-servers", urls.join(), "--bind-address", HOST, "--advertise-address", HOST],
       ...(files === undefined
         ? []
         : ["--etcd-cafile", files.ca, "--etcd-certfile", files.cert ?? "", "--etcd-keyfile", files.key ?? ""]),
-      ...["--secure-port", `${this.port}`, "--cert-dir", this.folder, "--token-auth-file", tokens],
+      ...["--secure-port", `${this.port}`, "--cert-dir", this.directory, "--token-auth-file", tokens],
       ...["--service-account-issuer", "https://kubernetes.default.svc", "--service-account-key-file", key],
       ...["--service-account-signing-key-file", key, "--service-cluster-ip-range", "10.96.0.0/24"],
       ...["--authorization-mode", "RBAC", "--endpoint-reconciler-type", "none"],
@@ -146,7 +146,7 @@ export class ControlPlane {
 
   /** Starts a program that runs until the test ends. Its last lines are shown if the test fails. */
   #spawn(program: string, args: readonly string[]): void {
-    const log = join(this.folder, `${program}.log`);
+    const log = join(this.directory, `${program}.log`);
     const output = openSync(log, "a");
     const child = spawn(programPath(program), args, { stdio: ["ignore", output, output] });
     closeSync(output);

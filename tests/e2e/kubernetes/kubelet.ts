@@ -1,13 +1,13 @@
 /**
  * Plays the machines of a Kubernetes: takes each pod that its controllers create, runs the pod's container as a process of
- * this machine, and reports how it is, as a kubelet would. A volume claim is a folder.
+ * this machine, and reports how it is, as a kubelet would. A volume claim is a directory.
  */
 
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { CliProcess, QUICK } from "../../support/processes/harness.js";
 import { freePort } from "../../support/processes/ports.js";
-import { type Container, type Folders, placed, runScript } from "./container.js";
+import { type Container, type Directories, placed, runScript } from "./container.js";
 import type { ControlPlane, KubeObject } from "./control-plane.js";
 
 const PODS = "/api/v1/namespaces/default/pods";
@@ -108,23 +108,23 @@ export class Kubelet {
 
   async #start(pod: Pod): Promise<void> {
     const { name, uid } = pod.metadata;
-    const folders = await this.#foldersOf(pod);
-    const data = folders.get("data");
+    const directories = await this.#directoriesOf(pod);
+    const data = directories.get("data");
     if (data === undefined) return;
     if (pod.spec.nodeName === undefined) {
       const binding = { apiVersion: "v1", kind: "Binding", metadata: { name }, target: { kind: "Node", name: "here" } };
       await this.plane.ask("POST", `${PODS}/${name}/binding`, binding);
     }
-    if (!(await this.#runAll(pod, pod.spec.initContainers ?? [], folders))) return;
+    if (!(await this.#runAll(pod, pod.spec.initContainers ?? [], directories))) return;
     const ordinal = Number(name.split("-").at(-1));
     const [container] = pod.spec.containers;
-    const asked = (container?.args ?? []).map((argument) => placed(argument, container?.volumeMounts, folders));
+    const asked = (container?.args ?? []).map((argument) => placed(argument, container?.volumeMounts, directories));
     // What the container's own network and service account would give it.
     const place = ["--pod", name, "--kubernetes", this.kubernetes];
     const network = ["--host", "127.0.1.1{n}", "--listen", this.#host(ordinal)];
     const ports = ["--raft-port", `${this.ports.raft}`, "--http-port", `${this.ports.http}`];
     const args = [...asked, ...place, ...network, ...ports, ...QUICK];
-    const started = new CliProcess(args, { log: join(this.plane.folder, `${name}.log`) });
+    const started = new CliProcess(args, { log: join(this.plane.directory, `${name}.log`) });
     const running: Running = { process: started, ordinal, isReady: false, isEnding: false, hasEnded: false };
     void started.ended.then(() => {
       running.hasEnded = true;
@@ -141,16 +141,16 @@ export class Kubelet {
     const needsNode = containers.some(({ args = [] }) => args.join().includes("--node"));
     if (this.#clients.has(metadata.uid) || (needsNode && this.ready.length === 0)) return;
     this.#clients.add(metadata.uid);
-    const phase = (await this.#runAll(pod, containers, await this.#foldersOf(pod))) ? "Succeeded" : "Failed";
+    const phase = (await this.#runAll(pod, containers, await this.#directoriesOf(pod))) ? "Succeeded" : "Failed";
     await this.plane.ask("PATCH", `${PODS}/${metadata.name}/status`, { status: { phase } });
   }
 
   /** Runs containers one after the other, until one fails. */
-  async #runAll({ metadata }: Pod, containers: readonly Container[], folders: Folders): Promise<boolean> {
+  async #runAll({ metadata }: Pod, containers: readonly Container[], directories: Directories): Promise<boolean> {
     const [ready] = this.ready;
     const node = ready === undefined ? undefined : this.http(ready);
     for (const container of containers) {
-      const problem = await runScript(container, { plane: this.plane, pod: metadata.name, node, folders });
+      const problem = await runScript(container, { plane: this.plane, pod: metadata.name, node, directories });
       if (problem === undefined) continue;
       process.stderr.write(`--- ${metadata.name}, ${container.name}\n${problem}\n`);
       return false;
@@ -158,21 +158,21 @@ export class Kubelet {
     return true;
   }
 
-  /** A folder of this machine for each volume of a pod; none for a claim that is not there yet. */
-  async #foldersOf({ metadata, spec }: Pod): Promise<Folders> {
-    const folders = new Map<string, string>();
+  /** A directory of this machine for each volume of a pod; none for a claim that is not there yet. */
+  async #directoriesOf({ metadata, spec }: Pod): Promise<Directories> {
+    const directories = new Map<string, string>();
     for (const { name, persistentVolumeClaim: claim } of spec.volumes ?? []) {
       if (claim === undefined) {
-        folders.set(name, join(this.plane.folder, "volumes", metadata.uid, name));
+        directories.set(name, join(this.plane.directory, "volumes", metadata.uid, name));
         continue;
       }
       const path = `/api/v1/namespaces/default/persistentvolumeclaims/${claim.claimName}`;
       const volume = await this.plane.ask<KubeObject>("GET", path);
       if (volume === undefined) continue;
       this.#claims.add(volume.metadata.uid);
-      folders.set(name, this.folder(volume.metadata.uid));
+      directories.set(name, this.directory(volume.metadata.uid));
     }
-    return folders;
+    return directories;
   }
 
   async #probe(ordinal: number): Promise<boolean> {
@@ -200,12 +200,12 @@ export class Kubelet {
     for (const uid of this.#claims) {
       if (there.has(uid)) continue;
       this.#claims.delete(uid);
-      rmSync(this.folder(uid), { recursive: true, force: true });
+      rmSync(this.directory(uid), { recursive: true, force: true });
     }
   }
 
-  /** The folder of the claim with this uid. */
-  folder(claim: string): string {
-    return join(this.plane.folder, "volumes", claim);
+  /** The directory of the claim with this uid. */
+  directory(claim: string): string {
+    return join(this.plane.directory, "volumes", claim);
   }
 }

@@ -33,7 +33,7 @@ export class Load {
     }
   }
 
-  /** The answer's text; undefined when there was none, or a refusal. */
+  /** The response's text; undefined when there was none, or a rejection. */
   async #send(method: "GET" | "PUT", number: number): Promise<string | undefined> {
     const { ready } = this.pods;
     const pod = ready[number % Math.max(ready.length, 1)];

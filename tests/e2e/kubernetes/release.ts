@@ -40,7 +40,7 @@ export class Release {
     await this.plane.helm(command, "demo", CHART, ...this.#flags);
   }
 
-  /** The voters' ids by pod, once there are so many, all pods are ready, and no change is under way. */
+  /** The voters' ids by pod, once there are so many, all pods are ready, and no change is in flight. */
   voters(count: number): Promise<Map<string, number>> {
     return eventually(`${count} voters`, async () => {
       const { ready } = this.pods;

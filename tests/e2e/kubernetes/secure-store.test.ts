@@ -8,7 +8,7 @@ import { ControlPlane } from "./control-plane.js";
 
 test("Kubernetes keeps its objects in a cluster with TLS, whichever node leads", async () => {
   const authority = new TestAuthority();
-  const cluster = await ServeCluster.start(3, ["--certs", authority.folder]);
+  const cluster = await ServeCluster.start(3, ["--certs", authority.directory]);
   const urls = cluster.ids.map((id) => `https://${HOST}:${cluster.port(id)}`);
   const plane = await ControlPlane.start({ urls, files: authority.files("client") });
   const read = async () => (await plane.kubectl("get", "configmap", "kept", "-o", "jsonpath={.data.value}")).stdout;

@@ -69,7 +69,7 @@ function definition({ group, kind, plural, version }: (typeof FOREIGN)[number]):
 test("an API server takes the chart with every set of values, and Helm refuses values that make no sense", async () => {
   const plane = await ControlPlane.start();
   const write = (name: string, content: string) => {
-    const file = join(plane.folder, name);
+    const file = join(plane.directory, name);
     writeFileSync(file, content);
     return file;
   };

@@ -8,15 +8,15 @@ import { expect, it, onTestFinished } from "vitest";
 import { IN_MEMORY, ON_DISK, projectWithPrograms, run, threePorts } from "../../runtimes/programs.js";
 import { EXAMPLE_TIMEOUT } from "../../support/processes/example.js";
 
-/** Bundles a program into a folder with nothing else, and runs it. */
+/** Bundles a program into a directory with nothing else, and runs it. */
 async function runBundled(contents: string, options: BuildOptions, args: readonly string[] = []): Promise<string> {
-  const folder = mkdtempSync(join(tmpdir(), "bundled-"));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
-  const outfile = join(folder, options.format === "esm" ? "program.mjs" : "program.cjs");
+  const directory = mkdtempSync(join(tmpdir(), "bundled-"));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const outfile = join(directory, options.format === "esm" ? "program.mjs" : "program.cjs");
   const stdin = { contents, resolveDir: projectWithPrograms() };
   const { warnings } = await build({ stdin, outfile, bundle: true, logLevel: "silent", ...options });
   if (!contents.includes("metalraft/server")) expect(warnings).toEqual([]);
-  return run(folder, process.execPath, [outfile, ...args]);
+  return run(directory, process.execPath, [outfile, ...args]);
 }
 
 const SERVER = `import { startServer } from "metalraft/server"; startServer().then((server) => server.stop()).then(() => console.log("ran"));`;

@@ -5,9 +5,9 @@ import { join } from "node:path";
 import { expect, it } from "vitest";
 import { announced, EXAMPLE_TIMEOUT, ROOT, runExample } from "../../support/processes/example.js";
 
-const FOLDER = join(ROOT, "docs/examples");
-const NAMES = readdirSync(FOLDER).filter((name) => name.endsWith(".mjs"));
-const FILES = new Map(NAMES.map((name) => [name, readFileSync(join(FOLDER, name), "utf8")]));
+const DIRECTORY = join(ROOT, "docs/examples");
+const NAMES = readdirSync(DIRECTORY).filter((name) => name.endsWith(".mjs"));
+const FILES = new Map(NAMES.map((name) => [name, readFileSync(join(DIRECTORY, name), "utf8")]));
 const TESTS = [...FILES.keys()].filter((name) => name.endsWith(".test.mjs"));
 const PROGRAMS = [...FILES].filter(([, source]) => source.includes("console.log"));
 

@@ -15,13 +15,13 @@ const WAIT = { timeout: EXAMPLE_TIMEOUT, interval: 20 };
 
 /** A project that is removed when the test ends. @param packages paths, by name */
 export function makeProject(packages: Readonly<Record<string, string>> = {}): string {
-  const folder = mkdtempSync(join(tmpdir(), "metalraft-project-"));
-  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
-  mkdirSync(join(folder, "node_modules/@types"), { recursive: true });
+  const directory = mkdtempSync(join(tmpdir(), "metalraft-project-"));
+  onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
+  mkdirSync(join(directory, "node_modules/@types"), { recursive: true });
   for (const [name, path] of Object.entries({ metalraft: ROOT, ...packages }))
-    symlinkSync(path, join(folder, "node_modules", name));
-  writeFileSync(join(folder, "package.json"), JSON.stringify({ type: "module" }));
-  return folder;
+    symlinkSync(path, join(directory, "node_modules", name));
+  writeFileSync(join(directory, "package.json"), JSON.stringify({ type: "module" }));
+  return directory;
 }
 
 /** A file of an example as JavaScript, because Node 20 runs no TypeScript. */
@@ -38,10 +38,10 @@ export class ExampleProcess {
 
   constructor(
     readonly id: number,
-    folder: string,
+    directory: string,
   ) {
     const child = spawn(process.execPath, ["main.mjs", String(id)], {
-      cwd: folder,
+      cwd: directory,
       stdio: ["pipe", "pipe", "inherit"],
     });
     this.#child = child;
@@ -68,14 +68,14 @@ export class ExampleProcess {
 
 /** @returns the processes, the leader first, and a function that starts one again */
 export async function startExample(name: string, packages: Readonly<Record<string, string>> = {}) {
-  const folder = makeProject(packages);
+  const directory = makeProject(packages);
   const ports = await freePorts(3);
   for (const file of ["main", "machine"]) {
     const program = compiled(name, file).replace(/:700(\d)"/g, (_, id) => `:${ports[Number(id) - 1]}"`);
-    writeFileSync(join(folder, `${file}.mjs`), program);
+    writeFileSync(join(directory, `${file}.mjs`), program);
   }
-  const all = [1, 2, 3].map((id) => new ExampleProcess(id, folder));
+  const all = [1, 2, 3].map((id) => new ExampleProcess(id, directory));
   const leader = await vi.waitUntil(() => all.find(({ id, leader }) => id === leader), WAIT);
   const [one, other] = all.filter((each) => each !== leader) as [ExampleProcess, ExampleProcess];
-  return { leader, one, other, restart: ({ id }: ExampleProcess) => new ExampleProcess(id, folder) };
+  return { leader, one, other, restart: ({ id }: ExampleProcess) => new ExampleProcess(id, directory) };
 }

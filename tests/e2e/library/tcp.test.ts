@@ -14,10 +14,10 @@ const capacity = { electionTimeout: 400, electionJitter: 200, heartbeat: 50 };
 const stranger = defineMachine({ name: "stranger", initial: () => ({}), commands: {} });
 
 async function site() {
-  const folder = mkdtempSync(join(tmpdir(), "metalraft-replicas-"));
-  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+  const directory = mkdtempSync(join(tmpdir(), "metalraft-replicas-"));
+  onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
   const [one, two, three] = (await freePorts(3)).map((port) => `127.0.0.1:${port}`) as [string, string, string];
-  const data = (id: number) => join(folder, String(id));
+  const data = (id: number) => join(directory, String(id));
   const start = async (id: number, options: ReplicaOptions, machine: Machine = journal as Machine) => {
     const replica = await startReplica(machine as typeof journal, { id, data: data(id), capacity, ...options });
     onTestFinished(() => replica.stop());
@@ -37,7 +37,7 @@ describe("replicas over TCP", () => {
   it("grow from one member under TLS, keep a chosen address, and shrink", async () => {
     const { members, start } = await site();
     const authority = new TestAuthority();
-    const tls = authority.folder;
+    const tls = authority.directory;
     const first = await start(1, { address: members[1], tls });
     await first.commands.add("a");
     await expect(start(5, { join: members[1] })).rejects.toThrow("give tls to all members or to none");
@@ -108,7 +108,7 @@ describe("replicas over TCP", () => {
   });
 
   it.each([
-    [{ folder: "x" }, "no field folder"],
+    [{ directory: "x" }, "no field folder"],
     [{ members: { 1: "a:1" } }, "id is missing"],
     [{ id: 2, members: { 1: "a:1" } }, "member 2 is not in members"],
     [{ id: 1, members: [{ id: 1 }] }, "give the addresses by id"],

@@ -13,7 +13,7 @@ const TIMEOUT_MS = 120_000;
 /** ms before the next attempt: the node may be down. */
 const PAUSE_MS = 20;
 
-interface Answer {
+interface Reply {
   readonly replayed: boolean;
   readonly body: { readonly index: number; readonly succeeded?: boolean; readonly existed?: boolean };
 }
@@ -25,8 +25,8 @@ interface Request {
   readonly body?: string;
 }
 
-/** Sends a request once; undefined if there was no answer, or none yet. */
-async function send(cluster: ServeCluster, id: number, request: Request): Promise<Answer | undefined> {
+/** Sends a request once; undefined if there was no response, or none yet. */
+async function send(cluster: ServeCluster, id: number, request: Request): Promise<Reply | undefined> {
   const { body, key, method, path } = request;
   const headers = { "idempotency-key": key };
   const sent = fetch(`http://${HOST}:${cluster.port(id)}${path}`, {
@@ -34,7 +34,7 @@ async function send(cluster: ServeCluster, id: number, request: Request): Promis
     ...(body === undefined ? {} : { body }),
   });
   const reply = await sent.catch(() => undefined);
-  // A connection may break within the answer.
+  // A connection may break within the response.
   const text = await reply?.text().catch(() => undefined);
   if (reply === undefined || text === undefined || reply.status === 503 || reply.status === 504) return undefined;
   if (reply.status !== 200) throw new Error(`${method} ${path}: ${reply.status} ${text}`);
@@ -42,12 +42,12 @@ async function send(cluster: ServeCluster, id: number, request: Request): Promis
 }
 
 /** Sends a request to one node after the other until it is answered. */
-function insist(cluster: ServeCluster, choice: number, request: Request): Promise<Answer> {
+function insist(cluster: ServeCluster, choice: number, request: Request): Promise<Reply> {
   let attempt = choice;
   return eventually(`an answer to ${request.key}`, async () => {
-    const answer = await send(cluster, cluster.ids[attempt++ % cluster.ids.length] ?? 0, request);
-    if (answer === undefined) await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
-    return answer;
+    const response = await send(cluster, cluster.ids[attempt++ % cluster.ids.length] ?? 0, request);
+    if (response === undefined) await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
+    return response;
   });
 }
 
@@ -96,20 +96,20 @@ test("a write that the killed leader has done is not done again by the next", as
 
 test("clients that insist while leaders are killed have each write done once", { timeout: TIMEOUT_MS }, async () => {
   const cluster = nodes();
-  const answers = new Map<string, Answer>();
+  const responses = new Map<string, Reply>();
   let failed = 0;
   const client = async (number: number) => {
     for (let step = 0; step < STEPS; step++) {
       const request = increment(number, step);
-      const answer = await insist(cluster, number + step, request);
-      if (answer.body.succeeded !== true) failed += 1;
-      answers.set(request.key, answer);
+      const response = await insist(cluster, number + step, request);
+      if (response.body.succeeded !== true) failed += 1;
+      responses.set(request.key, response);
     }
   };
   const clients = Promise.all(Array.from({ length: CLIENTS }, (_, number) => client(number)));
   for (let kill = 1; kill <= KILLS; kill++) {
     const due = (CLIENTS * STEPS * kill) / (KILLS + 1);
-    await eventually("enough answers", () => (answers.size >= due ? true : undefined));
+    await eventually("enough answers", () => (responses.size >= due ? true : undefined));
     const killed = await killLeader(cluster);
     await eventually("another leader", async () => {
       const statuses = await Promise.all(cluster.ids.filter((id) => id !== killed).map((id) => cluster.status(id)));
@@ -120,12 +120,12 @@ test("clients that insist while leaders are killed have each write done once", {
   await clients;
   expect(failed).toBe(0);
 
-  // Every one of them once more, in another order and on other nodes: nothing happens, and the answers are the same.
+  // Every one of them once more, in another order and on other nodes: nothing happens, and the responses are the same.
   await cluster.leader();
   for (let step = STEPS - 1; step >= 0; step -= 7) {
     for (let number = 0; number < CLIENTS; number++) {
       const request = increment(number, step);
-      const first = answers.get(request.key);
+      const first = responses.get(request.key);
       expect(await insist(cluster, number, request)).toEqual({ ...first, replayed: true });
     }
   }

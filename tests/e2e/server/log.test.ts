@@ -22,7 +22,7 @@ test("a log has a line for each event, and none for requests", async () => {
   const collector = await TestCollector.start();
   const cluster = await ServeCluster.start(3, ["--otlp", collector.url, "--election-timeout", "1000"]);
   const linesOf = (id: number): Line[] =>
-    readFileSync(join(cluster.folder, `node-${id}.log`), "utf8")
+    readFileSync(join(cluster.directory, `node-${id}.log`), "utf8")
       .trimEnd()
       .split("\n")
       .map((line) => JSON.parse(line));

@@ -18,7 +18,7 @@ interface Asked {
   readonly body: object;
 }
 
-interface Answer {
+interface Reply {
   readonly header?: { readonly revision: string };
   readonly hash?: number;
 }
@@ -59,18 +59,18 @@ test(
   async () => {
     const cluster = await ServeCluster.start(3, ["--snapshot-entries", "500"]);
     let done = 0;
-    const ask = async (id: number, { body, path }: Asked): Promise<Answer | undefined> => {
+    const ask = async (id: number, { body, path }: Asked): Promise<Reply | undefined> => {
       const reply = await cluster.http.send(cluster.port(id), "POST", `/v3/${path}`, JSON.stringify(body));
       return reply.kind === "reply" && reply.status === 200 ? JSON.parse(reply.body.toString("utf8")) : undefined;
     };
     const client = async (seed: number) => {
       for (const [at, asked] of fc.sample(request, { seed, numRuns: REQUESTS }).entries()) {
         // A node that is down refuses at once.
-        const answer = (await ask(1 + ((seed + at) % 3), asked)) ?? (await ask(await cluster.leader(), asked));
+        const response = (await ask(1 + ((seed + at) % 3), asked)) ?? (await ask(await cluster.leader(), asked));
         done++;
         // The history goes, and its memory is given back while the next requests are carried out.
-        if (at % 10 === 0 && answer?.header !== undefined) {
-          await ask(await cluster.leader(), { path: "kv/compaction", body: { revision: answer.header.revision } });
+        if (at % 10 === 0 && response?.header !== undefined) {
+          await ask(await cluster.leader(), { path: "kv/compaction", body: { revision: response.header.revision } });
         }
       }
     };
@@ -90,7 +90,7 @@ test(
       cluster.ids.map((id) => ask(id, { path: "maintenance/hash", body: { revision: newest?.header?.revision } })),
     );
     expect(hashes[0]?.hash).toBeGreaterThan(0);
-    expect(new Set(hashes.map((answer) => answer?.hash)).size).toBe(1);
+    expect(new Set(hashes.map((response) => response?.hash)).size).toBe(1);
   },
   TIMEOUT_MS,
 );

@@ -5,7 +5,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { CliProcess, eventually, jsonOf, QUICK, runCli, temporaryFolder } from "../../support/processes/harness.js";
+import { CliProcess, eventually, jsonOf, QUICK, runCli, temporaryDirectory } from "../../support/processes/harness.js";
 import { freePort } from "../../support/processes/ports.js";
 
 /** A bound on hanging, in ms. */
@@ -19,7 +19,7 @@ interface Members {
 /** Starts and ends processes as the StatefulSet's controller and a kubelet would, with parallel start. Each pod has a loopback
  * address of its own, since all listen on the same ports. */
 class Pods {
-  readonly folder = temporaryFolder();
+  readonly directory = temporaryDirectory();
   readonly #running = new Map<number, CliProcess>();
   #replicas = 0;
 
@@ -49,7 +49,7 @@ class Pods {
   }
 
   volume(ordinal: number): string {
-    return join(this.folder, `volume-${ordinal}`);
+    return join(this.directory, `volume-${ordinal}`);
   }
 
   /** Scales to so many pods; resolves when the others have ended. */
@@ -86,7 +86,7 @@ class Pods {
 
   start(ordinal: number, ...more: readonly string[]): void {
     const [raft, http] = this.ports;
-    const log = join(this.folder, `pod-${ordinal}.log`);
+    const log = join(this.directory, `pod-${ordinal}.log`);
     const place = ["--data", this.volume(ordinal), "--host", "127.0.1.1{n}", "--listen", this.host(ordinal)];
     const set = ["--pod", `metalraft-${ordinal}`, "--kubernetes", this.kubernetes];
     const args = ["pod", "--cluster", "pods", ...place, ...set, "--raft-port", `${raft}`, "--http-port", `${http}`];
@@ -101,7 +101,7 @@ class Pods {
     if (signal === "SIGTERM") expect(ended).toEqual({ code: 0, signal: null });
   }
 
-  /** The voters' pods and ids, once there are so many and no change is under way. */
+  /** The voters' pods and ids, once there are so many and no change is in flight. */
   async voters(count: number): Promise<Map<string, number>> {
     return await eventually(`${count} voters`, async () => {
       const nodes = [...this.#running.keys()].flatMap((one) => ["--node", this.http(one)]);
@@ -200,7 +200,7 @@ test("a new cluster begins with the state of a backup", async () => {
   await before.scale(1);
   await before.voters(1);
   await before.put(0, "kept", "in the backup");
-  const file = join(before.folder, "a.backup");
+  const file = join(before.directory, "a.backup");
   expect((await runCli(["backup", file, "--node", before.http(0)])).code).toBe(0);
   await before.scale(0);
   after.start(0, "--replicas", "1", "--restore", file);

@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
-import { eventually, runCli, ServeCluster, temporaryFolder } from "../../support/processes/harness.js";
+import { eventually, runCli, ServeCluster, temporaryDirectory } from "../../support/processes/harness.js";
 import { HOST, type Reply } from "../../support/processes/http-client.js";
 import { sharedByTests } from "../../support/processes/lifetime.js";
 import { freePort } from "../../support/processes/ports.js";
@@ -105,7 +105,7 @@ describe("one node", () => {
       cluster.process(1).kill("SIGHUP");
       expect((await ask(cluster, 1, "GET", "/healthz")).status).toBe(200);
       expect(await cluster.end(1, "SIGTERM")).toEqual({ code: 0, signal: null });
-      const log = readFileSync(join(cluster.folder, "node-1.log"), "utf8");
+      const log = readFileSync(join(cluster.directory, "node-1.log"), "utf8");
       expect(log.match(/"reason":"SIG\w+"/g)).toEqual(['"reason":"SIGTERM"']);
       cluster.startNode(1);
       await cluster.leader();
@@ -117,7 +117,7 @@ describe("one node", () => {
     const [own] = cluster.members;
     const other = await ServeCluster.plan(1);
     const args = other.arguments(1);
-    args[args.indexOf("--data") + 1] = join(cluster.folder, "node-1");
+    args[args.indexOf("--data") + 1] = join(cluster.directory, "node-1");
     const { code, stderr } = await runCli(args);
     expect(code).toBe(1);
     expect(stderr).toMatch(
@@ -131,7 +131,7 @@ test("a taken port is named, with a way out", async () => {
   const port = await freePort();
   await new Promise<void>((resolve) => holder.listen(port, HOST, resolve));
   onTestFinished(() => void holder.close());
-  const data = temporaryFolder();
+  const data = temporaryDirectory();
   const free = await freePort();
   const serve = (raft: number, http: number) =>
     runCli([
@@ -157,7 +157,7 @@ test("a taken port is named, with a way out", async () => {
 test("a data folder that cannot be used is named, with a way out", async () => {
   const cluster = await ServeCluster.plan(1);
   const args = cluster.arguments(1);
-  const file = join(cluster.folder, "file");
+  const file = join(cluster.directory, "file");
   writeFileSync(file, "");
   args[args.indexOf("--data") + 1] = join(file, "node-1");
   const { code, stderr } = await runCli(args);
@@ -183,7 +183,7 @@ test.skipIf(process.platform === "win32")(
     // Its bytes may be in the log, whole.
     if (refused.kind === "reply") expect(JSON.parse(refused.body.toString())).toMatchObject({ definite: false });
     expect(await limited.ended).toEqual({ code: 1, signal: null });
-    const log = readFileSync(join(cluster.folder, "node-1.log"), "utf8");
+    const log = readFileSync(join(cluster.directory, "node-1.log"), "utf8");
     expect(log).toMatch(/EFBIG.*the node cannot continue; remove the cause and start it again/);
 
     cluster.startNode(1);

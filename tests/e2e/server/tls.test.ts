@@ -26,7 +26,7 @@ function shownBy(port: number, certs: string): Promise<string | undefined> {
 
 test("certificates are replaced under load, and no request fails", async () => {
   const authority = new TestAuthority();
-  const certs = authority.folder;
+  const certs = authority.directory;
   const cluster = await ServeCluster.start(3, ["--certs", certs]);
   const ports = cluster.ids.map((id) => cluster.port(id));
   const shown = () => Promise.all(ports.map((port) => shownBy(port, certs)));
@@ -76,7 +76,7 @@ test("files can be given one by one, to nodes and to commands", async () => {
   await eventually("the node to lead", async () => ((await status(flagsOf("client"))).code === 0 ? true : undefined));
   expect((await status(["--ca", authority.files(1).ca])).stderr).toContain("(there is none): see metalraft certs");
   const strange = "its certificate is of an authority that --certs or --ca does not name";
-  const others = ["--certs", new TestAuthority().folder, "--node", `${HOST}:${cluster.port(1)}`];
+  const others = ["--certs", new TestAuthority().directory, "--node", `${HOST}:${cluster.port(1)}`];
   for (const command of [["status"], ["put", "a", "1"]]) {
     expect((await runCli([...command, ...others])).stderr).toContain(strange);
   }
@@ -84,14 +84,14 @@ test("files can be given one by one, to nodes and to commands", async () => {
 
 test("a command that speaks TLS with a node without certificates says so", async () => {
   const cluster = await ServeCluster.start(1);
-  const flags = ["--certs", new TestAuthority().folder, "--node", `${HOST}:${cluster.port(1)}`];
+  const flags = ["--certs", new TestAuthority().directory, "--node", `${HOST}:${cluster.port(1)}`];
   expect((await runCli(["put", "a", "1", ...flags])).stderr).toContain(
     "it refuses TLS, as nodes without certificates do",
   );
 });
 
 test("servers of a cluster with boards serve nobody without a certificate, either", async () => {
-  const certs = new TestAuthority().folder;
+  const certs = new TestAuthority().directory;
   const flags = ["--transport", "udp", "--datagram-key", keyFileOf(certs), "--certs", certs];
   const cluster = await ServeCluster.start(2, flags);
   const stranger = new HttpClient({ ca: clientOf(certs).ca });

@@ -7,7 +7,7 @@ import { GrpcClient } from "../../../host/server/api/etcd/grpc-client.js";
 import { KVService } from "../../../host/server/api/etcd/messages.js";
 import { loadedWith } from "../../repo/import-graph.js";
 import { type TakenSpan, TestCollector, treeOf } from "../../support/processes/collector.js";
-import { CliProcess, eventually, runCli, ServeCluster, temporaryFolder } from "../../support/processes/harness.js";
+import { CliProcess, eventually, runCli, ServeCluster, temporaryDirectory } from "../../support/processes/harness.js";
 import { HOST } from "../../support/processes/http-client.js";
 import { freePort } from "../../support/processes/ports.js";
 
@@ -96,7 +96,7 @@ test("a call by gRPC is followed in the same way", async () => {
   await put("01");
   const first = await collector.trace(TRACE, 10);
   const spans = await collector.trace(TRACE, 10 + named(first, "raft.read").length);
-  // A follower that has applied the write before the leader's answer arrives need not ask how far the log is.
+  // A follower that has applied the write before the leader's response arrives need not ask how far the log is.
   expect(treeOf(spans).filter((line) => !line.includes("raft.read"))).toEqual([
     `etcdserverpb.KV/Put @${follower}`,
     `  forward POST @${follower}`,
@@ -118,7 +118,7 @@ test("a call by gRPC is followed in the same way", async () => {
 test("a node serves while its collector is down, says so once, and remembers the collector until told otherwise", async () => {
   const url = `http://${HOST}:${await freePort()}`;
   const cluster = await ServeCluster.start(1, ["--otlp", url]);
-  const log = () => readFileSync(join(cluster.folder, "node-1.log"), "utf8");
+  const log = () => readFileSync(join(cluster.directory, "node-1.log"), "utf8");
   const troubles = () => log().split("the collector does not take all traces").length - 1;
   const metric = async () => {
     const reply = await cluster.http.send(cluster.port(1), "GET", "/metrics");
@@ -132,7 +132,7 @@ test("a node serves while its collector is down, says so once, and remembers the
   expect(troubles()).toBe(1);
 
   const again = async (...flags: string[]) => {
-    const node = new CliProcess(["serve", "--data", join(cluster.folder, "node-1"), ...flags]);
+    const node = new CliProcess(["serve", "--data", join(cluster.directory, "node-1"), ...flags]);
     await cluster.leader();
     const isTracing = await metric();
     node.kill("SIGTERM");
@@ -153,7 +153,7 @@ test.each([
   const { code, stderr } = await runCli([
     "serve",
     "--data",
-    temporaryFolder(),
+    temporaryDirectory(),
     "--id",
     "1",
     "--cluster",

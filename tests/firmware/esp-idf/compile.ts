@@ -6,7 +6,7 @@
 import { spawnSync } from "node:child_process";
 import { mkdtempSync } from "node:fs";
 import { join } from "node:path";
-import { crateFolder } from "../../../host/tools/firmware/firmware-crates.mjs";
+import { crateDirectory } from "../../../host/tools/firmware/firmware-crates.mjs";
 import { PROJECT, SOURCES, type Target, writeSdkconfig } from "./project.js";
 
 const FIRMWARE = join(PROJECT, "../..");
@@ -17,7 +17,10 @@ const HEADERS_MANIFEST = "firmware/ports/esp-idf/test/Cargo.toml";
 const FLAGS = ["-std=gnu17", "-D_GNU_SOURCE", "-DESP_PLATFORM", "-Wall", "-Wextra", "-Werror"];
 
 const PORTABLE = ["include", "base", "flash", "frame", "kv", "seal", "net", "node", "settings", "console"];
-const INCLUDES = [join(PROJECT, "components/metalraft/include"), ...PORTABLE.map((folder) => join(FIRMWARE, folder))];
+const INCLUDES = [
+  join(PROJECT, "components/metalraft/include"),
+  ...PORTABLE.map((directory) => join(FIRMWARE, directory)),
+];
 /** The portable files that use the system's sockets and threads. */
 const SOCKETS = ["net/resolver.c", "net/udp.c"].map((file) => join(FIRMWARE, file));
 
@@ -28,18 +31,18 @@ function ask(argument: string): string {
 export interface Compilation {
   readonly target: Target;
   readonly settings: Readonly<Record<string, string>>;
-  readonly folder: string;
-  /** Folders with headers that come before the stubs, and headers that come before everything. */
+  readonly directory: string;
+  /** Directories with headers that come before the stubs, and headers that come before everything. */
   readonly before?: readonly string[];
   readonly after?: readonly string[];
   readonly prelude?: string;
 }
 
 /** Lets the compiler read the port's own sources, which depend on settings and target; answers what it complains about. */
-export function compile({ after = [], before = [], folder, prelude, settings, target }: Compilation): string {
-  const place = mkdtempSync(join(folder, `${target}-`));
+export function compile({ after = [], before = [], directory, prelude, settings, target }: Compilation): string {
+  const place = mkdtempSync(join(directory, `${target}-`));
   writeSdkconfig(place, target, settings);
-  const folders = [place, ...before, join(TEST, "stubs"), ...after, ...INCLUDES];
+  const directories = [place, ...before, join(TEST, "stubs"), ...after, ...INCLUDES];
   const system = ["-nostdinc", "-isystem", join(TEST, "libc"), "-isystem", ask("-print-file-name=include")];
   const first = prelude === undefined ? [] : ["-include", prelude];
   const all = [
@@ -47,7 +50,7 @@ export function compile({ after = [], before = [], folder, prelude, settings, ta
     "-fsyntax-only",
     ...system,
     ...first,
-    ...folders.map((path) => `-I${path}`),
+    ...directories.map((path) => `-I${path}`),
     ...SOURCES,
     ...SOCKETS,
   ];
@@ -56,7 +59,7 @@ export function compile({ after = [], before = [], folder, prelude, settings, ta
 
 /** What the crate has of ESP-IDF's real headers, for `compile`. */
 export async function realHeaders(target: Target): Promise<Pick<Compilation, "after" | "before" | "prelude">> {
-  const crate = await crateFolder(HEADERS_MANIFEST, "esp-wifi-sys");
+  const crate = await crateDirectory(HEADERS_MANIFEST, "esp-wifi-sys");
   return {
     before: [join(crate, "headers"), join(crate, "headers/local"), join(TEST, "real")],
     after: [join(crate, "include"), join(crate, "include", target)],

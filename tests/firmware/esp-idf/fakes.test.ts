@@ -28,14 +28,14 @@ const CHOSEN = {
 const RESTARTED = 3;
 const STORED = "ok: it counts from the next restart on";
 
-let folder = "";
+let dir = "";
 let boards = 0;
 
 /** The environment of fakes.c. */
 type Hardware = Readonly<Record<string, string>> & { readonly FAKE_FLASH: string };
 
 function newHardware(kind: Readonly<Record<string, string>> = {}): Hardware {
-  return { ...kind, FAKE_FLASH: join(folder, `${++boards}.flash`) };
+  return { ...kind, FAKE_FLASH: join(dir, `${++boards}.flash`) };
 }
 
 class FakeBoard {
@@ -48,7 +48,7 @@ class FakeBoard {
     readonly hardware: Hardware,
     program = "example",
   ) {
-    const child = spawn(join(folder, "build", program), [], { env: hardware });
+    const child = spawn(join(dir, "build", program), [], { env: hardware });
     onTestFinished(() => void child.kill("SIGKILL"));
     this.#input = child.stdin;
     // A line may be typed after the board has ended.
@@ -98,9 +98,9 @@ async function loneBoard(hardware = newHardware(), program?: string): Promise<{ 
   return { board: await new FakeBoard(hardware).setUp({ id: 1, port, members: `1=127.0.0.1:${port}` }, program), port };
 }
 
-/** Builds the project with these settings in a directory of the folder. */
+/** Builds the project with these settings in a directory of the directory. */
 function build(name: string, chosen: Readonly<Record<string, string>>, target = "all"): void {
-  const directory = join(folder, name);
+  const directory = join(dir, name);
   mkdirSync(directory);
   writeSdkconfig(directory, "esp32c3", chosen);
   const settings = {
@@ -118,15 +118,15 @@ function build(name: string, chosen: Readonly<Record<string, string>>, target = 
 
 describe.skipIf(WAMR === undefined)("on fakes of ESP-IDF", () => {
   beforeAll(() => {
-    folder = mkdtempSync(join(tmpdir(), "metalraft-esp-idf-"));
+    dir = mkdtempSync(join(tmpdir(), "metalraft-esp-idf-"));
     build("build", CHOSEN);
   }, 300_000);
-  afterAll(() => rmSync(folder, { recursive: true, force: true }));
+  afterAll(() => rmSync(dir, { recursive: true, force: true }));
 
   it("the sources take from elsewhere what the port's README lists, and nothing else", () => {
     const rows = readFileSync(join(PROJECT, "README.md"), "utf8").matchAll(/^\| (`\w+`(?:, `\w+`)*) \| `.+\.h` \|/gm);
     const listed = [...rows].flatMap(([, names = ""]) => names.replaceAll("`", "").split(", "));
-    const libraries = ["main", "metalraft"].map((name) => join(folder, `build/${name}/lib${name}.a`));
+    const libraries = ["main", "metalraft"].map((name) => join(dir, `build/${name}/lib${name}.a`));
     expect(listed.sort()).toEqual(symbolsTaken(libraries));
   });
 

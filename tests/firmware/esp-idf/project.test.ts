@@ -40,11 +40,11 @@ const CONSOLES = ["ESP_CONSOLE_UART_DEFAULT", "ESP_CONSOLE_USB_SERIAL_JTAG"];
 
 const UART = { ESP_CONSOLE_UART_DEFAULT: "y", ESP_CONSOLE_UART_NUM: "0" };
 
-let folder = "";
+let directory = "";
 beforeAll(() => {
-  folder = mkdtempSync(join(tmpdir(), "metalraft-esp-idf-"));
+  directory = mkdtempSync(join(tmpdir(), "metalraft-esp-idf-"));
 });
-afterAll(() => rmSync(folder, { recursive: true, force: true }));
+afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
 describe("the partitions", () => {
   it("follow the partition table, on their boundaries, one after the other, within 4 MiB", () => {
@@ -103,11 +103,11 @@ describe.each(TARGETS)("the settings for %s", (target) => {
 
   it.skipIf(WAMR === undefined).each(CONSOLES)("compile, with the console on %s", (device) => {
     const settings = { ...UART, ESP_CONSOLE_UART_DEFAULT: "n", [device]: "y" };
-    expect(compile({ target, settings, folder })).toBe("");
+    expect(compile({ target, settings, directory })).toBe("");
   });
 
   it.skipIf(WAMR === undefined)("compile against the headers of ESP-IDF that a crate carries", async () => {
     const real = await realHeaders(target);
-    expect(compile({ target, settings: UART, folder, ...real })).toBe("");
+    expect(compile({ target, settings: UART, directory, ...real })).toBe("");
   });
 });

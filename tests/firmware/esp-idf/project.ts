@@ -55,27 +55,27 @@ function settingsOf(target: Target, chosen: Readonly<Record<string, string>>): [
 }
 
 /** Writes the files that ESP-IDF would make of the settings: sdkconfig.h and sdkconfig.cmake. */
-export function writeSdkconfig(folder: string, target: Target, chosen: Readonly<Record<string, string>>): void {
+export function writeSdkconfig(directory: string, target: Target, chosen: Readonly<Record<string, string>>): void {
   const settings = settingsOf(target, chosen);
   const header = settings.map(([name, value]) => `#define CONFIG_${name} ${value === "y" ? 1 : value}\n`);
-  writeFileSync(join(folder, "sdkconfig.h"), header.join(""));
+  writeFileSync(join(directory, "sdkconfig.h"), header.join(""));
   writeFileSync(
-    join(folder, "sdkconfig.cmake"),
+    join(directory, "sdkconfig.cmake"),
     settings.map(([name, value]) => `set(CONFIG_${name} ${value})\n`).join(""),
   );
 }
 
 /** The C files of the component and of the example. */
-export const SOURCES = ["components/metalraft", "main"].flatMap((folder) =>
-  readdirSync(join(PROJECT, folder))
+export const SOURCES = ["components/metalraft", "main"].flatMap((directory) =>
+  readdirSync(join(PROJECT, directory))
     .filter((name) => name.endsWith(".c"))
-    .map((name) => join(PROJECT, folder, name)),
+    .map((name) => join(PROJECT, directory, name)),
 );
 
 /** The posix port, whose WAMR and mbedTLS the tests borrow. */
 export const BUILT = fileURLToPath(new URL("../../../build/firmware/posix-fast/", import.meta.url));
 
-/** The folder of a library's sources; undefined if the port is not built. */
+/** The directory of a library's sources; undefined if the port is not built. */
 export function rootOf(library: "WAMR" | "MBEDTLS"): string | undefined {
   if (!existsSync(join(BUILT, "libvmlib.a"))) return undefined;
   const cache = readFileSync(join(BUILT, "CMakeCache.txt"), "utf8");

@@ -13,7 +13,7 @@ export async function complaintOf(args: readonly string[], to: "stderr" | "stdou
 }
 
 /** What a command that succeeds writes to standard output. */
-export async function answerOf(args: readonly string[]): Promise<string> {
+export async function responseOf(args: readonly string[]): Promise<string> {
   return (await writtenBy(args, 0)).stdout;
 }
 

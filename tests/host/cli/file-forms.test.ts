@@ -10,7 +10,7 @@ import { readIdentity } from "../../../host/server/lifecycle/data-dir.js";
 import { readReports } from "../../../sim/cli/reports.js";
 import { formatHostTrace, readHostTrace, recordHostRun } from "../../../sim/host-world/index.js";
 import { formatTrace, readTrace, recordRun } from "../../../sim/trace/index.js";
-import { temporaryFolder } from "../../support/processes/harness.js";
+import { temporaryDirectory } from "../../support/processes/harness.js";
 import { TestAuthority } from "../transport/certificates.js";
 
 const FORMS: readonly (readonly [name: string, save: (text: string) => Uint8Array | string])[] = [
@@ -31,15 +31,15 @@ const identity = { cluster: "0xff", id: 7, origin: "joined", transport: "tcp" };
 const plan = { cluster: "0xff", nodes: [{ id: 1, raft: 8201, http: 8101 }] };
 
 test.each(FORMS)("node.json %s", (_, save) => {
-  const folder = temporaryFolder();
-  writeFileSync(join(folder, "node.json"), save(`${JSON.stringify(identity, undefined, 2)}\n`));
-  expect(readIdentity(folder)).toEqual(identity);
+  const directory = temporaryDirectory();
+  writeFileSync(join(directory, "node.json"), save(`${JSON.stringify(identity, undefined, 2)}\n`));
+  expect(readIdentity(directory)).toEqual(identity);
 });
 
 test.each(FORMS)("cluster.json %s", async (_, save) => {
-  const folder = temporaryFolder();
-  writeFileSync(join(folder, "cluster.json"), save(`${JSON.stringify(plan, undefined, 2)}\n`));
-  const found = await settlePlan({ folder, nodes: undefined, httpPort: undefined, raftPort: undefined });
+  const directory = temporaryDirectory();
+  writeFileSync(join(directory, "cluster.json"), save(`${JSON.stringify(plan, undefined, 2)}\n`));
+  const found = await settlePlan({ directory, nodes: undefined, httpPort: undefined, raftPort: undefined });
   expect(found.cluster).toBe("0xff");
 });
 
@@ -48,7 +48,7 @@ describe("traces", async () => {
   const { trace: hostTrace } = await recordHostRun({ seed: 1, nodes: 3, steps: 200 });
 
   test.each(LINE_FORMS)("%s", (_, save) => {
-    const file = join(temporaryFolder(), "a.trace");
+    const file = join(temporaryDirectory(), "a.trace");
     writeFileSync(file, save(formatTrace(trace)));
     expect(readTrace(file)).toEqual(trace);
     writeFileSync(file, save(formatHostTrace(hostTrace)));
@@ -59,7 +59,7 @@ describe("traces", async () => {
 describe("reports", () => {
   const schema = v.object({ runs: v.number() });
   const read = (text: Uint8Array | string) => {
-    const file = join(temporaryFolder(), "reports");
+    const file = join(temporaryDirectory(), "reports");
     writeFileSync(file, text);
     return readReports(file, schema, "a command");
   };
@@ -87,9 +87,9 @@ test("certificates and keys, in every form", () => {
 
 test("no command reads a file in another way", () => {
   const root = fileURLToPath(new URL("../../../", import.meta.url));
-  const folders = ["host/cli", "sim/cli", "sim/trace", "sim/host-world", "sim/spec"];
-  const sources = folders.flatMap((folder) =>
-    readdirSync(join(root, folder), { recursive: true, encoding: "utf8" }).map((name) => join(folder, name)),
+  const directories = ["host/cli", "sim/cli", "sim/trace", "sim/host-world", "sim/spec"];
+  const sources = directories.flatMap((directory) =>
+    readdirSync(join(root, directory), { recursive: true, encoding: "utf8" }).map((name) => join(directory, name)),
   );
   const others = sources.filter(
     (name) =>

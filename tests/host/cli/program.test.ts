@@ -1,7 +1,7 @@
 /** What the command line says before any command runs, or when none can. */
 
 import { expect, onTestFinished, test, vi } from "vitest";
-import { answerOf, complaintOf, NOBODY } from "./complaint.js";
+import { complaintOf, NOBODY, responseOf } from "./complaint.js";
 
 test.each(["METALRAFT_CERTS", "METALRAFT_USER", "METALRAFT_PASSWORD_FILE"])(
   "%s counts as unset if it is empty",
@@ -26,7 +26,7 @@ test("a text that begins with a dash is told from an option by --", async () => 
 });
 
 test("help shows a command below another", async () => {
-  expect(await answerOf(["help", "user", "add"])).toMatch(/^Usage: metalraft user add /);
+  expect(await responseOf(["help", "user", "add"])).toMatch(/^Usage: metalraft user add /);
 });
 
 test("--node takes several addresses, and so does METALRAFT_NODE, which the flag overrides", async () => {
@@ -45,6 +45,6 @@ test.each([
   [["check", "--storage", ""], "async sync"],
   [["serve", "--data", ""], ""],
 ])("completion of %j offers %j", async (words, expected) => {
-  const offered = (await answerOf(["completion", "bash", "--complete", "--", ...words])).trim().split("\n");
+  const offered = (await responseOf(["completion", "bash", "--complete", "--", ...words])).trim().split("\n");
   expect(offered.sort()).toEqual(expected.split(" ").sort());
 });

@@ -12,9 +12,9 @@ test("a write is not tried again when there is no time for an answer", async () 
     const isWrite = request.method === "POST";
     const time = Number(request.headers[TIMEOUT_HEADER]);
     if (isWrite) granted.push(time);
-    const refusal = JSON.stringify({ error: "no leader", message: "no leader is known", definite: true });
+    const error = JSON.stringify({ error: "no leader", message: "no leader is known", definite: true });
     // It waits for a leader, as nodes do, and does not tell the members.
-    setTimeout(() => response.writeHead(isWrite ? 503 : 403).end(refusal), isWrite ? time / 2 : 0);
+    setTimeout(() => response.writeHead(isWrite ? 503 : 403).end(error), isWrite ? time / 2 : 0);
   });
   await new Promise<void>((resolve) => leaderless.listen(0, "127.0.0.1", resolve));
   onTestFinished(() => void leaderless.close());

@@ -17,13 +17,13 @@ import {
 } from "../../../host/index.js";
 import { QUICK, Recorder, text, until } from "../../support/memory-cluster.js";
 
-function folder(): string {
+function directory(): string {
   const made = mkdtempSync(join(tmpdir(), "metalraft-group-host-"));
   onTestFinished(() => rmSync(made, { recursive: true, force: true }));
   return made;
 }
 
-function options(place = folder()): GroupHostOptions {
+function options(place = directory()): GroupHostOptions {
   const transport = new MemoryTransport(new MemoryNetwork(), 1);
   return { cluster: 1n, id: 1, transport, wal: new GroupWal({ folder: join(place, "log") }), capacity: QUICK };
 }
@@ -59,7 +59,7 @@ test("a group has a number", async () => {
 
 describe("a host", () => {
   test("that is stopped while it starts does not start, and releases its log", async () => {
-    const place = folder();
+    const place = directory();
     const host = made(options(place));
     const started = expect(host.start()).rejects.toThrow("the host was stopped before it had started");
     await host.stop();
@@ -68,7 +68,7 @@ describe("a host", () => {
   });
 
   test("refuses other members for a group than those that it began with", async () => {
-    const place = folder();
+    const place = directory();
     const host = made(options(place));
     await host.start();
     const node = await host.add(1, group());
@@ -97,7 +97,7 @@ describe("a host", () => {
   });
 
   test("has stopped when any call to stop it resolves", async () => {
-    const place = folder();
+    const place = directory();
     const host = made(options(place));
     await host.start();
     await host.add(1, group());
@@ -120,7 +120,7 @@ describe("a host", () => {
   test("removes a group with its snapshots: a later one of its number begins anew", async () => {
     const host = made();
     await host.start();
-    const snapshots = new DiskSnapshotStore({ folder: folder() });
+    const snapshots = new DiskSnapshotStore({ folder: directory() });
     const node = await host.add(4, { ...group(), snapshots });
     await until(() => node.isLeader);
     await node.propose(text("old"));
@@ -137,7 +137,7 @@ describe("a host", () => {
   test("refuses a group with the snapshots of another, whose state it would load", async () => {
     const host = made();
     await host.start();
-    const shared = folder();
+    const shared = directory();
     const snapshots = () => new DiskSnapshotStore({ folder: shared });
     await host.add(1, { ...group(), snapshots: snapshots() });
     const second = () => host.add(2, { ...group(), snapshots: snapshots() });

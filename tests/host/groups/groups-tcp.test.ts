@@ -15,22 +15,22 @@ interface Part {
   readonly transport: TcpTransport;
 }
 
-let folder: string;
+let directory: string;
 let parts: Map<number, Part>;
 
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), "metalraft-groups-"));
+  directory = mkdtempSync(join(tmpdir(), "metalraft-groups-"));
   parts = new Map();
 });
 
 afterEach(async () => {
   await Promise.all([...parts.values()].map(({ host }) => host.stop()));
-  rmSync(folder, { recursive: true, force: true });
+  rmSync(directory, { recursive: true, force: true });
 });
 
 async function start(id: number): Promise<Part> {
   const transport = new TcpTransport({ cluster: 3n, id, host: "127.0.0.1", port: 0 });
-  const wal = new GroupWal({ folder: join(folder, String(id)) });
+  const wal = new GroupWal({ folder: join(directory, String(id)) });
   const capacity = { electionTimeout: 500, electionJitter: 500, heartbeat: 50 };
   const host = new GroupHost<EntryPosition>({ cluster: 3n, id, transport, wal, capacity });
   await host.start();

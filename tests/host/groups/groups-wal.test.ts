@@ -26,7 +26,7 @@ import {
 import { byExtent } from "../../support/extent.js";
 import { type Draw, drawFrom, FaultyDisk } from "../storage/faulty-disk.js";
 
-const FOLDER = "/groups";
+const DIRECTORY = "/groups";
 /** More turns of the microtask queue than any of the log's promises needs to move on by one call of the disk. */
 const TIME_SLICER = 40;
 
@@ -35,7 +35,7 @@ async function turns(): Promise<void> {
 }
 
 function make(disk: FaultyDisk, options: { segmentBytes?: number; garbageBytes?: number; random?: () => number } = {}) {
-  return new GroupWal({ folder: FOLDER, fileSystem: disk.mount(), schedule: queueMicrotask, ...options });
+  return new GroupWal({ folder: DIRECTORY, fileSystem: disk.mount(), schedule: queueMicrotask, ...options });
 }
 
 /** One group through the lives of its host. */
@@ -336,7 +336,7 @@ describe("the log of many groups", () => {
   test("groups are written again a few at a time, and the log is cut off as far as that reaches", async () => {
     const underneath = new MemoryStorage();
     await underneath.open(new Reports());
-    const log = new SharedLog(underneath, new Replay(FOLDER), 1);
+    const log = new SharedLog(underneath, new Replay(DIRECTORY), 1);
     for (let id = 1; id <= 20; id++) log.hardState(id, 1, 1);
     for (let term = 2; term < 200; term++) log.hardState(21, term, 1);
     const before = log.bytes;
@@ -354,7 +354,7 @@ describe("the log of many groups", () => {
   test("wherever a crash cuts off what is written again of a group, the group is whole", async () => {
     const underneath = new Uncut();
     await underneath.open(new Reports());
-    const log = new SharedLog(underneath, new Replay(FOLDER), 1);
+    const log = new SharedLog(underneath, new Replay(DIRECTORY), 1);
     const entries = [entry(2, 20, 1), entry(2, 50, 2), entry(3, 8, 3), entry(3, 8, 4)];
     log.hardState(1, 3, 2);
     for (const [i, each] of entries.entries()) log.append(1, i + 1, each);
@@ -368,7 +368,7 @@ describe("the log of many groups", () => {
     // A checkpoint and two copies of the one, a checkpoint of the other.
     expect(after - before).toBe(4);
     for (let last = before; last <= after; last++) {
-      const replay = new Replay(FOLDER);
+      const replay = new Replay(DIRECTORY);
       for (let index = 1; index <= last; index++) replay.apply({ first: index, bytes: underneath.at(index) });
       replay.finish();
       const found = new SharedLog(underneath, replay, last + 1);
@@ -378,11 +378,11 @@ describe("the log of many groups", () => {
     }
     // With what lies before them cut off, the copies alone do; without them all, it is told.
     for (let last = before + 1; last <= after; last++) {
-      const replay = new Replay(FOLDER);
+      const replay = new Replay(DIRECTORY);
       for (let index = before + 1; index <= last; index++) replay.apply({ first: index, bytes: underneath.at(index) });
       expect(replay.groups.has(1)).toBe(last >= before + 3);
     }
-    const headless = new Replay(FOLDER);
+    const headless = new Replay(DIRECTORY);
     headless.apply({ first: 3, bytes: underneath.at(3) });
     expect(() => headless.finish()).toThrow("lacks the beginning of group 1");
   });
@@ -405,13 +405,13 @@ describe("the log of many groups", () => {
 
   test("the log of a single node is refused, and left as it is", async () => {
     const disk = new FaultyDisk();
-    const single = new WalStorage({ folder: FOLDER, fileSystem: disk.mount() });
+    const single = new WalStorage({ folder: DIRECTORY, fileSystem: disk.mount() });
     await single.open(new Reports());
     single.writeHardState({ term: 1, vote: 1 });
     single.append(1, entry(1, 8, 1));
     await single.close();
     await expect(make(disk).open()).rejects.toThrow("not the log of a group host");
-    const { lastIndex } = await new WalStorage({ folder: FOLDER, fileSystem: disk.mount() }).open(new Reports());
+    const { lastIndex } = await new WalStorage({ folder: DIRECTORY, fileSystem: disk.mount() }).open(new Reports());
     expect(lastIndex).toBe(1);
   });
 });

@@ -22,12 +22,12 @@ const FIRMWARE = fileURLToPath(new URL("../../../firmware/", import.meta.url));
 const hasCompiler = spawnSync("cc", ["--version"]).status === 0;
 const it = test.runIf(hasCompiler);
 
-let folder: string;
+let directory: string;
 let program: string;
 
 beforeAll(() => {
-  folder = mkdtempSync(join(tmpdir(), "metalraft-kv-"));
-  program = join(folder, "kv_replay");
+  directory = mkdtempSync(join(tmpdir(), "metalraft-kv-"));
+  program = join(directory, "kv_replay");
   if (!hasCompiler) return;
   const base = readdirSync(join(FIRMWARE, "base")).filter((name) => name.endsWith(".c") && !name.includes("test"));
   const sources = [
@@ -38,10 +38,10 @@ beforeAll(() => {
   execFileSync("cc", [...flags, ...sources, "-o", program]);
 });
 
-afterAll(() => rmSync(folder, { recursive: true, force: true }));
+afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
 /** What the firmware answers, and its digest, after each of the commands. */
-function replay(commands: readonly Uint8Array[]): { answer: number; digest: string }[] {
+function replay(commands: readonly Uint8Array[]): { response: number; digest: string }[] {
   const pieces = commands.flatMap((command) => {
     const head = new Uint8Array(4);
     new DataView(head.buffer).setUint32(0, command.length, true);
@@ -51,8 +51,8 @@ function replay(commands: readonly Uint8Array[]): { answer: number; digest: stri
     .trimEnd()
     .split("\n");
   return lines.map((line) => {
-    const [answer = "", digest = ""] = line.split(" ");
-    return { answer: Number(answer), digest };
+    const [response = "", digest = ""] = line.split(" ");
+    return { response: Number(response), digest };
   });
 }
 
@@ -149,16 +149,16 @@ it("comes to the same state, command by command", () => {
       for (const [number, found] of replay(commands).entries()) {
         const bytes = commands[number] ?? new Uint8Array(0);
         // It cannot follow from here: more than it has room for.
-        if (found.answer < 0) return;
+        if (found.response < 0) return;
         const result = machine.apply(bytes, { index: number + 1, term: 1 });
         expect(found.digest).toBe(digestOf(machine));
         if (result.kind === "session") {
-          const isMalformed = result.answer.kind === "refused" && result.answer.refusal === "malformed";
-          expect(found.answer).toBe(isMalformed ? REJECTED : UNKEPT);
+          const isMalformed = result.response.kind === "refused" && result.response.refusal === "malformed";
+          expect(found.response).toBe(isMalformed ? REJECTED : UNKEPT);
           continue;
         }
-        expect(found.answer === 1).toBe(result.kind === "rejected");
-        expect(found.answer === 3).toBe(result.kind === "full");
+        expect(found.response === 1).toBe(result.kind === "rejected");
+        expect(found.response === 3).toBe(result.kind === "full");
       }
     }),
     { numRuns: byExtent({ quick: 50, all: 150 }), seed: 11 },
@@ -185,7 +185,7 @@ it("refuses alike what would go over a command's limit", () => {
   const machine = new KvMachine();
   const kinds = commands.map((bytes, at) => machine.apply(bytes, { index: at + 1, term: 1 }).kind);
   expect(kinds).toEqual(["full", "put", "put", "put", "full", "delete", "put", "full", "full", "txn"]);
-  expect(replay(commands).map(({ answer }) => answer)).toEqual([3, 0, 0, 0, 3, 0, 0, 3, 3, 0]);
+  expect(replay(commands).map(({ response }) => response)).toEqual([3, 0, 0, 0, 3, 0, 0, 3, 3, 0]);
 });
 
 it("refuses what clients ask to be kept, as members do that keep nothing", () => {
@@ -203,10 +203,10 @@ it("refuses what clients ask to be kept, as members do that keep nothing", () =>
   const machine = new KvMachine(NO_SESSIONS);
   const results = commands.map((bytes, at) => {
     const result = machine.apply(bytes, { index: at + 1, term: 1 });
-    return [result.kind === "session" ? result.answer.kind : result.kind, digestOf(machine)];
+    return [result.kind === "session" ? result.response.kind : result.kind, digestOf(machine)];
   });
   expect(results.map(([kind]) => kind)).toEqual([...Array(6).fill("refused"), "put"]);
   const found = replay(commands);
-  expect(found.map(({ answer }) => answer)).toEqual([...Array(6).fill(UNKEPT), 0]);
+  expect(found.map(({ response }) => response)).toEqual([...Array(6).fill(UNKEPT), 0]);
   expect(found.map(({ digest }) => digest)).toEqual(results.map(([, digest]) => digest));
 });

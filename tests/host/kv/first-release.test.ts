@@ -11,7 +11,7 @@ import { DiskSnapshotStore } from "../../../host/storage/snapshot/disk.js";
 import { WalStorage } from "../../../host/storage/wal/wal.js";
 import { RealTimers } from "../../../host/timer/real.js";
 import { MemoryNetwork, MemoryTransport } from "../../../host/transport/memory.js";
-import { eventually, temporaryFolder } from "../../support/processes/harness.js";
+import { eventually, temporaryDirectory } from "../../support/processes/harness.js";
 
 const RELEASED = fileURLToPath(new URL("first-release/", import.meta.url));
 const CLUSTER = 0x2496c37213ae9ed2n;
@@ -59,7 +59,7 @@ async function settled(running: readonly Running[]): Promise<Running> {
 }
 
 test("data of the first release opens whole, goes on as it was, and takes requests from the moment that says so", async () => {
-  const folder = temporaryFolder();
+  const folder = temporaryDirectory();
   for (const id of IDS) cpSync(RELEASED, `${folder}/${id}`, { recursive: true });
   const running = await start(folder);
   const leader = await settled(running);

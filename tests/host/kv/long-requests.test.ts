@@ -57,7 +57,7 @@ class Subject {
   constructor() {
     this.machine.listen({
       awaits: ({ number: asked }) => asked === REQUEST_ID.number,
-      answer: (_, outcome, revision) => this.answers.push(`${revision} ${textOf(outcome)}`),
+      respond: (_, outcome, revision) => this.answers.push(`${revision} ${textOf(outcome)}`),
       changed: () => undefined,
       restored: () => undefined,
     });
@@ -157,9 +157,9 @@ test("read what their transaction has written before, and nothing that it writes
   })) as [TxnOperation, TxnOperation];
   const reads = { kind: "range", request: { key: keyAt(0), end: keyAt(KEYS) } } as const;
   subject.apply({ kind: "txn", request: { compare: [], success: [before, reads, later], failure: [] } });
-  const answer = subject.answers.at(-1);
-  expect(answer).toContain("key 000=5");
-  expect(answer).toContain("key 699=3");
+  const response = subject.answers.at(-1);
+  expect(response).toContain("key 000=5");
+  expect(response).toContain("key 699=3");
 });
 
 test("take several steps", () => {

@@ -52,7 +52,7 @@ describe("a snapshot", () => {
     const times: number[] = [];
     restored.listen({
       awaits: () => false,
-      answer: () => undefined,
+      respond: () => undefined,
       changed: () => undefined,
       restored: () => times.push(restored.logTime),
     });

@@ -18,19 +18,19 @@ import { simulate } from "../../../sim/index.js";
 const TIMEOUT = 120_000;
 const QUERY = "export function query(): void {}";
 
-let folder = "";
+let directory = "";
 let thermostat: Uint8Array;
 let probe: Uint8Array;
 beforeAll(async () => {
-  folder = mkdtempSync(join(tmpdir(), "metalraft-machine-"));
+  directory = mkdtempSync(join(tmpdir(), "metalraft-machine-"));
   thermostat = await compileMachine("firmware/examples/thermostat.ts");
   probe = await compileMachine("firmware/wasm/test/probe.ts");
 }, TIMEOUT);
-afterAll(() => rmSync(folder, { recursive: true, force: true }));
+afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
 function compile(source: string | Uint8Array): Promise<Uint8Array> {
-  writeFileSync(join(folder, "my machine.ts"), source);
-  return compileMachine(join(folder, "my machine.ts"));
+  writeFileSync(join(directory, "my machine.ts"), source);
+  return compileMachine(join(directory, "my machine.ts"));
 }
 
 /** A machine with a state of its own. */
@@ -84,7 +84,7 @@ describe("the thermostat", () => {
 
   it("runs under startReplica, and comes back from its snapshot", async () => {
     const machine = wasmMachine(thermostat);
-    const data = join(folder, "data");
+    const data = join(directory, "data");
     const first = await startReplica(machine, { data });
     expect(await first.commands.apply("set 23.5")).toMatch(/^set 23.5/);
     await first.node.snapshot();
@@ -160,7 +160,7 @@ describe("a source", { timeout: TIMEOUT }, () => {
 
 describe("a file", () => {
   it("is refused by its name if it is missing, or is another module", async () => {
-    await expect(loadMachine(join(folder, "none.wasm"))).rejects.toThrow(/none\.wasm: /);
+    await expect(loadMachine(join(directory, "none.wasm"))).rejects.toThrow(/none\.wasm: /);
     await expect(loadMachine(wasmFile())).rejects.toThrow("it is not a machine: make it with metalraft machine build");
     for (const bytes of [new Uint8Array(0), probe.subarray(100)])
       expect(() => wasmMachine(bytes)).toThrow(MachineFileError);

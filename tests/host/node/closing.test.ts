@@ -19,7 +19,7 @@ import {
 import { QUICK, Recorder, text, until } from "../../support/memory-cluster.js";
 import { FaultyDisk } from "../storage/faulty-disk.js";
 
-const FOLDER = "/node";
+const DIRECTORY = "/node";
 
 type Parts = Pick<RaftNodeOptions<EntryPosition>, "storage" | "snapshots">;
 
@@ -52,8 +52,8 @@ function makeNode(parts: Parts): RaftNode<EntryPosition> {
 function onDisk(disk: FaultyDisk) {
   const fileSystem = disk.mount();
   return {
-    storage: new WalStorage({ folder: FOLDER, fileSystem }),
-    snapshots: new DiskSnapshotStore({ folder: FOLDER, fileSystem }),
+    storage: new WalStorage({ folder: DIRECTORY, fileSystem }),
+    snapshots: new DiskSnapshotStore({ folder: DIRECTORY, fileSystem }),
   };
 }
 

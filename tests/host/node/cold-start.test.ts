@@ -53,8 +53,8 @@ class ColdFileSystem extends NodeFileSystem {
 }
 
 test("the event loop does not wait for the disk while the log and the snapshot are read", async () => {
-  const folder = mkdtempSync(join(tmpdir(), "metalraft-cold-"));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const directory = mkdtempSync(join(tmpdir(), "metalraft-cold-"));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
   let restored = 0;
   const write = (piece: Uint8Array) => {
     restored += piece.length;
@@ -68,8 +68,8 @@ test("the event loop does not wait for the disk while the log and the snapshot a
     const node = new RaftNode<number>({
       ...{ cluster: 1n, id: 1, members: [{ id: 1 }] },
       machine,
-      storage: new WalStorage({ folder, fileSystem }),
-      snapshots: new DiskSnapshotStore({ folder, fileSystem }),
+      storage: new WalStorage({ folder: directory, fileSystem }),
+      snapshots: new DiskSnapshotStore({ folder: directory, fileSystem }),
       transport: new MemoryTransport(new MemoryNetwork(), 1),
       timers: new RealTimers(),
     });
@@ -92,18 +92,18 @@ test("the event loop does not wait for the disk while the log and the snapshot a
 test.each(["log", "snapshot"])(
   "a leader does not wait for the disk while it reads its %s for a follower",
   async (way) => {
-    const folder = mkdtempSync(join(tmpdir(), "metalraft-cold-"));
+    const directory = mkdtempSync(join(tmpdir(), "metalraft-cold-"));
     const fileSystem = new ColdFileSystem();
     const capacity = { ...QUICK, maxMessage: 1 << 18, windowBytes: 1 << 20, uncommittedBytes: 1 << 19, keepEntries: 0 };
     const cluster = new MemoryCluster(1, { capacity });
     onTestFinished(async () => {
       await cluster.stopAll();
-      rmSync(folder, { recursive: true });
+      rmSync(directory, { recursive: true });
     });
-    const storage = new WalStorage({ folder, fileSystem, segmentBytes: 3 << 20 });
+    const storage = new WalStorage({ folder: directory, fileSystem, segmentBytes: 3 << 20 });
     const { machine, node } = await cluster.start(1, {
       storage,
-      snapshots: new DiskSnapshotStore({ folder, fileSystem }),
+      snapshots: new DiskSnapshotStore({ folder: directory, fileSystem }),
     });
     await cluster.leader();
     for (let i = 0; i < 60; i++) await node.propose(text(String(i).padEnd(150_000)));

@@ -15,7 +15,7 @@ import { byExtent } from "../../support/extent.js";
 import { Recorder, SMALL, text, until } from "../../support/memory-cluster.js";
 import { type Draw, drawFrom, FaultyDisk } from "../storage/faulty-disk.js";
 
-const FOLDER = "/node";
+const DIRECTORY = "/node";
 const DISKS = byExtent({ quick: 20, all: 60 });
 const CAPACITY = { ...SMALL, keepEntries: 5 };
 
@@ -34,8 +34,8 @@ class Life {
       id: 1,
       members: [{ id: 1 }],
       transport: new MemoryTransport(new MemoryNetwork(), 1),
-      storage: new WalStorage({ folder: FOLDER, fileSystem, segmentBytes: 512, random: () => salt(2 ** 31) }),
-      snapshots: new DiskSnapshotStore({ folder: FOLDER, fileSystem }),
+      storage: new WalStorage({ folder: DIRECTORY, fileSystem, segmentBytes: 512, random: () => salt(2 ** 31) }),
+      snapshots: new DiskSnapshotStore({ folder: DIRECTORY, fileSystem }),
       snapshot: { entries },
       timers: this.#timers,
       machine: this.machine,
@@ -97,7 +97,7 @@ describe("a node that loses power", () => {
         const before = proposed.length;
         await until(() => life.node.status.applied === life.node.status.lastIndex);
         const { applied } = life.machine;
-        // What was under way may have been kept, or lost.
+        // What was in flight may have been kept, or lost.
         expect(applied).toEqual(proposed.slice(0, applied.length));
         expect(applied.length).toBeGreaterThanOrEqual(acknowledged);
         proposed.length = applied.length;

@@ -24,17 +24,17 @@ const LONG = 60_000;
 
 describe("a lease", () => {
   it("that held a moment ago is asked for again after an input, in the same ms too", async () => {
-    const answers: number[] = [StatusCode.READY, StatusCode.NOT_LEADER];
-    const core = { read: () => answers.shift() ?? StatusCode.STOPPED, leader: 0, term: 2 } as unknown as CoreNode;
+    const responses: number[] = [StatusCode.READY, StatusCode.NOT_LEADER];
+    const core = { read: () => responses.shift() ?? StatusCode.STOPPED, leader: 0, term: 2 } as unknown as CoreNode;
     const context = { id: 1, core, running: true, now: () => 5, input: (take: () => number) => take() };
     const reads = new Reads(context as unknown as NodeContext);
     await expect(reads.read("lease")).resolves.toBeUndefined();
     await expect(reads.read("lease")).resolves.toBeUndefined();
-    expect(answers).toHaveLength(1);
+    expect(responses).toHaveLength(1);
     // A message deposed the leader.
     reads.disturb();
     await expect(reads.read("lease")).rejects.toThrow();
-    expect(answers).toHaveLength(0);
+    expect(responses).toHaveLength(0);
   });
 });
 

@@ -48,9 +48,9 @@ describe("a cluster of running nodes", () => {
     const follower = await until(() =>
       [...three.parts.values()].find(({ node }) => !node.isLeader && node.status.leader === leader.node.status.id),
     );
-    const refusal = await follower.node.propose(text("x")).catch((error: unknown) => error);
-    expect(refusal).toBeInstanceOf(NotLeaderError);
-    expect(refusal).toMatchObject({ leader: leader.node.status.id, definite: true });
+    const error = await follower.node.propose(text("x")).catch((error: unknown) => error);
+    expect(error).toBeInstanceOf(NotLeaderError);
+    expect(error).toMatchObject({ leader: leader.node.status.id, definite: true });
   });
 
   it("elects another leader when the leader stops, and takes the former one back with its log", async () => {
@@ -200,9 +200,9 @@ describe("failures", () => {
     ["cluster is 0", { cluster: 0n }],
   ])("a plan that cannot be used is refused: %s", async (reason, options) => {
     cluster = new MemoryCluster(1, options);
-    const refusal = await cluster.start(1).catch((error: unknown) => error);
-    expect(refusal).toBeInstanceOf(CoreError);
-    expect((refusal as CoreError).message).toContain(reason);
+    const error = await cluster.start(1).catch((error: unknown) => error);
+    expect(error).toBeInstanceOf(CoreError);
+    expect((error as CoreError).message).toContain(reason);
   });
 
   it("a node starts only once", async () => {

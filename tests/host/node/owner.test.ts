@@ -4,7 +4,7 @@ import { writeFileSync } from "node:fs";
 import { afterEach, expect, test } from "vitest";
 import { RealTimers, StorageError, WalStorage } from "../../../host/index.js";
 import { MemoryCluster, text, until } from "../../support/memory-cluster.js";
-import { temporaryFolder } from "../../support/processes/harness.js";
+import { temporaryDirectory } from "../../support/processes/harness.js";
 
 let cluster: MemoryCluster | undefined;
 
@@ -15,50 +15,57 @@ afterEach(async () => {
 
 const members = (...ids: number[]) => ids.map((id) => ({ id, address: `memory:${id}` }));
 
-/** In a real folder, and in real time, because disks are slower than turns of the event loop. */
-const inFolder = (folder: string) => ({ storage: new WalStorage({ folder }), timers: new RealTimers() });
+/** In a real directory, and in real time, because disks are slower than turns of the event loop. */
+const inDirectory = (directory: string) => ({
+  storage: new WalStorage({ folder: directory }),
+  timers: new RealTimers(),
+});
 
 /** A node on its own that has applied some commands, and was stopped. */
-async function alone(): Promise<{ readonly it: MemoryCluster; readonly folder: string; readonly commands: string[] }> {
+async function alone(): Promise<{
+  readonly it: MemoryCluster;
+  readonly directory: string;
+  readonly commands: string[];
+}> {
   const it = new MemoryCluster(1);
   cluster = it;
-  const folder = temporaryFolder();
-  const { node } = await it.start(1, { ...inFolder(folder), members: members(1) });
+  const directory = temporaryDirectory();
+  const { node } = await it.start(1, { ...inDirectory(directory), members: members(1) });
   await it.leader();
   const commands = Array.from({ length: 20 }, (_, i) => `command ${i}`);
   for (const command of commands) await node.propose(text(command));
   await it.stop(1);
-  return { it, folder, commands };
+  return { it, directory, commands };
 }
 
 test("members that are added to the list later do not outvote what was acknowledged", async () => {
-  const { commands, folder, it } = await alone();
+  const { commands, directory, it } = await alone();
   const grown = { members: members(1, 2, 3) };
   for (const id of [2, 3]) await it.start(id, grown);
   await until(() => [2, 3].some((id) => it.part(id).node.isLeader));
-  const refused = it.start(1, { ...grown, ...inFolder(folder) });
+  const refused = it.start(1, { ...grown, ...inDirectory(directory) });
   await expect(refused).rejects.toThrow(
     "first started with member 1 alone, not with the members 1, 2, 3: give that again",
   );
-  const { machine, node } = await it.start(1, { members: members(1), ...inFolder(folder) });
+  const { machine, node } = await it.start(1, { members: members(1), ...inDirectory(directory) });
   await until(() => node.isLeader && machine.applied.length >= commands.length);
   expect(machine.applied).toEqual(commands);
 });
 
 test("the same members may have other addresses at each start", async () => {
-  const { commands, folder, it } = await alone();
+  const { commands, directory, it } = await alone();
   const onNotice = () => expect.unreachable();
   const moved = [{ id: 1, address: "memory:elsewhere" }];
-  const { machine } = await it.start(1, { members: moved, ...inFolder(folder), onNotice });
+  const { machine } = await it.start(1, { members: moved, ...inDirectory(directory), onNotice });
   await until(() => machine.applied.length === commands.length);
 });
 
 test("a node refuses the log of another node, and of another cluster", async () => {
-  const { folder, it } = await alone();
-  const storage = new WalStorage({ folder });
+  const { directory, it } = await alone();
+  const storage = new WalStorage({ folder: directory });
   const refused = it.start(2, { members: members(2), storage });
   await expect(refused).rejects.toThrow("the log is that of node 1 of cluster 77n, and this is node 2 of cluster 77n");
   await expect(it.start(1, { cluster: 78n, storage })).rejects.toThrow(StorageError);
-  for (const name of ["owner.json", "owner.json.copy"]) writeFileSync(`${folder}/${name}`, "{");
+  for (const name of ["owner.json", "owner.json.copy"]) writeFileSync(`${directory}/${name}`, "{");
   await expect(it.start(1, { storage })).rejects.toThrow("owner.json");
 });

@@ -1,4 +1,7 @@
-/** The folder of a stopped node, read and written as disaster recovery does it. `metalraft recover` is tested on real processes. */
+/**
+ * The directory of a stopped node, read and written as disaster recovery does it. `metalraft recover` is tested on real
+ * processes.
+ */
 
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -24,11 +27,11 @@ import { Recorder, text, until } from "../../support/memory-cluster.js";
 const THREE = [{ id: 1 }, { id: 2 }, { id: 3 }];
 const LEAP = 1_000_000;
 
-let folder = "";
+let directory = "";
 
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), "metalraft-stopped-"));
-  const made = folder;
+  directory = mkdtempSync(join(tmpdir(), "metalraft-stopped-"));
+  const made = directory;
   onTestFinished(() => rmSync(made, { recursive: true }));
 });
 
@@ -46,9 +49,9 @@ function entries(term: number, count: number): Uint8Array {
   return Buffer.concat(all);
 }
 
-/** Writes a log of so many commands of term 3 to the folder, durably. */
+/** Writes a log of so many commands of term 3 to the directory, durably. */
 async function log(count: number, compacted = 0): Promise<void> {
-  const storage = new WalStorage({ folder });
+  const storage = new WalStorage({ folder: directory });
   await storage.open({ durable: () => undefined, failed: () => undefined });
   storage.writeHardState({ term: 4, vote: 2 });
   storage.append(1, entries(3, count));
@@ -57,16 +60,19 @@ async function log(count: number, compacted = 0): Promise<void> {
   await storage.close();
 }
 
-/** Puts a snapshot into the folder, of three members and one command. */
+/** Puts a snapshot into the directory, of three members and one command. */
 async function save(index: number, term: number, command: string): Promise<void> {
-  const store = new DiskSnapshotStore({ folder });
+  const store = new DiskSnapshotStore({ folder: directory });
   const writer = store.begin({ index, term });
   await writer.write(Buffer.concat([encodeConfiguration(THREE), text(`${command}\n`)]));
   await writer.commit();
   await store.close();
 }
 
-/** Starts the node of the folder, as one of three if nothing there says otherwise. @returns what it applied once it leads */
+/**
+ * Starts the node of the directory, as one of three if nothing there says otherwise. @returns what it applied once it
+ * leads
+ */
 async function commandsOfLeader() {
   const machine = new Recorder();
   const timers = new ManualTimers();
@@ -74,8 +80,8 @@ async function commandsOfLeader() {
   const node = new RaftNode({
     ...{ cluster: 8n, id: 1, members: THREE, machine, timers },
     transport: new MemoryTransport(new MemoryNetwork(), 1),
-    storage: new WalStorage({ folder }),
-    snapshots: new DiskSnapshotStore({ folder }),
+    storage: new WalStorage({ folder: directory }),
+    snapshots: new DiskSnapshotStore({ folder: directory }),
     onNotice: (notice) => notices.push(notice),
   });
   onTestFinished(() => node.stop());
@@ -89,7 +95,7 @@ async function commandsOfLeader() {
 }
 
 async function recover(): Promise<{ term: number; index: number }> {
-  const node = new StoppedNode({ id: 1, folder });
+  const node = new StoppedNode({ id: 1, folder: directory });
   try {
     return await node.write([{ id: 1 }]);
   } finally {
@@ -98,7 +104,7 @@ async function recover(): Promise<{ term: number; index: number }> {
 }
 
 async function read() {
-  const node = new StoppedNode({ id: 1, folder });
+  const node = new StoppedNode({ id: 1, folder: directory });
   try {
     return await node.read();
   } finally {
@@ -162,7 +168,8 @@ describe("a folder", () => {
   test("is not changed by being read", async () => {
     await log(5);
     await save(3, 3, "up to 3");
-    const contents = () => readdirSync(folder).map((name) => [name, readFileSync(join(folder, name)).toString("hex")]);
+    const contents = () =>
+      readdirSync(directory).map((name) => [name, readFileSync(join(directory, name)).toString("hex")]);
     const before = contents();
     await read();
     expect(contents()).toEqual(before);
@@ -171,23 +178,25 @@ describe("a folder", () => {
   test("of a node that runs is refused, and so is one without a log", async () => {
     await expect(read()).rejects.toThrow(StorageError);
     await expect(read()).rejects.toThrow(/contains no log\. Give/);
-    const storage = new WalStorage({ folder });
+    const storage = new WalStorage({ folder: directory });
     await storage.open({ durable: () => undefined, failed: () => undefined });
     onTestFinished(() => storage.close());
-    expect(() => new StoppedNode({ id: 1, folder })).toThrow(/in use by this process/);
+    expect(() => new StoppedNode({ id: 1, folder: directory })).toThrow(/in use by this process/);
   });
 
   test("stays locked while the log is written, until it is released", async () => {
     await log(5);
-    const node = new StoppedNode({ id: 1, folder });
+    const node = new StoppedNode({ id: 1, folder: directory });
     await node.write([{ id: 1 }]);
-    expect(() => new StoppedNode({ id: 1, folder })).toThrow(/in use by this process/);
+    expect(() => new StoppedNode({ id: 1, folder: directory })).toThrow(/in use by this process/);
     node.release();
     await read();
   });
 
   test("that is not there is named", () => {
-    expect(() => new StoppedNode({ id: 1, folder: join(folder, "absent") })).toThrow(/absent is not a folder\. Give/);
+    expect(() => new StoppedNode({ id: 1, folder: join(directory, "absent") })).toThrow(
+      /absent is not a folder\. Give/,
+    );
   });
 
   test.each([
@@ -199,7 +208,7 @@ describe("a folder", () => {
   ])("is not changed for a configuration that has %s", async (_, members, message) => {
     await log(5);
     const before = await read();
-    const node = new StoppedNode({ id: 1, folder });
+    const node = new StoppedNode({ id: 1, folder: directory });
     await expect(node.write(members)).rejects.toThrow(BadConfigurationError);
     await expect(node.write(members)).rejects.toThrow(message);
     node.release();

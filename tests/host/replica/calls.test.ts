@@ -1,7 +1,7 @@
 import { describe, expect, expectTypeOf, it } from "vitest";
 import { defineMachine, type Replica } from "../../../host/index.js";
 import { isPacket } from "../../../host/transport/requests/format.js";
-import { journal, Refusal } from "./machines.js";
+import { journal, Rejection } from "./machines.js";
 import { VirtualCluster } from "./virtual-cluster.js";
 
 const LOCAL = { consistency: "local" } as const;
@@ -50,7 +50,7 @@ describe("commands", () => {
   it("pass their error to the caller, and leave all members in the same state", async () => {
     const cluster = new VirtualCluster(3);
     const replicas = await cluster.startAll(journal);
-    await expect(cluster.settle(replicas[1].commands.refuse())).rejects.toBeInstanceOf(Refusal);
+    await expect(cluster.settle(replicas[1].commands.refuse())).rejects.toBeInstanceOf(Rejection);
     for (const replica of replicas) expect(await cluster.settle(replica.queries.lines())).toEqual(["before the error"]);
   });
 
@@ -90,7 +90,7 @@ describe("commands", () => {
         throw job;
       },
       inError({ job }: { job: object }) {
-        throw Object.assign(new Refusal("taken", { cause: job }), { job });
+        throw Object.assign(new Rejection("taken", { cause: job }), { job });
       },
     };
     const machine = defineMachine({
@@ -103,7 +103,7 @@ describe("commands", () => {
     const [{ commands, queries }] = await cluster.startAll(machine);
     for (const { bare, inError } of [commands, queries]) {
       const [value, error] = await cluster.settle(Promise.all([bare(), inError()].map((call) => call.catch((e) => e))));
-      expect(error).toBeInstanceOf(Refusal);
+      expect(error).toBeInstanceOf(Rejection);
       for (const job of [value, error.job, error.cause]) {
         expect(job).toEqual({ owner: "ada" });
         job.owner = "bob";

@@ -2,7 +2,7 @@
 
 import { defineDurableMachine, defineMachine } from "../../../host/index.js";
 
-export class Refusal extends Error {
+export class Rejection extends Error {
   override readonly name = "Refusal";
   readonly code = "NO";
 }
@@ -19,7 +19,7 @@ export const journal = defineMachine({
     },
     refuse(state) {
       state.lines.push("before the error");
-      throw new Refusal("not today");
+      throw new Rejection("not today");
     },
     echo: (_, input) => input,
     leak: () => ({ list: [1, () => 2] }),
@@ -59,7 +59,7 @@ export function durableJournal(ledgerOf: (id: number) => Ledger, calls: string[]
       async add({ added, file, id }, line: string) {
         calls.push(`${id} adds ${line}`);
         if (line === `disk of ${id} is full`) throw Object.assign(new Error("no space left"), { syscall: "write" });
-        if (line === "") throw new Refusal("an empty line");
+        if (line === "") throw new Rejection("an empty line");
         await undefined;
         return file.lines.length + added.push(line);
       },

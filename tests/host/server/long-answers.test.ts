@@ -55,8 +55,8 @@ class Client {
   }
 
   async post(path: string, body: object) {
-    const answer = await fetch(this.url + path, { method: "POST", body: JSON.stringify(body) });
-    return JSON.parse(await answer.text());
+    const response = await fetch(this.url + path, { method: "POST", body: JSON.stringify(body) });
+    return JSON.parse(await response.text());
   }
 
   /** Deletes all keys under several watches. @returns for each of them the previous keys that it has been told of */
@@ -75,10 +75,10 @@ class Client {
   /** The same over HTTP. @returns what follows the first piece, once that is complete */
   followDeletion(path: string, body: object | undefined, isComplete: (text: string) => boolean): Promise<string> {
     return new Promise((resolve, reject) => {
-      const asking = request(this.url + path, { method: body === undefined ? "GET" : "POST" }, (answer) => {
+      const asking = request(this.url + path, { method: body === undefined ? "GET" : "POST" }, (response) => {
         let text = "";
-        answer.once("data", () => {
-          answer.on("data", (piece) => {
+        response.once("data", () => {
+          response.on("data", (piece) => {
             text += piece;
             if (!isComplete(String(piece))) return;
             resolve(text);
@@ -145,7 +145,7 @@ async function filled(count: number, length: number, read: Read = "peekValue") {
     const success = keys.slice(at, at + step).map((key) => ({ requestPut: { key: Buffer.from(key), value } }));
     await client.grpc.call(KVService, "Txn", { success });
   }
-  return { client, keys, value, mostReads: countReads(read) };
+  return { client, keys, value, maxReads: countReads(read) };
 }
 
 describe.each([
@@ -153,20 +153,20 @@ describe.each([
   { count: 48, length: 200_000, most: 20 },
 ])("$count keys of $length bytes", ({ count, length, most }) => {
   test.each(Object.entries(WAYS))("%s", async (_, read) => {
-    const { client, keys, mostReads } = await filled(count, length);
+    const { client, keys, maxReads } = await filled(count, length);
     expect(await read(client, count)).toEqual(keys);
-    expect(mostReads()).toBeGreaterThan(0);
-    expect(mostReads()).toBeLessThan(most);
+    expect(maxReads()).toBeGreaterThan(0);
+    expect(maxReads()).toBeLessThan(most);
   });
 });
 
 test("server-sent events of a long revision come over several turns, and only the last has an id", async () => {
-  const { client, keys, mostReads } = await filled(3000, 10, "peekKey");
+  const { client, keys, maxReads } = await filled(3000, 10, "peekKey");
   const text = await client.followDeletion("/v1/watch?prefix=key/", undefined, (piece) => piece.includes("id: "));
   expect(text.match(/key\/\d+/g)).toEqual(keys);
   expect(text.match(/^id: /gm)).toHaveLength(1);
-  expect(mostReads()).toBeGreaterThan(0);
-  expect(mostReads()).toBeLessThan(900);
+  expect(maxReads()).toBeGreaterThan(0);
+  expect(maxReads()).toBeLessThan(900);
 });
 
 test("a fragment counts the previous values", async () => {
@@ -191,14 +191,14 @@ test("a long message of a watch in JSON is one chunk, which some clients rely on
 });
 
 test("many single keys in a transaction in JSON come over several turns", async () => {
-  const { client, keys, mostReads } = await filled(48, 200_000);
+  const { client, keys, maxReads } = await filled(48, 200_000);
   const success = keys.map((key) => ({ request_range: { key: Buffer.from(key).toString("base64") } }));
   expect((await client.post("/v3/kv/txn", { success })).responses).toHaveLength(48);
-  expect(mostReads()).toBeLessThan(20);
+  expect(maxReads()).toBeLessThan(20);
 });
 
 test("long values are compared and sorted over several turns", async () => {
-  const { client, mostReads, value } = await filled(120, 500_000);
+  const { client, maxReads, value } = await filled(120, 500_000);
   const compare = [{ ...ALL, target: CompareTarget.VALUE, value }];
   expect((await client.grpc.call(KVService, "Txn", { compare })).succeeded).toBe(true);
   const { kvs } = await client.grpc.call(KVService, "Range", {
@@ -208,7 +208,7 @@ test("long values are compared and sorted over several turns", async () => {
     sortOrder: SortOrder.ASCEND,
   });
   expect(keysOf(kvs)).toEqual([keyOf(0), keyOf(1)]);
-  expect(mostReads()).toBeLessThan(100);
+  expect(maxReads()).toBeLessThan(100);
 });
 
 test.each([

@@ -42,13 +42,13 @@ function change(file: string, from: string, to: string): Buffer {
 
 test("servers heal their logs and node.json, and count it", async () => {
   const nodes = await stoppedCluster();
-  for (const id of IDS) change(`${nodes.folder}/${id}/wal-0000000001.log`, `value-${id}`, "V");
-  const intact = readFileSync(`${nodes.folder}/1/node.json`, "utf8");
-  change(`${nodes.folder}/1/node.json`, '"id": 1', '"id": 3');
+  for (const id of IDS) change(`${nodes.directory}/${id}/wal-0000000001.log`, `value-${id}`, "V");
+  const intact = readFileSync(`${nodes.directory}/1/node.json`, "utf8");
+  change(`${nodes.directory}/1/node.json`, '"id": 1', '"id": 3');
   const first = await nodes.start(1);
   expect(await get(first, "/readyz")).toBe("503 this node waits for the repair of its disk\n");
   expect(await get(first, "/metrics")).toContain("\nmetalraft_disk_damaged 1\n");
-  expect(readFileSync(`${nodes.folder}/1/node.json`, "utf8")).toBe(intact);
+  expect(readFileSync(`${nodes.directory}/1/node.json`, "utf8")).toBe(intact);
   for (const server of [first, await nodes.start(2), await nodes.start(3)]) {
     await server.node.repaired();
     for (const id of IDS) expect(await get(server, `/v1/kv/${id}`)).toBe(`200 value-${id}`);
@@ -58,7 +58,7 @@ test("servers heal their logs and node.json, and count it", async () => {
 
 test("a wrong value under a right checksum raises CORRUPT, and is never served", async () => {
   const nodes = await stoppedCluster();
-  const file = `${nodes.folder}/3/wal-0000000001.log`;
+  const file = `${nodes.directory}/3/wal-0000000001.log`;
   const bytes = change(file, "value-2", "wrong-2");
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   for (let at = SEGMENT_HEADER_BYTES; at < bytes.length; at += recordSize(view, at)) {

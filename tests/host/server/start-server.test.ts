@@ -3,7 +3,7 @@ import { pino } from "#included/pino";
 import { type ServerMember, type ServerOptions, startServer } from "../../../host/server/index.js";
 import { SYSTEM_ENVIRONMENT } from "../../../host/server/lifecycle/system-environment.js";
 import { Server } from "../../../host/server/server.js";
-import { eventually, temporaryFolder } from "../../support/processes/harness.js";
+import { eventually, temporaryDirectory } from "../../support/processes/harness.js";
 import { freePort } from "../../support/processes/ports.js";
 
 const QUICK = { electionTimeout: 300, electionJitter: 300, heartbeat: 50 };
@@ -34,7 +34,7 @@ function get({ url }: { url: string }) {
 }
 
 it("a server with a data directory keeps its keys, and advertises its new port", async () => {
-  const data = temporaryFolder();
+  const data = temporaryDirectory();
   const first = await start({ data });
   await put(first, "kept");
   await first.stop();
@@ -48,11 +48,11 @@ it("a server with a data directory keeps its keys, and advertises its new port",
 });
 
 it("three servers form a cluster that outlives its leader", async () => {
-  const folder = temporaryFolder();
+  const directory = temporaryDirectory();
   const members = { 1: await freeMember(), 2: await freeMember(), 3: await freeMember() };
   const servers = [];
   for (const id of [1, 2, 3])
-    servers.push(await start({ ...QUICK, cluster: "demo", id, data: `${folder}/${id}`, members }));
+    servers.push(await start({ ...QUICK, cluster: "demo", id, data: `${directory}/${id}`, members }));
   await Promise.all(servers.map((server) => server.ready()));
   const all = servers;
   const leader = await eventually("a leader", () => all.find(({ isLeader }) => isLeader));
@@ -62,15 +62,21 @@ it("three servers form a cluster that outlives its leader", async () => {
   expect(await get(other)).toBe("replicated");
   await one.stop();
   const id = all.indexOf(one) + 1;
-  await expect(startServer({ cluster: "demo", id, data: `${folder}/${id}` })).rejects.toThrow("give members");
+  await expect(startServer({ cluster: "demo", id, data: `${directory}/${id}` })).rejects.toThrow("give members");
 });
 
 it("a server joins a running cluster", async () => {
-  const folder = temporaryFolder();
+  const directory = temporaryDirectory();
   const [founder, joiner] = [await freeMember(), await freeMember()];
-  const first = await start({ ...QUICK, data: `${folder}/1`, members: { 1: founder } });
+  const first = await start({ ...QUICK, data: `${directory}/1`, members: { 1: founder } });
   await put(first, "before");
-  const second = await start({ ...QUICK, id: 2, data: `${folder}/2`, members: { 2: joiner }, join: [first.endpoint] });
+  const second = await start({
+    ...QUICK,
+    id: 2,
+    data: `${directory}/2`,
+    members: { 2: joiner },
+    join: [first.endpoint],
+  });
   const added = await fetch(`${first.url}/v1/members`, {
     method: "POST",
     body: JSON.stringify({ id: 2, ...joiner, role: "learner" }),
@@ -82,7 +88,7 @@ it("a server joins a running cluster", async () => {
 
 it("waiting for a cluster without a majority ends when the server stops", async () => {
   const members = { 1: await freeMember(), 2: await freeMember() };
-  const server = await start({ data: temporaryFolder(), members });
+  const server = await start({ data: temporaryDirectory(), members });
   const ready = expect(server.ready()).rejects.toThrow("the server was stopped");
   await server.stop();
   await ready;
@@ -109,7 +115,7 @@ it("a server that stops finishes the requests that came without a socket, and ac
       ...QUICK,
       id: 1,
       cluster: 1n,
-      data: temporaryFolder(),
+      data: temporaryDirectory(),
       origin: "first",
       members: [own],
       listen: undefined,

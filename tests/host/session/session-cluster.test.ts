@@ -43,7 +43,7 @@ async function startCluster() {
     await Promise.all(parts.map(({ node }) => node.stop()));
   });
   const leader = () => until(() => parts.find(({ node }) => node.isLeader));
-  /** Proposes until there is an answer, each time what is to be proposed to that leader. */
+  /** Proposes until there is a response, each time what is to be proposed to that leader. */
   const insist = async (encode: (time: number) => Uint8Array): Promise<SessionAnswer<string>> => {
     for (;;) {
       const { clock, node } = await leader();
@@ -65,7 +65,7 @@ test("a command whose outcome was lost with its leader is applied once, on every
   const expected: string[] = [];
   const stopped: RaftNode<SessionAnswer<string>>[] = [];
   for (let round = 0; round < 2; round++) {
-    // One that was done: the answer is taken for lost. And one whose outcome nobody knows.
+    // One that was done: the response is taken for lost. And one whose outcome nobody knows.
     const [done, open] = [client.begin(), client.begin()];
     const first = resultOf(await insist((time) => client.encode(done, text(`done ${round}`), time)));
     const { clock, node } = await leader();

@@ -43,7 +43,7 @@ interface ModelSession {
   used: number;
   usedAt: number;
   lowest: number;
-  answers: { readonly sequence: number; readonly answer: string; readonly kept: boolean }[];
+  answers: { readonly sequence: number; readonly response: string; readonly kept: boolean }[];
 }
 
 type Expected = { readonly refusal: string } | { readonly [field: string]: unknown };
@@ -53,7 +53,7 @@ class Reference {
   readonly tape: string[] = [];
   #now = 0;
   #sessions: ModelSession[] = [];
-  #keys: { readonly key: string; readonly time: number; readonly command: string; readonly answer: string }[] = [];
+  #keys: { readonly key: string; readonly time: number; readonly command: string; readonly response: string }[] = [];
 
   constructor(readonly limits: SessionLimits) {}
 
@@ -94,16 +94,16 @@ class Reference {
   }
 
   #command(session: ModelSession, sequence: number, command: Uint8Array): Expected {
-    const known = session.answers.find((answer) => answer.sequence === sequence);
+    const known = session.answers.find((response) => response.sequence === sequence);
     if (known !== undefined) {
-      return known.kept ? { kind: "applied", result: known.answer, replayed: true } : { refusal: "answer not kept" };
+      return known.kept ? { kind: "applied", result: known.response, replayed: true } : { refusal: "answer not kept" };
     }
     if (sequence < session.lowest) return { refusal: "already acknowledged" };
     if (sequence >= session.lowest + this.limits.maxResponses) return { refusal: "too far ahead" };
-    const answer = this.#apply(command);
-    const held = session.answers.filter(({ kept }) => kept).reduce((sum, kept) => sum + kept.answer.length, 0);
-    session.answers.push({ sequence, answer, kept: held + answer.length <= this.limits.maxSessionBytes });
-    return { kind: "applied", result: answer, replayed: false };
+    const response = this.#apply(command);
+    const held = session.answers.filter(({ kept }) => kept).reduce((sum, kept) => sum + kept.response.length, 0);
+    session.answers.push({ sequence, response, kept: held + response.length <= this.limits.maxSessionBytes });
+    return { kind: "applied", result: response, replayed: false };
   }
 
   #keyed(key: string, bytes: Uint8Array): Expected {
@@ -112,16 +112,16 @@ class Reference {
     const known = this.#keys.find((other) => other.key === key);
     if (known !== undefined) {
       if (known.command !== command) return { refusal: "key reused" };
-      if (known.answer.length > maxKeyBytes) return { refusal: "answer not kept" };
-      return { kind: "applied", result: known.answer, replayed: true };
+      if (known.response.length > maxKeyBytes) return { refusal: "answer not kept" };
+      return { kind: "applied", result: known.response, replayed: true };
     }
     if (this.#keys.length === maxKeys) {
       if (this.#now - (this.#keys[0]?.time ?? 0) < keyPromise) return { refusal: "too many keys" };
       this.#keys.shift();
     }
-    const answer = this.#apply(bytes);
-    this.#keys.push({ key, time: this.#now, command, answer });
-    return { kind: "applied", result: answer, replayed: false };
+    const response = this.#apply(bytes);
+    this.#keys.push({ key, time: this.#now, command, response });
+    return { kind: "applied", result: response, replayed: false };
   }
 }
 
@@ -177,8 +177,8 @@ function logOf(drawn: readonly Step[]): Envelope[] {
   return log;
 }
 
-function expectedOf(answer: SessionAnswer<string>): Expected {
-  return answer.kind === "refused" ? { refusal: answer.refusal } : answer;
+function expectedOf(response: SessionAnswer<string>): Expected {
+  return response.kind === "refused" ? { refusal: response.refusal } : response;
 }
 
 function newMachine(limits: SessionLimits) {
@@ -196,9 +196,9 @@ describe.each([
       let { machine, tape } = newMachine(limits);
       const reference = new Reference(limits);
       for (const [at, envelope] of logOf(drawn).entries()) {
-        const answer = expectedOf(machine.apply(encodeEnvelope(envelope), { index: at + 1, term: 1 }));
-        expect(answer).toEqual(reference.take(envelope, at + 1));
-        const what = "refusal" in answer ? answer["refusal"] : `${answer["kind"]} ${answer["replayed"] ?? ""}`;
+        const response = expectedOf(machine.apply(encodeEnvelope(envelope), { index: at + 1, term: 1 }));
+        expect(response).toEqual(reference.take(envelope, at + 1));
+        const what = "refusal" in response ? response["refusal"] : `${response["kind"]} ${response["replayed"] ?? ""}`;
         seen.add(`${envelope.kind}: ${what}`);
         expect(machine.sessions).toBeLessThanOrEqual(limits.maxSessions);
         expect(machine.keys).toBeLessThanOrEqual(limits.maxKeys);
@@ -232,14 +232,14 @@ describe.each([
       const first = new Map<string, string>();
       const open = new Set<number>();
       for (const [at, envelope] of logOf(drawn).entries()) {
-        const answer = machine.apply(encodeEnvelope(envelope), { index: at + 1, term: 1 });
-        if (answer.kind === "registered") open.add(answer.session);
-        if (envelope.kind !== "command" || answer.kind !== "applied") continue;
+        const response = machine.apply(encodeEnvelope(envelope), { index: at + 1, term: 1 });
+        if (response.kind === "registered") open.add(response.session);
+        if (envelope.kind !== "command" || response.kind !== "applied") continue;
         const name = `${envelope.session}/${envelope.sequence}`;
         expect(open).toContain(envelope.session);
-        expect(answer.replayed).toBe(first.has(name));
-        expect(first.get(name) ?? answer.result).toBe(answer.result);
-        first.set(name, answer.result);
+        expect(response.replayed).toBe(first.has(name));
+        expect(first.get(name) ?? response.result).toBe(response.result);
+        first.set(name, response.result);
       }
     };
     fc.assert(fc.property(steps, holds), { numRuns: RUNS, seed: 4 });

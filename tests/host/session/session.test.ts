@@ -37,9 +37,9 @@ class Log {
   }
 
   register(time = 0): number {
-    const answer = this.add({ kind: "register", time });
-    if (answer.kind !== "registered") throw new Error(answer.kind);
-    return answer.session;
+    const response = this.add({ kind: "register", time });
+    if (response.kind !== "registered") throw new Error(response.kind);
+    return response.session;
   }
 
   command(session: number, sequence: number, { lowest = 1, time = 0, command = `c${sequence}` } = {}) {
@@ -51,7 +51,7 @@ class Log {
   }
 }
 
-function refusal(reason: Refused["refusal"]) {
+function errorOf(reason: Refused["refusal"]) {
   return expect.objectContaining({ kind: "refused", refusal: reason });
 }
 
@@ -152,11 +152,11 @@ describe("a session", () => {
     const session = log.register();
     for (let sequence = 1; sequence <= 3; sequence++) log.command(session, sequence);
     log.command(session, 4, { lowest: 3 });
-    expect(log.command(session, 2)).toEqual(refusal("already acknowledged"));
+    expect(log.command(session, 2)).toEqual(errorOf("already acknowledged"));
     expect(log.command(session, 3)).toMatchObject({ result: "3:c3", replayed: true });
     // Not even one that never came.
     expect(log.add({ kind: "keepAlive", time: 0, session, lowest: 9 })).toEqual({ kind: "alive", session });
-    expect(log.command(session, 8)).toEqual(refusal("already acknowledged"));
+    expect(log.command(session, 8)).toEqual(errorOf("already acknowledged"));
     expect(log.tape.applied).toHaveLength(4);
   });
 
@@ -167,10 +167,10 @@ describe("a session", () => {
     expect(log.command(kept, 1, { time: 99 })).toMatchObject({ kind: "applied" });
     // A late entry does not turn the time back.
     log.command(kept, 2, { time: 5 });
-    expect(log.command(expired, 1, { time: 100 })).toEqual(refusal("unknown session"));
-    for (const session of [closed, 77]) expect(log.command(session, 1)).toEqual(refusal("unknown session"));
-    expect(log.add({ kind: "keepAlive", time: 0, session: expired, lowest: 1 })).toEqual(refusal("unknown session"));
-    expect(log.add({ kind: "close", time: 0, session: expired })).toEqual(refusal("unknown session"));
+    expect(log.command(expired, 1, { time: 100 })).toEqual(errorOf("unknown session"));
+    for (const session of [closed, 77]) expect(log.command(session, 1)).toEqual(errorOf("unknown session"));
+    expect(log.add({ kind: "keepAlive", time: 0, session: expired, lowest: 1 })).toEqual(errorOf("unknown session"));
+    expect(log.add({ kind: "close", time: 0, session: expired })).toEqual(errorOf("unknown session"));
     expect(log.command(kept, 1, { time: 198 })).toMatchObject({ replayed: true });
     expect(log.tape.applied).toEqual(["c1", "c2"]);
     expect(log.machine.sessions).toBe(1);
@@ -179,7 +179,7 @@ describe("a session", () => {
   test("does not outlive its time because of its own late command", () => {
     const log = new Log({ sessionLifetime: 100 });
     const session = log.register(0);
-    expect(log.command(session, 1, { time: 100 })).toEqual(refusal("unknown session"));
+    expect(log.command(session, 1, { time: 100 })).toEqual(errorOf("unknown session"));
   });
 
   test("used least recently makes room for a new one; one that expired goes first", () => {
@@ -187,21 +187,21 @@ describe("a session", () => {
     const [one, two] = [log.register(), log.register()];
     log.add({ kind: "keepAlive", time: 0, session: one, lowest: 1 });
     const three = log.register();
-    expect(log.command(two, 1)).toEqual(refusal("unknown session"));
+    expect(log.command(two, 1)).toEqual(errorOf("unknown session"));
     for (const session of [one, three]) expect(log.command(session, 1)).toMatchObject({ kind: "applied" });
     log.command(one, 2, { time: 50 });
     log.register(100);
     expect(log.command(one, 3, { time: 100 })).toMatchObject({ kind: "applied" });
-    expect(log.command(three, 2, { time: 100 })).toEqual(refusal("unknown session"));
+    expect(log.command(three, 2, { time: 100 })).toEqual(errorOf("unknown session"));
   });
 
   test("keeps so many answers and no more: who never acknowledges is refused", () => {
     const log = new Log({ maxResponses: 3 });
     const session = log.register();
     for (const sequence of [1, 3]) log.command(session, sequence);
-    expect(log.command(session, 4)).toEqual(refusal("too far ahead"));
+    expect(log.command(session, 4)).toEqual(errorOf("too far ahead"));
     expect(log.command(session, 4, { lowest: 2 })).toMatchObject({ kind: "applied", replayed: false });
-    expect(log.command(session, 5)).toEqual(refusal("too far ahead"));
+    expect(log.command(session, 5)).toEqual(errorOf("too far ahead"));
     expect(log.tape.applied).toEqual(["c1", "c3", "c4"]);
   });
 
@@ -211,7 +211,7 @@ describe("a session", () => {
     log.command(session, 1, { command: "12" });
     log.command(session, 2, { command: "too long" });
     log.command(session, 3, { command: "12" });
-    expect(log.command(session, 2, { command: "too long" })).toEqual(refusal("answer not kept"));
+    expect(log.command(session, 2, { command: "too long" })).toEqual(errorOf("answer not kept"));
     for (const sequence of [1, 3]) expect(log.command(session, sequence)).toMatchObject({ replayed: true });
     // Acknowledged answers make room.
     log.command(session, 4, { lowest: 4, command: "123456" });
@@ -236,7 +236,7 @@ test("an answer that its codec cannot encode or decode is not kept, and stops no
     const machine = new SessionMachine<unknown>(inner, codec);
     const command = encodeEnvelope({ kind: "keyed", time: 1, key: "k", command: text("c") });
     expect(machine.apply(command, { index: 1, term: 1 })).toMatchObject({ kind: "applied", replayed: false });
-    expect(machine.apply(command, { index: 2, term: 1 })).toEqual(refusal("answer not kept"));
+    expect(machine.apply(command, { index: 2, term: 1 })).toEqual(errorOf("answer not kept"));
   }
 });
 
@@ -245,7 +245,7 @@ describe("an idempotency key", () => {
     const log = new Log();
     expect(log.keyed("k")).toEqual({ kind: "applied", result: "1:c", replayed: false });
     expect(log.keyed("k")).toEqual({ kind: "applied", result: "1:c", replayed: true });
-    expect(log.keyed("k", { command: "d" })).toEqual(refusal("key reused"));
+    expect(log.keyed("k", { command: "d" })).toEqual(errorOf("key reused"));
     expect(log.keyed("K")).toMatchObject({ result: "2:c", replayed: false });
   });
 
@@ -260,18 +260,18 @@ describe("an idempotency key", () => {
     const log = new Log({ maxKeys: 2, keyPromise: 50 });
     log.keyed("a", { time: 0 });
     log.keyed("b", { time: 20 });
-    expect(log.keyed("c", { time: 49 })).toEqual(refusal("too many keys"));
+    expect(log.keyed("c", { time: 49 })).toEqual(errorOf("too many keys"));
     expect(log.keyed("a", { time: 49 })).toMatchObject({ replayed: true });
     expect(log.keyed("c", { time: 50 })).toMatchObject({ replayed: false });
     expect(log.keyed("b", { time: 50 })).toMatchObject({ replayed: true });
-    expect(log.keyed("a", { time: 50 })).toEqual(refusal("too many keys"));
+    expect(log.keyed("a", { time: 50 })).toEqual(errorOf("too many keys"));
     expect(log.tape.applied).toHaveLength(3);
   });
 
   test("of a command with a long answer keeps that it was applied", () => {
     const log = new Log({ maxKeyBytes: 4 });
     log.keyed("k", { command: "long" });
-    expect(log.keyed("k", { command: "long" })).toEqual(refusal("answer not kept"));
+    expect(log.keyed("k", { command: "long" })).toEqual(errorOf("answer not kept"));
     expect(log.tape.applied).toHaveLength(1);
   });
 });
@@ -279,10 +279,10 @@ describe("an idempotency key", () => {
 describe("limits that allow nothing to be kept", () => {
   test("refuse every session and every key, and change nothing but the log time", () => {
     const log = new Log(NO_SESSIONS);
-    expect(log.add({ kind: "register", time: 5 })).toEqual(refusal("no sessions"));
-    expect(log.command(1, 1)).toEqual(refusal("unknown session"));
-    expect(log.keyed("a", { time: 70_000 })).toEqual(refusal("too many keys"));
-    expect(log.keyed("a", { time: 140_000 })).toEqual(refusal("too many keys"));
+    expect(log.add({ kind: "register", time: 5 })).toEqual(errorOf("no sessions"));
+    expect(log.command(1, 1)).toEqual(errorOf("unknown session"));
+    expect(log.keyed("a", { time: 70_000 })).toEqual(errorOf("too many keys"));
+    expect(log.keyed("a", { time: 140_000 })).toEqual(errorOf("too many keys"));
     expect([log.machine.sessions, log.machine.keys, log.machine.logTime]).toEqual([0, 0, 140_000]);
   });
 });

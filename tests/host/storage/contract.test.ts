@@ -9,11 +9,11 @@ import { WalStorage } from "../../../host/storage/wal/wal.js";
 import { entry, Reports } from "../../../sim/conformance/log-model.js";
 import { type StoragePlace, storageConformance } from "../../../sim/conformance/storage.js";
 
-/** A log in a folder of its own. */
-function onDisk(make: (folder: string) => WalStorage): () => StoragePlace {
+/** A log in a directory of its own. */
+function onDisk(make: (directory: string) => WalStorage): () => StoragePlace {
   return () => {
-    const folder = mkdtempSync(join(tmpdir(), "metalraft-storage-"));
-    return { next: () => make(folder), cleanUp: () => rmSync(folder, { recursive: true }) };
+    const directory = mkdtempSync(join(tmpdir(), "metalraft-storage-"));
+    return { next: () => make(directory), cleanUp: () => rmSync(directory, { recursive: true }) };
   };
 }
 
@@ -24,8 +24,8 @@ function inMemory(): StoragePlace {
 
 describe.each([
   ["MemoryStorage", inMemory],
-  ["WalStorage", onDisk((folder) => new WalStorage({ folder: join(folder, "a", "log") }))],
-  ["WalStorage with small segments", onDisk((folder) => new WalStorage({ folder, segmentBytes: 256 }))],
+  ["WalStorage", onDisk((directory) => new WalStorage({ folder: join(directory, "a", "log") }))],
+  ["WalStorage with small segments", onDisk((directory) => new WalStorage({ folder: directory, segmentBytes: 256 }))],
 ])("%s", (_, makePlace) => {
   for (const { name, run } of storageConformance(makePlace)) test(name, run);
 

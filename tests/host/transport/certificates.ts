@@ -1,4 +1,4 @@
-/** Certificates for tests, in a folder that is removed when the test ends. */
+/** Certificates for tests, in a directory that is removed when the test ends. */
 
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -10,15 +10,15 @@ import { type CredentialSource, Credentials } from "../../../host/transport/tls/
 
 /** An authority with certificates for nodes 1 to 3 and a client. */
 export class TestAuthority {
-  readonly folder = mkdtempSync(join(tmpdir(), "metalraft-certs-"));
+  readonly directory = mkdtempSync(join(tmpdir(), "metalraft-certs-"));
 
   constructor(days = 1) {
-    onTestFinished(() => rmSync(this.folder, { recursive: true, force: true }));
+    onTestFinished(() => rmSync(this.directory, { recursive: true, force: true }));
     this.renew(days);
   }
 
   renew(days = 1): void {
-    makeCertificates(this.folder, {
+    makeCertificates(this.directory, {
       nodes: ([1, 2, 3, "*"] as const).map((id) => ({ id, hosts: [] })),
       clients: [CLIENT],
       days,
@@ -26,7 +26,7 @@ export class TestAuthority {
   }
 
   files(holder: number | string) {
-    return filesOf(this.folder, typeof holder === "number" || holder === "*" ? holderOf(holder) : holder);
+    return filesOf(this.directory, typeof holder === "number" || holder === "*" ? holderOf(holder) : holder);
   }
 
   credentials(holder: number | string, onNotice?: (message: string) => void): Credentials {

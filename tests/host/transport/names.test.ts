@@ -103,7 +103,7 @@ test("answers in the forms that sockets ask for", async () => {
   const server = new NameServer({ "n1.test": "10.0.0.1" });
   const names = newNames([await server.start()]);
   const lookup = (options: { all?: boolean; family?: number }) =>
-    new Promise((resolve) => names.lookup("n1.test", options, (...answer) => resolve(answer)));
+    new Promise((resolve) => names.lookup("n1.test", options, (...response) => resolve(response)));
   expect(await lookup({})).toEqual([null, "10.0.0.1", 4]);
   expect(await lookup({ all: true })).toEqual([null, [{ address: "10.0.0.1", family: 4 }]]);
   expect(await lookup({ family: 6 })).toMatchObject([{ code: "ENODATA" }, ""]);

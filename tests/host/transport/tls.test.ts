@@ -46,31 +46,31 @@ function afterStart(own: CredentialSource, shown: CredentialSource): CredentialS
 }
 
 /** What node 1 says of a node that dials it, and whether any of its messages got through. */
-async function refusalFor(options: { id?: number; tls?: (own: TestAuthority) => CredentialSource | undefined }) {
+async function errorFor(options: { id?: number; tls?: (own: TestAuthority) => CredentialSource | undefined }) {
   const own = new TestAuthority();
   const one = await startNode(1, { tls: own.credentials(1) });
   const other = await startNode(options.id ?? 2, { tls: options.tls?.(own) });
   other.transport.addPeer(1, one.transport.address);
   other.transport.send(1, bytesOf("let me in"));
-  const refusal = await one.recorder.heard("refused");
+  const error = await one.recorder.heard("refused");
   expect(one.transport.connected).toEqual([]);
   expect(one.recorder.messages).toEqual([]);
-  return refusal;
+  return error;
 }
 
 it("refuses a certificate of another authority", async () => {
-  const refusal = refusalFor({ tls: (own) => afterStart(own.credentials(2), new TestAuthority().unchecked(2, own)) });
-  expect(await refusal).toContain("its certificate is not trusted");
+  const error = errorFor({ tls: (own) => afterStart(own.credentials(2), new TestAuthority().unchecked(2, own)) });
+  expect(await error).toContain("its certificate is not trusted");
 });
 
 it("refuses a certificate that has expired", async () => {
-  const refusal = refusalFor({
+  const error = errorFor({
     tls: (own) => {
       own.renew(-1);
       return own.unchecked(2);
     },
   });
-  expect(await refusal).toContain("CERT_HAS_EXPIRED");
+  expect(await error).toContain("CERT_HAS_EXPIRED");
 });
 
 it("refuses who shows no certificate", async () => {
@@ -88,7 +88,7 @@ it("refuses who shows no certificate", async () => {
 });
 
 it("refuses a node that speaks no TLS", async () => {
-  expect(await refusalFor({})).toMatch(/no TLS with it, as all nodes of this cluster speak: [\w ]+$/);
+  expect(await errorFor({})).toMatch(/no TLS with it, as all nodes of this cluster speak: [\w ]+$/);
 });
 
 it("without TLS, says that the other one speaks it", async () => {

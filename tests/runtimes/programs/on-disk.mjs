@@ -1,4 +1,7 @@
-/** The same over TCP and on disk, and then a restart. Arguments: three ports, and optionally a folder of certificates. */
+/**
+ * The same over TCP and on disk, and then a restart. Arguments: three ports, and optionally a directory of
+ * certificates.
+ */
 
 // @ts-nocheck: it imports the built package
 import { startReplica } from "metalraft";

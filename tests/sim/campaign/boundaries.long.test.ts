@@ -43,7 +43,7 @@ class ForgetfulCore extends V8Core {
 
 /** The first boundary at which a core breaks a rule; no run of its own may. */
 function findBroken(options: BoundaryOptions, core: CoreUnderTest): BoundaryFailure | undefined {
-  const [failure] = tryBoundaries({ ...options, core, mostFailures: 1 }).failures;
+  const [failure] = tryBoundaries({ ...options, core, maxFailures: 1 }).failures;
   expect(failure?.node).not.toBe(0);
   if (failure === undefined) return undefined;
   const again = replayTrace(parseTrace(formatTrace(failure.trace), "trace"), core);
@@ -121,7 +121,7 @@ describe("a bug that a crash shows is found", () => {
       const options = { nodes: 3, steps: 600, sessions: true, every: 6, faults };
       // In some runs the rule breaks without a crash.
       const found = RULE_SEEDS.find((seed) => {
-        const [failure] = tryBoundaries({ ...options, seed, core, mostFailures: 1 }).failures;
+        const [failure] = tryBoundaries({ ...options, seed, core, maxFailures: 1 }).failures;
         return failure !== undefined && failure.node !== 0 && failure.rule === rule;
       });
       expect(found).toBeDefined();

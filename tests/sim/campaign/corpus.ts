@@ -11,7 +11,7 @@ import { type Draw, FAULTS, LATER_DRAWS, WEIGHTS } from "../../../sim/core-world
 import { MEMBERSHIPS, runSimulation, type SimulationResult, TINY_CAPACITY } from "../../../sim/core-world/run.js";
 import type { SettingsOptions } from "../../../sim/core-world/settings.js";
 
-const FOLDER = new URL("../../../sim/corpus/", import.meta.url);
+const DIRECTORY = new URL("../../../sim/corpus/", import.meta.url);
 
 const whole = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 const draws = Object.keys(WEIGHTS) as Draw[];
@@ -67,7 +67,7 @@ export function recordCorpus(): void {
       ? { reason: seed.output.reason, settings: v.parse(settingsSchema, spelledOut(seed.output.seed)) }
       : v.parse(v.omit(entrySchema, ["digest"]), withoutDigest(content));
     const { digest } = runEntry({ settings });
-    writeFileSync(new URL(file, FOLDER), `${JSON.stringify({ reason, digest, settings }, null, 2)}\n`);
+    writeFileSync(new URL(file, DIRECTORY), `${JSON.stringify({ reason, digest, settings }, null, 2)}\n`);
   }
 }
 
@@ -82,9 +82,9 @@ function withoutDigest(content: unknown): unknown {
 }
 
 function files(): string[] {
-  return readdirSync(FOLDER).sort();
+  return readdirSync(DIRECTORY).sort();
 }
 
 function readFrom(file: string): unknown {
-  return JSON.parse(readFileSync(new URL(file, FOLDER), "utf8"));
+  return JSON.parse(readFileSync(new URL(file, DIRECTORY), "utf8"));
 }

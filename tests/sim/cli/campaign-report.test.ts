@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { afterEach, describe, expect, it, vi } from "vitest";
 import { type Failure, SIMULATOR_ERROR } from "../../../sim/campaign/index.js";
 import { CampaignReport } from "../../../sim/cli/campaign-report.js";
-import { temporaryFolder } from "../../support/processes/harness.js";
+import { temporaryDirectory } from "../../support/processes/harness.js";
 
 const FAILURE: Failure = {
   seed: 5,
@@ -47,7 +47,7 @@ function begin(flags: { readonly out: string; readonly core?: string }) {
 
 describe("a failure of a campaign", () => {
   it("is told and written at once, with the commands that repeat and show it", () => {
-    const out = join(temporaryFolder(), "the failures");
+    const out = join(temporaryDirectory(), "the failures");
     const { report, told } = begin({ out, core: "my core.wasm" });
     report.progress(1, "5 events", []);
     expect(existsSync(out)).toBe(false);
@@ -67,7 +67,7 @@ describe("a failure of a campaign", () => {
   });
 
   it("that is an error is told as one", () => {
-    const out = temporaryFolder();
+    const out = temporaryDirectory();
     const { report, told } = begin({ out });
     const detail = "RangeError: too deep\n    at here";
     report.progress(1, "5 events", [{ ...FAILURE, ...WITHOUT_TRACE, rule: SIMULATOR_ERROR, detail }]);
@@ -77,7 +77,7 @@ describe("a failure of a campaign", () => {
   });
 
   it("that could not be shrunk is told with why", () => {
-    const out = temporaryFolder();
+    const out = temporaryDirectory();
     const { report, told } = begin({ out });
     const trouble = "shrinking it failed: RangeError: too deep\n    at here";
     report.progress(1, "5 events", [{ ...FAILURE, left: 40, troubles: [trouble] }]);
@@ -89,7 +89,7 @@ describe("a failure of a campaign", () => {
   });
 
   it("is in the report, without what its own files hold", () => {
-    const out = temporaryFolder();
+    const out = temporaryDirectory();
     const { report, told } = begin({ out });
     report.progress(1, "5 events", [FAILURE]);
     const { diagram: _, trace: __, ...failure } = FAILURE;
@@ -103,7 +103,7 @@ describe("a failure of a campaign", () => {
   });
 
   it("whose files cannot be written is told in full, and ends nothing", () => {
-    const file = join(temporaryFolder(), "a file");
+    const file = join(temporaryDirectory(), "a file");
     writeFileSync(file, "");
     const { report, told } = begin({ out: join(file, "failures") });
     report.progress(1, "5 events", [FAILURE]);
@@ -116,7 +116,7 @@ describe("a failure of a campaign", () => {
 
 describe("a campaign without failures that missed a rare path", () => {
   const ended = (runs: number) => {
-    const { report, told } = begin({ out: temporaryFolder() });
+    const { report, told } = begin({ out: temporaryDirectory() });
     report.end({ runs, failures: [], troubles: [] }, [], ["missed"]);
     return told;
   };

@@ -12,7 +12,7 @@ import {
   writeHostTrace,
 } from "../../../sim/host-world/index.js";
 import { HOST_CAPACITY } from "../../../sim/host-world/settings.js";
-import { runCli, temporaryFolder } from "../../support/processes/harness.js";
+import { runCli, temporaryDirectory } from "../../support/processes/harness.js";
 
 describe("metalraft sim --host", () => {
   it("is the same run in every process, and ends with a report", async () => {
@@ -56,7 +56,7 @@ describe("metalraft sim --host", () => {
   });
 
   it("has errors among the failures of a campaign on several workers, and ends with a report", async () => {
-    const [file, out] = [join(temporaryFolder(), "empty.wasm"), join(temporaryFolder(), "failures")];
+    const [file, out] = [join(temporaryDirectory(), "empty.wasm"), join(temporaryDirectory(), "failures")];
     // A module without any of the core's exports.
     writeFileSync(file, Uint8Array.of(0, 0x61, 0x73, 0x6d, 1, 0, 0, 0));
     const seeds = ["--seed", "8", "--runs", "3", "--minutes", "10", "--jobs", "2"];
@@ -78,8 +78,8 @@ describe("metalraft sim --host", () => {
   });
 
   it("repeats a trace, draws it, and shrinks it to what breaks the same rule", async () => {
-    const folder = temporaryFolder();
-    const [file, shrunk] = [join(folder, "run.trace"), join(folder, "shrunk.trace")];
+    const directory = temporaryDirectory();
+    const [file, shrunk] = [join(directory, "run.trace"), join(directory, "shrunk.trace")];
     // Nobody is elected in 2 ms: that is broken without any faults.
     const capacity = { ...HOST_CAPACITY, electionTimeout: 2, electionJitter: 1, heartbeat: 1 };
     const settings = { seed: 1, steps: 400, chaos: 20, faults: parseHostFaults("kill:3,drop"), capacity };
@@ -99,7 +99,7 @@ describe("metalraft sim --host", () => {
   });
 
   it("refuses a trace that was not made so, and says of one that was changed by hand what came of it", async () => {
-    const file = join(temporaryFolder(), "run.trace");
+    const file = join(temporaryDirectory(), "run.trace");
     const { trace } = await recordHostRun({ seed: 1, steps: 300, faults: parseHostFaults("short:3,kill") });
     writeHostTrace(file, { ...trace, digest: "0000000000000000" });
     const other = await runCli(["sim", "--host", "--trace", file]);
@@ -111,7 +111,7 @@ describe("metalraft sim --host", () => {
     expect(short.length).toBeGreaterThan(0);
     const injections = short.map((one) => ({ ...one, nth: one.nth + 1_000_000 }));
     writeHostTrace(file, { ...trace, exact: false, injections });
-    const changed = await runCli(["sim", "--host", "--trace", file, "--shrink", join(temporaryFolder(), "x")]);
+    const changed = await runCli(["sim", "--host", "--trace", file, "--shrink", join(temporaryDirectory(), "x")]);
     expect(changed.stderr).toMatch(/(\d+) of \1 faults could not happen and were skipped/);
     expect(changed.stderr).toContain("no rule is broken: nothing is written to ");
     expect(changed.code, changed.stderr).toBe(0);

@@ -8,7 +8,7 @@ import { checkFlags, KNOWN_FLAGS } from "../../../sim/cli/modes.js";
 import { repeat } from "../../../sim/cli/run.js";
 import { simCommand } from "../../../sim/cli/sim.js";
 import { parseFaultMix } from "../../../sim/core-world/faults/fault-mix.js";
-import { runCli, temporaryFolder } from "../../support/processes/harness.js";
+import { runCli, temporaryDirectory } from "../../support/processes/harness.js";
 
 /** Reads a command line and does nothing but check it. */
 async function check(line: string): Promise<void> {
@@ -86,7 +86,7 @@ describe("metalraft sim", () => {
   });
 
   it("says of a sound run that there is nothing to shrink", async () => {
-    const file = join(temporaryFolder(), "x.trace");
+    const file = join(temporaryDirectory(), "x.trace");
     const args = ["sim", "--seed", "3", "--nodes", "3", "--steps", "200"];
     const { code, stderr } = await runCli([...args, "--shrink", file]);
     expect([code, existsSync(file)]).toEqual([0, false]);

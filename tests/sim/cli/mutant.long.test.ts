@@ -1,7 +1,7 @@
 /** `metalraft sim --mutant`, and the diagram of the run that it finds. */
 
 import { expect, it } from "vitest";
-import { runCli, temporaryFolder } from "../../support/processes/harness.js";
+import { runCli, temporaryDirectory } from "../../support/processes/harness.js";
 
 it("shows a failing run of a mutant, drawn up to the step that breaks the rule", { timeout: 300_000 }, async () => {
   const { code, stderr } = await runCli([
@@ -11,7 +11,7 @@ it("shows a failing run of a mutant, drawn up to the step that breaks the rule",
     "--minutes",
     "4",
     "--out",
-    temporaryFolder(),
+    temporaryDirectory(),
   ]);
   expect(code).toBe(1);
   const diagram = stderr.slice(stderr.indexOf("shrunk to"));

@@ -7,12 +7,12 @@ import { describe, expect, it } from "vitest";
 import { wasmFile } from "../../../host/core/wasm-file.js";
 import { MAX_FAILURES } from "../../../sim/campaign/seeds.js";
 import { TAKES_ALL } from "../../support/extent.js";
-import { runCli, temporaryFolder } from "../../support/processes/harness.js";
+import { runCli, temporaryDirectory } from "../../support/processes/harness.js";
 import { brokenTrace } from "../trace/broken-trace.js";
 
 describe("metalraft sim --trace", () => {
   it("repeats what --record wrote, draws it, and says where another trace parts", async () => {
-    const file = join(temporaryFolder(), "run.trace");
+    const file = join(temporaryDirectory(), "run.trace");
     const recorded = await runCli(["sim", "--seed", "3", "--nodes", "3", "--steps", "200", "--record", file, "--json"]);
     expect(recorded.code, recorded.stderr).toBe(0);
     const { digest } = JSON.parse(recorded.stdout);
@@ -31,7 +31,7 @@ describe("metalraft sim --trace", () => {
   });
 
   it("compares with a trace of any name", async () => {
-    const file = join(temporaryFolder(), "before the change");
+    const file = join(temporaryDirectory(), "before the change");
     await runCli(["sim", "--nodes", "3", "--steps", "50", "--record", file]);
     const same = await runCli(["sim", "--trace", file, "--against", file]);
     expect([same.code, same.stdout, same.stderr]).toEqual([0, "they are equal to the end\n", ""]);
@@ -50,9 +50,9 @@ describe("metalraft sim --trace", () => {
   });
 
   it("prints commands that run the same core, and can be copied", async () => {
-    const folder = temporaryFolder();
+    const directory = temporaryDirectory();
     const [core, broken, shrunk] = ["my core.wasm", "broken.trace", "as short as can be"].map((name) =>
-      join(folder, name),
+      join(directory, name),
     ) as [string, string, string];
     copyFileSync(wasmFile(), core);
     writeFileSync(broken, brokenTrace());
@@ -75,7 +75,7 @@ describe("metalraft sim --campaign", () => {
   it.runIf(TAKES_ALL)(
     "runs seeds on several workers, reports them, and names the rare paths that it did not reach",
     async () => {
-      const folder = join(temporaryFolder(), "failures");
+      const directory = join(temporaryDirectory(), "failures");
       const common = [
         "sim",
         "--campaign",
@@ -87,7 +87,7 @@ describe("metalraft sim --campaign", () => {
         "10",
         "--json",
         "--out",
-        folder,
+        directory,
       ];
       const args = [...common, "--allow", "electability", "--verbose"];
       const report = async (jobs: number) => {
@@ -102,12 +102,12 @@ describe("metalraft sim --campaign", () => {
       for (const key of ["runs", "actions", "events", "faults", "probes", "slowestRecovery"]) {
         expect(together[key]).toEqual(alone[key]);
       }
-      expect(existsSync(folder)).toBe(false);
+      expect(existsSync(directory)).toBe(false);
     },
   );
 
   it("has errors among its failures, as many as it bears, and ends with a report", async () => {
-    const [file, out] = [join(temporaryFolder(), "empty.wasm"), join(temporaryFolder(), "failures")];
+    const [file, out] = [join(temporaryDirectory(), "empty.wasm"), join(temporaryDirectory(), "failures")];
     // A module without any of the core's exports.
     writeFileSync(file, Uint8Array.of(0, 0x61, 0x73, 0x6d, 1, 0, 0, 0));
     const args = ["sim", "--campaign", "--seed", "7", "--runs", "50", "--minutes", "10", "--core", file, "--out", out];

@@ -3,12 +3,12 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { runCli, temporaryFolder } from "../../support/processes/harness.js";
+import { runCli, temporaryDirectory } from "../../support/processes/harness.js";
 
 const SEARCH = ["check", "--json", "--no-self-check", "--memory", "1024"];
 
 test("reports of several worlds become one, and bounds beside a world are refused", async () => {
-  const file = join(temporaryFolder(), "logs");
+  const file = join(temporaryDirectory(), "logs");
   const runs = [await runCli([...SEARCH, "--world", "0"]), await runCli([...SEARCH, "--world", "7"])];
   expect(runs.map(({ code }) => code)).toEqual([0, 0]);
   // As the logs of pods are: with progress between the reports.

@@ -362,7 +362,7 @@ describe("a hindered link", () => {
     const [first, ...others] = link.messages;
     network.holdUp(link, 0);
     expect(link.messages).toEqual(others);
-    expect(network.underWay()).toHaveLength(4);
+    expect(network.inFlight()).toHaveLength(4);
     network.letGo(0);
     expect(link.messages).toEqual([...others, first]);
   });

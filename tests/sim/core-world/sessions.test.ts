@@ -88,7 +88,7 @@ describe("it is found when", () => {
     const place = SessionTable.prototype.place;
     vi.spyOn(SessionTable.prototype, "place").mockImplementation(function (this: SessionTable, ...args) {
       const found = place.apply(this, args);
-      return found.kind === "answered" ? { kind: "answered", answer: Uint8Array.of(7, 0, 0, 0) } : found;
+      return found.kind === "answered" ? { kind: "answered", response: Uint8Array.of(7, 0, 0, 0) } : found;
     });
     expect(firstBroken(RUN)).toBe("exactly once");
   });
@@ -99,7 +99,7 @@ describe("it is found when", () => {
     for (let seed = 1; seed <= 20; seed++) {
       const { trace } = recordRun({ ...RUN, seed });
       if (trace.rule !== "exactly once") continue;
-      const shrunk = shrinkTrace(trace, new V8Core(), { mostActions: 300_000 }).trace;
+      const shrunk = shrinkTrace(trace, new V8Core(), { maxActions: 300_000 }).trace;
       expect(shrunk.rule).toBe("exactly once");
       // Some runs need more actions than this to shrink: then another one shows it.
       if (shrunk.steps.length < READABLE) return;
@@ -138,11 +138,11 @@ describe("the rule that a command is applied once", () => {
     ["another place", "applies sequence 1 of session 3 at 6", 6, true, applied(9, false)],
     ["another answer to a retry", "with 8 again, and it came to 9 at 5", 6, false, applied(8, true)],
     ["another outcome at the place", "does not apply the command", 5, false, applied(9, true)],
-    ["an application that is refused", "and answers already ack", 6, true, refusal("already acknowledged")],
-  ] as const)("does not take %s", (_, detail, index, executed, answer) => {
+    ["an application that is refused", "and answers already ack", 6, true, errorOf("already acknowledged")],
+  ] as const)("does not take %s", (_, detail, index, executed, response) => {
     const rule = makeRule();
     rule.takes(1, 5, NAME, true, applied(9, false));
-    expect(() => rule.takes(2, index, NAME, executed, answer)).toThrow(detail);
+    expect(() => rule.takes(2, index, NAME, executed, response)).toThrow(detail);
   });
 
   it("does not take answers that nobody gave", () => {
@@ -181,7 +181,7 @@ describe("a client with a session", () => {
     expect(decodeEnvelope(again.envelope)).toEqual(decodeEnvelope(begun.envelope));
     expect(decodeEnvelope(again.envelope)).toMatchObject({ kind: "command", session: 8, sequence: 1, lowest: 1 });
     expect(sessions.open).toBe(1);
-    // An entry of another term stands at its place: no answer.
+    // An entry of another term stands at its place: no response.
     sessions.taken(1, 9, 1, again.attempt);
     sessions.applied(1, 9, 2, { kind: "applied", result: 5, replayed: false });
     expect(sessions.open).toBe(1);
@@ -192,6 +192,6 @@ describe("a client with a session", () => {
   });
 });
 
-function refusal(what: "already acknowledged") {
+function errorOf(what: "already acknowledged") {
   return { kind: "refused", refusal: what, reason: "" } as const;
 }

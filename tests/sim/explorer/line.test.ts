@@ -36,7 +36,7 @@ test("a fork goes on as the run itself did", () => {
   new Director(other).run(20_000, 10_000);
   expect(other.world.digest.hex()).toBe(line.world.digest.hex());
   for (const position of [50, 100, 150, line.history.length]) {
-    expect(other.history.underWay(position)).toEqual(line.history.underWay(position));
+    expect(other.history.inFlight(position)).toEqual(line.history.inFlight(position));
     for (let column = 0; column < Moment.size; column++)
       expect(other.history.moment(position, column)).toBe(line.history.moment(position, column));
     for (let column = 0; column < NodeColumn.size; column++)

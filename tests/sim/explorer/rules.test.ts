@@ -5,13 +5,13 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { RULES, sentenceOf } from "../../../sim/explorer/rules.js";
 
-const FOLDERS = ["sim/core-world", "sim/checkers"];
+const DIRECTORIES = ["sim/core-world", "sim/checkers"];
 
 test("every rule that can be broken has a sentence of its own", () => {
-  const sources = FOLDERS.flatMap((folder) =>
-    readdirSync(folder, { recursive: true, encoding: "utf8" })
+  const sources = DIRECTORIES.flatMap((directory) =>
+    readdirSync(directory, { recursive: true, encoding: "utf8" })
       .filter((name) => name.endsWith(".ts"))
-      .map((name) => readFileSync(join(folder, name), "utf8")),
+      .map((name) => readFileSync(join(directory, name), "utf8")),
   );
   const reported = sources.flatMap((source) =>
     [...source.matchAll(/\breport\(\s*"([^"]+)"/g)].map(([, rule = ""]) => rule),

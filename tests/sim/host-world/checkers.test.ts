@@ -175,9 +175,9 @@ const mistaken = withMachine((machine) => ({ get: (key) => machine.get(key === "
 const forgetful = withMachine((machine) => ({
   apply: (command, position) => {
     const result = machine.apply(command, position);
-    if (!isEnvelope(command) || result.kind !== "session" || result.answer.kind !== "refused") return result;
+    if (!isEnvelope(command) || result.kind !== "session" || result.response.kind !== "refused") return result;
     const envelope = decodeEnvelope(command);
-    const isOld = result.answer.refusal === "already acknowledged";
+    const isOld = result.response.refusal === "already acknowledged";
     if (isOld && "command" in envelope) machine.apply(encodePlain(envelope.command), position);
     return result;
   },
@@ -187,9 +187,9 @@ const forgetful = withMachine((machine) => ({
 const evasive = withMachine((machine) => ({
   apply: (command, position) => {
     const result = machine.apply(command, position);
-    if (result.kind !== "session" || result.answer.kind !== "refused") return result;
-    if (result.answer.refusal !== "already acknowledged") return result;
-    return { ...result, answer: { ...result.answer, refusal: "answer not kept" } };
+    if (result.kind !== "session" || result.response.kind !== "refused") return result;
+    if (result.response.refusal !== "already acknowledged") return result;
+    return { ...result, response: { ...result.response, refusal: "answer not kept" } };
   },
 }));
 
@@ -197,10 +197,10 @@ const evasive = withMachine((machine) => ({
 const imprecise = withMachine((machine) => ({
   apply: (command, position) => {
     const result = machine.apply(command, position);
-    if (result.kind !== "session" || result.answer.kind !== "applied" || !result.answer.replayed) return result;
-    const kept = result.answer.result;
+    if (result.kind !== "session" || result.response.kind !== "applied" || !result.response.replayed) return result;
+    const kept = result.response.result;
     if (kept.kind !== "delete") return result;
-    return { ...result, answer: { ...result.answer, result: { ...kept, existed: !kept.existed } } };
+    return { ...result, response: { ...result.response, result: { ...kept, existed: !kept.existed } } };
   },
 }));
 

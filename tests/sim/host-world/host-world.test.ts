@@ -99,9 +99,9 @@ describe("a fault of a disk", () => {
 const forgetful = withMachine((machine) => ({
   apply: (command, position) => {
     const result = machine.apply(command, position);
-    if (!isEnvelope(command) || result.kind !== "session" || result.answer.kind !== "applied") return result;
+    if (!isEnvelope(command) || result.kind !== "session" || result.response.kind !== "applied") return result;
     const envelope = decodeEnvelope(command);
-    if (result.answer.replayed && "command" in envelope) machine.apply(encodePlain(envelope.command), position);
+    if (result.response.replayed && "command" in envelope) machine.apply(encodePlain(envelope.command), position);
     return result;
   },
 }));

@@ -23,12 +23,12 @@ export function withFiles(
   also: (fs: FileSystem) => Partial<FileSystem> = () => ({}),
 ) {
   return (fs: FileSystem): FileSystem => ({
-    makeFolder: (folder) => fs.makeFolder(folder),
-    lock: (folder) => fs.lock(folder),
-    list: (folder) => fs.list(folder),
+    makeFolder: (directory) => fs.makeFolder(directory),
+    lock: (directory) => fs.lock(directory),
+    list: (directory) => fs.list(directory),
     rename: (from, to) => fs.rename(from, to),
     remove: (name) => fs.remove(name),
-    syncFolder: (folder) => fs.syncFolder(folder),
+    syncFolder: (directory) => fs.syncFolder(directory),
     open: (name, mode) => {
       const file = fs.open(name, mode);
       const whole: WalFile = {

@@ -24,7 +24,7 @@ import { Rng } from "../../../sim/host-world/kernel/rng.js";
 import { Script } from "../../../sim/host-world/kernel/script.js";
 import type { HostSettings, Sabotage } from "../../../sim/host-world/settings.js";
 import { parseTrace, TraceError } from "../../../sim/trace/index.js";
-import { temporaryFolder } from "../../support/processes/harness.js";
+import { temporaryDirectory } from "../../support/processes/harness.js";
 import { withFiles, withoutSync } from "./sabotage.js";
 
 const core = undefined;
@@ -122,8 +122,8 @@ describe("a trace", () => {
     refused(first, "x, line 1 (the header): ");
     refused('{"metalraftTrace":1}', "x is the trace of a cluster of cores: leave out --host");
     expect(() => parseTrace(header, "x")).toThrow("x is the trace of a cluster of hosts: add --host");
-    expect(() => readHostTrace(join(temporaryFolder(), "none"))).toThrow("cannot read");
-    const file = join(temporaryFolder(), "run.trace");
+    expect(() => readHostTrace(join(temporaryDirectory(), "none"))).toThrow("cannot read");
+    const file = join(temporaryDirectory(), "run.trace");
     writeFileSync(file, formatHostTrace(trace));
     expect(readHostTrace(file)).toEqual(trace);
   });
@@ -173,7 +173,7 @@ describe("a run of broken hosts is shrunk", () => {
       faults: parseHostFaults("lost,power,drop"),
       sabotage,
     });
-    const options = { sabotage, mostEvents: 8000 };
+    const options = { sabotage, maxEvents: 8000 };
     const one = await shrinkHostTrace(trace, core, options);
     expect(one).toMatchObject({ isMinimal: false, trace: { rule: trace.rule } });
     expect(await shrinkHostTrace(trace, core, options)).toEqual(one);

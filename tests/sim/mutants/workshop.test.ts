@@ -12,10 +12,10 @@ const ENTRIES = ["dist/host/index.js", "dist/host/server/index.js", "dist/host/c
 test("what is published can be loaded from there", async () => {
   await inWorkshop(async (origin) => {
     takeOrigin(origin);
-    await inWorkshop(async (folder) => {
-      prepareHosts(folder, origin, undefined);
+    await inWorkshop(async (directory) => {
+      prepareHosts(directory, origin, undefined);
       const imports = ENTRIES.map(
-        (entry) => `await import(${JSON.stringify(pathToFileURL(join(folder, entry)).href)});`,
+        (entry) => `await import(${JSON.stringify(pathToFileURL(join(directory, entry)).href)});`,
       );
       const program = `process.argv[2] = "--version";\n${imports.join("\n")}`;
       const { stdout } = await promisify(execFile)(process.execPath, ["--input-type=module", "-e", program, "x"]);

@@ -41,7 +41,7 @@ async function started(options: Options = {}): Promise<RealTimeCluster<number, C
   return cluster;
 }
 
-function folder(): string {
+function directory(): string {
   const made = mkdtempSync(join(tmpdir(), "metalraft-real-time-"));
   onTestFinished(() => rmSync(made, { recursive: true, force: true }));
   return made;
@@ -79,7 +79,7 @@ describe("a cluster in real time", () => {
   );
 
   it("keeps logs in folders, and finds them in the next life of the whole cluster", async () => {
-    const place = folder();
+    const place = directory();
     const cluster = await started({ folder: place });
     await add(cluster);
     await Promise.all(cluster.ids.map((id) => cluster.crash(id)));
@@ -89,7 +89,7 @@ describe("a cluster in real time", () => {
   });
 
   it("a node that crashes writes nothing any more, and says nothing", async () => {
-    const place = folder();
+    const place = directory();
     const cluster = await started({ members: 1, folder: place });
     await add(cluster);
     const node = cluster.get(1)?.node;
@@ -116,7 +116,7 @@ describe("a cluster in real time", () => {
   });
 
   it("a new node takes the place of a member, which ends for good", async () => {
-    const place = folder();
+    const place = directory();
     const cluster = await started({ folder: place });
     await add(cluster);
     const by = await cluster.add();
@@ -356,8 +356,8 @@ describe("the watch", () => {
     onTestFinished(() => cluster.stop());
     await cluster.start();
     const leader = await cluster.until("a leader", () => cluster.leader());
-    const answers = [3, 4].map((count) => cluster.get(leader)?.node.propose(Uint8Array.of(count)));
-    expect(await Promise.all(answers)).toEqual([3, 7]);
+    const responses = [3, 4].map((count) => cluster.get(leader)?.node.propose(Uint8Array.of(count)));
+    expect(await Promise.all(responses)).toEqual([3, 7]);
   });
 
   it("leaves a machine without snapshots one without", () => {
@@ -370,7 +370,7 @@ describe("the watch", () => {
 
 describe("a random run in real time", () => {
   it.each(TRANSPORTS)("over %s: with every fault the answers are linearizable, and it recovers", async (transport) => {
-    const place = folder();
+    const place = directory();
     const result = await runRealTime({ nodes: 3, seconds: 2, transport, seed: 3, folder: place });
     expect(result).toMatchObject({ violation: null, explanation: null, recovered: true, transport, storage: "disk" });
     expect(result.answered + result.failed + result.unknown).toBe(result.operations);

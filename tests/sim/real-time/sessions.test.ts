@@ -31,27 +31,27 @@ function changed(
 
 /** Does not know that it has applied a command, and what it answered. */
 const forgetful = changed((result, applyAgain) => {
-  if (result.answer.kind !== "applied" || !result.answer.replayed) return result;
+  if (result.response.kind !== "applied" || !result.response.replayed) return result;
   const again = applyAgain();
   if (again.kind === "session") return again;
-  return { ...result, answer: { kind: "applied", result: again, replayed: false } };
+  return { ...result, response: { kind: "applied", result: again, replayed: false } };
 });
 
 /** Applies what is acknowledged, and refuses it. */
 const careless = changed((result, applyAgain) => {
-  if (result.answer.kind === "refused" && result.answer.refusal === "already acknowledged") applyAgain();
+  if (result.response.kind === "refused" && result.response.refusal === "already acknowledged") applyAgain();
   return result;
 });
 
 /** Answers a put that it applies with what the put before it came to. */
 function confused(machine: HostMachine): HostMachine {
-  let before: InEnvelope["answer"] | undefined;
+  let before: InEnvelope["response"] | undefined;
   return changed((result) => {
-    const { answer } = result;
-    if (answer.kind !== "applied" || answer.replayed || answer.result.kind !== "put") return result;
-    const last = before ?? answer;
-    before = answer;
-    return { ...result, answer: last };
+    const { response } = result;
+    if (response.kind !== "applied" || response.replayed || response.result.kind !== "put") return result;
+    const last = before ?? response;
+    before = response;
+    return { ...result, response: last };
   })(machine);
 }
 
@@ -104,7 +104,7 @@ const REPLAYED = { ...APPLIED, replayed: true } as const;
 const refusedWith = (refusal: SessionRefusal) => ({ kind: "refused", refusal, reason: "because" }) as const;
 
 /** A client that is answered what is written down, one after the other. */
-function scripted(isKept: boolean, ...script: readonly (InEnvelope["answer"] | "uncertain" | KvResult)[]) {
+function scripted(isKept: boolean, ...script: readonly (InEnvelope["response"] | "uncertain" | KvResult)[]) {
   const rest = [...script];
   const broken: string[] = [];
   const insist = async () => {
@@ -112,7 +112,7 @@ function scripted(isKept: boolean, ...script: readonly (InEnvelope["answer"] | "
     if (isUncertain) rest.shift();
     const next = rest.shift();
     if (next === undefined || next === "uncertain") return { kind: "unknown", isUncertain: true } as const;
-    const value = "index" in next ? next : ({ kind: "session", index: 3, answer: next } as const);
+    const value = "index" in next ? next : ({ kind: "session", index: 3, response: next } as const);
     return { kind: "ok", value, isUncertain } as const;
   };
   const counts = noSessionCounts();
@@ -136,8 +136,8 @@ describe("a client judges what it is answered", () => {
     ["a session where none are kept", false, REGISTERED, ["sessions"]],
     ["a command's answer", true, APPLIED, ["sessions"]],
     ["the answer to what is nobody's", true, PUT, ["answers"]],
-  ] as const)("to a registration: %s", async (_, isKept, answer, rules) => {
-    const { broken, client } = scripted(isKept, answer);
+  ] as const)("to a registration: %s", async (_, isKept, response, rules) => {
+    const { broken, client } = scripted(isKept, response);
     expect(await client.register()).toBe(isKept && rules.length === 0);
     expect(broken).toEqual(rules);
   });
@@ -151,8 +151,8 @@ describe("a client judges what it is answered", () => {
     ["that it has acknowledged it", [refusedWith("already acknowledged")], "failed", ["sessions"]],
     ["a registration's answer", [REGISTERED], "unknown", ["answers"]],
     ["nothing", [], "unknown", []],
-  ] as const)("to a write: %s", async (_, answers, kind, rules) => {
-    const { broken, client } = scripted(true, REGISTERED, ...answers);
+  ] as const)("to a write: %s", async (_, responses, kind, rules) => {
+    const { broken, client } = scripted(true, REGISTERED, ...responses);
     await client.register();
     expect((await client.write(COMMAND)).kind).toBe(kind);
     expect(broken).toEqual(rules);
@@ -165,8 +165,8 @@ describe("a client judges what it is answered", () => {
     ["another refusal", refusedWith("answer not kept"), ["exactly once"]],
     ["that it was applied now", APPLIED, ["exactly once"]],
     ["another answer", { ...REPLAYED, result: { ...PUT, index: 4 } }, ["exactly once"]],
-  ] as const)("to a write that was answered and comes again: %s", async (_, answer, rules) => {
-    const { broken, client, counts } = scripted(true, REGISTERED, APPLIED, answer);
+  ] as const)("to a write that was answered and comes again: %s", async (_, response, rules) => {
+    const { broken, client, counts } = scripted(true, REGISTERED, APPLIED, response);
     await client.register();
     await client.write(COMMAND);
     await client.repeat(() => 0);
@@ -177,8 +177,8 @@ describe("a client judges what it is answered", () => {
     ["that it is closed", { kind: "closed", session: 3 }, []],
     ["that it is not there", refusedWith("unknown session"), []],
     ["that another one is closed", { kind: "closed", session: 2 }, ["sessions"]],
-  ] as const)("to the end of its session: %s", async (_, answer, rules) => {
-    const { broken, client, counts } = scripted(true, REGISTERED, answer, REGISTERED);
+  ] as const)("to the end of its session: %s", async (_, response, rules) => {
+    const { broken, client, counts } = scripted(true, REGISTERED, response, REGISTERED);
     await client.register();
     await client.close();
     expect([broken, client.isOpen]).toEqual([rules, false]);

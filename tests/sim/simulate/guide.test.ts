@@ -5,7 +5,7 @@ import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { ROOT } from "../../support/processes/example.js";
-import { temporaryFolder } from "../../support/processes/harness.js";
+import { temporaryDirectory } from "../../support/processes/harness.js";
 
 const GUIDE = readFileSync(join(ROOT, "docs/guide/simulate.md"), "utf8");
 const blocks = (kind: string) =>
@@ -13,7 +13,7 @@ const blocks = (kind: string) =>
 const SIM = [join(ROOT, "dist/host/cli/main.js"), "sim"];
 
 it("the guide's bug is found, and its fix holds", { timeout: 300_000 }, () => {
-  const cwd = temporaryFolder();
+  const cwd = temporaryDirectory();
   const run = (args: readonly string[], input = "") =>
     spawnSync(process.execPath, args, { cwd, input, encoding: "utf8" });
   const [bank = "", test = ""] = blocks("js");

@@ -12,7 +12,7 @@ import { V8Core } from "../../../sim/engines/v8-core.js";
 import type { SimulationOptions } from "../../../sim/index.js";
 import { formatSpecTrace, recordSpecTrace, type SpecLine, type SpecTrace } from "../../../sim/spec/index.js";
 import { recordRun } from "../../../sim/trace/index.js";
-import { runCli, temporaryFolder } from "../../support/processes/harness.js";
+import { runCli, temporaryDirectory } from "../../support/processes/harness.js";
 
 /** For one run of TLC, in ms: a bound on hanging, not on speed. */
 const TIMEOUT = 300_000;
@@ -106,8 +106,12 @@ describe("a run of the simulator", () => {
 
 describe("metalraft sim --spec-trace", () => {
   it("writes what the simulator does, and the same of a recorded run", async () => {
-    const folder = temporaryFolder();
-    const [file, again, recorded] = [join(folder, "a.jsonl"), join(folder, "b.jsonl"), join(folder, "run.trace")];
+    const directory = temporaryDirectory();
+    const [file, again, recorded] = [
+      join(directory, "a.jsonl"),
+      join(directory, "b.jsonl"),
+      join(directory, "run.trace"),
+    ];
     const faults = ["drop", "crash", "durability", "batch"] as const;
     const run = ["sim", "--seed", "7", "--nodes", "3", "--steps", "60", "--faults", faults.join(",")];
     const { code, stderr } = await runCli([...run, "--record", recorded, "--spec-trace", file]);

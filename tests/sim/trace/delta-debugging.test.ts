@@ -1,7 +1,7 @@
 /** Delta debugging on traces that are words: what it says of the one that is left. */
 
 import { describe, expect, it } from "vitest";
-import { answer, DeltaDebugging, type Search } from "../../../sim/base/delta-debugging.js";
+import { DeltaDebugging, runSearch, type Search } from "../../../sim/base/delta-debugging.js";
 
 interface Word {
   readonly letters: string;
@@ -13,9 +13,9 @@ class Words extends DeltaDebugging<Word, string> {
   constructor(
     letters: string,
     private readonly isAgain: boolean,
-    mostCost = 100,
+    maxCost = 100,
   ) {
-    super({ letters, rule: "a rule" }, { mostCost, mostPaired: 0 });
+    super({ letters, rule: "a rule" }, { maxCost, maxPaired: 0 });
   }
 
   *search(): Search<Word> {
@@ -35,7 +35,7 @@ class Words extends DeltaDebugging<Word, string> {
 
 /** What is left where these break the rule. */
 function shrunk(words: Words, breaks: (letters: string) => boolean) {
-  answer(words.search(), ({ letters }) => ({
+  runSearch(words.search(), ({ letters }) => ({
     trace: { letters, rule: breaks(letters) ? "a rule" : null },
     cost: 1,
   }));

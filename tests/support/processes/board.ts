@@ -62,7 +62,7 @@ export class Board implements AnyBoard {
   #process: ChildProcessByStdio<Writable, Readable, Readable> | undefined;
   #ended: Promise<void> = Promise.resolve();
   #tags = 0;
-  readonly #waiting = new Map<string, (answer: string) => void>();
+  readonly #waiting = new Map<string, (response: string) => void>();
 
   constructor(options: BoardOptions) {
     this.id = options.id;
@@ -91,7 +91,7 @@ export class Board implements AnyBoard {
     this.#ended = new Promise((resolve) => {
       started.once("close", () => {
         if (this.#process === started) this.#process = undefined;
-        for (const answer of this.#waiting.values()) answer("gone");
+        for (const respond of this.#waiting.values()) respond("gone");
         this.#waiting.clear();
         resolve();
       });
@@ -117,7 +117,7 @@ export class Board implements AnyBoard {
     this.#process?.stdin.write(`${line}\n`);
   }
 
-  /** Resolves with the answer to a console line, or "gone" if the board ends first. */
+  /** Resolves with the response to a console line, or "gone" if the board ends first. */
   ask(line: string): Promise<string> {
     const process = this.#process;
     if (process === undefined) return Promise.resolve("gone");
@@ -168,6 +168,6 @@ export class Chip implements AnyBoard {
 }
 
 async function statusOf(board: AnyBoard): Promise<BoardStatus | undefined> {
-  const answer = await board.ask("status");
-  return answer.startsWith("{") ? (JSON.parse(answer) as BoardStatus) : undefined;
+  const response = await board.ask("status");
+  return response.startsWith("{") ? (JSON.parse(response) as BoardStatus) : undefined;
 }

@@ -29,14 +29,14 @@ export async function runExample(
   flags: readonly string[] = [],
 ): Promise<string> {
   const port = await freePort();
-  const folder = mkdtempSync(join(tmpdir(), "metalraft-example-"));
+  const directory = mkdtempSync(join(tmpdir(), "metalraft-example-"));
   try {
-    mkdirSync(join(folder, "node_modules"));
-    symlinkSync(ROOT, join(folder, "node_modules", "metalraft"));
-    for (const [file, text] of files) writeFileSync(join(folder, file), text.replaceAll(PORT, String(port)));
-    const options = { cwd: folder, encoding: "utf8", timeout: EXAMPLE_TIMEOUT } as const;
+    mkdirSync(join(directory, "node_modules"));
+    symlinkSync(ROOT, join(directory, "node_modules", "metalraft"));
+    for (const [file, text] of files) writeFileSync(join(directory, file), text.replaceAll(PORT, String(port)));
+    const options = { cwd: directory, encoding: "utf8", timeout: EXAMPLE_TIMEOUT } as const;
     return execFileSync(process.execPath, [...flags, name], options).trim();
   } finally {
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   }
 }

@@ -10,7 +10,7 @@ import {
   QUICK,
   runCli,
   type Status,
-  temporaryFolder,
+  temporaryDirectory,
 } from "./harness.js";
 import { HOST, HttpClient } from "./http-client.js";
 import { untilTestEnds } from "./lifetime.js";
@@ -37,7 +37,7 @@ interface StartOptions {
 }
 
 export class GrowingCluster {
-  readonly folder: string;
+  readonly directory: string;
   readonly http = new HttpClient();
   readonly #places = new Map<number, Place>();
   readonly #running = new Map<number, CliProcess>();
@@ -47,7 +47,7 @@ export class GrowingCluster {
     private readonly flags: readonly string[] = [],
     private readonly lifetime = untilTestEnds,
   ) {
-    this.folder = temporaryFolder(lifetime);
+    this.directory = temporaryDirectory(lifetime);
     lifetime(() => this.http.close());
   }
 
@@ -63,7 +63,7 @@ export class GrowingCluster {
   }
 
   data(id: number): string {
-    return join(this.folder, `node-${id}`);
+    return join(this.directory, `node-${id}`);
   }
 
   /** The argument that stands for a node in the commands. */
@@ -85,13 +85,13 @@ export class GrowingCluster {
     this.#run(id, [...args, ...QUICK, ...this.flags, ...flags]);
   }
 
-  /** Starts a node that has run before by its folder alone. */
+  /** Starts a node that has run before by its directory alone. */
   startAgain(id: number, data = this.data(id)): void {
     this.#run(id, ["serve", "--data", data, ...QUICK, ...this.flags]);
   }
 
   #run(id: number, args: readonly string[]): void {
-    const log = join(this.folder, `node-${id}.log`);
+    const log = join(this.directory, `node-${id}.log`);
     this.#running.set(id, new CliProcess(args, { log, lifetime: this.lifetime }));
   }
 

@@ -1,4 +1,4 @@
-/** Real processes for tests: `metalraft serve` nodes on loopback with data in a temporary folder. */
+/** Real processes for tests: `metalraft serve` nodes on loopback with data in a temporary directory. */
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, existsSync, mkdtempSync, openSync, readFileSync, rmSync } from "node:fs";
@@ -27,11 +27,11 @@ export function assertBuilt(): void {
   if (!existsSync(MAIN)) throw new Error(`${MAIN} is missing: run \`npm run build\` before these tests`);
 }
 
-/** A temporary folder that is removed at the end. */
-export function temporaryFolder(lifetime = untilTestEnds): string {
-  const folder = mkdtempSync(join(tmpdir(), "metalraft-integration-"));
-  lifetime(() => rmSync(folder, { recursive: true, force: true, maxRetries: 5 }));
-  return folder;
+/** A temporary directory that is removed at the end. */
+export function temporaryDirectory(lifetime = untilTestEnds): string {
+  const directory = mkdtempSync(join(tmpdir(), "metalraft-integration-"));
+  lifetime(() => rmSync(directory, { recursive: true, force: true, maxRetries: 5 }));
+  return directory;
 }
 
 /** How a process ended. */
@@ -228,7 +228,7 @@ export interface Waiting {
   readonly pause?: number;
 }
 
-/** Asks again and again until there is an answer. */
+/** Asks again and again until there is a response. */
 export async function eventually<T>(
   what: string,
   ask: () => Promise<T | undefined> | T | undefined,
@@ -236,8 +236,8 @@ export async function eventually<T>(
 ): Promise<T> {
   const deadline = performance.now() + patience;
   for (;;) {
-    const answer = await ask();
-    if (answer !== undefined) return answer;
+    const response = await ask();
+    if (response !== undefined) return response;
     if (performance.now() > deadline) throw new Error(`waited ${patience} ms in vain for ${what}`);
     await new Promise((resolve) => setTimeout(resolve, pause));
   }
@@ -280,7 +280,7 @@ export interface ServeMember {
   readonly http: number;
 }
 
-/** What the client of a folder of certificates trusts and shows. */
+/** What the client of a directory of certificates trusts and shows. */
 export function clientOf(certs: string): { readonly ca: Buffer; readonly cert: Buffer; readonly key: Buffer } {
   const { ca, cert, key } = filesOf(certs, CLIENT);
   return { ca: readFileSync(ca), cert: readFileSync(cert), key: readFileSync(key) };
@@ -291,22 +291,25 @@ export class ServeCluster {
   readonly #processes = new Map<number, CliProcess>();
 
   private constructor(
-    readonly folder: string,
+    readonly directory: string,
     readonly members: readonly ServeMember[],
     readonly http: HttpClient,
     private readonly flags: readonly string[],
     private readonly lifetime: Lifetime,
   ) {}
 
-  /** Plans a cluster; nothing runs yet. With `--certs` among the flags, requests to it are those of the client in that folder. */
+  /**
+   * Plans a cluster; nothing runs yet. With `--certs` among the flags, requests to it are those of the client in that
+   * directory.
+   */
   static async plan(size: number, flags: readonly string[] = [], lifetime = untilTestEnds): Promise<ServeCluster> {
-    const folder = temporaryFolder(lifetime);
+    const directory = temporaryDirectory(lifetime);
     const members: ServeMember[] = [];
     for (let id = 1; id <= size; id++) members.push({ id, raft: await freePort(), http: await freePort() });
     const certs = flags[flags.indexOf("--certs") + 1];
     const http = new HttpClient(flags.includes("--certs") && certs !== undefined ? clientOf(certs) : undefined);
     lifetime(() => http.close());
-    return new ServeCluster(folder, members, http, [...QUICK, ...flags], lifetime);
+    return new ServeCluster(directory, members, http, [...QUICK, ...flags], lifetime);
   }
 
   /** Plans a cluster and starts it. Every node answers by then. */
@@ -327,12 +330,12 @@ export class ServeCluster {
       "--member",
       `${other}=${HOST}:${raft},http=${HOST}:${http}`,
     ]);
-    const data = join(this.folder, `node-${id}`);
+    const data = join(this.directory, `node-${id}`);
     return ["serve", "--id", String(id), "--cluster", "integration", "--data", data, ...members, ...this.flags];
   }
 
   startNode(id: number, options: CliOptions = {}): CliProcess {
-    const log = join(this.folder, `node-${id}.log`);
+    const log = join(this.directory, `node-${id}.log`);
     const started = new CliProcess(this.arguments(id), { log, lifetime: this.lifetime, ...options });
     this.#processes.set(id, started);
     return started;

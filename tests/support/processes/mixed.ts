@@ -18,7 +18,7 @@ import {
   QUICK,
   runCli,
   type Status,
-  temporaryFolder,
+  temporaryDirectory,
 } from "./harness.js";
 import { HOST, HttpClient } from "./http-client.js";
 import { freePort, freePorts } from "./ports.js";
@@ -44,7 +44,7 @@ interface StartOptions {
 }
 
 export class MixedCluster {
-  readonly folder = temporaryFolder();
+  readonly directory = temporaryDirectory();
   readonly http = new HttpClient();
   readonly #places = new Map<number, Place>();
   readonly #servers = new Map<number, CliProcess>();
@@ -152,8 +152,8 @@ export class MixedCluster {
   /** What a node has under a key, without asking anybody; null for nothing. */
   async local(id: number, key: string): Promise<string | null> {
     if (this.port(id) === 0) {
-      const answer = await this.board(id).ask(`local ${key}`);
-      return answer === "none" ? null : answer.replace(/^value \d+ /, "");
+      const response = await this.board(id).ask(`local ${key}`);
+      return response === "none" ? null : response.replace(/^value \d+ /, "");
     }
     const reply = await this.http.send(this.port(id), "GET", `${path(key)}?consistency=local`);
     if (reply.kind !== "reply") throw new Error(`node ${id}: ${reply.reason}`);
@@ -164,7 +164,7 @@ export class MixedCluster {
     const known = this.#boards.get(id);
     if (known !== undefined) return await known.start();
     const members = first.map((other) => `${other}=${this.address(other)}`).join(",");
-    const flash = join(this.folder, `${id}.flash`);
+    const flash = join(this.directory, `${id}.flash`);
     const { raft: port } = this.#place(id);
     const options = {
       ...{ id, cluster: CLUSTER, port, flash },
@@ -181,17 +181,17 @@ export class MixedCluster {
     const { http, raft } = this.#place(id);
     const own = ["--listen", `${HOST}:${raft}`, "--http", `${HOST}:${http}`];
     const way = first.length === 0 ? ["--join"] : first.flatMap((other) => ["--member", this.member(other)]);
-    const data = join(this.folder, `server-${id}`);
+    const data = join(this.directory, `server-${id}`);
     const args = ["serve", "--id", String(id), "--cluster", `0x${CLUSTER.toString(16)}`, "--data", data, ...own];
     if (datagramKey !== undefined) args.push("--datagram-key", datagramKey);
-    const log = join(this.folder, `${id}.log`);
+    const log = join(this.directory, `${id}.log`);
     const server = new CliProcess([...args, "--transport", "udp", ...way, ...QUICK, ...flags], { log });
     this.#servers.set(id, server);
     const hasEnded = server.ended.then(({ code }) => {
       throw new Error(`node ${id} ended with code ${code} at its start`);
     });
-    const answers = () => this.http.send(http, "GET", "/healthz").then(({ kind }) => kind === "reply" || undefined);
-    await Promise.race([eventually(`node ${id} to answer`, answers), hasEnded]);
+    const responds = () => this.http.send(http, "GET", "/healthz").then(({ kind }) => kind === "reply" || undefined);
+    await Promise.race([eventually(`node ${id} to answer`, responds), hasEnded]);
   }
 
   #place(id: number): Place {

@@ -9,7 +9,7 @@ import type { Route } from "../../net/http/route.js";
 import type { CallHandler } from "../../net/http2/server.js";
 import type { RateLimiter } from "../../net/rate-limiter.js";
 import type { Tracer } from "../../net/tracer.js";
-import { toRefusal } from "../v1/store-refusal.js";
+import { toHttpError } from "../v1/store-refusal.js";
 import { STOPPED, toRpcError } from "./errors.js";
 import { JsonGateway } from "./json-gateway.js";
 import { guardAccess } from "./services/access-guard.js";
@@ -68,7 +68,7 @@ export class EtcdApi {
       ...authMethods(context),
     ].map((method) => guardReadiness(guard.guard(guardAccess(method, context)), context));
     const errorOf = (error: unknown) => {
-      if (error instanceof StoreError && error.code !== "ErrInternal") onRefused?.(toRefusal(error).error);
+      if (error instanceof StoreError && error.code !== "ErrInternal") onRefused?.(toHttpError(error).error);
       return toRpcError(context.reasonOf(error), onError);
     };
     const maxMessageBytes = options.maxCommandBytes + OVERHEAD_BYTES;

@@ -11,7 +11,7 @@ import { Code, HTTP_STATUS, RpcError } from "../../net/grpc/status.js";
 import { HttpError } from "../../net/http/http-error.js";
 import { longJsonResponse } from "../../net/http/long-answer.js";
 import type { HttpResponse } from "../../net/http/message.js";
-import { type Answer, jsonAnswer } from "../../net/http/response.js";
+import { type BufferedResponse, jsonResponse } from "../../net/http/response.js";
 import type { RequestContext, Route } from "../../net/http/route.js";
 import type { Fields } from "../../net/protobuf/codec.js";
 import { decodeJson, encodeJson } from "../../net/protobuf/json.js";
@@ -61,7 +61,7 @@ export class JsonGateway {
     for (const call of this.#streaming) call.end(reason);
   }
 
-  async #serve(context: RequestContext, prefix: string): Promise<Answer> {
+  async #serve(context: RequestContext, prefix: string): Promise<BufferedResponse> {
     const { caller, deadline, response, target } = context;
     const method = this.#methods.get(target.path.slice(prefix.length));
     if (method === undefined) return gatewayError(new RpcError(Code.NOT_FOUND, "Not Found"));
@@ -89,7 +89,7 @@ export class JsonGateway {
             retainedBytes(method.response, result),
           );
         }
-        return jsonAnswer(200, encodeJson(method.response, result));
+        return jsonResponse(200, encodeJson(method.response, result));
       }
       this.#streaming.add(call);
       return await this.#stream(method, request, call, response);
@@ -108,7 +108,7 @@ export class JsonGateway {
     request: unknown,
     call: Call,
     response: HttpResponse,
-  ): Promise<Answer> {
+  ): Promise<BufferedResponse> {
     const write = (value: unknown) => response.write(`${JSON.stringify(value)}\n`);
     let failure: RpcError | undefined;
     try {
@@ -158,8 +158,8 @@ async function* only<T>(item: T): AsyncGenerator<T> {
   yield item;
 }
 
-function gatewayError(error: RpcError): Answer {
-  return jsonAnswer(HTTP_STATUS[error.code], errorJson(error));
+function gatewayError(error: RpcError): BufferedResponse {
+  return jsonResponse(HTTP_STATUS[error.code], errorJson(error));
 }
 
 /** Older releases of etcd call the message "error", and clients read either. Only ours know `reason`. */

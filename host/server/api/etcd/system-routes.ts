@@ -2,7 +2,7 @@
 
 import { reasonOf } from "../../../base/fs-errors.js";
 import { THIS_NODE } from "../../net/caller.js";
-import { jsonAnswer } from "../../net/http/response.js";
+import { jsonResponse } from "../../net/http/response.js";
 import type { RequestContext, Route } from "../../net/http/route.js";
 import type { StoreService } from "../../service/store-service.js";
 import { ETCD_CLUSTER_VERSION, ETCD_VERSION } from "./version.js";
@@ -11,10 +11,10 @@ export function systemRoutes(store: StoreService): Route[] {
   const version = { etcdserver: ETCD_VERSION, etcdcluster: ETCD_CLUSTER_VERSION, storage: ETCD_CLUSTER_VERSION };
   const health = async ({ deadline, target: { query } }: RequestContext) => {
     const reason = await authorize(store, query, deadline);
-    return jsonAnswer(reason === "" ? 200 : 503, { health: String(reason === ""), reason });
+    return jsonResponse(reason === "" ? 200 : 503, { health: String(reason === ""), reason });
   };
   return [
-    { name: "version", path: "/version", access: "everybody", methods: { GET: () => jsonAnswer(200, version) } },
+    { name: "version", path: "/version", access: "everybody", methods: { GET: () => jsonResponse(200, version) } },
     { name: "health", path: "/health", access: "everybody", methods: { GET: health } },
   ];
 }

@@ -10,7 +10,7 @@ import type { AdministeredNode } from "../../cluster/served-node.js";
 import { ACCESS_PATH, LEASE_PATH, LEVEL_PATH, MEMBER_PATH, REQUESTS_PATH } from "../../net/http/forwarded-paths.js";
 import { badRequest, unavailable, WRITE_HINT } from "../../net/http/http-error.js";
 import { expectParameters, memberId } from "../../net/http/request-target.js";
-import { type Answer, jsonAnswer } from "../../net/http/response.js";
+import { type BufferedResponse, jsonResponse } from "../../net/http/response.js";
 import type { RequestContext, Route } from "../../net/http/route.js";
 import type { NodeBackend } from "../../service/node-backend.js";
 import { leaseIdOf } from "../v1/lease-routes.js";
@@ -33,68 +33,71 @@ export function storeRoutes(options: StoreRoutesOptions): Route[] {
       name: "level",
       path: LEVEL_PATH,
       access: "everybody",
-      methods: { GET: () => jsonAnswer(200, { level: CLUSTER_VERSION }) },
+      methods: { GET: () => jsonResponse(200, { level: CLUSTER_VERSION }) },
     },
     {
       name: "access",
       path: ACCESS_PATH,
       access: "everybody",
-      methods: { GET: (exchange) => decide(options, exchange) },
+      methods: { GET: (context) => decide(options, context) },
     },
     {
       name: "membership",
       path: MEMBER_PATH,
       access: "everybody",
-      methods: { GET: (exchange) => membership(options, exchange) },
+      methods: { GET: (context) => membership(options, context) },
     },
-    { name: "lease-left", path: LEASE_PATH, methods: { GET: (exchange) => leaseLeft(options, exchange) } },
-    { name: "requests", path: REQUESTS_PATH, methods: { POST: (exchange) => take(options, exchange) } },
+    { name: "lease-left", path: LEASE_PATH, methods: { GET: (context) => leaseLeft(options, context) } },
+    { name: "requests", path: REQUESTS_PATH, methods: { POST: (context) => take(options, context) } },
   ];
 }
 
 /** Authorizes a caller for another node. */
-async function decide({ access, remoteAuthorizer }: StoreRoutesOptions, exchange: RequestContext): Promise<Answer> {
-  const { caller, deadline, target } = exchange;
+async function decide(
+  { access, remoteAuthorizer }: StoreRoutesOptions,
+  context: RequestContext,
+): Promise<BufferedResponse> {
+  const { caller, deadline, target } = context;
   expectParameters(target.query, ["role"]);
   if (remoteAuthorizer?.isDoubtful === true)
     throw unavailable("not ready", "this node does not know the users, either");
   const need = target.query.get("role") === "root" ? ROOT_ROLE : LOGIN;
   await permit(access, () => [need], { caller, deadline });
-  return jsonAnswer(200, {});
+  return jsonResponse(200, {});
 }
 
 /** Whether a node belongs to the latest configuration that is known here to be committed. */
-function membership({ node }: StoreRoutesOptions, { target }: RequestContext): Answer {
+function membership({ node }: StoreRoutesOptions, { target }: RequestContext): BufferedResponse {
   expectParameters(target.query, ["id"]);
   const id = memberId(target.query.get("id") ?? "");
   const { index, members, pending } = node.configuration();
   if (node.status.leader === 0) throw unavailable("no leader", "this node hears from nobody, either");
   if (pending) throw unavailable("change pending", "the members are changing");
-  return jsonAnswer(200, { member: members.some((member) => member.id === id), index });
+  return jsonResponse(200, { member: members.some((member) => member.id === id), index });
 }
 
-function leaseLeft(options: StoreRoutesOptions, { target }: RequestContext): Answer {
+function leaseLeft(options: StoreRoutesOptions, { target }: RequestContext): BufferedResponse {
   expectParameters(target.query, ["id"]);
-  return jsonAnswer(200, { left: options.leaseLeft(leaseIdOf(target.query.get("id") ?? "")) });
+  return jsonResponse(200, { left: options.leaseLeft(leaseIdOf(target.query.get("id") ?? "")) });
 }
 
 /** Puts a request into the log, if this node leads. */
 async function take(
   { backend, router, maxCommandBytes }: StoreRoutesOptions,
-  exchange: RequestContext,
-): Promise<Answer> {
-  const body = await exchange.readBody({ what: "the request", maxBytes: maxCommandBytes });
+  context: RequestContext,
+): Promise<BufferedResponse> {
+  const body = await context.readBody({ what: "the request", maxBytes: maxCommandBytes });
   checkRequest(body);
-  const { method, url } = exchange;
+  const { method, url } = context;
   const outcome = await router.run({
     act: () => backend.take(body),
     effect: "again",
     isDoneHere: () => false,
     hint: WRITE_HINT,
     request: { method, target: url, body, idempotencyKey: undefined },
-    origin: exchange,
+    origin: context,
   });
-  return outcome.kind === "forwarded" ? outcome.response : jsonAnswer(200, { index: outcome.result.index });
+  return outcome.kind === "forwarded" ? outcome.response : jsonResponse(200, { index: outcome.result.index });
 }
 
 function checkRequest(body: Uint8Array): void {

@@ -26,7 +26,7 @@ import type { Outcome } from "../../cluster/leader-router.js";
 import { badRequest } from "../../net/http/http-error.js";
 import { describeIssue } from "../../net/http/json-problem.js";
 import { expectParameters, memberId } from "../../net/http/request-target.js";
-import { type Answer, jsonAnswer } from "../../net/http/response.js";
+import { type BufferedResponse, jsonResponse } from "../../net/http/response.js";
 import type { RequestContext, Route } from "../../net/http/route.js";
 
 /** The longest JSON of a request: the maximum number of members, with long addresses. */
@@ -48,21 +48,21 @@ export function adminRoutes(options: AdminRoutesOptions): Route[] {
       access: "users",
       path: MEMBERS_PATH,
       methods: {
-        GET: (exchange) => routes.members(exchange),
-        POST: (exchange) => routes.add(exchange),
-        PUT: (exchange) => routes.put(exchange),
+        GET: (context) => routes.members(context),
+        POST: (context) => routes.add(context),
+        PUT: (context) => routes.put(context),
       },
     },
     {
       name: "member",
       path: MEMBER_PREFIX,
       methods: {
-        PATCH: (exchange) => routes.patch(exchange),
-        DELETE: (exchange) => routes.delete(exchange),
+        PATCH: (context) => routes.patch(context),
+        DELETE: (context) => routes.delete(context),
       },
     },
-    { name: "transfer", path: TRANSFER_PATH, methods: { POST: (exchange) => routes.transfer(exchange) } },
-    { name: "snapshot", path: SNAPSHOT_PATH, methods: { POST: (exchange) => routes.snapshot(exchange) } },
+    { name: "transfer", path: TRANSFER_PATH, methods: { POST: (context) => routes.transfer(context) } },
+    { name: "snapshot", path: SNAPSHOT_PATH, methods: { POST: (context) => routes.snapshot(context) } },
   ];
 }
 
@@ -74,89 +74,89 @@ class AdminRoutes {
   }
 
   /** The members according to the leader, or to this node. */
-  members(exchange: RequestContext): Promise<Answer> | Answer {
-    const { query } = exchange.target;
+  members(context: RequestContext): Promise<BufferedResponse> | BufferedResponse {
+    const { query } = context.target;
     expectParameters(query, ["consistency"]);
     const consistency = query.get("consistency") ?? "leader";
-    if (consistency === "local") return this.#membersAnswer(membersBody(this.options.node));
+    if (consistency === "local") return this.#membersResponse(membersBody(this.options.node));
     if (consistency !== "leader") {
       throw badRequest(
         `consistency=${JSON.stringify(consistency)} is not known here: use leader (the default) or local`,
       );
     }
     return this.#administration
-      .members(asked(exchange))
-      .then((done) => (done.kind === "forwarded" ? done.response : this.#membersAnswer(done.result)));
+      .members(asked(context))
+      .then((done) => (done.kind === "forwarded" ? done.response : this.#membersResponse(done.result)));
   }
 
   /** With the identity, so that a client can tell whether these addresses still lead to this cluster. */
-  #membersAnswer(members: MembersBody): Answer {
+  #membersResponse(members: MembersBody): BufferedResponse {
     const identity = this.options.identity();
-    return jsonAnswer(200, identity === NO_IDENTITY ? members : { ...members, identity: formatCluster(identity) });
+    return jsonResponse(200, identity === NO_IDENTITY ? members : { ...members, identity: formatCluster(identity) });
   }
 
-  async add(exchange: RequestContext): Promise<Answer> {
-    const [wanted, body] = await this.#readJson(exchange, newMemberSchema);
-    return this.#change(exchange, body, (members) => withMember(members, wanted));
+  async add(context: RequestContext): Promise<BufferedResponse> {
+    const [wanted, body] = await this.#readJson(context, newMemberSchema);
+    return this.#change(context, body, (members) => withMember(members, wanted));
   }
 
-  async put(exchange: RequestContext): Promise<Answer> {
-    const [wanted, body] = await this.#readJson(exchange, wantedMembersSchema);
-    return this.#change(exchange, body, (members) => exactly(members, wanted.members), ["force"]);
+  async put(context: RequestContext): Promise<BufferedResponse> {
+    const [wanted, body] = await this.#readJson(context, wantedMembersSchema);
+    return this.#change(context, body, (members) => exactly(members, wanted.members), ["force"]);
   }
 
-  async patch(exchange: RequestContext): Promise<Answer> {
-    const id = memberId(exchange.target.path.slice(MEMBER_PREFIX.length));
-    const [change, body] = await this.#readJson(exchange, memberChangeSchema);
-    return this.#change(exchange, body, (members) => withChange(members, id, change));
+  async patch(context: RequestContext): Promise<BufferedResponse> {
+    const id = memberId(context.target.path.slice(MEMBER_PREFIX.length));
+    const [change, body] = await this.#readJson(context, memberChangeSchema);
+    return this.#change(context, body, (members) => withChange(members, id, change));
   }
 
-  async delete(exchange: RequestContext): Promise<Answer> {
-    const id = memberId(exchange.target.path.slice(MEMBER_PREFIX.length));
-    return this.#change(exchange, undefined, (members) => withoutMember(members, id), ["force"]);
+  async delete(context: RequestContext): Promise<BufferedResponse> {
+    const id = memberId(context.target.path.slice(MEMBER_PREFIX.length));
+    return this.#change(context, undefined, (members) => withoutMember(members, id), ["force"]);
   }
 
-  async transfer(exchange: RequestContext): Promise<Answer> {
-    const [{ to }, body] = await this.#readJson(exchange, transferSchema);
-    expectParameters(exchange.target.query, []);
-    return answered(this.#administration.transfer(asked(exchange, body), to));
+  async transfer(context: RequestContext): Promise<BufferedResponse> {
+    const [{ to }, body] = await this.#readJson(context, transferSchema);
+    expectParameters(context.target.query, []);
+    return answered(this.#administration.transfer(asked(context, body), to));
   }
 
   /** On this node, whether it leads or not. */
-  async snapshot(exchange: RequestContext): Promise<Answer> {
-    await this.#readJson(exchange, v.strictObject({}));
+  async snapshot(context: RequestContext): Promise<BufferedResponse> {
+    await this.#readJson(context, v.strictObject({}));
     const { node } = this.options;
     const { index, term } = await refusing(() => node.snapshot());
-    return jsonAnswer(200, { id: node.status.id, index, term } satisfies SnapshotTakenBody);
+    return jsonResponse(200, { id: node.status.id, index, term } satisfies SnapshotTakenBody);
   }
 
   #change(
-    exchange: RequestContext,
+    context: RequestContext,
     body: Buffer | undefined,
     edit: Edit,
     parameters: readonly string[] = [],
-  ): Promise<Answer> {
-    expectParameters(exchange.target.query, parameters);
-    return answered(this.#administration.change(asked(exchange, body), edit, isForced(exchange)));
+  ): Promise<BufferedResponse> {
+    expectParameters(context.target.query, parameters);
+    return answered(this.#administration.change(asked(context, body), edit, isForced(context)));
   }
 
   async #readJson<Output>(
-    exchange: RequestContext,
+    context: RequestContext,
     schema: v.GenericSchema<unknown, Output>,
   ): Promise<readonly [Output, Buffer]> {
-    const body = await exchange.readBody({ what: "the JSON", maxBytes: MAX_BODY_BYTES });
+    const body = await context.readBody({ what: "the JSON", maxBytes: MAX_BODY_BYTES });
     return [parse(schema, body), body];
   }
 }
 
-function asked(exchange: RequestContext, body: Uint8Array = new Uint8Array(0)): Asked {
-  const { method, url } = exchange;
-  return { request: { method, target: url, body, idempotencyKey: undefined }, origin: exchange };
+function asked(context: RequestContext, body: Uint8Array = new Uint8Array(0)): Asked {
+  const { method, url } = context;
+  return { request: { method, target: url, body, idempotencyKey: undefined }, origin: context };
 }
 
-async function answered(outcome: Promise<Outcome<unknown>>): Promise<Answer> {
+async function answered(outcome: Promise<Outcome<unknown>>): Promise<BufferedResponse> {
   const done = await outcome;
-  return done.kind === "forwarded" ? done.response : jsonAnswer(200, done.result);
+  return done.kind === "forwarded" ? done.response : jsonResponse(200, done.result);
 }
 
 /** Whether a voter may be removed although no majority of the others answers. */

@@ -6,7 +6,7 @@
 import type { BackupSource } from "../../cluster/backup-source.js";
 import { sendPieces } from "../../net/backpressure.js";
 import { expectParameters } from "../../net/http/request-target.js";
-import type { Answer } from "../../net/http/response.js";
+import type { BufferedResponse } from "../../net/http/response.js";
 import type { RequestContext, Route } from "../../net/http/route.js";
 
 export const BACKUP_PATH = "/v1/backup";
@@ -15,12 +15,12 @@ export const INDEX_HEADER = "metalraft-index";
 export const TERM_HEADER = "metalraft-term";
 
 export function backupRoute(source: BackupSource): Route {
-  return { name: "backup", path: BACKUP_PATH, methods: { GET: (exchange) => backup(exchange, source) } };
+  return { name: "backup", path: BACKUP_PATH, methods: { GET: (context) => backup(context, source) } };
 }
 
-async function backup(exchange: RequestContext, source: BackupSource): Promise<Answer> {
-  expectParameters(exchange.target.query, []);
-  await source.ready(exchange.deadline);
+async function backup(context: RequestContext, source: BackupSource): Promise<BufferedResponse> {
+  expectParameters(context.target.query, []);
+  await source.ready(context.deadline);
   const { image, index, term } = source.take();
   const headers = {
     "content-type": "application/octet-stream",
@@ -28,8 +28,8 @@ async function backup(exchange: RequestContext, source: BackupSource): Promise<A
     [TERM_HEADER]: String(term),
   };
   try {
-    const isWanted = exchange.begin({ ...headers, "cache-control": "no-store" });
-    if (isWanted) await sendPieces(exchange.response, image);
+    const isWanted = context.begin({ ...headers, "cache-control": "no-store" });
+    if (isWanted) await sendPieces(context.response, image);
   } finally {
     image.return();
   }

@@ -10,7 +10,7 @@ import type { LeaderHistory } from "../../cluster/leader-history.js";
 import { type AdministeredNode, httpAddressOf } from "../../cluster/served-node.js";
 import type { Caller } from "../../net/caller.js";
 import { expectParameters } from "../../net/http/request-target.js";
-import { jsonAnswer } from "../../net/http/response.js";
+import { jsonResponse } from "../../net/http/response.js";
 import type { RequestContext, Route } from "../../net/http/route.js";
 import type { StatusBody } from "./node-routes.js";
 
@@ -47,7 +47,7 @@ export function clusterRoute(options: ClusterRouteOptions): Route {
       }),
     );
     const { cluster, id: node, joint } = own;
-    return jsonAnswer(200, { cluster, node, joint, members, leaders: options.leaders.changes } satisfies Body);
+    return jsonResponse(200, { cluster, node, joint, members, leaders: options.leaders.changes } satisfies Body);
   };
   return { name: "cluster", path: CLUSTER_PATH, access: "users", methods: { GET: look } };
 }

@@ -1,6 +1,6 @@
 /**
  * `Idempotency-Key`: a write that is sent again with the same key, to any node and under any leader, is applied once,
- * and gets the first answer again. docs/adr/R20-client-request-semantics.md says what keys promise.
+ * and gets the first response again. docs/adr/R20-client-request-semantics.md says what keys promise.
  */
 
 import type { KvResult } from "../../../kv/machine.js";
@@ -8,10 +8,10 @@ import type { KvStoreResult } from "../../../kv/store.js";
 import { idempotencyKeyProblem } from "../../../session/envelope.js";
 import { IDEMPOTENCY_HEADER } from "../../cluster/forwarder.js";
 import { badRequest, HttpError, KEYED_HINT, outcomeUnknown } from "../../net/http/http-error.js";
-import type { Answer } from "../../net/http/response.js";
+import type { BufferedResponse } from "../../net/http/response.js";
 import type { RequestContext } from "../../net/http/route.js";
 
-/** "true" on an answer that was given before. */
+/** "true" on a response that was given before. */
 const REPLAYED_HEADER = "metalraft-replayed";
 /** Seconds after which there may be room for a new key again. */
 const RETRY_AFTER_SECONDS = 5;
@@ -27,8 +27,8 @@ export function idempotencyKeyOf({ request }: Pick<RequestContext, "request">): 
 }
 
 /** Refuses a key where it would be ignored. */
-export function refuseIdempotencyKey(exchange: Pick<RequestContext, "request">): void {
-  if (idempotencyKeyOf(exchange) === undefined) return;
+export function refuseIdempotencyKey(context: Pick<RequestContext, "request">): void {
+  if (idempotencyKeyOf(context) === undefined) return;
   throw badRequest(
     "Idempotency-Key is for single keys without a lease, and for transactions of puts and deletes only: in a transaction, compare " +
       "what must not be done twice",
@@ -36,28 +36,28 @@ export function refuseIdempotencyKey(exchange: Pick<RequestContext, "request">):
 }
 
 /**
- * The answer to a command with a key.
+ * The response to a command with a key.
  * @param uncertain whether an earlier attempt may still apply it
- * @param toAnswer makes the answer from the result
+ * @param toResponse makes the response from the result
  */
-export function onceAnswer(
-  { answer }: KvResult & { readonly kind: "session" },
+export function idempotentResponse(
+  { response }: KvResult & { readonly kind: "session" },
   uncertain: boolean,
-  toAnswer: (result: KvStoreResult) => Answer,
-): Answer {
-  if (answer.kind === "applied") {
-    const first = toAnswer(answer.result);
-    return answer.replayed ? { ...first, headers: { ...first.headers, [REPLAYED_HEADER]: "true" } } : first;
+  toResponse: (result: KvStoreResult) => BufferedResponse,
+): BufferedResponse {
+  if (response.kind === "applied") {
+    const first = toResponse(response.result);
+    return response.replayed ? { ...first, headers: { ...first.headers, [REPLAYED_HEADER]: "true" } } : first;
   }
-  if (answer.kind !== "refused") throw new TypeError(`a command under a key came to "${answer.kind}"`);
-  switch (answer.refusal) {
+  if (response.kind !== "refused") throw new TypeError(`a command under a key came to "${response.kind}"`);
+  switch (response.refusal) {
     case "key reused":
-      throw new HttpError(422, "key reused", answer.reason, true);
+      throw new HttpError(422, "key reused", response.reason, true);
     case "too many keys":
-      if (uncertain) throw outcomeUnknown(answer.reason, KEYED_HINT);
-      throw new HttpError(429, "busy", answer.reason, true, { "retry-after": String(RETRY_AFTER_SECONDS) });
+      if (uncertain) throw outcomeUnknown(response.reason, KEYED_HINT);
+      throw new HttpError(429, "busy", response.reason, true, { "retry-after": String(RETRY_AFTER_SECONDS) });
     default:
       // This program encoded and applied it, so only a bug leads here.
-      throw new HttpError(500, "internal error", `${answer.refusal}: ${answer.reason}`, false);
+      throw new HttpError(500, "internal error", `${response.refusal}: ${response.reason}`, false);
   }
 }

@@ -7,7 +7,7 @@ import { isWitness, keepsState } from "../../cluster/served-node.js";
 import { HttpError } from "../../net/http/http-error.js";
 import type { RequestContext } from "../../net/http/request-context.js";
 import { ANY_LENGTH, type Consistency, consistencyOf, KEY_PREFIX, keyOf } from "../../net/http/request-target.js";
-import type { Answer } from "../../net/http/response.js";
+import type { BufferedResponse } from "../../net/http/response.js";
 import type { Route } from "../../net/http/route.js";
 import { KeyWrites, type KeyWritesOptions, TRANSACTION_PATH } from "./key-writes.js";
 import type { LocalState } from "./local-state.js";
@@ -34,9 +34,9 @@ export function keyRoutes(options: KeyRoutesOptions): Route[] {
       access: "store",
       path: KEY_PREFIX,
       methods: {
-        GET: async (exchange) => conditionalRead(exchange, await reads.get(exchange)),
-        PUT: (exchange) => writes.put(exchange),
-        DELETE: (exchange) => writes.delete(exchange),
+        GET: async (context) => conditionalRead(context, await reads.get(context)),
+        PUT: (context) => writes.put(context),
+        DELETE: (context) => writes.delete(context),
       },
       isConditional: true,
     },
@@ -44,7 +44,7 @@ export function keyRoutes(options: KeyRoutesOptions): Route[] {
       name: "txn",
       path: TRANSACTION_PATH,
       access: "store",
-      methods: { POST: (exchange) => writes.transact(exchange) },
+      methods: { POST: (context) => writes.transact(context) },
     },
   ];
 }
@@ -52,22 +52,22 @@ export function keyRoutes(options: KeyRoutesOptions): Route[] {
 class KeyReads {
   constructor(private readonly options: KeyRoutesOptions) {}
 
-  async get(exchange: RequestContext): Promise<Answer> {
-    const key = keyOf(exchange.target.path, ANY_LENGTH);
-    const consistency = consistencyOf(exchange.target.query);
+  async get(context: RequestContext): Promise<BufferedResponse> {
+    const key = keyOf(context.target.path, ANY_LENGTH);
+    const consistency = consistencyOf(context.target.query);
     if (consistency === "local") {
-      await this.#admitReader(exchange, key);
+      await this.#admitReader(context, key);
       return this.#local(key);
     }
-    if (exchange.hasUnreadBody) await exchange.readBody({ what: "the body of a read", maxBytes: 0 });
-    return this.#read(exchange, key, consistency);
+    if (context.hasUnreadBody) await context.readBody({ what: "the body of a read", maxBytes: 0 });
+    return this.#read(context, key, consistency);
   }
 
   /**
    * From this node's state machine as it is. The headers say how far it has applied, and how long ago the node heard
    * from a leader.
    */
-  #local(key: string): Answer {
+  #local(key: string): BufferedResponse {
     if (isWitness(this.options.node)) {
       const message = "this node is a witness, which has no state: ask another, or without consistency=local";
       throw new HttpError(409, "no state", message, true);
@@ -80,25 +80,29 @@ class KeyReads {
       const message = "this node has not caught up with a leader since its start, and may lack the key: ask another";
       throw new HttpError(503, "not ready", message, true, headers);
     }
-    return valueAnswer(key, entry, headers);
+    return valueResponse(key, entry, headers);
   }
 
   /** From any node that has the state, once the leader has said how far it must have applied. */
-  async #read(exchange: RequestContext, key: string, consistency: Exclude<Consistency, "local">): Promise<Answer> {
+  async #read(
+    context: RequestContext,
+    key: string,
+    consistency: Exclude<Consistency, "local">,
+  ): Promise<BufferedResponse> {
     const { router, node } = this.options;
     const kind = consistency === "lease" ? "lease" : "index";
     const outcome = await router.run({
       act: async () => {
         if (!node.tryRead(kind)) await node.read(kind);
-        const permitted = this.#admitReader(exchange, key);
+        const permitted = this.#admitReader(context, key);
         if (permitted instanceof Promise) await permitted;
-        return valueAnswer(key, this.#entry(key), this.#applied());
+        return valueResponse(key, this.#entry(key), this.#applied());
       },
       isDoneHere: () => keepsState(node) && (!node.isCorrupt || node.isLeader),
       effect: "none",
       hint: "",
-      request: { method: exchange.method, target: exchange.url, body: NO_BYTES, idempotencyKey: undefined },
-      origin: exchange,
+      request: { method: context.method, target: context.url, body: NO_BYTES, idempotencyKey: undefined },
+      origin: context,
     });
     return outcome.kind === "forwarded" ? outcome.response : outcome.result;
   }
@@ -124,7 +128,11 @@ class KeyReads {
   }
 }
 
-function valueAnswer(key: string, entry: KvEntry | undefined, headers: Readonly<Record<string, string>>): Answer {
+function valueResponse(
+  key: string,
+  entry: KvEntry | undefined,
+  headers: Readonly<Record<string, string>>,
+): BufferedResponse {
   if (entry === undefined)
     throw new HttpError(404, "not found", `there is no key ${JSON.stringify(key)}`, true, headers);
   const index = String(entry.modIndex);

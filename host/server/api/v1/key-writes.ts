@@ -11,10 +11,10 @@ import { badRequest, HttpError, storeFull } from "../../net/http/http-error.js";
 import { longJsonResponse } from "../../net/http/long-answer.js";
 import type { RequestContext } from "../../net/http/request-context.js";
 import { expectParameters, keyOf } from "../../net/http/request-target.js";
-import { type Answer, jsonAnswer, refusalAnswer } from "../../net/http/response.js";
+import { type BufferedResponse, errorResponse, jsonResponse } from "../../net/http/response.js";
 import { CommandWriter, type CommandWriterOptions } from "../../service/command-writer.js";
 import type { StoreService } from "../../service/store-service.js";
-import { idempotencyKeyOf, onceAnswer, refuseIdempotencyKey } from "./idempotency.js";
+import { idempotencyKeyOf, idempotentResponse, refuseIdempotencyKey } from "./idempotency.js";
 import { comparisonsOf, entityTag, preconditionFailed } from "./preconditions.js";
 import { requestIn, resultJson, richTransaction } from "./rich-transaction.js";
 import { refuse, withStore } from "./store-refusal.js";
@@ -40,84 +40,88 @@ export class KeyWrites {
     this.#writer = new CommandWriter(options);
   }
 
-  async put(exchange: RequestContext): Promise<Answer> {
-    const key = keyOf(exchange.target.path);
-    expectParameters(exchange.target.query, []);
-    const compare = comparisonsOf(exchange, key);
-    const value = await exchange.readBody({ what: "the value", maxBytes: this.#maxValueBytes(exchange, key, compare) });
+  async put(context: RequestContext): Promise<BufferedResponse> {
+    const key = keyOf(context.target.path);
+    expectParameters(context.target.query, []);
+    const compare = comparisonsOf(context, key);
+    const value = await context.readBody({ what: "the value", maxBytes: this.#maxValueBytes(context, key, compare) });
     // Without `await`, passing the promise on takes three microtasks instead of one.
-    return await this.#write(exchange, { kind: "put", key, value }, compare, value);
+    return await this.#write(context, { kind: "put", key, value }, compare, value);
   }
 
-  async delete(exchange: RequestContext): Promise<Answer> {
-    const key = keyOf(exchange.target.path);
-    expectParameters(exchange.target.query, []);
-    const body = await exchange.readBody({ what: "the body of a deletion", maxBytes: 0 });
-    return this.#write(exchange, { kind: "delete", key }, comparisonsOf(exchange, key), body);
+  async delete(context: RequestContext): Promise<BufferedResponse> {
+    const key = keyOf(context.target.path);
+    expectParameters(context.target.query, []);
+    const body = await context.readBody({ what: "the body of a deletion", maxBytes: 0 });
+    return this.#write(context, { kind: "delete", key }, comparisonsOf(context, key), body);
   }
 
-  async transact(exchange: RequestContext): Promise<Answer> {
-    expectParameters(exchange.target.query, []);
+  async transact(context: RequestContext): Promise<BufferedResponse> {
+    expectParameters(context.target.query, []);
     const maxBytes = this.options.node.maxCommandBytes * JSON_BYTES_PER_COMMAND_BYTE;
-    const body = await exchange.readBody({ what: "the transaction's JSON", maxBytes });
+    const body = await context.readBody({ what: "the transaction's JSON", maxBytes });
     const { kind, store } = this.options;
     const rich = store === undefined ? undefined : richTransaction(body);
-    if (store !== undefined && rich !== undefined) return transactRichly(store, rich, exchange);
+    if (store !== undefined && rich !== undefined) return transactRichly(store, rich, context);
     const asked = parseTransaction(body);
     if (store !== undefined && kind.checkFeature("revisions") === undefined && hasLongKey(asked)) {
-      return transactRichly(store, requestIn(JSON.parse(body.toString())), exchange);
+      return transactRichly(store, requestIn(JSON.parse(body.toString())), context);
     }
-    return this.#run(exchange, { kind: "txn", ...asked }, requestOf(exchange, body));
+    return this.#run(context, { kind: "txn", ...asked }, requestOf(context, body));
   }
 
   /** Writes a key; if there are preconditions, by a transaction that compares. */
   #write(
-    exchange: RequestContext,
+    context: RequestContext,
     operation: KvOperation,
     compare: readonly KvCompare[],
     body: Uint8Array,
-  ): Promise<Answer> {
-    if (compare.length > 0) return this.#writeIf(exchange, operation, compare);
-    return this.#run(exchange, operation, requestOf(exchange, body));
+  ): Promise<BufferedResponse> {
+    if (compare.length > 0) return this.#writeIf(context, operation, compare);
+    return this.#run(context, operation, requestOf(context, body));
   }
 
-  async #writeIf(exchange: RequestContext, operation: KvOperation, compare: readonly KvCompare[]): Promise<Answer> {
+  async #writeIf(
+    context: RequestContext,
+    operation: KvOperation,
+    compare: readonly KvCompare[],
+  ): Promise<BufferedResponse> {
     const asked = conditional(operation, compare);
-    const done = await this.#run(exchange, asked, {
+    const done = await this.#run(context, asked, {
       // It is forwarded as a transaction, too: an older release would ignore the preconditions.
       method: "POST",
       target: TRANSACTION_PATH,
       get body() {
         return Buffer.from(formatTransaction(asked));
       },
-      idempotencyKey: idempotencyKeyOf(exchange),
+      idempotencyKey: idempotencyKeyOf(context),
     });
-    return done.status === 200 ? conditionalAnswer(operation, compare, done) : done;
+    return done.status === 200 ? conditionalResponse(operation, compare, done) : done;
   }
 
-  async #run(exchange: RequestContext, asked: KvCommand, request: ForwardedRequest): Promise<Answer> {
+  async #run(context: RequestContext, asked: KvCommand, request: ForwardedRequest): Promise<BufferedResponse> {
     const { storeBytes } = this.options.kind;
     try {
-      const outcome = await this.#writer.write(asked, request, exchange);
+      const outcome = await this.#writer.write(asked, request, context);
       if (outcome.kind === "forwarded") return outcome.response;
       const { result, uncertain } = outcome;
-      if (result.kind !== "session") return resultAnswer(result, storeBytes);
-      return onceAnswer(result, uncertain, (first) => resultAnswer(first, storeBytes));
+      if (result.kind !== "session") return resultResponse(result, storeBytes);
+      return idempotentResponse(result, uncertain, (first) => resultResponse(first, storeBytes));
     } catch (error) {
       return refuseCommand(error);
     }
   }
 
   /** The maximum length of a value, given the rest of its command. */
-  #maxValueBytes(exchange: RequestContext, key: string, compare: readonly KvCompare[]): number {
+  #maxValueBytes(context: RequestContext, key: string, compare: readonly KvCompare[]): number {
     const { maxCommandBytes } = this.options.node;
     const sure = maxCommandBytes / 2;
     // The exact limit matters only for a long one.
-    if (Number(exchange.header("content-length") ?? Number.NaN) <= sure) return sure;
+    if (Number(context.header("content-length") ?? Number.NaN) <= sure) return sure;
     const empty = { kind: "put", key, value: NO_BYTES } as const;
     const asked = compare.length === 0 ? empty : conditional(empty, compare);
     try {
-      return maxCommandBytes - this.#writer.lengthOf(asked, idempotencyKeyOf(exchange));
+      return maxCommandBytes - this.#writer.lengthOf(asked, idempotencyKeyOf(context));
     } catch (error) {
       return refuseCommand(error);
     }
@@ -130,33 +134,37 @@ function refuseCommand(error: unknown): never {
   return refuse(error);
 }
 
-async function transactRichly(store: StoreService, request: TxnRequest, exchange: RequestContext): Promise<Answer> {
-  refuseIdempotencyKey(exchange);
-  const { caller, deadline, signal } = exchange;
+async function transactRichly(
+  store: StoreService,
+  request: TxnRequest,
+  context: RequestContext,
+): Promise<BufferedResponse> {
+  refuseIdempotencyKey(context);
+  const { caller, deadline, signal } = context;
   const done = await withStore(() => store.txn(request, { caller, deadline, signal }));
-  return longJsonResponse(resultJson(done, request, done.header.revision), exchange.response);
+  return longJsonResponse(resultJson(done, request, done.header.revision), context.response);
 }
 
 /** The original request, to be forwarded to another node. */
-function requestOf(exchange: RequestContext, body: Uint8Array): ForwardedRequest {
-  return { method: exchange.method, target: exchange.url, body, idempotencyKey: idempotencyKeyOf(exchange) };
+function requestOf(context: RequestContext, body: Uint8Array): ForwardedRequest {
+  return { method: context.method, target: context.url, body, idempotencyKey: idempotencyKeyOf(context) };
 }
 
 function conditional(operation: KvOperation, compare: readonly KvCompare[]) {
   return { kind: "txn", compare, then: [operation] } as const;
 }
 
-/** The answer to a command that was applied. */
-function resultAnswer(result: KvStoreResult, storeBytes = 0): Answer {
+/** The response to a command that was applied. */
+function resultResponse(result: KvStoreResult, storeBytes = 0): BufferedResponse {
   const { index } = result;
   const headers = { "metalraft-index": String(index) };
   switch (result.kind) {
     case "put":
-      return jsonAnswer(200, { index }, { etag: entityTag(index), ...headers });
+      return jsonResponse(200, { index }, { etag: entityTag(index), ...headers });
     case "delete":
-      return jsonAnswer(200, { index, existed: result.existed }, headers);
+      return jsonResponse(200, { index, existed: result.existed }, headers);
     case "txn":
-      return jsonAnswer(200, { index, succeeded: result.succeeded }, headers);
+      return jsonResponse(200, { index, succeeded: result.succeeded }, headers);
     case "full":
       throw storeFull(storeBytes);
     case "rejected":
@@ -167,12 +175,16 @@ function resultAnswer(result: KvStoreResult, storeBytes = 0): Answer {
   }
 }
 
-/** The answer to a write with preconditions, made from that to its transaction. */
-function conditionalAnswer(operation: KvOperation, compare: readonly KvCompare[], { body, headers }: Answer): Answer {
+/** The response to a write with preconditions, made from that to its transaction. */
+function conditionalResponse(
+  operation: KvOperation,
+  compare: readonly KvCompare[],
+  { body, headers }: BufferedResponse,
+): BufferedResponse {
   const { index, succeeded } = JSON.parse(Buffer.from(body).toString()) as { index: number; succeeded: boolean };
-  if (!succeeded) return refusalAnswer(preconditionFailed(headers));
-  if (operation.kind === "put") return jsonAnswer(200, { index }, { ...headers, etag: entityTag(index) });
-  return jsonAnswer(200, { index, ...existedBefore(compare) }, headers);
+  if (!succeeded) return errorResponse(preconditionFailed(headers));
+  if (operation.kind === "put") return jsonResponse(200, { index }, { ...headers, etag: entityTag(index) });
+  return jsonResponse(200, { index, ...existedBefore(compare) }, headers);
 }
 
 /** Whether the key existed, if a successful comparison shows that. */

@@ -10,7 +10,7 @@ import { badRequest, HttpError } from "../../net/http/http-error.js";
 import { describeIssue } from "../../net/http/json-problem.js";
 import { longJsonResponse } from "../../net/http/long-answer.js";
 import { expectParameters, KEY_PREFIX, keyOf } from "../../net/http/request-target.js";
-import { type Answer, jsonAnswer } from "../../net/http/response.js";
+import { type BufferedResponse, jsonResponse } from "../../net/http/response.js";
 import type { RequestContext, Route } from "../../net/http/route.js";
 import type { StoreService } from "../../service/store-service.js";
 import { refuseIdempotencyKey } from "./idempotency.js";
@@ -32,36 +32,36 @@ export function leaseRoutes(options: LeaseRoutesOptions): Route[] {
       name: "leases",
       access: "store",
       path: "/v1/leases",
-      methods: { GET: (exchange) => list(options, exchange), POST: (exchange) => grant(options, exchange) },
+      methods: { GET: (context) => list(options, context), POST: (context) => grant(options, context) },
     },
     {
       name: "lease",
       access: "store",
       path: PREFIX,
       methods: {
-        GET: (exchange) => show(options, exchange),
-        POST: (exchange) => keepAlive(options, exchange),
-        PUT: (exchange) => put(options, exchange),
-        DELETE: (exchange) => revoke(options, exchange),
+        GET: (context) => show(options, context),
+        POST: (context) => keepAlive(options, context),
+        PUT: (context) => put(options, context),
+        DELETE: (context) => revoke(options, context),
       },
     },
   ];
 }
 
-async function list({ store }: LeaseRoutesOptions, exchange: RequestContext): Promise<Answer> {
-  const { caller, deadline, signal, target } = exchange;
+async function list({ store }: LeaseRoutesOptions, context: RequestContext): Promise<BufferedResponse> {
+  const { caller, deadline, signal, target } = context;
   expectParameters(target.query, []);
   const { leases } = await withStore(() => store.leases({ caller, deadline, signal }));
-  return jsonWithList({}, "leases", leases, String, exchange);
+  return jsonWithList({}, "leases", leases, String, context);
 }
 
-async function grant({ store }: LeaseRoutesOptions, exchange: RequestContext): Promise<Answer> {
-  expectParameters(exchange.target.query, []);
-  refuseIdempotencyKey(exchange);
-  const wanted = parseGrant(await exchange.readBody({ what: "the lease's JSON", maxBytes: MAX_GRANT_BYTES }));
-  const { caller, deadline, signal } = exchange;
+async function grant({ store }: LeaseRoutesOptions, context: RequestContext): Promise<BufferedResponse> {
+  expectParameters(context.target.query, []);
+  refuseIdempotencyKey(context);
+  const wanted = parseGrant(await context.readBody({ what: "the lease's JSON", maxBytes: MAX_GRANT_BYTES }));
+  const { caller, deadline, signal } = context;
   const { id, ttl } = await withStore(() => store.leaseGrant(wanted, { caller, deadline, signal }));
-  return jsonAnswer(201, { id: String(id), ttl });
+  return jsonResponse(201, { id: String(id), ttl });
 }
 
 function parseGrant(body: Uint8Array): v.InferOutput<typeof grantSchema> {
@@ -76,24 +76,24 @@ function parseGrant(body: Uint8Array): v.InferOutput<typeof grantSchema> {
   throw badRequest(`the body is not {"ttl": seconds}: ${reason}`);
 }
 
-async function show({ store }: LeaseRoutesOptions, exchange: RequestContext): Promise<Answer> {
-  const { caller, deadline, signal, target } = exchange;
+async function show({ store }: LeaseRoutesOptions, context: RequestContext): Promise<BufferedResponse> {
+  const { caller, deadline, signal, target } = context;
   expectParameters(target.query, []);
   const id = leaseOf(target.path);
   const lease = await withStore(() => store.leaseTimeToLive(id, { caller, deadline, signal, keys: true }));
   if (lease.ttl < 0) throw noLease(id);
   const fields = { id: String(id), ttl: Math.ceil(lease.ttl), granted: lease.grantedTtl };
-  return jsonWithList(fields, "keys", lease.keys, (key) => Buffer.from(key).toString(), exchange);
+  return jsonWithList(fields, "keys", lease.keys, (key) => Buffer.from(key).toString(), context);
 }
 
-/** An answer with some fields, and a list of any length after them. */
+/** A response with some fields, and a list of any length after them. */
 function jsonWithList<Item>(
   fields: object,
   name: string,
   list: readonly Item[],
   textOf: (item: Item) => string,
   { response }: RequestContext,
-): Promise<Answer> {
+): Promise<BufferedResponse> {
   function* texts(): Generator<string> {
     yield JSON.stringify({ ...fields, [name]: [] }).slice(0, -"]}".length);
     let before = "";
@@ -109,35 +109,35 @@ function jsonWithList<Item>(
 async function keepAlive(
   { store }: LeaseRoutesOptions,
   { caller, deadline, signal, target }: RequestContext,
-): Promise<Answer> {
+): Promise<BufferedResponse> {
   expectParameters(target.query, []);
   const id = leaseOf(target.path);
   const { ttl } = await withStore(() => store.leaseKeepAlive(id, { caller, deadline, signal }));
   if (ttl === 0) throw noLease(id);
-  return jsonAnswer(200, { id: String(id), ttl });
+  return jsonResponse(200, { id: String(id), ttl });
 }
 
 async function revoke(
   { store }: LeaseRoutesOptions,
   { caller, deadline, signal, target }: RequestContext,
-): Promise<Answer> {
+): Promise<BufferedResponse> {
   expectParameters(target.query, []);
   const id = leaseOf(target.path);
   const { header } = await withStore(() => store.leaseRevoke(id, { caller, deadline, signal }));
-  return jsonAnswer(200, { revision: header.revision });
+  return jsonResponse(200, { revision: header.revision });
 }
 
-async function put({ maxCommandBytes, store }: LeaseRoutesOptions, exchange: RequestContext): Promise<Answer> {
-  const { caller, deadline, signal, target } = exchange;
+async function put({ maxCommandBytes, store }: LeaseRoutesOptions, context: RequestContext): Promise<BufferedResponse> {
+  const { caller, deadline, signal, target } = context;
   expectParameters(target.query, []);
-  refuseIdempotencyKey(exchange);
+  refuseIdempotencyKey(context);
   const slash = target.path.indexOf("/", PREFIX.length);
   if (slash < 0) throw badRequest(`a key is missing: PUT ${PREFIX}<id>/<key>`);
   const lease = leaseOf(target.path.slice(0, slash));
   const key = Buffer.from(keyOf(KEY_PREFIX + target.path.slice(slash + 1)));
-  const value = await exchange.readBody({ what: "the value", maxBytes: maxCommandBytes });
+  const value = await context.readBody({ what: "the value", maxBytes: maxCommandBytes });
   const { header } = await withStore(() => store.put({ key, value, lease }, { caller, deadline, signal }));
-  return jsonAnswer(200, { revision: header.revision });
+  return jsonResponse(200, { revision: header.revision });
 }
 
 function leaseOf(path: string): bigint {

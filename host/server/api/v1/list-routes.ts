@@ -10,13 +10,13 @@ import { badRequest, HttpError, unavailable } from "../../net/http/http-error.js
 import { longJsonResponse } from "../../net/http/long-answer.js";
 import type { HttpResponse } from "../../net/http/message.js";
 import { ANY_LENGTH, CONSISTENCIES, checkKey, expectParameters } from "../../net/http/request-target.js";
-import type { Answer } from "../../net/http/response.js";
+import type { BufferedResponse } from "../../net/http/response.js";
 import type { RequestContext, Route } from "../../net/http/route.js";
 import type { StoreService } from "../../service/store-service.js";
 import type { WatchEvent, WatchMessage, WatchStream } from "../../service/watch/watch-types.js";
 import { entryTexts } from "./entry-json.js";
 import type { LocalState } from "./local-state.js";
-import { toRefusal, withStore } from "./store-refusal.js";
+import { toHttpError, withStore } from "./store-refusal.js";
 
 const DEFAULT_LIMIT = 1000;
 const MAX_LIMIT = 10_000;
@@ -40,14 +40,14 @@ const FRESHNESS = { linearizable: "linearizable", lease: "lease", local: "serial
 
 export function listRoutes(store: StoreService, local: LocalState): Route[] {
   return [
-    { name: "keys", path: "/v1/keys", access: "store", methods: { GET: (exchange) => list(store, local, exchange) } },
-    { name: "watch", path: "/v1/watch", access: "store", methods: { GET: (exchange) => watch(store, exchange) } },
+    { name: "keys", path: "/v1/keys", access: "store", methods: { GET: (context) => list(store, local, context) } },
+    { name: "watch", path: "/v1/watch", access: "store", methods: { GET: (context) => watch(store, context) } },
   ];
 }
 
 /** In the order of the keys' bytes; `after` is the last key of the previous page, `revision` that of the first page. */
-async function list(store: StoreService, local: LocalState, exchange: RequestContext): Promise<Answer> {
-  const { caller, deadline, signal, target } = exchange;
+async function list(store: StoreService, local: LocalState, context: RequestContext): Promise<BufferedResponse> {
+  const { caller, deadline, signal, target } = context;
   const { query } = target;
   expectParameters(query, [...RANGE, "after", "afterBase64", "limit", "revision", "consistency", "values"]);
   const range = rangeOf(query);
@@ -65,10 +65,10 @@ async function list(store: StoreService, local: LocalState, exchange: RequestCon
   const headers = isLocal ? local.headers() : {};
   const { header, kvs, more } = await withStore(() => store.range(request, options));
   const revision = request.revision === 0 ? header.revision : request.revision;
-  return longJsonResponse(pageTexts(revision, { kvs, more }, withValues), exchange.response, headers);
+  return longJsonResponse(pageTexts(revision, { kvs, more }, withValues), context.response, headers);
 }
 
-/** The JSON of the keys that fit into one answer: at least one. */
+/** The JSON of the keys that fit into one response: at least one. */
 function* pageTexts(
   revision: number,
   { kvs, more }: Pick<RangeResult, "kvs" | "more">,
@@ -102,13 +102,13 @@ function bytesIn(base64: string): Buffer {
   throw badRequest(`afterBase64=${JSON.stringify(base64)} is not base64: give the "keyBase64" of the last key`);
 }
 
-async function watch(store: StoreService, exchange: RequestContext): Promise<Answer> {
-  const { query } = exchange.target;
+async function watch(store: StoreService, context: RequestContext): Promise<BufferedResponse> {
+  const { query } = context.target;
   expectParameters(query, [...RANGE, "since"]);
-  const since = sinceOf(exchange);
+  const since = sinceOf(context);
   const range = rangeOf(query);
-  if (exchange.isHead) exchange.begin(STREAM_HEADERS);
-  else await follow(store, range, since, exchange);
+  if (context.isHead) context.begin(STREAM_HEADERS);
+  else await follow(store, range, since, context);
   return { status: 200, headers: {}, body: "" };
 }
 
@@ -118,9 +118,9 @@ async function watch(store: StoreService, exchange: RequestContext): Promise<Ans
  * between are gone. The stream starts with an id alone, and repeats that while there are no events, so that a client
  * always knows where to continue.
  */
-async function follow(store: StoreService, range: KeyRange, since: number, exchange: RequestContext): Promise<void> {
-  const { caller, response, signal } = exchange;
-  await withStore(() => store.ready(true, exchange));
+async function follow(store: StoreService, range: KeyRange, since: number, context: RequestContext): Promise<void> {
+  const { caller, response, signal } = context;
+  await withStore(() => store.ready(true, context));
   const stream = store.watch({ caller });
   signal.addEventListener("abort", () => stream.close(), { once: true });
   stream.create({ ...range, startRevision: since === 0 ? 0 : since + 1 });
@@ -130,9 +130,9 @@ async function follow(store: StoreService, range: KeyRange, since: number, excha
     throw unwatched(first);
   }
   const { revision } = first.header;
-  exchange.begin(STREAM_HEADERS);
+  context.begin(STREAM_HEADERS);
   response.write(`: from revision ${revision}\nid: ${since === 0 ? revision : since}\n\n`);
-  const latest = since <= revision ? since : await latestRevision(store, range, exchange);
+  const latest = since <= revision ? since : await latestRevision(store, range, context);
   if (latest !== undefined && since <= latest) {
     await tellAll(store, stream, response);
   } else {
@@ -142,9 +142,9 @@ async function follow(store: StoreService, range: KeyRange, since: number, excha
 }
 
 /** The revision after which a watch begins; 0 for now. */
-function sinceOf(exchange: RequestContext): number {
-  const last = exchange.header("last-event-id") ?? "";
-  if (last === "") return numberOf(exchange.target.query, "since", 0);
+function sinceOf(context: RequestContext): number {
+  const last = context.header("last-event-id") ?? "";
+  if (last === "") return numberOf(context.target.query, "since", 0);
   if (/^\d{1,15}$/.test(last)) return Number(last);
   throw badRequest(`Last-Event-ID: ${last} is not the id of an event, which is a revision`);
 }
@@ -156,9 +156,9 @@ function sinceOf(exchange: RequestContext): number {
 async function latestRevision(
   store: StoreService,
   { key }: KeyRange,
-  exchange: RequestContext,
+  context: RequestContext,
 ): Promise<number | undefined> {
-  const { caller, deadline, signal } = exchange;
+  const { caller, deadline, signal } = context;
   const read = store.range({ key, countOnly: true }, { caller, deadline, signal });
   return read.then(
     ({ header }) => header.revision,
@@ -166,10 +166,10 @@ async function latestRevision(
   );
 }
 
-/** The refusal if a watch cannot start. */
+/** The error if a watch cannot start. */
 function unwatched(message: WatchMessage | undefined): HttpError {
   if (message?.kind !== "canceled") return unavailable("shutting down", "this node is stopping: ask another one");
-  if (message.error !== undefined) return toRefusal(message.error);
+  if (message.error !== undefined) return toHttpError(message.error);
   const reason = message.reason ?? "nothing can be watched here";
   return message.problem === "not capable" ? new HttpError(501, "not implemented", reason, true) : badRequest(reason);
 }

@@ -12,7 +12,7 @@ import type { TransportStats } from "../../../transport/stats.js";
 import { membersBody } from "../../cluster/admin-members.js";
 import { type AdministeredNode, isWitness } from "../../cluster/served-node.js";
 import { expectParameters } from "../../net/http/request-target.js";
-import { type Answer, jsonAnswer, textAnswer } from "../../net/http/response.js";
+import { type BufferedResponse, jsonResponse, textResponse } from "../../net/http/response.js";
 import type { Handler, Route } from "../../net/http/route.js";
 import type { Metrics } from "../../observe/metrics.js";
 import type { LocalState } from "./local-state.js";
@@ -40,7 +40,7 @@ interface NodeRoutesOptions extends NodeSources {
 /** What probes made for etcd may ask for: the checks one by one, and to leave some out. Here is only one. */
 const PROBE_PARAMETERS = ["verbose", "exclude"];
 
-/** The answer to `GET /v1/status`. */
+/** The response to `GET /v1/status`. */
 export interface StatusBody extends NodeStatus {
   /** 16 hexadecimal digits after 0x. */
   readonly cluster: string;
@@ -61,15 +61,20 @@ export function nodeRoutes(options: NodeRoutesOptions): Route[] {
       name: "status",
       path: "/v1/status",
       access: "users",
-      methods: { GET: plain(() => jsonAnswer(200, statusBody(options))) },
+      methods: { GET: plain(() => jsonResponse(200, statusBody(options))) },
     },
     {
       name: "metrics",
       path: "/metrics",
       access: "users",
-      methods: { GET: plain(async () => textAnswer(200, await metrics.text(), metrics.contentType)) },
+      methods: { GET: plain(async () => textResponse(200, await metrics.text(), metrics.contentType)) },
     },
-    { name: "healthz", path: "/healthz", access: "everybody", methods: { GET: plain(() => textAnswer(200, "ok\n")) } },
+    {
+      name: "healthz",
+      path: "/healthz",
+      access: "everybody",
+      methods: { GET: plain(() => textResponse(200, "ok\n")) },
+    },
     {
       name: "readyz",
       path: "/readyz",
@@ -80,23 +85,23 @@ export function nodeRoutes(options: NodeRoutesOptions): Route[] {
       name: "livez",
       path: "/livez",
       access: "everybody",
-      methods: { GET: probe((isVerbose) => textAnswer(200, isVerbose ? "[+]process ok\nok\n" : "ok\n")) },
+      methods: { GET: probe((isVerbose) => textResponse(200, isVerbose ? "[+]process ok\nok\n" : "ok\n")) },
     },
   ];
 }
 
 /** A handler of a resource without parameters. */
-function plain(answer: () => Promise<Answer> | Answer): Handler {
+function plain(respond: () => Promise<BufferedResponse> | BufferedResponse): Handler {
   return ({ target }) => {
     expectParameters(target.query, []);
-    return answer();
+    return respond();
   };
 }
 
-function probe(answer: (isVerbose: boolean) => Answer): Handler {
+function probe(respond: (isVerbose: boolean) => BufferedResponse): Handler {
   return ({ target: { query } }) => {
     expectParameters(query, PROBE_PARAMETERS);
-    return answer(query.has("verbose"));
+    return respond(query.has("verbose"));
   };
 }
 
@@ -125,16 +130,16 @@ export function statusBody({
  * that it knows to be committed. A future voter is one by then: whoever replaces nodes one after the other waits until each is ready, and
  * the cluster has to bear the loss of the next.
  */
-function readiness({ local, node, status }: NodeRoutesOptions, isVerbose: boolean): Answer {
+function readiness({ local, node, status }: NodeRoutesOptions, isVerbose: boolean): BufferedResponse {
   const { applied, commit, diskHangs, leader } = status();
-  if (diskHangs) return textAnswer(503, "the disk hangs: nothing that is written becomes durable\n");
-  if (node.isCorrupt) return textAnswer(503, "this node's state differs from that of the other members\n");
+  if (diskHangs) return textResponse(503, "the disk hangs: nothing that is written becomes durable\n");
+  if (node.isCorrupt) return textResponse(503, "this node's state differs from that of the other members\n");
   if (node.health.isDamaged && !status().running)
-    return textAnswer(503, "this node waits for the repair of its disk\n");
-  if (leader === 0) return textAnswer(503, "no leader is known\n");
-  if (local.isPartial && !isWitness(node)) return textAnswer(503, "this node is still catching up with the leader\n");
-  if ((node.roles() & MemberRole.PROMOTE) !== 0) return textAnswer(503, "this node is no voter yet\n");
+    return textResponse(503, "this node waits for the repair of its disk\n");
+  if (leader === 0) return textResponse(503, "no leader is known\n");
+  if (local.isPartial && !isWitness(node)) return textResponse(503, "this node is still catching up with the leader\n");
+  if ((node.roles() & MemberRole.PROMOTE) !== 0) return textResponse(503, "this node is no voter yet\n");
   const lag = commit - applied;
-  if (lag > MAX_READY_LAG) return textAnswer(503, `${lag} committed entries are still to be applied\n`);
-  return textAnswer(200, isVerbose ? "[+]ready ok\nok\n" : "ready\n");
+  if (lag > MAX_READY_LAG) return textResponse(503, `${lag} committed entries are still to be applied\n`);
+  return textResponse(200, isVerbose ? "[+]ready ok\nok\n" : "ready\n");
 }

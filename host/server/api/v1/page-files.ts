@@ -43,8 +43,8 @@ export interface PageFile {
 export class PageFiles {
   readonly #files = new Map<string, PageFile>();
 
-  /** @param folders where the page may be; the first one that has files counts */
-  constructor(private readonly folders: readonly URL[] = PLACES.map((place) => new URL(place, import.meta.url))) {}
+  /** @param directories where the page may be; the first one that has files counts */
+  constructor(private readonly directories: readonly URL[] = PLACES.map((place) => new URL(place, import.meta.url))) {}
 
   /** A file by its path, "/" for the page itself; undefined if there is none. */
   get(path: string): PageFile | undefined {
@@ -58,8 +58,8 @@ export class PageFiles {
   }
 
   #read(): void {
-    for (const folder of this.folders) {
-      for (const name of filesOf(folder)) {
+    for (const directory of this.directories) {
+      for (const name of filesOf(directory)) {
         const path = name.replaceAll("\\", "/");
         const type = TYPES[extname(path)];
         if (type === undefined) continue;
@@ -68,7 +68,7 @@ export class PageFiles {
         const headers = { "content-type": type, "cache-control": caching, "x-content-type-options": "nosniff" };
         this.#files.set(`/${path}`, {
           headers: path === INDEX ? { ...headers, "content-security-policy": POLICY } : headers,
-          body: readFileSync(new URL(path, folder)),
+          body: readFileSync(new URL(path, directory)),
         });
       }
       if (this.#files.size > 0) return;
@@ -76,9 +76,9 @@ export class PageFiles {
   }
 }
 
-function filesOf(folder: URL): string[] {
+function filesOf(directory: URL): string[] {
   try {
-    return readdirSync(fileURLToPath(folder), { recursive: true, encoding: "utf8" });
+    return readdirSync(fileURLToPath(directory), { recursive: true, encoding: "utf8" });
   } catch (error) {
     if (error instanceof Error && "code" in error && error.code === "ENOENT") return [];
     throw error;

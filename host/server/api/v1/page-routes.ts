@@ -1,7 +1,7 @@
 /** The explorer's page, at `/`. */
 
 import { HttpError } from "../../net/http/http-error.js";
-import { type Answer, textAnswer } from "../../net/http/response.js";
+import { type BufferedResponse, textResponse } from "../../net/http/response.js";
 import type { RequestContext, Route } from "../../net/http/route.js";
 import { PageFiles } from "./page-files.js";
 
@@ -15,13 +15,13 @@ and load this page again. Everything else here works without it.
 const MARK = '<meta name="metalraft-node" content="yes" />';
 
 export function pageRoutes(files = new PageFiles()): Route[] {
-  const page = (): Answer => {
+  const page = (): BufferedResponse => {
     const file = files.get("/");
-    if (file === undefined) return textAnswer(404, NOT_BUILT);
+    if (file === undefined) return textResponse(404, NOT_BUILT);
     const text = Buffer.from(file.body).toString("utf8");
     return { status: 200, headers: file.headers, body: text.replace("</head>", `${MARK}</head>`) };
   };
-  const part = ({ target }: RequestContext): Answer => {
+  const part = ({ target }: RequestContext): BufferedResponse => {
     const file = files.get(target.path);
     if (file === undefined) throw new HttpError(404, "not found", "the page has no such file: load it again", true);
     return { status: 200, ...file };

@@ -9,9 +9,9 @@
 import type { KvCompare } from "../../../kv/command.js";
 import { badRequest, HttpError } from "../../net/http/http-error.js";
 import type { RequestContext } from "../../net/http/request-context.js";
-import { type Answer, refusalAnswer } from "../../net/http/response.js";
+import { type BufferedResponse, errorResponse } from "../../net/http/response.js";
 
-/** The index in an answer that identifies the value. */
+/** The index in a response that identifies the value. */
 export const MOD_INDEX_HEADER = "metalraft-mod-index";
 const LIST = /^(?:[ \t]*(?:W\/)?"[\x21\x23-\x7e\x80-\xff]*"[ \t]*(?:,|$))+$/;
 const TAGS = /(W\/)?"([^"]*)"/g;
@@ -24,8 +24,8 @@ export function entityTag(modIndex: number | string): string {
 type Tags = "any" | readonly number[];
 
 /** Ignores tags that no key can have, and weak ones where only strong ones count. */
-function tagsOf(exchange: Pick<RequestContext, "header">, name: string, counts: "strong" | "weak"): Tags | undefined {
-  const text = exchange.header(name)?.trim();
+function tagsOf(context: Pick<RequestContext, "header">, name: string, counts: "strong" | "weak"): Tags | undefined {
+  const text = context.header(name)?.trim();
   if (text === undefined) return undefined;
   if (text === "*") return "any";
   if (!LIST.test(text))
@@ -37,9 +37,9 @@ function tagsOf(exchange: Pick<RequestContext, "header">, name: string, counts: 
 }
 
 /** What a write requires of its key. @throws {HttpError} if no key could meet it, or the header is malformed */
-export function comparisonsOf(exchange: Pick<RequestContext, "header">, key: string): KvCompare[] {
-  const match = tagsOf(exchange, "if-match", "strong");
-  const noneMatch = tagsOf(exchange, "if-none-match", "weak");
+export function comparisonsOf(context: Pick<RequestContext, "header">, key: string): KvCompare[] {
+  const match = tagsOf(context, "if-match", "strong");
+  const noneMatch = tagsOf(context, "if-none-match", "weak");
   if (match?.length === 0) throw preconditionFailed();
   const compare: KvCompare[] = [];
   if (match === "any") compare.push({ kind: "modIndexNotIn", key, modIndexes: [0] });
@@ -57,16 +57,16 @@ function isOneOf(key: string, modIndexes: readonly number[]): KvCompare {
   return modIndexes.length === 1 ? { kind: "modIndex", key, modIndex } : { kind: "modIndexIn", key, modIndexes };
 }
 
-/** The answer to a read, given its preconditions. */
-export function conditionalRead(exchange: RequestContext, answer: Answer): Answer {
-  const modIndex = answer.headers[MOD_INDEX_HEADER];
-  if (answer.status !== 200 || modIndex === undefined) return answer;
+/** The response to a read, given its preconditions. */
+export function conditionalRead(context: RequestContext, response: BufferedResponse): BufferedResponse {
+  const modIndex = response.headers[MOD_INDEX_HEADER];
+  if (response.status !== 200 || modIndex === undefined) return response;
   const names = (tags: Tags) => tags === "any" || tags.includes(Number(modIndex));
-  const match = tagsOf(exchange, "if-match", "strong");
-  if (match !== undefined && !names(match)) return refusalAnswer(preconditionFailed());
-  const noneMatch = tagsOf(exchange, "if-none-match", "weak");
-  if (noneMatch === undefined || !names(noneMatch)) return answer;
-  const { "content-type": type, ...headers } = answer.headers;
+  const match = tagsOf(context, "if-match", "strong");
+  if (match !== undefined && !names(match)) return errorResponse(preconditionFailed());
+  const noneMatch = tagsOf(context, "if-none-match", "weak");
+  if (noneMatch === undefined || !names(noneMatch)) return response;
+  const { "content-type": type, ...headers } = response.headers;
   return { status: 304, headers, body: "" };
 }
 
@@ -77,8 +77,8 @@ export function preconditionFailed(headers: Readonly<Record<string, string>> = {
 }
 
 /** Refuses a write whose preconditions would be ignored. */
-export function refusePreconditions(exchange: RequestContext): void {
-  const name = ["if-match", "if-none-match"].find((one) => exchange.header(one) !== undefined);
+export function refusePreconditions(context: RequestContext): void {
+  const name = ["if-match", "if-none-match"].find((one) => context.header(one) !== undefined);
   if (name === undefined) return;
   throw badRequest(`${name} applies to /v1/kv/<key> only: compare in a transaction (POST /v1/txn) in place of it`);
 }

@@ -47,10 +47,10 @@ export function permit(
 
 /** Throws an error again; a StoreError as a {@link HttpError}. */
 export function refuse(error: unknown): never {
-  throw error instanceof StoreError ? toRefusal(error) : error;
+  throw error instanceof StoreError ? toHttpError(error) : error;
 }
 
-export function toRefusal({ code, definite, message }: StoreError): HttpError {
+export function toHttpError({ code, definite, message }: StoreError): HttpError {
   const name = UNAVAILABLE[code];
   if (!definite) return outcomeUnknown(message, WRITE_HINT);
   if (name !== undefined) return unavailable(name, message);

@@ -2,7 +2,7 @@
 
 import { HttpError } from "./http-error.js";
 import type { HttpRequest } from "./message.js";
-import type { Answer } from "./response.js";
+import type { BufferedResponse } from "./response.js";
 
 type Asked = Pick<HttpRequest, "headers">;
 
@@ -28,9 +28,9 @@ export function refuseForeignPage({ headers }: Asked): void {
 }
 
 /** A browser answers a challenge for a password with a dialog of its own. The explorer's page has a better one. */
-export function withoutDialog(answer: Answer, { headers }: Asked): Answer {
-  if (answer.headers[CHALLENGE] === undefined || headers["sec-fetch-dest"] !== "empty") return answer;
-  return { ...answer, headers: { ...answer.headers, [CHALLENGE]: 'Bearer realm="metalraft"' } };
+export function withoutDialog(response: BufferedResponse, { headers }: Asked): BufferedResponse {
+  if (response.headers[CHALLENGE] === undefined || headers["sec-fetch-dest"] !== "empty") return response;
+  return { ...response, headers: { ...response.headers, [CHALLENGE]: 'Bearer realm="metalraft"' } };
 }
 
 function hostOf(origin: string): string {

@@ -2,7 +2,7 @@
 
 import { joined, sendPieces } from "../backpressure.js";
 import type { HttpResponse } from "./message.js";
-import { type Answer, jsonAnswer } from "./response.js";
+import { type BufferedResponse, jsonResponse } from "./response.js";
 
 /** The memory that a page of keys holds while it is sent. */
 const USUAL_RETAINED_BYTES = 1 << 20;
@@ -15,10 +15,10 @@ const USUAL_RETAINED_BYTES = 1 << 20;
 export async function longJsonResponse(
   texts: Iterable<string>,
   response: HttpResponse,
-  more: Answer["headers"] = {},
+  more: BufferedResponse["headers"] = {},
   retained = USUAL_RETAINED_BYTES,
-): Promise<Answer> {
-  const { headers, status } = jsonAnswer(200, {}, more);
+): Promise<BufferedResponse> {
+  const { headers, status } = jsonResponse(200, {}, more);
   const pieces = joined(texts);
   const [first, second] = [pieces.next(), pieces.next()];
   if (first.done === true || second.done === true) return { status, headers, body: `${first.value ?? ""}\n` };

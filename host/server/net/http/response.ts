@@ -4,7 +4,7 @@ import { DEFINITE_HEADER } from "../../../client/headers.js";
 import { type HttpError, RETRY_AFTER_SECONDS } from "./http-error.js";
 import type { HttpRequest, HttpResponse } from "./message.js";
 
-export interface Answer {
+export interface BufferedResponse {
   readonly status: number;
   readonly headers: Readonly<Record<string, string>>;
   readonly body: Uint8Array | string;
@@ -12,16 +12,20 @@ export interface Answer {
 
 const JSON_TYPE = "application/json; charset=utf-8";
 
-export function jsonAnswer(status: number, value: unknown, headers: Readonly<Record<string, string>> = {}): Answer {
+export function jsonResponse(
+  status: number,
+  value: unknown,
+  headers: Readonly<Record<string, string>> = {},
+): BufferedResponse {
   return { status, headers: { "content-type": JSON_TYPE, ...headers }, body: `${JSON.stringify(value)}\n` };
 }
 
-export function textAnswer(status: number, body: string, type = "text/plain; charset=utf-8"): Answer {
+export function textResponse(status: number, body: string, type = "text/plain; charset=utf-8"): BufferedResponse {
   return { status, headers: { "content-type": type }, body };
 }
 
-export function refusalAnswer({ definite, error, headers, message, status }: HttpError): Answer {
-  return jsonAnswer(status, { error, message, definite }, { [DEFINITE_HEADER]: String(definite), ...headers });
+export function errorResponse({ definite, error, headers, message, status }: HttpError): BufferedResponse {
+  return jsonResponse(status, { error, message, definite }, { [DEFINITE_HEADER]: String(definite), ...headers });
 }
 
 /**
@@ -29,10 +33,10 @@ export function refusalAnswer({ definite, error, headers, message, status }: Htt
  * @param last whether no further request is accepted over this connection
  * @param unread whether some of the request's body has not been read
  */
-export async function sendAnswer(
+export async function sendResponse(
   request: HttpRequest,
   response: HttpResponse,
-  { body, headers, status }: Answer,
+  { body, headers, status }: BufferedResponse,
   last: boolean,
   unread = request.body !== undefined,
 ): Promise<void> {

@@ -2,11 +2,11 @@
 
 import { HttpError, methodNotAllowed } from "./http-error.js";
 import type { RequestContext } from "./request-context.js";
-import type { Answer } from "./response.js";
+import type { BufferedResponse } from "./response.js";
 
 export type { RequestContext } from "./request-context.js";
 
-export type Handler = (context: RequestContext) => Promise<Answer> | Answer;
+export type Handler = (context: RequestContext) => Promise<BufferedResponse> | BufferedResponse;
 
 /** Who may use a resource where the cluster has users. */
 export type RouteAccess =
@@ -35,17 +35,17 @@ export interface Route {
 
 /** The route of a path; undefined if there is none. */
 export function findRoute(routes: readonly Route[], path: string): Route | undefined {
-  return routes.find((route) => (isFolder(route) ? path.startsWith(route.path) : path === route.path));
+  return routes.find((route) => (isDirectory(route) ? path.startsWith(route.path) : path === route.path));
 }
 
-function isFolder({ path }: Route): boolean {
+function isDirectory({ path }: Route): boolean {
   return path.length > 1 && path.endsWith("/");
 }
 
 /** The handler for a method. @throws {HttpError} when there is none. */
 export function findHandler(routes: readonly Route[], route: Route | undefined, method: string): Handler {
   if (route === undefined) {
-    const known = routes.map((one) => (isFolder(one) ? `${one.path}<key>` : one.path)).join(", ");
+    const known = routes.map((one) => (isDirectory(one) ? `${one.path}<key>` : one.path)).join(", ");
     throw new HttpError(404, "not found", `there is no such resource: there is ${known}`, true);
   }
   const handler = Object.hasOwn(route.methods, method) ? route.methods[method] : undefined;

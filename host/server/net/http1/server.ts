@@ -17,7 +17,7 @@ import { codeOf, reasonOf } from "../../../base/fs-errors.js";
 import type { ClientResources } from "../backpressure.js";
 import { badRequest, type HttpError, type HttpErrorName, tooLarge, tooSlow } from "../http/http-error.js";
 import type { RequestHandler } from "../http/message.js";
-import { refusalAnswer, sendAnswer } from "../http/response.js";
+import { errorResponse, sendResponse } from "../http/response.js";
 import { LINGER_MS, type Timeouts } from "../timeouts.js";
 import { checkHost, Http1Request, Http1Response } from "./messages.js";
 
@@ -89,7 +89,7 @@ export class Http1Server {
     if (error === undefined) onRequest(request, response);
     else {
       onRefused(error.error);
-      sendAnswer(request, response, refusalAnswer(error), true).catch(onError);
+      sendResponse(request, response, errorResponse(error), true).catch(onError);
     }
   };
 }
@@ -180,7 +180,7 @@ class Http1Connection {
 
 /** The text of an error response that ends its connection. */
 export function rawResponse(error: HttpError): string {
-  const { body, headers, status } = refusalAnswer(error);
+  const { body, headers, status } = errorResponse(error);
   const all = {
     ...headers,
     "cache-control": "no-store",

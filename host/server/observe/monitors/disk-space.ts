@@ -1,4 +1,4 @@
-/** Notices when the disk of a folder is nearly full. */
+/** Notices when the disk of a directory is nearly full. */
 
 import { statfs } from "node:fs/promises";
 import type { ServerRuntime } from "../../environment/runtime.js";
@@ -50,8 +50,8 @@ export class DiskSpaceMonitor extends PeriodicMonitor {
   }
 }
 
-/** The disk that a folder is on. */
-export async function diskSpaceOf(folder: string): Promise<DiskSpace> {
-  const { bavail, blocks, bsize } = await statfs(folder);
+/** The disk that a directory is on. */
+export async function diskSpaceOf(directory: string): Promise<DiskSpace> {
+  const { bavail, blocks, bsize } = await statfs(directory);
   return { free: bavail * bsize, size: blocks * bsize };
 }

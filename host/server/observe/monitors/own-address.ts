@@ -55,10 +55,10 @@ export class OwnAddressMonitor extends PeriodicMonitor {
     if (isServedThere) return isAt(this.#options.listen, raft);
     // Between two networks, addresses are translated. Then it counts who answers.
     const [address] = usable(http ?? null);
-    return address !== undefined && (await this.#answersAt(address));
+    return address !== undefined && (await this.#responsesAt(address));
   }
 
-  async #answersAt(address: SocketAddress): Promise<boolean> {
+  async #responsesAt(address: SocketAddress): Promise<boolean> {
     const { cluster, exchange, id } = this.#options;
     const reply = await new AdminClient([address], exchange).send({ method: "GET", path: "/v1/status" }, PATIENCE_MS);
     // A node that wants to know who asks does not say which one it is.

@@ -1,16 +1,16 @@
 /**
- * Exclusive ownership of a folder, against other processes, containers and hosts that share it, and against other
+ * Exclusive ownership of a directory, against other processes, containers and hosts that share it, and against other
  * instances in this process.
  *
- * A process that wants the folder looks for the lock files of others. If the owner's process has ended, it removes the
- * file. If that process runs here, this is an error. For a process in another container or on another host, and for a
- * worker thread, only the lock file can tell. While the file keeps changing, its owner runs, and the newcomer waits. If it has not changed for
- * STILL_MS by the newcomer's clock, the newcomer removes it. Then the newcomer creates its own lock file and looks
- * again. Everyone creates its file before that second look, so if two come at once, at least one sees the other. Both
- * may step back and start again, but they never both own the folder.
+ * A process that wants the directory looks for the lock files of others. If the owner's process has ended, it removes
+ * the file. If that process runs here, this is an error. For a process in another container or on another host, and for
+ * a worker thread, only the lock file can tell. While the file keeps changing, its owner runs, and the newcomer waits.
+ * If it has not changed for STILL_MS by the newcomer's clock, the newcomer removes it. Then the newcomer creates its
+ * own lock file and looks again. Everyone creates its file before that second look, so if two come at once, at least
+ * one sees the other. Both may step back and start again, but they never both own the directory.
  *
  * Assumptions about a shared file system: creating a file exclusively, and removing one, happen at the server; listing
- * a folder after creating a file in it shows what others created there before; opening a file shows its latest
+ * a directory after creating a file in it shows what others created there before; opening a file shows its latest
  * modification time. NFS 3 and 4, CephFS, GlusterFS, and SMB without offline files do that.
  */
 
@@ -39,10 +39,10 @@ export interface LockWaiting {
   readonly signal?: AbortSignal;
 }
 
-/** Locks the folder. It waits only to find out whether an owner elsewhere still runs, and blocks this thread for up to
+/** Locks the directory. It waits only to find out whether an owner elsewhere still runs, and blocks this thread for up to
  * five seconds meanwhile. @throws {StorageError} if an owner is running */
-export function lockFolder(folder: string, self: ProcessIdentity = identify(process.pid)): FolderLock {
-  const taking = take(folder, self, { patience: 0 });
+export function lockFolder(directory: string, self: ProcessIdentity = identify(process.pid)): FolderLock {
+  const taking = take(directory, self, { patience: 0 });
   const sleeper = new Int32Array(new SharedArrayBuffer(4));
   for (;;) {
     const step = taking.next();
@@ -52,24 +52,24 @@ export function lockFolder(folder: string, self: ProcessIdentity = identify(proc
 }
 
 /**
- * Locks the folder, and waits for an owner in another container or on another host to end.
+ * Locks the directory, and waits for an owner in another container or on another host to end.
  * @throws {StorageError} if an owner runs here, or one elsewhere does not end in time
  */
-export async function lockFolderWhenFree(folder: string, waiting: LockWaiting = {}): Promise<FolderLock> {
-  const taking = take(folder, identify(process.pid), waiting);
+export async function lockDirectoryWhenFree(directory: string, waiting: LockWaiting = {}): Promise<FolderLock> {
+  const taking = take(directory, identify(process.pid), waiting);
   for (;;) {
     const step = taking.next();
     if (step.done === true) return step.value;
     await new Promise((resolve) => setTimeout(resolve, step.value));
-    if (waiting.signal?.aborted === true) throw new StorageError(`the wait for the folder ${folder} was cancelled`);
+    if (waiting.signal?.aborted === true) throw new StorageError(`the wait for the folder ${directory} was cancelled`);
   }
 }
 
-/** The steps of locking a folder. Others may act between them. Yields the ms to wait before the next. */
-export function* take(folder: string, self: ProcessIdentity, waiting: LockWaiting): Generator<number, FolderLock> {
+/** The steps of locking a directory. Others may act between them. Yields the ms to wait before the next. */
+export function* take(directory: string, self: ProcessIdentity, waiting: LockWaiting): Generator<number, FolderLock> {
   const { onWaiting, patience = DEFAULT_PATIENCE_MS } = waiting;
-  const own = lockFile(folder, self);
-  const rivals = new Rivals(folder, self);
+  const own = lockFile(directory, self);
+  const rivals = new Rivals(directory, self);
   const deadline = performance.now() + patience;
   let isTold = false;
   for (;;) {
@@ -79,7 +79,7 @@ export function* take(folder: string, self: ProcessIdentity, waiting: LockWaitin
       const inode = writeLock(own, self);
       yield 0;
       if (inode !== undefined) {
-        if (rivals.areGone(own)) return new Lease(folder, own, inode);
+        if (rivals.areGone(own)) return new Lease(directory, own, inode);
         removeLock(own);
       }
       yield Math.random() * STEP_BACK_MS;
@@ -89,8 +89,8 @@ export function* take(folder: string, self: ProcessIdentity, waiting: LockWaitin
     const isRunning = lifeOf(rival.owner, self) === "running";
     // Only what is elsewhere may be about to end, as a container that is being replaced.
     if (isRunning || (rivals.hasMoved && (isHere || performance.now() >= deadline)))
-      throw inUse(folder, rival, isHere, patience);
-    if (!isTold) onWaiting?.(`${describe(folder, rival, isHere)}: waiting up to ${patience / 1000} s for it to end`);
+      throw inUse(directory, rival, isHere, patience);
+    if (!isTold) onWaiting?.(`${describe(directory, rival, isHere)}: waiting up to ${patience / 1000} s for it to end`);
     isTold = true;
     yield LOOK_MS;
   }
@@ -104,14 +104,14 @@ class Rivals {
   readonly #seen = new Map<string, { readonly sign: string; looks: number }>();
 
   constructor(
-    private readonly folder: string,
+    private readonly directory: string,
     private readonly self: ProcessIdentity,
   ) {}
 
   /** Looks at all of them, and removes those whose owners have ended. @returns one that is left */
   watch(): FoundLock | undefined {
     let left: FoundLock | undefined;
-    for (const lock of findLocks(this.folder)) {
+    for (const lock of findLocks(this.directory)) {
       if (this.#hasEnded(lock)) removeLock(lock.file);
       else left ??= lock;
     }
@@ -120,7 +120,7 @@ class Rivals {
 
   /** Whether there is no lock file besides `own`. */
   areGone(own: string): boolean {
-    const files = findLocks(this.folder).map(({ file }) => file);
+    const files = findLocks(this.directory).map(({ file }) => file);
     // Another process that saw this file may have removed it as a dead one's.
     return files.length === 1 && files[0] === own;
   }
@@ -139,14 +139,14 @@ class Rivals {
   }
 }
 
-function describe(folder: string, { owner }: FoundLock, isHere: boolean): string {
+function describe(directory: string, { owner }: FoundLock, isHere: boolean): string {
   const who = isHere && owner.pid === process.pid ? `this process (${owner.pid})` : `process ${owner.pid}`;
   const host = owner.host === UNKNOWN ? "" : ` (${owner.host})`;
-  return `the folder ${folder} is in use by ${who}${isHere ? "" : ` in another container or on another host${host}`}`;
+  return `the folder ${directory} is in use by ${who}${isHere ? "" : ` in another container or on another host${host}`}`;
 }
 
-function inUse(folder: string, lock: FoundLock, isHere: boolean, patience: number): StorageError {
+function inUse(directory: string, lock: FoundLock, isHere: boolean, patience: number): StorageError {
   const waited = isHere || patience === 0 ? "" : `, which has not ended within ${patience / 1000} s`;
   const hint = `Stop it, or choose another folder. If it is not a node, remove ${lock.file}`;
-  return new StorageError(`${describe(folder, lock, isHere)}${waited}. ${hint}.`, lock.file);
+  return new StorageError(`${describe(directory, lock, isHere)}${waited}. ${hint}.`, lock.file);
 }

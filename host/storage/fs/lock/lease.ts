@@ -1,6 +1,6 @@
 /**
- * An owned folder. The owner shows that it runs by changing its lock file every second. A process that waits for the
- * folder removes the file once it has not changed for STILL_MS (folder-lock.ts), and only then reads the folder.
+ * An owned directory. The owner shows that it runs by changing its lock file every second. A process that waits for the
+ * directory removes the file once it has not changed for STILL_MS (folder-lock.ts), and only then reads the directory.
  *
  * So if an owner finds its lock file after one of its writes became durable, the next owner will find that write. The
  * owner may acknowledge it, however long it was paused before. If it does not find the file, it must not acknowledge
@@ -21,13 +21,13 @@ import { removeLock } from "./lock-file.js";
 const BEAT_MS = 1000;
 /** An owner without a sign of life for this many ms counts as gone. */
 export const STILL_MS = 5000;
-/** For this many ms after a sign of life, nobody else can have the folder yet: half of STILL_MS, because clocks
+/** For this many ms after a sign of life, nobody else can have the directory yet: half of STILL_MS, because clocks
  * differ. */
 const PROVEN_MS = STILL_MS / 2;
 
 export class Lease implements FolderLock {
   readonly lost: Promise<StorageError>;
-  readonly #folder: string;
+  readonly #directory: string;
   readonly #file: string;
   readonly #inode: number;
   /** Whether a look at the file takes less time than to have another thread do it. */
@@ -41,9 +41,9 @@ export class Lease implements FolderLock {
   #beating: Promise<void> | undefined;
 
   /** @param file the lock file, which was just created with this `inode` */
-  constructor(folder: string, file: string, inode: number, isNear = isLocal(folder)) {
+  constructor(directory: string, file: string, inode: number, isNear = isLocal(directory)) {
     this.#isNear = isNear;
-    this.#folder = folder;
+    this.#directory = directory;
     this.#file = file;
     this.#inode = inode;
     this.lost = new Promise((resolve) => {
@@ -112,7 +112,7 @@ export class Lease implements FolderLock {
         `sign of life for ${STILL_MS / 1000} s, or somebody removed the file`
       : `its lock file ${this.#file} cannot be reached: ${code} (${reasonOf(cause)})`;
     const error = new StorageError(
-      `this node may no longer be the only user of the folder ${this.#folder}: ${what}. Nothing that it ` +
+      `this node may no longer be the only user of the folder ${this.#directory}: ${what}. Nothing that it ` +
         "acknowledged is lost. Make sure that only one node uses the folder, then start it again.",
       this.#file,
       undefined,

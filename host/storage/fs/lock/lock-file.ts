@@ -1,6 +1,7 @@
 /**
- * The file that says who owns a folder: `lock.<process id>.<start time>.<boot id>`, and `-<thread>` if a worker thread does. Its contents, in JSON, add what
- * distinguishes containers. The owner updates its modification time every second (lease.ts).
+ * The file that says who owns a directory: `lock.<process id>.<start time>.<boot id>`, and `-<thread>` if a worker
+ * thread does. Its contents, in JSON, add what distinguishes containers. The owner updates its modification time every
+ * second (lease.ts).
  *
  * Earlier versions left the file empty and never touched it again. They still look for this name.
  */
@@ -24,8 +25,8 @@ export interface FoundLock {
   readonly isFresh: boolean;
 }
 
-export function lockFile(folder: string, { bootId, pid, startTime, thread }: ProcessIdentity): string {
-  return `${folder}/lock.${pid}.${startTime}.${bootId}${thread === 0 ? "" : `-${thread.toString(16)}`}`;
+export function lockFile(directory: string, { bootId, pid, startTime, thread }: ProcessIdentity): string {
+  return `${directory}/lock.${pid}.${startTime}.${bootId}${thread === 0 ? "" : `-${thread.toString(16)}`}`;
 }
 
 /** Creates the file. @returns its inode; undefined if a file with this name exists. */
@@ -48,16 +49,16 @@ export function writeLock(file: string, { host, namespace }: ProcessIdentity): n
   }
 }
 
-/** All lock files in a folder. */
-export function findLocks(folder: string): FoundLock[] {
-  return fs.readdirSync(folder).flatMap((name) => {
+/** All lock files in a directory. */
+export function findLocks(directory: string): FoundLock[] {
+  return fs.readdirSync(directory).flatMap((name) => {
     const [, pid, startTime, bootId, thread = "0"] = NAME.exec(name) ?? [];
     if (pid === undefined || startTime === undefined || bootId === undefined) return [];
-    const found = readLock(`${folder}/${name}`);
+    const found = readLock(`${directory}/${name}`);
     if (found === undefined) return [];
     const { changed, contents, file, inode } = found;
     const told = parseContents(contents);
-    const sign = told === undefined ? `${newestChange(folder)}` : `${inode} ${changed}`;
+    const sign = told === undefined ? `${newestChange(directory)}` : `${inode} ${changed}`;
     const process = { pid: Number(pid), startTime, bootId, thread: Number.parseInt(thread, 16) };
     const owner = { ...process, host: UNKNOWN, namespace: UNKNOWN, ...told };
     const age = Date.now() - changed;
@@ -96,10 +97,12 @@ function parseContents(contents: string): Pick<ProcessIdentity, "host" | "namesp
   }
 }
 
-/** The latest change of anything in the folder: the only sign of activity that an owner of an earlier version gives. */
-function newestChange(folder: string): number {
-  const times = fs.readdirSync(folder).map((name) => {
-    return fs.statSync(`${folder}/${name}`, { throwIfNoEntry: false })?.mtimeMs ?? 0;
+/**
+ * The latest change of anything in the directory: the only sign of activity that an owner of an earlier version gives.
+ */
+function newestChange(directory: string): number {
+  const times = fs.readdirSync(directory).map((name) => {
+    return fs.statSync(`${directory}/${name}`, { throwIfNoEntry: false })?.mtimeMs ?? 0;
   });
   return Math.max(...times);
 }

@@ -64,7 +64,7 @@ interface Peer {
   current: Session | undefined;
   /** What this node asks, for how long, and when it did last. */
   asked: { readonly random: Uint8Array; readonly key: ClusterKey; readonly since: number; at: number } | undefined;
-  /** How often it asked since there was an answer: keys take turns. */
+  /** How often it asked since there was a response: keys take turns. */
   attempts: number;
   /** What this node agreed to last: asked again, it says the same again. */
   agreed: { readonly asked: Uint8Array; readonly reply: Uint8Array } | undefined;
@@ -162,13 +162,13 @@ export class Sealer {
     if (peer.agreed !== undefined && Buffer.compare(peer.agreed.asked, asked) === 0) {
       return { kind: "handshake", reply: peer.agreed.reply };
     }
-    const answer = { key, sender: id, receiver: sender, asked, agreed: this.#random(RANDOM_BYTES) };
-    const { asker, id: session, other } = sessionKeys(cluster, answer);
+    const response = { key, sender: id, receiver: sender, asked, agreed: this.#random(RANDOM_BYTES) };
+    const { asker, id: session, other } = sessionKeys(cluster, response);
     // One that is not proven gives way to the next: questions that were recorded drive out no session in use.
     const unproven = peer.sessions.find(({ proven }) => !proven);
     if (unproven !== undefined) this.#drop(peer, unproven);
     this.#add(peer, { id: session, peer: sender, under: key, sendsWith: other, receivesWith: asker });
-    const reply = encodeHandshake(cluster, { ...answer, kind: KIND.agree });
+    const reply = encodeHandshake(cluster, { ...response, kind: KIND.agree });
     peer.agreed = { asked, reply };
     return { kind: "handshake", reply };
   }

@@ -1,4 +1,4 @@
-/** Messages under way: a shape for each kind, so that none is told by its colour alone. */
+/** Messages in flight: a shape for each kind, so that none is told by its colour alone. */
 
 import type { MessageView } from "../../scene/scene.js";
 import type { MessageName } from "../../text/message-fields.js";

@@ -37,7 +37,7 @@ function useListing(prefix: string, limit: number, commit: number, isPaused: boo
       show,
       (error) => {
         if (error instanceof Refused && error.isDenied) {
-          // The answer stays the same until something is written, or other keys are asked for.
+          // The response stays the same until something is written, or other keys are asked for.
           stop();
           setListing(null);
           setProblem(null);

@@ -4,10 +4,10 @@ import * as v from "#included/valibot";
 import { reasonOf } from "../../../../host/base/fs-errors.js";
 import { toText } from "../../../base/bytes.js";
 
-/** ms after which an answer is no longer waited for. */
+/** ms after which a response is no longer waited for. */
 const PATIENCE = 10_000;
 
-const refusalSchema = v.object({ error: v.optional(v.string(), ""), message: v.string() });
+const errorSchema = v.object({ error: v.optional(v.string(), ""), message: v.string() });
 
 /** The node does not do it; its message says why. */
 export class Refused extends Error {
@@ -57,8 +57,8 @@ export async function ask(path: string, request: RequestInit = {}): Promise<unkn
   const response = await fetch(path, { ...request, signal, headers: headers() });
   const body: unknown = await response.json().catch(() => undefined);
   if (response.ok) return body;
-  const refusal = v.safeParse(refusalSchema, body);
-  if (refusal.success) throw new Refused(response.status, refusal.output.error, refusal.output.message);
+  const error = v.safeParse(errorSchema, body);
+  if (error.success) throw new Refused(response.status, error.output.error, error.output.message);
   throw new Refused(response.status, "", `it answers ${response.status}`);
 }
 
@@ -66,20 +66,20 @@ export async function ask(path: string, request: RequestInit = {}): Promise<unkn
 const PAUSE = 1000;
 
 /**
- * Asks until there is an answer: a node may be away for a while.
+ * Asks until there is a response: a node may be away for a while.
  * @returns what ends it
  */
-export function askUntilAnswered<Answer>(
-  question: () => Promise<Answer>,
-  onAnswer: (answer: Answer) => void,
+export function askUntilAnswered<Reply>(
+  question: () => Promise<Reply>,
+  onResponse: (response: Reply) => void,
   onProblem: (error: unknown) => void,
 ): () => void {
   let timer = 0;
   let isOver = false;
   const go = () => {
     question().then(
-      (answer) => {
-        if (!isOver) onAnswer(answer);
+      (response) => {
+        if (!isOver) onResponse(response);
       },
       (error: unknown) => {
         if (isOver) return;

@@ -1,4 +1,4 @@
-/** The answer to a "why?": a chain of what happened, each link a place to go to. */
+/** The response to a "why?": a chain of what happened, each link a place to go to. */
 
 import type { Explanation } from "../../why/explanation.js";
 import type { Player } from "../player.js";

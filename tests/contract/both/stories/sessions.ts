@@ -6,11 +6,11 @@ import type { ClusterDriver } from "../driver.js";
 import type { Story } from "../story.js";
 import { compact } from "./snapshots.js";
 
-/** Offers a command to the current leader until it is answered; returns the answer. */
+/** Offers a command to the current leader until it is answered; returns the response. */
 async function insist(c: ClusterDriver, command: Uint8Array): Promise<string> {
   for (;;) {
     const offer = c.offer(await c.leader(), command);
-    if ((await c.outcome(offer)) === "committed") return offer.answer;
+    if ((await c.outcome(offer)) === "committed") return offer.response;
     await c.pass(1);
   }
 }

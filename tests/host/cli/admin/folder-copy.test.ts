@@ -4,7 +4,7 @@ import { lstatSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, wr
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { copyFolder } from "../../../../host/cli/admin/folder-copy.js";
+import { copyDirectory } from "../../../../host/cli/admin/folder-copy.js";
 
 const STATE = {
   ...{ term: 3, lastIndex: 7, lastTerm: 3, snapshotIndex: 0, isLogSuperseded: false },
@@ -17,10 +17,10 @@ test.each(["folder", "link"])("a %s is copied, but for its lock, for this user a
   mkdirSync(join(place, "folder"));
   symlinkSync("folder", join(place, "link"));
   for (const file of ["wal-1.log", "lock.1.2.3"]) writeFileSync(join(place, "folder", file), file);
-  const copy = copyFolder(join(place, name), STATE);
+  const copy = copyDirectory(join(place, name), STATE);
   expect(copy).toBe(join(place, `${name}.backup-3-7`));
   expect(lstatSync(copy).isSymbolicLink()).toBe(false);
   expect(lstatSync(copy).mode & 0o777).toBe(0o700);
   expect(readdirSync(copy)).toEqual(["wal-1.log"]);
-  expect(() => copyFolder(join(place, name), STATE)).toThrow("already exists");
+  expect(() => copyDirectory(join(place, name), STATE)).toThrow("already exists");
 });

@@ -4,7 +4,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
 import { HOST, startService } from "../../server/api/v1/http-fixture.js";
-import { answerOf, complaintOf } from "../complaint.js";
+import { complaintOf, responseOf } from "../complaint.js";
 
 test("a member that refuses is quoted, and not taken for one that knows no leader", async () => {
   const message = "more than 5 requests a second come from your address: try again in a moment";
@@ -42,7 +42,7 @@ test("a removed node that is asked does not hide that the cluster is well", asyn
     if (removed.some((one) => one.node === node)) node.leader = 0;
     else Object.assign(node, { configurationIndex: 7, members: node.members.filter(({ id }) => id <= 2) });
   }
-  const shown = await answerOf(["status", "--node", `${HOST}:${removed[0]?.port}`]);
+  const shown = await responseOf(["status", "--node", `${HOST}:${removed[0]?.port}`]);
   expect(shown).toMatch(
     /: node 1 leads\n.*\n1 \* +LEADER .*\n2 +FOLLOWER .*\nnode 3, which was asked, is not a member: /,
   );

@@ -10,12 +10,12 @@ import { makeCertificates } from "../../../../host/cli/certs/certs-folder.js";
 import { TestAuthority } from "../../transport/certificates.js";
 import { newNode } from "../../transport/peers.js";
 
-/** Runs the command with a folder that is there. */
-async function certs({ folder }: TestAuthority, ...args: readonly string[]): Promise<void> {
+/** Runs the command with a directory that is there. */
+async function certs({ directory }: TestAuthority, ...args: readonly string[]): Promise<void> {
   const command = certsCommand()
     .exitOverride()
     .configureOutput({ writeErr: () => undefined });
-  await command.parseAsync(["--folder", folder, ...args], { from: "user" });
+  await command.parseAsync(["--folder", directory, ...args], { from: "user" });
 }
 
 const certificateIn = (file: string) => new X509Certificate(readFileSync(file));
@@ -23,7 +23,7 @@ const certificateIn = (file: string) => new X509Certificate(readFileSync(file));
 test("a node's certificate says under which names it is reached, and that it is a node", () => {
   const authority = new TestAuthority();
   const nodes = [{ id: 7, hosts: ["n7.example.org", "10.0.0.7", "fd00::7:1", "1:2:3:4:5:6:7:8"] }];
-  makeCertificates(authority.folder, { nodes, clients: [], days: 30 });
+  makeCertificates(authority.directory, { nodes, clients: [], days: 30 });
   const certificate = certificateIn(authority.files(7).cert);
   const ca = certificateIn(authority.files(7).ca);
   expect(certificate.checkIssued(ca) && certificate.verify(ca.publicKey)).toBe(true);
@@ -50,7 +50,7 @@ test("given again, the authority stays", () => {
 
 test("an authority never loses its key, and what that has signed stays valid", () => {
   const authority = new TestAuthority();
-  const [ca, key] = ["ca.pem", "ca-key.pem"].map((name) => join(authority.folder, name)) as [string, string];
+  const [ca, key] = ["ca.pem", "ca-key.pem"].map((name) => join(authority.directory, name)) as [string, string];
   const before = readFileSync(key, "utf8");
   const node = certificateIn(authority.files(1).cert);
   rmSync(ca);
@@ -64,15 +64,15 @@ test("an authority never loses its key, and what that has signed stays valid", (
 
 test.each(["ca", "CA", "ca-key", "node-1", "node-1-key", "ann-key"])("no client is called %s", async (name) => {
   const authority = new TestAuthority();
-  const key = readFileSync(join(authority.folder, "ca-key.pem"), "utf8");
+  const key = readFileSync(join(authority.directory, "ca-key.pem"), "utf8");
   await expect(certs(authority, "--client", name)).rejects.toThrow("choose another name");
-  expect(readFileSync(join(authority.folder, "ca-key.pem"), "utf8")).toBe(key);
+  expect(readFileSync(join(authority.directory, "ca-key.pem"), "utf8")).toBe(key);
 });
 
 test("other users can reach what is theirs in the folder", () => {
-  const folder = join(new TestAuthority().folder, "shared");
-  makeCertificates(folder, { nodes: [], clients: ["ann"], days: 1 });
-  expect(statSync(folder).mode & 0o777).toBe(0o777 & ~process.umask());
+  const directory = join(new TestAuthority().directory, "shared");
+  makeCertificates(directory, { nodes: [], clients: ["ann"], days: 1 });
+  expect(statSync(directory).mode & 0o777).toBe(0o777 & ~process.umask());
 });
 
 test("a node that is given twice has all the names", async () => {
@@ -92,7 +92,7 @@ test("given again, it renews what is there, under the same names", async () => {
   const read = () => files.map(({ cert }) => certificateIn(cert));
   // Of somebody else, and so left alone.
   const strange = new TestAuthority().files("client");
-  const web = { cert: join(authority.folder, "web.pem"), key: join(authority.folder, "web-key.pem") };
+  const web = { cert: join(authority.directory, "web.pem"), key: join(authority.directory, "web-key.pem") };
   copyFileSync(strange.cert, web.cert);
   copyFileSync(strange.key, web.key);
   const before = read();
@@ -109,9 +109,9 @@ test("given again, it renews what is there, under the same names", async () => {
 
 test("an authority is replaced step by step, and each step leaves nodes and clients that trust each other", async () => {
   const [authority, other] = [new TestAuthority(), new TestAuthority()];
-  const [ca, key] = ["ca.pem", "ca-key.pem"].map((name) => join(authority.folder, name)) as [string, string];
+  const [ca, key] = ["ca.pem", "ca-key.pem"].map((name) => join(authority.directory, name)) as [string, string];
   await certs(authority, "--node", "1=n1.example.org");
-  copyFileSync(join(other.folder, "ca-key.pem"), key);
+  copyFileSync(join(other.directory, "ca-key.pem"), key);
   await expect(certs(authority)).rejects.toThrow(`${key} is not the key of an authority in ${ca}`);
   const next = readFileSync(other.files(1).ca, "utf8");
   writeFileSync(ca, `${readFileSync(ca, "utf8")}${next}`);

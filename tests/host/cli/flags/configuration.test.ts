@@ -6,13 +6,13 @@ import { afterEach, expect, test, vi } from "vitest";
 import { configure } from "../../../../host/cli/flags/configuration.js";
 import { acceptUnits } from "../../../../host/cli/flags/units.js";
 import { serveCommand } from "../../../../host/cli/serve/serve.js";
-import { temporaryFolder } from "../../../support/processes/harness.js";
+import { temporaryDirectory } from "../../../support/processes/harness.js";
 
 afterEach(() => void vi.unstubAllEnvs());
 
 /** The flags that `serve` would run with. */
 async function flagsOf(content: string | Buffer, ...more: string[]) {
-  const file = join(temporaryFolder(), "node.yaml");
+  const file = join(temporaryDirectory(), "node.yaml");
   writeFileSync(file, content);
   const args = ["--config", file, ...more];
   const command = serveCommand().action(() => undefined);

@@ -18,7 +18,7 @@ import { checkNodeFlags } from "../../../../host/cli/flags/node-flags.js";
 import { shellWord } from "../../../../host/cli/process/shell-word.js";
 
 /** What is said of a value that is refused. */
-function refusalOf(parse: () => unknown): string {
+function errorOf(parse: () => unknown): string {
   try {
     parse();
   } catch (error) {
@@ -31,13 +31,13 @@ function refusalOf(parse: () => unknown): string {
 describe("numbers", () => {
   test.each(["1", "4294967295"])("%s is a node's id", (text) => expect(nodeId(text)).toBe(Number(text)));
   test.each(["0", "4294967296", "-1", "1.5", "1e3", "0x1", "", " 1", "one"])("%j is none", (text) => {
-    expect(refusalOf(() => nodeId(text))).toBe("Give a whole number from 1 to 4294967295.");
+    expect(errorOf(() => nodeId(text))).toBe("Give a whole number from 1 to 4294967295.");
   });
-  test.each(["0", "65536"])("%s is no port", (text) => expect(refusalOf(() => port(text))).toContain("1 to 65535"));
+  test.each(["0", "65536"])("%s is no port", (text) => expect(errorOf(() => port(text))).toContain("1 to 65535"));
   test("limits belong to the range", () => {
     const digit = wholeNumber(0, 9);
     expect([digit("0"), digit("9")]).toEqual([0, 9]);
-    expect(refusalOf(() => digit("10"))).toContain("0 to 9");
+    expect(errorOf(() => digit("10"))).toContain("0 to 9");
   });
 });
 
@@ -49,13 +49,13 @@ describe("a cluster", () => {
     expect(clusterId("demo")).toBeLessThan(1n << 64n);
   });
   test.each(["", "0x", "0x0", "0xg", "0x10000000000000000", "n".repeat(129)])("%j is none", (text) => {
-    expect(refusalOf(() => clusterId(text))).not.toBe("it was taken");
+    expect(errorOf(() => clusterId(text))).not.toBe("it was taken");
   });
 });
 
 describe("addresses and members", () => {
   test("an address", () => expect(address("[::1]:80")).toEqual({ host: "::1", port: 80 }));
-  test("no address", () => expect(refusalOf(() => address("localhost"))).toContain("Write host:port"));
+  test("no address", () => expect(errorOf(() => address("localhost"))).toContain("Write host:port"));
   test.each(["http://a:80", "HTTP://a:80/", "http://a:80/v1/kv/greeting", "a:80"])("%s is that of a service", (text) =>
     expect(httpAddress(text)).toEqual({ host: "a", port: 80 }),
   );
@@ -63,7 +63,7 @@ describe("addresses and members", () => {
     expect(httpAddress(text)).toEqual({ host: "a", port: 80, isSecure: true }),
   );
   test.each(["ftp://a:80", "http://", "http://a"])("%s is none", (text) =>
-    expect(refusalOf(() => httpAddress(text))).toContain("Write host:port"),
+    expect(errorOf(() => httpAddress(text))).toContain("Write host:port"),
   );
   test("members are gathered", () => {
     const first = member("1=a:1,http=a:2");
@@ -85,7 +85,7 @@ describe("addresses and members", () => {
       { id: 2, raft: "b:1", http: "b:2", witness: true },
       { id: 3, raft: "c:1", http: "c:2", witness: false },
     ]);
-    expect(refusalOf(() => memberList("1=a:1,http=a:2,1=b:1,http=b:2"))).toContain("Node 1 is listed twice");
+    expect(errorOf(() => memberList("1=a:1,http=a:2,1=b:1,http=b:2"))).toContain("Node 1 is listed twice");
   });
   test.each(["1=a:1,http=a:2", "1=a:1,board", "1=a:1,http=a:2,witness,priority=7"])(
     "%s is written as it is read",
@@ -107,7 +107,7 @@ describe("addresses and members", () => {
     ["1=c:3,http=c:4,learner", "optionally followed by ,witness or ,priority=N"],
     [`1=${"c".repeat(120)}:3,http=${"c".repeat(120)}:4`, "longer than 248 bytes"],
   ])("%s is refused", (text, message) => {
-    expect(refusalOf(() => member(text, [{ id: 9, raft: "c:1", http: "c:2", witness: false, priority: 0 }]))).toContain(
+    expect(errorOf(() => member(text, [{ id: 9, raft: "c:1", http: "c:2", witness: false, priority: 0 }]))).toContain(
       message,
     );
   });
@@ -121,7 +121,7 @@ test("a file's name in a command that is printed can be copied into a shell", ()
 
 test("log levels", () => {
   expect(logLevel("warn")).toBe("warn");
-  expect(refusalOf(() => logLevel("loud"))).toContain("trace, debug, info");
+  expect(errorOf(() => logLevel("loud"))).toContain("trace, debug, info");
 });
 
 test("a heartbeat is at most half of the election timeout", () => {

@@ -61,7 +61,7 @@ test("--cert and --key name another certificate than the folder's", () => {
 });
 
 test("a certificate that a folder lacks is named, with the command that makes it", () => {
-  const { folder: certs } = new TestAuthority();
+  const { directory: certs } = new TestAuthority();
   expect(credentialFiles({ certs }, "node-4", "nodes")).toMatchObject({ cert: join(certs, "nodes.pem") });
   const way = `metalraft certs --folder ${certs}`;
   expect(() => credentialFiles({ certs }, "node-4")).toThrow(

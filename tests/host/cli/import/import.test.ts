@@ -22,9 +22,9 @@ test("names the permission that a user lacks, and the flag for whoever did not l
   };
   expect(await importing()).toContain("permission denied: your user has to be allowed to read and write all keys");
   expect(await importing("--prefix", "a")).toContain("this cluster has users: say who you are with --from-user NAME");
-  const folder = mkdtempSync(join(tmpdir(), "import-"));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
-  const password = join(folder, "ann.txt");
+  const directory = mkdtempSync(join(tmpdir(), "import-"));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const password = join(directory, "ann.txt");
   writeFileSync(password, "ann\n");
   expect(await importing("--prefix", "a", "--from-user", "ann", "--from-password-file", password)).toMatch(
     /permission denied \(key "a".*\): your user has to be allowed to read and write all keys that begin with "a"/,

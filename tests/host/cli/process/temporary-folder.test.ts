@@ -10,7 +10,7 @@ import { fileURLToPath } from "node:url";
 import { afterEach, expect, test, vi } from "vitest";
 import { INDEX_HEADER, TERM_HEADER } from "../../../../host/server/api/v1/backup-routes.js";
 import { DrivenPipe } from "../../../../sim/engines/driven/pipe.js";
-import { temporaryFolder } from "../../../support/processes/harness.js";
+import { temporaryDirectory } from "../../../support/processes/harness.js";
 
 const MAIN = fileURLToPath(new URL("../../../../dist/host/cli/main.js", import.meta.url));
 
@@ -19,40 +19,40 @@ afterEach(() => {
 });
 
 test("a run in real time that is interrupted leaves no files", async () => {
-  const folder = temporaryFolder();
+  const directory = temporaryDirectory();
   const run = spawn(process.execPath, [MAIN, "sim", "--real-time", "--nodes", "1", "--seconds", "60"], {
-    env: { ...process.env, TMPDIR: folder },
+    env: { ...process.env, TMPDIR: directory },
     stdio: ["ignore", "ignore", "pipe"],
   });
   await once(run.stderr, "data");
-  expect(readdirSync(folder)).toEqual([expect.stringMatching(/^metalraft-real-time-/)]);
+  expect(readdirSync(directory)).toEqual([expect.stringMatching(/^metalraft-real-time-/)]);
   run.kill("SIGINT");
   expect(await once(run, "exit")).toEqual([130, null]);
-  expect(readdirSync(folder)).toEqual([]);
+  expect(readdirSync(directory)).toEqual([]);
 });
 
 test("a backup that is interrupted leaves no files", async () => {
-  const folder = temporaryFolder();
+  const directory = temporaryDirectory();
   const node = createServer((_, response) => {
     // More than is gathered before the file is made.
     response.writeHead(200, { [INDEX_HEADER]: "1", [TERM_HEADER]: "1" }).write(Buffer.alloc(4 << 20));
   });
   await once(node.listen(0, "127.0.0.1"), "listening");
   const { port } = node.address() as AddressInfo;
-  const run = spawn(process.execPath, [MAIN, "backup", join(folder, "backup"), "--node", `127.0.0.1:${port}`]);
-  await vi.waitFor(() => expect(readdirSync(folder)).toEqual([expect.stringMatching(/^backup\..*\.part$/)]), 20_000);
+  const run = spawn(process.execPath, [MAIN, "backup", join(directory, "backup"), "--node", `127.0.0.1:${port}`]);
+  await vi.waitFor(() => expect(readdirSync(directory)).toEqual([expect.stringMatching(/^backup\..*\.part$/)]), 20_000);
   run.kill("SIGTERM");
   expect(await once(run, "exit")).toEqual([143, null]);
-  expect(readdirSync(folder)).toEqual([]);
+  expect(readdirSync(directory)).toEqual([]);
   node.closeAllConnections();
   node.close();
 });
 
 test("a process that is driven through pipes has no files while it runs, and its complaint is told", () => {
-  const folder = temporaryFolder();
-  vi.stubEnv("TMPDIR", folder);
+  const directory = temporaryDirectory();
+  vi.stubEnv("TMPDIR", directory);
   const echo = new DrivenPipe({ program: "cat", args: [] });
-  expect(readdirSync(folder)).toEqual([]);
+  expect(readdirSync(directory)).toEqual([]);
   echo.write(Uint8Array.of(1, 2, 3));
   echo.need(3);
   expect([...echo.input.bytes.subarray(echo.start, echo.start + 3)]).toEqual([1, 2, 3]);

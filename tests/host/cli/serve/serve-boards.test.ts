@@ -8,7 +8,7 @@ import { BOARD_STORE_BYTES, planBoards } from "../../../../host/cli/serve/serve-
 import { CoreInstance } from "../../../../host/core/instance.js";
 import { shippedCore } from "../../../../host/core/module.js";
 import { planBytes } from "../../../../host/core/node.js";
-import { runCli, temporaryFolder } from "../../../support/processes/harness.js";
+import { runCli, temporaryDirectory } from "../../../support/processes/harness.js";
 
 const TIMES = { electionTimeout: 1000, electionJitter: 1000, heartbeat: 100, leaseDrift: 0, quiesceRounds: 0 };
 const UDP = { ...TIMES, transport: "udp" } as const;
@@ -91,7 +91,7 @@ test.each([
 ])("a cluster named %s over %s is warned of: %s", async (name, transport, warning) => {
   // Refused after the warning, so that nothing starts.
   const flags = ["--cluster", name, "--transport", transport, "--member", SERVER, "--id", "1", "--max-datagram", "1"];
-  const { code, stderr } = await runCli(["serve", "--data", temporaryFolder(), ...flags]);
+  const { code, stderr } = await runCli(["serve", "--data", temporaryDirectory(), ...flags]);
   expect(code).toBe(1);
   expect(stderr).toContain("--max-datagram");
   if (warning === undefined) expect(stderr).not.toContain("is a name here");

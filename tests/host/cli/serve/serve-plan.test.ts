@@ -1,4 +1,4 @@
-/** How the flags of `serve` say what a node is to the cluster, and whose data a folder holds. */
+/** How the flags of `serve` say what a node is to the cluster, and whose data a directory holds. */
 
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -8,7 +8,7 @@ import { formatMember } from "../../../../host/cli/flags/flags.js";
 import { identify, planStart } from "../../../../host/cli/serve/restart.js";
 import { planServe } from "../../../../host/cli/serve/serve-plan.js";
 import {
-  checkFolder,
+  checkDirectory,
   expectLog,
   isIdentityLost,
   type NodeIdentity,
@@ -65,20 +65,20 @@ describe("a node", () => {
 describe("a folder", () => {
   const own = { cluster: "0xab", id: 1, origin: "first", transport: "tcp" } as const;
 
-  function folder(): string {
+  function directory(): string {
     const made = mkdtempSync(join(tmpdir(), "metalraft-node-folder-"));
     onTestFinished(() => rmSync(made, { recursive: true, force: true }));
     return made;
   }
 
   test("says whose data it holds", async () => {
-    const data = folder();
+    const data = directory();
     expect(readIdentity(data)).toBeUndefined();
     expect(readIdentity(join(data, "absent"))).toBeUndefined();
-    checkFolder(data, own);
+    checkDirectory(data, own);
     await writeIdentity(data, own);
     expect(readIdentity(data)).toEqual(own);
-    checkFolder(data, { ...own, cluster: "0x00ab" });
+    checkDirectory(data, { ...own, cluster: "0x00ab" });
   });
 
   test.each([
@@ -87,24 +87,24 @@ describe("a folder", () => {
     [{ ...own, origin: "joined" as const }, "without --join"],
     [{ ...own, transport: "udp" as const }, "start it with --transport tcp"],
   ])("is not given to %j", async (other, message) => {
-    const data = folder();
+    const data = directory();
     await writeIdentity(data, own);
-    expect(() => checkFolder(data, other)).toThrow(message);
+    expect(() => checkDirectory(data, other)).toThrow(message);
   });
 
   test("of a node that was added never founds a cluster", async () => {
-    const data = folder();
+    const data = directory();
     await writeIdentity(data, { ...own, origin: "joined" });
-    expect(() => checkFolder(data, own)).toThrow("would start a second cluster");
+    expect(() => checkDirectory(data, own)).toThrow("would start a second cluster");
   });
 
   test.each(["", "\0\0\0\0"])(
     "whose file a power failure left empty counts as one that does not say: %j",
     async (left) => {
-      const data = folder();
+      const data = directory();
       writeFileSync(join(data, "node.json"), left);
       expect(isIdentityLost(data)).toBe(true);
-      checkFolder(data, own);
+      checkDirectory(data, own);
       await writeIdentity(data, own);
       expect(isIdentityLost(data)).toBe(false);
       expect(readIdentity(data)).toEqual(own);
@@ -112,7 +112,7 @@ describe("a folder", () => {
   );
 
   test("without the log of its node is refused: the node would have forgotten its vote", async () => {
-    const data = folder();
+    const data = directory();
     expectLog(data);
     await writeIdentity(data, own);
     expect(() => expectLog(data)).toThrow(/holds node 1, but its log .* is missing.*forgotten its vote/);
@@ -121,9 +121,9 @@ describe("a folder", () => {
   });
 
   test("with a file that cannot be read is refused, with a way out", () => {
-    const data = folder();
+    const data = directory();
     writeFileSync(join(data, "node.json"), "{");
-    expect(() => checkFolder(data, own)).toThrow(/node\.json cannot be read.*write it again/);
+    expect(() => checkDirectory(data, own)).toThrow(/node\.json cannot be read.*write it again/);
   });
 });
 

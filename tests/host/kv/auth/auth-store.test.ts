@@ -32,7 +32,7 @@ const ANN: RulesChange[] = [
   { kind: "grantRole", user: "ann", role: "app" },
 ];
 
-function refusalOf(rules: Rules, change: RulesChange): string {
+function errorOf(rules: Rules, change: RulesChange): string {
   try {
     changedRules(rules, change);
     return "none";
@@ -62,12 +62,12 @@ describe("a change", () => {
       { kind: "grantPermission", role: "app", permission: { kind: "read", key: bytes("b"), end: bytes("a") } },
     ],
   ] as const)("is refused with %s when it is %o", (code, change) => {
-    expect(refusalOf(rules, change)).toBe(code);
+    expect(errorOf(rules, change)).toBe(code);
   });
 
   test("users cannot be made to log in while nobody could let them out again", () => {
-    expect(refusalOf(NO_RULES, ENABLE)).toBe("ErrRootUserNotExist");
-    expect(refusalOf(rulesAfter(...ROOT.slice(0, 1)), ENABLE)).toBe("ErrRootRoleNotExist");
+    expect(errorOf(NO_RULES, ENABLE)).toBe("ErrRootUserNotExist");
+    expect(errorOf(rulesAfter(...ROOT.slice(0, 1)), ENABLE)).toBe("ErrRootRoleNotExist");
   });
 
   test("a role that is deleted is taken from its users", () => {
@@ -113,8 +113,8 @@ describe("a user", () => {
     ["ErrPermissionDenied", { kind: "user", name: "root" }],
     ["yes", { kind: "role", name: "app" }],
     ["ErrPermissionDenied", { kind: "role", name: "root" }],
-  ] as const)("%s: %o", (answer, need) => {
-    expect(may(need)).toBe(answer);
+  ] as const)("%s: %o", (response, need) => {
+    expect(may(need)).toBe(response);
   });
 
   test("may write many keys if each of them is allowed, which takes a look at few", () => {
@@ -234,7 +234,7 @@ describe("members", () => {
       expect(apply(guarded(entry, revision - 1))).toMatchObject({ kind: "outdated" });
     }
     expect(machine.get("a")).toBeUndefined();
-    expect(apply(guarded(keyed, revision))).toMatchObject({ kind: "session", answer: { replayed: false } });
+    expect(apply(guarded(keyed, revision))).toMatchObject({ kind: "session", response: { replayed: false } });
     expect(machine.get("a")?.value).toEqual(new Uint8Array(bytes("1")));
   });
 

@@ -46,7 +46,7 @@ function voters(configuration: Pick<ConfigurationInfo, "members">): number[] {
 }
 
 /** What a promise was rejected with. */
-async function refusalOf(promise: Promise<unknown>): Promise<unknown> {
+async function errorOf(promise: Promise<unknown>): Promise<unknown> {
   return promise.then(
     () => undefined,
     (error: unknown) => error,
@@ -98,12 +98,12 @@ describe("changes", () => {
     const { node } = it.part(1);
     await node.addMember({ id: 2, address: "memory:2" });
     // Nobody is there yet.
-    expect(await refusalOf(node.promoteMember(2))).toBeInstanceOf(NotCaughtUpError);
+    expect(await errorOf(node.promoteMember(2))).toBeInstanceOf(NotCaughtUpError);
     const promotion = node.promoteMember(2, { wait: true });
     await it.join(2);
     await promotion;
     expect(voters(node.configuration())).toEqual([1, 2]);
-    expect(await refusalOf(node.promoteMember(2))).toBeInstanceOf(BadChangeError);
+    expect(await errorOf(node.promoteMember(2))).toBeInstanceOf(BadChangeError);
   });
 
   it("replaces a dead node by a new one", async () => {
@@ -124,13 +124,13 @@ describe("changes", () => {
     await it.stop(dead);
     // Nobody is there to catch up.
     const by = { id: 4, address: "memory:4", priority: 7 };
-    expect(await refusalOf(node.replaceMember(dead, by, { catchUp: 20 }))).toBeInstanceOf(NotCaughtUpError);
+    expect(await errorOf(node.replaceMember(dead, by, { catchUp: 20 }))).toBeInstanceOf(NotCaughtUpError);
     await it.join(4);
     await node.replaceMember(dead, { id: 4 });
     expect(voters(node.configuration())).toEqual([1, 2, 3, 4].filter((id) => id !== dead));
     expect(node.members()).toContainEqual(expect.objectContaining(by));
     const other = node.members().find(({ id }) => id !== 4 && id !== node.status.id)?.id ?? 0;
-    expect(await refusalOf(node.replaceMember(other, by))).toBeInstanceOf(BadChangeError);
+    expect(await errorOf(node.replaceMember(other, by))).toBeInstanceOf(BadChangeError);
   });
 
   it("goes from any set to any other, by way of a joint configuration that is left by itself", async () => {
@@ -176,9 +176,9 @@ describe("changes", () => {
     const { id } = node.status;
     const [dead = 0, alive = 0] = [1, 2, 3].filter((each) => each !== id);
     await it.stop(dead);
-    expect(await refusalOf(node.removeMember(alive))).toBeInstanceOf(NoQuorumError);
+    expect(await errorOf(node.removeMember(alive))).toBeInstanceOf(NoQuorumError);
     await propose(it, "goes on");
-    const forced = refusalOf(node.removeMember(alive, { force: true, timeout: 50 }));
+    const forced = errorOf(node.removeMember(alive, { force: true, timeout: 50 }));
     expect(voters(node.configuration())).toEqual([id, dead].sort());
     expect(await forced).toBeInstanceOf(OutcomeUnknownError);
   });
@@ -210,16 +210,16 @@ describe("refusals", () => {
   it("only the leader changes members, and it says who that is", async () => {
     const it = await started(3);
     const { node } = await it.follower();
-    const refusal = await refusalOf(node.addMember({ id: 9 }));
-    expect(refusal).toBeInstanceOf(NotLeaderError);
-    expect(refusal).toMatchObject({ leader: (await it.leader()).node.status.id, definite: true });
+    const error = await errorOf(node.addMember({ id: 9 }));
+    expect(error).toBeInstanceOf(NotLeaderError);
+    expect(error).toMatchObject({ leader: (await it.leader()).node.status.id, definite: true });
   });
 
   it("one change at a time", async () => {
     const it = await started(3);
     const { node } = await it.leader();
     const first = node.addMember({ id: 9 });
-    expect(await refusalOf(node.addMember({ id: 8 }))).toBeInstanceOf(ChangePendingError);
+    expect(await errorOf(node.addMember({ id: 8 }))).toBeInstanceOf(ChangePendingError);
     await first;
     await node.addMember({ id: 8 });
   });
@@ -227,28 +227,28 @@ describe("refusals", () => {
   it("members that are not there, or are there already", async () => {
     const it = await started(1);
     const { node } = it.part(1);
-    expect(await refusalOf(node.removeMember(9))).toBeInstanceOf(UnknownNodeError);
-    expect(await refusalOf(node.promoteMember(9))).toBeInstanceOf(UnknownNodeError);
-    expect(await refusalOf(node.updateMember(9, { priority: 1 }))).toBeInstanceOf(UnknownNodeError);
-    expect(await refusalOf(node.replaceMember(9, { id: 10 }))).toBeInstanceOf(UnknownNodeError);
-    expect(await refusalOf(node.replaceMember(1, { id: 1 }))).toBeInstanceOf(BadChangeError);
-    expect(await refusalOf(node.addMember({ id: 1 }))).toBeInstanceOf(BadChangeError);
+    expect(await errorOf(node.removeMember(9))).toBeInstanceOf(UnknownNodeError);
+    expect(await errorOf(node.promoteMember(9))).toBeInstanceOf(UnknownNodeError);
+    expect(await errorOf(node.updateMember(9, { priority: 1 }))).toBeInstanceOf(UnknownNodeError);
+    expect(await errorOf(node.replaceMember(9, { id: 10 }))).toBeInstanceOf(UnknownNodeError);
+    expect(await errorOf(node.replaceMember(1, { id: 1 }))).toBeInstanceOf(BadChangeError);
+    expect(await errorOf(node.addMember({ id: 1 }))).toBeInstanceOf(BadChangeError);
   });
 
   it("what would leave nobody to lead, or makes no sense", async () => {
     const it = await started(1);
     const { node } = it.part(1);
-    expect(await refusalOf(node.removeMember(1))).toBeInstanceOf(BadConfigurationError);
+    expect(await errorOf(node.removeMember(1))).toBeInstanceOf(BadConfigurationError);
     const witness = MemberRole.VOTER | MemberRole.WITNESS;
-    expect(await refusalOf(node.reconfigure([{ id: 1, roles: witness }]))).toBeInstanceOf(BadChangeError);
+    expect(await errorOf(node.reconfigure([{ id: 1, roles: witness }]))).toBeInstanceOf(BadChangeError);
     await it.join(2);
     await node.addMember({ id: 2, address: "memory:2", witness: true }, { promote: true });
-    expect(await refusalOf(node.removeMember(1))).toBeInstanceOf(NoVoterError);
-    expect(await refusalOf(node.addMember({ id: 0 }))).toBeInstanceOf(BadConfigurationError);
-    expect(await refusalOf(node.addMember({ id: 3, priority: 256 }))).toBeInstanceOf(BadConfigurationError);
-    expect(await refusalOf(node.addMember({ id: 3, address: "x".repeat(65) }))).toBeInstanceOf(BadConfigurationError);
-    expect(await refusalOf(node.addMember({ id: 3, address: "x".repeat(300) }))).toBeInstanceOf(BadConfigurationError);
-    expect(await refusalOf(node.reconfigure([{ id: 1 }, { id: 1 }]))).toBeInstanceOf(BadConfigurationError);
+    expect(await errorOf(node.removeMember(1))).toBeInstanceOf(NoVoterError);
+    expect(await errorOf(node.addMember({ id: 0 }))).toBeInstanceOf(BadConfigurationError);
+    expect(await errorOf(node.addMember({ id: 3, priority: 256 }))).toBeInstanceOf(BadConfigurationError);
+    expect(await errorOf(node.addMember({ id: 3, address: "x".repeat(65) }))).toBeInstanceOf(BadConfigurationError);
+    expect(await errorOf(node.addMember({ id: 3, address: "x".repeat(300) }))).toBeInstanceOf(BadConfigurationError);
+    expect(await errorOf(node.reconfigure([{ id: 1 }, { id: 1 }]))).toBeInstanceOf(BadConfigurationError);
   });
 
   it.each([
@@ -268,7 +268,7 @@ describe("refusals", () => {
     ],
   ])("a configuration with %s, and the reason is told", async (_, members, reason) => {
     const { node } = (await started(1)).part(1);
-    const refused = await refusalOf(node.reconfigure(members));
+    const refused = await errorOf(node.reconfigure(members));
     expect(refused).toBeInstanceOf(BadConfigurationError);
     expect((refused as Error).message).toContain(reason);
   });
@@ -277,9 +277,9 @@ describe("refusals", () => {
     const it = await started(1);
     const { node } = it.part(1);
     const target = [{ id: 1 }, { id: 2 }];
-    expect(await refusalOf(node.reconfigure(target))).toBeInstanceOf(NotCaughtUpError);
+    expect(await errorOf(node.reconfigure(target))).toBeInstanceOf(NotCaughtUpError);
     // Nobody starts it, so it never does.
-    expect(await refusalOf(node.reconfigure(target, { catchUp: 50 }))).toBeInstanceOf(NotCaughtUpError);
+    expect(await errorOf(node.reconfigure(target, { catchUp: 50 }))).toBeInstanceOf(NotCaughtUpError);
     expect(node.members()).toMatchObject([{ id: 1 }, { id: 2, roles: MemberRole.LEARNER }]);
   });
 });
@@ -290,7 +290,7 @@ describe("outcomes", () => {
     const { node } = await it.leader();
     const { id } = node.status;
     it.network.filter = (from, to) => from !== id && to !== id;
-    const outcome = refusalOf(node.addMember({ id: 9 }));
+    const outcome = errorOf(node.addMember({ id: 9 }));
     await until(() => [...it.parts.values()].find((part) => part.node.isLeader && part.node !== node));
     it.network.filter = undefined;
     await propose(it, "elsewhere");
@@ -304,7 +304,7 @@ describe("outcomes", () => {
     const it = await started(3);
     const { node } = await it.leader();
     for (const id of [1, 2, 3]) if (id !== node.status.id) await it.stop(id);
-    const outcome = await refusalOf(node.addMember({ id: 9 }, { timeout: 30 }));
+    const outcome = await errorOf(node.addMember({ id: 9 }, { timeout: 30 }));
     expect(outcome).toBeInstanceOf(OutcomeUnknownError);
     expect(outcome).toMatchObject({ definite: false });
     cluster = undefined;
@@ -312,7 +312,7 @@ describe("outcomes", () => {
     const other = await started(3, { capacity: { ...QUICK, electionTimeout: 2000 } });
     const leader = (await other.leader()).node;
     for (const id of [1, 2, 3]) if (id !== leader.status.id) await other.stop(id);
-    const pending = refusalOf(leader.addMember({ id: 9 }));
+    const pending = errorOf(leader.addMember({ id: 9 }));
     await leader.stop();
     expect(await pending).toBeInstanceOf(OutcomeUnknownError);
   });

@@ -70,10 +70,10 @@ describe("a transfer", () => {
     await three.stop(other);
     const waiting = node.transfer(other).catch((error: unknown) => error);
     await node.stop();
-    const refusal = await waiting;
-    expect(refusal).toBeInstanceOf(StoppedError);
+    const error = await waiting;
+    expect(error).toBeInstanceOf(StoppedError);
     // It was asked to take over, and may yet.
-    expect(refusal).toMatchObject({ definite: false });
+    expect(error).toMatchObject({ definite: false });
   });
 });
 

@@ -54,9 +54,9 @@ describe("reads", () => {
     const waiting = node.read("index").catch((error: unknown) => error);
     expect(await waiting).toBeInstanceOf(ReadRefusedError);
     await until(() => node.status.leader === 0);
-    const refusal = await node.read("index").catch((error: unknown) => error);
-    expect(refusal).toBeInstanceOf(NotLeaderError);
-    expect(refusal).toMatchObject({ leader: 0 });
+    const error = await node.read("index").catch((error: unknown) => error);
+    expect(error).toBeInstanceOf(NotLeaderError);
+    expect(error).toMatchObject({ leader: 0 });
     await node.stop();
     await expect(node.read("index")).rejects.toBeInstanceOf(StoppedError);
   });

@@ -16,7 +16,7 @@ import {
 import { Recorder, SMALL, text } from "../../../support/memory-cluster.js";
 import { drawFrom, FaultyDisk } from "../../storage/faulty-disk.js";
 
-export const FOLDER = "/node";
+export const DIRECTORY = "/node";
 export const LOG = /wal-\d+\.log$/;
 export const SNAPSHOT = /\.snap$/;
 const SECTOR = 512;
@@ -99,8 +99,8 @@ export class DiskCluster {
           roles: MemberRole.VOTER | (one === witness ? MemberRole.WITNESS : 0),
         })),
         transport: new MemoryTransport(this.network, id),
-        storage: new WalStorage({ folder: FOLDER, fileSystem, segmentBytes, random: () => this.#draw(2 ** 31) }),
-        snapshots: new DiskSnapshotStore({ folder: FOLDER, fileSystem }),
+        storage: new WalStorage({ folder: DIRECTORY, fileSystem, segmentBytes, random: () => this.#draw(2 ** 31) }),
+        snapshots: new DiskSnapshotStore({ folder: DIRECTORY, fileSystem }),
         timers: new RealTimers({ random }),
         machine,
         capacity: { ...CAPACITY, keepEntries },

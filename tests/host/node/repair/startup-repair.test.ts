@@ -7,7 +7,7 @@ import { DamageError } from "../../../../host/traits/storage.js";
 import { isPacket } from "../../../../host/transport/requests/format.js";
 import { text } from "../../../support/memory-cluster.js";
 import { drawFrom, FaultyDisk } from "../../storage/faulty-disk.js";
-import { command, DiskCluster, FOLDER, LOG, SNAPSHOT } from "./disk-cluster.js";
+import { command, DIRECTORY, DiskCluster, LOG, SNAPSHOT } from "./disk-cluster.js";
 
 const CHECKPOINT = /checkpoint$/;
 
@@ -189,7 +189,12 @@ describe("snapshots and whole files", () => {
   test("without any snapshot, a recovery keeps the entries that the log still has", async () => {
     const cluster = await compacted({ segmentBytes: 512 });
     cluster.remove(1, SNAPSHOT);
-    const stopped = new StoppedNode({ id: 1, folder: FOLDER, fileSystem: cluster.disk(1).mount(), acceptsLoss: true });
+    const stopped = new StoppedNode({
+      id: 1,
+      folder: DIRECTORY,
+      fileSystem: cluster.disk(1).mount(),
+      acceptsLoss: true,
+    });
     const [dropped] = (await stopped.read()).loss?.dropped ?? [];
     expect(dropped?.first).toBe(1);
     await stopped.write([{ id: 1 }]);
@@ -292,7 +297,7 @@ describe("an entry without any copy", () => {
     expect(cluster.leaderNow).toBeUndefined();
     await cluster.stop(1, 2, 3);
 
-    const options = { id: 1, folder: FOLDER, fileSystem: cluster.disk(1).mount() };
+    const options = { id: 1, folder: DIRECTORY, fileSystem: cluster.disk(1).mount() };
     const strict = new StoppedNode(options);
     await expect(strict.read()).rejects.toThrow(DamageError);
     strict.release();

@@ -40,8 +40,8 @@ test.each([0, 1])(
 test("a round judges only the members that took part", () => {
   const none = { index: 0, outliers: [], disputed: [] };
   const round = (before: Parameters<typeof judge>[0], digests: string, members = [1, 2, 3]) => {
-    const answers = [...digests].flatMap((digest, i) => (digest === "-" ? [] : [[i + 1, digest] as const]));
-    return judge(before, 9, new Map(answers), members);
+    const responses = [...digests].flatMap((digest, i) => (digest === "-" ? [] : [[i + 1, digest] as const]));
+    return judge(before, 9, new Map(responses), members);
   };
   const odd = round(none, "aab");
   expect(odd).toEqual({ index: 9, outliers: [3], disputed: [] });

@@ -518,9 +518,9 @@ describe("recovery", () => {
     await storage.open({ durable: () => undefined, failed: () => undefined });
     storage.compact(older.index);
     await storage.close();
-    const refusal = await one.start(1).catch((error: unknown) => error);
-    expect(refusal).toBeInstanceOf(StorageError);
-    expect((refusal as StorageError).message).toMatch(
+    const error = await one.start(1).catch((error: unknown) => error);
+    expect(error).toBeInstanceOf(StorageError);
+    expect((error as StorageError).message).toMatch(
       /no snapshot in memory reaches that far: it is damaged; it is damaged/,
     );
     expect(await snapshots.open()).toEqual([newer.index, older.index]);

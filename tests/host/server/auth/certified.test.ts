@@ -18,9 +18,9 @@ const HOST = "127.0.0.1";
 
 test("whoever shows a certificate is the user that it names, on every node", async () => {
   const authority = new TestAuthority();
-  makeCertificates(authority.folder, { nodes: [], clients: ["root", "ann", "nobody"], days: 1 });
+  makeCertificates(authority.directory, { nodes: [], clients: ["root", "ann", "nobody"], days: 1 });
   const members = await places(3);
-  const nodes = new Nodes(members, { certs: authority.folder });
+  const nodes = new Nodes(members, { certs: authority.directory });
   const [first] = [await nodes.start(1), await nodes.start(2), await nodes.start(3)];
   const { users } = first.store;
   await eventually("the members to agree", async () => {

@@ -83,7 +83,7 @@ test("a node that starts again without the others shows strangers nothing of an 
   await eventually("a leader", async () => ((await ask(port, "GET", path, AS_ROOT)).status === 200 ? true : undefined));
   expect(await ask(port, "GET", path)).toMatchObject({ status: 401 });
   // Without users, it forgets them.
-  const file = `${nodes.folder}/1/users`;
+  const file = `${nodes.directory}/1/users`;
   expect(existsSync(file)).toBe(true);
   await nodes.running.get(1)?.store.users.change({ kind: "disable" }, { caller: AS_ROOT });
   await eventually("the file to go", () => (existsSync(file) ? undefined : true));

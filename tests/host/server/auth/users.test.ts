@@ -148,8 +148,8 @@ test("a watch ends when it is no longer allowed, and the others go on", async ()
   const watch = async (name: string, key: string) => {
     const exchange = served.client(basic(name)).open(WatchService, "Watch");
     exchange.send({ createRequest: { key: bytes(key) } });
-    const answers = exchange[Symbol.asyncIterator]();
-    const next = async () => (await answers.next()).value;
+    const responses = exchange[Symbol.asyncIterator]();
+    const next = async () => (await responses.next()).value;
     return { first: await next(), next };
   };
   const [a, b, bob] = [await watch("ann", "a"), await watch("ann", "b"), await watch("bob", "a")];
@@ -176,11 +176,11 @@ test("who watches without a login is told to log in as soon as there are users",
   await root.call(AuthService, "AuthDisable", {});
   const exchange = served.client({}).open(WatchService, "Watch");
   exchange.send({ createRequest: { key: bytes("a") } });
-  const answers = exchange[Symbol.asyncIterator]();
-  expect((await answers.next()).value).toMatchObject({ created: true, canceled: false });
+  const responses = exchange[Symbol.asyncIterator]();
+  expect((await responses.next()).value).toMatchObject({ created: true, canceled: false });
   await root.call(AuthService, "AuthEnable", {});
   const reason = "rpc error: code = Unauthenticated desc = etcdserver: invalid auth token";
-  expect((await answers.next()).value).toMatchObject({ canceled: true, cancelReason: reason });
+  expect((await responses.next()).value).toMatchObject({ canceled: true, cancelReason: reason });
 });
 
 test("a page of another site cannot use the login that a browser keeps", async () => {

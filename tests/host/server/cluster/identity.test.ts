@@ -15,7 +15,7 @@ const identityOf = (server: Server) => eventually("an identity", () => server.id
 async function single() {
   const nodes = new Nodes(await places(1));
   const server = await nodes.start(1);
-  return { nodes, server, identity: await identityOf(server), file: `${nodes.folder}/1/node.json` };
+  return { nodes, server, identity: await identityOf(server), file: `${nodes.directory}/1/node.json` };
 }
 
 test("members and a witness have one identity, also when they start alone", async () => {

@@ -1,4 +1,4 @@
-/** How the commands ask a cluster: which node, how often, and what they make of the answers. */
+/** How the commands ask a cluster: which node, how often, and what they make of the responses. */
 
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";

@@ -8,7 +8,7 @@ import { connect as connectPlainly } from "node:net";
 import { type ConnectionOptions, connect } from "node:tls";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { makeCertificates } from "../../../../host/cli/certs/certs-folder.js";
-import { sendAnswer, textAnswer } from "../../../../host/server/net/http/response.js";
+import { sendResponse, textResponse } from "../../../../host/server/net/http/response.js";
 import { destroySoon } from "../../../../host/server/net/http2/destroy.js";
 import { ClientListener, type ClientListenerOptions } from "../../../../host/server/net/listener.js";
 import { TestAuthority } from "../../transport/certificates.js";
@@ -58,10 +58,13 @@ test("tells a client without a certificate what is missing, and lets it look whe
   expect(await ask(port, own, undefined, "/healthz/../v1/kv/a")).toMatch(/^401/);
 });
 
-/** Connects and asks several times, each time resuming the session of the time before. @returns the answers, as they begin */
+/**
+ * Connects and asks several times, each time resuming the session of the time before. @returns the responses, as they
+ * begin
+ */
 async function askAgain(options: ConnectionOptions, times: readonly (() => void)[]): Promise<string[]> {
   let session: Buffer | undefined;
-  const answers: string[] = [];
+  const responses: string[] = [];
   for (const prepare of times) {
     prepare();
     const socket = connect({ host: HOST, ...options, ...(session === undefined ? {} : { session }) });
@@ -73,9 +76,9 @@ async function askAgain(options: ConnectionOptions, times: readonly (() => void)
     socket.setEncoding("utf8").on("data", (part: string) => (text += part));
     socket.write("GET /v1/kv/a HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n");
     await new Promise((resolve, reject) => socket.on("close", resolve).on("error", reject));
-    answers.push(text.split(" ", 3).join(" "));
+    responses.push(text.split(" ", 3).join(" "));
   }
-  return answers;
+  return responses;
 }
 
 test.each(["TLSv1.3", "TLSv1.2"] as const)("a session that is resumed proves nothing new: %s", async (maxVersion) => {
@@ -105,7 +108,7 @@ test("refuses a certificate that another authority has signed", async () => {
 
 test("refuses a certificate that has expired", async () => {
   const own = authority();
-  makeCertificates(own.folder, { nodes: [], clients: ["late"], days: -1 });
+  makeCertificates(own.directory, { nodes: [], clients: ["late"], days: -1 });
   expect(await ask(await startSecure(own), own, "late")).toMatch(/^401 .*CERT_HAS_EXPIRED/);
 });
 
@@ -187,7 +190,7 @@ test("an answer to a client that has just gone does no harm", async () => {
   const port = await startSecure(own, {
     onRequest: (request, response) => {
       request.socket?.destroy();
-      sent = sendAnswer(request, response, textAnswer(200, "too late"), false);
+      sent = sendResponse(request, response, textResponse(200, "too late"), false);
     },
   });
   await expect(ask(port, own, "client")).rejects.toThrow();

@@ -155,12 +155,12 @@ test("so does an idle connection of HTTP/2, but not while anything is under way"
 });
 
 test("closing finishes what is under way over HTTP/2, and begins nothing", async () => {
-  const answers: HttpResponse[] = [];
+  const responses: HttpResponse[] = [];
   let asked: () => void = () => undefined;
   const begun = new Promise<void>((resolve) => (asked = resolve));
   const listener = await startListener({
     onRequest: (_, response) => {
-      answers.push(response);
+      responses.push(response);
       asked();
     },
   });
@@ -170,10 +170,10 @@ test("closing finishes what is under way over HTTP/2, and begins nothing", async
   const goodbye = once(client, "goaway");
   const closing = listener.close(600_000);
   expect((await goodbye)[0]).toBe(0);
-  answers[0]?.end("late");
+  responses[0]?.end("late");
   let text = "";
   for await (const part of stream) text += part;
-  expect([text, answers.length]).toEqual(["late", 1]);
+  expect([text, responses.length]).toEqual(["late", 1]);
   await closing;
 });
 
@@ -214,7 +214,7 @@ test("more requests from one address than the limit are refused, except on this 
   const asked = await Promise.all(
     Array.from({ length: 5 }, () => raw(port, GET.replace("x", "x\r\nconnection: close"))),
   );
-  expect(asked.every((answer) => answer.includes("200 OK"))).toBe(true);
+  expect(asked.every((response) => response.includes("200 OK"))).toBe(true);
   const far = socketFrom("10.0.0.1");
   expect([1, 2, 3].map(() => rates.admits(far, {}))).toEqual([true, true, false]);
   // Another node passes on what many clients ask.
@@ -245,8 +245,8 @@ test("a client of gRPC is let in once that is decided, or finds the connection c
 
   const letIn = connectHttp2(`http://${HOST}:${port}`);
   onTestFinished(() => letIn.close());
-  const answer = once(letIn.request({ ":path": "/" }).end(), "response");
+  const response = once(letIn.request({ ":path": "/" }).end(), "response");
   await vi.waitFor(() => expect(asked).toHaveLength(2));
   asked[1]?.(true);
-  expect((await answer)[0]).toMatchObject({ ":status": 200 });
+  expect((await response)[0]).toMatchObject({ ":status": 200 });
 });

@@ -5,7 +5,7 @@ import { MemoryBudget } from "../../../../host/base/memory-budget.js";
 import { HttpError } from "../../../../host/server/net/http/http-error.js";
 import type { HttpRequest, HttpResponse } from "../../../../host/server/net/http/message.js";
 import { RequestContext } from "../../../../host/server/net/http/request-context.js";
-import { jsonAnswer, refusalAnswer, sendAnswer } from "../../../../host/server/net/http/response.js";
+import { errorResponse, jsonResponse, sendResponse } from "../../../../host/server/net/http/response.js";
 import { ClientListener, type ClientListenerOptions } from "../../../../host/server/net/listener.js";
 
 const MAX_BODY_BYTES = 1000;
@@ -31,11 +31,11 @@ export async function startListener(
     const context = new RequestContext(request, response, { budget, timeout: 20_000 });
     contexts.push(context);
     const echoed = await echo(context).catch((error: unknown) =>
-      error instanceof HttpError ? refusalAnswer(error) : fail(error),
+      error instanceof HttpError ? errorResponse(error) : fail(error),
     );
     await beforeResponse(request.url);
     context.end();
-    await sendAnswer(request, response, echoed, false, context.hasUnreadBody);
+    await sendResponse(request, response, echoed, false, context.hasUnreadBody);
   };
   const listener = new ClientListener({
     onRequest: (request, response) => void serve(request, response).catch(fail),
@@ -54,5 +54,5 @@ function fail(error: unknown): never {
 async function echo(context: RequestContext) {
   const { method, request, url } = context;
   const body = await context.readBody({ what: "the body", maxBytes: MAX_BODY_BYTES });
-  return jsonAnswer(200, { method, url, headers: request.headers, body: body.toString("latin1") });
+  return jsonResponse(200, { method, url, headers: request.headers, body: body.toString("latin1") });
 }

@@ -16,7 +16,7 @@ function metricsOf(more: Partial<MetricSources> = {}): Metrics {
     transport: emptyStats,
     storage: () => ({ syncs: 0, bytes: 0 }),
     store: () => ({ keys: 3, bytes: 30, usedBytes: 300, quotaBytes: 1000, revision: 9, watchers: 2 }),
-    folder: tmpdir(),
+    directory: tmpdir(),
     ...more,
   });
 }

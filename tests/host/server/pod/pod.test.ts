@@ -9,11 +9,11 @@ import { Pod } from "../../../../host/server/pod/pod.js";
 import { StatefulSet } from "../../../../host/server/pod/stateful-set.js";
 import { PodVolume } from "../../../../host/server/pod/volume.js";
 import { NodeFileSystem } from "../../../../host/storage/fs/node-file-system.js";
-import { temporaryFolder } from "../../../support/processes/harness.js";
+import { temporaryDirectory } from "../../../support/processes/harness.js";
 
 /** The node of the only pod, whose volume has a directory with these files. */
 function chooseNode(files: Record<string, string>) {
-  const path = temporaryFolder();
+  const path = temporaryDirectory();
   const directory = join(path, "3141592653");
   mkdirSync(directory);
   for (const [name, text] of Object.entries(files)) writeFileSync(join(directory, name), text);

@@ -8,10 +8,10 @@ import { expect, test } from "vitest";
 import { markUnfinished, writeIdentity } from "../../../../host/server/lifecycle/data-dir.js";
 import { PodVolume } from "../../../../host/server/pod/volume.js";
 import { NodeFileSystem } from "../../../../host/storage/fs/node-file-system.js";
-import { temporaryFolder } from "../../../support/processes/harness.js";
+import { temporaryDirectory } from "../../../support/processes/harness.js";
 
 function newVolume() {
-  const path = temporaryFolder();
+  const path = temporaryDirectory();
   const deleteTree = (tree: string) => rm(tree, { recursive: true });
   const volume = new PodVolume({ path, fileSystem: new NodeFileSystem(), deleteTree });
   const addNode = async () => {

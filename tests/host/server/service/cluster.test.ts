@@ -165,15 +165,15 @@ describe("as long as one member does not understand requests", () => {
     const nodes = new Nodes(await places(3));
     const [, , older] = nodes.members;
     // What a node answers that knows everything but users.
-    const answer = createServer((_, response) => response.end('{"level":1}')).listen(older?.http, "127.0.0.1");
+    const response = createServer((_, response) => response.end('{"level":1}')).listen(older?.http, "127.0.0.1");
     const first = await nodes.start(1);
     await nodes.start(2);
     await capable(first.store);
     const add = () =>
       first.store.users.change({ kind: "addUser", user: "ann", password: "ann" }).then(() => "", String);
     expect(await add()).toContain("node 3 runs an older release, which does not understand this request: upgrade it");
-    answer.closeAllConnections();
-    await new Promise((resolve) => answer.close(resolve));
+    response.closeAllConnections();
+    await new Promise((resolve) => response.close(resolve));
     await nodes.start(3);
     await eventually("the members to agree", async () => ((await add()) === "" ? true : undefined));
   });

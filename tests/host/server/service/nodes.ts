@@ -5,7 +5,7 @@ import { pino } from "#included/pino";
 import { firstFilesOf, holderOf } from "../../../../host/cli/certs/certs-folder.js";
 import { identifyAs } from "../../../../host/client/admin-client.js";
 import { Server } from "../../../../host/server/server.js";
-import { eventually, temporaryFolder } from "../../../support/processes/harness.js";
+import { eventually, temporaryDirectory } from "../../../support/processes/harness.js";
 import { freePort } from "../../../support/processes/ports.js";
 
 const HOST = "127.0.0.1";
@@ -25,7 +25,7 @@ export async function places(count: number): Promise<NodePlace[]> {
 }
 
 export interface NodesOptions {
-  /** The folder of certificates, for nodes that speak TLS. */
+  /** The directory of certificates, for nodes that speak TLS. */
   readonly certs?: string;
   /** Ids of those without data. */
   readonly witnesses?: readonly number[];
@@ -34,7 +34,7 @@ export interface NodesOptions {
 }
 
 export class Nodes {
-  readonly folder = temporaryFolder();
+  readonly directory = temporaryDirectory();
   readonly running = new Map<number, Server>();
 
   constructor(
@@ -55,7 +55,7 @@ export class Nodes {
     const node = new Server({
       id,
       cluster: 0x5707en,
-      data: `${this.folder}/${id}`,
+      data: `${this.directory}/${id}`,
       origin: "first",
       members: this.members.map((member) => ({
         id: member.id,

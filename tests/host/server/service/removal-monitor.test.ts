@@ -35,8 +35,8 @@ describe("a node without a leader", () => {
   const members = [1, 2, 3].map((id) => ({ id, roles: MemberRole.VOTER, priority: 0, address }));
 
   /** @param answers of the nodes 2 and 3 @returns whether node 1 takes itself for removed */
-  async function judge(...answers: readonly { readonly status?: number; readonly body: object }[]): Promise<boolean> {
-    const left = [...answers];
+  async function judge(...responses: readonly { readonly status?: number; readonly body: object }[]): Promise<boolean> {
+    const left = [...responses];
     let count = 0;
     const watch = new RemovalMonitor({
       node: {

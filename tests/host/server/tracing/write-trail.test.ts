@@ -41,7 +41,7 @@ test("a slow disk, a slow line and a follower that says nothing can be told apar
   trail.appended(7, 40);
   for (const follower of [2, 3]) trail.sent(follower, 6, 7);
   await pass(10);
-  // An answer to something before it, and one of an earlier term.
+  // A response to something before it, and one of an earlier term.
   trail.acknowledged(2, 2, 6);
   trail.acknowledged(2, 1, 7);
   expect(spans()).toEqual([["raft.batch", 1]]);

@@ -1,5 +1,5 @@
 /**
- * The lock on a storage's folder: one owner at a time, and no obstacle once its owner is dead.
+ * The lock on a storage's directory: one owner at a time, and no obstacle once its owner is dead.
  */
 
 import { type ChildProcess, spawn } from "node:child_process";
@@ -9,7 +9,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import type { FolderLock } from "../../../../host/storage/fs/file-system.js";
-import { lockFolder, lockFolderWhenFree, take } from "../../../../host/storage/fs/lock/folder-lock.js";
+import { lockDirectoryWhenFree, lockFolder, take } from "../../../../host/storage/fs/lock/folder-lock.js";
 import { Lease } from "../../../../host/storage/fs/lock/lease.js";
 import { lockFile, writeLock } from "../../../../host/storage/fs/lock/lock-file.js";
 import { identify, type ProcessIdentity } from "../../../../host/storage/fs/lock/process.js";
@@ -19,11 +19,11 @@ import { Reports } from "../../../../sim/conformance/log-model.js";
 
 const HAS_PROC = existsSync("/proc/self/stat");
 
-let folder: string;
+let directory: string;
 let other: ChildProcess;
 
 beforeEach(async () => {
-  folder = mkdtempSync(join(tmpdir(), "metalraft-lock-"));
+  directory = mkdtempSync(join(tmpdir(), "metalraft-lock-"));
   other = spawn(process.execPath, ["-e", "process.stdin.resume(); console.log()"], {
     stdio: ["pipe", "pipe", "ignore"],
   });
@@ -32,7 +32,7 @@ beforeEach(async () => {
 
 afterEach(async () => {
   await kill();
-  rmSync(folder, { recursive: true });
+  rmSync(directory, { recursive: true });
 });
 
 /** The other process, which runs until it is killed. */
@@ -49,38 +49,38 @@ async function kill(): Promise<void> {
 
 describe("one owner at a time", () => {
   test("a second instance in the same process is refused", async () => {
-    const first = new WalStorage({ folder });
+    const first = new WalStorage({ folder: directory });
     await first.open(new Reports());
-    const refused = new WalStorage({ folder }).open(new Reports());
+    const refused = new WalStorage({ folder: directory }).open(new Reports());
     await expect(refused).rejects.toThrow(StorageError);
-    await expect(refused).rejects.toThrow(`${folder} is in use by this process (${process.pid})`);
+    await expect(refused).rejects.toThrow(`${directory} is in use by this process (${process.pid})`);
     await first.close();
-    const second = new WalStorage({ folder });
+    const second = new WalStorage({ folder: directory });
     await second.open(new Reports());
     await second.close();
   });
 
   test("another process is refused, and told who has the folder", () => {
-    lockFolder(folder, otherIdentity());
-    expect(() => lockFolder(folder)).toThrow(`the folder ${folder} is in use by process ${other.pid}`);
-    expect(readdirSync(folder)).toHaveLength(1);
+    lockFolder(directory, otherIdentity());
+    expect(() => lockFolder(directory)).toThrow(`the folder ${directory} is in use by process ${other.pid}`);
+    expect(readdirSync(directory)).toHaveLength(1);
   });
 
   test("a lock that is released is gone", () => {
-    lockFolder(folder, otherIdentity()).release();
-    lockFolder(folder).release();
-    expect(readdirSync(folder)).toEqual([]);
+    lockFolder(directory, otherIdentity()).release();
+    lockFolder(directory).release();
+    expect(readdirSync(directory)).toEqual([]);
   });
 
   test("of two that take a stale lock at the same moment never both get it, in any order of their steps", async () => {
-    const stale = lockFile(folder, { ...identify(process.pid), pid: 2 ** 22 + 1, startTime: "12345" });
+    const stale = lockFile(directory, { ...identify(process.pid), pid: 2 ** 22 + 1, startTime: "12345" });
     const takers = [identify(process.pid), otherIdentity()];
     // Each taker looks for others, makes its file, and looks again: all orders of these six steps.
     const orders = Array.from({ length: 64 }, (_, bits) => bits.toString(2).padStart(6, "0"));
     for (const order of orders.filter((one) => one.replaceAll("0", "").length === 3)) {
       writeFileSync(stale, "");
       utimesSync(stale, 1, 1);
-      const takings = takers.map((taker) => take(folder, taker, { patience: 0 }));
+      const takings = takers.map((taker) => take(directory, taker, { patience: 0 }));
       const owners: FolderLock[] = [];
       for (const taker of [...order].map(Number)) {
         try {
@@ -95,7 +95,7 @@ describe("one owner at a time", () => {
       if (order === "000111" || order === "111000") expect(owners, order).toHaveLength(1);
       expect(existsSync(stale), order).toBe(false);
       for (const owner of owners) owner.release();
-      for (const name of readdirSync(folder)) rmSync(join(folder, name));
+      for (const name of readdirSync(directory)) rmSync(join(directory, name));
     }
   });
 });
@@ -104,24 +104,24 @@ describe("a worker thread", () => {
   const worker = (): ProcessIdentity => ({ ...identify(process.pid), thread: 12_345 });
 
   test("is refused what it has already, as in the main thread", () => {
-    const lock = lockFolder(folder, worker());
-    const refused = () => lockFolder(folder, worker());
-    expect(refused).toThrow(`the folder ${folder} is in use by this process (${process.pid})`);
+    const lock = lockFolder(directory, worker());
+    const refused = () => lockFolder(directory, worker());
+    expect(refused).toThrow(`the folder ${directory} is in use by this process (${process.pid})`);
     lock.release();
-    expect(readdirSync(folder)).toEqual([]);
+    expect(readdirSync(directory)).toEqual([]);
   });
 
   test("that has ended is no obstacle, although its process runs", () => {
     // Nobody shows any more that it runs.
-    writeLock(lockFile(folder, worker()), worker());
-    lockFolder(folder).release();
-    expect(readdirSync(folder)).toEqual([]);
+    writeLock(lockFile(directory, worker()), worker());
+    lockFolder(directory).release();
+    expect(readdirSync(directory)).toEqual([]);
   });
 
   test("that shows that it runs keeps the folder", async () => {
-    const lock = lockFolder(folder, worker());
+    const lock = lockFolder(directory, worker());
     // It is not waited for as one in a container that is being replaced.
-    const refused = lockFolderWhenFree(folder);
+    const refused = lockDirectoryWhenFree(directory);
     await expect(refused).rejects.toThrow(`in use by this process (${process.pid})`);
     lock.release();
   });
@@ -132,9 +132,9 @@ describe("an owner in another container or on another host", () => {
   const elsewhere = (): ProcessIdentity => ({ ...otherIdentity(), namespace: "1", host: "pod-1" });
 
   test("is waited for, and that is told once", async () => {
-    const lock = lockFolder(folder, elsewhere());
+    const lock = lockFolder(directory, elsewhere());
     const told: string[] = [];
-    const waiting = lockFolderWhenFree(folder, { onWaiting: (message) => told.push(message) });
+    const waiting = lockDirectoryWhenFree(directory, { onWaiting: (message) => told.push(message) });
     await expect.poll(() => told, { timeout: 10_000 }).toHaveLength(1);
     expect(told[0]).toContain(
       `in use by process ${other.pid} in another container or on another host (pod-1): waiting`,
@@ -142,18 +142,20 @@ describe("an owner in another container or on another host", () => {
     lock.release();
     (await waiting).release();
     expect(told).toHaveLength(1);
-    expect(readdirSync(folder)).toEqual([]);
+    expect(readdirSync(directory)).toEqual([]);
   });
 
   test("that does not end in time is an error with the way out", async () => {
-    const lock = lockFolder(folder, elsewhere());
-    await expect(lockFolderWhenFree(folder, { patience: 100 })).rejects.toThrow("has not ended within 0.1 s. Stop it");
+    const lock = lockFolder(directory, elsewhere());
+    await expect(lockDirectoryWhenFree(directory, { patience: 100 })).rejects.toThrow(
+      "has not ended within 0.1 s. Stop it",
+    );
     lock.release();
   });
 
   test("need not be waited for to the end when the wait is called off", async () => {
-    const lock = lockFolder(folder, elsewhere());
-    const refused = lockFolderWhenFree(folder, { signal: AbortSignal.timeout(50) });
+    const lock = lockFolder(directory, elsewhere());
+    const refused = lockDirectoryWhenFree(directory, { signal: AbortSignal.timeout(50) });
     await expect(refused).rejects.toThrow("cancelled");
     lock.release();
   });
@@ -163,32 +165,32 @@ describe("an owner in another container or on another host", () => {
     ["of another host, or of an earlier start of this one", { bootId: "00000000-0000-0000-0000-000000000001" }],
   ])("that shows no sign of life for long enough has ended: %s", (_, difference) => {
     const dead = { ...otherIdentity(), ...difference };
-    writeLock(lockFile(folder, dead), dead);
-    const taking = take(folder, identify(process.pid), { patience: 0 });
+    writeLock(lockFile(directory, dead), dead);
+    const taking = take(directory, identify(process.pid), { patience: 0 });
     let waited = 0;
     let step = taking.next();
     for (; step.done !== true; step = taking.next()) waited += step.value;
     expect(waited).toBeGreaterThanOrEqual(5000);
-    expect(readdirSync(folder)).toHaveLength(1);
+    expect(readdirSync(directory)).toHaveLength(1);
     step.value.release();
   });
 
   test("that took the folder over keeps the one before it from acknowledging anything", async () => {
-    const storage = new WalStorage({ folder });
+    const storage = new WalStorage({ folder: directory });
     const reports = new Reports();
     await storage.open(reports);
-    for (const name of readdirSync(folder)) if (name.startsWith("lock.")) rmSync(join(folder, name));
+    for (const name of readdirSync(directory)) if (name.startsWith("lock.")) rmSync(join(directory, name));
     storage.writeHardState({ term: 1, vote: 1 });
     storage.sync();
     await expect.poll(() => reports.failures.length).toBe(1);
-    expect(String(reports.failures[0])).toContain(`may no longer be the only user of the folder ${folder}`);
+    expect(String(reports.failures[0])).toContain(`may no longer be the only user of the folder ${directory}`);
     expect(storage.durable).toBe(0);
     await storage.close();
   });
 
   test("is noticed also by one that writes nothing", async () => {
-    const lock = lockFolder(folder);
-    for (const name of readdirSync(folder)) rmSync(join(folder, name));
+    const lock = lockFolder(directory);
+    for (const name of readdirSync(directory)) rmSync(join(directory, name));
     expect(await lock.lost).toBeInstanceOf(StorageError);
     lock.release();
   });
@@ -199,16 +201,16 @@ describe("the owner of a folder", () => {
     ["on a disk of this machine", true],
     ["elsewhere", false],
   ])("%s confirms that it is one as long as its lock file is there", async (_, isNear) => {
-    const file = join(folder, "lock.test");
+    const file = join(directory, "lock.test");
     writeFileSync(file, "");
-    const lease = new Lease(folder, file, statSync(file).ino, isNear);
+    const lease = new Lease(directory, file, statSync(file).ino, isNear);
     await lease.confirm();
     renameSync(file, `${file}.old`);
     writeFileSync(file, "");
     await expect(lease.confirm(), "another file has the name").rejects.toThrow("is gone");
     await expect(lease.confirm()).rejects.toThrow(StorageError);
     lease.release();
-    const other = new Lease(folder, file, statSync(file).ino, isNear);
+    const other = new Lease(directory, file, statSync(file).ino, isNear);
     rmSync(file);
     await expect(other.confirm()).rejects.toThrow("is gone");
     other.release();
@@ -217,16 +219,16 @@ describe("the owner of a folder", () => {
 
 describe("a dead owner", () => {
   test("that was killed is no obstacle", async () => {
-    lockFolder(folder, otherIdentity());
+    lockFolder(directory, otherIdentity());
     await kill();
-    lockFolder(folder).release();
-    expect(readdirSync(folder)).toEqual([]);
+    lockFolder(directory).release();
+    expect(readdirSync(directory)).toEqual([]);
   });
 
   test.runIf(HAS_PROC)("is told from a new process with its id by the start time", () => {
-    lockFolder(folder, { ...otherIdentity(), startTime: "1" });
-    lockFolder(folder).release();
-    expect(readdirSync(folder)).toEqual([]);
+    lockFolder(directory, { ...otherIdentity(), startTime: "1" });
+    lockFolder(directory).release();
+    expect(readdirSync(directory)).toEqual([]);
   });
 
   test.runIf(HAS_PROC)("that has ended and was not waited for yet counts as dead", async () => {
@@ -236,8 +238,8 @@ describe("a dead owner", () => {
     try {
       const [line] = parent.stdout === null ? [] : await once(parent.stdout, "data");
       const child = identify(Number(String(line)));
-      lockFolder(folder, child);
-      expect(() => lockFolder(folder)).toThrow(`in use by process ${child.pid}`);
+      lockFolder(directory, child);
+      expect(() => lockFolder(directory)).toThrow(`in use by process ${child.pid}`);
       process.kill(child.pid, "SIGKILL");
       await expect.poll(() => tryLock(), { timeout: 30_000 }).toBe(true);
     } finally {
@@ -247,7 +249,7 @@ describe("a dead owner", () => {
 
   function tryLock(): boolean {
     try {
-      lockFolder(folder).release();
+      lockFolder(directory).release();
       return true;
     } catch {
       return false;
@@ -256,7 +258,7 @@ describe("a dead owner", () => {
 });
 
 test("files that are no locks are left alone", () => {
-  writeFileSync(join(folder, "lock.file"), "");
-  lockFolder(folder).release();
-  expect(readdirSync(folder)).toEqual(["lock.file"]);
+  writeFileSync(join(directory, "lock.file"), "");
+  lockFolder(directory).release();
+  expect(readdirSync(directory)).toEqual(["lock.file"]);
 });

@@ -13,18 +13,18 @@ import { drawFrom, FaultyDisk } from "../faulty-disk.js";
 
 /** Sizes around the borders of blocks, and of what is written at a time. */
 const SIZES = [8, BLOCK_BYTES - 1, BLOCK_BYTES, BLOCK_BYTES + 1, 16 * BLOCK_BYTES, 17 * BLOCK_BYTES + 5];
-const FOLDER = "/node";
+const DIRECTORY = "/node";
 /** More turns of the microtask queue than any of the store's promises needs to move on by one call of the disk. */
 const TIME_SLICER = 40;
 
-let folder: string;
+let directory: string;
 
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), "metalraft-snapshot-"));
+  directory = mkdtempSync(join(tmpdir(), "metalraft-snapshot-"));
 });
 
 afterEach(() => {
-  rmSync(folder, { recursive: true });
+  rmSync(directory, { recursive: true });
 });
 
 function imageOf(bytes: number, seed = 1): Uint8Array {
@@ -43,7 +43,7 @@ async function turns(): Promise<void> {
 
 describe.each([
   ["MemorySnapshotStore", (): SnapshotStore => new MemorySnapshotStore()],
-  ["DiskSnapshotStore", (): SnapshotStore => new DiskSnapshotStore({ folder: join(folder, "a", "b") })],
+  ["DiskSnapshotStore", (): SnapshotStore => new DiskSnapshotStore({ folder: join(directory, "a", "b") })],
 ])("%s", (_name, make) => {
   test.each(SIZES)("keeps an image of %d bytes, whole and in pieces", async (bytes) => {
     const store = make();
@@ -106,24 +106,24 @@ describe.each([
 
 describe("files", () => {
   test("share a folder with others, and leftovers of a life that ended are removed", async () => {
-    writeFileSync(join(folder, "wal-0000000001.log"), "a log");
-    const first = new DiskSnapshotStore({ folder });
+    writeFileSync(join(directory, "wal-0000000001.log"), "a log");
+    const first = new DiskSnapshotStore({ folder: directory });
     await first.open();
     await keep(first, 9, 1, imageOf(10));
     const writer = first.begin({ index: 10, term: 1 });
     await writer.write(imageOf(2_000_000));
-    expect(readdirSync(folder)).toHaveLength(3);
-    const second = new DiskSnapshotStore({ folder });
+    expect(readdirSync(directory)).toHaveLength(3);
+    const second = new DiskSnapshotStore({ folder: directory });
     expect(await second.open()).toEqual([9]);
-    expect(readdirSync(folder).sort()).toEqual(["snapshot-0000000000000009.snap", "wal-0000000001.log"]);
+    expect(readdirSync(directory).sort()).toEqual(["snapshot-0000000000000009.snap", "wal-0000000001.log"]);
     await first.close();
   });
 
   test("are refused when any byte is changed, at any length but the right one, and under another name", async () => {
-    const store = new DiskSnapshotStore({ folder });
+    const store = new DiskSnapshotStore({ folder: directory });
     await store.open();
     await keep(store, 9, 1, imageOf(50));
-    const file = join(folder, "snapshot-0000000000000009.snap");
+    const file = join(directory, "snapshot-0000000000000009.snap");
     const sound = readFileSync(file);
     for (let at = 0; at < sound.length; at++) {
       const bytes = Buffer.from(sound);
@@ -138,17 +138,17 @@ describe("files", () => {
       await expect(store.load(9)).rejects.toThrow(`${file} is damaged at byte`);
     }
     writeFileSync(file, sound);
-    writeFileSync(join(folder, "snapshot-0000000000000010.snap"), sound);
+    writeFileSync(join(directory, "snapshot-0000000000000010.snap"), sound);
     await expect(store.load(10)).rejects.toThrow("under a wrong name");
     expect((await store.load(9)).image).toEqual(imageOf(50));
   });
 
   test("a block that rots is never handed out", async () => {
-    const store = new DiskSnapshotStore({ folder });
+    const store = new DiskSnapshotStore({ folder: directory });
     await store.open();
     const image = imageOf(3 * BLOCK_BYTES);
     await keep(store, 9, 1, image);
-    const file = join(folder, "snapshot-0000000000000009.snap");
+    const file = join(directory, "snapshot-0000000000000009.snap");
     const bytes = readFileSync(file);
     const at = bytes.length - 2 * BLOCK_BYTES;
     bytes[at] = (bytes[at] ?? 0) ^ 1;
@@ -163,7 +163,7 @@ describe("files", () => {
   test("a disk that fails is told, with the way out, and the snapshot before stays", async () => {
     for (const call of ["open", "write", "sync", "rename", "syncFolder"]) {
       const disk = new FaultyDisk();
-      const store = new DiskSnapshotStore({ folder: FOLDER, fileSystem: disk.mount() });
+      const store = new DiskSnapshotStore({ folder: DIRECTORY, fileSystem: disk.mount() });
       await store.open();
       await keep(store, 1, 1, imageOf(20));
       disk.fault = (name) => (name === call ? "ENOSPC" : undefined);
@@ -183,7 +183,7 @@ describe("files", () => {
 
   test("the disk never has much of a large snapshot left to write: the log would have to wait", async () => {
     const disk = new FaultyDisk();
-    const store = new DiskSnapshotStore({ folder: FOLDER, fileSystem: disk.mount() });
+    const store = new DiskSnapshotStore({ folder: DIRECTORY, fileSystem: disk.mount() });
     await store.open();
     await keep(store, 1, 1, new Uint8Array(12 << 20), 1 << 20);
     const writes = disk.calls.filter((call) => call === "write" || call === "sync").join(" ");
@@ -198,7 +198,7 @@ describe("crashes", () => {
    * synced. */
   async function crashAfter(calls: number, seed: number): Promise<boolean> {
     const disk = new FaultyDisk();
-    const store = new DiskSnapshotStore({ folder: FOLDER, fileSystem: disk.mount() });
+    const store = new DiskSnapshotStore({ folder: DIRECTORY, fileSystem: disk.mount() });
     await store.open();
     await keep(store, 1, 1, imageOf(100));
     disk.hold();
@@ -213,9 +213,9 @@ describe("crashes", () => {
       disk.releaseOne();
     }
     await turns();
-    const ended = committed && !disk.names.has(`${FOLDER}/snapshot-0000000000000001.snap`);
+    const ended = committed && !disk.names.has(`${DIRECTORY}/snapshot-0000000000000001.snap`);
     disk.crash(drawFrom(seed));
-    const next = new DiskSnapshotStore({ folder: FOLDER, fileSystem: disk.mount() });
+    const next = new DiskSnapshotStore({ folder: DIRECTORY, fileSystem: disk.mount() });
     const found = await next.open();
     if (committed) expect(found).toContain(2);
     else expect(found).toContain(1);

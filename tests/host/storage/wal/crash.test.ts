@@ -23,7 +23,7 @@ import {
 import { byExtent } from "../../../support/extent.js";
 import { type Draw, drawFrom, FaultyDisk } from "../faulty-disk.js";
 
-const FOLDER = "/log";
+const DIRECTORY = "/log";
 /** More turns of the microtask queue than any of the log's promises needs to move on by one call of the disk. */
 const TIME_SLICER = 30;
 
@@ -90,7 +90,12 @@ class World {
 
   private make(): WalStorage {
     const random = () => this.salt(2 ** 32);
-    return new WalStorage({ folder: FOLDER, segmentBytes: this.segmentBytes, fileSystem: this.disk.mount(), random });
+    return new WalStorage({
+      folder: DIRECTORY,
+      segmentBytes: this.segmentBytes,
+      fileSystem: this.disk.mount(),
+      random,
+    });
   }
 
   private async take(each: Step): Promise<void> {

@@ -32,7 +32,7 @@ import {
 } from "../../../../sim/conformance/log-model.js";
 import { FaultyDisk } from "../faulty-disk.js";
 
-const FOLDER = "/log";
+const DIRECTORY = "/log";
 const SEGMENT_BYTES = 600;
 /** A fixed salt, other than zero, so that the files of a test are always the same. */
 const SALT = 0x5a17;
@@ -40,12 +40,12 @@ const SALT = 0x5a17;
 type Files = Map<string, Uint8Array>;
 
 function file(number: number): string {
-  return `${FOLDER}/wal-000000000${number}.log`;
+  return `${DIRECTORY}/wal-000000000${number}.log`;
 }
 
 function makeWal(disk: FaultyDisk, onNotice: (notice: TornTail) => void, salt = SALT): WalStorage {
   const fileSystem = disk.mount();
-  return new WalStorage({ folder: FOLDER, segmentBytes: SEGMENT_BYTES, fileSystem, random: () => salt, onNotice });
+  return new WalStorage({ folder: DIRECTORY, segmentBytes: SEGMENT_BYTES, fileSystem, random: () => salt, onNotice });
 }
 
 function ignore(): void {}
@@ -116,7 +116,7 @@ async function build(salt = SALT): Promise<Built> {
   }
   await storage.close();
   const closed = disk.contents();
-  for (const files of [closed, unmarked]) files.delete(`${FOLDER}/checkpoint`);
+  for (const files of [closed, unmarked]) files.delete(`${DIRECTORY}/checkpoint`);
   return { closed, unmarked, history, beforeLast, lastBatch };
 }
 
@@ -344,15 +344,15 @@ describe("files that do not belong together", () => {
   test("other files in the folder are left alone, and an unfinished segment is removed", async () => {
     const { closed, history } = await build();
     const files = new Map(closed)
-      .set(`${FOLDER}/notes.txt`, new Uint8Array(3))
+      .set(`${DIRECTORY}/notes.txt`, new Uint8Array(3))
       .set(`${file(9)}.new`, new Uint8Array(9));
     const disk = FaultyDisk.of(files);
     const storage = makeWal(disk, ignore);
     expect(describeRecovered(await storage.open(new Reports()))).toBe(describeModel(history.at(-1) ?? EMPTY));
     await storage.close();
     expect(namesOf(disk.contents())).toEqual([
-      `${FOLDER}/checkpoint`,
-      `${FOLDER}/notes.txt`,
+      `${DIRECTORY}/checkpoint`,
+      `${DIRECTORY}/notes.txt`,
       file(1),
       file(2),
       file(3),
@@ -371,16 +371,16 @@ describe("sound records that do not fit", () => {
     return new Map([[file(1), concat([header, batch.bytes.subarray(0, batch.end)])]]);
   }
 
-  async function refusal(fill: (batch: Batch) => void): Promise<string | undefined> {
+  async function errorOf(fill: (batch: Batch) => void): Promise<string | undefined> {
     return (await open(logOf(fill))).error?.message;
   }
 
   test("entries without a hard state", async () => {
-    expect(await refusal((batch) => batch.addEntries(1, entry(1, 1, 1)))).toContain("before the first hard state");
+    expect(await errorOf((batch) => batch.addEntries(1, entry(1, 1, 1)))).toContain("before the first hard state");
   });
 
   test("a gap between indexes", async () => {
-    const message = await refusal((batch) => {
+    const message = await errorOf((batch) => {
       batch.addHardState(1, 1);
       batch.addEntries(1, entry(1, 1, 1));
       batch.addHardState(1, 1);
@@ -390,7 +390,7 @@ describe("sound records that do not fit", () => {
   });
 
   test("terms that go backwards", async () => {
-    const message = await refusal((batch) => {
+    const message = await errorOf((batch) => {
       batch.addHardState(5, 1);
       batch.addEntries(1, concat([entry(2, 1, 1), entry(4, 1, 1), entry(3, 1, 1)]));
     });

@@ -18,11 +18,11 @@ import {
 } from "../../../../sim/conformance/log-model.js";
 import { drawFrom, FaultyDisk } from "../faulty-disk.js";
 
-const FOLDER = "/log";
-const FIRST_SEGMENT = `${FOLDER}/wal-0000000001.log`;
+const DIRECTORY = "/log";
+const FIRST_SEGMENT = `${DIRECTORY}/wal-0000000001.log`;
 
 function makeWal(disk: FaultyDisk, segmentBytes = 4096): WalStorage {
-  return new WalStorage({ folder: FOLDER, segmentBytes, fileSystem: disk.mount(), random: () => 99 });
+  return new WalStorage({ folder: DIRECTORY, segmentBytes, fileSystem: disk.mount(), random: () => 99 });
 }
 
 /** Batches of writes that fill some segments and let the first ones go. */
@@ -62,8 +62,8 @@ async function live(disk: FaultyDisk): Promise<{ history: LogModel[]; durable: n
         const model = history.at(-1) ?? EMPTY;
         try {
           perform(storage, model, write);
-        } catch (refusal) {
-          error ??= refusal instanceof Error ? refusal : undefined;
+        } catch (rejection) {
+          error ??= rejection instanceof Error ? rejection : undefined;
           break;
         }
         history.push(after(model, write));
@@ -100,7 +100,7 @@ describe.each(["EIO", "ENOSPC"])("%s", (code) => {
       const call = `call ${failing}, ${disk.calls[failing]}`;
       expect(error, call).toBeInstanceOf(StorageError);
       expect(error?.message, call).toContain(code);
-      expect(error?.message, call).toContain(FOLDER);
+      expect(error?.message, call).toContain(DIRECTORY);
       expect(disk.openFiles, call).toBe(0);
 
       disk.crash(drawFrom(failing + 1));

@@ -27,18 +27,18 @@ import { type TornTail, WalStorage } from "../../../../host/storage/wal/wal.js";
 import { StorageError } from "../../../../host/traits/storage.js";
 import { describeRecovered, entry, Reports } from "../../../../sim/conformance/log-model.js";
 
-let folder: string;
+let directory: string;
 
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), "metalraft-wal-"));
+  directory = mkdtempSync(join(tmpdir(), "metalraft-wal-"));
 });
 
 afterEach(() => {
-  rmSync(folder, { recursive: true });
+  rmSync(directory, { recursive: true });
 });
 
 test("a path that is no folder is refused, with the way out", async () => {
-  const file = join(folder, "file");
+  const file = join(directory, "file");
   writeFileSync(file, "mine");
   for (const path of [file, join(file, "below")]) {
     const refused = new WalStorage({ folder: path }).open(new Reports());
@@ -50,21 +50,21 @@ test("a path that is no folder is refused, with the way out", async () => {
 });
 
 test("a torn tail is cut off the file, a damaged file is left as it is and the folder unlocked", async () => {
-  const first = new WalStorage({ folder });
+  const first = new WalStorage({ folder: directory });
   await first.open(new Reports());
   first.writeHardState({ term: 1, vote: 1 });
   first.append(1, entry(1, 0, 1));
   first.truncate(2);
   first.append(2, entry(1, 100, 2));
   await first.close();
-  const file = join(folder, "wal-0000000001.log");
+  const file = join(directory, "wal-0000000001.log");
   // As if power had failed during the batch: without its checkpoint,
-  rmSync(join(folder, "checkpoint"));
+  rmSync(join(directory, "checkpoint"));
   // its mark and the end of its last entry.
   truncateSync(file, readFileSync(file).length - 32 - 8);
 
   const notices: TornTail[] = [];
-  const second = new WalStorage({ folder, onNotice: (notice) => notices.push(notice) });
+  const second = new WalStorage({ folder: directory, onNotice: (notice) => notices.push(notice) });
   expect(describeRecovered(await second.open(new Reports()))).toMatch(/^term 1 vote 1 last 1\n1 .*$/);
   await second.close();
   // A header, a hard state, an entry without payload, a truncation; then the entry that was torn.
@@ -73,9 +73,11 @@ test("a torn tail is cut off the file, a damaged file is left as it is and the f
   expect(readFileSync(file)).toHaveLength(offset);
 
   truncateSync(file, 10);
-  const before = readdirSync(folder);
-  await expect(new WalStorage({ folder }).open(new Reports())).rejects.toThrow(`${file} is damaged at byte 10`);
-  expect(readdirSync(folder)).toEqual(before);
+  const before = readdirSync(directory);
+  await expect(new WalStorage({ folder: directory }).open(new Reports())).rejects.toThrow(
+    `${file} is damaged at byte 10`,
+  );
+  expect(readdirSync(directory)).toEqual(before);
   expect(readFileSync(file)).toHaveLength(10);
 });
 
@@ -102,7 +104,7 @@ test.runIf(isLocal(tmpdir()))(
       syncs.mockRestore();
       syncBuiltinESMExports();
     });
-    const file = join(folder, "log");
+    const file = join(directory, "log");
     writeFileSync(file, "");
     const log = new NodeFileSystem().open(file, "update");
     expect(flagsOf(file) & constants.O_DSYNC).toBe(constants.O_DSYNC);
@@ -120,7 +122,7 @@ test.runIf(isLocal(tmpdir()))(
     expect(await syncsOf(write)).toBe(0);
     log.close();
 
-    const other = new NodeFileSystem().open(join(folder, "other"), "create");
+    const other = new NodeFileSystem().open(join(directory, "other"), "create");
     for (const expected of [1, 2]) {
       const before = syncs.mock.calls.length;
       await other.write(Uint8Array.of(expected), 0);
@@ -132,7 +134,7 @@ test.runIf(isLocal(tmpdir()))(
 );
 
 test("the folder is made, with those above it, and holds nothing but segments and the checkpoint when it is closed", async () => {
-  const path = join(folder, "a", "b", "c");
+  const path = join(directory, "a", "b", "c");
   const storage = new WalStorage({ folder: path });
   await storage.open(new Reports());
   expect(existsSync(path)).toBe(true);
@@ -142,7 +144,7 @@ test("the folder is made, with those above it, and holds nothing but segments an
 
 test("what is new is for the user who runs the node alone; a folder that exists keeps its mode", async () => {
   const modeOf = (path: string) => statSync(path).mode & 0o777;
-  const [own, given] = [join(folder, "above", "own"), join(folder, "given")];
+  const [own, given] = [join(directory, "above", "own"), join(directory, "given")];
   mkdirSync(given);
   chmodSync(given, 0o750);
   for (const path of [own, given]) {
@@ -153,12 +155,12 @@ test("what is new is for the user who runs the node alone; a folder that exists 
     expect(readdirSync(path).map((name) => modeOf(join(path, name)))).toEqual([0o600, 0o600, 0o600]);
   }
   expect([own, given].map(modeOf)).toEqual([0o700, 0o750]);
-  // Whoever owns a folder of the node may have to get there.
-  expect(modeOf(join(folder, "above"))).toBe(0o777 & ~process.umask());
+  // Whoever owns a directory of the node may have to get there.
+  expect(modeOf(join(directory, "above"))).toBe(0o777 & ~process.umask());
 });
 
 test("other work continues while a long log is opened, and the log can be read from any entry on", async () => {
-  const written = new WalStorage({ folder });
+  const written = new WalStorage({ folder: directory });
   await written.open(new Reports());
   written.writeHardState({ term: 1, vote: 1 });
   const sizes = Array.from({ length: 40 }, (_, at) => 50_000 + at * 8);
@@ -174,7 +176,7 @@ test("other work continues while a long log is opened, and the log can be read f
       return super.pause();
     }
   }
-  const storage = new WalStorage({ folder, fileSystem: new CountingFileSystem() });
+  const storage = new WalStorage({ folder: directory, fileSystem: new CountingFileSystem() });
   const { entries, entriesFrom } = await storage.open(new Reports());
   expect(pauses).toBeGreaterThan(4);
   const all = Buffer.concat([...entries].map(({ bytes }) => Buffer.from(bytes)));

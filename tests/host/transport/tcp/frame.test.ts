@@ -155,9 +155,9 @@ describe("frame codec", () => {
 
   it("stays refused", () => {
     const decoder = new FrameDecoder(MAX_PAYLOAD, () => expect.unreachable());
-    const refusal = decoder.push(new Uint8Array(20));
-    expect(refusal).toContain("0x00000000 where a frame must begin with 0x3146524d");
-    expect(decoder.push(encodeFrame(1, new Uint8Array(1)))).toBe(refusal);
+    const error = decoder.push(new Uint8Array(20));
+    expect(error).toContain("0x00000000 where a frame must begin with 0x3146524d");
+    expect(decoder.push(encodeFrame(1, new Uint8Array(1)))).toBe(error);
   });
 
   it("delivers nothing after stop, though more lies in the chunk", () => {

@@ -32,7 +32,7 @@ const orders = async (run: (network: Network, random: () => number) => Promise<v
 
 const introduce = (from: Host, to: Host): void => from.links.add(to.id, { host: "host", port: to.id });
 
-/** Lets time pass; all that is under way arrives in between. */
+/** Lets time pass; all that is in flight arrives in between. */
 async function pass(network: Network, milliseconds: number, step = 20): Promise<void> {
   for (let passed = 0; passed < milliseconds; passed += step) {
     await network.deliverAll();

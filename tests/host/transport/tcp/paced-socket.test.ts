@@ -27,7 +27,7 @@ function paced() {
 }
 
 /** Waits until a count has reached `total`. @returns the most that it grew in one turn */
-async function mostInATurn(count: () => number, total: number): Promise<number> {
+async function maxPerTick(count: () => number, total: number): Promise<number> {
   let most = 0;
   for (let before = 0; before < total; await turn()) {
     most = Math.max(most, count() - before);
@@ -44,7 +44,7 @@ describe("PacedSocket", () => {
     pace.write(LONG, done);
     pace.write(bytesOf("ping"), done);
     expect(pace.isDrained).toBe(false);
-    expect(await mostInATurn(() => socket.all.length, LONG.length + 4)).toBeLessThanOrEqual(2 * TURN_BYTES);
+    expect(await maxPerTick(() => socket.all.length, LONG.length + 4)).toBeLessThanOrEqual(2 * TURN_BYTES);
     expect(socket.all.equals(Buffer.concat([LONG, bytesOf("ping")]))).toBe(true);
     expect(lengths).toEqual([LONG.length + 4, LONG.length + 4]);
     expect(pace.isDrained).toBe(true);
@@ -56,7 +56,7 @@ describe("PacedSocket", () => {
       if (socket.all.length < PARTS * TURN_BYTES) pace.write(SHORT, next);
     };
     next();
-    expect(await mostInATurn(() => socket.all.length, PARTS * TURN_BYTES)).toBeLessThanOrEqual(2 * TURN_BYTES);
+    expect(await maxPerTick(() => socket.all.length, PARTS * TURN_BYTES)).toBeLessThanOrEqual(2 * TURN_BYTES);
   });
 
   it("gives a socket that is full only one part", async () => {
@@ -81,7 +81,7 @@ describe("PacedSocket", () => {
   it("reads a part in each turn", async () => {
     const { socket, taken } = paced();
     for (let at = 0; at < LONG.length; at += SHORT.length) socket.push(LONG.subarray(at, at + SHORT.length));
-    expect(await mostInATurn(() => Buffer.concat(taken).length, LONG.length)).toBeLessThanOrEqual(2 * TURN_BYTES);
+    expect(await maxPerTick(() => Buffer.concat(taken).length, LONG.length)).toBeLessThanOrEqual(2 * TURN_BYTES);
     expect(Buffer.concat(taken).equals(LONG)).toBe(true);
   });
 });

@@ -68,8 +68,8 @@ describe("foreign nodes", () => {
   it("refuses another protocol version and tells the peer its own", async () => {
     const socket = await provoke(helloFrame(3, { version: 7 }), messageFrame("must not arrive"));
     expect(await node.recorder.heard("refused")).toContain("speaks protocol version 7, this node version 3");
-    const [answer] = socket.ofKind(FRAME_KIND.hello);
-    const heard = answer && checkHello({ version: 3, sender: 3, cluster: CLUSTER, incarnation: 1n }, answer);
+    const [response] = socket.ofKind(FRAME_KIND.hello);
+    const heard = response && checkHello({ version: 3, sender: 3, cluster: CLUSTER, incarnation: 1n }, response);
     expect(heard).toMatchObject({ version: 3, sender: 1, cluster: CLUSTER });
     expect(node.recorder.notices.map(({ kind }) => kind)).toEqual(["connected", "refused"]);
     await expectFriendUnharmed();

@@ -21,8 +21,8 @@ const LIFE = 1000;
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
-/** The answer to an ask, as a board puts it together. */
-function answerTo(
+/** The response to an ask, as a board puts it together. */
+function responseTo(
   ask: Uint8Array,
   fields: { status?: number; result?: number; index?: number; text?: string },
 ): Uint8Array {
@@ -45,7 +45,7 @@ function answerTo(
 interface Row {
   incarnation: number;
   number: number;
-  answer: Uint8Array | undefined;
+  response: Uint8Array | undefined;
 }
 
 /** Does every ask once, and answers it when it is told to. */
@@ -85,15 +85,15 @@ class FakeBoard {
     ];
     const row = this.rows.get(lane);
     if (row !== undefined && incarnation < row.incarnation) {
-      this.reply(answerTo(ask, { status: RpcStatus.OLD_INCARNATION, index: row.incarnation }));
+      this.reply(responseTo(ask, { status: RpcStatus.OLD_INCARNATION, index: row.incarnation }));
     } else if (row !== undefined && incarnation === row.incarnation && number <= row.number) {
-      if (number === row.number) this.reply(row.answer);
+      if (number === row.number) this.reply(row.response);
     } else {
       this.done.push(new TextDecoder().decode(ask.subarray(56)));
-      const answer = answerTo(ask, { index: this.done.length });
-      this.rows.set(lane, { incarnation, number, answer: this.prompt ? answer : undefined });
-      if (this.prompt) this.reply(answer);
-      else this.late.push([lane, answer]);
+      const response = responseTo(ask, { index: this.done.length });
+      this.rows.set(lane, { incarnation, number, response: this.prompt ? response : undefined });
+      if (this.prompt) this.reply(response);
+      else this.late.push([lane, response]);
     }
   }
 
@@ -102,18 +102,18 @@ class FakeBoard {
 
   /** Answers the oldest that is owed. */
   finish(): void {
-    const [lane, answer] = this.late.shift() ?? [0, undefined];
+    const [lane, response] = this.late.shift() ?? [0, undefined];
     const row = this.rows.get(lane);
-    if (row !== undefined) row.answer = answer;
-    this.reply(answer);
+    if (row !== undefined) row.response = response;
+    this.reply(response);
   }
 
-  reply(answer: Uint8Array | undefined): void {
-    if (answer === undefined) return;
+  reply(response: Uint8Array | undefined): void {
+    if (response === undefined) return;
     // As over a network: not while the ask is being sent.
     queueMicrotask(() => {
       if (this.losing > 0) this.losing -= 1;
-      else this.asker.received(answer);
+      else this.asker.received(response);
     });
   }
 }
@@ -191,7 +191,7 @@ describe("an ask", () => {
 
   it("goes on in a higher incarnation when the board knows a later one, and is done once", async () => {
     const board = new FakeBoard();
-    board.rows.set(0, { incarnation: LIFE + 5, number: 9, answer: undefined });
+    board.rows.set(0, { incarnation: LIFE + 5, number: 9, response: undefined });
     expect(indexOf(await board.propose("a"))).toBe(1);
     expect(indexOf(await board.propose("b"))).toBe(2);
     expect(board.done).toEqual(["a", "b"]);
@@ -230,7 +230,7 @@ describe("an ask", () => {
       [48, 3],
       [52, 9],
     ].map(([at, byte]) => changed(at ?? 0, byte ?? 0));
-    for (const answer of [...wrong, right.slice(0, 79), right.slice(0, 20)]) board.asker.received(answer);
+    for (const response of [...wrong, right.slice(0, 79), right.slice(0, 20)]) board.asker.received(response);
     await vi.advanceTimersByTimeAsync(1000);
     expect((await outcome).kind).toBe("silent");
   });
@@ -247,7 +247,7 @@ it("an answer is read field by field", () => {
   view.setBigUint64(40, 9n, true);
   view.setUint32(48, 1, true);
   view.setUint32(52, 2, true);
-  expect(decodeResponse(answerTo(ask, { status: -32, result: 3, index: 4, text: "{}" }))).toEqual({
+  expect(decodeResponse(responseTo(ask, { status: -32, result: 3, index: 4, text: "{}" }))).toEqual({
     ...{ kind: RpcKind.STATUS, from: BOARD, term: 8, incarnation: 9, lane: 1, number: 2 },
     status: -32,
     code: 3,

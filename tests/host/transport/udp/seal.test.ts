@@ -74,9 +74,9 @@ test("two nodes that ask each other at the same moment agree", () => {
     const { datagram = new Uint8Array(), to = 0 } = under.shift() ?? {};
     const opened = pair.ends[to]?.open(datagram);
     if (opened?.kind === "message") pair.heard.push(`${opened.from}: ${new TextDecoder().decode(opened.message)}`);
-    const answer =
+    const response =
       opened?.kind === "unknown" ? pair.ends[to]?.ask(2 - to) : opened?.kind === "refused" ? undefined : opened?.reply;
-    if (answer !== undefined) under.push({ to: 1 - to, datagram: answer });
+    if (response !== undefined) under.push({ to: 1 - to, datagram: response });
   }
   expect(pair.heard.sort()).toEqual(["1: both", "2: both"]);
 });
@@ -87,8 +87,8 @@ test("an answer that takes longer than the next question counts", () => {
   const question = one?.seal(2, bytesOf("slow")) ?? new Uint8Array();
   pair.now += HASTE_MS;
   expect(one?.ask(2)).toEqual(question);
-  const answer = two?.open(question);
-  pair.deliver(0, answer?.kind === "handshake" ? answer.reply : undefined);
+  const response = two?.open(question);
+  pair.deliver(0, response?.kind === "handshake" ? response.reply : undefined);
   expect(pair.heard).toEqual(["1: slow"]);
 });
 

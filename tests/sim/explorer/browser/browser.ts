@@ -1,4 +1,4 @@
-/** The built page, served from a subfolder of a web server on loopback, in a browser that reaches nothing else. */
+/** The built page, served from a subdirectory of a web server on loopback, in a browser that reaches nothing else. */
 
 import { readFileSync } from "node:fs";
 import { createServer, type Server } from "node:http";
@@ -18,7 +18,7 @@ const TYPES: Readonly<Record<string, string>> = {
   ".svg": "image/svg+xml",
 };
 /** Where the page lies on its server. */
-const FOLDER = "/some/folder/";
+const DIRECTORY = "/some/folder/";
 
 /** Twenty pictures a second show a test as much as sixty, and take less of the time that other tests need. */
 const FEWER_FRAMES = "requestAnimationFrame = (draw) => setTimeout(() => draw(performance.now()), 50)";
@@ -27,7 +27,7 @@ const FEWER_FRAMES = "requestAnimationFrame = (draw) => setTimeout(() => draw(pe
 export async function servePage(): Promise<{ readonly server: Server; readonly url: string }> {
   const server = createServer((request, response) => {
     const { pathname } = new URL(request.url ?? "/", "http://localhost");
-    const name = pathname === FOLDER ? "index.html" : normalize(pathname.slice(FOLDER.length));
+    const name = pathname === DIRECTORY ? "index.html" : normalize(pathname.slice(DIRECTORY.length));
     try {
       const content = readFileSync(join(BUILT, name));
       response.writeHead(200, { "content-type": TYPES[extname(name)] ?? "application/octet-stream" }).end(content);
@@ -36,7 +36,7 @@ export async function servePage(): Promise<{ readonly server: Server; readonly u
     }
   });
   await new Promise<void>((listening) => server.listen(0, "127.0.0.1", listening));
-  return { server, url: `http://127.0.0.1:${(server.address() as AddressInfo).port}${FOLDER}` };
+  return { server, url: `http://127.0.0.1:${(server.address() as AddressInfo).port}${DIRECTORY}` };
 }
 
 /** The browser of a file of tests. In the end the pages must not have complained of anything. */

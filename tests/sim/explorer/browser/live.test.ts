@@ -3,7 +3,7 @@
 import { join } from "node:path";
 import type { Page } from "playwright-core";
 import { expect, test } from "vitest";
-import { CliProcess, eventually, QUICK, temporaryFolder } from "../../../support/processes/harness.js";
+import { CliProcess, eventually, QUICK, temporaryDirectory } from "../../../support/processes/harness.js";
 import { freePort } from "../../../support/processes/ports.js";
 import { elect, useExplorer } from "./browser.js";
 import { forgetRefusals, signInForm } from "./sign-in-form.js";
@@ -13,7 +13,7 @@ const HOSTILE = "<img src=x onerror=alert(1)>";
 
 test("a cluster shows its members, its logs and its keys, which can be changed", async () => {
   const ports = ["--http-port", `${await freePort(3)}`, "--raft-port", `${await freePort(3)}`];
-  const command = new CliProcess(["cluster", ...QUICK, "--data", join(temporaryFolder(), "data"), ...ports]);
+  const command = new CliProcess(["cluster", ...QUICK, "--data", join(temporaryDirectory(), "data"), ...ports]);
   const url = await eventually("the address", () => /see: {2}(\S+)/.exec(command.stdout)?.[1]);
   const page = await explorer().visit(url);
   await page.getByText("All 3 members answer.").waitFor();
@@ -53,7 +53,7 @@ test("a cluster shows its members, its logs and its keys, which can be changed",
   await expect.poll(async () => (await fetch(`${url}v1/kv/windows`)).text()).toBe("a\r\nc\r\n");
   expect(await (await fetch(`${url}v1/leases/${id}`)).json()).toMatchObject({ keys: ["windows"] });
 
-  // A folder with more keys than a page of the list hides none of those after it.
+  // A directory with more keys than a page of the list hides none of those after it.
   const then = Array.from({ length: 120 }, (_, i) => ({ put: { key: `many/${i}`, value: "" } }));
   await post("v1/txn", { then: [...then, { put: { key: "zebra", value: "" } }] });
   await page.getByRole("button", { name: /^zebra/ }).waitFor();
@@ -132,7 +132,7 @@ async function addRoot(url: string, password: string): Promise<void> {
 
 test("where the cluster has users, the page asks who is there", async () => {
   const ports = ["--http-port", `${await freePort(1)}`, "--raft-port", `${await freePort(1)}`];
-  const command = new CliProcess(["cluster", "--nodes", "1", "--data", join(temporaryFolder(), "data"), ...ports]);
+  const command = new CliProcess(["cluster", "--nodes", "1", "--data", join(temporaryDirectory(), "data"), ...ports]);
   const url = await eventually("the address", () => /see: {2}(\S+)/.exec(command.stdout)?.[1]);
   await addRoot(url, "grüße");
   const page = await explorer().visit(url);
@@ -155,7 +155,7 @@ test("where the cluster has users, the page asks who is there", async () => {
 
 test("--no-explorer leaves the page out", async () => {
   const ports = ["--http-port", `${await freePort(1)}`, "--raft-port", `${await freePort(1)}`];
-  const data = join(temporaryFolder(), "data");
+  const data = join(temporaryDirectory(), "data");
   const command = new CliProcess(["cluster", "--nodes", "1", "--data", data, ...ports, "--no-explorer"]);
   const url = await eventually("the address", () => /node 1 {2}(\S+)/.exec(command.stdout)?.[1]);
   expect((await fetch(url)).status).toBe(404);

@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Page } from "playwright-core";
 import { expect, test } from "vitest";
-import { CliProcess, eventually, jsonOf, runCli, temporaryFolder } from "../../../support/processes/harness.js";
+import { CliProcess, eventually, jsonOf, runCli, temporaryDirectory } from "../../../support/processes/harness.js";
 import { brokenTrace } from "../../trace/broken-trace.js";
 import { elect, pause, useExplorer } from "./browser.js";
 
@@ -12,7 +12,7 @@ const explorer = useExplorer();
 const RUN = ["sim", "--seed", "7", "--nodes", "3", "--steps", "1500"];
 
 test("a trace that is opened ends with the digest that the command printed", async () => {
-  const file = join(temporaryFolder(), "run.trace");
+  const file = join(temporaryDirectory(), "run.trace");
   const args = [...RUN, "--record", file, "--json"];
   const { digest } = jsonOf<{ digest: string }>(args, await runCli(args));
   const page = await explorer().open();
@@ -23,7 +23,7 @@ test("a trace that is opened ends with the digest that the command printed", asy
 });
 
 test("a trace may be dropped; a file that is none changes nothing", async () => {
-  const file = join(temporaryFolder(), "run.trace");
+  const file = join(temporaryDirectory(), "run.trace");
   const args = [...RUN, "--record", file, "--json"];
   const { digest } = jsonOf<{ digest: string }>(args, await runCli(args));
   const page = await explorer().open("#nodes=3");
@@ -74,7 +74,7 @@ test("--explore shows the run in a page of its own, until it is stopped", async 
 });
 
 test("a run that breaks a rule opens at the fault, and the command's last line says how", async () => {
-  const file = join(temporaryFolder(), "broken.trace");
+  const file = join(temporaryDirectory(), "broken.trace");
   writeFileSync(file, brokenTrace());
   const args = ["sim", "--trace", file];
   const { code, stderr } = await runCli(args);

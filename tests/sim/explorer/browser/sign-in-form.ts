@@ -18,7 +18,7 @@ export function signInForm(page: Page): SignInForm {
   return { form, signIn };
 }
 
-/** The browser reports each refusal: where a test wants some, they are no problems. */
+/** The browser reports each rejection: where a test wants some, they are no problems. */
 export function forgetRefusals({ problems }: { readonly problems: string[] }): void {
   problems.splice(0, problems.length, ...problems.filter((problem) => !/40[13]/.test(problem)));
 }

@@ -11,7 +11,7 @@ const explorer = useExplorer();
 
 test("a browser with a certificate needs no password", async () => {
   const authority = new TestAuthority();
-  const cluster = await ServeCluster.start(1, ["--certs", authority.folder]);
+  const cluster = await ServeCluster.start(1, ["--certs", authority.directory]);
   const origin = `https://${HOST}:${cluster.port(1)}`;
   const { cert, key } = authority.files("client");
   const clientCertificates = [{ origin, certPath: cert, keyPath: key }];
@@ -23,7 +23,7 @@ test("a browser with a certificate needs no password", async () => {
 test("over TLS the page asks for name and password, and shows the cluster to who knows them", async () => {
   const authority = new TestAuthority();
   // Browsers have no certificate: who they are, the password says.
-  const cluster = await ServeCluster.start(3, ["--certs", authority.folder, "--anonymous-clients"]);
+  const cluster = await ServeCluster.start(3, ["--certs", authority.directory, "--anonymous-clients"]);
   const port = cluster.port(2);
   const root = JSON.stringify({ name: "root", password: "grüße", user: "root", role: "root" });
   for (const what of ["user/add", "role/add", "user/grant", "enable"]) {
@@ -53,15 +53,15 @@ test("over TLS the page asks for name and password, and shows the cluster to who
   }
   for (const key of ["app/a", "inbox", "other"]) await ask("PUT", `/v1/kv/${key}`, `value of ${key}`);
   // The keys may be refused first. Only one form asks who is there: a second one would take its place, and what is typed.
-  let answer: () => void = () => undefined;
+  let respond: () => void = () => undefined;
   const held = new Promise<void>((resolve) => {
-    answer = resolve;
+    respond = resolve;
   });
   await page.route("**/v1/cluster", (route) => held.then(() => route.continue()));
   await page.getByRole("button", { name: "Sign out root" }).click();
   await page.getByText("The keys cannot be read: this cluster has users").waitFor();
   expect(await form.count()).toBe(0);
-  answer();
+  respond();
   await signIn("ann", "ann");
   await page.getByText('"ann" may not read all keys. Enter above how yours begin.').waitFor();
   expect(await form.count()).toBe(0);

@@ -21,19 +21,19 @@ const MAX_ID = 2 ** 32;
 export function clusterMethods(context: Context, administration: Administration): Method[] {
   const cluster = new Cluster(context, administration);
   return implement(ClusterService, {
-    MemberList: async (_, call) => cluster.answer(call),
+    MemberList: async (_, call) => cluster.respond(call),
     MemberAdd: async ({ isLearner, peerURLs }, call) => {
       const id = FIRST_ID + Math.floor(context.store.runtime.random() * (MAX_ID - FIRST_ID));
       const wanted = { id, ...addressesOf(peerURLs), role: isLearner ? "learner" : "voter" } as const;
       const member: NewMember = { ...wanted, witness: false, priority: 0 };
       await cluster.change(call, "POST", MEMBERS_PATH, member, (members) => withMember(members, member));
-      const answer = await cluster.answer(call);
-      return { ...answer, member: answer.members.find(({ ID }) => ID === BigInt(id)) };
+      const response = await cluster.respond(call);
+      return { ...response, member: response.members.find(({ ID }) => ID === BigInt(id)) };
     },
     MemberRemove: async ({ ID }, call) => {
       const id = memberOf(ID);
       await cluster.change(call, "DELETE", `${MEMBERS_PATH}/${id}`, undefined, (members) => withoutMember(members, id));
-      return cluster.answer(call);
+      return cluster.respond(call);
     },
     MemberUpdate: ({ ID, peerURLs }, call) => cluster.patch(call, memberOf(ID), addressesOf(peerURLs)),
     MemberPromote: ({ ID }, call) => cluster.patch(call, memberOf(ID), { role: "voter" }),
@@ -48,7 +48,7 @@ class Cluster {
 
   async patch(call: Call, id: number, change: MemberChange) {
     await this.change(call, "PATCH", `${MEMBERS_PATH}/${id}`, change, (members) => withChange(members, id, change));
-    return this.answer(call);
+    return this.respond(call);
   }
 
   async change(call: Call, method: string, target: string, body: unknown, edit: Edit): Promise<void> {
@@ -56,7 +56,7 @@ class Cluster {
   }
 
   /** With all members, as every response has them. */
-  async answer(call: Call) {
+  async respond(call: Call) {
     const { members } = await resultOf(this.administration.members(this.context.asked(call, "GET", MEMBERS_PATH)));
     const { header } = this.context.store.status();
     return {

@@ -38,9 +38,9 @@ export function maintenanceMethods(context: Context, { administration, backups }
     },
     Status: async () => {
       const { appliedIndex, committedIndex, isLearner, leader, quotaBytes, sizeBytes, sizeInUseBytes } = store.status();
-      const answer = header();
+      const response = header();
       return {
-        header: answer,
+        header: response,
         version: ETCD_VERSION,
         storageVersion: ETCD_CLUSTER_VERSION,
         // Clients divide by it.
@@ -50,11 +50,11 @@ export function maintenanceMethods(context: Context, { administration, backups }
         leader: BigInt(leader),
         raftIndex: committedIndex,
         raftAppliedIndex: appliedIndex,
-        raftTerm: answer.raftTerm,
+        raftTerm: response.raftTerm,
         isLearner,
         errors: [
           ...(leader === 0 ? ["etcdserver: no leader"] : []),
-          ...(store.checkSpace() === undefined ? [] : [`memberID:${answer.memberId} alarm:NOSPACE `]),
+          ...(store.checkSpace() === undefined ? [] : [`memberID:${response.memberId} alarm:NOSPACE `]),
           ...store.corruptMembers().map((id) => `memberID:${id} alarm:CORRUPT `),
         ],
         downgradeInfo: {},

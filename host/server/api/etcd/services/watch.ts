@@ -100,9 +100,9 @@ function response(message: WatchMessage, watchId: bigint | undefined, context: C
       return { header, watchId, fragment: message.fragment, events: message.events.map(eventOf) };
     case "canceled": {
       const { compactRevision, error, problem, reason } = message;
-      const refusal = error === undefined ? undefined : forbidden(error);
-      if (problem === undefined) return { header, watchId, canceled: true, compactRevision, cancelReason: refusal };
-      const cancelReason = refusal ?? (problem === "not capable" ? reason : PROBLEMS[problem]);
+      const rejection = error === undefined ? undefined : forbidden(error);
+      if (problem === undefined) return { header, watchId, canceled: true, compactRevision, cancelReason: rejection };
+      const cancelReason = rejection ?? (problem === "not capable" ? reason : PROBLEMS[problem]);
       return { header, watchId: NO_WATCH, created: true, canceled: true, cancelReason };
     }
   }

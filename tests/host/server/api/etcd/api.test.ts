@@ -215,7 +215,7 @@ test("leases are granted, kept alive, listed with their keys, and revoked", asyn
   for (const id of [ID, 78n, ID]) renewals.send({ ID: id });
   renewals.end();
   const renewed = [];
-  for await (const answer of renewals) renewed.push([answer.ID, answer.TTL]);
+  for await (const response of renewals) renewed.push([response.ID, response.TTL]);
   expect(renewed).toEqual([[77n, 60n], [78n, 0n], [77n, 60n]]); // biome-ignore format: a table
   const none = client.open(LeaseService, "LeaseKeepAlive");
   none.end();

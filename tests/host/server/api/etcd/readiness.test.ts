@@ -44,8 +44,8 @@ describe("a node that has just started", () => {
     put.send({ key });
     put.end();
     const watch = client.open(WatchService, "Watch", headers);
-    const answers = [put, watch].map((call) => call[Symbol.asyncIterator]().next());
-    await Promise.all(answers.map((answer) => expect(answer).rejects.toMatchObject(ASK_ANOTHER)));
+    const responses = [put, watch].map((call) => call[Symbol.asyncIterator]().next());
+    await Promise.all(responses.map((response) => expect(response).rejects.toMatchObject(ASK_ANOTHER)));
   });
 });
 

@@ -166,9 +166,9 @@ test("a snapshot ends with the digest of all before it, and is a backup that can
   const digest = createHash("sha256").update(file.subarray(0, -32)).digest();
   expect(file.subarray(-32).equals(digest)).toBe(true);
 
-  const folder = mkdtempSync(join(tmpdir(), "metalraft-snapshot-"));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
-  const name = join(folder, "saved");
+  const directory = mkdtempSync(join(tmpdir(), "metalraft-snapshot-"));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const name = join(directory, "saved");
   writeFileSync(name, file);
   const saved = SnapshotFile.open(new NodeFileSystem(), name);
   const image = splitImage(Buffer.concat([...saved.pieces()].map((piece) => Buffer.from(piece))));
@@ -313,7 +313,7 @@ test("keys and leases are copied from another server", async () => {
     leases: 1,
   });
   const [there, here] = await Promise.all([to, client].map((one) => one.call(KVService, "Range", all)));
-  const plain = (answer: typeof there) => answer?.kvs.map((kv) => [text(kv.key), text(kv.value), kv.lease]);
+  const plain = (response: typeof there) => response?.kvs.map((kv) => [text(kv.key), text(kv.value), kv.lease]);
   expect(plain(there)).toEqual(plain(here));
   to.close();
   await other.stop();

@@ -13,7 +13,7 @@ import { bytes } from "./served.js";
 test("any node takes a write over TLS, and names the others with https", async () => {
   const authority = new TestAuthority();
   const members = await places(2);
-  const nodes = new Nodes(members, { certs: authority.folder });
+  const nodes = new Nodes(members, { certs: authority.directory });
   for (const { id } of members) await nodes.start(id);
   const leader = await nodes.leader();
   const follower = members.find(({ id }) => id !== leader);

@@ -11,13 +11,13 @@ import { pageRoutes } from "../../../../../host/server/api/v1/page-routes.js";
 import { clusterSchema } from "../../../../../host/server/cluster/cluster-body.js";
 import { HOST, startService } from "./http-fixture.js";
 
-/** The files of a page, in a temporary folder. */
+/** The files of a page, in a temporary directory. */
 function filesWith(contents: Readonly<Record<string, string>>): PageFiles {
-  const folder = mkdtempSync(join(tmpdir(), "metalraft-page-"));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
-  mkdirSync(join(folder, "assets"));
-  for (const [name, text] of Object.entries(contents)) writeFileSync(join(folder, name), text);
-  return new PageFiles([new URL("missing/", pathToFileURL(`${folder}/`)), pathToFileURL(`${folder}/`)]);
+  const directory = mkdtempSync(join(tmpdir(), "metalraft-page-"));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  mkdirSync(join(directory, "assets"));
+  for (const [name, text] of Object.entries(contents)) writeFileSync(join(directory, name), text);
+  return new PageFiles([new URL("missing/", pathToFileURL(`${directory}/`)), pathToFileURL(`${directory}/`)]);
 }
 
 test("the page is at /, says that a node serves it, and may only talk to that node", async () => {

@@ -64,7 +64,7 @@ describe("members", () => {
     });
     expect((await add({ id: 5, raft: "h5:1", role: "learner", witness: true, priority: 9 })).status).toBe(200);
     expect(node.changes.at(-1)?.at(-1)).toEqual({ id: 5, roles: LEARNER | WITNESS, priority: 9, address: "h5:1" });
-    // Asked for again, because an answer was lost, it is there already.
+    // Asked for again, because a response was lost, it is there already.
     expect((await add(FOURTH)).status).toBe(200);
     expect(node.changes).toHaveLength(2);
     expect(await refused(await add({ ...FOURTH, raft: "other:1" }))).toEqual([409, "bad change", true]);

@@ -14,15 +14,15 @@ function keyed(method: string, key: string, body?: string): RequestInit {
   return { method, headers: { "idempotency-key": key }, ...(body === undefined ? {} : { body }) };
 }
 
-/** What a refusal says. */
-async function refusal(reply: Response) {
+/** What an error says. */
+async function errorOf(reply: Response) {
   const { error, definite } = (await reply.json()) as { error: string; definite: boolean };
   expect(reply.headers.get("metalraft-definite")).toBe(String(definite));
   return { status: reply.status, error, definite };
 }
 
-/** An answer, and whether it had been given before. */
-async function answer(reply: Response) {
+/** A response, and whether it had been given before. */
+async function respond(reply: Response) {
   return { status: reply.status, replayed: reply.headers.get("metalraft-replayed"), body: await reply.json() };
 }
 
@@ -49,13 +49,13 @@ describe("a write that is sent again under its key", () => {
     await fetch(`${url}/v1/kv/a`, { method: "PUT", body: "2" });
     const again = await fetch(`${url}/v1/kv/a`, keyed("PUT", "put-1", "1"));
     expect(again.headers.get("metalraft-index")).toBe("1");
-    expect(await answer(again)).toEqual({ status: 200, replayed: "true", body: { index: 1 } });
+    expect(await respond(again)).toEqual({ status: 200, replayed: "true", body: { index: 1 } });
     expect(await (await fetch(`${url}/v1/kv/a`)).text()).toBe("2");
 
-    const first = await answer(await fetch(`${url}/v1/kv/a`, keyed("DELETE", "delete-1")));
+    const first = await respond(await fetch(`${url}/v1/kv/a`, keyed("DELETE", "delete-1")));
     expect(first).toEqual({ status: 200, replayed: null, body: { index: 4, existed: true } });
     await fetch(`${url}/v1/kv/a`, { method: "PUT", body: "3" });
-    const second = await answer(await fetch(`${url}/v1/kv/a`, keyed("DELETE", "delete-1")));
+    const second = await respond(await fetch(`${url}/v1/kv/a`, keyed("DELETE", "delete-1")));
     expect(second).toEqual({ ...first, replayed: "true" });
     expect(new TextDecoder().decode(node.machine.get("a")?.value)).toBe("3");
   });
@@ -65,8 +65,8 @@ describe("a write that is sent again under its key", () => {
     const request = transaction([{ key: "n", absent: true }], [{ put: { key: "n", value: "1" } }]);
     const send = () => fetch(`${url}/v1/txn`, { ...request, headers: { "idempotency-key": "t" } });
     const body = { index: 1, succeeded: true };
-    expect(await answer(await send())).toEqual({ status: 200, replayed: null, body });
-    expect(await answer(await send())).toEqual({ status: 200, replayed: "true", body });
+    expect(await respond(await send())).toEqual({ status: 200, replayed: null, body });
+    expect(await respond(await send())).toEqual({ status: 200, replayed: "true", body });
   });
 
   test("must be the same write", async () => {
@@ -78,7 +78,7 @@ describe("a write that is sent again under its key", () => {
       ["a", keyed("DELETE", "k")],
     ] as const) {
       const reply = await fetch(`${url}/v1/kv/${path}`, request);
-      expect(await refusal(reply)).toEqual({ status: 422, error: "key reused", definite: true });
+      expect(await errorOf(reply)).toEqual({ status: 422, error: "key reused", definite: true });
     }
     expect(node.machine.size).toBe(1);
   });
@@ -86,7 +86,7 @@ describe("a write that is sent again under its key", () => {
   test("may be sent at the same time", async () => {
     const { node, url } = await startService();
     const replies = await Promise.all(
-      Array.from({ length: 8 }, () => fetch(`${url}/v1/kv/a`, keyed("PUT", "k", "1")).then(answer)),
+      Array.from({ length: 8 }, () => fetch(`${url}/v1/kv/a`, keyed("PUT", "k", "1")).then(respond)),
     );
     const indexes = new Set(replies.map(({ body }) => body.index));
     expect(indexes.size).toBe(1);
@@ -99,7 +99,7 @@ describe("the header", () => {
   test.each(["", "two words", "k".repeat(256), "caf\u00e9"])("is refused when it is no key: %o", async (key) => {
     const { node, url } = await startService();
     for (const request of [keyed("PUT", key, "1"), keyed("DELETE", key)]) {
-      expect(await refusal(await fetch(`${url}/v1/kv/a`, request))).toMatchObject({ status: 400, definite: true });
+      expect(await errorOf(await fetch(`${url}/v1/kv/a`, request))).toMatchObject({ status: 400, definite: true });
     }
     expect(node.proposed).toBe(0);
   });
@@ -130,8 +130,8 @@ test("more keys than can be kept are refused for a while; those that are kept ar
   expect((await fetch(`${url}/v1/kv/a`, keyed("PUT", "one", "1"))).status).toBe(200);
   const reply = await fetch(`${url}/v1/kv/a`, keyed("PUT", "two", "2"));
   expect(Number(reply.headers.get("retry-after"))).toBeGreaterThan(0);
-  expect(await refusal(reply)).toEqual({ status: 429, error: "busy", definite: true });
-  expect(await answer(await fetch(`${url}/v1/kv/a`, keyed("PUT", "one", "1")))).toMatchObject({ replayed: "true" });
+  expect(await errorOf(reply)).toEqual({ status: 429, error: "busy", definite: true });
+  expect(await respond(await fetch(`${url}/v1/kv/a`, keyed("PUT", "one", "1")))).toMatchObject({ replayed: "true" });
   // Without a key it is as ever.
   expect((await fetch(`${url}/v1/kv/a`, { method: "PUT", body: "3" })).status).toBe(200);
 });
@@ -147,7 +147,7 @@ describe("the service itself sends again", () => {
       if (lost++ < 2) throw new OutcomeUnknownError("nobody knows");
       return result;
     };
-    const reply = await answer(await fetch(`${url}/v1/kv/a`, keyed("PUT", "k", "1")));
+    const reply = await respond(await fetch(`${url}/v1/kv/a`, keyed("PUT", "k", "1")));
     expect(reply).toEqual({ status: 200, replayed: "true", body: { index: 1 } });
     expect(node.machine.get("a")?.modIndex).toBe(1);
   });
@@ -157,7 +157,7 @@ describe("the service itself sends again", () => {
     node.troubles.push(new OutcomeUnknownError("nobody knows"), ...Array.from({ length: 500 }, () => new LostError()));
     const reply = await fetch(`${url}/v1/kv/a`, keyed("PUT", "k", "1"));
     expect(await reply.clone().json()).toMatchObject({ message: expect.stringContaining("the same Idempotency-Key") });
-    expect(await refusal(reply)).toEqual({ status: 504, error: "outcome unknown", definite: false });
+    expect(await errorOf(reply)).toEqual({ status: 504, error: "outcome unknown", definite: false });
     expect(node.proposed).toBeGreaterThan(1);
   });
 
@@ -165,7 +165,7 @@ describe("the service itself sends again", () => {
     const { node, url } = await startService();
     node.troubles.push(new OutcomeUnknownError("nobody knows"), new StoppedError());
     const reply = await fetch(`${url}/v1/kv/a`, keyed("PUT", "k", "1"));
-    expect(await refusal(reply)).toEqual({ status: 504, error: "outcome unknown", definite: false });
+    expect(await errorOf(reply)).toEqual({ status: 504, error: "outcome unknown", definite: false });
     expect(node.proposed).toBe(2);
   });
 
@@ -179,7 +179,7 @@ describe("the service itself sends again", () => {
       return Promise.reject(new OutcomeUnknownError("nobody knows"));
     };
     const reply = await fetch(`${url}/v1/kv/a`, keyed("PUT", "k", "1"));
-    expect(await refusal(reply)).toEqual({ status: 504, error: "outcome unknown", definite: false });
+    expect(await errorOf(reply)).toEqual({ status: 504, error: "outcome unknown", definite: false });
   });
 
   test("what a leader took and did not answer, key and all", async () => {
@@ -193,7 +193,7 @@ describe("the service itself sends again", () => {
     });
     const { node, url } = await startService({ members: leader.members });
     node.leader = 2;
-    const reply = await answer(await fetch(`${url}/v1/kv/a`, keyed("PUT", "k", "1")));
+    const reply = await respond(await fetch(`${url}/v1/kv/a`, keyed("PUT", "k", "1")));
     expect(reply).toEqual({ status: 200, replayed: "true", body: {} });
     expect(leader.requests.map(({ headers }) => headers["idempotency-key"])).toEqual(["k", "k", "k", "k"]);
   });

@@ -8,8 +8,8 @@ import { HASTY, HOST, newService, startService, transaction } from "./http-fixtu
 
 const put = (body = "1") => ({ method: "PUT", body });
 
-/** What a refusal says. */
-async function refusal(reply: Response) {
+/** What an error says. */
+async function errorOf(reply: Response) {
   const { error, definite } = (await reply.json()) as { error: string; definite: boolean };
   expect(reply.headers.get("metalraft-definite")).toBe(String(definite));
   return { status: reply.status, error, definite };
@@ -47,7 +47,7 @@ describe("on the leader", () => {
     node.troubles.push(...Array.from({ length: 10_000 }, () => new BusyError()));
     const reply = await fetch(`${url}/v1/kv/a`, put());
     expect(reply.headers.get("retry-after")).toBe("1");
-    expect(await refusal(reply)).toEqual({ status: 503, error: "busy", definite: true });
+    expect(await errorOf(reply)).toEqual({ status: 503, error: "busy", definite: true });
     // The pauses grow: this is no busy loop.
     expect(node.proposed).toBeLessThan(60);
   });
@@ -56,7 +56,7 @@ describe("on the leader", () => {
     const { node, url } = await startService({ requestTimeout: 1000 });
     const late = performance.now() + 900;
     node.propose = () => (performance.now() < late ? Promise.reject(new BusyError()) : new Promise(() => undefined));
-    expect(await refusal(await fetch(`${url}/v1/kv/a`, put()))).toMatchObject({ status: 503, definite: true });
+    expect(await errorOf(await fetch(`${url}/v1/kv/a`, put()))).toMatchObject({ status: 503, definite: true });
   });
 
   test.each([new OutcomeUnknownError("nobody knows"), "hang" as const])(
@@ -65,7 +65,7 @@ describe("on the leader", () => {
       const { node, url } = await startService(HASTY);
       node.troubles.push(trouble);
       const reply = await fetch(`${url}/v1/kv/a`, put());
-      expect(await refusal(reply)).toEqual({ status: 504, error: "outcome unknown", definite: false });
+      expect(await errorOf(reply)).toEqual({ status: 504, error: "outcome unknown", definite: false });
       expect(node.proposed).toBe(1);
     },
   );
@@ -80,13 +80,13 @@ describe("on the leader", () => {
   test("a read that gets no outcome at all is refused", async () => {
     const { node, url } = await startService(HASTY);
     node.troubles.push("hang");
-    expect(await refusal(await fetch(`${url}/v1/kv/a`))).toMatchObject({ status: 503, definite: true });
+    expect(await errorOf(await fetch(`${url}/v1/kv/a`))).toMatchObject({ status: 503, definite: true });
   });
 
   test("a node that stops says so at once", async () => {
     const { node, url } = await startService();
     node.troubles.push(new StoppedError());
-    expect(await refusal(await fetch(`${url}/v1/kv/a`, put()))).toEqual({
+    expect(await errorOf(await fetch(`${url}/v1/kv/a`, put()))).toEqual({
       ...{ status: 503, error: "shutting down", definite: true },
     });
   });
@@ -96,7 +96,7 @@ describe("without a leader", () => {
   test("a write is refused in time", async () => {
     const { node, url } = await startService(HASTY);
     node.leader = 0;
-    expect(await refusal(await fetch(`${url}/v1/kv/a`, put()))).toEqual({
+    expect(await errorOf(await fetch(`${url}/v1/kv/a`, put()))).toEqual({
       status: 503,
       error: "no leader",
       definite: true,
@@ -160,9 +160,9 @@ describe("on a follower", () => {
     const members = [{ id: 2, raft: `${HOST}:1`, http: `${HOST}:${follower.port}` }];
     const { node, url } = await startService({ members, ...HASTY });
     node.leader = 2;
-    expect(await refusal(await fetch(`${url}/v1/kv/a`, put()))).toMatchObject({ status: 503, definite: true });
+    expect(await errorOf(await fetch(`${url}/v1/kv/a`, put()))).toMatchObject({ status: 503, definite: true });
     const direct = await fetch(`${follower.url}/v1/kv/a`, { ...put(), headers: { "metalraft-forwarded": "1" } });
-    expect(await refusal(direct)).toEqual({ status: 503, error: "not leader", definite: true });
+    expect(await errorOf(direct)).toEqual({ status: 503, error: "not leader", definite: true });
     expect(third.requests).toEqual([]);
     // A client's own request is passed on.
     expect((await fetch(`${follower.url}/v1/kv/a`, put())).status).toBe(200);
@@ -175,7 +175,7 @@ describe("on a follower", () => {
     await new Promise((resolve) => peer.server.close(resolve));
     const hasty = await startService({ members: peer.members, ...HASTY });
     hasty.node.leader = 2;
-    expect(await refusal(await fetch(`${hasty.url}/v1/kv/a`, put()))).toEqual({
+    expect(await errorOf(await fetch(`${hasty.url}/v1/kv/a`, put()))).toEqual({
       ...{ status: 503, error: "unreachable leader", definite: true },
     });
     const { node, url } = await startService({ members: peer.members });
@@ -189,7 +189,7 @@ describe("on a follower", () => {
     const peer = await startPeer((request) => request.socket.destroy());
     const { node, url } = await startService({ members: peer.members });
     node.leader = 2;
-    expect(await refusal(await fetch(`${url}/v1/kv/a`, put()))).toEqual({
+    expect(await errorOf(await fetch(`${url}/v1/kv/a`, put()))).toEqual({
       ...{ status: 504, error: "outcome unknown", definite: false },
     });
     expect(peer.requests).toHaveLength(1);
@@ -210,7 +210,7 @@ describe("on a follower", () => {
     const peer = await startPeer(() => undefined);
     const { node, url } = await startService({ members: peer.members, ...HASTY });
     node.leader = 2;
-    expect(await refusal(await fetch(`${url}/v1/kv/a`, put()))).toMatchObject({ status: 504, definite: false });
+    expect(await errorOf(await fetch(`${url}/v1/kv/a`, put()))).toMatchObject({ status: 504, definite: false });
     expect(Number(peer.requests[0]?.headers["metalraft-timeout"])).toBeLessThan(300);
   });
 
@@ -221,7 +221,7 @@ describe("on a follower", () => {
     });
     const { node, url } = await startService({ members: peer.members });
     node.leader = 2;
-    expect(await refusal(await fetch(`${url}/v1/kv/a`, put()))).toMatchObject({ status: 504, definite: false });
+    expect(await errorOf(await fetch(`${url}/v1/kv/a`, put()))).toMatchObject({ status: 504, definite: false });
   });
 
   test("503 is taken for definite only when the leader says so", async () => {

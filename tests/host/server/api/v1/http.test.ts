@@ -107,8 +107,8 @@ describe("how fresh a read is", () => {
     await fetch(`${url}/v1/kv/a`, { method: "PUT", body: "1" });
     node.machine.vacate();
     for (const query of ["", "?consistency=local"]) {
-      const answer = await fetch(`${url}/v1/kv/a${query}`);
-      expect([answer.status, await answer.json()]).toMatchObject([503, { error: "not ready", definite: true }]);
+      const response = await fetch(`${url}/v1/kv/a${query}`);
+      expect([response.status, await response.json()]).toMatchObject([503, { error: "not ready", definite: true }]);
     }
   });
 
@@ -372,12 +372,12 @@ describe("connections", () => {
       `${head("PUT /v1/kv/a", 3)}\r\none${head("POST /v1/txn", 1)}\r\n{${head("GET /v1/kv/%C3%A4", 0)}\r\n`,
       `${head("GET /v1/kv/b", 0)}Connection: close\r\n\r\n`,
     );
-    const answers = text.split("HTTP/1.1 ").slice(1);
-    expect(answers.map((answer) => answer.slice(0, 3))).toEqual(["200", "400", "404", "200"]);
-    expect(answers.map((answer) => /^connection: (.*)$/im.exec(answer)?.[1])).toEqual([
+    const responses = text.split("HTTP/1.1 ").slice(1);
+    expect(responses.map((response) => response.slice(0, 3))).toEqual(["200", "400", "404", "200"]);
+    expect(responses.map((response) => /^connection: (.*)$/im.exec(response)?.[1])).toEqual([
       ...["keep-alive", "keep-alive", "keep-alive", "close"],
     ]);
-    const [first = "", , absent = "", last = ""] = answers;
+    const [first = "", , absent = "", last = ""] = responses;
     expect(first).toContain('\r\n\r\n{"index":2}\n');
     expect(Buffer.from(absent, "latin1").toString()).toContain("ä");
     expect(last).toMatch(/\r\n\r\ntwo$/);

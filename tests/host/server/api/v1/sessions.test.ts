@@ -75,8 +75,8 @@ describe("a kept result", () => {
     for (const [number, write] of writes.entries()) {
       const first = log.add(keyed(`key-${number}`, encodeCommand(write)));
       const again = log.add(keyed(`key-${number}`, encodeCommand(write)));
-      if (first.kind !== "session" || first.answer.kind !== "applied") throw new Error(first.kind);
-      expect(again).toMatchObject({ answer: { ...first.answer, replayed: true } });
+      if (first.kind !== "session" || first.response.kind !== "applied") throw new Error(first.kind);
+      expect(again).toMatchObject({ response: { ...first.response, replayed: true } });
     }
     expect(STORE_RESULTS.encode({ kind: "rejected", index: 1, reason: "" }).length).toBeLessThan(
       SESSION_LIMITS.maxKeyBytes,
@@ -92,7 +92,7 @@ describe("a cluster with a board, whose commands have a limit", () => {
     log.machine = new KvMachine(NO_SESSIONS);
     expect(log.add(limited).kind).toBe("put");
     for (const asked of [keyed("k", put("1")), { kind: "register", time: 1 } as const]) {
-      expect(log.add(asked)).toMatchObject({ answer: { kind: "refused" } });
+      expect(log.add(asked)).toMatchObject({ response: { kind: "refused" } });
     }
     expect(log.add(limited).kind).toBe("put");
     expect(log.machine.get("a")).toBeUndefined();
@@ -117,13 +117,13 @@ describe("a log of both sorts", () => {
     expect(log.add(keyed("k", put("1")))).toEqual({
       kind: "session",
       index: 1,
-      answer: { kind: "applied", result: { kind: "put", index: 1 }, replayed: false },
+      response: { kind: "applied", result: { kind: "put", index: 1 }, replayed: false },
     });
     expect(log.add(put("2"))).toEqual({ kind: "put", index: 2 });
     expect(log.add(keyed("k", put("1")))).toEqual({
       kind: "session",
       index: 3,
-      answer: { kind: "applied", result: { kind: "put", index: 1 }, replayed: true },
+      response: { kind: "applied", result: { kind: "put", index: 1 }, replayed: true },
     });
     expect(log.machine.get("a")).toEqual({ value: bytes("2"), modIndex: 2 });
   });
@@ -131,8 +131,8 @@ describe("a log of both sorts", () => {
   test("with garbage in an envelope has it rejected once and for all", () => {
     const log = new Log();
     const rejected = { kind: "rejected", index: 1, reason: expect.any(String) };
-    expect(log.add(keyed("k", bytes("garbage")))).toMatchObject({ answer: { result: rejected, replayed: false } });
-    expect(log.add(keyed("k", bytes("garbage")))).toMatchObject({ answer: { result: rejected, replayed: true } });
+    expect(log.add(keyed("k", bytes("garbage")))).toMatchObject({ response: { result: rejected, replayed: false } });
+    expect(log.add(keyed("k", bytes("garbage")))).toMatchObject({ response: { result: rejected, replayed: true } });
   });
 
   test("has the sessions in its snapshot and its digest", () => {
@@ -153,6 +153,6 @@ describe("a log of both sorts", () => {
     }
     expect(digests.size).toBe(6);
     log.machine = KvMachine.restore(snapshotOf(log.machine));
-    expect(log.add(keyed("k", put("1"), 10))).toMatchObject({ answer: { replayed: true, result: { index: 3 } } });
+    expect(log.add(keyed("k", put("1"), 10))).toMatchObject({ response: { replayed: true, result: { index: 3 } } });
   });
 });

@@ -27,7 +27,7 @@ const GRACE_MS = 600_000;
 interface Asked {
   readonly key: string;
   readonly call: Call;
-  answer(count: number): void;
+  respond(count: number): void;
 }
 
 const ECHO = "/test.Service/Echo";
@@ -50,7 +50,7 @@ async function serve(maxMessageBytes = 1000, budget = new MemoryBudget()) {
   const run = (request: unknown, call: Call) =>
     new Promise<{ count: number }>((resolve) => {
       const key = Buffer.from((request as RangeRequest).key).toString();
-      asked.push({ key, call, answer: (count) => resolve({ count }) });
+      asked.push({ key, call, respond: (count) => resolve({ count }) });
     });
   const server = new GrpcServer({
     methods: [
@@ -110,7 +110,7 @@ test("a request is carried out once all of it has arrived, in however many piece
   expect(asked).toEqual([]);
   stream.end();
   await expect.poll(() => asked.map(({ key }) => key)).toEqual(["a key"]);
-  asked[0]?.answer(1);
+  asked[0]?.respond(1);
   expect(await statusOf(stream)).toBe(Code.OK);
 });
 
@@ -118,7 +118,7 @@ test("a request may be compressed with gzip", async () => {
   const { asked, open } = await serve();
   const stream = open(GZIP).end(compressed(REQUEST.subarray(5)));
   await expect.poll(() => asked.map(({ key }) => key)).toEqual(["a key"]);
-  asked[0]?.answer(1);
+  asked[0]?.respond(1);
   expect(await statusOf(stream)).toBe(Code.OK);
 });
 

@@ -1,4 +1,4 @@
-/** What a refusal says. */
+/** What an error says. */
 
 import { expect, test } from "vitest";
 import { outcomeUnknown } from "../../../../../host/server/net/http/http-error.js";

@@ -7,9 +7,9 @@ import { Client } from "./connections.js";
 
 const PUT = "PUT /v1/kv/a HTTP/1.1\r\nhost: x\r\n";
 
-/** Status and body of an answer. */
-function read(answer: string) {
-  const [head = "", body = ""] = answer.split("\r\n\r\n");
+/** Status and body of a response. */
+function read(response: string) {
+  const [head = "", body = ""] = response.split("\r\n\r\n");
   expect(head).toMatch(/\r\ncontent-type: application\/json; charset=utf-8\r\nmetalraft-definite: true\r\n/);
   expect(head).toMatch(/\r\nconnection: close\r\n/);
   return { status: Number(head.split(" ")[1]), ...JSON.parse(body) };
@@ -32,9 +32,9 @@ test.each([
 });
 
 test("a request before a broken one gets its own answer", async () => {
-  let answer: () => void = () => undefined;
+  let respond: () => void = () => undefined;
   const answering = new Promise<void>((resolve) => {
-    answer = resolve;
+    respond = resolve;
   });
   const { port } = await startListener({}, () => answering);
   const client = new Client(port);
@@ -42,9 +42,9 @@ test("a request before a broken one gets its own answer", async () => {
   await client.says("what?\r\n\r\n");
   await client.says("what?\r\n\r\n");
   expect(client.heard).toBe("");
-  answer();
-  expect(await client.answer()).toMatch(/^HTTP\/1\.1 200/);
-  expect(read(await client.answer())).toMatchObject({ status: 400 });
+  respond();
+  expect(await client.respond()).toMatch(/^HTTP\/1\.1 200/);
+  expect(read(await client.respond())).toMatchObject({ status: 400 });
   await client.closed;
   expect(client.heard).toBe("");
 });
@@ -57,9 +57,9 @@ test("a body that does not come is given up on", async () => {
 test("a later header that does not come to its end is given up on", async () => {
   const client = new Client((await startListener({ timeouts: { headers: 500 } })).port);
   await client.says(`${PUT}\r\n`);
-  await client.answer();
+  await client.respond();
   await client.says(PUT);
-  expect(read(await client.answer())).toMatchObject({ status: 408 });
+  expect(read(await client.respond())).toMatchObject({ status: 408 });
 });
 
 test.each([`content-length: 4\r\n\r\nabc`, "transfer-encoding: chunked\r\n\r\n3\r\nabc\r\n"])(

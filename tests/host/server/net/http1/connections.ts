@@ -34,16 +34,16 @@ export class Client {
     await delivered();
   }
 
-  /** The next answer. */
-  async answer(): Promise<string> {
+  /** The next response. */
+  async respond(): Promise<string> {
     while (!this.heard.includes(HEAD_END)) await this.#more();
     const head = this.heard.indexOf(HEAD_END) + HEAD_END.length;
     const length = /^content-length: (\d+)\r$/im.exec(this.heard.slice(0, head))?.[1] ?? 0;
     const end = head + Number(length);
     while (this.heard.length < end) await this.#more();
-    const answer = this.heard.slice(0, end);
+    const response = this.heard.slice(0, end);
     this.heard = this.heard.slice(end);
-    return answer;
+    return response;
   }
 
   #more(): Promise<void> {

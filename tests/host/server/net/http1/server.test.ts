@@ -21,7 +21,7 @@ test.each([
 ])("the target %s names the host, too", async (target, url) => {
   const client = new Client((await startListener()).port);
   await client.says(`GET ${target} HTTP/1.1\r\nhost: x\r\n\r\n`);
-  const [, body = ""] = (await client.answer()).split("\r\n\r\n");
+  const [, body = ""] = (await client.respond()).split("\r\n\r\n");
   expect(JSON.parse(body)).toMatchObject({ url, headers: { host: "there:1" } });
 });
 
@@ -34,7 +34,7 @@ test("a client that is slow to read gets all answers whole", async () => {
   client.isReading = false;
   for (let i = 0; i < 3; i++) await client.says(get("a"));
   client.isReading = true;
-  for (let i = 0; i < 3; i++) expect((await client.answer()).endsWith(`\r\n\r\n${value}`)).toBe(true);
+  for (let i = 0; i < 3; i++) expect((await client.respond()).endsWith(`\r\n\r\n${value}`)).toBe(true);
 });
 
 test("pipelined requests get their responses in order", async () => {
@@ -43,7 +43,7 @@ test("pipelined requests get their responses in order", async () => {
   for (const key of ["a", "b", "c"]) await client.says(get(key));
   expect(client.heard).toBe("");
   open();
-  for (const key of ["a", "b", "c"]) expect(await client.answer()).toContain(`"url":"/v1/kv/${key}"`);
+  for (const key of ["a", "b", "c"]) expect(await client.respond()).toContain(`"url":"/v1/kv/${key}"`);
 });
 
 test("all requests of a client learn that it has left, also those that wait behind another one", async () => {
@@ -64,14 +64,14 @@ test("closing ends idle connections, and the others after their response", async
   const { contexts, listener, port } = await startListener({}, (url) => (url.endsWith("b") ? opened : undefined));
   const [idle, busy] = [new Client(port), new Client(port)];
   await idle.says(get("a"));
-  await idle.answer();
+  await idle.respond();
   await busy.says(get("b"));
   await expect.poll(() => contexts.length).toBe(2);
   const closed = listener.close(600_000);
   await idle.closed;
   expect(busy.heard).toBe("");
   open();
-  expect(await busy.answer()).toContain("200 OK");
+  expect(await busy.respond()).toContain("200 OK");
   await Promise.all([busy.closed, closed]);
 });
 
@@ -81,8 +81,8 @@ test("an unused connection is closed, and one that waits for its response is not
   const [waits, idle] = [new Client(port), new Client(port)];
   await waits.says(get("slow"));
   await idle.says(get("a"));
-  expect(await idle.answer()).toContain("200 OK");
+  expect(await idle.respond()).toContain("200 OK");
   await idle.closed;
   open();
-  expect(await waits.answer()).toContain("200 OK");
+  expect(await waits.respond()).toContain("200 OK");
 });

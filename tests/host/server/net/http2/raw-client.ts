@@ -60,7 +60,7 @@ export class RawClient {
   /** Resolves when the server has handled these frames, or has closed the connection. */
   async send(...frames: readonly Buffer[]): Promise<void> {
     this.socket.write(Buffer.concat(frames));
-    // The answer to a ping may overtake what the frames before it cause.
+    // The response to a ping may overtake what the frames before it cause.
     for (let round = 0; round < 2; round++) {
       const before = this.#count(PING);
       this.socket.write(frame(PING, 0, 0, Buffer.alloc(8)));

@@ -134,12 +134,12 @@ test("requests over HTTP/2 get the answers that they get over HTTP/1.1", async (
   const [one, two] = [await serveAll(), await serveAll()];
   const [ask1, ask2] = [over1(one.port), over2(connect2(two.port))];
   for (const asked of REQUESTS) {
-    const { headers, ...answer } = await ask1(asked);
+    const { headers, ...response } = await ask1(asked);
     // Nobody knows how long these will be.
     if (["/v1/watch", "/v1/backup"].includes(asked.path)) expect(headers).not.toHaveProperty("content-length");
     const expected = Object.entries(headers).filter(([name]) => !OF_CONNECTIONS.includes(name));
     expect({ asked, ...(await ask2(asked)) }).toEqual({
-      ...{ asked, ...answer },
+      ...{ asked, ...response },
       headers: { ...Object.fromEntries(expected), date: expect.stringMatching(/GMT$/) },
     });
   }
@@ -200,9 +200,9 @@ test("a body that is too long is refused before it has come, and costs nothing e
   const client = connect2(port);
   const length = 50 << 20;
   const stream = client.request({ ":method": "PUT", ":path": "/v1/kv/a", "content-length": length });
-  const answer = once(stream, "response");
+  const response = once(stream, "response");
   stream.on("error", () => undefined).write(Buffer.alloc(100_000));
-  expect((await answer)[0][":status"]).toBe(413);
+  expect((await response)[0][":status"]).toBe(413);
   stream.close();
   expect((await over2(client)(get("/healthz"))).status).toBe(200);
 });
