@@ -73,18 +73,18 @@ export { DataError } from "./replica/machine/plain-data.js";
 export { type SqliteDatabase, type SqliteStore, sqliteStore } from "./replica/machine/sqlite.js";
 export type { ReplicaOptions } from "./replica/start.js";
 export { startReplica } from "./replica/start-replica.js";
+export { ClientSession } from "./session/client.js";
+export { type Envelope, encodeEnvelope, encodePlain } from "./session/envelope.js";
+export { NO_SESSIONS, SESSION_LIMITS, type SessionLimits } from "./session/limits.js";
+export { LogClock } from "./session/log-clock.js";
+export { type InnerMachine, type ResultCodec, SessionMachine } from "./session/machine.js";
 export {
   type Refused,
   resultOf,
   type SessionAnswer,
   type SessionRefusal,
   SessionRefusedError,
-} from "./session/answers.js";
-export { ClientSession } from "./session/client.js";
-export { type Envelope, encodeEnvelope, encodePlain } from "./session/envelope.js";
-export { NO_SESSIONS, SESSION_LIMITS, type SessionLimits } from "./session/limits.js";
-export { LogClock } from "./session/log-clock.js";
-export { type InnerMachine, type ResultCodec, SessionMachine } from "./session/machine.js";
+} from "./session/responses.js";
 export type { WalStats } from "./storage/fs/checked-file-system.js";
 export type { FileSystem, FolderLock, OpenMode, WalFile } from "./storage/fs/file-system.js";
 export { MemoryStorage } from "./storage/memory.js";

@@ -6,10 +6,10 @@
  */
 
 import { createHash } from "node:crypto";
-import type { SessionAnswer } from "../session/answers.js";
 import { decodeEnvelope, isEnvelope } from "../session/envelope.js";
 import { SESSION_LIMITS } from "../session/limits.js";
 import { SessionMachine, SessionSnapshotError } from "../session/machine.js";
+import type { SessionAnswer } from "../session/responses.js";
 import type { AppliesInSteps, EntryPosition, MakesRoom, SnapshotSink, StateMachine } from "../traits/machine.js";
 import { isLimited } from "./command.js";
 import { isCurrent, unguarded } from "./guard.js";

@@ -41,11 +41,11 @@ import { ProposalBatching } from "./proposals/proposal-batching.js";
 import { CommittedLog } from "./proposals/proposal-outcome.js";
 import { Reads } from "./reads/reads.js";
 import { type FoundSnapshot, findSnapshot, restoreCore } from "./recovery.js";
-import { errorOf } from "./refusal.js";
 import { Healer } from "./repair/healer.js";
 import { EVENT_LOOP, type Runtime } from "./runtime.js";
 import type { PreparedSnapshot } from "./snapshot/loader.js";
 import { Snapshots } from "./snapshot/snapshots.js";
+import { errorOf } from "./status-errors.js";
 import { TermReader } from "./term-reader.js";
 
 /** Flushes in one turn before the event loop continues: a long backlog of applies must not starve the sockets. */

@@ -16,7 +16,7 @@ import { listRoutes } from "./api/v1/list-routes.js";
 import { LocalState } from "./api/v1/local-state.js";
 import { type NodeSources, nodeRoutes, statusBody } from "./api/v1/node-routes.js";
 import { refusePreconditions } from "./api/v1/preconditions.js";
-import { permit } from "./api/v1/store-refusal.js";
+import { permit } from "./api/v1/store-errors.js";
 import { expectKnownHost, type HostCheckOptions } from "./auth/host-check.js";
 import { LOGIN, ROOT_ROLE } from "./auth/required-permissions.js";
 import type { Administration } from "./cluster/administration.js";

@@ -6,10 +6,10 @@
 
 import { createHash } from "node:crypto";
 import { type FieldReader, FieldWriter } from "../base/bytes.js";
-import { refused } from "./answers.js";
 import { idempotencyKeyProblem, readKey } from "./envelope.js";
 import type { SessionLimits } from "./limits.js";
 import { inPieces } from "./pieces.js";
+import { refused } from "./responses.js";
 import { type Place, readResponse, responseNotKept, writeResponse } from "./session-table.js";
 
 /** Bytes stored of the command's sha256: enough that two different commands never look the same. */

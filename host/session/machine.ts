@@ -12,10 +12,10 @@ import { FieldReader, FieldWriter } from "../base/bytes.js";
 import { expectObject, isBytes } from "../base/checks.js";
 import { concatenated } from "../base/concatenated.js";
 import type { EntryPosition, RestoresInPieces, SnapshotSink, StateMachine } from "../traits/machine.js";
-import { refused, type SessionAnswer } from "./answers.js";
 import { decodeEnvelope, type Envelope, EnvelopeError, isEnvelope } from "./envelope.js";
 import { KeyTable } from "./key-table.js";
 import { SESSION_LIMITS, type SessionLimits } from "./limits.js";
+import { refused, type SessionAnswer } from "./responses.js";
 import { type Place, responseNotKept, SessionTable } from "./session-table.js";
 import { damaged, SessionSnapshotReader, WholeSnapshot } from "./snapshot-reader.js";
 

@@ -5,9 +5,9 @@
  */
 
 import { type FieldReader, FieldWriter } from "../base/bytes.js";
-import { type Refused, refused } from "./answers.js";
 import type { SessionLimits } from "./limits.js";
 import { inPieces } from "./pieces.js";
+import { type Refused, refused } from "./responses.js";
 
 interface Session {
   readonly id: number;

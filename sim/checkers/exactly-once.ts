@@ -7,7 +7,7 @@
  * has lost its sessions, for example in a snapshot, is found when it applies what others have applied.
  */
 
-import type { SessionAnswer } from "../../host/session/answers.js";
+import type { SessionAnswer } from "../../host/session/responses.js";
 import type { Report } from "../base/violation.js";
 
 const RULE = "exactly once";

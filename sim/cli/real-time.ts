@@ -3,7 +3,7 @@
 import { type Command, Option } from "#included/commander";
 import { wholeNumber } from "../../host/cli/flags/flags.js";
 import { say, sayJson, tell, UsageError } from "../../host/cli/process/output.js";
-import { makeTemporaryDirectory, removeTemporary } from "../../host/cli/process/temporary-folder.js";
+import { makeTemporaryDirectory, removeTemporary } from "../../host/cli/process/temporary-directory.js";
 import { type FaultMix, formatFaultMix } from "../index.js";
 import {
   MOST_REAL_TIME_NODES,

@@ -7,7 +7,7 @@
 import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import ts from "typescript";
-import { makeTemporaryDirectory, removeTemporary } from "../../host/cli/process/temporary-folder.js";
+import { makeTemporaryDirectory, removeTemporary } from "../../host/cli/process/temporary-directory.js";
 import { type Ending, runProgram } from "./child.js";
 import { applyMutant, type Mutant } from "./mutant.js";
 import { rootOfSources } from "./root.js";

@@ -16,7 +16,7 @@ import { FileWriter } from "../../storage/snapshot/writer.js";
 import { StorageError } from "../../traits/storage.js";
 import { formatAddress, type SocketAddress } from "../../transport/address.js";
 import { say, sayJson, tell, UsageError } from "../process/output.js";
-import { removeAtEnd, removeTemporary } from "../process/temporary-folder.js";
+import { removeAtEnd, removeTemporary } from "../process/temporary-directory.js";
 import { type AdminFlags, addAdminFlags, nodesOf } from "./flags.js";
 
 const EXAMPLES = `

@@ -2,7 +2,7 @@
 
 import { isIP } from "node:net";
 import { Command, InvalidArgumentError } from "#included/commander";
-import { type CertifiedNode, CLIENT, holdersIn, makeCertificates } from "../certs/certs-folder.js";
+import { type CertifiedNode, CLIENT, holdersIn, makeCertificates } from "../certs/certs-directory.js";
 import { nodeId, wholeNumber } from "../flags/flags.js";
 import { say, sayJson } from "../process/output.js";
 

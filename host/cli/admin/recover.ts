@@ -14,7 +14,7 @@ import { drawIdentity, formatCluster } from "../../transport/cluster-identity.js
 import { clusterId, directoryPath, formatMember, type MemberFlag, memberList, nodeId } from "../flags/flags.js";
 import { say, sayJson, tell, UsageError } from "../process/output.js";
 import { shellWord } from "../process/shell-word.js";
-import { copyDirectory } from "./folder-copy.js";
+import { copyDirectory } from "./directory-copy.js";
 
 const EXAMPLES = `
 Only for a cluster whose majority is lost for good, or that reports entries-lost; docs/guide/operations.md says how to choose the

@@ -11,7 +11,7 @@ import { SnapshotFile } from "../../storage/snapshot/file.js";
 import { StorageError } from "../../traits/storage.js";
 import { Credentials } from "../../transport/tls/credentials.js";
 import { expectOwnCertificate } from "../../transport/tls/own-certificate.js";
-import { holderOf } from "../certs/certs-folder.js";
+import { holderOf } from "../certs/certs-directory.js";
 import { clusterId, directoryPath, type MemberFlag, memberList, nodeId } from "../flags/flags.js";
 import { addTlsFlags, credentialFiles, type TlsFlags } from "../flags/tls-flags.js";
 import { say, sayJson, tell, UsageError } from "../process/output.js";

@@ -1,11 +1,11 @@
 /** Four processes on loopback for the benchmark of administration: three members, and one that will be added. */
 
 import { Agent, request } from "node:http";
-import { LOOPBACK, logFile, storageDirectory } from "../cluster/cluster-folder.js";
+import { LOOPBACK, logFile, storageDirectory } from "../cluster/cluster-directory.js";
 import { ClusterNode } from "../cluster/cluster-node.js";
 import { UsageError } from "../process/output.js";
 import { findFreePorts } from "../process/ports.js";
-import { makeTemporaryDirectory, removeTemporary } from "../process/temporary-folder.js";
+import { makeTemporaryDirectory, removeTemporary } from "../process/temporary-directory.js";
 
 export const MEMBERS = [1, 2, 3];
 /** The node that will be added. */

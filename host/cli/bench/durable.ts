@@ -4,9 +4,9 @@
  */
 
 import { Agent, request } from "node:http";
-import { LOOPBACK, settlePlan } from "../cluster/cluster-folder.js";
+import { LOOPBACK, settlePlan } from "../cluster/cluster-directory.js";
 import { ClusterRun } from "../cluster/cluster-run.js";
-import { makeTemporaryDirectory, removeTemporary } from "../process/temporary-folder.js";
+import { makeTemporaryDirectory, removeTemporary } from "../process/temporary-directory.js";
 import { type BenchResult, timed } from "./result.js";
 
 export interface DurableOptions {

@@ -7,10 +7,10 @@ import { type ChildProcess, fork } from "node:child_process";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { GROUP_CAPACITY } from "../../groups/capacity.js";
-import { LOOPBACK } from "../cluster/cluster-folder.js";
+import { LOOPBACK } from "../cluster/cluster-directory.js";
 import { tell, UsageError } from "../process/output.js";
 import { findFreePorts } from "../process/ports.js";
-import { makeTemporaryDirectory, removeTemporary } from "../process/temporary-folder.js";
+import { makeTemporaryDirectory, removeTemporary } from "../process/temporary-directory.js";
 import type { Ask, Load, Payload, Question, Reply, Status } from "./groups-protocol.js";
 import { type BenchResult, timed } from "./result.js";
 

@@ -11,7 +11,7 @@ import { WalStorage } from "../../storage/wal/wal.js";
 import { RealTimers } from "../../timer/real.js";
 import type { StateMachine } from "../../traits/machine.js";
 import { MemoryNetwork, MemoryTransport } from "../../transport/memory.js";
-import { makeTemporaryDirectory, removeTemporary } from "../process/temporary-folder.js";
+import { makeTemporaryDirectory, removeTemporary } from "../process/temporary-directory.js";
 import { type BenchResult, timed } from "./result.js";
 
 const NODES = 3;

@@ -10,7 +10,7 @@ import { createInterface } from "node:readline";
 import type { Readable, Writable } from "node:stream";
 import * as v from "#included/valibot";
 import { firmwareImage, HOW_TO_BUILD } from "../../../sim/engines/engines.js";
-import { LOOPBACK } from "../cluster/cluster-folder.js";
+import { LOOPBACK } from "../cluster/cluster-directory.js";
 import { UsageError } from "../process/output.js";
 
 const EMULATOR = "qemu-system-riscv32";

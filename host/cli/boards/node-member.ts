@@ -5,7 +5,7 @@ import { reasonOf } from "../../base/fs-errors.js";
 import { type BoardMember, startBoardMember } from "../../boards/board-member.js";
 import { loadMachine } from "../../machine/wasm-machine.js";
 import { RaftError } from "../../node/errors.js";
-import { LOOPBACK } from "../cluster/cluster-folder.js";
+import { LOOPBACK } from "../cluster/cluster-directory.js";
 import { ClusterNode } from "../cluster/cluster-node.js";
 import { clusterId } from "../flags/flags.js";
 import { UsageError } from "../process/output.js";

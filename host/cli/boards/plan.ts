@@ -15,7 +15,7 @@ import * as v from "#included/valibot";
 import { reasonOf } from "../../base/fs-errors.js";
 import { replaceFile } from "../../storage/fs/replace-file.js";
 import { KeyFile } from "../../transport/udp/seal/keys.js";
-import { LOOPBACK } from "../cluster/cluster-folder.js";
+import { LOOPBACK } from "../cluster/cluster-directory.js";
 import { readPlanFile } from "../cluster/plan-file.js";
 import { UsageError } from "../process/output.js";
 import { findFreePorts, isFree, isUdpFree } from "../process/ports.js";

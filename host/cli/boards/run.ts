@@ -1,6 +1,6 @@
 /** The boards and the server of `metalraft boards` while they run, and what is typed for them. */
 
-import { LOOPBACK } from "../cluster/cluster-folder.js";
+import { LOOPBACK } from "../cluster/cluster-directory.js";
 import { clusterId } from "../flags/flags.js";
 import { UsageError } from "../process/output.js";
 import { EmulatedBoard } from "./emulated-board.js";

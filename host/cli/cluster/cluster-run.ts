@@ -3,7 +3,7 @@
 import { relative } from "node:path";
 import { tell, UsageError } from "../process/output.js";
 import { shellWord } from "../process/shell-word.js";
-import { type ClusterPlan, LOOPBACK, logFile, storageDirectory } from "./cluster-folder.js";
+import { type ClusterPlan, LOOPBACK, logFile, storageDirectory } from "./cluster-directory.js";
 import { ClusterNode, MAIN } from "./cluster-node.js";
 
 /** ms that all nodes may take to serve and to elect a leader. */

@@ -4,16 +4,16 @@ import { join, resolve } from "node:path";
 import { Command } from "#included/commander";
 import { shippedCore } from "../../core/module.js";
 import { readIdentity } from "../../server/lifecycle/data-dir.js";
-import { lockFolder } from "../../storage/fs/lock/folder-lock.js";
+import { lockFolder } from "../../storage/fs/lock/directory-lock.js";
 import { makeDirectories } from "../../storage/fs/node-file-system.js";
-import { CLIENT, filesOf, makeCertificates } from "../certs/certs-folder.js";
+import { CLIENT, filesOf, makeCertificates } from "../certs/certs-directory.js";
 import { directoryPath, port, wholeNumber } from "../flags/flags.js";
 import { addNodeFlags, checkNodeFlags, type NodeFlags, nodeFlagArguments } from "../flags/node-flags.js";
 import { checkTracingFlags } from "../flags/tracing-flags.js";
 import { say, sayJson, tell, UsageError } from "../process/output.js";
 import { shellWord } from "../process/shell-word.js";
 import { onStopSignals, type StopRequest } from "../process/stop-signals.js";
-import { type ClusterPlan, LOOPBACK, settlePlan, storageDirectory } from "./cluster-folder.js";
+import { type ClusterPlan, LOOPBACK, settlePlan, storageDirectory } from "./cluster-directory.js";
 import { ClusterRun } from "./cluster-run.js";
 
 /** As many as the capacity plan of `serve` allows. */

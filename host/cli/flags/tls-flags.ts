@@ -4,7 +4,7 @@ import { createSecureContext } from "node:tls";
 import { type Command, Option } from "#included/commander";
 import { formatAddress } from "../../transport/address.js";
 import { type CredentialFiles, type CredentialSource, Credentials } from "../../transport/tls/credentials.js";
-import { CLIENT, filesOf, firstFilesOf } from "../certs/certs-folder.js";
+import { CLIENT, filesOf, firstFilesOf } from "../certs/certs-directory.js";
 import { UsageError } from "../process/output.js";
 import type { ServiceAddress } from "./flags.js";
 

@@ -2,7 +2,7 @@
 
 import type { GrpcClient } from "../../server/api/etcd/grpc-client.js";
 import { RpcError } from "../../server/net/grpc/status.js";
-import { meaningOf, type WaysIn } from "../process/etcd-refusals.js";
+import { meaningOf, type WaysIn } from "../process/etcd-errors.js";
 import { UsageError } from "../process/output.js";
 
 interface NamedServer extends WaysIn {

@@ -8,7 +8,7 @@ import { KEY_PREFIX } from "../../server/net/http/request-target.js";
 import { type AdminFlags, addAdminFlags } from "../admin/flags.js";
 import { say, sayJson } from "../process/output.js";
 import { keyClientOf } from "./connect.js";
-import { transact } from "./txn-answer.js";
+import { transact } from "./txn-response.js";
 
 const EXAMPLES = `
 Examples:

@@ -11,7 +11,7 @@ import { say, sayJson, UsageError } from "../process/output.js";
 import { keyClientOf } from "./connect.js";
 import { standardInput } from "./input.js";
 import { leaseId } from "./lease-id.js";
-import { EARLIER_RELEASE, type TxnResponse, transact } from "./txn-answer.js";
+import { EARLIER_RELEASE, type TxnResponse, transact } from "./txn-response.js";
 
 const EXAMPLES = `
 Examples:

@@ -7,7 +7,7 @@ import type { KeyClient } from "../../client/key-client.js";
 import { UsageError } from "../process/output.js";
 import { changesOf } from "./changes.js";
 import { listSchema } from "./entries.js";
-import { transact } from "./txn-answer.js";
+import { transact } from "./txn-response.js";
 
 /** Most keys of one lock. */
 const MAX_WAITING = "10000";

@@ -19,7 +19,7 @@ import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
 import { formatCluster } from "../../transport/cluster-identity.js";
 import { Credentials } from "../../transport/tls/credentials.js";
 import { restoreFile } from "../admin/restore.js";
-import { holderOf } from "../certs/certs-folder.js";
+import { holderOf } from "../certs/certs-directory.js";
 import { clusterId, directoryPath, port, wholeNumber } from "../flags/flags.js";
 import { addNodeFlags, checkNodeFlags, type NodeFlags } from "../flags/node-flags.js";
 import { addTlsFlags, credentialFiles, type TlsFlags } from "../flags/tls-flags.js";

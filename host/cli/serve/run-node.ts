@@ -5,7 +5,7 @@ import { identifyAs, userHeaders } from "../../client/admin-client.js";
 import { type ServerConfig, tuningOf } from "../../server/config.js";
 import { Server } from "../../server/server.js";
 import type { SocketAddress } from "../../transport/address.js";
-import { holderOf } from "../certs/certs-folder.js";
+import { holderOf } from "../certs/certs-directory.js";
 import type { MetricsFlags } from "../flags/metrics-flag.js";
 import type { NodeFlags } from "../flags/node-flags.js";
 import { credentialFiles, type TlsFlags } from "../flags/tls-flags.js";

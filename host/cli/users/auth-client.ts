@@ -3,7 +3,7 @@
 import * as v from "#included/valibot";
 import { AdminClient, failureOf, parseBody } from "../../client/admin-client.js";
 import { type AdminFlags, nodesOf } from "../admin/flags.js";
-import { meaningOf } from "../process/etcd-refusals.js";
+import { meaningOf } from "../process/etcd-errors.js";
 import { UsageError } from "../process/output.js";
 
 const PREFIX = "/v3/auth/";

@@ -14,8 +14,8 @@ import {
 import type { NodeContext } from "../context.js";
 import { BadConfigurationError, LostError, OutcomeUnknownError, type RaftError, StoppedError } from "../errors.js";
 import type { CommittedLog } from "../proposals/proposal-outcome.js";
-import { errorOf } from "../refusal.js";
 import { EVENT_LOOP, type Runtime } from "../runtime.js";
+import { errorOf } from "../status-errors.js";
 import { type ChangePlan, isVoter } from "./change-plan.js";
 
 /** What completes a change besides its own commit. */

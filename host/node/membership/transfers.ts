@@ -5,8 +5,8 @@ import { Role, StatusCode } from "../../core/abi.js";
 import type { NodeId } from "../../traits/transport.js";
 import type { NodeContext } from "../context.js";
 import { type RaftError, StoppedError, TransferFailedError } from "../errors.js";
-import { errorOf } from "../refusal.js";
 import type { Runtime } from "../runtime.js";
+import { errorOf } from "../status-errors.js";
 
 interface Waiting {
   /** The term in which this node led. */

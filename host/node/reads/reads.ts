@@ -6,7 +6,7 @@
 import { ReadKind, Role, StatusCode } from "../../core/abi.js";
 import type { NodeContext } from "../context.js";
 import { type RaftError, ReadRefusedError } from "../errors.js";
-import { errorOf } from "../refusal.js";
+import { errorOf } from "../status-errors.js";
 
 /**
  * How a read is made linearizable. "index": a round of heartbeats confirms the leader (ReadIndex, thesis 6.4). "lease":

@@ -27,7 +27,7 @@ import {
 } from "../../node/errors.js";
 import { type ChangePlan, rolesOf } from "../../node/membership/change-plan.js";
 import type { RaftNode } from "../../node/raft-node.js";
-import { plainErrorOf } from "../../node/refusal.js";
+import { plainErrorOf } from "../../node/status-errors.js";
 import { formatCluster } from "../../transport/tcp/hello.js";
 import type { RequestOptions, RpcClient } from "../../transport/udp/rpc-client.js";
 import { RpcKind, type RpcResponse, RpcStatus } from "../../transport/udp/rpc-format.js";

@@ -3,7 +3,7 @@
 import type { KvResult } from "../../kv/machine.js";
 import type { RaftNode, RaftNodeOptions } from "../../node/raft-node.js";
 import type { FileSystem } from "../../storage/fs/file-system.js";
-import type { LockWaiting } from "../../storage/fs/lock/folder-lock.js";
+import type { LockWaiting } from "../../storage/fs/lock/directory-lock.js";
 import type { Timers } from "../../traits/timer.js";
 import type { NodeId, Transport } from "../../traits/transport.js";
 import type { SocketAddress } from "../../transport/address.js";

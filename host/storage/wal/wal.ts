@@ -14,7 +14,7 @@ import type { HardState, OwnerNote, Recovered, Storage, StorageEvents } from "..
 import { DamageError, READ_COMPACTED, READ_FAILED, READ_LATER, StorageError } from "../../traits/storage.js";
 import { CheckedFileSystem, type WalStats } from "../fs/checked-file-system.js";
 import type { FileSystem, FolderLock } from "../fs/file-system.js";
-import type { LockWaiting } from "../fs/lock/folder-lock.js";
+import type { LockWaiting } from "../fs/lock/directory-lock.js";
 import { NodeFileSystem } from "../fs/node-file-system.js";
 import { OwnerFile } from "../fs/owner-file.js";
 import { Prefetcher } from "../fs/prefetcher.js";

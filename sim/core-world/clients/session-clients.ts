@@ -5,9 +5,9 @@
  * the client does not know the outcome of its open commands, and opens another session.
  */
 
-import type { SessionAnswer } from "../../../host/session/answers.js";
 import { ClientSession } from "../../../host/session/client.js";
 import { encodeEnvelope } from "../../../host/session/envelope.js";
+import type { SessionAnswer } from "../../../host/session/responses.js";
 import type { Random } from "../../base/random.js";
 import type { Report } from "../../base/violation.js";
 import { ExactlyOnce } from "../../checkers/exactly-once.js";

@@ -12,7 +12,7 @@ import type { Result, Value } from "../../checkers/history.js";
 import { type Insisted, noSessionCounts, type Outcome, SessionClient } from "../../clients/session-client.js";
 import type { Rng } from "../kernel/rng.js";
 import type { NodeContext, SimulatedHost } from "../nodes/context.js";
-import { checkLoss } from "../nodes/definite-answers.js";
+import { checkLoss } from "../nodes/definite-responses.js";
 import type { Generation } from "../nodes/generation.js";
 import type { KvContext } from "./context.js";
 import { readLocally } from "./local-reads.js";

@@ -12,8 +12,8 @@ import type { FileSystem, FolderLock } from "../../../host/storage/fs/file-syste
 import { WalStorage } from "../../../host/storage/wal/wal.js";
 import { shuffled } from "../../base/random.js";
 import { CheckedStorage } from "../disk/checked-storage.js";
+import { DIRECTORY } from "../disk/directory.js";
 import { checkErrorMessage, describeError, isSimulated } from "../disk/errors.js";
-import { DIRECTORY } from "../disk/folder.js";
 import { Mount } from "../disk/mount.js";
 import { EventLabel } from "../kernel/event-queue.js";
 import { Incarnation } from "../kernel/incarnation.js";

@@ -8,7 +8,7 @@ import { MemberRole } from "../../../host/core/abi.js";
 import { EventLabel } from "../kernel/event-queue.js";
 import { addressOf } from "../kernel/network.js";
 import type { NodeContext, Running, SimulatedHost } from "./context.js";
-import { checkLoss } from "./definite-answers.js";
+import { checkLoss } from "./definite-responses.js";
 import { Disaster } from "./disaster.js";
 
 /** ms between two checks of a change in progress. */

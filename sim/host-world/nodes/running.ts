@@ -9,7 +9,7 @@ import { WalStorage } from "../../../host/storage/wal/wal.js";
 import { isPacket } from "../../../host/transport/requests/format.js";
 import { CheckedSnapshots } from "../disk/checked-snapshots.js";
 import { CheckedStorage } from "../disk/checked-storage.js";
-import { DIRECTORY } from "../disk/folder.js";
+import { DIRECTORY } from "../disk/directory.js";
 import type { Finding } from "../disk/log-record.js";
 import { Mount } from "../disk/mount.js";
 import { Incarnation } from "../kernel/incarnation.js";

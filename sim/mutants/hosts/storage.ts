@@ -181,7 +181,7 @@ export const STORAGE_MUTANTS: readonly HostMutant[] = [
   {
     name: "lock-ignored",
     rule: "A folder belongs to one living process.",
-    file: "host/storage/fs/lock/folder-lock.ts",
+    file: "host/storage/fs/lock/directory-lock.ts",
     text: "if (rivals.areGone(own)) return",
     instead: "return",
     tests: ["tests/host/storage/fs/lock.test.ts"],

@@ -8,10 +8,10 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import * as v from "#included/valibot";
 import { reasonOf } from "../../../host/base/fs-errors.js";
-import { CLIENT, filesOf, makeCertificates } from "../../../host/cli/certs/certs-folder.js";
-import { LOOPBACK, settlePlan } from "../../../host/cli/cluster/cluster-folder.js";
+import { CLIENT, filesOf, makeCertificates } from "../../../host/cli/certs/certs-directory.js";
+import { LOOPBACK, settlePlan } from "../../../host/cli/cluster/cluster-directory.js";
 import { ClusterRun } from "../../../host/cli/cluster/cluster-run.js";
-import { makeTemporaryDirectory, removeTemporary } from "../../../host/cli/process/temporary-folder.js";
+import { makeTemporaryDirectory, removeTemporary } from "../../../host/cli/process/temporary-directory.js";
 import { median } from "../../../sim/mutants/report.js";
 import { BenchError, BUILT, build, expectTools } from "../programs.js";
 

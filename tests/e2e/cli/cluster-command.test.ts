@@ -5,7 +5,7 @@ import { request as httpsRequest, type RequestOptions } from "node:https";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
-import { filesOf } from "../../../host/cli/certs/certs-folder.js";
+import { filesOf } from "../../../host/cli/certs/certs-directory.js";
 import { CliProcess, eventually, QUICK, runCli, temporaryDirectory } from "../../support/processes/harness.js";
 import { HOST, HttpClient } from "../../support/processes/http-client.js";
 import { sharedByTests, untilTestEnds } from "../../support/processes/lifetime.js";

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { describe, expect, test } from "vitest";
 import * as v from "#included/valibot";
-import { settlePlan } from "../../../host/cli/cluster/cluster-folder.js";
+import { settlePlan } from "../../../host/cli/cluster/cluster-directory.js";
 import { readIdentity } from "../../../host/server/lifecycle/data-dir.js";
 import { readReports } from "../../../sim/cli/reports.js";
 import { formatHostTrace, readHostTrace, recordHostRun } from "../../../sim/host-world/index.js";

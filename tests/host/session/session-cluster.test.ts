@@ -2,11 +2,11 @@
 
 import { expect, onTestFinished, test } from "vitest";
 import { MemoryNetwork, MemoryStorage, MemoryTransport, RaftError, RaftNode, RealTimers } from "../../../host/index.js";
-import { resultOf, type SessionAnswer } from "../../../host/session/answers.js";
 import { ClientSession } from "../../../host/session/client.js";
 import { encodeEnvelope } from "../../../host/session/envelope.js";
 import { LogClock } from "../../../host/session/log-clock.js";
 import { SessionMachine } from "../../../host/session/machine.js";
+import { resultOf, type SessionAnswer } from "../../../host/session/responses.js";
 import { QUICK, until } from "../../support/memory-cluster.js";
 import { snapshotOf, Tape, TEXT_RESULTS, text } from "./session-tape.js";
 

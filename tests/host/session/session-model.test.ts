@@ -6,10 +6,10 @@
 
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import type { SessionAnswer } from "../../../host/session/answers.js";
 import { type Envelope, encodeEnvelope } from "../../../host/session/envelope.js";
 import type { SessionLimits } from "../../../host/session/limits.js";
 import { SessionMachine } from "../../../host/session/machine.js";
+import type { SessionAnswer } from "../../../host/session/responses.js";
 import { byExtent } from "../../support/extent.js";
 import { snapshotOf, Tape, TEXT_RESULTS, text } from "./session-tape.js";
 

@@ -2,7 +2,6 @@
 
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { type Refused, resultOf, SessionRefusedError } from "../../../host/session/answers.js";
 import { ClientSession } from "../../../host/session/client.js";
 import {
   decodeEnvelope,
@@ -14,6 +13,7 @@ import {
 import { NO_SESSIONS, SESSION_LIMITS, type SessionLimits } from "../../../host/session/limits.js";
 import { LogClock } from "../../../host/session/log-clock.js";
 import { SessionMachine, SessionSnapshotError } from "../../../host/session/machine.js";
+import { type Refused, resultOf, SessionRefusedError } from "../../../host/session/responses.js";
 import { snapshotOf, Tape, TEXT_RESULTS, text } from "./session-tape.js";
 
 const hex = (bytes: Uint8Array) => Buffer.from(bytes).toString("hex");

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createSecureContext } from "node:tls";
 import { onTestFinished } from "vitest";
-import { CLIENT, filesOf, holderOf, makeCertificates } from "../../../host/cli/certs/certs-folder.js";
+import { CLIENT, filesOf, holderOf, makeCertificates } from "../../../host/cli/certs/certs-directory.js";
 import { type CredentialSource, Credentials } from "../../../host/transport/tls/credentials.js";
 
 /** An authority with certificates for nodes 1 to 3 and a client. */

@@ -2,9 +2,9 @@
 
 import { describe, expect, it } from "vitest";
 import { KvMachine, type KvResult } from "../../../host/kv/machine.js";
-import type { SessionRefusal } from "../../../host/session/answers.js";
 import { decodeEnvelope, encodePlain } from "../../../host/session/envelope.js";
 import { NO_SESSIONS } from "../../../host/session/limits.js";
+import type { SessionRefusal } from "../../../host/session/responses.js";
 import { SessionClient } from "../../../sim/clients/session-client.js";
 import type { HostMachine } from "../../../sim/host-world/kv/checked-kv-machine.js";
 import { missedBy, noSessionCounts } from "../../../sim/real-time/counts.js";

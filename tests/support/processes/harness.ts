@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect } from "vitest";
-import { CLIENT, filesOf } from "../../../host/cli/certs/certs-folder.js";
+import { CLIENT, filesOf } from "../../../host/cli/certs/certs-directory.js";
 import { readReport } from "../../../host/cli/serve/serve-report.js";
 import { HOST, HttpClient } from "./http-client.js";
 import { type Lifetime, untilTestEnds } from "./lifetime.js";

@@ -9,7 +9,7 @@ import { checkTimeout, DEADLINE_EXCEEDED, timeoutOf } from "../../net/grpc/deadl
 import { FanOut, type Method } from "../../net/grpc/method.js";
 import { Code, HTTP_STATUS, RpcError } from "../../net/grpc/status.js";
 import { HttpError } from "../../net/http/http-error.js";
-import { longJsonResponse } from "../../net/http/long-answer.js";
+import { longJsonResponse } from "../../net/http/long-response.js";
 import type { HttpResponse } from "../../net/http/message.js";
 import { type BufferedResponse, jsonResponse } from "../../net/http/response.js";
 import type { RequestContext, Route } from "../../net/http/route.js";

@@ -12,7 +12,7 @@ import type { Route } from "../../net/http/route.js";
 import { KeyWrites, type KeyWritesOptions, TRANSACTION_PATH } from "./key-writes.js";
 import type { LocalState } from "./local-state.js";
 import { conditionalRead, entityTag, MOD_INDEX_HEADER } from "./preconditions.js";
-import { permit, refuse } from "./store-refusal.js";
+import { permit, refuse } from "./store-errors.js";
 
 /** The methods of the state machine that the routes call directly. */
 export type ReadableMachine = Pick<KvMachine, "get" | "size" | "logTime" | "space">;

@@ -8,7 +8,7 @@ import type { KvStoreResult } from "../../../kv/store.js";
 import type { TxnRequest } from "../../../kv/types.js";
 import type { ForwardedRequest } from "../../cluster/forwarder.js";
 import { badRequest, HttpError, storeFull } from "../../net/http/http-error.js";
-import { longJsonResponse } from "../../net/http/long-answer.js";
+import { longJsonResponse } from "../../net/http/long-response.js";
 import type { RequestContext } from "../../net/http/request-context.js";
 import { expectParameters, keyOf } from "../../net/http/request-target.js";
 import { type BufferedResponse, errorResponse, jsonResponse } from "../../net/http/response.js";
@@ -17,7 +17,7 @@ import type { StoreService } from "../../service/store-service.js";
 import { idempotencyKeyOf, idempotentResponse, refuseIdempotencyKey } from "./idempotency.js";
 import { comparisonsOf, entityTag, preconditionFailed } from "./preconditions.js";
 import { requestIn, resultJson, richTransaction } from "./rich-transaction.js";
-import { refuse, withStore } from "./store-refusal.js";
+import { refuse, withStore } from "./store-errors.js";
 import { formatTransaction, hasLongKey, parseTransaction } from "./txn-json.js";
 
 export const TRANSACTION_PATH = "/v1/txn";

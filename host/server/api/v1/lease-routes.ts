@@ -8,13 +8,13 @@ import * as v from "#included/valibot";
 import { reasonOf } from "../../../base/fs-errors.js";
 import { badRequest, HttpError } from "../../net/http/http-error.js";
 import { describeIssue } from "../../net/http/json-problem.js";
-import { longJsonResponse } from "../../net/http/long-answer.js";
+import { longJsonResponse } from "../../net/http/long-response.js";
 import { expectParameters, KEY_PREFIX, keyOf } from "../../net/http/request-target.js";
 import { type BufferedResponse, jsonResponse } from "../../net/http/response.js";
 import type { RequestContext, Route } from "../../net/http/route.js";
 import type { StoreService } from "../../service/store-service.js";
 import { refuseIdempotencyKey } from "./idempotency.js";
-import { withStore } from "./store-refusal.js";
+import { withStore } from "./store-errors.js";
 
 const PREFIX = "/v1/leases/";
 /** The longest JSON of a request for a lease, in bytes. */

@@ -7,7 +7,7 @@ import { NO_END, prefixEnd } from "../../../kv/key-range.js";
 import type { KeyRange, RangeResult } from "../../../kv/types.js";
 import { joined, writePieces } from "../../net/backpressure.js";
 import { badRequest, HttpError, unavailable } from "../../net/http/http-error.js";
-import { longJsonResponse } from "../../net/http/long-answer.js";
+import { longJsonResponse } from "../../net/http/long-response.js";
 import type { HttpResponse } from "../../net/http/message.js";
 import { ANY_LENGTH, CONSISTENCIES, checkKey, expectParameters } from "../../net/http/request-target.js";
 import type { BufferedResponse } from "../../net/http/response.js";
@@ -16,7 +16,7 @@ import type { StoreService } from "../../service/store-service.js";
 import type { WatchEvent, WatchMessage, WatchStream } from "../../service/watch/watch-types.js";
 import { entryTexts } from "./entry-json.js";
 import type { LocalState } from "./local-state.js";
-import { toHttpError, withStore } from "./store-refusal.js";
+import { toHttpError, withStore } from "./store-errors.js";
 
 const DEFAULT_LIMIT = 1000;
 const MAX_LIMIT = 10_000;

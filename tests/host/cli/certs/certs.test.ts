@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { certsCommand } from "../../../../host/cli/admin/certs.js";
 import { makeAuthority } from "../../../../host/cli/certs/certificate.js";
-import { makeCertificates } from "../../../../host/cli/certs/certs-folder.js";
+import { makeCertificates } from "../../../../host/cli/certs/certs-directory.js";
 import { TestAuthority } from "../../transport/certificates.js";
 import { newNode } from "../../transport/peers.js";
 

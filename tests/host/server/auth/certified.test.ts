@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { request } from "node:http";
 import { connect } from "node:tls";
 import { expect, test } from "vitest";
-import { makeCertificates } from "../../../../host/cli/certs/certs-folder.js";
+import { makeCertificates } from "../../../../host/cli/certs/certs-directory.js";
 import { StoreError } from "../../../../host/kv/errors.js";
 import { GrpcClient } from "../../../../host/server/api/etcd/grpc-client.js";
 import { KVService } from "../../../../host/server/api/etcd/messages.js";

@@ -2,7 +2,7 @@
 
 import { onTestFinished } from "vitest";
 import { pino } from "#included/pino";
-import { firstFilesOf, holderOf } from "../../../../host/cli/certs/certs-folder.js";
+import { firstFilesOf, holderOf } from "../../../../host/cli/certs/certs-directory.js";
 import { identifyAs } from "../../../../host/client/admin-client.js";
 import { Server } from "../../../../host/server/server.js";
 import { eventually, temporaryDirectory } from "../../../support/processes/harness.js";

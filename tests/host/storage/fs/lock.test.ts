@@ -9,7 +9,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import type { FolderLock } from "../../../../host/storage/fs/file-system.js";
-import { lockDirectoryWhenFree, lockFolder, take } from "../../../../host/storage/fs/lock/folder-lock.js";
+import { lockDirectoryWhenFree, lockFolder, take } from "../../../../host/storage/fs/lock/directory-lock.js";
 import { Lease } from "../../../../host/storage/fs/lock/lease.js";
 import { lockFile, writeLock } from "../../../../host/storage/fs/lock/lock-file.js";
 import { identify, type ProcessIdentity } from "../../../../host/storage/fs/lock/process.js";

@@ -1,7 +1,7 @@
 /** etcd's API where everything speaks TLS: a node passes requests on to another. */
 
 import { expect, onTestFinished, test } from "vitest";
-import { CLIENT } from "../../../../../host/cli/certs/certs-folder.js";
+import { CLIENT } from "../../../../../host/cli/certs/certs-directory.js";
 import { GrpcClient } from "../../../../../host/server/api/etcd/grpc-client.js";
 import { ClusterService, KVService } from "../../../../../host/server/api/etcd/messages.js";
 import { checkNodeIdentity } from "../../../../../host/transport/tls/node-name.js";

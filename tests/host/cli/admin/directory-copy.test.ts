@@ -4,7 +4,7 @@ import { lstatSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, wr
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { copyDirectory } from "../../../../host/cli/admin/folder-copy.js";
+import { copyDirectory } from "../../../../host/cli/admin/directory-copy.js";
 
 const STATE = {
   ...{ term: 3, lastIndex: 7, lastTerm: 3, snapshotIndex: 0, isLogSuperseded: false },
