@@ -49,7 +49,7 @@ export const SERVER_MUTANTS: readonly HostMutant[] = [
     name: "server-writes-into-another-cluster",
     rule: "A member refuses a forwarded request of another cluster.",
     file: "host/server/http-server.ts",
-    text: "      expectOwnCluster(this.#cluster(), exchange);\n",
+    text: "      expectOwnCluster(this.#cluster(), context);\n",
     instead: "",
     ...FOUND_BY_SERVERS,
   },
