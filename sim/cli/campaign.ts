@@ -1,6 +1,6 @@
 /** `metalraft sim --campaign`: as many seeds as fit the time, a report, and a directory with the failures. */
 
-import type { Command } from "#included/commander";
+import { type Command, Option } from "#included/commander";
 import { positiveNumber, wholeNumber } from "../../host/cli/flags/flags.js";
 import { type CampaignResult, MAX_JOBS, runCampaign } from "../campaign/index.js";
 import { CampaignReport } from "./campaign-report.js";
@@ -23,11 +23,10 @@ export function campaignOptions(command: Command): Command {
     .option("--campaign", "run many seeds, from --seed on, each with its own mix of faults and settings", false)
     .option("--minutes <n>", "duration of a campaign", positiveNumber(MAX_MINUTES), DEFAULT_MINUTES)
     .option("--jobs <n>", "workers of a campaign", wholeNumber(1, MAX_JOBS), 1)
-    .option(
-      "--runs <n>",
-      "most seeds to run in a campaign",
-      wholeNumber(1, Number.MAX_SAFE_INTEGER),
-      Number.MAX_SAFE_INTEGER,
+    .addOption(
+      new Option("--runs <n>", "most seeds to run in a campaign")
+        .argParser(wholeNumber(1, Number.MAX_SAFE_INTEGER))
+        .default(Number.MAX_SAFE_INTEGER, "no limit"),
     )
     .option(
       "--share <i>",
@@ -36,11 +35,10 @@ export function campaignOptions(command: Command): Command {
       0,
     )
     .option("--out <folder>", "folder for the failures of a campaign", DEFAULT_DIRECTORY)
-    .option(
-      "--allow <rules>",
-      "rules that a campaign may break, separated by commas: it only counts these runs",
-      rules,
-      [],
+    .addOption(
+      new Option("--allow <rules>", "rules that a campaign may break, separated by commas: it only counts these runs")
+        .argParser(rules)
+        .default([], "none"),
     );
 }
 

@@ -1,6 +1,6 @@
 /** Flags for the behaviour of a node, which `serve` and `cluster` share. */
 
-import { type Command, InvalidArgumentError } from "#included/commander";
+import { type Command, InvalidArgumentError, Option } from "#included/commander";
 import { PlanLimit } from "../../core/abi.js";
 import { checkHostPattern } from "../../server/auth/host-check.js";
 import { DEFAULT_TUNING } from "../../server/config.js";
@@ -55,11 +55,13 @@ export function addNodeFlags(command: Command): Command {
       number,
       DEFAULT_TUNING.historyBytes,
     )
-    .option(
-      "--quota-bytes <n>",
-      "memory that the store may take: beyond it, nothing is added until keys are deleted. The default follows from the memory of the container or machine",
-      wholeNumber(1, Number.MAX_SAFE_INTEGER),
-      DEFAULT_TUNING.quotaBytes,
+    .addOption(
+      new Option(
+        "--quota-bytes <n>",
+        "memory that the store may take: beyond it, nothing is added until keys are deleted",
+      )
+        .argParser(wholeNumber(1, Number.MAX_SAFE_INTEGER))
+        .default(DEFAULT_TUNING.quotaBytes, "about a third of the container's or machine's memory"),
     )
     .option(
       "--watch-progress-interval <ms>",

@@ -3,7 +3,7 @@
 import { existsSync, statSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { hostname } from "node:os";
-import { Command } from "#included/commander";
+import { Command, Option } from "#included/commander";
 import type { Logger } from "#included/pino";
 import { reasonOf } from "../../base/fs-errors.js";
 import { logInAs, userHeaders } from "../../client/admin-client.js";
@@ -71,7 +71,7 @@ export function podCommand(): Command {
       "the number of pods, if Kubernetes cannot be asked",
       wholeNumber(1, SERVER_CAPACITY.nodes),
     )
-    .option("--pod <name>", "this pod's name", hostname())
+    .addOption(new Option("--pod <name>", "this pod's name").default(hostname(), "the host name"))
     .option("--raft-port <port>", "listen for Raft here", port, 8201)
     .option("--http-port <port>", "listen for HTTP here", port, 8101)
     .option("--metrics-port <port>", "serve /metrics, /healthz and /readyz here, too, without TLS and users", port)
