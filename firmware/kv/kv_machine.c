@@ -83,6 +83,6 @@ const mr_kv *mr_kv_of(const metalraft_machine *machine) { return machine->apply 
 const metalraft_machine *metalraft_store_machine(void) {
   static mr_kv kv;
   static metalraft_machine machine;
-  machine = mr_kv_machine(&kv);
+  if (machine.name == NULL) machine = mr_kv_machine(&kv);
   return &machine;
 }

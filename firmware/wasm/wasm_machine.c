@@ -164,6 +164,8 @@ static uint32_t memory_bytes_of(const uint8_t *bytes, uint32_t length) {
 const metalraft_machine *metalraft_wasm_machine(const uint8_t *bytes, uint32_t length) {
   static wasm_machine wasm;
   mr_sha256 hash;
+  /* A member may be running it. */
+  if ((wasm.bytes == bytes && bytes != NULL) || wasm.state != NULL) return &wasm.machine;
   wasm = (wasm_machine){.bytes = bytes, .length = length, .memory_bytes = memory_bytes_of(bytes, length), .name = "wasm "};
   mr_sha256_begin(&hash);
   mr_sha256_update(&hash, bytes, length);

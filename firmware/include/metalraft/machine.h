@@ -5,7 +5,7 @@
  * no clock, no randomness, no I/O. All functions run on the node's thread, one at a time, and must not call the node.
  *
  * A function returns a code. 0 is success. A positive code is a result like any other, and is the same on all members. A negative
- * code says that this member cannot continue, and stops it.
+ * code of `apply` means that this member cannot continue, and stops it.
  */
 #ifndef METALRAFT_MACHINE_H
 #define METALRAFT_MACHINE_H
@@ -83,7 +83,8 @@ typedef enum metalraft_outcome {
 /* The key-value store of `metalraft serve`, with room for 4 KiB. A program has one. */
 const metalraft_machine *metalraft_store_machine(void);
 
-/* A file from `metalraft machine build`, whose bytes must stay where they are. A program has one. */
+/* A file from `metalraft machine build`, whose bytes must stay where they are. A program has one: while a member runs it, this
+ * returns that one. */
 const metalraft_machine *metalraft_wasm_machine(const uint8_t *bytes, uint32_t length);
 
 /* The machine of a program that is built with METALRAFT_MACHINE_SOURCES, for Linux and the emulated board. */

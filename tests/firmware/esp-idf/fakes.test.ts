@@ -216,6 +216,10 @@ describe.skipIf(WAMR === undefined)("on fakes of ESP-IDF", () => {
     const { board } = await loneBoard(newHardware(), "../compiled/example");
     expect(await board.type("propose set 21.5")).toMatch(/^ok \d+ set 21.5, measured 20.0, heating$/);
     expect(board.log).toContain("wasm2c engine");
+    // This tries to start the member a second time, with the machine that is running.
+    for (const line of ["setup id 0", "setup members"]) expect(await board.type(line)).toBe(STORED);
+    expect(await board.type("join 127.0.0.1:9")).toBe("refused: the member runs already");
+    expect(await board.type("propose up")).toMatch(/^ok \d+ set 22.0/);
   }, 300_000);
 
   it("erase log also takes the id away", async () => {

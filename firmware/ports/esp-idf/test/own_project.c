@@ -30,6 +30,7 @@ static void on_change(void *context, uint64_t index) {
   metalraft_reply reply = {.result = NULL};
   (void)context, (void)index;
   shown_count = count(METALRAFT_LOCAL);
+  EXPECT(metalraft_replica_query("", 0, METALRAFT_LOCAL, NULL) == METALRAFT_DONE);
   EXPECT(metalraft_replica_propose("up", 2, &reply) == METALRAFT_NOT_DONE && strstr(reply.reason, "callback") != NULL);
 }
 
@@ -70,6 +71,7 @@ void app_main(void) {
   EXPECT(count(METALRAFT_LINEARIZABLE) == TASKS * COMMANDS && shown_count == TASKS * COMMANDS);
   EXPECT(shown_leader == 1 && metalraft_replica_leader() == 1);
   EXPECT(metalraft_replica_propose("down", 4, &reply) == METALRAFT_DONE && reply.code == 1);
+  EXPECT(metalraft_store_put("key", "7", 1, &reply) == METALRAFT_NOT_DONE && strstr(reply.reason, "key-value store") != NULL);
 
   metalraft_replica_stop();
   EXPECT(count(METALRAFT_LOCAL) == -1 && metalraft_replica_leader() == 0);

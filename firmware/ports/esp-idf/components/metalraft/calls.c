@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "kv.h"
+#include "kv_machine.h"
 #include "replica.h"
 
 typedef char sizes_agree[METALRAFT_LINE_BYTES == MR_CONSOLE_LINE && METALRAFT_RESPONSE_BYTES == MR_CONSOLE_RESPONSE ? 1 : -1];
@@ -75,6 +75,11 @@ metalraft_outcome metalraft_replica_propose(const void *command, uint32_t length
 static void run_write(replica_call *call, mr_console *console) {
   uint8_t command[MR_NODE_MESSAGE];
   request *own = request_of(call, console);
+  if (mr_kv_of(own->node->options.machine) == NULL) {
+    call->refusal = "this member does not run the key-value store: use metalraft_replica_propose";
+    replica_complete(call);
+    return;
+  }
   const uint32_t length = own->bytes == NULL ? mr_kv_encode_delete(command, sizeof command, own->text)
                                              : mr_kv_encode_put(command, sizeof command, own->text, own->bytes, own->length);
   complete_if_refused(own, length == 0 ? METALRAFT_STATUS_TOO_LARGE : mr_node_submit(own->node, command, length, done, own));
@@ -121,7 +126,8 @@ metalraft_outcome metalraft_replica_query(const void *input, uint32_t length, me
   const bool is_local = consistency == METALRAFT_LOCAL;
   request own = {.call = {.run = is_local ? run_local : run_read}, .bytes = input, .length = length, .reply = reply};
   mr_console *console = replica_own_console();
-  if (!is_local || console == NULL || reply == NULL) return perform(own);
+  if (!is_local || console == NULL) return perform(own);
+  if (reply == NULL) return METALRAFT_DONE;
   clear(reply);
   query(request_of(&own.call, console));
   return METALRAFT_DONE;

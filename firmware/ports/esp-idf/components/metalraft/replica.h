@@ -10,7 +10,7 @@ typedef struct replica_call {
   /* Runs on the member's thread, and sees to it that replica_complete is called, at once or later. */
   void (*run)(struct replica_call *call, mr_console *console);
   struct replica_call *next;
-  /* Why it was not run. */
+  /* Why it was not carried out. */
   const char *refusal;
   bool is_complete;
 } replica_call;
