@@ -29,9 +29,8 @@ const ESP_IDF = {
   COMPILER_OPTIMIZATION_PERF: "../Kconfig",
   FREERTOS_HZ: "freertos/Kconfig",
   LWIP_UDP_RECVMBOX_SIZE: "lwip/Kconfig",
-  MBEDTLS_CHACHA20_C: "mbedtls/Kconfig",
-  MBEDTLS_CHACHAPOLY_C: "mbedtls/Kconfig",
-  MBEDTLS_POLY1305_C: "mbedtls/Kconfig",
+  NEWLIB_NANO_FORMAT: "newlib/Kconfig, up to 5.4",
+  LIBC_NEWLIB_NANO_FORMAT: "newlib/Kconfig, from 5.5 on",
   ESP_DEFAULT_CPU_FREQ_MHZ_160: "esp_system/port/soc/<target>/Kconfig.cpu",
   ESP_DEFAULT_CPU_FREQ_MHZ_240: "esp_system/port/soc/<target>/Kconfig.cpu",
 };
@@ -93,12 +92,14 @@ describe.each(TARGETS)("the settings for %s", (target) => {
       ...CONSOLES,
       ...Object.keys({ ...ESP_IDF, ...UART }),
       "ESP_CONSOLE_UART_CUSTOM",
+      "WAMR_ENABLE_INTERP",
       "WAMR_INTERP_FAST",
     ];
     const known = new Set([...symbolsOf(OWN_KCONFIG), ...others]);
     const asked = [...text.matchAll(/\bCONFIG_(\w+)/g)].map(([, name]) => name as string);
     expect(asked.filter((name) => !known.has(name))).toEqual([]);
-    for (const name of symbolsOf(OWN_KCONFIG)) expect(asked).toContain(name);
+    // That one only selects settings of mbedTLS.
+    expect([...symbolsOf(OWN_KCONFIG)].filter((name) => !asked.includes(name))).toEqual(["METALRAFT_CIPHER"]);
   });
 
   it.skipIf(WAMR === undefined).each(CONSOLES)("compile, with the console on %s", (device) => {

@@ -1,5 +1,5 @@
 # Builds the component and the example, by their own CMakeLists.txt, for a PC: against the stubs of this folder and a WAMR that
-# has been built. tests/firmware/esp-idf/fakes.ts says where things are:
+# has been built. tests/firmware/esp-idf/fakes.test.ts sets these variables:
 #   WAMR_INCLUDE     folder of wasm_export.h      WAMR_LIBRARY   libvmlib.a of the fast interpreter
 #   MBEDTLS_LIBRARY  libmr_mbedtls.a              MBEDTLS_ROOT   the folder of its include/
 #   SDKCONFIG        folder of sdkconfig.h and sdkconfig.cmake
@@ -25,6 +25,8 @@ function(idf_build_set_property property value)
 endfunction()
 function(idf_build_get_property variable property)
   set(${variable} ${SDKCONFIG} PARENT_SCOPE)
+endfunction()
+function(idf_component_optional_requires)
 endfunction()
 
 include(../components/metalraft/project_include.cmake)

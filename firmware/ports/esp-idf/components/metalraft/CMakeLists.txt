@@ -9,9 +9,12 @@ idf_component_register(
   PRIV_INCLUDE_DIRS ${METALRAFT_INCLUDE_DIRS}
   PRIV_REQUIRES esp_partition esp_timer lwip mbedtls pthread vfs)
 
-if(NOT CONFIG_MBEDTLS_CHACHAPOLY_C)
-  message(FATAL_ERROR "MetalRaft needs ChaCha20-Poly1305: add CONFIG_MBEDTLS_CHACHA20_C=y, CONFIG_MBEDTLS_POLY1305_C=y and "
-    "CONFIG_MBEDTLS_CHACHAPOLY_C=y to sdkconfig.defaults, or set them in menuconfig under mbedTLS")
+# menuconfig does not start after an error here, so the messages name the file of the settings.
+idf_build_get_property(sdkconfig SDKCONFIG)
+
+if(CONFIG_NEWLIB_NANO_FORMAT OR CONFIG_LIBC_NEWLIB_NANO_FORMAT)
+  message(FATAL_ERROR "MetalRaft prints 64-bit numbers, which the nano format lacks: "
+    "remove the lines with NEWLIB_NANO_FORMAT=y from ${sdkconfig} and from sdkconfig.defaults")
 endif()
 
 set(module ${METALRAFT_FIRMWARE}/../build/metalraft.wasm)
@@ -27,13 +30,25 @@ else()
   set(engine classic)
 endif()
 
+if(NOT engine STREQUAL "wasm2c")
+  if(NOT CONFIG_WAMR_ENABLE_INTERP)
+    message(FATAL_ERROR "MetalRaft needs WAMR's interpreter. Without the component manager, add a checkout of WAMR 2.4 to "
+      "EXTRA_COMPONENT_DIRS. Or do without WAMR: set CONFIG_METALRAFT_ENGINE_WASM2C=y in ${sdkconfig}")
+  endif()
+  # The component manager adds this requirement by itself. A checkout has the name of its directory.
+  idf_build_get_property(wamr BUILD_COMPONENTS)
+  list(FILTER wamr INCLUDE REGEX "wasm-micro-runtime|wamr|WAMR")
+  idf_component_optional_requires(PRIVATE ${wamr})
+endif()
+
 include(${METALRAFT_FIRMWARE}/cmake/engine.cmake)
 set(machine "")
 if(NOT "${CONFIG_METALRAFT_MACHINE_FILE}" STREQUAL "")
   idf_build_get_property(project_dir PROJECT_DIR)
   get_filename_component(machine "${CONFIG_METALRAFT_MACHINE_FILE}" ABSOLUTE BASE_DIR ${project_dir})
-  if(NOT EXISTS ${machine})
-    message(FATAL_ERROR "${machine} is not there: make it with metalraft machine build")
+  set(hint "make it with metalraft machine build, or change CONFIG_METALRAFT_MACHINE_FILE in ${sdkconfig}")
+  if(NOT EXISTS ${machine} OR IS_DIRECTORY ${machine})
+    message(FATAL_ERROR "${machine} is not there: ${hint}")
   endif()
   metalraft_embed(${COMPONENT_LIB} metalraft_machine_file ${machine})
   # The file ends with the size of its memory, a u32 below 65536. The pool is sized by both.
@@ -41,7 +56,7 @@ if(NOT "${CONFIG_METALRAFT_MACHINE_FILE}" STREQUAL "")
   file(SIZE ${machine} file_bytes)
   file(READ ${machine} content HEX)
   if(NOT content MATCHES "(..)(..)0000$")
-    message(FATAL_ERROR "${machine} is not a machine: make it with metalraft machine build")
+    message(FATAL_ERROR "${machine} is not a machine: ${hint}")
   endif()
   target_compile_definitions(${COMPONENT_LIB} PRIVATE
     MACHINE_FILE_BYTES=${file_bytes} MACHINE_MEMORY_BYTES=0x${CMAKE_MATCH_2}${CMAKE_MATCH_1})
