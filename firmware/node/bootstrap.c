@@ -2,28 +2,12 @@
  * The start from flash, and the founding of a cluster.
  *
  * No entry of the log names the initial members, so flash keeps them as an image at index 0: a node that took others at a later
- * start could lead without a majority. Their digest is the cluster's origin, which outlasts that image in the log's headers, and
- * which nodes compare (hello.c):
- *
- *   | 16 bits of the ids and roles | 16 bits of the whole list, with addresses |
+ * start could lead without a majority. Their digest is the cluster's first origin (origin.c), which outlasts that image.
  */
 #include <stdio.h>
 #include <string.h>
 
-#include "crc32c.h"
 #include "internal.h"
-
-#define IDS_HALF UINT32_C(0xffff0000)
-
-static uint32_t half_of(uint32_t crc) { return crc % UINT16_MAX + 1; }
-
-static uint32_t origin_of(const uint8_t *configuration) {
-  uint32_t ids = 0;
-  for (uint32_t i = 0; i < mr_configuration_count(configuration); i++) {
-    ids = mr_crc32c(ids, mr_configuration_at(configuration, i), METALRAFT_MEMBER_OFFSET_ROLES + 1);
-  }
-  return half_of(ids) << 16 | half_of(mr_crc32c(0, configuration, mr_configuration_length(configuration, UINT32_MAX)));
-}
 
 /* Whether both have the same members in the same roles. Their addresses may differ. */
 static int is_same_group(const uint8_t *one, const uint8_t *other) {
@@ -54,9 +38,9 @@ static int takes_given_members(mr_node *node) {
 static int settle_origin(mr_node *node, int takes_given) {
   const mr_flash_state *state = &node->log.state;
   const int has_initial_image = state->snapshot_id != 0 && state->snapshot_index == 0 && mr_snapshot_configuration(node) > 0;
-  if (takes_given && is_unused(node)) return mr_flash_log_set_origin(&node->log, origin_of(node->options.bootstrap));
+  if (takes_given && is_unused(node)) return mr_flash_log_set_origin(&node->log, mr_origin_of(node->options.bootstrap));
   if (!has_initial_image || (node->log.origin != 0 && !is_unused(node))) return MR_FLASH_OK;
-  return mr_flash_log_set_origin(&node->log, origin_of(node->core.inbox) & (is_unused(node) ? UINT32_MAX : IDS_HALF));
+  return mr_flash_log_set_origin(&node->log, mr_origin_of(node->core.inbox) & (is_unused(node) ? UINT32_MAX : MR_ORIGIN_IDS));
 }
 
 int mr_bootstrap_is_apart(const mr_node *node) {
@@ -68,8 +52,8 @@ int mr_bootstrap_is_apart(const mr_node *node) {
 /* Notes initial members that are not those with which the log began. */
 static void note_other_members(mr_node *node) {
   const uint8_t *given = node->options.bootstrap;
-  const uint32_t founded = node->log.origin & IDS_HALF;
-  if (node->options.bootstrap_length == 0 || founded == 0 || founded == (origin_of(given) & IDS_HALF)) return;
+  const uint32_t founded = node->log.origin & MR_ORIGIN_IDS;
+  if (node->options.bootstrap_length == 0 || founded == 0 || founded == (mr_origin_of(given) & MR_ORIGIN_IDS)) return;
   for (; node->other_count < mr_configuration_count(given) && node->other_count < METALRAFT_BOARD_NODES; node->other_count++) {
     node->other_members[node->other_count] = mr_member_id(mr_configuration_at(given, node->other_count));
   }

@@ -24,7 +24,7 @@ static int32_t append(void *context, uint64_t first, uint32_t count, uint64_t la
                       uint32_t length) {
   mr_node *node = context;
   (void)count;
-  (void)last_term;
+  if (first == 1 && node->core.state->role == METALRAFT_ROLE_LEADER) node->founding_term = last_term;
   return stored(node, mr_flash_log_append(&node->log, first, entries, length));
 }
 
@@ -44,7 +44,9 @@ static void send_message(void *context, uint32_t to, const uint8_t *message, uin
   mr_node *node = context;
   (void)barrier;
   node->counts.messages_out++;
-  if (mr_hello_may_send(node, to)) mr_wire_send(node, to, message, length);
+  const int is_withheld = message[METALRAFT_HEADER_OFFSET_KIND] == METALRAFT_MESSAGE_KIND_VOTE_REQUEST && !mr_origin_may_campaign(node);
+  if (is_withheld) mr_hello_send(node, to);
+  else if (mr_hello_may_send(node, to)) mr_wire_send(node, to, message, length);
 }
 
 static void arm(void *context, uint32_t kind, uint32_t delay, uint32_t jitter) {

@@ -2,8 +2,7 @@
  * Hellos: before two nodes exchange Raft's messages, they compare their machines and the origins of their clusters. The cluster's
  * id alone proves nothing, because people choose it, and mostly choose 1.
  *
- * An origin is a digest of the initial members (bootstrap.c). A node that is added takes that of the first member that reaches
- * it. Servers have none, which matches any.
+ * A node that is added takes the origin (origin.c) of the first member that reaches it. Servers have none, which matches any.
  *
  * Members with older firmware send no hello, and all run the key-value store. So a node with the store sends its messages right after
  * its hello, and admits a peer that keeps sending messages but never responds to one.
@@ -43,22 +42,15 @@ static void send_hello(mr_node *node, mr_rpc rpc) {
 
 void mr_hello_send(mr_node *node, uint32_t peer) { send_hello(node, (mr_rpc){.kind = MR_RPC_HELLO, .peer = peer}); }
 
-/* Each half of an origin is 0 where it is not known. */
-static int origins_match(uint32_t one, uint32_t other) {
-  for (uint32_t mask = 0xffffu; mask != 0; mask <<= 16) {
-    if ((one & mask) != 0 && (other & mask) != 0 && (one & mask) != (other & mask)) return 0;
-  }
-  return 1;
-}
-
 /* Whether a peer whose hello is known belongs here. Logs once why not. */
 static int matches(mr_node *node, mr_hello *hello) {
-  if (hello->has_same_machine && origins_match(node->log.origin, hello->origin)) return 1;
+  if (hello->has_same_machine && mr_origins_match(node->log.origin, hello->origin)) return 1;
   if (hello->is_reported) return 0;
   hello->is_reported = 1;
   if (hello->has_same_machine) {
-    mr_node_log(node, "node %lu is refused: it was founded with other members than this node. Erase the log of the one that "
-                "does not belong here", (unsigned long)hello->id);
+    const int has_same_ids = ((node->log.origin ^ hello->origin) & MR_ORIGIN_IDS) == 0;
+    mr_node_log(node, "node %lu is refused: it was founded %s this node. Erase the log of the one that does not belong here",
+                (unsigned long)hello->id, has_same_ids ? "apart from" : "with other members than");
   } else {
     mr_node_log(node, "node %lu is refused: it runs another machine than this node's, \"%s\"", (unsigned long)hello->id,
                 node->options.machine->name);
@@ -78,15 +70,12 @@ void mr_hello_receive(mr_node *node, const mr_rpc *rpc) {
 
 int mr_hello_may_send(mr_node *node, uint32_t peer) {
   mr_hello *hello = entry_of(node, peer);
-  if (hello->is_known && matches(node, hello)) return 1;
-  mr_hello_send(node, peer);
-  return !hello->is_known && runs_store(node);
-}
-
-static void adopt_origin(mr_node *node, uint32_t origin) {
-  if (node->log.origin != 0 || node->core.state->members != 0 || node->log.state.last != 0) return;
-  const int code = mr_flash_log_set_origin(&node->log, origin);
-  if (code != MR_FLASH_OK) mr_node_fail(node, "flash", mr_flash_text(code));
+  const int is_admitted = hello->is_known && matches(node, hello);
+  /* A leader's hello goes with each message until the board's response shows the identity. */
+  const int lacks_identity = node->core.state->role == METALRAFT_ROLE_LEADER && mr_origin_is_drawn(node->log.origin) &&
+                             hello->origin != 0 && !mr_origin_is_drawn(hello->origin);
+  if (!is_admitted || lacks_identity) mr_hello_send(node, peer);
+  return is_admitted || (!hello->is_known && runs_store(node));
 }
 
 int mr_hello_admits(mr_node *node, uint32_t peer, mr_traffic traffic) {
@@ -97,7 +86,8 @@ int mr_hello_admits(mr_node *node, uint32_t peer, mr_traffic traffic) {
     if (hello->dropped++ == LEGACY_AFTER) *hello = (mr_hello){.id = peer, .is_known = 1, .has_same_machine = 1};
   }
   if (hello->is_known && matches(node, hello)) {
-    if (traffic == MR_TRAFFIC_RAFT) adopt_origin(node, hello->origin);
+    const int is_new = node->log.origin == 0 && node->core.state->members == 0 && node->log.state.last == 0;
+    if (traffic == MR_TRAFFIC_RAFT && is_new) mr_origin_store(node, hello->origin);
     return node->running;
   }
   if (hello->is_known) mr_wire_drop(node, "of a node that is refused");

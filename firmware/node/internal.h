@@ -49,6 +49,24 @@ void mr_wire_drop(mr_node *node, const char *reason);
 /* Starts the handshakes that sealed datagrams need, and logs drops now and then. */
 void mr_wire_tick(mr_node *node, uint64_t now);
 
+/* origin.c */
+
+/* The half of an origin that is a digest of the initial ids and roles. */
+#define MR_ORIGIN_IDS UINT32_C(0xffff0000)
+
+/* The origin of a cluster that is not founded yet, from its initial members. */
+uint32_t mr_origin_of(const uint8_t *configuration);
+/* Whether an origin has an identity. */
+int mr_origin_is_drawn(uint32_t origin);
+/* Whether two origins may be of one cluster. */
+int mr_origins_match(uint32_t one, uint32_t other);
+/* Replaces the log's origin, or fails the node. */
+void mr_origin_store(mr_node *node, uint32_t origin);
+/* Draws the identity, or takes the leader's, when that is due. */
+void mr_origin_tick(mr_node *node);
+/* False for an empty log beside a member with an identity: this node could win only with the votes of other erased boards. */
+int mr_origin_may_campaign(const mr_node *node);
+
 /* hello.c */
 
 typedef enum mr_traffic { MR_TRAFFIC_RAFT, MR_TRAFFIC_REQUEST, MR_TRAFFIC_JOIN } mr_traffic;

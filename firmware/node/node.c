@@ -79,12 +79,15 @@ int mr_node_start(mr_node *node, metalraft_core *core, const mr_platform *platfo
 /* Returns whether more is due. */
 static int flush(mr_node *node, uint64_t now) {
   int32_t status = METALRAFT_STATUS_MORE;
+  /* Also before the flush, so that the identity leaves with the news of the first commit. */
+  if (node->running) mr_origin_tick(node);
   for (unsigned i = 0; i < MR_NODE_FLUSHES && status == METALRAFT_STATUS_MORE && node->running; i++) {
     status = metalraft_flush(&node->core, now);
     if (status < 0) mr_node_fail_with(node, "the core stopped", status);
     if (!node->running) return 0;
     if (node->configuration_changed) mr_members_locate(node);
     node->configuration_changed = 0;
+    mr_origin_tick(node);
     if (mr_snapshot_tick(node)) status = METALRAFT_STATUS_MORE;
   }
   return status == METALRAFT_STATUS_MORE;

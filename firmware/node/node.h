@@ -179,6 +179,8 @@ typedef struct mr_node {
   int image_is_lost;
   uint64_t image_index;
   int configuration_changed;
+  /* The term in which this node has written the log's first entry as the leader; 0 if it has not, since it started. */
+  uint64_t founding_term;
   /* Why the last datagram was dropped. */
   const char *drop_reason;
   uint64_t drops_logged;

@@ -1,5 +1,6 @@
 /** Boards as processes: who is admitted to a cluster, how a board joins, and a machine in C. */
 
+import { rmSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { BOARD, Board, type BoardOptions, boardIsBuilt } from "../support/processes/board.js";
@@ -71,6 +72,23 @@ describe.skipIf(!boardIsBuilt)("boards", { timeout: 60_000 }, () => {
     const moved = await started({ ...second.options(2), flash: first.options(2).flash, members: second.members(1, 2) });
     await logs(moved, "node 1 is refused");
     await logs(b1, "node 2 is refused");
+  });
+
+  it("refuse one of an earlier founding with the same members", async () => {
+    const { members, options } = await layout(3);
+    const start = (id: number) => started({ ...options(id), members: members(1, 2, 3) });
+    const [old, ...others] = await Promise.all([start(1), start(2), start(3)]);
+    await until(old, "put mode test", /^ok/);
+    await until(old, "local mode", /^value/);
+    await Promise.all([old, ...others].map((board) => board.kill()));
+    for (const id of [2, 3]) rmSync(options(id).flash);
+    const [two] = await Promise.all([start(2), start(3)]);
+    await until(two, "put mode heat", /^ok/);
+    await old.start();
+    await logs(old, "is refused: it was founded apart from this node");
+    await logs(two, "node 1 is refused: it was founded apart from this node");
+    expect(await old.ask("get mode")).toMatch(/^refused/);
+    expect(await until(two, "get mode", /^value/)).toMatch(/ heat$/);
   });
 
   it("take a list of members that has followed their changes", async () => {

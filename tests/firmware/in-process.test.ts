@@ -32,11 +32,14 @@ describe.each(["fast", "classic", "wasm2c"])("boards on the engine %s", (interpr
     expect(stdout).toMatch(/^\d{4} done, \d{3,} not done, \d{2,} unknown\n$/);
   });
 
-  it.skipIf(!existsSync(fileOf("hello")))("admit peers without a hello only with the key-value store", () => {
+  it.skipIf(!existsSync(fileOf("hello")))("admit peers by their hellos, and share one identity", () => {
     expect(run("hello").stdout.split("\n")).toEqual([
       "the store without hellos: 3",
       "another machine without hellos: 0",
       "another machine with hellos: 3",
+      "boards with the identity: 3",
+      "two erased boards beside the third commit: 0",
+      "three erased boards commit: 1",
       "",
     ]);
   });

@@ -212,6 +212,13 @@ void cluster_restart(uint32_t id) {
   start(own, 0);
 }
 
+void cluster_remove(uint32_t id) {
+  board *own = board_of(id);
+  mr_node_stop(&own->node);
+  own->inbox.count = 0;
+  own->id = 0;
+}
+
 void cluster_seal(const char *with) { keys = with; }
 
 void cluster_listen(cluster_tap *heard_by) { tap = heard_by; }

@@ -26,6 +26,8 @@ void cluster_close(void);
 void cluster_start(uint32_t id, uint32_t members, uint32_t sectors);
 /* Takes a board's power away and gives it back: its flash stays, and what waits for it is lost. */
 void cluster_restart(uint32_t id);
+/* Switches a board off for good. Its id may be started again, on blank flash. */
+void cluster_remove(uint32_t id);
 mr_node *cluster_board(uint32_t id);
 const mr_kv *cluster_store(uint32_t id);
 

@@ -1,4 +1,7 @@
-/* Peers whose hellos never arrive, as those of older firmware: the key-value store admits them, and no other machine does. */
+/*
+ * Hellos. The key-value store admits peers that send none, as older firmware does, and no other machine admits them. The cluster's
+ * identity reaches every board, and keeps erased boards from founding the cluster again beside one that has its log.
+ */
 #include <stdio.h>
 
 #include "cluster.h"
@@ -21,6 +24,13 @@ static metalraft_machine renamed_store(uint32_t id) {
   return machine;
 }
 
+static void run(void) {
+  for (uint32_t beat = 0; beat < BEATS; beat++) {
+    cluster_pass();
+    cluster_settle();
+  }
+}
+
 /* The number of boards that come to know of a committed entry. */
 static unsigned committing(cluster_machine *machine, cluster_copies *copies) {
   unsigned count = 0;
@@ -28,18 +38,66 @@ static unsigned committing(cluster_machine *machine, cluster_copies *copies) {
   cluster_run(machine);
   cluster_disturb(copies);
   for (uint32_t id = 1; id <= MEMBERS; id++) cluster_start(id, MEMBERS, CLUSTER_SECTORS);
-  for (uint32_t beat = 0; beat < BEATS; beat++) {
-    cluster_pass();
-    cluster_settle();
-  }
+  run();
   for (uint32_t id = 1; id <= MEMBERS; id++) count += cluster_board(id)->core.state->commit > 0;
   cluster_close();
   return count;
+}
+
+/* Loses two hellos of three. */
+static uint32_t with_few_hellos(uint32_t from, uint32_t to, const uint8_t *datagram) {
+  static uint32_t hellos;
+  return without_hellos(from, to, datagram) || ++hellos % 3 == 0;
+}
+
+/* The number of boards that have the first leader's identity on flash, one of which was not there at the founding. */
+static unsigned identified(void) {
+  unsigned count = 0;
+  cluster_open();
+  cluster_disturb(with_few_hellos);
+  for (uint32_t id = 1; id < MEMBERS; id++) cluster_start(id, MEMBERS, CLUSTER_SECTORS);
+  const uint32_t unfounded = cluster_board(1)->log.origin;
+  run();
+  const uint32_t founded = cluster_board(1)->log.origin;
+  cluster_start(MEMBERS, MEMBERS, CLUSTER_SECTORS);
+  run();
+  for (uint32_t id = 1; id <= MEMBERS; id++) {
+    cluster_restart(id);
+    count += founded != unfounded && cluster_board(id)->log.origin == founded;
+  }
+  cluster_close();
+  return count;
+}
+
+static void erase(uint32_t id) {
+  cluster_remove(id);
+  cluster_start(id, MEMBERS, CLUSTER_SECTORS);
+}
+
+/* Loses all that the last board sends, but for its hellos. */
+static uint32_t with_silent_last(uint32_t from, uint32_t to, const uint8_t *datagram) {
+  return from != MEMBERS || !without_hellos(from, to, datagram);
+}
+
+static void erase_one_by_one(void) {
+  cluster_open();
+  for (uint32_t id = 1; id <= MEMBERS; id++) cluster_start(id, MEMBERS, CLUSTER_SECTORS);
+  run();
+  cluster_disturb(with_silent_last);
+  for (uint32_t id = 1; id < MEMBERS; id++) erase(id);
+  run();
+  printf("two erased boards beside the third commit: %u\n", (unsigned)cluster_board(1)->core.state->commit);
+  erase(MEMBERS);
+  run();
+  printf("three erased boards commit: %u\n", (unsigned)cluster_board(1)->core.state->commit);
+  cluster_close();
 }
 
 int main(void) {
   printf("the store without hellos: %u\n", committing(NULL, without_hellos));
   printf("another machine without hellos: %u\n", committing(renamed_store, without_hellos));
   printf("another machine with hellos: %u\n", committing(renamed_store, NULL));
+  printf("boards with the identity: %u\n", identified());
+  erase_one_by_one();
   return 0;
 }
