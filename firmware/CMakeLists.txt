@@ -38,7 +38,7 @@ endif()
 set(METALRAFT_TESTS OFF CACHE BOOL "build the tests of the portable parts")
 add_subdirectory(base)
 
-add_library(metalraft STATIC ${METALRAFT_CORE_SOURCES} driven/digest.c driven/driven.c driven/effects.c driven/stream.c)
+add_library(metalraft STATIC ${METALRAFT_CORE_SOURCES} remote/digest.c remote/effects.c remote/remote.c remote/stream.c)
 metalraft_engine(metalraft ${METALRAFT_INTERPRETER} ${METALRAFT_MODULE} ${METALRAFT_MACHINES})
 target_include_directories(metalraft PUBLIC include)
 target_compile_options(metalraft PRIVATE -Wall -Wextra -Werror)

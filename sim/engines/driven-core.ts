@@ -1,5 +1,5 @@
 /**
- * The core in another process, on WAMR. It speaks the driven protocol (firmware/include/metalraft/driven.h) over pipes
+ * The core in another process, on WAMR. It speaks the driven protocol (firmware/include/metalraft/remote.h) over pipes
  * and handles the effects that come back, and can replace the core on V8. One process holds all nodes of a world.
  */
 

@@ -1,7 +1,7 @@
 /* The posix port: a process. All memory is static; the module is the one built in, or a file's. */
 
 #include "bench.h"
-#include "metalraft/driven.h"
+#include "metalraft/remote.h"
 #include "metalraft/module.h"
 #include "metalraft/sizes.h"
 #include "options.h"

@@ -16,7 +16,7 @@
 const char posix_usage[] =
     "usage: metalraft-posix driven|bench [options]\n"
     "\n"
-    "  driven            does what a driver on standard input says (firmware/include/metalraft/driven.h)\n"
+    "  driven            does what a driver on standard input says (firmware/include/metalraft/remote.h)\n"
     "  bench             commits commands with three nodes in this process, and prints what that took\n"
     "\n"
     "  --core FILE       run this module instead of the one built in\n"

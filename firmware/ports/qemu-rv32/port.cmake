@@ -105,8 +105,8 @@ endfunction()
 # An image that does one thing and needs no devices: a main file, with compile definitions of its own. Driven mode is compiled
 # into it, because its buffers differ.
 function(metalraft_image NAME RAM MAIN)
-  file(GLOB DRIVEN CONFIGURE_DEPENDS driven/*.c)
-  metalraft_link(${NAME} ${RAM} ${NATIVE_STACK} ${BOARD}/${MAIN} ${DRIVEN})
+  file(GLOB DRIVEN CONFIGURE_DEPENDS remote/*.c)
+  metalraft_link(${NAME} ${RAM} ${NATIVE_STACK} ${BOARD}/images/${MAIN} ${DRIVEN})
   target_compile_definitions(${NAME} PRIVATE ${ARGN})
   target_link_options(${NAME} PRIVATE -DPICOLIBC_INTEGER_PRINTF_SCANF)
   target_link_libraries(${NAME} PRIVATE metalraft)
@@ -130,8 +130,8 @@ endfunction()
 function(metalraft_node)
   metalraft_node_parts()
   metalraft_lwip()
-  metalraft_link(metalraft-node ${NODE_RAM} ${NODE_STACK} ${BOARD}/node_main.c ${BOARD}/devices.c ${BOARD}/network.c
-    ${BOARD}/nor_flash.c ${BOARD}/virtio_net.c ${METALRAFT_MACHINE_SOURCES})
+  metalraft_link(metalraft-node ${NODE_RAM} ${NODE_STACK} ${BOARD}/node/node_main.c ${BOARD}/node/devices.c ${BOARD}/node/network.c
+    ${BOARD}/node/nor_flash.c ${BOARD}/node/virtio_net.c ${METALRAFT_MACHINE_SOURCES})
   if(METALRAFT_MACHINE_SOURCES)
     target_compile_definitions(metalraft-node PRIVATE METALRAFT_APP_MACHINE)
   endif()

@@ -44,7 +44,7 @@ interface PosixReport {
   readonly nanoseconds: number;
 }
 
-/** The needed part of what firmware/ports/qemu-rv32/bench.c prints. */
+/** The needed part of what firmware/ports/qemu-rv32/images/bench.c prints. */
 interface BoardReport {
   readonly interpreter: string;
   readonly members: number;

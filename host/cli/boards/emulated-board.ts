@@ -14,9 +14,9 @@ import { LOOPBACK } from "../cluster/cluster-directory.js";
 import { UsageError } from "../process/output.js";
 
 const EMULATOR = "qemu-system-riscv32";
-/** The port and the address that the firmware has in the emulator's network: firmware/ports/qemu-rv32/network.h. */
+/** The port and the address that the firmware has in the emulator's network: firmware/ports/qemu-rv32/node/network.h. */
 const INNER = "10.0.2.15:7400";
-/** The flash bank, its blocks, and what the firmware uses of each: firmware/ports/qemu-rv32/nor_flash.h. */
+/** The flash bank, its blocks, and what the firmware uses of each: firmware/ports/qemu-rv32/node/nor_flash.h. */
 const FLASH = { bytes: 32 << 20, block: 256 << 10, blocks: 64, used: 4096 };
 /** What the firmware says once the node runs, and when it cannot run any more. */
 const STARTED = /^metalraft: started in term /;

@@ -1,4 +1,4 @@
-/** The numbers of the driven protocol, as firmware/include/metalraft/driven.h describes it. */
+/** The numbers of the driven protocol, as firmware/include/metalraft/remote.h describes it. */
 
 export const PROTOCOL = 1;
 

@@ -5,7 +5,7 @@
 #ifndef METALRAFT_DRIVEN_STREAM_H
 #define METALRAFT_DRIVEN_STREAM_H
 
-#include "metalraft/driven.h"
+#include "metalraft/remote.h"
 
 #define FRAME_HEADER 8
 

@@ -2,7 +2,7 @@
 #ifndef METALRAFT_DRIVEN_DIGEST_H
 #define METALRAFT_DRIVEN_DIGEST_H
 
-#include "metalraft/driven.h"
+#include "metalraft/remote.h"
 
 void digest_begin(metalraft_driven_digest *digest);
 void digest_add(metalraft_driven_digest *digest, const void *bytes, uint32_t length);

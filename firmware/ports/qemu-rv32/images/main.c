@@ -9,7 +9,7 @@
  */
 
 #include "board.h"
-#include "metalraft/driven.h"
+#include "metalraft/remote.h"
 #include "metalraft/module.h"
 #include "options.h"
 #include "semihosting.h"

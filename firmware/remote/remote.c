@@ -1,6 +1,6 @@
 /* Driven mode: takes requests, makes and calls nodes, answers. The protocol is described in driven.h. */
 
-#include "metalraft/driven.h"
+#include "metalraft/remote.h"
 
 #include "digest.h"
 #include "effects.h"
