@@ -1,6 +1,6 @@
 #include "line.h"
 
-mr_line_answer mr_line_take(mr_line *line, char byte) {
+mr_line_result mr_line_take(mr_line *line, char byte) {
   if (byte != '\n' && byte != '\r') {
     line->is_too_long |= line->length == sizeof line->text - 1;
     if (!line->is_too_long) line->text[line->length++] = byte;

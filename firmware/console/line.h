@@ -4,14 +4,14 @@
 
 #include "console.h"
 
-typedef enum mr_line_answer {
+typedef enum mr_line_result {
   /* More has to come. */
   MR_LINE_OPEN,
   /* `text` has a whole line, until the next byte is taken. */
   MR_LINE_WHOLE,
   /* A line has ended that was too long to keep. */
   MR_LINE_TOO_LONG
-} mr_line_answer;
+} mr_line_result;
 
 /* To be zeroed before the first byte. */
 typedef struct mr_line {
@@ -21,6 +21,6 @@ typedef struct mr_line {
 } mr_line;
 
 /* Takes a byte. A line ends with a line feed or a carriage return; empty lines are left out. */
-mr_line_answer mr_line_take(mr_line *line, char byte);
+mr_line_result mr_line_take(mr_line *line, char byte);
 
 #endif

@@ -118,10 +118,10 @@ int32_t mr_import_machine_writeSnapshot(void *environment, uint32_t handle, uint
 }
 
 void mr_import_machine_reads(void *environment, uint32_t handle, uint32_t ticket_low, uint32_t ticket_high,
-                             uint32_t index_low, uint32_t index_high, uint32_t answered) {
+                             uint32_t index_low, uint32_t index_high, uint32_t is_confirmed) {
   metalraft_core_node *node = flushing(environment, handle);
   if (node == NULL) return;
-  node->effects->reads(node->context, join(ticket_low, ticket_high), join(index_low, index_high), answered);
+  node->effects->reads(node->context, join(ticket_low, ticket_high), join(index_low, index_high), is_confirmed);
 }
 
 void mr_import_observer_event(void *environment, uint32_t handle, uint32_t kind, uint32_t first_low,

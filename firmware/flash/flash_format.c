@@ -57,7 +57,7 @@ void flash_encode_header(uint8_t bytes[FLASH_HEADER_BYTES], const mr_flash_log *
   mr_put_u32(bytes, mr_crc32c(0, bytes + 4, FLASH_HEADER_BYTES - 4));
 }
 
-enum flash_header_answer flash_decode_header(const uint8_t bytes[FLASH_HEADER_BYTES], const mr_flash_log *log,
+enum flash_header_result flash_decode_header(const uint8_t bytes[FLASH_HEADER_BYTES], const mr_flash_log *log,
                                              flash_header *header) {
   if (mr_get_u32(bytes + 4) != HEADER_MAGIC) return FLASH_HEADER_NONE;
   if (mr_get_u32(bytes) != mr_crc32c(0, bytes + 4, FLASH_HEADER_BYTES - 4)) return FLASH_HEADER_NONE;

@@ -77,7 +77,7 @@ typedef struct flash_record {
 } flash_record;
 
 /* Whether a header's bytes are sound. */
-enum flash_header_answer { FLASH_HEADER_NONE, FLASH_HEADER_SOUND, FLASH_HEADER_OTHER_NODE, FLASH_HEADER_OTHER_FORMAT };
+enum flash_header_result { FLASH_HEADER_NONE, FLASH_HEADER_SOUND, FLASH_HEADER_OTHER_NODE, FLASH_HEADER_OTHER_FORMAT };
 
 extern const uint8_t flash_mark[FLASH_MARK_BYTES];
 extern const uint8_t flash_encrypted_mark[FLASH_MARK_BYTES];
@@ -94,7 +94,7 @@ static inline uint32_t flash_record_size(uint32_t length) {
 }
 
 void flash_encode_header(uint8_t bytes[FLASH_HEADER_BYTES], const mr_flash_log *log, const flash_header *header);
-enum flash_header_answer flash_decode_header(const uint8_t bytes[FLASH_HEADER_BYTES], const mr_flash_log *log,
+enum flash_header_result flash_decode_header(const uint8_t bytes[FLASH_HEADER_BYTES], const mr_flash_log *log,
                                              flash_header *header);
 
 /* Writes a record's header, with the CRC field left out. */

@@ -11,12 +11,12 @@
 #define ENTRY_ALIGNMENT 8u
 
 /* A failure that the caller cannot mend stays. */
-static int settle(mr_flash_log *log, int answer) {
-  if (answer == MR_FLASH_OK && log->device->sync != NULL && log->device->sync(log->device->context) != 0) {
-    answer = MR_FLASH_DEVICE;
+static int settle(mr_flash_log *log, int result) {
+  if (result == MR_FLASH_OK && log->device->sync != NULL && log->device->sync(log->device->context) != 0) {
+    result = MR_FLASH_DEVICE;
   }
-  if (answer == MR_FLASH_WORN || answer == MR_FLASH_DEVICE || answer == MR_FLASH_DAMAGED) log->failure = answer;
-  return answer;
+  if (result == MR_FLASH_WORN || result == MR_FLASH_DEVICE || result == MR_FLASH_DAMAGED) log->failure = result;
+  return result;
 }
 
 static int put_small(mr_flash_log *log, uint32_t kind, uint64_t index, const uint8_t *body, uint32_t length) {
@@ -36,9 +36,9 @@ int mr_flash_log_hard_state(mr_flash_log *log, uint64_t term, uint32_t vote) {
   if (log->state.known && log->state.term == term && log->state.vote == vote) return MR_FLASH_OK;
   uint8_t body[FLASH_HARD_STATE_BODY];
   mr_put_u32(body, vote);
-  const int answer = put_small(log, FLASH_HARD_STATE, term, body, sizeof body);
-  if (answer == MR_FLASH_OK) flash_set_hard_state(log, term, vote);
-  return settle(log, answer);
+  const int result = put_small(log, FLASH_HARD_STATE, term, body, sizeof body);
+  if (result == MR_FLASH_OK) flash_set_hard_state(log, term, vote);
+  return settle(log, result);
 }
 
 /* Bytes of the entry at the start of `entries`; 0 if no whole one is there. */
@@ -68,36 +68,36 @@ static int check_run(const mr_flash_log *log, const uint8_t *entries, uint32_t l
 int mr_flash_log_append(mr_flash_log *log, uint64_t first, const uint8_t *entries, uint32_t length) {
   if (log->failure != MR_FLASH_OK) return log->failure;
   if (first != log->state.last + 1 || !log->state.known || length == 0) return MR_FLASH_BAD_ARGUMENT;
-  int answer = check_run(log, entries, length);
-  for (uint32_t done = 0; answer == MR_FLASH_OK && done < length;) {
+  int result = check_run(log, entries, length);
+  for (uint32_t done = 0; result == MR_FLASH_OK && done < length;) {
     const flash_body body = {entries + done, 0, entry_size(entries + done, length - done)};
     const uint64_t index = log->state.last + 1;
     uint32_t address;
-    answer = flash_ring_put(log, FLASH_ENTRY, index, &body, &address);
-    if (answer != MR_FLASH_OK) break;
+    result = flash_ring_put(log, FLASH_ENTRY, index, &body, &address);
+    if (result != MR_FLASH_OK) break;
     log->state.last = index;
     *flash_entry_slot(log, index) = flash_place(address);
     log->entry_bytes += flash_record_size(body.length);
     done += body.length;
   }
-  return settle(log, answer);
+  return settle(log, result);
 }
 
 int mr_flash_log_truncate(mr_flash_log *log, uint64_t from) {
   if (log->failure != MR_FLASH_OK) return log->failure;
   if (from == 0) return MR_FLASH_BAD_ARGUMENT;
   if (from > log->state.last || log->state.last == log->state.compacted) return MR_FLASH_OK;
-  int answer = put_small(log, FLASH_TRUNCATE, from, NULL, 0);
-  if (answer == MR_FLASH_OK) answer = flash_do_truncate(log, from, 1);
-  return settle(log, answer);
+  int result = put_small(log, FLASH_TRUNCATE, from, NULL, 0);
+  if (result == MR_FLASH_OK) result = flash_do_truncate(log, from, 1);
+  return settle(log, result);
 }
 
 int mr_flash_log_compact(mr_flash_log *log, uint64_t index) {
   if (log->failure != MR_FLASH_OK) return log->failure;
   if (index <= log->state.compacted) return MR_FLASH_OK;
-  int answer = put_small(log, FLASH_COMPACT, index, NULL, 0);
-  if (answer == MR_FLASH_OK) answer = flash_do_compact(log, index, 1);
-  return settle(log, answer);
+  int result = put_small(log, FLASH_COMPACT, index, NULL, 0);
+  if (result == MR_FLASH_OK) result = flash_do_compact(log, index, 1);
+  return settle(log, result);
 }
 
 int mr_flash_log_read(mr_flash_log *log, uint64_t index, uint32_t count, uint8_t *into, uint32_t capacity) {
@@ -107,13 +107,13 @@ int mr_flash_log_read(mr_flash_log *log, uint64_t index, uint32_t count, uint8_t
     uint8_t head[FLASH_RECORD_HEADER];
     flash_record record;
     const uint32_t address = flash_address(*flash_entry_slot(log, index));
-    int answer = flash_read(log, address, head, sizeof head);
-    if (answer != MR_FLASH_OK) return answer;
+    int result = flash_read(log, address, head, sizeof head);
+    if (result != MR_FLASH_OK) return result;
     flash_decode_record(head, &record);
     if (record.index != index) return MR_FLASH_DAMAGED;
     if (record.length > capacity - done) break;
-    answer = flash_read(log, address + FLASH_RECORD_HEADER, into + done, record.length);
-    if (answer != MR_FLASH_OK) return answer;
+    result = flash_read(log, address + FLASH_RECORD_HEADER, into + done, record.length);
+    if (result != MR_FLASH_OK) return result;
     done += record.length;
   }
   return done == 0 ? MR_FLASH_BAD_ARGUMENT : (int)done;
@@ -136,9 +136,9 @@ static int put_piece(mr_flash_log *log, uint32_t number, uint32_t length) {
   const flash_body body = {log->gathering, 0, length};
   const uint64_t name = (uint64_t)log->incoming_id << 32 | number;
   uint32_t address;
-  const int answer = flash_ring_put(log, FLASH_PIECE_OF_IMAGE, name, &body, &address);
-  if (answer == MR_FLASH_OK) log->incoming[number] = flash_place(address);
-  return answer;
+  const int result = flash_ring_put(log, FLASH_PIECE_OF_IMAGE, name, &body, &address);
+  if (result == MR_FLASH_OK) log->incoming[number] = flash_place(address);
+  return result;
 }
 
 int mr_flash_log_image_write(mr_flash_log *log, uint32_t offset, const uint8_t *bytes, uint32_t length) {
@@ -153,8 +153,8 @@ int mr_flash_log_image_write(mr_flash_log *log, uint32_t offset, const uint8_t *
     bytes += part;
     length -= part;
     if (held + part < MR_FLASH_PIECE) continue;
-    const int answer = put_piece(log, log->incoming_length / MR_FLASH_PIECE - 1, MR_FLASH_PIECE);
-    if (answer != MR_FLASH_OK) return settle(log, answer);
+    const int result = put_piece(log, log->incoming_length / MR_FLASH_PIECE - 1, MR_FLASH_PIECE);
+    if (result != MR_FLASH_OK) return settle(log, result);
   }
   return MR_FLASH_OK;
 }
@@ -163,9 +163,9 @@ int mr_flash_log_term(mr_flash_log *log, uint64_t index, uint64_t *term) {
   uint8_t entry[8];
   if (index > log->state.compacted && index <= log->state.last) {
     const uint32_t address = flash_address(*flash_entry_slot(log, index)) + FLASH_RECORD_HEADER;
-    const int answer = flash_read(log, address, entry, sizeof entry);
+    const int result = flash_read(log, address, entry, sizeof entry);
     *term = mr_get_u64(entry);
-    return answer;
+    return result;
   }
   if (log->state.snapshot_id == 0 || index != log->state.snapshot_index) return MR_FLASH_COMPACTED;
   *term = log->state.snapshot_term;
@@ -177,16 +177,16 @@ static int is_other_history(mr_flash_log *log, uint64_t index, uint64_t term) {
   uint64_t found = 0;
   if (index <= log->state.compacted) return 0;
   if (index > log->state.last) return 1;
-  const int answer = mr_flash_log_term(log, index, &found);
-  return answer == MR_FLASH_OK ? found != term : answer;
+  const int result = mr_flash_log_term(log, index, &found);
+  return result == MR_FLASH_OK ? found != term : result;
 }
 
 int mr_flash_log_image_finish(mr_flash_log *log) {
   if (log->failure != MR_FLASH_OK) return log->failure;
   if (log->incoming_id == 0) return MR_FLASH_BAD_ARGUMENT;
   const uint32_t rest = log->incoming_length % MR_FLASH_PIECE;
-  int answer = rest == 0 ? MR_FLASH_OK : put_piece(log, log->incoming_length / MR_FLASH_PIECE, rest);
-  if (answer != MR_FLASH_OK) return settle(log, answer);
+  int result = rest == 0 ? MR_FLASH_OK : put_piece(log, log->incoming_length / MR_FLASH_PIECE, rest);
+  if (result != MR_FLASH_OK) return settle(log, result);
   const int other = is_other_history(log, log->incoming_index, log->incoming_term);
   if (other < 0) return settle(log, other);
 
@@ -195,14 +195,14 @@ int mr_flash_log_image_finish(mr_flash_log *log) {
   mr_put_u32(body + 8, log->incoming_id);
   mr_put_u32(body + 12, log->incoming_length);
   mr_put_u32(body + 16, (uint32_t)other);
-  answer = put_small(log, FLASH_COMMIT, log->incoming_index, body, sizeof body);
-  if (answer != MR_FLASH_OK) return settle(log, answer);
+  result = put_small(log, FLASH_COMMIT, log->incoming_index, body, sizeof body);
+  if (result != MR_FLASH_OK) return settle(log, result);
   flash_do_commit(log, log->incoming_index, log->incoming_term, log->incoming_id, log->incoming_length);
   if (other) {
-    answer = flash_do_truncate(log, log->state.compacted + 1, 1);
-    if (answer == MR_FLASH_OK) answer = flash_do_compact(log, log->state.snapshot_index, 1);
+    result = flash_do_truncate(log, log->state.compacted + 1, 1);
+    if (result == MR_FLASH_OK) result = flash_do_compact(log, log->state.snapshot_index, 1);
   }
-  return settle(log, answer);
+  return settle(log, result);
 }
 
 int mr_flash_log_image_read(mr_flash_log *log, uint32_t offset, uint8_t *into, uint32_t capacity) {
@@ -215,8 +215,8 @@ int mr_flash_log_image_read(mr_flash_log *log, uint32_t offset, uint8_t *into, u
     if (part > capacity - done) part = capacity - done;
     if (part > length - at) part = length - at;
     const uint32_t address = flash_address(log->pieces[at / MR_FLASH_PIECE]) + FLASH_RECORD_HEADER + in_piece;
-    const int answer = flash_read(log, address, into + done, part);
-    if (answer != MR_FLASH_OK) return answer;
+    const int result = flash_read(log, address, into + done, part);
+    if (result != MR_FLASH_OK) return result;
     done += part;
   }
   return (int)done;
@@ -227,8 +227,8 @@ int mr_flash_log_ahead(mr_flash_log *log) {
   return settle(log, flash_ring_ahead(log));
 }
 
-const char *mr_flash_text(int answer) {
-  switch (answer) {
+const char *mr_flash_text(int result) {
+  switch (result) {
     case MR_FLASH_OK:
       return "in order";
     case MR_FLASH_FULL:

@@ -186,6 +186,6 @@ int mr_flash_log_image_read(mr_flash_log *log, uint32_t offset, uint8_t *into, u
 int mr_flash_log_ahead(mr_flash_log *log);
 
 /* What an answer means, and the way out. */
-const char *mr_flash_text(int answer);
+const char *mr_flash_text(int result);
 
 #endif

@@ -17,9 +17,9 @@ static int read_small(const mr_flash_log *log, uint32_t address, const flash_rec
 
 static int replay_hard_state(mr_flash_log *log, const flash_record *record, uint32_t address) {
   uint8_t body[FLASH_HARD_STATE_BODY];
-  const int answer = read_small(log, address, record, body, sizeof body);
-  if (answer == MR_FLASH_OK) flash_set_hard_state(log, record->index, mr_get_u32(body));
-  return answer;
+  const int result = read_small(log, address, record, body, sizeof body);
+  if (result == MR_FLASH_OK) flash_set_hard_state(log, record->index, mr_get_u32(body));
+  return result;
 }
 
 static int replay_entry(mr_flash_log *log, const flash_record *record, uint32_t address) {
@@ -46,8 +46,8 @@ static int replay_piece(mr_flash_log *log, const flash_record *record, uint32_t 
 
 static int replay_commit(mr_flash_log *log, const flash_record *record, uint32_t address) {
   uint8_t body[FLASH_COMMIT_BODY];
-  const int answer = read_small(log, address, record, body, sizeof body);
-  if (answer != MR_FLASH_OK) return answer;
+  const int result = read_small(log, address, record, body, sizeof body);
+  if (result != MR_FLASH_OK) return result;
   const uint32_t length = mr_get_u32(body + 12);
   if (length > MR_FLASH_IMAGE_BYTES) return MR_FLASH_BAD_GEOMETRY;
   flash_do_commit(log, record->index, mr_get_u64(body), mr_get_u32(body + 8), length);
@@ -86,9 +86,9 @@ static int expect_empty(const mr_flash_log *log) {
     uint8_t mark[FLASH_MARK_BYTES];
     uint32_t end;
     const uint32_t address = number * size;
-    int answer = flash_read(log, address, mark, sizeof mark);
-    if (answer == MR_FLASH_OK) answer = flash_find_blank(log, address + FLASH_FIRST_RECORD, address + size, &end);
-    if (answer != MR_FLASH_OK) return answer;
+    int result = flash_read(log, address, mark, sizeof mark);
+    if (result == MR_FLASH_OK) result = flash_find_blank(log, address + FLASH_FIRST_RECORD, address + size, &end);
+    if (result != MR_FLASH_OK) return result;
     if (end > address + FLASH_FIRST_RECORD) return MR_FLASH_FOREIGN;
     for (uint32_t i = 0; i < sizeof mark; i++) {
       /* Programming has cleared some of the bits that it was to clear, and no others. */
@@ -118,10 +118,10 @@ static int find_newest(mr_flash_log *log, flash_header *newest) {
   for (uint32_t place = 0; place < log->device->sector_count; place++) {
     uint8_t bytes[FLASH_FIRST_RECORD];
     flash_header header;
-    const int answer = flash_read(log, place * log->device->sector_size, bytes, sizeof bytes);
-    if (answer != MR_FLASH_OK) return answer;
+    const int result = flash_read(log, place * log->device->sector_size, bytes, sizeof bytes);
+    if (result != MR_FLASH_OK) return result;
     has_encrypted_mark |= memcmp(bytes, flash_encrypted_mark, FLASH_MARK_BYTES) == 0;
-    const enum flash_header_answer found = flash_decode_header(bytes + FLASH_MARK_BYTES, log, &header);
+    const enum flash_header_result found = flash_decode_header(bytes + FLASH_MARK_BYTES, log, &header);
     if (found == FLASH_HEADER_OTHER_NODE) other = MR_FLASH_OTHER_NODE;
     if (found == FLASH_HEADER_OTHER_FORMAT) other = MR_FLASH_BAD_GEOMETRY;
     if (found != FLASH_HEADER_SOUND || header.number % log->device->sector_count != place) continue;
@@ -144,15 +144,15 @@ static int look_at(const mr_flash_log *log, const flash_header *header, survey *
   flash_walk walk;
   flash_record record;
   uint32_t address;
-  int answer;
+  int result;
   found->tail = header->tail;
   found->copies_only = 1;
   flash_walk_begin(log, header, UINT64_MAX, &walk);
-  while ((answer = flash_walk_next(log, &walk, &record, &address)) > 0) {
+  while ((result = flash_walk_next(log, &walk, &record, &address)) > 0) {
     if (record.kind == FLASH_TAIL && record.index > found->tail) found->tail = (uint32_t)record.index;
     if (record.kind != FLASH_MOVED && record.kind != FLASH_PIECE_MOVED) found->copies_only = 0;
   }
-  return answer;
+  return result;
 }
 
 /*
@@ -164,19 +164,19 @@ static int find_ends(mr_flash_log *log, const flash_header *newest) {
   flash_header header = *newest;
   survey here, before;
   log->stale = header.number;
-  int answer = look_at(log, &header, &here);
-  while (answer == MR_FLASH_OK) {
+  int result = look_at(log, &header, &here);
+  while (result == MR_FLASH_OK) {
     flash_header previous;
     uint32_t number = header.number;
     int found = 0;
     if (here.copies_only == 0 || log->device->sector_count - (number + 1 - here.tail) >= FLASH_SAFE_SECTORS) break;
     while (found == 0 && --number >= here.tail) found = flash_read_header(log, number, &previous);
     if (found <= 0) {
-      answer = found;
+      result = found;
       break;
     }
-    answer = look_at(log, &previous, &before);
-    if (answer != MR_FLASH_OK || before.tail != here.tail) break;
+    result = look_at(log, &previous, &before);
+    if (result != MR_FLASH_OK || before.tail != here.tail) break;
     header = previous;
     here = before;
   }
@@ -184,7 +184,7 @@ static int find_ends(mr_flash_log *log, const flash_header *newest) {
   log->current = header.number;
   log->tail = here.tail;
   log->durable_tail = here.tail;
-  return answer;
+  return result;
 }
 
 /* Replays the sectors from the tail to the newest. */
@@ -229,8 +229,8 @@ static int check_live(mr_flash_log *log) {
     uint32_t size;
     const uint32_t address = flash_address(*flash_entry_slot(log, index));
     if (address == 0) return MR_FLASH_DAMAGED;
-    const int answer = flash_size_at(log, address, &size);
-    if (answer != MR_FLASH_OK) return answer;
+    const int result = flash_size_at(log, address, &size);
+    if (result != MR_FLASH_OK) return result;
     log->entry_bytes += size;
   }
   for (uint32_t piece = 0; piece < flash_pieces_of(log->state.snapshot_length); piece++) {
@@ -249,21 +249,21 @@ static int find_position(mr_flash_log *log) {
     log->position = log->device->sector_size;
     return MR_FLASH_OK;
   }
-  const int answer = flash_find_blank(log, from, start + log->device->sector_size, &end);
-  if (answer == MR_FLASH_OK && end > from) log->position = flash_round_up(end - start, FLASH_PAGE);
-  return answer;
+  const int result = flash_find_blank(log, from, start + log->device->sector_size, &end);
+  if (result == MR_FLASH_OK && end > from) log->position = flash_round_up(end - start, FLASH_PAGE);
+  return result;
 }
 
 static int recover(mr_flash_log *log) {
   flash_header newest;
-  int answer = find_newest(log, &newest);
-  if (answer != MR_FLASH_OK || newest.number == 0) return answer;
-  answer = find_ends(log, &newest);
-  if (answer == MR_FLASH_OK) answer = replay_sectors(log);
-  if (answer == MR_FLASH_OK) answer = check_live(log);
-  if (answer == MR_FLASH_OK) answer = find_position(log);
+  int result = find_newest(log, &newest);
+  if (result != MR_FLASH_OK || newest.number == 0) return result;
+  result = find_ends(log, &newest);
+  if (result == MR_FLASH_OK) result = replay_sectors(log);
+  if (result == MR_FLASH_OK) result = check_live(log);
+  if (result == MR_FLASH_OK) result = find_position(log);
   log->incoming_id = 0;
-  return answer;
+  return result;
 }
 
 /* Bytes of records that the sectors hold for certain, however the records fall: of each sector, all but what the longest

@@ -33,8 +33,8 @@ static int program(mr_flash_log *log, uint32_t address, const uint8_t *bytes, ui
   if (log->device->program(log->device->context, address, bytes, length) != 0) return PLACE_WORN;
   for (uint32_t done = 0; done < length;) {
     const uint32_t part = length - done < sizeof back ? length - done : (uint32_t)sizeof back;
-    const int answer = flash_read(log, address + done, back, part);
-    if (answer != MR_FLASH_OK) return answer;
+    const int result = flash_read(log, address + done, back, part);
+    if (result != MR_FLASH_OK) return result;
     if (memcmp(back, bytes + done, part) != 0) return PLACE_WORN;
     done += part;
   }
@@ -56,8 +56,8 @@ static int record_crc(const mr_flash_log *log, const uint8_t head[FLASH_RECORD_H
   if (body->bytes != NULL) *crc = mr_crc32c(*crc, body->bytes, body->length);
   for (uint32_t done = 0; body->bytes == NULL && done < body->length;) {
     const uint32_t length = body->length - done < sizeof part ? body->length - done : (uint32_t)sizeof part;
-    const int answer = flash_read(log, body->address + done, part, length);
-    if (answer != MR_FLASH_OK) return answer;
+    const int result = flash_read(log, body->address + done, part, length);
+    if (result != MR_FLASH_OK) return result;
     *crc = mr_crc32c(*crc, part, length);
     done += length;
   }
@@ -72,23 +72,23 @@ static int write_record(mr_flash_log *log, uint32_t kind, uint64_t index, const 
   const uint32_t size = flash_record_size(body->length);
   flash_encode_record(chunk, &record);
   uint32_t crc;
-  int answer = record_crc(log, chunk, body, &crc);
+  int result = record_crc(log, chunk, body, &crc);
   for (unsigned i = 0; i < 4; i++) chunk[i] = (uint8_t)(crc >> (8 * i));
 
   uint32_t filled = FLASH_RECORD_HEADER;
   uint32_t written = 0;
   uint32_t taken = 0;
-  while (answer == MR_FLASH_OK && written < size) {
+  while (result == MR_FLASH_OK && written < size) {
     const uint32_t length = size - written < CHUNK ? size - written : CHUNK;
     const uint32_t part = body->length - taken < length - filled ? body->length - taken : length - filled;
-    answer = body_part(log, body, taken, chunk + filled, part);
+    result = body_part(log, body, taken, chunk + filled, part);
     memset(chunk + filled + part, 0xff, length - filled - part);
-    if (answer == MR_FLASH_OK) answer = program(log, start + written, chunk, length);
+    if (result == MR_FLASH_OK) result = program(log, start + written, chunk, length);
     taken += part;
     written += length;
     filled = 0;
   }
-  if (answer != MR_FLASH_OK) return answer;
+  if (result != MR_FLASH_OK) return result;
   log->position += size;
   log->sequence++;
   return MR_FLASH_OK;
@@ -110,14 +110,14 @@ static void skip_place(mr_flash_log *log, uint32_t length) {
 static int save_tail(mr_flash_log *log) {
   const flash_body none = {(const uint8_t *)"", 0, 0};
   while (fits(log, FLASH_TAIL, 0)) {
-    int answer = write_record(log, FLASH_TAIL, log->tail, &none);
-    if (answer == PLACE_WORN) {
+    int result = write_record(log, FLASH_TAIL, log->tail, &none);
+    if (result == PLACE_WORN) {
       skip_place(log, 0);
       continue;
     }
-    if (answer == MR_FLASH_OK) answer = sync_device(log);
-    if (answer == MR_FLASH_OK) log->durable_tail = log->tail;
-    return answer;
+    if (result == MR_FLASH_OK) result = sync_device(log);
+    if (result == MR_FLASH_OK) log->durable_tail = log->tail;
+    return result;
   }
   return MR_FLASH_WORN;
 }
@@ -127,25 +127,25 @@ static int is_ready(const mr_flash_log *log, uint32_t address) {
   uint8_t mark[FLASH_MARK_BYTES];
   uint32_t end;
   if (log->is_encrypted) return 0;
-  int answer = flash_read(log, address, mark, sizeof mark);
-  if (answer != MR_FLASH_OK) return answer;
+  int result = flash_read(log, address, mark, sizeof mark);
+  if (result != MR_FLASH_OK) return result;
   if (memcmp(mark, flash_mark, sizeof mark) != 0) return 0;
   const uint32_t from = address + FLASH_MARK_BYTES;
-  answer = flash_find_blank(log, from, address + log->device->sector_size, &end);
-  return answer == MR_FLASH_OK ? end == from : answer;
+  result = flash_find_blank(log, from, address + log->device->sector_size, &end);
+  return result == MR_FLASH_OK ? end == from : result;
 }
 
 /* Erases a sector and marks it. Returns OK, PLACE_WORN or DEVICE. */
 static int erase(mr_flash_log *log, uint32_t address) {
   uint32_t end;
-  int answer = sync_device(log);
-  if (answer != MR_FLASH_OK) return answer;
+  int result = sync_device(log);
+  if (result != MR_FLASH_OK) return result;
   log->erases++;
   if (log->device->erase(log->device->context, address / log->device->sector_size) != 0) return PLACE_WORN;
   /* A failed erase shows when a record is read back. */
   if (log->is_encrypted) return program(log, address, flash_encrypted_mark, FLASH_MARK_BYTES);
-  answer = flash_find_blank(log, address, address + log->device->sector_size, &end);
-  if (answer != MR_FLASH_OK) return answer;
+  result = flash_find_blank(log, address, address + log->device->sector_size, &end);
+  if (result != MR_FLASH_OK) return result;
   return end == address ? program(log, address, flash_mark, FLASH_MARK_BYTES) : PLACE_WORN;
 }
 
@@ -157,37 +157,37 @@ static int prepare(mr_flash_log *log) {
   /* What lies there is number next - count. */
   if (next >= log->tail + count) return MR_FLASH_WORN;
   if (next >= log->durable_tail + count) {
-    const int answer = save_tail(log);
-    if (answer != MR_FLASH_OK) return answer;
+    const int result = save_tail(log);
+    if (result != MR_FLASH_OK) return result;
   }
   const uint32_t address = flash_sector_address(log, next);
-  int answer = is_ready(log, address);
-  if (answer < 0) return answer;
-  answer = answer ? MR_FLASH_OK : erase(log, address);
-  log->ready = answer == MR_FLASH_OK;
-  return answer;
+  int result = is_ready(log, address);
+  if (result < 0) return result;
+  result = result ? MR_FLASH_OK : erase(log, address);
+  log->ready = result == MR_FLASH_OK;
+  return result;
 }
 
 /* Makes the sector after the newest the current one; those that are worn are passed over. */
 static int open_next(mr_flash_log *log) {
   for (uint32_t tries = 0; tries < log->device->sector_count; tries++) {
     const uint32_t next = log->newest + 1;
-    int answer = prepare(log);
-    if (answer == MR_FLASH_OK) {
+    int result = prepare(log);
+    if (result == MR_FLASH_OK) {
       uint8_t bytes[FLASH_HEADER_BYTES];
       const flash_header header = {next, log->tail, log->sequence, log->state, log->origin};
       flash_encode_header(bytes, log, &header);
-      answer = program(log, flash_sector_address(log, next) + FLASH_MARK_BYTES, bytes, sizeof bytes);
+      result = program(log, flash_sector_address(log, next) + FLASH_MARK_BYTES, bytes, sizeof bytes);
     }
-    if (answer < 0) return answer;
+    if (result < 0) return result;
     log->newest = next;
     log->ready = 0;
-    if (answer == MR_FLASH_OK) {
+    if (result == MR_FLASH_OK) {
       log->current = next;
       log->position = FLASH_FIRST_RECORD;
-      answer = sync_device(log);
-      if (answer == MR_FLASH_OK) log->durable_tail = log->tail;
-      return answer;
+      result = sync_device(log);
+      if (result == MR_FLASH_OK) log->durable_tail = log->tail;
+      return result;
     }
     log->worn++;
   }
@@ -199,13 +199,13 @@ static int put(mr_flash_log *log, uint32_t kind, uint64_t index, const flash_bod
   for (uint32_t tries = 0; tries < log->device->sector_count; tries++) {
     while (fits(log, kind, body->length)) {
       const uint32_t at = flash_sector_address(log, log->current) + log->position;
-      const int answer = write_record(log, kind, index, body);
+      const int result = write_record(log, kind, index, body);
       if (address != NULL) *address = at;
-      if (answer != PLACE_WORN) return answer;
+      if (result != PLACE_WORN) return result;
       skip_place(log, body->length);
     }
-    const int answer = open_next(log);
-    if (answer != MR_FLASH_OK) return answer;
+    const int result = open_next(log);
+    if (result != MR_FLASH_OK) return result;
   }
   return MR_FLASH_WORN;
 }
@@ -230,17 +230,17 @@ static int copy_live(mr_flash_log *log, const flash_header *header) {
   flash_record record;
   uint32_t address, copy;
   uint64_t limit;
-  int answer = limit_of(log, header->number, &limit);
-  if (answer != MR_FLASH_OK) return answer;
+  int result = limit_of(log, header->number, &limit);
+  if (result != MR_FLASH_OK) return result;
   flash_walk_begin(log, header, limit, &walk);
-  while ((answer = flash_walk_next(log, &walk, &record, &address)) > 0) {
+  while ((result = flash_walk_next(log, &walk, &record, &address)) > 0) {
     if (!flash_is_live(log, &record, address)) continue;
     const flash_body body = {NULL, address + FLASH_RECORD_HEADER, record.length};
-    const int put_answer = put(log, kind_of_copy(record.kind), record.index, &body, &copy);
-    if (put_answer != MR_FLASH_OK) return put_answer;
+    const int put_result = put(log, kind_of_copy(record.kind), record.index, &body, &copy);
+    if (put_result != MR_FLASH_OK) return put_result;
     flash_moved(log, &record, copy);
   }
-  return answer;
+  return result;
 }
 
 /* Gives the oldest sector back, once its live records have been copied. One that was passed over has no header. */
@@ -248,17 +248,17 @@ static int clean_oldest(mr_flash_log *log) {
   flash_header header;
   const int found = flash_read_header(log, log->tail, &header);
   if (found < 0) return found;
-  const int answer = found ? copy_live(log, &header) : MR_FLASH_OK;
-  if (answer == MR_FLASH_OK) log->tail++;
-  return answer;
+  const int result = found ? copy_live(log, &header) : MR_FLASH_OK;
+  if (result == MR_FLASH_OK) log->tail++;
+  return result;
 }
 
 /* Erases the sectors that recovery found not to be needed, the newest first, so that at every instant those that are left
  * make sense. */
 static int drop_stale(mr_flash_log *log) {
   for (; log->stale > log->newest; log->stale--) {
-    const int answer = erase(log, flash_sector_address(log, log->stale));
-    if (answer != MR_FLASH_OK) return answer < 0 ? answer : MR_FLASH_WORN;
+    const int result = erase(log, flash_sector_address(log, log->stale));
+    if (result != MR_FLASH_OK) return result < 0 ? result : MR_FLASH_WORN;
   }
   return MR_FLASH_OK;
 }
@@ -270,8 +270,8 @@ static int make_room(mr_flash_log *log) {
   if (dropped != MR_FLASH_OK) return dropped;
   for (uint32_t tries = 0; free_sectors(log, log->tail) < FLASH_FREE_SECTORS; tries++) {
     if (tries == most || log->tail >= log->current) return MR_FLASH_WORN;
-    const int answer = clean_oldest(log);
-    if (answer != MR_FLASH_OK) return answer;
+    const int result = clean_oldest(log);
+    if (result != MR_FLASH_OK) return result;
   }
   if (free_sectors(log, log->durable_tail) >= FLASH_SAFE_SECTORS) return MR_FLASH_OK;
   return fits(log, FLASH_TAIL, 0) ? save_tail(log) : open_next(log);
@@ -280,28 +280,28 @@ static int make_room(mr_flash_log *log) {
 int flash_ring_put(mr_flash_log *log, uint32_t kind, uint64_t index, const flash_body *body, uint32_t *address) {
   const uint32_t most = 2 * log->device->sector_count;
   for (uint32_t tries = 0; tries < most; tries++) {
-    int answer = make_room(log);
-    if (answer != MR_FLASH_OK) return answer;
+    int result = make_room(log);
+    if (result != MR_FLASH_OK) return result;
     if (fits(log, kind, body->length)) return put(log, kind, index, body, address);
-    answer = open_next(log);
-    if (answer != MR_FLASH_OK) return answer;
+    result = open_next(log);
+    if (result != MR_FLASH_OK) return result;
   }
   return MR_FLASH_WORN;
 }
 
 int flash_ring_open_sector(mr_flash_log *log) {
-  const int answer = make_room(log);
-  return answer == MR_FLASH_OK ? open_next(log) : answer;
+  const int result = make_room(log);
+  return result == MR_FLASH_OK ? open_next(log) : result;
 }
 
 int flash_ring_ahead(mr_flash_log *log) {
-  int answer = make_room(log);
-  for (uint32_t tries = 0; answer == MR_FLASH_OK && tries < log->device->sector_count; tries++) {
-    answer = prepare(log);
-    if (answer != PLACE_WORN) return answer;
+  int result = make_room(log);
+  for (uint32_t tries = 0; result == MR_FLASH_OK && tries < log->device->sector_count; tries++) {
+    result = prepare(log);
+    if (result != PLACE_WORN) return result;
     log->newest++;
     log->worn++;
-    answer = make_room(log);
+    result = make_room(log);
   }
-  return answer == MR_FLASH_OK ? MR_FLASH_WORN : answer;
+  return result == MR_FLASH_OK ? MR_FLASH_WORN : result;
 }

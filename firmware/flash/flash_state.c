@@ -9,8 +9,8 @@ uint32_t flash_pieces_of(uint32_t length) { return (length + MR_FLASH_PIECE - 1)
 int flash_size_at(const mr_flash_log *log, uint32_t address, uint32_t *size) {
   uint8_t head[FLASH_RECORD_HEADER];
   flash_record record;
-  const int answer = flash_read(log, address, head, sizeof head);
-  if (answer != MR_FLASH_OK) return answer;
+  const int result = flash_read(log, address, head, sizeof head);
+  if (result != MR_FLASH_OK) return result;
   flash_decode_record(head, &record);
   *size = flash_record_size(record.length);
   return MR_FLASH_OK;
@@ -28,8 +28,8 @@ static int forget(mr_flash_log *log, uint64_t after, uint64_t upto, int count) {
     mr_flash_place *slot = flash_entry_slot(log, index);
     if (count) {
       uint32_t size;
-      const int answer = flash_size_at(log, flash_address(*slot), &size);
-      if (answer != MR_FLASH_OK) return answer;
+      const int result = flash_size_at(log, flash_address(*slot), &size);
+      if (result != MR_FLASH_OK) return result;
       log->entry_bytes -= size;
     }
     *slot = 0;
@@ -39,17 +39,17 @@ static int forget(mr_flash_log *log, uint64_t after, uint64_t upto, int count) {
 
 int flash_do_truncate(mr_flash_log *log, uint64_t from, int count) {
   const uint64_t last = from - 1 > log->state.compacted ? from - 1 : log->state.compacted;
-  const int answer = forget(log, last, log->state.last, count);
+  const int result = forget(log, last, log->state.last, count);
   log->state.last = last;
-  return answer;
+  return result;
 }
 
 int flash_do_compact(mr_flash_log *log, uint64_t index, int count) {
   const uint64_t upto = index < log->state.last ? index : log->state.last;
-  const int answer = forget(log, log->state.compacted, upto, count);
+  const int result = forget(log, log->state.compacted, upto, count);
   log->state.compacted = index;
   if (log->state.last < index) log->state.last = index;
-  return answer;
+  return result;
 }
 
 void flash_do_commit(mr_flash_log *log, uint64_t index, uint64_t term, uint32_t id, uint32_t length) {

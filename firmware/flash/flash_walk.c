@@ -22,8 +22,8 @@ uint32_t flash_sector_address(const mr_flash_log *log, uint32_t number) {
 
 int flash_read_header(const mr_flash_log *log, uint32_t number, flash_header *header) {
   uint8_t bytes[FLASH_HEADER_BYTES];
-  const int answer = flash_read(log, flash_sector_address(log, number) + FLASH_MARK_BYTES, bytes, sizeof bytes);
-  if (answer != MR_FLASH_OK) return answer;
+  const int result = flash_read(log, flash_sector_address(log, number) + FLASH_MARK_BYTES, bytes, sizeof bytes);
+  if (result != MR_FLASH_OK) return result;
   return flash_decode_header(bytes, log, header) == FLASH_HEADER_SOUND && header->number == number;
 }
 
@@ -32,8 +32,8 @@ int flash_find_blank(const mr_flash_log *log, uint32_t from, uint32_t to, uint32
   *end = from;
   for (uint32_t at = from; at < to;) {
     const uint32_t length = to - at < CHUNK ? to - at : CHUNK;
-    const int answer = flash_read(log, at, bytes, length);
-    if (answer != MR_FLASH_OK) return answer;
+    const int result = flash_read(log, at, bytes, length);
+    if (result != MR_FLASH_OK) return result;
     for (uint32_t i = 0; i < length; i++) {
       if (bytes[i] != 0xff) *end = at + i + 1;
     }
@@ -64,8 +64,8 @@ static int check(const mr_flash_log *log, const uint8_t head[FLASH_RECORD_HEADER
   uint32_t crc = flash_record_crc(head, sequence);
   for (uint32_t done = 0; done < record->length;) {
     const uint32_t length = record->length - done < CHUNK ? record->length - done : CHUNK;
-    const int answer = flash_read(log, at + FLASH_RECORD_HEADER + done, bytes, length);
-    if (answer != MR_FLASH_OK) return answer;
+    const int result = flash_read(log, at + FLASH_RECORD_HEADER + done, bytes, length);
+    if (result != MR_FLASH_OK) return result;
     crc = mr_crc32c(crc, bytes, length);
     done += length;
   }
@@ -77,8 +77,8 @@ static int probe(const mr_flash_log *log, uint32_t at, uint32_t end, uint64_t du
                  uint64_t *sequence) {
   uint8_t head[FLASH_RECORD_HEADER];
   if (end - at < FLASH_RECORD_HEADER) return 0;
-  const int answer = flash_read(log, at, head, sizeof head);
-  if (answer != MR_FLASH_OK) return answer;
+  const int result = flash_read(log, at, head, sizeof head);
+  if (result != MR_FLASH_OK) return result;
   flash_decode_record(head, record);
   if (record->kind == 0 || record->kind >= FLASH_KINDS || flash_record_size(record->length) > end - at) return 0;
   *sequence = claimed_sequence(record, due);

@@ -28,7 +28,7 @@ uint32_t mr_frame_wrap(uint8_t *into, uint32_t capacity, const uint8_t *message,
   return MR_FRAME_HEADER + length;
 }
 
-mr_frame_answer mr_frame_open(const uint8_t *datagram, uint32_t length, uint32_t most_message, const uint8_t **message,
+mr_frame_result mr_frame_open(const uint8_t *datagram, uint32_t length, uint32_t most_message, const uint8_t **message,
                               uint32_t *message_length) {
   if (length < MR_FRAME_HEADER || mr_get_u32(datagram) != MAGIC) return MR_FRAME_FOREIGN;
   if (mr_get_u16(datagram + AT_VERSION) != VERSION) return MR_FRAME_OTHER_VERSION;
@@ -41,10 +41,10 @@ mr_frame_answer mr_frame_open(const uint8_t *datagram, uint32_t length, uint32_t
   return MR_FRAME_OK;
 }
 
-const char *mr_frame_text(mr_frame_answer answer) {
-  static const char *const texts[MR_FRAME_ANSWERS] = {
+const char *mr_frame_text(mr_frame_result result) {
+  static const char *const texts[MR_FRAME_RESULTS] = {
       "a message",          "not from a node",           "from a node of another release", "cut short",
       "longer than the plan's maxMessage", "damaged on its way",
   };
-  return answer < MR_FRAME_ANSWERS ? texts[answer] : "unknown";
+  return result < MR_FRAME_RESULTS ? texts[result] : "unknown";
 }

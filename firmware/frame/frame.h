@@ -20,7 +20,7 @@
 /* What a datagram over IPv4 can carry, without the header. */
 #define MR_FRAME_MAX_MESSAGE (65507u - MR_FRAME_HEADER)
 
-typedef enum mr_frame_answer {
+typedef enum mr_frame_result {
   MR_FRAME_OK = 0,
   /* Too short for a header, or another magic: not from a node. */
   MR_FRAME_FOREIGN = 1,
@@ -32,17 +32,17 @@ typedef enum mr_frame_answer {
   MR_FRAME_OVERSIZED = 4,
   /* The checksum is wrong. */
   MR_FRAME_DAMAGED = 5,
-  MR_FRAME_ANSWERS = 6
-} mr_frame_answer;
+  MR_FRAME_RESULTS = 6
+} mr_frame_result;
 
 /* Makes the datagram of a message. Returns its length, or 0 if it does not fit `capacity` or a datagram. */
 uint32_t mr_frame_wrap(uint8_t *into, uint32_t capacity, const uint8_t *message, uint32_t length);
 
 /* Looks at a datagram; on OK, tells where the message in it lies. */
-mr_frame_answer mr_frame_open(const uint8_t *datagram, uint32_t length, uint32_t most_message, const uint8_t **message,
+mr_frame_result mr_frame_open(const uint8_t *datagram, uint32_t length, uint32_t most_message, const uint8_t **message,
                               uint32_t *message_length);
 
 /* What an answer means. */
-const char *mr_frame_text(mr_frame_answer answer);
+const char *mr_frame_text(mr_frame_result result);
 
 #endif

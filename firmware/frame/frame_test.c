@@ -15,7 +15,7 @@ static void expect(int holds, const char *what) {
   failures++;
 }
 
-static mr_frame_answer open_frame(const uint8_t *bytes, uint32_t length, uint32_t most) {
+static mr_frame_result open_frame(const uint8_t *bytes, uint32_t length, uint32_t most) {
   const uint8_t *message;
   uint32_t message_length;
   return mr_frame_open(bytes, length, most, &message, &message_length);
@@ -51,8 +51,8 @@ int main(void) {
   expect(open_frame(bytes, size, 300) == MR_FRAME_OTHER_VERSION, "another version");
   expect(mr_frame_wrap(bytes, 15, message, 4) == 0, "no room");
   expect(mr_frame_wrap(bytes, sizeof bytes, message, MR_FRAME_MAX_MESSAGE + 1) == 0, "longer than a datagram");
-  for (unsigned answer = 0; answer <= MR_FRAME_ANSWERS; answer++) {
-    expect(strlen(mr_frame_text((mr_frame_answer)answer)) > 3, "a text for every answer");
+  for (unsigned result = 0; result <= MR_FRAME_RESULTS; result++) {
+    expect(strlen(mr_frame_text((mr_frame_result)result)) > 3, "a text for every answer");
   }
   if (failures == 0) printf("frame: all datagrams judged right\n");
   return failures == 0 ? 0 : 1;

@@ -170,9 +170,9 @@ static int transaction(mr_kv *kv, uint64_t index, kv_reader *reader, uint32_t li
   if (!holds) return MR_KV_UNEQUAL;
   reader->at = start;
   if (!fits(kv, *reader, operations, limit)) return MR_KV_OVER_LIMIT;
-  int answer = MR_KV_APPLIED;
-  for (uint32_t i = 0; i < operations && answer >= 0; i++) answer = operation(kv, index, reader);
-  return answer < 0 ? answer : MR_KV_APPLIED;
+  int result = MR_KV_APPLIED;
+  for (uint32_t i = 0; i < operations && result >= 0; i++) result = operation(kv, index, reader);
+  return result < 0 ? result : MR_KV_APPLIED;
 }
 
 static int command_of(mr_kv *kv, uint64_t index, const uint8_t *command, uint32_t length) {
@@ -296,8 +296,8 @@ uint32_t mr_kv_encode_delete(uint8_t *into, uint32_t capacity, const char *key) 
   return encode_head(into, capacity, DELETE, key);
 }
 
-const char *mr_kv_text(int answer) {
-  switch (answer) {
+const char *mr_kv_text(int result) {
+  switch (result) {
     case MR_KV_APPLIED:
       return "applied";
     case MR_KV_REJECTED:

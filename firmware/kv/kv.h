@@ -84,6 +84,6 @@ void mr_kv_digest(const mr_kv *kv, uint8_t digest[MR_SHA256_BYTES]);
 uint32_t mr_kv_encode_put(uint8_t *into, uint32_t capacity, const char *key, const uint8_t *value, uint32_t length);
 uint32_t mr_kv_encode_delete(uint8_t *into, uint32_t capacity, const char *key);
 
-const char *mr_kv_text(int answer);
+const char *mr_kv_text(int result);
 
 #endif

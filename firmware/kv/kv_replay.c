@@ -17,13 +17,13 @@ int main(void) {
   for (uint64_t index = 1; fread(head, 1, sizeof head, stdin) == sizeof head; index++) {
     const uint32_t length = mr_get_u32(head);
     if (length > sizeof command || fread(command, 1, length, stdin) != length) return 2;
-    const int answer = mr_kv_apply(&store, index, command, length);
+    const int result = mr_kv_apply(&store, index, command, length);
     if (mr_kv_restore(&copy, store.image, store.length) != MR_KV_APPLIED) return 3;
     uint8_t digest[MR_SHA256_BYTES];
     char text[MR_SHA256_HEX];
     mr_kv_digest(&copy, digest);
     mr_sha256_hex(digest, text);
-    printf("%d %s\n", answer, text);
+    printf("%d %s\n", result, text);
   }
   return 0;
 }

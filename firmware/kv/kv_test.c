@@ -86,7 +86,7 @@ static void keeps_nothing_for_clients(void) {
   static const struct {
     const char *what;
     uint32_t length;
-    int answer;
+    int result;
     uint8_t rest[26];
   } rows[] = {
       {"a session", 0, MR_KV_UNKEPT, {1}},
@@ -109,9 +109,9 @@ static void keeps_nothing_for_clients(void) {
     uint8_t envelope[11 + 25] = {0xe5, 1, rows[i].rest[0], 9};
     memcpy(envelope + 11, rows[i].rest + 1, rows[i].length);
     mr_kv_init(&kv);
-    const int answer = mr_kv_apply(&kv, 1, envelope, 11 + rows[i].length);
+    const int result = mr_kv_apply(&kv, 1, envelope, 11 + rows[i].length);
     const int is_timed = memcmp(kv.image, other.image, kv.length) != 0;
-    expect(answer == rows[i].answer && is_timed == (answer == MR_KV_UNKEPT) && kv.length == other.length, rows[i].what);
+    expect(result == rows[i].result && is_timed == (result == MR_KV_UNKEPT) && kv.length == other.length, rows[i].what);
   }
 }
 
@@ -125,8 +125,8 @@ static void rejects_what_is_no_command(void) {
   }
   for (uint32_t at = 0; at < length; at++) {
     command[at] ^= 0x80;
-    const int answer = mr_kv_apply(&kv, 1, command, length);
-    if (at < 11) expect(answer == MR_KV_REJECTED, "a command that is damaged");
+    const int result = mr_kv_apply(&kv, 1, command, length);
+    if (at < 11) expect(result == MR_KV_REJECTED, "a command that is damaged");
     command[at] ^= 0x80;
     if (at >= 11) mr_kv_init(&kv);
   }

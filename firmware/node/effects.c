@@ -4,9 +4,9 @@
  */
 #include "internal.h"
 
-static int32_t stored(mr_node *node, int answer) {
-  if (answer == MR_FLASH_OK) return METALRAFT_STORAGE_ANSWER_DURABLE;
-  mr_node_fail(node, "flash", mr_flash_text(answer));
+static int32_t stored(mr_node *node, int result) {
+  if (result == MR_FLASH_OK) return METALRAFT_STORAGE_ANSWER_DURABLE;
+  mr_node_fail(node, "flash", mr_flash_text(result));
   return METALRAFT_STORAGE_ANSWER_FAILED;
 }
 
@@ -35,9 +35,9 @@ static int32_t compact(void *context, uint64_t index) {
 
 static int32_t read_entries(void *context, uint64_t index, uint32_t count, uint8_t *into, uint32_t capacity) {
   mr_node *node = context;
-  const int answer = mr_flash_log_read(&node->log, index, count, into, capacity);
-  if (answer < 0 && answer != MR_FLASH_COMPACTED) mr_node_fail(node, "flash", mr_flash_text(answer));
-  return answer < 0 ? METALRAFT_STORAGE_ANSWER_FAILED : answer;
+  const int result = mr_flash_log_read(&node->log, index, count, into, capacity);
+  if (result < 0 && result != MR_FLASH_COMPACTED) mr_node_fail(node, "flash", mr_flash_text(result));
+  return result < 0 ? METALRAFT_STORAGE_ANSWER_FAILED : result;
 }
 
 static void send_message(void *context, uint32_t to, const uint8_t *message, uint32_t length, uint32_t barrier) {
@@ -100,20 +100,20 @@ static int32_t read_snapshot(void *context, uint64_t index, uint64_t offset, uin
   if (length == 0) return METALRAFT_SNAPSHOT_ANSWER_FAILED;
   if (offset >= length) return 0;
   const uint32_t left = length - (uint32_t)offset;
-  const int answer = mr_flash_log_image_read(&node->log, (uint32_t)offset, into, capacity < left ? capacity : left);
-  return answer < 0 ? METALRAFT_SNAPSHOT_ANSWER_FAILED : answer;
+  const int result = mr_flash_log_image_read(&node->log, (uint32_t)offset, into, capacity < left ? capacity : left);
+  return result < 0 ? METALRAFT_SNAPSHOT_ANSWER_FAILED : result;
 }
 
 static int32_t write_snapshot(void *context, uint64_t index, uint64_t term, uint64_t offset, const uint8_t *bytes,
                               uint32_t length, uint32_t last) {
   mr_node *node = context;
-  int answer = MR_FLASH_OK;
+  int result = MR_FLASH_OK;
   node->image_is_whole = 0;
-  if (offset == 0) answer = mr_flash_log_image_begin(&node->log, index, term);
-  if (answer == MR_FLASH_OK) answer = mr_flash_log_image_write(&node->log, (uint32_t)offset, bytes, length);
-  if (answer != MR_FLASH_OK) {
+  if (offset == 0) result = mr_flash_log_image_begin(&node->log, index, term);
+  if (result == MR_FLASH_OK) result = mr_flash_log_image_write(&node->log, (uint32_t)offset, bytes, length);
+  if (result != MR_FLASH_OK) {
     if (node->image_index != index || !node->image_is_lost) {
-      mr_node_log(node, "the leader's snapshot cannot be taken: %s", mr_flash_text(answer));
+      mr_node_log(node, "the leader's snapshot cannot be taken: %s", mr_flash_text(result));
     }
     node->image_index = index;
     node->image_is_lost = 1;
@@ -124,9 +124,9 @@ static int32_t write_snapshot(void *context, uint64_t index, uint64_t term, uint
   return 0;
 }
 
-static void reads(void *context, uint64_t ticket, uint64_t index, uint32_t answered) {
+static void reads(void *context, uint64_t ticket, uint64_t index, uint32_t is_confirmed) {
   (void)index;
-  mr_pending_reads(context, ticket, answered);
+  mr_pending_reads(context, ticket, is_confirmed);
 }
 
 static void event(void *context, uint32_t kind, uint64_t first, uint64_t second) {

@@ -70,9 +70,9 @@ static void install(mr_node *node) {
   node->image_is_whole = 0;
   /* A leader needs nobody's snapshot; what was in flight is dropped, not finished. */
   if (node->core.state->role == METALRAFT_ROLE_LEADER || node->image_index <= node->log.state.snapshot_index) return;
-  const int answer = mr_flash_log_image_finish(&node->log);
-  if (answer != MR_FLASH_OK) {
-    mr_node_log(node, "the leader's snapshot cannot be kept: %s", mr_flash_text(answer));
+  const int result = mr_flash_log_image_finish(&node->log);
+  if (result != MR_FLASH_OK) {
+    mr_node_log(node, "the leader's snapshot cannot be kept: %s", mr_flash_text(result));
     node->image_is_lost = 1;
     return;
   }
@@ -115,10 +115,10 @@ static void take(mr_node *node) {
   const uint8_t *configuration = mr_node_configuration(node);
   const uint32_t length = mr_configuration_length(configuration, node->core.inbox_bytes);
   if (node->log.incoming_id != 0) node->image_is_lost = 1;
-  int answer = mr_flash_log_term(&node->log, index, &term);
-  if (answer == MR_FLASH_OK) answer = mr_snapshot_write(node, index, term, configuration, length);
-  if (answer != MR_FLASH_OK) {
-    mr_node_fail(node, "a snapshot could not be taken", mr_flash_text(answer));
+  int result = mr_flash_log_term(&node->log, index, &term);
+  if (result == MR_FLASH_OK) result = mr_snapshot_write(node, index, term, configuration, length);
+  if (result != MR_FLASH_OK) {
+    mr_node_fail(node, "a snapshot could not be taken", mr_flash_text(result));
     return;
   }
   node->counts.snapshots++;

@@ -63,11 +63,11 @@ static const uint8_t *drop(mr_node *node, const char *reason) {
 static const uint8_t *open_sealed(mr_node *node, uint32_t length, uint32_t *message_length) {
   const mr_platform *platform = node->platform;
   mr_seal_opened opened;
-  const mr_seal_answer answer = mr_seal_open(node->options.seal, node->datagram, length, &opened);
-  if (answer == MR_SEAL_REFUSED) return drop(node, "forged, repeated, or sealed with a key that this node does not have");
-  if (answer == MR_SEAL_UNKNOWN) mr_seal_want(node->options.seal, platform->last_sender(platform->context));
+  const mr_seal_result result = mr_seal_open(node->options.seal, node->datagram, length, &opened);
+  if (result == MR_SEAL_REFUSED) return drop(node, "forged, repeated, or sealed with a key that this node does not have");
+  if (result == MR_SEAL_UNKNOWN) mr_seal_want(node->options.seal, platform->last_sender(platform->context));
   else if (opened.reply_length > 0) platform->reply(platform->context, opened.reply, opened.reply_length);
-  if (answer != MR_SEAL_MESSAGE) return NULL;
+  if (result != MR_SEAL_MESSAGE) return NULL;
   if (opened.length > node->options.plan.max_message) return drop(node, mr_frame_text(MR_FRAME_OVERSIZED));
   const int is_own = opened.length >= METALRAFT_HEADER_SIZE &&
                      mr_get_u32(opened.message + METALRAFT_HEADER_OFFSET_FROM) == opened.from;
@@ -83,11 +83,11 @@ static int is_discovery(const uint8_t *message, uint32_t length) {
 
 static const uint8_t *open_plain(mr_node *node, uint32_t length, uint32_t *message_length) {
   const uint8_t *message;
-  const mr_frame_answer answer =
+  const mr_frame_result result =
       mr_frame_open(node->datagram, length, node->options.plan.max_message, &message, message_length);
-  if (answer == MR_FRAME_OK && is_discovery(message, *message_length)) return message;
+  if (result == MR_FRAME_OK && is_discovery(message, *message_length)) return message;
   if (node->options.seal != NULL && !node->options.unsealed_too) return drop(node, "not encrypted, as this cluster's are");
-  return answer == MR_FRAME_OK ? message : drop(node, mr_frame_text(answer));
+  return result == MR_FRAME_OK ? message : drop(node, mr_frame_text(result));
 }
 
 static int is_for_this_node(const mr_node *node, const uint8_t *message, uint32_t length) {

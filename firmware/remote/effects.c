@@ -21,7 +21,7 @@ enum {
 #define TIMER_NAME(name, signature) "timer." #name " "
 #define MACHINE_NAME(name, signature) "machine." #name " "
 #define OBSERVER_NAME(name, signature) "observer." #name " "
-const char driven_import_names[] =
+const char remote_import_names[] =
     METALRAFT_IMPORTS_STORAGE(STORAGE_NAME) METALRAFT_IMPORTS_TRANSPORT(TRANSPORT_NAME)
         METALRAFT_IMPORTS_TIMER(TIMER_NAME) METALRAFT_IMPORTS_MACHINE(MACHINE_NAME)
             METALRAFT_IMPORTS_OBSERVER(OBSERVER_NAME);
@@ -47,30 +47,30 @@ typedef struct effect {
 } effect;
 
 /* Tells the driver. */
-static void tell(metalraft_driven_node *node, const effect *told) {
-  metalraft_driven *driven = node->driven;
+static void tell(metalraft_remote_node *node, const effect *told) {
+  metalraft_remote *remote = node->remote;
   uint32_t words = (told->count + 1) / 2 * 2 * (uint32_t)sizeof told->words[0];
-  stream_put_frame(driven, words + told->length, METALRAFT_DRIVEN_EFFECT + told->number, node->number);
-  stream_put(driven, told->words, words);
-  stream_put(driven, told->bytes, told->length);
-  stream_put_padding(driven, told->length);
+  stream_put_frame(remote, words + told->length, METALRAFT_REMOTE_EFFECT + told->number, node->number);
+  stream_put(remote, told->words, words);
+  stream_put(remote, told->bytes, told->length);
+  stream_put_padding(remote, told->length);
 }
 
 /* Tells the driver and waits for its answer, whose bytes go into a place if the effect has one. */
-static int32_t ask(metalraft_driven_node *node, const effect *told, uint8_t *into, uint32_t capacity) {
-  metalraft_driven *driven = node->driven;
-  int32_t answer[2];
+static int32_t ask(metalraft_remote_node *node, const effect *told, uint8_t *into, uint32_t capacity) {
+  metalraft_remote *remote = node->remote;
+  int32_t response[2];
   tell(node, told);
-  stream_send(driven);
-  frame got = stream_take_frame(driven);
-  if (got.kind != METALRAFT_DRIVEN_ANSWER || got.length < sizeof answer || got.length - sizeof answer > capacity) {
-    stream_break(driven);
+  stream_send(remote);
+  frame got = stream_take_frame(remote);
+  if (got.kind != METALRAFT_REMOTE_RESPONSE || got.length < sizeof response || got.length - sizeof response > capacity) {
+    stream_break(remote);
     return METALRAFT_STORAGE_ANSWER_FAILED;
   }
-  stream_take(driven, answer, sizeof answer);
-  stream_take(driven, into, got.length - (uint32_t)sizeof answer);
-  stream_take_padding(driven, got.length);
-  return driven->is_over ? METALRAFT_STORAGE_ANSWER_FAILED : answer[0];
+  stream_take(remote, response, sizeof response);
+  stream_take(remote, into, got.length - (uint32_t)sizeof response);
+  stream_take_padding(remote, got.length);
+  return remote->is_over ? METALRAFT_STORAGE_ANSWER_FAILED : response[0];
 }
 
 static int32_t hard_state(void *node, uint64_t term, uint32_t vote) {
@@ -144,9 +144,9 @@ static int32_t write_snapshot(void *node, uint64_t index, uint64_t term, uint64_
   return ask(node, &told, NULL, 0);
 }
 
-static void reads(void *node, uint64_t ticket, uint64_t index, uint32_t answered) {
+static void reads(void *node, uint64_t ticket, uint64_t index, uint32_t is_confirmed) {
   const effect told = {
-      IMPORT_MACHINE_reads, {low(ticket), high(ticket), low(index), high(index), answered}, 5, NULL, 0};
+      IMPORT_MACHINE_reads, {low(ticket), high(ticket), low(index), high(index), is_confirmed}, 5, NULL, 0};
   tell(node, &told);
 }
 
@@ -155,7 +155,7 @@ static void event(void *node, uint32_t kind, uint64_t first, uint64_t second) {
   tell(node, &told);
 }
 
-const metalraft_effects driven_effects = {
+const metalraft_effects remote_effects = {
     .hard_state = hard_state,
     .truncate = truncate,
     .append = append,

@@ -1,13 +1,13 @@
-/* The effects of a driven node: every one becomes a frame, and one that has an answer waits for the driver's. */
-#ifndef METALRAFT_DRIVEN_EFFECTS_H
-#define METALRAFT_DRIVEN_EFFECTS_H
+/* The effects of a remote node: every one becomes a frame, and one that has an answer waits for the driver's. */
+#ifndef METALRAFT_REMOTE_EFFECTS_H
+#define METALRAFT_REMOTE_EFFECTS_H
 
 #include "metalraft/core.h"
 
-/* Their context is the metalraft_driven_node. */
-extern const metalraft_effects driven_effects;
+/* Their context is the metalraft_remote_node. */
+extern const metalraft_effects remote_effects;
 
 /* The imports' names, in the order of their numbers, with a space between. */
-extern const char driven_import_names[];
+extern const char remote_import_names[];
 
 #endif

@@ -9,19 +9,19 @@
 
 /* "MRS" and 1, read as a little-endian u32. */
 #define MAGIC UINT32_C(0x0153524d)
-enum { ASK = 1, AGREE = 2, MESSAGE = 3 };
+enum { REQUEST = 1, AGREE = 2, MESSAGE = 3 };
 
 /* Offsets of a handshake. */
-enum { AT_KIND = 4, AT_KEY = 8, AT_SENDER = 12, AT_RECEIVER = 16, AT_ASKED = 20, AT_AGREED = 36, AT_TAG = 52 };
+enum { AT_KIND = 4, AT_KEY = 8, AT_SENDER = 12, AT_RECEIVER = 16, AT_CHALLENGE = 20, AT_AGREED = 36, AT_TAG = 52 };
 /* Of a message. */
 enum { AT_SESSION = 8, AT_NUMBER = 12, AT_MESSAGE = 20 };
 #define TAG 16u
 #define NONCE 12u
 
 /* ms from one question for a session to the next. */
-#define ASK_INTERVAL 100u
+#define REQUEST_INTERVAL 100u
 /* ms for which the question stays the same, so that a slow answer still fits it; then another key has its turn. */
-#define ASK_SAME 1000u
+#define REQUEST_LIFETIME 1000u
 /* Numbers that may be late by so much, less one. */
 #define WINDOW 64u
 
@@ -75,36 +75,36 @@ void mr_seal_want(mr_seal *seal, uint32_t peer) {
 
 /* Makes a handshake. Returns its length, or 0. */
 static uint32_t put_handshake(const mr_seal *seal, uint32_t kind, const mr_seal_key *key, uint32_t to,
-                              const uint8_t asked[MR_SEAL_RANDOM], const uint8_t agreed[MR_SEAL_RANDOM], uint8_t *into) {
+                              const uint8_t challenge[MR_SEAL_RANDOM], const uint8_t agreed[MR_SEAL_RANDOM], uint8_t *into) {
   mr_put_u32(into, MAGIC);
   mr_put_u32(into + AT_KIND, kind);
   mr_put_u32(into + AT_KEY, key->id);
   mr_put_u32(into + AT_SENDER, seal->id);
   mr_put_u32(into + AT_RECEIVER, to);
-  memcpy(into + AT_ASKED, asked, MR_SEAL_RANDOM);
+  memcpy(into + AT_CHALLENGE, challenge, MR_SEAL_RANDOM);
   memcpy(into + AT_AGREED, agreed, MR_SEAL_RANDOM);
   return seal_sign_handshake(seal, key, into, AT_TAG, into + AT_TAG) ? MR_SEAL_HANDSHAKE : 0;
 }
 
 /* Makes the question to a node, with a new random number if the last one has had its time. */
-static uint32_t ask(mr_seal *seal, mr_seal_peer *peer, uint64_t now, uint8_t *into) {
+static uint32_t request_session(mr_seal *seal, mr_seal_peer *peer, uint64_t now, uint8_t *into) {
   static const uint8_t nothing[MR_SEAL_RANDOM];
-  if (!peer->is_asked || now - peer->asked_since >= ASK_SAME) {
-    if (!seal_draw(seal, peer->asked)) return 0;
-    peer->asked_key = (uint8_t)(peer->attempts++ % seal->key_count);
-    peer->asked_since = now;
-    peer->is_asked = 1;
+  if (!peer->is_requested || now - peer->requested_since >= REQUEST_LIFETIME) {
+    if (!seal_draw(seal, peer->challenge)) return 0;
+    peer->requested_key = (uint8_t)(peer->attempts++ % seal->key_count);
+    peer->requested_since = now;
+    peer->is_requested = 1;
   }
-  peer->asked_at = now;
+  peer->requested_at = now;
   peer->is_wanted = 0;
-  return put_handshake(seal, ASK, &seal->keys[peer->asked_key], peer->id, peer->asked, nothing, into);
+  return put_handshake(seal, REQUEST, &seal->keys[peer->requested_key], peer->id, peer->challenge, nothing, into);
 }
 
 uint32_t mr_seal_handshake(mr_seal *seal, uint64_t now, uint8_t into[MR_SEAL_HANDSHAKE]) {
   for (uint32_t i = 0; i < MR_SEAL_PEERS; i++) {
     mr_seal_peer *peer = &seal->peers[i];
-    if (!peer->is_wanted || (peer->is_asked && now - peer->asked_at < ASK_INTERVAL)) continue;
-    if (ask(seal, peer, now, into) > 0) return peer->id;
+    if (!peer->is_wanted || (peer->is_requested && now - peer->requested_at < REQUEST_INTERVAL)) continue;
+    if (request_session(seal, peer, now, into) > 0) return peer->id;
   }
   return 0;
 }
@@ -129,10 +129,10 @@ static mr_seal_session *session_for(mr_seal_peer *peer, int state) {
 static mr_seal_session *add_session(const mr_seal *seal, mr_seal_peer *peer, int state, const seal_agreement *agreement) {
   mr_seal_session made;
   memset(&made, 0, sizeof made);
-  const int is_asker = agreement->asker == seal->id;
-  uint8_t *asker = is_asker ? made.sends_with : made.receives_with;
-  uint8_t *other = is_asker ? made.receives_with : made.sends_with;
-  if (!seal_make_session(seal, agreement, asker, other, &made.id)) return NULL;
+  const int is_initiator = agreement->initiator == seal->id;
+  uint8_t *initiator = is_initiator ? made.sends_with : made.receives_with;
+  uint8_t *other = is_initiator ? made.receives_with : made.sends_with;
+  if (!seal_make_session(seal, agreement, initiator, other, &made.id)) return NULL;
   mr_seal_session *place = session_for(peer, state);
   made.state = (uint16_t)state;
   made.age = ++peer->ages;
@@ -178,33 +178,33 @@ uint32_t mr_seal_wrap(mr_seal *seal, uint32_t to, const uint8_t *message, uint32
 }
 
 /* Somebody asks for a session. */
-static mr_seal_answer agree(mr_seal *seal, const mr_seal_key *key, const uint8_t *datagram, mr_seal_opened *opened) {
-  const uint8_t *asked = datagram + AT_ASKED;
+static mr_seal_result agree(mr_seal *seal, const mr_seal_key *key, const uint8_t *datagram, mr_seal_opened *opened) {
+  const uint8_t *challenge = datagram + AT_CHALLENGE;
   mr_seal_peer *peer = peer_of(seal, opened->from);
-  const int is_known = peer->ages > 0 && memcmp(peer->agreed_asked, asked, MR_SEAL_RANDOM) == 0;
+  const int is_known = peer->ages > 0 && memcmp(peer->agreed_challenge, challenge, MR_SEAL_RANDOM) == 0;
   if (!is_known) {
     uint8_t agreed[MR_SEAL_RANDOM];
     if (!seal_draw(seal, agreed)) return MR_SEAL_REFUSED;
-    const seal_agreement agreement = {key, opened->from, seal->id, asked, agreed};
+    const seal_agreement agreement = {key, opened->from, seal->id, challenge, agreed};
     if (add_session(seal, peer, MR_SEAL_AGREED, &agreement) == NULL) return MR_SEAL_REFUSED;
-    memcpy(peer->agreed_asked, asked, MR_SEAL_RANDOM);
+    memcpy(peer->agreed_challenge, challenge, MR_SEAL_RANDOM);
     memcpy(peer->agreed, agreed, MR_SEAL_RANDOM);
   }
-  opened->reply_length = put_handshake(seal, AGREE, key, opened->from, asked, peer->agreed, opened->reply);
+  opened->reply_length = put_handshake(seal, AGREE, key, opened->from, challenge, peer->agreed, opened->reply);
   return MR_SEAL_SPOKEN;
 }
 
 /* Somebody agrees to what this node asked. An empty message tells them that it is there. */
-static mr_seal_answer take_agreement(mr_seal *seal, const mr_seal_key *key, const uint8_t *datagram,
+static mr_seal_result take_agreement(mr_seal *seal, const mr_seal_key *key, const uint8_t *datagram,
                                      mr_seal_opened *opened) {
   mr_seal_peer *peer = find_peer(seal, opened->from);
-  if (peer == NULL || !peer->is_asked || memcmp(peer->asked, datagram + AT_ASKED, MR_SEAL_RANDOM) != 0) {
+  if (peer == NULL || !peer->is_requested || memcmp(peer->challenge, datagram + AT_CHALLENGE, MR_SEAL_RANDOM) != 0) {
     return MR_SEAL_REFUSED;
   }
-  const seal_agreement agreement = {key, seal->id, opened->from, datagram + AT_ASKED, datagram + AT_AGREED};
+  const seal_agreement agreement = {key, seal->id, opened->from, datagram + AT_CHALLENGE, datagram + AT_AGREED};
   mr_seal_session *session = add_session(seal, peer, MR_SEAL_PROVEN, &agreement);
   if (session == NULL) return MR_SEAL_REFUSED;
-  peer->is_asked = 0;
+  peer->is_requested = 0;
   peer->is_wanted = 0;
   peer->attempts = 0;
   begin(seal, peer, session);
@@ -212,10 +212,10 @@ static mr_seal_answer take_agreement(mr_seal *seal, const mr_seal_key *key, cons
   return MR_SEAL_SPOKEN;
 }
 
-static mr_seal_answer open_handshake(mr_seal *seal, const uint8_t *datagram, uint32_t length, mr_seal_opened *opened) {
+static mr_seal_result open_handshake(mr_seal *seal, const uint8_t *datagram, uint32_t length, mr_seal_opened *opened) {
   const uint32_t kind = mr_get_u32(datagram + AT_KIND);
   uint8_t tag[TAG];
-  if (length != MR_SEAL_HANDSHAKE || (kind != ASK && kind != AGREE)) return MR_SEAL_REFUSED;
+  if (length != MR_SEAL_HANDSHAKE || (kind != REQUEST && kind != AGREE)) return MR_SEAL_REFUSED;
   const mr_seal_key *key = seal_find_key(seal, mr_get_u32(datagram + AT_KEY));
   if (key == NULL || !seal_sign_handshake(seal, key, datagram, AT_TAG, tag) ||
       mbedtls_ct_memcmp(tag, datagram + AT_TAG, TAG) != 0) {
@@ -225,7 +225,7 @@ static mr_seal_answer open_handshake(mr_seal *seal, const uint8_t *datagram, uin
   if (mr_get_u32(datagram + AT_RECEIVER) != seal->id || opened->from == seal->id || opened->from == 0) {
     return MR_SEAL_REFUSED;
   }
-  return kind == ASK ? agree(seal, key, datagram, opened) : take_agreement(seal, key, datagram, opened);
+  return kind == REQUEST ? agree(seal, key, datagram, opened) : take_agreement(seal, key, datagram, opened);
 }
 
 /* The session of this number, and whose it is. */
@@ -254,7 +254,7 @@ static void note(mr_seal_session *session, uint64_t number) {
   session->seen |= UINT64_C(1) << (session->newest - number);
 }
 
-static mr_seal_answer open_message(mr_seal *seal, uint8_t *datagram, uint32_t length, mr_seal_opened *opened) {
+static mr_seal_result open_message(mr_seal *seal, uint8_t *datagram, uint32_t length, mr_seal_opened *opened) {
   mr_seal_peer *peer;
   uint8_t nonce[NONCE] = {0};
   mbedtls_chachapoly_context cipher;
@@ -281,7 +281,7 @@ static mr_seal_answer open_message(mr_seal *seal, uint8_t *datagram, uint32_t le
   return opened->length == 0 ? MR_SEAL_SPOKEN : MR_SEAL_MESSAGE;
 }
 
-mr_seal_answer mr_seal_open(mr_seal *seal, uint8_t *datagram, uint32_t length, mr_seal_opened *opened) {
+mr_seal_result mr_seal_open(mr_seal *seal, uint8_t *datagram, uint32_t length, mr_seal_opened *opened) {
   opened->reply_length = 0;
   if (!mr_seal_is_sealed(datagram, length)) return MR_SEAL_REFUSED;
   if (mr_get_u32(datagram + AT_KIND) == MESSAGE) return open_message(seal, datagram, length, opened);

@@ -64,16 +64,16 @@ typedef struct mr_seal_peer {
   uint8_t current;
   /* Whether a session is to be asked for, and whether one was asked for and is open. */
   uint8_t is_wanted;
-  uint8_t is_asked;
-  uint8_t asked_key;
+  uint8_t is_requested;
+  uint8_t requested_key;
   /* How often it was asked since there was an answer: keys take turns. */
   uint16_t attempts;
   uint16_t ages;
-  uint64_t asked_since;
-  uint64_t asked_at;
-  uint8_t asked[MR_SEAL_RANDOM];
+  uint64_t requested_since;
+  uint64_t requested_at;
+  uint8_t challenge[MR_SEAL_RANDOM];
   /* What was agreed to last: asked again, this node says the same again. */
-  uint8_t agreed_asked[MR_SEAL_RANDOM];
+  uint8_t agreed_challenge[MR_SEAL_RANDOM];
   uint8_t agreed[MR_SEAL_RANDOM];
   mr_seal_session sessions[MR_SEAL_SESSIONS];
 } mr_seal_peer;
@@ -91,7 +91,7 @@ typedef struct mr_seal {
 } mr_seal;
 
 /* What a datagram came to. */
-typedef enum mr_seal_answer {
+typedef enum mr_seal_result {
   /* A message, in the place of the datagram. */
   MR_SEAL_MESSAGE,
   /* Nothing for the node, but maybe a reply. */
@@ -100,7 +100,7 @@ typedef enum mr_seal_answer {
   MR_SEAL_UNKNOWN,
   /* Not with a key of this cluster, forged, damaged, or repeated. */
   MR_SEAL_REFUSED
-} mr_seal_answer;
+} mr_seal_result;
 
 typedef struct mr_seal_opened {
   uint32_t from;
@@ -139,6 +139,6 @@ uint32_t mr_seal_wrap(mr_seal *seal, uint32_t to, const uint8_t *message, uint32
                       uint32_t capacity);
 
 /* Takes a sealed datagram, and decrypts it in its place. */
-mr_seal_answer mr_seal_open(mr_seal *seal, uint8_t *datagram, uint32_t length, mr_seal_opened *opened);
+mr_seal_result mr_seal_open(mr_seal *seal, uint8_t *datagram, uint32_t length, mr_seal_opened *opened);
 
 #endif

@@ -102,18 +102,18 @@ int seal_sign_handshake(const mr_seal *seal, const mr_seal_key *key, const uint8
   return 1;
 }
 
-int seal_make_session(const mr_seal *seal, const seal_agreement *agreement, uint8_t asker[MR_SEAL_KEY],
+int seal_make_session(const mr_seal *seal, const seal_agreement *agreement, uint8_t initiator[MR_SEAL_KEY],
                       uint8_t other[MR_SEAL_KEY], uint32_t *id) {
   static const uint8_t labels[] = {1, 2, 3};
   text agreed;
   uint8_t secret[SEAL_HASH], hash[SEAL_HASH];
   begin(&agreed, "metalraft session", seal->cluster);
-  add_u32(&agreed, agreement->asker);
+  add_u32(&agreed, agreement->initiator);
   add_u32(&agreed, agreement->other);
-  add(&agreed, agreement->asked, MR_SEAL_RANDOM);
+  add(&agreed, agreement->challenge, MR_SEAL_RANDOM);
   add(&agreed, agreement->agreed, MR_SEAL_RANDOM);
   if (!seal_hmac(agreement->key->bytes, agreed.bytes, agreed.length, secret) ||
-      !seal_hmac(secret, &labels[0], 1, asker) || !seal_hmac(secret, &labels[1], 1, other) ||
+      !seal_hmac(secret, &labels[0], 1, initiator) || !seal_hmac(secret, &labels[1], 1, other) ||
       !seal_hmac(secret, &labels[2], 1, hash)) {
     return 0;
   }

@@ -12,9 +12,9 @@
 /* What two nodes agreed on: the key, who asked, who agreed, and the random numbers of both. */
 typedef struct seal_agreement {
   const mr_seal_key *key;
-  uint32_t asker;
+  uint32_t initiator;
   uint32_t other;
-  const uint8_t *asked;
+  const uint8_t *challenge;
   const uint8_t *agreed;
 } seal_agreement;
 
@@ -34,7 +34,7 @@ int seal_draw(mr_seal *seal, uint8_t into[MR_SEAL_RANDOM]);
 int seal_sign_handshake(const mr_seal *seal, const mr_seal_key *key, const uint8_t *bytes, uint32_t length, uint8_t *tag);
 
 /* Makes the keys with which either side sends, and the session's number. */
-int seal_make_session(const mr_seal *seal, const seal_agreement *agreement, uint8_t asker[MR_SEAL_KEY],
+int seal_make_session(const mr_seal *seal, const seal_agreement *agreement, uint8_t initiator[MR_SEAL_KEY],
                       uint8_t other[MR_SEAL_KEY], uint32_t *id);
 
 #endif

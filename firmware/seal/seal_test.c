@@ -48,8 +48,8 @@ typedef struct pair {
   mr_seal ends[2];
   uint32_t sent_count;
   datagram sent[MAX_SENT];
-  uint32_t heard_count;
-  char heard[DATAGRAM];
+  uint32_t received_count;
+  char received[DATAGRAM];
 } pair;
 
 static void start(pair *both, uint32_t at, const char *keys) {
@@ -71,17 +71,17 @@ static void deliver(pair *both, uint32_t to, const uint8_t *bytes, uint32_t leng
   if (length == 0) return;
   memcpy(taken.bytes, bytes, length);
   if (both->sent_count < MAX_SENT) both->sent[both->sent_count++] = taken;
-  const mr_seal_answer answer = mr_seal_open(&both->ends[to], taken.bytes, length, &opened);
-  if (answer == MR_SEAL_MESSAGE) {
-    both->heard_count++;
-    snprintf(both->heard, sizeof both->heard, "%lu: %.*s", (unsigned long)opened.from, (int)opened.length,
+  const mr_seal_result result = mr_seal_open(&both->ends[to], taken.bytes, length, &opened);
+  if (result == MR_SEAL_MESSAGE) {
+    both->received_count++;
+    snprintf(both->received, sizeof both->received, "%lu: %.*s", (unsigned long)opened.from, (int)opened.length,
              (const char *)opened.message);
   }
-  if (answer == MR_SEAL_UNKNOWN) mr_seal_want(&both->ends[to], 2 - to);
+  if (result == MR_SEAL_UNKNOWN) mr_seal_want(&both->ends[to], 2 - to);
   deliver(both, 1 - to, opened.reply, opened.reply_length);
 }
 
-static void ask(pair *both, uint32_t from) {
+static void request_session(pair *both, uint32_t from) {
   uint8_t question[MR_SEAL_HANDSHAKE];
   if (mr_seal_handshake(&both->ends[from], both->now, question) == 0) return;
   deliver(both, 1 - from, question, sizeof question);
@@ -90,14 +90,14 @@ static void ask(pair *both, uint32_t from) {
 /* Sends a text; and again, if there was no session for it. */
 static void send_text(pair *both, uint32_t from, const char *text) {
   uint8_t into[DATAGRAM];
-  const uint32_t heard = both->heard_count;
-  for (int tries = 0; tries < 3 && both->heard_count == heard; tries++) {
+  const uint32_t received = both->received_count;
+  for (int tries = 0; tries < 3 && both->received_count == received; tries++) {
     const uint32_t length =
         mr_seal_wrap(&both->ends[from], 2 - from, (const uint8_t *)text, (uint32_t)strlen(text), into, sizeof into);
     deliver(both, 1 - from, into, length);
     both->now += HASTE;
-    ask(both, from);
-    ask(both, 1 - from);
+    request_session(both, from);
+    request_session(both, 1 - from);
   }
 }
 
@@ -106,9 +106,9 @@ static void test_messages(void) {
   make_pair(&both, key, key);
   expect(!mr_seal_has_session(&both.ends[0], 2), "there is no session at first");
   send_text(&both, 0, "there");
-  expect(strcmp(both.heard, "1: there") == 0, "a message goes there");
+  expect(strcmp(both.received, "1: there") == 0, "a message goes there");
   send_text(&both, 1, "back");
-  expect(strcmp(both.heard, "2: back") == 0 && both.heard_count == 2, "and another back");
+  expect(strcmp(both.received, "2: back") == 0 && both.received_count == 2, "and another back");
   for (uint32_t i = 0; i < both.sent_count; i++) {
     expect(memcmp(both.sent[i].bytes + 20, "there", 5) != 0, "nobody else can read it");
   }
@@ -125,7 +125,7 @@ static void test_restart(void) {
   const uint32_t before = both.sent_count;
   start(&both, 1, key);
   send_text(&both, 0, "three");
-  expect(strcmp(both.heard, "1: three") == 0 && both.heard_count == 3, "a node that has started anew is found again");
+  expect(strcmp(both.received, "1: three") == 0 && both.received_count == 3, "a node that has started anew is found again");
   for (uint32_t i = 0; i < before; i++) {
     datagram again = both.sent[i];
     expect(mr_seal_open(&both.ends[1], again.bytes, again.length, &opened) != MR_SEAL_MESSAGE,
@@ -149,7 +149,7 @@ static void test_crossing(void) {
   deliver(&both, 1, agreed.reply, agreed.reply_length);
   const uint32_t handshakes = both.sent_count;
   for (uint32_t i = 0; i < 4; i++) send_text(&both, i % 2, "hello");
-  expect(both.heard_count == 4 && both.sent_count == handshakes + 4, "all messages arrive, and nobody asks again");
+  expect(both.received_count == 4 && both.sent_count == handshakes + 4, "all messages arrive, and nobody asks again");
 }
 
 static void test_keys(void) {
@@ -167,14 +167,14 @@ static void test_keys(void) {
   for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++) {
     make_pair(&both, steps[i][0], steps[i][1]);
     both.now = 10000 * i;
-    for (int tries = 0; tries < 12; tries++) ask(&both, 1), both.now += HASTE;
+    for (int tries = 0; tries < 12; tries++) request_session(&both, 1), both.now += HASTE;
     send_text(&both, 0, "heard");
     send_text(&both, 1, "heard too");
-    expect(both.heard_count == 2, "on the way to a new key, both are heard at each step");
+    expect(both.received_count == 2, "on the way to a new key, both are heard at each step");
   }
   make_pair(&both, new_key, key);
   send_text(&both, 0, "hello");
-  expect(both.heard_count == 0, "a node with another key is not heard");
+  expect(both.received_count == 0, "a node with another key is not heard");
 }
 
 static void test_forgeries(void) {
@@ -196,10 +196,10 @@ static void test_forgeries(void) {
     expect(0, "a datagram that was forged, changed, cut, repeated or outdated got through");
     return;
   }
-  const uint32_t heard = both.heard_count;
+  const uint32_t received = both.received_count;
   both.now += HASTE;
   send_text(&both, 0, "still here");
-  expect(both.heard_count == heard + 1, "the two can still speak");
+  expect(both.received_count == received + 1, "the two can still speak");
 }
 
 /* The next quoted text after a place in the vectors' file; what is hexadecimal is made bytes of. */

@@ -62,21 +62,21 @@ static void go_on(nor_model *from) {
   for (uint32_t i = 0; i < rounds; i++) {
     if (mr_flash_log_hard_state(&recovered, 1000000 + i, i) != MR_FLASH_OK) fail("going on", "a hard state was refused");
     const uint32_t size = model_entry(i, 1, entry, config.max_entry);
-    const int answer = mr_flash_log_append(&recovered, last + 1, entry, size);
-    if (answer == MR_FLASH_OK) last++;
-    if (answer != MR_FLASH_OK && answer != MR_FLASH_FULL) fail("going on", mr_flash_text(answer));
+    const int result = mr_flash_log_append(&recovered, last + 1, entry, size);
+    if (result == MR_FLASH_OK) last++;
+    if (result != MR_FLASH_OK && result != MR_FLASH_FULL) fail("going on", mr_flash_text(result));
   }
   const mr_flash_state state = recovered.state;
-  const int answer = mr_flash_log_open(&recovered, &after.device, &config);
-  if (answer != MR_FLASH_OK) fail("opening after going on", mr_flash_text(answer));
+  const int result = mr_flash_log_open(&recovered, &after.device, &config);
+  if (result != MR_FLASH_OK) fail("opening after going on", mr_flash_text(result));
   if (memcmp(&state, &recovered.state, sizeof state) != 0) fail("opening after going on", "another state");
   if (after.violations != violations) fail("going on", "a byte was programmed twice");
   gone_on++;
 }
 
 static void cut(nor_model *from, uint64_t *counter) {
-  const int answer = mr_flash_log_open(&recovered, &from->device, &config);
-  if (answer != MR_FLASH_OK) fail("opening after a cut", mr_flash_text(answer));
+  const int result = mr_flash_log_open(&recovered, &from->device, &config);
+  if (result != MR_FLASH_OK) fail("opening after a cut", mr_flash_text(result));
   const char *problem = judge(&recovered);
   if (problem != NULL) fail("after a cut", problem);
   (*counter)++;
@@ -130,8 +130,8 @@ static void watch(void *context, nor_model *from, uint32_t address, const uint8_
   from->watcher = watch;
 }
 
-static void expect_ok(int answer, const char *what) {
-  if (answer != MR_FLASH_OK) fail(what, mr_flash_text(answer));
+static void expect_ok(int result, const char *what) {
+  if (result != MR_FLASH_OK) fail(what, mr_flash_text(result));
 }
 
 static void do_hard_state(void) {
@@ -150,9 +150,9 @@ static void do_append(void) {
     length += model_entry(seed, seed % 7 + 1, run + length, config.max_entry);
     model_append(&then, seed);
   }
-  const int answer = mr_flash_log_append(&live, before.state.last + 1, run, length);
-  if (answer == MR_FLASH_FULL) then = before;
-  else expect_ok(answer, "append");
+  const int result = mr_flash_log_append(&live, before.state.last + 1, run, length);
+  if (result == MR_FLASH_FULL) then = before;
+  else expect_ok(result, "append");
 }
 
 static void do_truncate(void) {

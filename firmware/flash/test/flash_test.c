@@ -144,10 +144,10 @@ static void tells_damage(void) {
     for (unsigned bit = 0; bit < 8; bit++) {
       memcpy(cells, saved, sizeof cells);
       cells[at] ^= (uint8_t)(1u << bit);
-      const int answer = open_log();
-      if (answer == MR_FLASH_DAMAGED) told++;
+      const int result = open_log();
+      if (result == MR_FLASH_DAMAGED) told++;
       /* Padding is not read. */
-      else if (EXPECT(answer == MR_FLASH_OK && log_.state.last == last && holds_entry(2, 2))) unread++;
+      else if (EXPECT(result == MR_FLASH_OK && log_.state.last == last && holds_entry(2, 2))) unread++;
     }
   }
   EXPECT(told > 4 * unread);
@@ -191,12 +191,12 @@ static void passes_over_worn_sectors(void) {
   }
   EXPECT(nor.erase_counts[4] > 5);
   for (unsigned i = 0; i < SECTORS; i++) nor.worn[i] = 1;
-  int answer = MR_FLASH_OK;
-  for (unsigned round = 0; round < 20 && answer == MR_FLASH_OK; round++) {
-    answer = append_one(last + 1);
-    last += answer == MR_FLASH_OK;
+  int result = MR_FLASH_OK;
+  for (unsigned round = 0; round < 20 && result == MR_FLASH_OK; round++) {
+    result = append_one(last + 1);
+    last += result == MR_FLASH_OK;
   }
-  EXPECT(answer == MR_FLASH_WORN && append_one(last + 1) == MR_FLASH_WORN);
+  EXPECT(result == MR_FLASH_WORN && append_one(last + 1) == MR_FLASH_WORN);
   EXPECT(mr_flash_log_hard_state(&log_, 9, 9) == MR_FLASH_WORN);
   EXPECT(open_log() == MR_FLASH_OK && log_.state.last == last && holds_entry(last, last));
 }
@@ -217,19 +217,19 @@ static void survives_a_storm(uint64_t seed) {
   while (append_one(held + 1) == MR_FLASH_OK) held++;
   nor.watcher = count_tails;
   nor.watcher_context = &tails;
-  uint32_t term = 1, asked = 1;
+  uint32_t term = 1, attempted = 1;
   for (; cuts < 4000; cuts++) {
     nor.power = 1 + nor_random(&random_state) % (nor_random(&random_state) % 16 == 0 ? 60 : 5);
     nor.off = 0;
-    const int answer = open_log();
-    if (!EXPECT(answer == MR_FLASH_OK && log_.state.last == held)) return;
-    if (!EXPECT(log_.state.term >= term && log_.state.term <= asked)) return;
+    const int result = open_log();
+    if (!EXPECT(result == MR_FLASH_OK && log_.state.last == held)) return;
+    if (!EXPECT(log_.state.term >= term && log_.state.term <= attempted)) return;
     const uint64_t unused = SECTORS - (log_.newest + 1 - log_.tail);
     if (unused < fewest) fewest = unused;
     dropped += log_.stale > log_.newest;
     while (!nor.off) {
-      const int written = mr_flash_log_hard_state(&log_, ++asked, 1);
-      if (written == MR_FLASH_OK && !nor.off) term = asked;
+      const int written = mr_flash_log_hard_state(&log_, ++attempted, 1);
+      if (written == MR_FLASH_OK && !nor.off) term = attempted;
       if (!nor.off && !EXPECT(written == MR_FLASH_OK)) return;
     }
     if (cuts % 64 == 0) {

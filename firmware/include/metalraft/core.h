@@ -83,7 +83,7 @@ typedef struct metalraft_effects {
   int32_t (*write_snapshot)(void *context, uint64_t index, uint64_t term, uint64_t offset, const uint8_t *bytes,
                             uint32_t length, uint32_t last);
   /* Reads with tickets up to this one may be answered now (1), having applied `index`, or are refused (0). */
-  void (*reads)(void *context, uint64_t ticket, uint64_t index, uint32_t answered);
+  void (*reads)(void *context, uint64_t ticket, uint64_t index, uint32_t is_confirmed);
   void (*event)(void *context, uint32_t kind, uint64_t first, uint64_t second);
 } metalraft_effects;
 

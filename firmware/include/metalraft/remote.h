@@ -1,5 +1,5 @@
 /*
- * Driven mode: a core that does nothing but what a driver on the other end of a byte stream tells it. The same on every
+ * Remote mode: a core that does nothing but what a driver on the other end of a byte stream tells it. The same on every
  * port; a port supplies two functions that move bytes.
  *
  * All numbers are little-endian. The driver sends requests, one at a time; each is answered by any number of effects
@@ -37,82 +37,82 @@
  *
  * The flags of a CALL's kind ask for what costs time: CHECK for the broken invariant, DIGEST for the digest.
  */
-#ifndef METALRAFT_DRIVEN_H
-#define METALRAFT_DRIVEN_H
+#ifndef METALRAFT_REMOTE_H
+#define METALRAFT_REMOTE_H
 
 #include "metalraft/core.h"
 #include "metalraft/sizes.h"
 
-#define METALRAFT_DRIVEN_PROTOCOL UINT32_C(1)
+#define METALRAFT_REMOTE_PROTOCOL UINT32_C(1)
 
-#define METALRAFT_DRIVEN_HELLO 1
-#define METALRAFT_DRIVEN_CREATE 2
-#define METALRAFT_DRIVEN_CALL 3
-#define METALRAFT_DRIVEN_CALL_BYTES 4
-#define METALRAFT_DRIVEN_PEEK 5
-#define METALRAFT_DRIVEN_RELEASE 6
-#define METALRAFT_DRIVEN_QUIT 7
-#define METALRAFT_DRIVEN_ANSWER 8
-#define METALRAFT_DRIVEN_TAPE 9
-#define METALRAFT_DRIVEN_REPLY 16
-#define METALRAFT_DRIVEN_FAULT 17
-#define METALRAFT_DRIVEN_EFFECT 64
-#define METALRAFT_DRIVEN_TAPE_END 0
-#define METALRAFT_DRIVEN_TAPE_BEGIN 1
-#define METALRAFT_DRIVEN_TAPE_MARK 2
-#define METALRAFT_DRIVEN_CHECK 0x1000
-#define METALRAFT_DRIVEN_DIGEST 0x2000
+#define METALRAFT_REMOTE_HELLO 1
+#define METALRAFT_REMOTE_CREATE 2
+#define METALRAFT_REMOTE_CALL 3
+#define METALRAFT_REMOTE_CALL_BYTES 4
+#define METALRAFT_REMOTE_PEEK 5
+#define METALRAFT_REMOTE_RELEASE 6
+#define METALRAFT_REMOTE_QUIT 7
+#define METALRAFT_REMOTE_RESPONSE 8
+#define METALRAFT_REMOTE_TAPE 9
+#define METALRAFT_REMOTE_REPLY 16
+#define METALRAFT_REMOTE_FAULT 17
+#define METALRAFT_REMOTE_EFFECT 64
+#define METALRAFT_REMOTE_TAPE_END 0
+#define METALRAFT_REMOTE_TAPE_BEGIN 1
+#define METALRAFT_REMOTE_TAPE_MARK 2
+#define METALRAFT_REMOTE_CHECK 0x1000
+#define METALRAFT_REMOTE_DIGEST 0x2000
 
 /* How bytes reach the driver. */
-typedef struct metalraft_driven_stream {
+typedef struct metalraft_remote_stream {
   void *context;
   /* Reads 1 to `capacity` bytes, waiting for the first: returns how many; 0: the driver is gone; below 0: failed. */
   int32_t (*read)(void *context, uint8_t *into, uint32_t capacity);
   /* Writes all of it: returns 0, below 0: failed. */
   int32_t (*write)(void *context, const uint8_t *bytes, uint32_t length);
-} metalraft_driven_stream;
+} metalraft_remote_stream;
 
-struct metalraft_driven;
+struct metalraft_remote;
 
 /* A running digest of 32-bit words, that of sim/base/digest.ts; bytes are gathered to words, little-endian. */
-typedef struct metalraft_driven_digest {
+typedef struct metalraft_remote_digest {
   uint32_t a;
   uint32_t b;
   uint32_t pending;
   uint32_t pending_bytes;
-} metalraft_driven_digest;
+} metalraft_remote_digest;
 
 /* A node under the number that the driver gave it. */
-typedef struct metalraft_driven_node {
+typedef struct metalraft_remote_node {
   metalraft_core_node node;
-  struct metalraft_driven *driven;
+  struct metalraft_remote *remote;
   uint32_t number;
-} metalraft_driven_node;
+} metalraft_remote_node;
 
-/* All that driven mode needs: a port has one of it, static. Its fields are driven mode's own. */
-typedef struct metalraft_driven {
+/* All that remote mode needs: a port has one of it, static. Its fields are remote mode's own. */
+typedef struct metalraft_remote {
   metalraft_core core;
-  metalraft_driven_node nodes[METALRAFT_DRIVEN_NODES];
-  const metalraft_driven_stream *stream;
+  metalraft_remote_node nodes[METALRAFT_REMOTE_NODES];
+  const metalraft_remote_stream *stream;
   /* Nothing more is read or written, and whatever asks is refused: the driver is gone, or the stream failed. */
   int is_over;
   /* It did not end as it should have. */
   int is_broken;
   int is_taping;
-  metalraft_driven_digest tape;
+  metalraft_remote_digest tape;
   /* What was read and not taken yet lies from in_start to in_end; what is to be written, up to out_end. */
   uint32_t in_start;
   uint32_t in_end;
   uint32_t out_end;
-  uint8_t in[METALRAFT_DRIVEN_BUFFER];
-  uint8_t out[METALRAFT_DRIVEN_BUFFER];
-} metalraft_driven;
+  uint8_t in[METALRAFT_REMOTE_BUFFER];
+  uint8_t out[METALRAFT_REMOTE_BUFFER];
+} metalraft_remote;
 
 /*
  * Opens the core and serves the driver until it quits or is gone. A core that cannot be opened answers every request
  * with its fault. Returns 0, or -1 when the stream failed or did not hold to the protocol.
  */
-int metalraft_driven_run(metalraft_driven *driven, const metalraft_core_options *options,
-                         const metalraft_driven_stream *stream);
+int metalraft_remote_run(metalraft_remote *remote, const metalraft_core_options *options,
+                         const metalraft_remote_stream *stream);
 
 #endif

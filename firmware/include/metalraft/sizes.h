@@ -74,17 +74,17 @@
 #define METALRAFT_POOL_BYTES (METALRAFT_RUNTIME_BYTES + METALRAFT_STACK_BYTES + METALRAFT_ARENA_BYTES + 1024)
 #endif
 
-/* Driven mode: nodes that one process holds at once. */
-#ifndef METALRAFT_DRIVEN_NODES
-#define METALRAFT_DRIVEN_NODES 32
+/* Remote mode: nodes that one process holds at once. */
+#ifndef METALRAFT_REMOTE_NODES
+#define METALRAFT_REMOTE_NODES 32
 #endif
 
 /*
- * Driven mode: one buffer for what comes and one for what goes. They only spare reads and writes: longer bytes pass by
+ * Remote mode: one buffer for what comes and one for what goes. They only spare reads and writes: longer bytes pass by
  * them. The longest frame without its bytes is a reply: 16 + 16 + METALRAFT_NODE_SIZE.
  */
-#ifndef METALRAFT_DRIVEN_BUFFER
-#define METALRAFT_DRIVEN_BUFFER 8192
+#ifndef METALRAFT_REMOTE_BUFFER
+#define METALRAFT_REMOTE_BUFFER 8192
 #endif
 
 #endif

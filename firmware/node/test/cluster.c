@@ -221,7 +221,7 @@ void cluster_remove(uint32_t id) {
 
 void cluster_seal(const char *with) { keys = with; }
 
-void cluster_listen(cluster_tap *heard_by) { tap = heard_by; }
+void cluster_listen(cluster_tap *listener) { tap = listener; }
 
 void cluster_disturb(cluster_copies *with) { copies = with; }
 

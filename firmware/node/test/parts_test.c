@@ -14,10 +14,10 @@ static void expect(int holds, const char *what) {
 }
 
 /* Types a text; returns what its last byte was answered with. */
-static mr_line_answer type(mr_line *line, const char *text) {
-  mr_line_answer answer = MR_LINE_OPEN;
-  while (*text != '\0') answer = mr_line_take(line, *text++);
-  return answer;
+static mr_line_result type(mr_line *line, const char *text) {
+  mr_line_result result = MR_LINE_OPEN;
+  while (*text != '\0') result = mr_line_take(line, *text++);
+  return result;
 }
 
 static void test_lines(void) {

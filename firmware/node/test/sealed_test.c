@@ -106,7 +106,7 @@ static void throw_in_one(uint32_t number) {
   if (one.length > 0) cluster_throw_in(one.to, one.bytes, one.length);
 }
 
-static uint64_t heard(void) {
+static uint64_t received(void) {
   uint64_t sum = 0;
   for (uint32_t id = 1; id <= MEMBERS; id++) sum += cluster_board(id)->counts.messages_in;
   return sum;
@@ -124,13 +124,13 @@ int main(void) {
   commit("third");
 
   cluster_settle();
-  const uint64_t before = heard();
+  const uint64_t before = received();
   uint64_t dropped = 0;
   for (uint32_t number = 0; number < FORGERIES;) {
     for (uint32_t i = 0; i < MR_NODE_DATAGRAMS && number < FORGERIES; i++) throw_in_one(number++);
     for (uint32_t id = 1; id <= MEMBERS; id++) cluster_tick(id);
   }
-  if (heard() != before) cluster_give_up("a stranger's datagram reached a core");
+  if (received() != before) cluster_give_up("a stranger's datagram reached a core");
   for (uint32_t id = 1; id <= MEMBERS; id++) dropped += cluster_board(id)->counts.dropped;
   cluster_listen(NULL);
   commit("fourth");

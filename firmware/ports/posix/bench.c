@@ -120,8 +120,8 @@ static int32_t write_snapshot(void *context, uint64_t index, uint64_t term, uint
   return METALRAFT_SNAPSHOT_ANSWER_FAILED;
 }
 
-static void reads(void *context, uint64_t ticket, uint64_t index, uint32_t answered) {
-  (void)context, (void)ticket, (void)index, (void)answered;
+static void reads(void *context, uint64_t ticket, uint64_t index, uint32_t is_confirmed) {
+  (void)context, (void)ticket, (void)index, (void)is_confirmed;
 }
 
 static void event(void *context, uint32_t kind, uint64_t first, uint64_t second) {

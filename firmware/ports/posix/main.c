@@ -16,7 +16,7 @@
 
 static uint64_t pool[METALRAFT_POOL_BYTES / sizeof(uint64_t)];
 static uint8_t module_file[MAX_MODULE_BYTES];
-static metalraft_driven driven;
+static metalraft_remote remote;
 
 static int32_t read_some(void *context, uint8_t *into, uint32_t capacity) {
   ssize_t length;
@@ -59,14 +59,14 @@ static int find_module(const char *path, metalraft_core_options *core) {
 }
 
 /* The protocol has standard output for itself: whatever else is printed goes to standard error. */
-static int run_driven(const metalraft_core_options *core) {
+static int run_remote(const metalraft_core_options *core) {
   int out = dup(STDOUT_FILENO);
   if (out < 0 || dup2(STDERR_FILENO, STDOUT_FILENO) < 0) {
     fprintf(stderr, "metalraft-posix: cannot use standard output: %s\n", strerror(errno));
     return 1;
   }
-  const metalraft_driven_stream stream = {&out, read_some, write_all};
-  if (metalraft_driven_run(&driven, core, &stream) == 0) return 0;
+  const metalraft_remote_stream stream = {&out, read_some, write_all};
+  if (metalraft_remote_run(&remote, core, &stream) == 0) return 0;
   fprintf(stderr, "metalraft-posix: the driver did not hold to the protocol\n");
   return 1;
 }
@@ -85,7 +85,7 @@ int main(int count, char **arguments) {
   core.pool_bytes = sizeof pool;
   core.arena_bytes = options.arena_bytes;
   core.stack_bytes = METALRAFT_STACK_BYTES;
-  if (strcmp(options.mode, "driven") == 0) return run_driven(&core);
+  if (strcmp(options.mode, "remote") == 0) return run_remote(&core);
   posix_run_bench(&core, &options.bench);
   return 0;
 }

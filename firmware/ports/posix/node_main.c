@@ -128,9 +128,9 @@ static int take_input(void) {
   const ssize_t length = read(STDIN_FILENO, bytes, sizeof bytes);
   if (length == 0) return 0;
   for (ssize_t i = 0; i < length; i++) {
-    const mr_line_answer answer = mr_line_take(&line, bytes[i]);
-    if (answer == MR_LINE_TOO_LONG) print(NULL, "refused: the line is too long");
-    else if (answer == MR_LINE_WHOLE && !provoke(line.text)) mr_console_line(&console, line.text);
+    const mr_line_result result = mr_line_take(&line, bytes[i]);
+    if (result == MR_LINE_TOO_LONG) print(NULL, "refused: the line is too long");
+    else if (result == MR_LINE_WHOLE && !provoke(line.text)) mr_console_line(&console, line.text);
   }
   return 1;
 }
@@ -197,10 +197,10 @@ static const char *choose_machine(const char *path) {
 }
 
 int main(int count, char **arguments) {
-  const int read_answer = mr_flags_parse(&options, count, arguments);
-  if (read_answer != 0) {
-    if (read_answer > 0) fputs(mr_flags_usage, stdout);
-    return read_answer > 0 ? 0 : 2;
+  const int parsed = mr_flags_parse(&options, count, arguments);
+  if (parsed != 0) {
+    if (parsed > 0) fputs(mr_flags_usage, stdout);
+    return parsed > 0 ? 0 : 2;
   }
   const char *problem = options.datagram_key == NULL ? NULL : posix_begin_seal(&seal, &options);
   if (problem != NULL) {

@@ -14,9 +14,9 @@
 #define MAX_COMMITS 100000000L
 
 const char posix_usage[] =
-    "usage: metalraft-posix driven|bench [options]\n"
+    "usage: metalraft-posix remote|bench [options]\n"
     "\n"
-    "  driven            does what a driver on standard input says (firmware/include/metalraft/remote.h)\n"
+    "  remote            runs the core for a driver on standard input (firmware/include/metalraft/remote.h)\n"
     "  bench             commits commands with three nodes in this process, and prints what that took\n"
     "\n"
     "  --core FILE       run this module instead of the one built in\n"
@@ -81,7 +81,9 @@ int posix_read_options(posix_options *options, int count, char **arguments) {
   options->bench = (posix_bench){.payload = 16, .batch = 1, .commits = 100000};
   if (count < 2 || strcmp(arguments[1], "--help") == 0) return 0;
   options->mode = arguments[1];
-  if (strcmp(options->mode, "driven") != 0 && strcmp(options->mode, "bench") != 0) {
+  /* The earlier name. */
+  if (strcmp(options->mode, "driven") == 0) options->mode = "remote";
+  if (strcmp(options->mode, "remote") != 0 && strcmp(options->mode, "bench") != 0) {
     fprintf(stderr, "metalraft-posix: unknown mode \"%s\"\n\n%s", options->mode, posix_usage);
     return -1;
   }

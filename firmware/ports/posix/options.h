@@ -6,7 +6,7 @@
 #include "metalraft/core.h"
 
 typedef struct posix_options {
-  /* "driven" or "bench", or NULL when the usage was asked for. */
+  /* "remote" or "bench", or NULL when the usage was asked for. */
   const char *mode;
   /* File of another module than the one built in, or NULL. */
   const char *module_path;

@@ -5,7 +5,7 @@
 #   -DLWIP_ROOT=<folder of lwIP's src/>
 #
 # and makes seven images:
-#   metalraft-board.elf   driven mode, one node in the RAM that the project allows itself
+#   metalraft-board.elf   remote mode, one node in the RAM that the project allows itself
 #   metalraft-rig.elf     the same with RAM enough for every node of a simulated world
 #   metalraft-bench.elf   what a committed proposal costs, in the RAM of the first
 #   metalraft-seal.elf    what sealed datagrams cost
@@ -102,11 +102,11 @@ function(metalraft_link NAME RAM STACK)
     -Wl,--defsym=RAM_LENGTH=${RAM} -Wl,--defsym=STACK_LENGTH=${STACK} -Wl,--gc-sections -Wl,-Map=${NAME}.map)
 endfunction()
 
-# An image that does one thing and needs no devices: a main file, with compile definitions of its own. Driven mode is compiled
+# An image that does one thing and needs no devices: a main file, with compile definitions of its own. Remote mode is compiled
 # into it, because its buffers differ.
 function(metalraft_image NAME RAM MAIN)
-  file(GLOB DRIVEN CONFIGURE_DEPENDS remote/*.c)
-  metalraft_link(${NAME} ${RAM} ${NATIVE_STACK} ${BOARD}/images/${MAIN} ${DRIVEN})
+  file(GLOB REMOTE CONFIGURE_DEPENDS remote/*.c)
+  metalraft_link(${NAME} ${RAM} ${NATIVE_STACK} ${BOARD}/images/${MAIN} ${REMOTE})
   target_compile_definitions(${NAME} PRIVATE ${ARGN})
   target_link_options(${NAME} PRIVATE -DPICOLIBC_INTEGER_PRINTF_SCANF)
   target_link_libraries(${NAME} PRIVATE metalraft)
@@ -154,7 +154,7 @@ function(metalraft_port)
     metalraft_interpreter(vmlib "${INTERPRETER_OPTIONS}")
   endif()
   metalraft_image(metalraft-board ${BOARD_RAM} main.c
-    METALRAFT_DRIVEN_NODES=1 METALRAFT_DRIVEN_BUFFER=256)
+    METALRAFT_REMOTE_NODES=1 METALRAFT_REMOTE_BUFFER=256)
   metalraft_image(metalraft-rig ${RIG_RAM} main.c METALRAFT_ARENA_BYTES=${RIG_ARENAS})
   metalraft_image(metalraft-bench ${BOARD_RAM} bench.c)
   metalraft_image(metalraft-faults ${BOARD_RAM} faults.c)

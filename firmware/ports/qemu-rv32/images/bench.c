@@ -176,11 +176,11 @@ static int32_t write_snapshot(void *context, uint64_t index, uint64_t term, uint
   return METALRAFT_SNAPSHOT_ANSWER_FAILED;
 }
 
-static void reads(void *context, uint64_t ticket, uint64_t index, uint32_t answered) {
+static void reads(void *context, uint64_t ticket, uint64_t index, uint32_t is_confirmed) {
   (void)context;
   (void)ticket;
   (void)index;
-  (void)answered;
+  (void)is_confirmed;
 }
 
 static void event(void *context, uint32_t kind, uint64_t first, uint64_t second) {
@@ -217,7 +217,7 @@ static void flush(uint64_t now) {
 }
 
 /* Hands in a follower's answer: the header of what it answers with other values, and what follows it. */
-static void answer(uint32_t from, uint64_t now, uint8_t kind, uint32_t flags, const void *body, uint32_t length) {
+static void response(uint32_t from, uint64_t now, uint8_t kind, uint32_t flags, const void *body, uint32_t length) {
   uint8_t reply[METALRAFT_MESSAGE_FORMAT_APPEND_REPLY];
   metalraft_header header = world.messages[from].header;
   world.messages[from].header.kind = 0;
@@ -232,24 +232,24 @@ static void answer(uint32_t from, uint64_t now, uint8_t kind, uint32_t flags, co
 }
 
 /* A follower answers the newest message to it: it grants what is asked for, and has taken and stored what was sent. */
-static void let_answer(uint32_t from, uint64_t now) {
+static void respond_from(uint32_t from, uint64_t now) {
   const metalraft_header *header = &world.messages[from].header;
   const metalraft_append *sent = &world.messages[from].append;
   if (header->kind == METALRAFT_MESSAGE_KIND_VOTE_REQUEST) {
     const uint32_t flags = (header->flags & METALRAFT_MESSAGE_FLAG_PRE_VOTE) | METALRAFT_MESSAGE_FLAG_GRANTED;
-    answer(from, now, METALRAFT_MESSAGE_KIND_VOTE_REPLY, flags, NULL, 0);
+    response(from, now, METALRAFT_MESSAGE_KIND_VOTE_REPLY, flags, NULL, 0);
   } else if (header->kind == METALRAFT_MESSAGE_KIND_APPEND && (header->flags & METALRAFT_MESSAGE_FLAG_QUIET) == 0) {
     const metalraft_append_reply taken = {
         .match = sent->prev_index + sent->count, .round = sent->round, .sent = sent->sent, .sequence = sent->sequence};
     const uint32_t length = METALRAFT_MESSAGE_FORMAT_APPEND_REPLY - METALRAFT_MESSAGE_FORMAT_HEADER;
-    answer(from, now, METALRAFT_MESSAGE_KIND_APPEND_REPLY, 0, &taken, length);
+    response(from, now, METALRAFT_MESSAGE_KIND_APPEND_REPLY, 0, &taken, length);
   }
 }
 
 /* All followers answer, one after the other, each answer followed by a flush. */
-static void let_all_answer(uint64_t now) {
+static void respond_from_all(uint64_t now) {
   for (uint32_t member = SELF + 1; member <= world.members; member++) {
-    let_answer(member, now);
+    respond_from(member, now);
     flush(now);
   }
 }
@@ -283,7 +283,7 @@ static void become_leader(uint64_t now) {
   enum { MAX_ROUNDS = 8 };
   expect(metalraft_timer(&world.node, now, METALRAFT_TIMER_KIND_ELECTION), "timer");
   flush(now);
-  for (int round = 0; round < MAX_ROUNDS; round++) let_all_answer(now);
+  for (int round = 0; round < MAX_ROUNDS; round++) respond_from_all(now);
   if (world.node.state->role != METALRAFT_ROLE_LEADER) fail("not elected");
 }
 
@@ -292,7 +292,7 @@ static void commit(uint32_t batch, uint64_t now) {
   static const uint8_t COMMAND[PAYLOAD] = "sixteen bytes..";
   for (uint32_t i = 0; i < batch; i++) expect(metalraft_propose(&world.node, COMMAND, sizeof COMMAND), "propose");
   flush(now);
-  for (int round = 0; round < MAX_ROUNDS && world.applied != world.node.state->last; round++) let_all_answer(now);
+  for (int round = 0; round < MAX_ROUNDS && world.applied != world.node.state->last; round++) respond_from_all(now);
   if (world.applied != world.node.state->last) fail("not committed");
 }
 

@@ -1,5 +1,5 @@
 /*
- * Driven mode on the emulated board. Options:
+ * Remote mode on the emulated board. Options:
  *
  *   in=<file> out=<file>   the host's files (named pipes do) that requests come from and replies go to; the emulator's
  *                          standard streams unless stated
@@ -23,7 +23,7 @@ typedef struct driver_stream {
   uint32_t pool;
 } driver_stream;
 
-static metalraft_driven driven;
+static metalraft_remote remote;
 
 static int32_t stream_read(void *context, uint8_t *into, uint32_t capacity) {
   driver_stream *stream = context;
@@ -60,8 +60,8 @@ int main(void) {
   /* A named pipe opens once its other end does: the one for requests first. */
   driver_stream stream = {.input = open_file(&options[IN], SEMIHOSTING_READ)};
   stream.output = open_file(&options[OUT], SEMIHOSTING_WRITE);
-  const metalraft_driven_stream io = {.context = &stream, .read = stream_read, .write = stream_write};
-  const int outcome = metalraft_driven_run(&driven, &core, &io);
+  const metalraft_remote_stream io = {.context = &stream, .read = stream_read, .write = stream_write};
+  const int outcome = metalraft_remote_run(&remote, &core, &io);
   if (options[REPORT].value != NULL) board_report(stream.pool);
   return outcome == 0 ? BOARD_OK : BOARD_STREAM;
 }

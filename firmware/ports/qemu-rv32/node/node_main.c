@@ -216,9 +216,9 @@ static int do_own(void) {
 /* Does what was typed. */
 static void take_input(void) {
   for (int byte; (byte = console_read()) >= 0;) {
-    const mr_line_answer answer = mr_line_take(&line, (char)byte);
-    if (answer == MR_LINE_TOO_LONG) print(NULL, "refused: the line is too long");
-    else if (answer == MR_LINE_WHOLE && !do_own()) mr_console_line(&console, line.text);
+    const mr_line_result result = mr_line_take(&line, (char)byte);
+    if (result == MR_LINE_TOO_LONG) print(NULL, "refused: the line is too long");
+    else if (result == MR_LINE_WHOLE && !do_own()) mr_console_line(&console, line.text);
   }
 }
 

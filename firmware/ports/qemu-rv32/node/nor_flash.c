@@ -48,8 +48,8 @@ static int wait_at(uint32_t place) {
 }
 
 /* The chips go back to being read as memory. */
-static void end(uint32_t place, int answer) {
-  if (answer != 0) *devices_register(place) = BOTH(CLEAR_STATUS);
+static void end(uint32_t place, int result) {
+  if (result != 0) *devices_register(place) = BOTH(CLEAR_STATUS);
   *devices_register(place) = BOTH(READ_ARRAY);
 }
 
@@ -84,18 +84,18 @@ static int program_piece(uint32_t place, const uint8_t *from, uint32_t length) {
 static int program(void *context, uint32_t address, const void *bytes, uint32_t length) {
   const uint8_t *from = bytes;
   const uint32_t start = place_of(address);
-  int answer = 0;
+  int result = 0;
   (void)context;
-  for (uint32_t place = start; answer == 0 && length > 0;) {
+  for (uint32_t place = start; result == 0 && length > 0;) {
     const uint32_t room = PIECE - place % PIECE;
     const uint32_t part = length < room ? length : room;
-    answer = program_piece(place, from, part);
+    result = program_piece(place, from, part);
     place += part;
     from += part;
     length -= part;
   }
-  end(start, answer);
-  return answer;
+  end(start, result);
+  return result;
 }
 
 static int erase(void *context, uint32_t sector) {
@@ -103,9 +103,9 @@ static int erase(void *context, uint32_t sector) {
   (void)context;
   *devices_register(place) = BOTH(ERASE);
   *devices_register(place) = BOTH(CONFIRM);
-  const int answer = wait_at(place);
-  end(place, answer);
-  return answer;
+  const int result = wait_at(place);
+  end(place, result);
+  return result;
 }
 
 const mr_flash_device nor_flash = {
