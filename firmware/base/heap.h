@@ -1,5 +1,5 @@
 /*
- * A heap for many small blocks in little memory: a block takes 2 bytes more than asked for, and what rounds that up to 4. Made
+ * A heap for many small blocks in little memory: a block has 2 bytes of overhead, and is rounded up to 4. Made
  * for a runtime that allocates at the start and keeps nearly all of it.
  */
 #ifndef MR_HEAP_H

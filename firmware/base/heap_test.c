@@ -1,4 +1,4 @@
-/* The heap: blocks that are taken, resized and given back in any order keep what was written, and all comes back at the end. */
+/* The heap: blocks that are taken, resized and given back in any order keep their content, and all memory is free at the end. */
 #include "heap.h"
 
 #include <stdio.h>

@@ -1,4 +1,4 @@
-/* What went wrong, kept until it is asked for, and said to people: with the node's id and the core's sha256. */
+/* The core's latest fault, and its text with the node's id and the core's sha256. */
 
 #include "internal.h"
 

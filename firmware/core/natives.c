@@ -1,7 +1,7 @@
 /*
  * The five traits as native functions, one for each import, under their import modules. Each finds the node whose flush
- * runs, checks that what the core points at lies in linear memory, joins the words of 64-bit numbers and calls the
- * node's effect. What does not hold is a bug of the core or of the host, and traps.
+ * runs, checks that the core's pointers lie in linear memory, joins the words of 64-bit numbers and calls the
+ * node's effect. A failed check is a bug of the core or of the host, and traps.
  */
 
 #include "internal.h"

@@ -1,5 +1,5 @@
 /*
- * Raw NOR flash, as the log wants it: sectors that are erased as a whole, bytes that are programmed once in between.
+ * The interface to raw NOR flash: sectors that are erased as a whole, bytes that are programmed once in between.
  * Assumed of the flash: erasing sets all bits, programming only clears bits, and either may be cut short by a loss of
  * power at any byte. The log never programs a byte twice without an erase.
  *

@@ -250,6 +250,6 @@ const char *mr_flash_text(int result) {
     case MR_FLASH_DEVICE:
       return "the flash device reports an error";
     default:
-      return "unknown answer";
+      return "unknown result";
   }
 }

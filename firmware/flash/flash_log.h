@@ -6,7 +6,7 @@
  * all sectors are erased equally often, whatever is written. Every sector begins with the state as of its first
  * record, so an old hard state never has to be copied. The format is described in flash_format.h.
  *
- * What a function has answered OK for is found again after a loss of power at any byte; what was in flight is found
+ * A write that has returned OK survives a loss of power at any byte; a write in flight is found
  * whole or not at all, except that of a run of entries a prefix may be found. A record that is damaged later, with
  * others after it, is reported as damage and never taken for a torn one.
  *
@@ -106,7 +106,7 @@ typedef struct mr_flash_log {
   uint32_t origin;
   /* Whether erased cells read as noise. Then no cell counts as blank unless it was erased since the log was opened. */
   int is_encrypted;
-  /* The answer that all further writes get; 0 while the log works. */
+  /* The result that all further writes get; 0 while the log works. */
   int failure;
   /* Numbers of the oldest sector that holds anything live, of the newest ever opened, and of the one written to (0 if
    * none). Sector number n lies at place n modulo the count. */
@@ -185,7 +185,7 @@ int mr_flash_log_image_read(mr_flash_log *log, uint32_t offset, uint8_t *into, u
 /* To be called when there is time: erases the next sector, unless that is done. A write otherwise waits for it. */
 int mr_flash_log_ahead(mr_flash_log *log);
 
-/* What an answer means, and the way out. */
+/* The meaning of a result, with a hint. */
 const char *mr_flash_text(int result);
 
 #endif

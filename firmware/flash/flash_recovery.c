@@ -1,6 +1,6 @@
 /*
- * Opening: finds the newest sector, and from its header the oldest live one, and replays the records in between. What is
- * found must be whole: numbers without a gap, every sector's header equal to what the records before it amount to, every
+ * Opening: finds the newest sector, and from its header the oldest live one, and replays the records in between. The log
+ * must be whole: numbers without a gap, every sector's header equal to the state after the records before it, every
  * live entry and piece in its place.
  */
 #include <string.h>

@@ -1,7 +1,7 @@
 /*
  * Writing: records into the current sector, sectors opened, cleaned and erased.
  *
- * Order is what makes it safe. A sector's live records are copied before `tail` passes it; `tail` is durable, in a
+ * The order of writes makes it safe. A sector's live records are copied before `tail` passes it; `tail` is durable, in a
  * header or in a record of its own, before the sector is erased; a sector is marked once its erase has ended, and gets
  * its header only then. A loss of power in between leaves something that is done again. The sectors
  * that a cleaning uses up are given back when power is lost over it again and again (flash_recovery.c).
@@ -14,7 +14,7 @@
 
 /* Bytes programmed at a time: a page, so that one is begun and ended in few operations. */
 #define CHUNK FLASH_PAGE
-/* Answer inside this file: the place did not take what was programmed. */
+/* A result inside this file: the cells did not take the programmed bytes. */
 #define PLACE_WORN 1
 
 static int sync_device(mr_flash_log *log) {

@@ -1,6 +1,6 @@
 /*
- * The ring of sectors: records in, records found again, sectors opened, cleaned and erased. What records mean is the
- * business of flash_state.c; the ring asks only whether one is live.
+ * The ring of sectors: records in, records found again, sectors opened, cleaned and erased. flash_state.c has the
+ * meaning of records; the ring only needs to know whether one is live.
  */
 #ifndef MR_FLASH_RING_H
 #define MR_FLASH_RING_H

@@ -1,6 +1,6 @@
 /*
- * What records mean: how each moves the state, and which of them are live. The functions of the log and its recovery
- * share these rules, so that what is replayed after a crash is what was done before it.
+ * The meaning of records: how each changes the state, and which of them are live. The functions of the log and its recovery
+ * share these rules, so a replay after a crash reaches the same state.
  */
 #ifndef MR_FLASH_STATE_H
 #define MR_FLASH_STATE_H

@@ -8,7 +8,7 @@
  *          8   u32  CRC32C of the bytes 4 to 7 and of the message
  *         12        the message
  *
- * A datagram is taken whole or dropped: nothing in it can lead to another one being lost, and nobody is answered, so that
+ * A datagram is taken whole or dropped: nothing in it can lead to another one being lost, and it gets no response, so that
  * a stranger learns nothing and a flood is not doubled. UDP's own checksum is 16 bits wide and may be off.
  */
 #ifndef MR_FRAME_H
@@ -42,7 +42,7 @@ uint32_t mr_frame_wrap(uint8_t *into, uint32_t capacity, const uint8_t *message,
 mr_frame_result mr_frame_open(const uint8_t *datagram, uint32_t length, uint32_t most_message, const uint8_t **message,
                               uint32_t *message_length);
 
-/* What an answer means. */
+/* The meaning of a result. */
 const char *mr_frame_text(mr_frame_result result);
 
 #endif

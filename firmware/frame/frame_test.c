@@ -52,7 +52,7 @@ int main(void) {
   expect(mr_frame_wrap(bytes, 15, message, 4) == 0, "no room");
   expect(mr_frame_wrap(bytes, sizeof bytes, message, MR_FRAME_MAX_MESSAGE + 1) == 0, "longer than a datagram");
   for (unsigned result = 0; result <= MR_FRAME_RESULTS; result++) {
-    expect(strlen(mr_frame_text((mr_frame_result)result)) > 3, "a text for every answer");
+    expect(strlen(mr_frame_text((mr_frame_result)result)) > 3, "a text for every result");
   }
   if (failures == 0) printf("frame: all datagrams judged right\n");
   return failures == 0 ? 0 : 1;

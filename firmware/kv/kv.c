@@ -320,6 +320,6 @@ const char *mr_kv_text(int result) {
     case MR_KV_UNSUPPORTED:
       return "a store with sessions or idempotency keys, of a member without NO_SESSIONS: this node cannot keep them";
     default:
-      return "unknown answer";
+      return "unknown result";
   }
 }

@@ -1,6 +1,6 @@
 /*
- * Reading the store's binary forms. The first fault stays, and what is read after it is zero or empty, so that a form is
- * gone through from front to back without a check at every field.
+ * Reading the store's binary forms. The first fault stays, and later reads return zero or nothing, so a form is
+ * parsed from front to back without a check at every field.
  */
 #ifndef MR_KV_READER_H
 #define MR_KV_READER_H

@@ -1,6 +1,6 @@
 /*
- * Applies the commands on standard input, each a u32 length and its bytes, as entries 1, 2, ... and prints after each what
- * it came to and the digest of the state; the state has been through a snapshot each time. For comparison with the
+ * Applies the commands on standard input, each a u32 length and its bytes, as entries 1, 2, ... and prints after each its
+ * result and the digest of the state; the state has been through a snapshot each time. For comparison with the
  * TypeScript store.
  */
 #include <stdio.h>

@@ -1,6 +1,6 @@
 /*
- * The store where it comes to its ends: full, foreign snapshots, bytes that are no command. That it does what the
- * TypeScript store does is shown by tests/host/kv/firmware.test.ts.
+ * The store at its limits: full, foreign snapshots, bytes that are no command. tests/host/kv/firmware.test.ts
+ * compares it with the TypeScript store.
  */
 #include <stdio.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 /*
- * Where the members are, for ports that send datagrams over IPv4. An address comes from the configuration or, as a guess,
+ * The members' addresses, for ports that send datagrams over IPv4. An address comes from the configuration or, as a guess,
  * from a datagram that the member sent: a node that is being added has no configuration yet.
  */
 #ifndef MR_PEERS_H

@@ -56,7 +56,7 @@ static void tell(metalraft_remote_node *node, const effect *told) {
   stream_put_padding(remote, told->length);
 }
 
-/* Tells the driver and waits for its answer, whose bytes go into a place if the effect has one. */
+/* Tells the driver and waits for its response, whose bytes go into a place if the effect has one. */
 static int32_t ask(metalraft_remote_node *node, const effect *told, uint8_t *into, uint32_t capacity) {
   metalraft_remote *remote = node->remote;
   int32_t response[2];

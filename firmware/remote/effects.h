@@ -1,4 +1,4 @@
-/* The effects of a remote node: every one becomes a frame, and one that has an answer waits for the driver's. */
+/* The effects of a remote node: every one becomes a frame, and one that returns a value waits for the driver's response. */
 #ifndef METALRAFT_REMOTE_EFFECTS_H
 #define METALRAFT_REMOTE_EFFECTS_H
 

@@ -1,4 +1,4 @@
-/* Remote mode: takes requests, makes and calls nodes, answers. The protocol is described in remote.h. */
+/* Remote mode: takes requests, makes and calls nodes, and replies. The protocol is described in remote.h. */
 
 #include "metalraft/remote.h"
 

@@ -1,6 +1,6 @@
 /*
  * The byte stream to the driver, with a buffer either way. After a failure or the driver's end nothing moves any more:
- * callers need not look before they ask `is_over`.
+ * callers may check `is_over` later.
  */
 #ifndef METALRAFT_REMOTE_STREAM_H
 #define METALRAFT_REMOTE_STREAM_H

@@ -20,7 +20,7 @@ enum { AT_SESSION = 8, AT_NUMBER = 12, AT_MESSAGE = 20 };
 
 /* ms from one question for a session to the next. */
 #define REQUEST_INTERVAL 100u
-/* ms for which the question stays the same, so that a slow answer still fits it; then another key has its turn. */
+/* ms for which the challenge stays the same, so that a slow response still fits it; then another key has its turn. */
 #define REQUEST_LIFETIME 1000u
 /* Numbers that may be late by so much, less one. */
 #define WINDOW 64u
@@ -177,7 +177,7 @@ uint32_t mr_seal_wrap(mr_seal *seal, uint32_t to, const uint8_t *message, uint32
   return wrap(&peer->sessions[peer->current - 1], message, length, into);
 }
 
-/* Somebody asks for a session. */
+/* A peer requests a session. */
 static mr_seal_result agree(mr_seal *seal, const mr_seal_key *key, const uint8_t *datagram, mr_seal_opened *opened) {
   const uint8_t *challenge = datagram + AT_CHALLENGE;
   mr_seal_peer *peer = peer_of(seal, opened->from);
@@ -194,7 +194,7 @@ static mr_seal_result agree(mr_seal *seal, const mr_seal_key *key, const uint8_t
   return MR_SEAL_SPOKEN;
 }
 
-/* Somebody agrees to what this node asked. An empty message tells them that it is there. */
+/* A peer agrees to this node's request. An empty message proves the session to it. */
 static mr_seal_result take_agreement(mr_seal *seal, const mr_seal_key *key, const uint8_t *datagram,
                                      mr_seal_opened *opened) {
   mr_seal_peer *peer = find_peer(seal, opened->from);

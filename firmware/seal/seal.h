@@ -8,7 +8,7 @@
  *   mr_seal_begin   once, with the cluster's keys and a seed
  *   mr_seal_wrap    makes the datagram of a message, if there is a session with its receiver
  *   mr_seal_open    takes a datagram
- *   mr_seal_handshake     asks for the sessions that are missing; to be called on every tick
+ *   mr_seal_handshake     requests the sessions that are missing; to be called on every tick
  */
 #ifndef MR_SEAL_H
 #define MR_SEAL_H
@@ -62,17 +62,17 @@ typedef struct mr_seal_peer {
   uint32_t used;
   /* The session over which messages leave, counted from 1; 0 if there is none. */
   uint8_t current;
-  /* Whether a session is to be asked for, and whether one was asked for and is open. */
+  /* Whether a session is to be requested, and whether a request is open. */
   uint8_t is_wanted;
   uint8_t is_requested;
   uint8_t requested_key;
-  /* How often it was asked since there was an answer: keys take turns. */
+  /* Requests since the last response: keys take turns. */
   uint16_t attempts;
   uint16_t ages;
   uint64_t requested_since;
   uint64_t requested_at;
   uint8_t challenge[MR_SEAL_RANDOM];
-  /* What was agreed to last: asked again, this node says the same again. */
+  /* The last agreement: a repeated request gets the same response. */
   uint8_t agreed_challenge[MR_SEAL_RANDOM];
   uint8_t agreed[MR_SEAL_RANDOM];
   mr_seal_session sessions[MR_SEAL_SESSIONS];
@@ -96,7 +96,7 @@ typedef enum mr_seal_result {
   MR_SEAL_MESSAGE,
   /* Nothing for the node, but maybe a reply. */
   MR_SEAL_SPOKEN,
-  /* Of a session that this node does not have: whoever is there may be asked for another (mr_seal_want). */
+  /* Of a session that this node does not have: a new one may be requested from its source (mr_seal_want). */
   MR_SEAL_UNKNOWN,
   /* Not with a key of this cluster, forged, damaged, or repeated. */
   MR_SEAL_REFUSED
@@ -106,7 +106,7 @@ typedef struct mr_seal_opened {
   uint32_t from;
   const uint8_t *message;
   uint32_t length;
-  /* To be sent back the way the datagram came; 0 bytes if there is nothing to say. */
+  /* To be sent back the way the datagram came; 0 bytes if there is no reply. */
   uint32_t reply_length;
   uint8_t reply[MR_SEAL_HANDSHAKE];
 } mr_seal_opened;
@@ -127,7 +127,7 @@ int mr_seal_is_sealed(const uint8_t *datagram, uint32_t length);
 /* Whether messages to a node leave sealed. */
 int mr_seal_has_session(const mr_seal *seal, uint32_t peer);
 
-/* Has a session asked for, unless there is one being asked for. */
+/* Has a session requested, unless a request is open. */
 void mr_seal_want(mr_seal *seal, uint32_t peer);
 
 /* Makes the next question that is due. Returns which node it is for; 0 if none is due. */

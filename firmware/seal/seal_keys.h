@@ -1,4 +1,4 @@
-/* Keys of sealed datagrams, and what is made of them by HMAC-SHA-256. Functions that answer an int answer whether it was done:
+/* Keys of sealed datagrams, and their derivation by HMAC-SHA-256. Functions of type int return whether they succeeded:
  * a chip's hash unit may fail. */
 #ifndef MR_SEAL_KEYS_H
 #define MR_SEAL_KEYS_H
@@ -9,7 +9,7 @@
 /* Bytes that may be signed at once: the longest are those of a session, 65. */
 #define SEAL_MAX_SIGNED 72u
 
-/* What two nodes agreed on: the key, who asked, who agreed, and the random numbers of both. */
+/* Two nodes' agreement: the key, the initiator, the other node, and the random numbers of both. */
 typedef struct seal_agreement {
   const mr_seal_key *key;
   uint32_t initiator;

@@ -1,5 +1,5 @@
 /*
- * Sealed datagrams: the vectors that the TypeScript hosts' test has too, what gets through, and what never does.
+ * Sealed datagrams: the vectors that the TypeScript hosts' test has too, and the datagrams that are taken or refused.
  *
  *   seal_test FILE    the vectors
  */

@@ -1,5 +1,5 @@
 /**
- * What the images of the emulated board (firmware/ports/qemu-rv32) take: flash by part, RAM in all, instructions for a
+ * The sizes of the emulated board's images (firmware/ports/qemu-rv32): flash by part, RAM in all, instructions for a
  * committed proposal. Reads the linker's maps and runs the images; firmware.mjs builds them.
  */
 

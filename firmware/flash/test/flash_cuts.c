@@ -1,6 +1,6 @@
 /*
  * Cuts power at every program and every erase of a run of operations, and at every byte or unit of each program
- * (argument: how far apart), and opens the log from what is left each time. What was answered OK must be there; what was
+ * (argument: how far apart), and opens the log after each cut. A write that returned OK must be there; one that was
  * in flight must be there whole or not at all, of a run of entries a prefix. From some of the cuts the run goes on in a
  * copy, so that a log that was recovered is written to again.
  *

@@ -1,6 +1,6 @@
 /*
- * The log where it comes to its ends: full, worn, damaged, foreign; power lost again and again in the middle of cleaning;
- * a torn record whose bits change their mind.
+ * The log at its limits: full, worn, damaged, foreign; power lost again and again in the middle of cleaning;
+ * a torn record with unstable bits.
  */
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,5 +1,5 @@
 /*
- * What a log must hold, kept in plain memory beside it, and the comparison. Entries and images are made of a seed each,
+ * A model of the log in plain memory, and its comparison with the log. Entries and images are made of a seed each,
  * so the model keeps the seeds only.
  */
 #ifndef LOG_MODEL_H

@@ -9,7 +9,7 @@
  *   metalraft_start
  *   metalraft_receive ...   inputs, and metalraft_flush, which calls the effects
  *
- * Functions that return int32_t answer a METALRAFT_STATUS_* of the core, or METALRAFT_FAULT when something is wrong
+ * Functions of type int32_t return a METALRAFT_STATUS_* of the core, or METALRAFT_FAULT when something is wrong
  * that the core cannot say itself: then `core->fault` says what, and metalraft_fault_text says it to people.
  */
 #ifndef METALRAFT_CORE_H
@@ -82,7 +82,7 @@ typedef struct metalraft_effects {
    * with metalraft_snapshot. */
   int32_t (*write_snapshot)(void *context, uint64_t index, uint64_t term, uint64_t offset, const uint8_t *bytes,
                             uint32_t length, uint32_t last);
-  /* Reads with tickets up to this one may be answered now (1), having applied `index`, or are refused (0). */
+  /* Reads with tickets up to this one may be served now (1), having applied `index`, or are refused (0). */
   void (*reads)(void *context, uint64_t ticket, uint64_t index, uint32_t is_confirmed);
   void (*event)(void *context, uint32_t kind, uint64_t first, uint64_t second);
 } metalraft_effects;
@@ -184,7 +184,7 @@ int32_t metalraft_snapshot_failed(metalraft_core_node *node);
 int32_t metalraft_durable(metalraft_core_node *node, uint64_t index, uint64_t term);
 int32_t metalraft_unreachable(metalraft_core_node *node, uint32_t peer);
 int32_t metalraft_observe(metalraft_core_node *node, uint32_t mask);
-/* Lets out what is due; call again while it answers METALRAFT_STATUS_MORE. */
+/* Emits the effects that are due; call again while it returns METALRAFT_STATUS_MORE. */
 int32_t metalraft_flush(metalraft_core_node *node, uint64_t now);
 /* 0, or METALRAFT_FAULT with a METALRAFT_FAULT_INVARIANT that has the number of the broken rule. */
 int32_t metalraft_check(metalraft_core_node *node);

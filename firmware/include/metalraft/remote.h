@@ -1,9 +1,9 @@
 /*
- * Remote mode: a core that does nothing but what a driver on the other end of a byte stream tells it. The same on every
+ * Remote mode: a core that is run by a driver on the other end of a byte stream. The same on every
  * port; a port supplies two functions that move bytes.
  *
- * All numbers are little-endian. The driver sends requests, one at a time; each is answered by any number of effects
- * and then one reply. An effect that asks (it has an answer) is followed by the driver's answer.
+ * All numbers are little-endian. The driver sends requests, one at a time; each is followed by any number of effects
+ * and then one reply. An effect that returns a value is followed by the driver's response.
  *
  *   frame        u32 length of what follows the header, u16 kind, u16 node     (8 bytes), what follows, and zeroes up to a
  *                multiple of 8, which the length does not count
@@ -18,7 +18,7 @@
  *                RELEASE  nothing
  *                TAPE     u32 0 END, 1 BEGIN or 2 MARK, u32 0
  *                QUIT     nothing; no reply
- *   to the core  ANSWER   i32 answer, u32 0, bytes if the effect reads
+ *   to the core  RESPONSE i32 value, u32 0, bytes if the effect reads
  *   effects      EFFECT + number of the import
  *                         its words without the handle (in place of an address stands 0), padding to 8, its bytes
  *   replies      REPLY    i32 status, i32 broken invariant, u64 digest of the arena, then what was asked for:
@@ -29,7 +29,7 @@
  *                FAULT    i32 kind of the fault, u32 0, text: in place of a reply
  *
  * Between TAPE BEGIN and END nothing is sent: all that would be goes into a digest instead, which is what a TAPE's reply
- * has in place of the arena's. The driver sends the answers that it knows right after the request that will ask for
+ * has in place of the arena's. The driver sends the responses that it knows right after the request that will need
  * them. So inputs can be replayed at the speed of one way, and a difference is found by bisection.
  *
  * Names in a HELLO, separated by line feeds: the interpreter; then the exports, in the order of their numbers, with a
@@ -109,7 +109,7 @@ typedef struct metalraft_remote {
 } metalraft_remote;
 
 /*
- * Opens the core and serves the driver until it quits or is gone. A core that cannot be opened answers every request
+ * Opens the core and serves the driver until it quits or is gone. A core that cannot be opened responds to every request
  * with its fault. Returns 0, or -1 when the stream failed or did not hold to the protocol.
  */
 int metalraft_remote_run(metalraft_remote *remote, const metalraft_core_options *options,

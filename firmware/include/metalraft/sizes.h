@@ -42,7 +42,7 @@
 #error "METALRAFT_BOARD_ADDRESS has to be a multiple of 8, from 8 to 248"
 #endif
 
-/* What the core's planBytes answers for such a plan (assembly/state/arena.ts), in the order in which things lie. */
+/* The result of the core's planBytes for such a plan (assembly/state/arena.ts), in the order in which things lie. */
 #define METALRAFT_ALIGN8(bytes) (((bytes) + 7) / 8 * 8)
 #define METALRAFT_BOARD_ARENA \
   (METALRAFT_ALIGN8(METALRAFT_NODE_SIZE) + METALRAFT_ALIGN8(METALRAFT_PLAN_SIZE) + METALRAFT_EVENT_KIND_COUNT * 16 + \

@@ -13,7 +13,7 @@ static void expect(int holds, const char *what) {
   failures++;
 }
 
-/* Types a text; returns what its last byte was answered with. */
+/* Types a text; returns the result of its last byte. */
 static mr_line_result type(mr_line *line, const char *text) {
   mr_line_result result = MR_LINE_OPEN;
   while (*text != '\0') result = mr_line_take(line, *text++);

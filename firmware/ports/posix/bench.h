@@ -1,7 +1,7 @@
 /*
- * What a committed command costs with the core under WAMR and nothing else in the way: three nodes side by side in this
+ * The cost of a committed command in the engine alone: three nodes side by side in this
  * process, storage that is memory and durable at once, every message copied to its receiver and every appended entry to a
- * log. It does what host/cli/bench/in-process.ts does with the core on V8, so that what differs is the engine.
+ * log. host/cli/bench/in-process.ts does the same with the core on V8, so only the engine differs.
  */
 #ifndef POSIX_BENCH_H
 #define POSIX_BENCH_H

@@ -1,7 +1,7 @@
 /*
  * A node as a process: the core in its engine, flash in a file, datagrams over UDP, a console on standard input. All memory
  * is static. When the core traps, it is opened anew and the node goes on from its flash; any other failure ends the
- * process, which says why.
+ * process with a message.
  */
 #include <errno.h>
 #include <fcntl.h>

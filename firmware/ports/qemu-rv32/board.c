@@ -1,5 +1,5 @@
 /*
- * Implementation of board.h, and what C's library wants from a board.
+ * Implementation of board.h, and the functions that the C library needs from a board.
  */
 
 #include "board.h"

@@ -1,5 +1,5 @@
 /*
- * The emulated board: what start.S and memory.ld lay out, and what it tells of its memory.
+ * The emulated board: the layout of start.S and memory.ld, and the use of its memory.
  */
 #ifndef METALRAFT_BOARD_H
 #define METALRAFT_BOARD_H

@@ -36,7 +36,7 @@ void semihosting_close(int handle) {
 
 int semihosting_read(int handle, void *into, size_t capacity) {
   const uintptr_t arguments[3] = {(uintptr_t)handle, (uintptr_t)into, capacity};
-  /* The answer is how many bytes were not read. */
+  /* The result is how many bytes were not read. */
   const long missing = semihosting_call(SYS_READ, arguments);
   if (missing < 0 || (size_t)missing > capacity) return -1;
   return (int)(capacity - (size_t)missing);

@@ -1,6 +1,6 @@
 /**
- * What the emulated board's images take: flash by part, RAM in all for one node of a cluster of five, and instructions
- * for one committed proposal on a leader of three; and what sealed datagrams cost.
+ * The sizes of the emulated board's images: flash by part, RAM in all for one node of a cluster of five, and instructions
+ * for one committed proposal on a leader of three; and the cost of sealed datagrams.
  *
  *   node firmware/ports/qemu-rv32/sizes.mjs [--json]
  *

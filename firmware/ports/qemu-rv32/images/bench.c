@@ -1,5 +1,5 @@
 /*
- * What a committed proposal costs on the emulated board: a leader with followers that answer at once, and storage that
+ * The cost of a committed proposal on the emulated board: a leader with followers that respond at once, and storage that
  * is durable at once. Counts instructions, the host's functions included; prints them as a line of JSON, and the use of
  * memory as another.
  *
@@ -53,12 +53,12 @@ static const metalraft_plan PLAN = {
     .heartbeat = 100,
 };
 
-/* What the followers have to answer, and what was applied. */
+/* The followers' pending responses, and the applied index. */
 typedef struct bench_world {
   metalraft_core core;
   metalraft_core_node node;
   uint32_t members;
-  /* What a follower needs of the newest message to it, by id; an answered one has kind 0. */
+  /* What a follower needs of the newest message to it, by id; kind 0 once it has responded. */
   struct {
     metalraft_header header;
     metalraft_append append;
@@ -216,7 +216,7 @@ static void flush(uint64_t now) {
   }
 }
 
-/* Hands in a follower's answer: the header of what it answers with other values, and what follows it. */
+/* Hands in a follower's response: the request's header with other values, and a body. */
 static void response(uint32_t from, uint64_t now, uint8_t kind, uint32_t flags, const void *body, uint32_t length) {
   uint8_t reply[METALRAFT_MESSAGE_FORMAT_APPEND_REPLY];
   metalraft_header header = world.messages[from].header;
@@ -231,7 +231,7 @@ static void response(uint32_t from, uint64_t now, uint8_t kind, uint32_t flags, 
   expect(metalraft_receive(&world.node, now, reply, header.length), "receive");
 }
 
-/* A follower answers the newest message to it: it grants what is asked for, and has taken and stored what was sent. */
+/* A follower responds to its newest message: it grants a vote, and has stored all entries. */
 static void respond_from(uint32_t from, uint64_t now) {
   const metalraft_header *header = &world.messages[from].header;
   const metalraft_append *sent = &world.messages[from].append;
@@ -246,7 +246,7 @@ static void respond_from(uint32_t from, uint64_t now) {
   }
 }
 
-/* All followers answer, one after the other, each answer followed by a flush. */
+/* All followers respond, one after the other, each response followed by a flush. */
 static void respond_from_all(uint64_t now) {
   for (uint32_t member = SELF + 1; member <= world.members; member++) {
     respond_from(member, now);

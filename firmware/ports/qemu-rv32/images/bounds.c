@@ -1,6 +1,6 @@
 /*
  * Loads and stores around the ends of linear memory, for the test that those which reach beyond it trap and the others do not:
- * the interpreter finds most addresses in a way of this port's own (platform/interpreter.h). Prints what went wrong.
+ * the interpreter finds most addresses in a way of this port's own (platform/interpreter.h). Prints each failure.
  */
 
 #include "board.h"

@@ -1,6 +1,6 @@
 /*
- * Does something to memory that a board must not let pass, for the test that it ends in a fault; or, with `last`, the
- * utmost that it must. Option: do=flash|low|beyond|last|run|stack.
+ * Makes a forbidden access to memory, for the test that it ends in a fault; or, with `last`, the highest
+ * allowed one. Option: do=flash|low|beyond|last|run|stack.
  */
 
 #include "board.h"

@@ -1,5 +1,5 @@
 /*
- * What sealed datagrams cost on the emulated board: instructions to agree on a session (both sides together), to seal a message
+ * The cost of sealed datagrams on the emulated board: instructions to agree on a session (both sides together), to seal a message
  * and to open one, for a heartbeat and for the longest message. Prints a line of JSON.
  */
 #include <stdio.h>

@@ -1,6 +1,6 @@
 /*
  * lwIP for one thing: datagrams of a node over IPv4, from one loop, without an operating system. All of its memory is
- * static; what does not fit is dropped, as on any network. lwIP includes it by this name.
+ * static; a frame that does not fit is dropped, as on any network. lwIP includes it by this name.
  */
 #ifndef METALRAFT_LWIPOPTS_H
 #define METALRAFT_LWIPOPTS_H

@@ -3,8 +3,8 @@
  * the serial console. Its settings are the flags of a node that runs as a process (settings/flags.c), passed on by the
  * emulator; --flash is the board's own, and --listen only says where others find it.
  *
- * When the core traps, the board says why and starts again from its log, as an ESP32 does. When the node stops for another
- * reason, starting again would not help: it says why, also to each line of the console, and stays.
+ * When the core traps, the board logs the reason and starts again from its log, as an ESP32 does. When the node stops for another
+ * reason, starting again would not help: it logs the reason, gives it in response to each line of the console, and stays.
  */
 #include <stdio.h>
 #include <string.h>
@@ -199,7 +199,7 @@ static char *command(void) {
   return end == NULL ? line.text : end + 1;
 }
 
-/* What this port alone answers: "memory", what was used of it; "restart", as after a loss of power. Returns whether the line
+/* This port's own commands: "memory", the use of RAM; "restart", as after a loss of power. Returns whether the line
  * was one of these. */
 static int do_own(void) {
   char description[BOARD_DESCRIPTION] = "ok";
@@ -222,7 +222,7 @@ static void take_input(void) {
   }
 }
 
-/* The node has failed for good: that is the answer to every line. */
+/* The node has failed for good: that is the response to every line. */
 __attribute__((noreturn)) static void stay(const char *problem) {
   for (;;) {
     devices_wait(UINT32_MAX);

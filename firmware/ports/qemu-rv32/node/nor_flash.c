@@ -24,7 +24,7 @@ enum {
 /* A chip's status: it is done, and what went wrong: erasing, programming, no voltage, a locked block. */
 enum { DONE = 0x80, FAILED = 0x20 | 0x10 | 0x08 | 0x02 };
 
-/* Words of the answer to a query: the letters QRY, and the size of a chip's buffer as a power of two. */
+/* Words of the response to a query: the letters QRY, and the size of a chip's buffer as a power of two. */
 enum { QUERY_AT = 0x55, LETTERS = 0x10, BUFFER_SIZE = 0x2a };
 
 /* Bytes programmed at once; they fit the chips' buffer and do not cross its boundary. */
@@ -122,7 +122,7 @@ const char *nor_flash_open(void) {
   for (uint32_t i = 0; i < sizeof letters; i++) letters[i] = (char)*devices_register(BANK + 4 * (LETTERS + i));
   const uint32_t buffer = *devices_register(BANK + 4 * BUFFER_SIZE) & 0xffu;
   end(BANK, 0);
-  if (memcmp(letters, "QRY", sizeof letters) != 0) return "no flash answers: give the emulator -drive if=pflash,unit=1";
+  if (memcmp(letters, "QRY", sizeof letters) != 0) return "no flash responds: give the emulator -drive if=pflash,unit=1";
   if (UINT32_C(1) << buffer < PIECE) return "the flash's buffer is smaller than this driver was built for";
   return NULL;
 }

@@ -1,4 +1,4 @@
-/* What lwIP asks of a compiler and a board. lwIP includes it by this name. */
+/* lwIP's definitions for this compiler and board. lwIP includes it by this name. */
 #ifndef METALRAFT_LWIP_CC_H
 #define METALRAFT_LWIP_CC_H
 
