@@ -91,7 +91,7 @@ export class Server {
       },
     });
     this.node = this.#createNode();
-    kind.start({ node: this.node, cluster: config.cluster, asker: this.#network.asker });
+    kind.start({ node: this.node, cluster: config.cluster, rpc: this.#network.rpc });
     this.#services = this.#createServices();
     const backups = new BackupSource({ node: this.node, machine: this.#machine, runtime: environment.runtime });
     const rates = new RateLimiter(this.#tuning.clientRate);

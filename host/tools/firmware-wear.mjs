@@ -42,18 +42,18 @@ async function countErases(flash, { bytes, others }) {
   const node = spawn(NODE, flags, { stdio: ["pipe", "pipe", "inherit"] });
   await once(node, "spawn");
   const lines = createInterface({ input: node.stdout })[Symbol.asyncIterator]();
-  const ask = async (/** @type {string} */ line) => {
+  const type = async (/** @type {string} */ line) => {
     node.stdin.write(`${line}\n`);
     const { value = "" } = await lines.next();
     if (!/^(ok|\{)/.test(value)) throw new Error(`the node responded "${value}" to ${line.slice(0, 20)}`);
     return value;
   };
-  const erases = async () => JSON.parse(await ask("status")).erases;
+  const erases = async () => JSON.parse(await type("status")).erases;
   try {
     await lines.next();
-    for (let key = 0; key < others; key++) await ask(`put fill${key} ${"x".repeat(420)}`);
+    for (let key = 0; key < others; key++) await type(`put fill${key} ${"x".repeat(420)}`);
     const before = await erases();
-    for (let write = 0; write < WRITES; write++) await ask(`put setpoint ${"2".repeat(bytes)}`);
+    for (let write = 0; write < WRITES; write++) await type(`put setpoint ${"2".repeat(bytes)}`);
     return (await erases()) - before;
   } finally {
     node.stdin.end();

@@ -13,7 +13,7 @@ export async function boardOf(options: Partial<EmulatedBoardOptions> = {}) {
   const board = new EmulatedBoard({
     ...{ id: 1, cluster: 1n, port, flash, members: `1=127.0.0.1:${port}`, electionTimeout: 100 },
     ...options,
-    onSay: (line) => said.push(line),
+    onLog: (line) => said.push(line),
   });
   onTestFinished(() => board.kill());
   const leads = () =>

@@ -69,7 +69,7 @@ async function runBoards({ data, machine: file, ...settings }: BoardsFlags): Pro
       ...settings,
       machine: file === undefined ? undefined : readFileSync(file),
     });
-    const run = new BoardsRun({ directory, plan, onSay: (board, line) => tell(`board ${board}: ${line}`) });
+    const run = new BoardsRun({ directory, plan, onLog: (board, line) => tell(`board ${board}: ${line}`) });
     try {
       const signal = await Promise.race([run.start(), stop.requested]);
       if (signal !== undefined) return;

@@ -18,15 +18,15 @@ const EMULATOR = "qemu-system-riscv32";
 const INNER = "10.0.2.15:7400";
 /** The flash bank, its blocks, and what the firmware uses of each: firmware/ports/qemu-rv32/node/nor_flash.h. */
 const FLASH = { bytes: 32 << 20, block: 256 << 10, blocks: 64, used: 4096 };
-/** What the firmware says once the node runs, and when it cannot run any more. */
+/** The firmware's log lines once the node runs, and when it cannot run any more. */
 const STARTED = /^metalraft: started in term /;
 const STOPPED = /^metalraft: stopped: (.*)$/;
-/** What a response begins with, as the question did. */
-const ANSWER = /^(#\d+) (.*)$/;
-/** Lines that are kept for saying why it ended. */
+/** A response, which begins with the tag of its command. */
+const RESPONSE = /^(#\d+) (.*)$/;
+/** Log lines that are kept for the error when it ends. */
 const KEPT_LINES = 5;
 /** ms that a response may take. A board drops lines that its console has no room for. */
-const PATIENCE_MS = 10_000;
+const RESPONSE_TIMEOUT_MS = 10_000;
 
 const statusSchema = v.object({ role: v.string(), term: v.number(), leader: v.number() });
 
@@ -49,8 +49,8 @@ export interface EmulatedBoardOptions {
   readonly datagramKey?: string;
   /** File of a .wasm machine, in place of the key-value store. Its name has no blanks. */
   readonly machine?: string;
-  /** A line that the board says by itself. */
-  readonly onSay?: (line: string) => void;
+  /** Receives the board's log lines. */
+  readonly onLog?: (line: string) => void;
 }
 
 /** Why no board can be emulated here, and what to do about it. @returns undefined if one can */
@@ -122,10 +122,10 @@ export class EmulatedBoard {
   readonly #options: EmulatedBoardOptions;
   #process: ChildProcessByStdio<Writable, Readable, Readable> | undefined;
   #ended: Promise<void> = Promise.resolve();
-  #questions = 0;
+  #tags = 0;
   readonly #waiting = new Map<string, (response: string) => void>();
-  /** What it and the emulator said last. */
-  readonly #said: string[] = [];
+  /** The board's and the emulator's latest log lines. */
+  readonly #lastLines: string[] = [];
 
   constructor(options: EmulatedBoardOptions) {
     this.id = options.id;
@@ -143,7 +143,7 @@ export class EmulatedBoard {
   }
 
   /** Switches it on. Resolves when its node has recovered from its flash.
-   * @throws {UsageError} with what it said, if it ended before */
+   * @throws {UsageError} with its log, if it ended before */
   start(): Promise<void> {
     const problem = whyNoBoards(this.#options.interpreter);
     if (problem !== undefined) throw new UsageError(problem);
@@ -168,13 +168,13 @@ export class EmulatedBoard {
       started.once("error", ended);
       started.once("close", ended);
     });
-    createInterface({ input: started.stderr }).on("line", (line) => this.#heard(line));
+    createInterface({ input: started.stderr }).on("line", (line) => this.#log(line));
     return new Promise((resolve, reject) => {
-      void this.#ended.then(() => reject(new UsageError(`board ${this.id} has ended:\n${this.#said.join("\n")}`)));
+      void this.#ended.then(() => reject(new UsageError(`board ${this.id} has ended:\n${this.#lastLines.join("\n")}`)));
       createInterface({ input: started.stdout }).on("line", (line) => {
-        const [, question = "", response = ""] = ANSWER.exec(line) ?? [];
-        this.#waiting.get(question)?.(response);
-        if (!this.#waiting.delete(question)) this.#heard(line);
+        const [, tag = "", response = ""] = RESPONSE.exec(line) ?? [];
+        this.#waiting.get(tag)?.(response);
+        if (!this.#waiting.delete(tag)) this.#log(line);
         if (STARTED.test(line)) resolve();
         const why = STOPPED.exec(line)?.[1];
         if (why !== undefined) reject(new UsageError(`board ${this.id} does not run: ${why}`));
@@ -189,34 +189,34 @@ export class EmulatedBoard {
   }
 
   /**
-   * Types a line on its console. Resolves with the response; with "gone" if the board ends first, or does not answer.
+   * Types a line on its console. Resolves with the response; with "gone" if the board ends first, or does not respond.
    */
   ask(line: string): Promise<string> {
     const board = this.#process;
     if (board === undefined) return Promise.resolve("gone");
-    const question = `#${++this.#questions}`;
+    const tag = `#${++this.#tags}`;
     return new Promise((resolve) => {
       const timer = setTimeout(() => {
-        this.#waiting.delete(question);
+        this.#waiting.delete(tag);
         resolve("gone");
-      }, PATIENCE_MS);
-      this.#waiting.set(question, (response) => {
+      }, RESPONSE_TIMEOUT_MS);
+      this.#waiting.set(tag, (response) => {
         clearTimeout(timer);
         resolve(response);
       });
-      board.stdin.write(`${question} ${line}\n`);
+      board.stdin.write(`${tag} ${line}\n`);
     });
   }
 
-  /** Its part in the cluster; undefined if it does not say. */
+  /** Its part in the cluster; undefined if it does not respond. */
   async status(): Promise<v.InferOutput<typeof statusSchema> | undefined> {
     const response = await this.ask("status");
     return response.startsWith("{") ? v.parse(statusSchema, JSON.parse(response)) : undefined;
   }
 
-  #heard(line: string): void {
-    this.#said.push(line);
-    if (this.#said.length > KEPT_LINES) this.#said.shift();
-    this.#options.onSay?.(line);
+  #log(line: string): void {
+    this.#lastLines.push(line);
+    if (this.#lastLines.length > KEPT_LINES) this.#lastLines.shift();
+    this.#options.onLog?.(line);
   }
 }

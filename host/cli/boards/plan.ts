@@ -61,7 +61,7 @@ export function firstMembers({ boards, server }: BoardsPlan, board: number): str
   return first.map(({ id, port }) => `${id}=${LOOPBACK}:${port}`).join(",");
 }
 
-/** What a command line may say about them. */
+/** The boards' settings from the command line. */
 export interface BoardsSettings {
   readonly httpPort?: number;
   /** File of the key with which datagrams are encrypted; the one of last time unless given. */

@@ -1,4 +1,4 @@
-/** The boards and the server of `metalraft boards` while they run, and what is typed for them. */
+/** The boards and the server of `metalraft boards` while they run, and the commands that are typed for them. */
 
 import { LOOPBACK } from "../cluster/cluster-directory.js";
 import { clusterId } from "../flags/flags.js";
@@ -21,8 +21,8 @@ export const INPUT_HELP = [
 export interface BoardsRunOptions {
   readonly directory: string;
   readonly plan: BoardsPlan;
-  /** A board says a line by itself. */
-  readonly onSay: (board: number, line: string) => void;
+  /** Receives the members' log lines. */
+  readonly onLog: (board: number, line: string) => void;
 }
 
 export class BoardsRun {
@@ -40,9 +40,9 @@ export class BoardsRun {
   async start(): Promise<void> {
     const { boards } = this.#plan;
     await Promise.all(boards.map(({ id, port }) => this.#add(id, port, firstMembers(this.#plan, id)).start()));
-    const { directory, onSay } = this.#options;
+    const { directory, onLog } = this.#options;
     const machine = machineFile(directory);
-    const log = (line: string) => onSay(this.#plan.server.id, line);
+    const log = (line: string) => onLog(this.#plan.server.id, line);
     this.#member =
       machine === undefined
         ? startServerMember(directory, this.#plan)
@@ -52,14 +52,14 @@ export class BoardsRun {
 
   /** Who leads; undefined while nobody does. */
   async leader(): Promise<{ readonly id: number; readonly term: number } | undefined> {
-    const asked = [...this.#boards.values()].map(async (board) => ({ id: board.id, status: await board.status() }));
-    const leaders = (await Promise.all(asked)).flatMap(({ id, status }) =>
+    const statuses = [...this.#boards.values()].map(async (board) => ({ id: board.id, status: await board.status() }));
+    const leaders = (await Promise.all(statuses)).flatMap(({ id, status }) =>
       status?.role === "LEADER" ? [{ id, term: status.term }] : [],
     );
     return leaders.sort((a, b) => b.term - a.term)[0];
   }
 
-  /** Does what was typed. @returns what to say */
+  /** Carries out a typed line. @returns the response */
   async type(line: string): Promise<string> {
     const [, word = "", rest = ""] = /^\s*(\S*)\s*(.*?)\s*$/.exec(line) ?? [];
     if (word === "new" && rest === "") return this.#addOne();
@@ -88,7 +88,7 @@ export class BoardsRun {
   }
 
   #add(id: number, port: number, members?: string): EmulatedBoard {
-    const { directory, onSay } = this.#options;
+    const { directory, onLog } = this.#options;
     const { datagramKey } = this.#plan;
     const machine = machineFile(directory);
     const board = new EmulatedBoard({
@@ -99,7 +99,7 @@ export class BoardsRun {
       ...(members === undefined ? {} : { members }),
       ...(datagramKey === undefined ? {} : { datagramKey }),
       ...(machine === undefined ? {} : { machine }),
-      onSay: (line) => onSay(id, line),
+      onLog: (line) => onLog(id, line),
     });
     this.#boards.set(id, board);
     return board;

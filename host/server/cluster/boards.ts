@@ -54,8 +54,17 @@ const CHANGED_NOTHING: ReadonlySet<number> = new Set([Applied.REJECTED, Applied.
 const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 /** The parts of a board's status line that are passed on. */
 const lineSchema = v.object({
-  ...{ id: count, role: v.string(), term: count, leader: count, commit: count, applied: count, last: count },
-  ...{ snapshot: count, keys: count, digest: v.string(), core: v.string() },
+  id: count,
+  role: v.string(),
+  term: count,
+  leader: count,
+  commit: count,
+  applied: count,
+  last: count,
+  snapshot: count,
+  keys: count,
+  digest: v.string(),
+  core: v.string(),
 });
 
 /** The response to `GET /v1/boards/<id>`. */
@@ -78,7 +87,7 @@ export interface BoardBody {
   readonly core: string;
 }
 
-/** The board does not answer. It has not received any request yet. */
+/** The board does not respond. It has not received any request yet. */
 export class SilentBoardError extends RaftError {
   override readonly name = "SilentBoardError";
   readonly definite = true;
@@ -101,45 +110,45 @@ export interface BoardPlan {
   readonly unsealedToo: boolean;
 }
 
-type AskingNode = Pick<
+type ForwardingNode = Pick<
   RaftNode<KvResult>,
   "addMember" | "members" | "roles" | "propose" | "configuration" | "maxCommandBytes" | "status"
 >;
 
 export interface BoardsOptions {
-  readonly node: AskingNode;
+  readonly node: ForwardingNode;
   readonly cluster: bigint;
   readonly runtime?: ServerRuntime;
-  readonly asker: Pick<RpcClient, "request" | "onRequest" | "send" | "leaderChanged" | "close">;
+  readonly rpc: Pick<RpcClient, "request" | "onRequest" | "send" | "leaderChanged" | "close">;
 }
 
 export class Boards {
   readonly #options: BoardsOptions;
   readonly #runtime: ServerRuntime;
-  /** The latest leadership whose board has answered. */
+  /** The latest leadership whose board has responded. */
   #greeted = { leader: 0, term: 0 };
 
   constructor(options: BoardsOptions) {
     this.#options = options;
     this.#runtime = options.runtime ?? SYSTEM_RUNTIME;
-    const { asker, node } = options;
+    const { rpc, node } = options;
     const propose = async (command: Uint8Array) => boardResultOf(await node.propose(command));
-    const service = new LeaderService({ node, propose, send: (to, message) => asker.send(to, message) });
-    asker.onRequest((request) => service.serve(request));
+    const service = new LeaderService({ node, propose, send: (to, message) => rpc.send(to, message) });
+    rpc.onRequest((request) => service.serve(request));
   }
 
   /**
    * Lets the leading board propose a command; resolves with its outcome there. @throws {RaftError | Error} if it did
    * not
    */
-  async propose(command: Uint8Array, asked: KvCommand, timeout: number): Promise<KvStoreResult> {
-    const { code: result, index } = await this.#ask({ kind: RpcKind.PROPOSE, payload: command, timeout });
+  async propose(command: Uint8Array, decoded: KvCommand, timeout: number): Promise<KvStoreResult> {
+    const { code: result, index } = await this.#request({ kind: RpcKind.PROPOSE, payload: command, timeout });
     if (result === Applied.OVER_LIMIT && index === NOT_PROPOSED) throw new HttpError(507, "full", HOLDS_LESS, true);
     if (result === Applied.OVER_LIMIT) return { kind: "full", index };
     const reason = `the board answers ${result} to the command`;
     if (CHANGED_NOTHING.has(result)) return { kind: "rejected", index, reason };
     if (!IS_APPLIED.has(result)) throw new OutcomeUnknownError(`${reason}, which is not known here`);
-    switch (asked.kind) {
+    switch (decoded.kind) {
       case "put":
         return { kind: "put", index };
       case "delete":
@@ -162,7 +171,7 @@ export class Boards {
     const payload = new Uint8Array(8 + bytes.length);
     new DataView(payload.buffer).setBigUint64(0, BigInt(base), true);
     payload.set(bytes, 8);
-    const { index } = await this.#ask({ kind: RpcKind.RECONFIGURE, payload, timeout });
+    const { index } = await this.#request({ kind: RpcKind.RECONFIGURE, payload, timeout });
     const { node } = this.#options;
     if (!members.some((member) => member.id === node.status.id && stays(member))) {
       // Reported at once: this node will not learn more later.
@@ -183,7 +192,7 @@ export class Boards {
     const before = { ...node.status };
     const payload = new Uint8Array(4);
     new DataView(payload.buffer).setUint32(0, to, true);
-    await this.#ask({ kind: RpcKind.TRANSFER, payload, timeout });
+    await this.#request({ kind: RpcKind.TRANSFER, payload, timeout });
     const isDone = () => node.status.term > before.term && node.status.leader !== 0;
     if (!(await until(this.#runtime, isDone, timeout - (this.#runtime.now() - begun)))) {
       throw new TransferFailedError(
@@ -196,8 +205,8 @@ export class Boards {
 
   /** The status of a board. @throws {SilentBoardError | StoppedError} */
   async status(id: number, timeout: number): Promise<BoardBody> {
-    const { asker, cluster } = this.#options;
-    const outcome = await asker.request({
+    const { rpc, cluster } = this.#options;
+    const outcome = await rpc.request({
       to: id,
       kind: RpcKind.STATUS,
       term: 0,
@@ -214,30 +223,30 @@ export class Boards {
 
   /** Call this when the node follows another leader. */
   leaderChanged(): void {
-    const { asker, node } = this.#options;
-    if (node.status.leader !== 0) asker.leaderChanged(node.status.term);
+    const { rpc, node } = this.#options;
+    if (node.status.leader !== 0) rpc.leaderChanged(node.status.term);
   }
 
   close(): void {
-    this.#options.asker.close();
+    this.#options.rpc.close();
   }
 
   /** Sends a request to the leader; resolves with the response if it was carried out. */
-  async #ask(asked: Pick<RequestOptions, "kind" | "payload" | "timeout">): Promise<RpcResponse> {
-    const { asker, node } = this.#options;
+  async #request(options: Pick<RequestOptions, "kind" | "payload" | "timeout">): Promise<RpcResponse> {
+    const { rpc, node } = this.#options;
     const { leader, term } = node.status;
     if (leader === 0 || leader === node.status.id) throw new NotLeaderError(leader);
     const begun = this.#runtime.now();
     if (this.#greeted.leader !== leader || this.#greeted.term !== term) {
-      await this.status(leader, asked.timeout);
+      await this.status(leader, options.timeout);
       this.#greeted = { leader, term };
     }
-    const timeout = Math.max(1, asked.timeout - (this.#runtime.now() - begun));
-    const outcome = await asker.request({ ...asked, to: leader, term, timeout });
+    const timeout = Math.max(1, options.timeout - (this.#runtime.now() - begun));
+    const outcome = await rpc.request({ ...options, to: leader, term, timeout });
     if (outcome.kind === "busy" || (outcome.kind === "silent" && outcome.sent === 0)) throw new BusyError();
     if (outcome.kind === "silent") throw new OutcomeUnknownError(`node ${leader}, a board, gave no answer in time`);
     const { response, sent } = outcome;
-    if (response.status !== StatusCode.OK) throw this.#refusal(response, sent, asked.payload?.length ?? 0);
+    if (response.status !== StatusCode.OK) throw this.#refusal(response, sent, options.payload?.length ?? 0);
     return response;
   }
 

@@ -19,9 +19,9 @@ export type MemberStatus =
   | { readonly status: BoardBody; readonly problem: null }
   | { readonly status: null; readonly problem: string };
 
-export interface ClusterKindParts extends Omit<BoardsOptions, "asker"> {
+export interface ClusterKindParts extends Omit<BoardsOptions, "rpc"> {
   /** Undefined over TCP. */
-  readonly asker: BoardsOptions["asker"] | undefined;
+  readonly rpc: BoardsOptions["rpc"] | undefined;
 }
 
 export interface ClusterKind {
@@ -102,9 +102,9 @@ class BoardCluster implements ClusterKind {
     return BOARDS_LACK[feature];
   }
 
-  start({ asker, ...parts }: ClusterKindParts): void {
-    if (asker === undefined) throw new TypeError("a cluster with boards needs a network with datagrams");
-    this.#started = new Boards({ ...parts, asker, runtime: this.runtime });
+  start({ rpc, ...parts }: ClusterKindParts): void {
+    if (rpc === undefined) throw new TypeError("a cluster with boards needs a network with datagrams");
+    this.#started = new Boards({ ...parts, rpc, runtime: this.runtime });
   }
 
   viaBoard<Result>(act: (boards: Boards, remaining: number) => Promise<Result>) {

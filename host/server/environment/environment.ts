@@ -70,5 +70,5 @@ export interface PeerNetwork {
   /** The last measured round trip to a member, in ms. */
   readonly roundTrip?: (peer: NodeId) => number | undefined;
   /** Over UDP: sends requests to boards. */
-  readonly asker?: RpcClient;
+  readonly rpc?: RpcClient;
 }

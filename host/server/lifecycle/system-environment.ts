@@ -60,12 +60,12 @@ function overUdp(options: PeerNetworkOptions, { host, port }: SocketAddress, dat
     { id, cluster, host, port, onNotice, maxMessageBytes, keys, unsealedToo },
     addressOf,
   );
-  const asker = new RpcClient({
+  const rpc = new RpcClient({
     id,
     cluster,
     incarnation: Date.now(),
     send: (to, message) => transport.send(to, message),
   });
-  transport.onRpc((message) => asker.received(message));
-  return { transport, memberClient: new HttpMemberClient(credentials), stats: () => transport.stats, asker };
+  transport.onRpc((message) => rpc.received(message));
+  return { transport, memberClient: new HttpMemberClient(credentials), stats: () => transport.stats, rpc };
 }

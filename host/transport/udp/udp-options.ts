@@ -1,4 +1,4 @@
-/** What the UDP transport is told, with its limits and their defaults, and what it counts. */
+/** The UDP transport's options, with their limits and defaults, and its counters. */
 
 import { kindOf } from "../../base/checks.js";
 import { Header } from "../../core/abi.js";
@@ -69,15 +69,15 @@ const DEFAULTS = {
   lookupIntervalMs: 2000,
 };
 
-/** The options asked for, and the defaults of the others. @throws TransportError that names an option out of its range. */
+/** The given options, and the defaults of the others. @throws TransportError that names an option out of its range. */
 export function resolveUdpOptions({
   keys,
   onNotice: _,
   unsealedToo: __,
   machine: ___,
-  ...asked
+  ...given
 }: UdpTransportOptions): UdpLimits {
-  const options = { ...DEFAULTS, ...asked };
+  const options = { ...DEFAULTS, ...given };
   const ranges = [
     ["id", 1, MAX_NODE_ID],
     ["port", 0, MAX_PORT],

@@ -282,7 +282,7 @@ export class UdpTransport implements Transport {
     if (opened.kind === "refused") return opened.reason;
     if (opened.kind === "unknown") {
       const peer = this.#peerAt(endpoint);
-      if (peer !== undefined) this.#transmit(peer, endpoint, this.#sealer.ask(peer));
+      if (peer !== undefined) this.#transmit(peer, endpoint, this.#sealer.requestSession(peer));
       return undefined;
     }
     this.#transmit(0, endpoint, opened.reply);

@@ -1,33 +1,33 @@
 /**
- * Sealed datagrams, little-endian. Who has the cluster's key can be any of its nodes; nobody else can make, read or change one.
+ * Sealed datagrams, little-endian. A holder of the cluster's key can be any of its nodes; nobody else can make, read or change one.
  *
  * Two nodes agree on a session first. Its keys depend on a random number of either side, so that nothing recorded earlier fits
- * it, not even if a node has forgotten all it had heard.
+ * it, not even if a node has forgotten all its sessions.
  *
  *   offset 0   u32  magic, the bytes "MRS" and 0x01
- *          4   u32  kind: 1 asks for a session, 2 agrees to it, 3 is a message within one
+ *          4   u32  kind: 1 requests a session, 2 agrees to it, 3 is a message within one
  *
  *   kinds 1 and 2                                      kind 3
  *          8   u32  id of the key                             8   u32  id of the session
  *         12   u32  sender                                   12   u64  number of the message in its direction, from 1 on
  *         16   u32  receiver                                 20        the message, encrypted
- *         20        random number of who asked, 16 bytes    end - 16   tag
- *         36        that of who agreed; 0 in kind 1
+ *         20        the initiator's challenge, 16 bytes     end - 16   tag
+ *         36        the other node's random number; 0 in kind 1
  *         52        HMAC of all before, 16 bytes
  *
  * Encrypted with ChaCha20-Poly1305 (RFC 8439); the nonce is four zeros and the message's number, the bytes before the message
  * are authenticated with it. With K the key, C the cluster (u64), and HMAC that of SHA-256:
  *
  *   handshakes   HMAC(K, "metalraft handshake" C), of which a tag is the first 16 bytes of HMAC(that, all before)
- *   a session    S = HMAC(K, "metalraft session" C, asker (u32), other (u32), both random numbers)
- *                asker's key HMAC(S, 0x01), the other's HMAC(S, 0x02), id: the first 4 bytes of HMAC(S, 0x03)
+ *   a session    S = HMAC(K, "metalraft session" C, initiator (u32), other (u32), both random numbers)
+ *                initiator's key HMAC(S, 0x01), the other's HMAC(S, 0x02), id: the first 4 bytes of HMAC(S, 0x03)
  */
 
 import { createCipheriv, createDecipheriv, createHmac, timingSafeEqual } from "node:crypto";
 import type { NodeId } from "../../../traits/transport.js";
 import type { ClusterKey } from "./keys.js";
 
-export const KIND = { ask: 1, agree: 2, message: 3 } as const;
+export const KIND = { request: 1, agree: 2, message: 3 } as const;
 export const RANDOM_BYTES = 16;
 /** What sealing adds to a message. */
 export const SEAL_BYTES = 36;
@@ -39,18 +39,18 @@ const MESSAGE_OFFSET = 20;
 const CIPHER = "chacha20-poly1305";
 
 export interface Handshake {
-  readonly kind: typeof KIND.ask | typeof KIND.agree;
+  readonly kind: typeof KIND.request | typeof KIND.agree;
   readonly key: ClusterKey;
   readonly sender: NodeId;
   readonly receiver: NodeId;
-  /** Random numbers of who asked and of who agreed. */
-  readonly asked: Uint8Array;
+  /** The random numbers of the initiator and of the other node. */
+  readonly challenge: Uint8Array;
   readonly agreed: Uint8Array;
 }
 
 export interface SessionKeys {
   readonly id: number;
-  readonly asker: Uint8Array;
+  readonly initiator: Uint8Array;
   readonly other: Uint8Array;
 }
 
@@ -62,11 +62,11 @@ export function sealedKind(datagram: Uint8Array): number | undefined {
 }
 
 export function encodeHandshake(cluster: bigint, handshake: Handshake): Uint8Array {
-  const { agreed, asked, key, kind, receiver, sender } = handshake;
+  const { agreed, challenge, key, kind, receiver, sender } = handshake;
   const datagram = new Uint8Array(HANDSHAKE_BYTES);
   const view = viewOf(datagram);
   for (const [at, value] of [MAGIC, kind, key.id, sender, receiver].entries()) view.setUint32(4 * at, value, true);
-  datagram.set(asked, 20);
+  datagram.set(challenge, 20);
   datagram.set(agreed, 36);
   datagram.set(handshakeTag(cluster, key, datagram), 52);
   return datagram;
@@ -84,11 +84,11 @@ export function decodeHandshake(
   if (key === undefined) return "it was sealed with a key that this node does not have";
   if (!timingSafeEqual(datagram.subarray(52), handshakeTag(cluster, key, datagram))) return "it is forged, or damaged";
   return {
-    kind: view.getUint32(4, true) === KIND.ask ? KIND.ask : KIND.agree,
+    kind: view.getUint32(4, true) === KIND.request ? KIND.request : KIND.agree,
     key,
     sender: view.getUint32(12, true),
     receiver: view.getUint32(16, true),
-    asked: datagram.slice(20, 36),
+    challenge: datagram.slice(20, 36),
     agreed: datagram.slice(36, 52),
   };
 }
@@ -96,15 +96,15 @@ export function decodeHandshake(
 /** The keys of the session to which a handshake of kind `agree` agrees. */
 export function sessionKeys(
   cluster: bigint,
-  { agreed, asked, key, receiver, sender }: Omit<Handshake, "kind">,
+  { agreed, challenge, key, receiver, sender }: Omit<Handshake, "kind">,
 ): SessionKeys {
   const nodes = new Uint8Array(8);
   viewOf(nodes).setUint32(0, receiver, true);
   viewOf(nodes).setUint32(4, sender, true);
-  const secret = hmac(key.bytes, "metalraft session", clusterBytes(cluster), nodes, asked, agreed);
-  const [asker, other, id] = [1, 2, 3].map((label) => hmac(secret, Uint8Array.of(label)));
-  if (asker === undefined || other === undefined || id === undefined) throw new Error("a session has three keys");
-  return { id: id.readUInt32LE(), asker, other };
+  const secret = hmac(key.bytes, "metalraft session", clusterBytes(cluster), nodes, challenge, agreed);
+  const [initiator, other, id] = [1, 2, 3].map((label) => hmac(secret, Uint8Array.of(label)));
+  if (initiator === undefined || other === undefined || id === undefined) throw new Error("a session has three keys");
+  return { id: id.readUInt32LE(), initiator, other };
 }
 
 export function sealMessage(session: number, key: Uint8Array, number: number, message: Uint8Array): Uint8Array {

@@ -1,5 +1,5 @@
 /**
- * Seals the datagrams of a node and opens those of others (format.ts). Whoever has something to send and no session asks for one;
+ * Seals the datagrams of a node and opens those of others (format.ts). A node with a message and no session requests one;
  * the newest message waits for that, earlier ones are lost, as datagrams may be. Of a session that others agreed to, nothing is
  * believed before a message has come over it: only then is it certain that the other side is there now.
  */
@@ -40,7 +40,7 @@ export type Opened =
     }
   /** To be sent back the way it came, if there is one. */
   | { readonly kind: "handshake"; readonly reply: Uint8Array | undefined }
-  /** Of a session that this node has forgotten, or never had: whoever is there may be asked for another. */
+  /** Of a session that this node has forgotten, or never had: a new one may be requested from its source. */
   | { readonly kind: "unknown" }
   | { readonly kind: "refused"; readonly reason: string };
 
@@ -62,19 +62,19 @@ interface Peer {
   readonly sessions: Session[];
   /** The one over which messages leave. */
   current: Session | undefined;
-  /** What this node asks, for how long, and when it did last. */
-  asked: { readonly random: Uint8Array; readonly key: ClusterKey; readonly since: number; at: number } | undefined;
-  /** How often it asked since there was a response: keys take turns. */
+  /** This node's open request: since when, and when it was last sent. */
+  request: { readonly random: Uint8Array; readonly key: ClusterKey; readonly since: number; at: number } | undefined;
+  /** Requests since there was a response: keys take turns. */
   attempts: number;
-  /** What this node agreed to last: asked again, it says the same again. */
-  agreed: { readonly asked: Uint8Array; readonly reply: Uint8Array } | undefined;
+  /** The last agreement: a repeated request gets the same response. */
+  agreed: { readonly challenge: Uint8Array; readonly reply: Uint8Array } | undefined;
   waiting: Uint8Array | undefined;
 }
 
-/** ms from one question for a session to the next. */
-const ASK_INTERVAL_MS = 100;
-/** ms for which the question stays the same, so that a slow answer still fits it; then another key has its turn. */
-const ASK_MS = 1000;
+/** ms from one request for a session to the next. */
+const REQUEST_INTERVAL_MS = 100;
+/** ms for which the challenge stays the same, so that a slow answer still fits it; then another key has its turn. */
+const REQUEST_LIFETIME_MS = 1000;
 /** One in use, one that takes its place, and one that both sides began at once. */
 const MAX_SESSIONS = 3;
 const NOTHING = new Uint8Array(0);
@@ -92,13 +92,13 @@ export class Sealer {
     this.#keys = options.keys.current;
   }
 
-  /** The datagram to send to a peer: the message, or a question for a session. Undefined while that is open. */
+  /** The datagram to send to a peer: the message, or a request for a session. Undefined while that is open. */
   seal(to: NodeId, message: Uint8Array): Uint8Array | undefined {
     this.#lookForKeys();
     const peer = this.#peerOf(to);
     if (peer.current !== undefined) return seal(peer.current, message);
     peer.waiting = message.slice();
-    return this.ask(to);
+    return this.requestSession(to);
   }
 
   /** Whether messages to a peer leave sealed at once. */
@@ -106,36 +106,36 @@ export class Sealer {
     return this.#peers.get(peer)?.current !== undefined;
   }
 
-  /** A question for a session; undefined if there was one just now. */
-  ask(to: NodeId): Uint8Array | undefined {
+  /** A request for a session; undefined if there was one just now. */
+  requestSession(to: NodeId): Uint8Array | undefined {
     const { cluster, id, now } = this.#options;
     const peer = this.#peerOf(to);
     const at = now();
-    if (peer.asked !== undefined && at - peer.asked.at < ASK_INTERVAL_MS) return undefined;
-    if (peer.asked === undefined || at - peer.asked.since >= ASK_MS) {
+    if (peer.request !== undefined && at - peer.request.at < REQUEST_INTERVAL_MS) return undefined;
+    if (peer.request === undefined || at - peer.request.since >= REQUEST_LIFETIME_MS) {
       const key = this.#keys[peer.attempts % this.#keys.length];
       if (key === undefined) throw new Error("a cluster that seals has a key");
       peer.attempts += 1;
-      peer.asked = { random: this.#random(RANDOM_BYTES), key, since: at, at };
+      peer.request = { random: this.#random(RANDOM_BYTES), key, since: at, at };
     }
-    peer.asked.at = at;
-    const { key, random: asked } = peer.asked;
+    peer.request.at = at;
+    const { key, random: challenge } = peer.request;
     const agreed = new Uint8Array(RANDOM_BYTES);
-    return encodeHandshake(cluster, { kind: KIND.ask, key, sender: id, receiver: to, asked, agreed });
+    return encodeHandshake(cluster, { kind: KIND.request, key, sender: id, receiver: to, challenge, agreed });
   }
 
   open(datagram: Uint8Array): Opened {
     this.#lookForKeys();
     const kind = sealedKind(datagram);
     if (kind === KIND.message) return this.#openMessage(datagram);
-    if (kind !== KIND.ask && kind !== KIND.agree) return refused("it is of no known kind");
+    if (kind !== KIND.request && kind !== KIND.agree) return refused("it is of no known kind");
     const { cluster, id } = this.#options;
     const handshake = decodeHandshake(cluster, this.#keys, datagram);
     if (typeof handshake === "string") return refused(handshake);
     const { receiver, sender } = handshake;
     if (receiver !== id || sender === id)
       return refused(`it is from node ${sender} to node ${receiver}, this is node ${id}`);
-    return kind === KIND.ask ? this.#agree(handshake) : this.#agreed(handshake);
+    return kind === KIND.request ? this.#agree(handshake) : this.#agreed(handshake);
   }
 
   #openMessage(datagram: Uint8Array): Opened {
@@ -155,34 +155,34 @@ export class Sealer {
       : { kind: "message", from: session.peer, message, reply };
   }
 
-  /** Somebody asks for a session. */
-  #agree({ asked, key, sender }: Handshake): Opened {
+  /** A peer requests a session. */
+  #agree({ challenge, key, sender }: Handshake): Opened {
     const { cluster, id } = this.#options;
     const peer = this.#peerOf(sender);
-    if (peer.agreed !== undefined && Buffer.compare(peer.agreed.asked, asked) === 0) {
+    if (peer.agreed !== undefined && Buffer.compare(peer.agreed.challenge, challenge) === 0) {
       return { kind: "handshake", reply: peer.agreed.reply };
     }
-    const response = { key, sender: id, receiver: sender, asked, agreed: this.#random(RANDOM_BYTES) };
-    const { asker, id: session, other } = sessionKeys(cluster, response);
-    // One that is not proven gives way to the next: questions that were recorded drive out no session in use.
+    const response = { key, sender: id, receiver: sender, challenge, agreed: this.#random(RANDOM_BYTES) };
+    const { initiator, id: session, other } = sessionKeys(cluster, response);
+    // One that is not proven gives way to the next: requests that were recorded drive out no session in use.
     const unproven = peer.sessions.find(({ proven }) => !proven);
     if (unproven !== undefined) this.#drop(peer, unproven);
-    this.#add(peer, { id: session, peer: sender, under: key, sendsWith: other, receivesWith: asker });
+    this.#add(peer, { id: session, peer: sender, under: key, sendsWith: other, receivesWith: initiator });
     const reply = encodeHandshake(cluster, { ...response, kind: KIND.agree });
-    peer.agreed = { asked, reply };
+    peer.agreed = { challenge, reply };
     return { kind: "handshake", reply };
   }
 
-  /** Somebody agrees to what this node asked. */
+  /** A peer agrees to this node's request. */
   #agreed(handshake: Handshake): Opened {
-    const { asked, key, sender } = handshake;
+    const { challenge, key, sender } = handshake;
     const peer = this.#peerOf(sender);
-    if (peer.asked === undefined || Buffer.compare(peer.asked.random, asked) !== 0) {
+    if (peer.request === undefined || Buffer.compare(peer.request.random, challenge) !== 0) {
       return refused("it agrees to what was not asked, or no longer is");
     }
-    const { asker, id, other } = sessionKeys(this.#options.cluster, handshake);
-    const session = this.#add(peer, { id, peer: sender, under: key, sendsWith: asker, receivesWith: other });
-    peer.asked = undefined;
+    const { initiator, id, other } = sessionKeys(this.#options.cluster, handshake);
+    const session = this.#add(peer, { id, peer: sender, under: key, sendsWith: initiator, receivesWith: other });
+    peer.request = undefined;
     peer.attempts = 0;
     return { kind: "handshake", reply: this.#begin(peer, session) ?? seal(session, NOTHING) };
   }
@@ -225,8 +225,12 @@ export class Sealer {
     const known = this.#peers.get(id);
     if (known !== undefined) return known;
     const peer: Peer = {
-      ...{ sessions: [], current: undefined, asked: undefined },
-      ...{ attempts: 0, agreed: undefined, waiting: undefined },
+      sessions: [],
+      current: undefined,
+      request: undefined,
+      attempts: 0,
+      agreed: undefined,
+      waiting: undefined,
     };
     this.#peers.set(id, peer);
     return peer;

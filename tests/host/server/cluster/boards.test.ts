@@ -52,7 +52,7 @@ function world(told: Told, { sent = 1, greets = true, text = JSON.stringify(LINE
       configuration: () => configuration as never,
     },
     cluster: 77n,
-    asker: {
+    rpc: {
       onRequest: () => undefined,
       send: () => undefined,
       request: async (options) => {

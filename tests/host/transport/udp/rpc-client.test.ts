@@ -15,7 +15,7 @@ import {
 const CLUSTER = 7n;
 const BOARD = 2;
 const SERVER = 1;
-/** A incarnation of the asker. */
+/** An incarnation of the client. */
 const LIFE = 1000;
 
 beforeEach(() => void vi.useFakeTimers());
@@ -51,7 +51,7 @@ interface Row {
 /** Does every ask once, and answers it when it is told to. */
 class FakeBoard {
   readonly done: string[] = [];
-  readonly asker: RpcClient;
+  readonly client: RpcClient;
   readonly rows = new Map<number, Row>();
   /** How many of the datagrams to come are lost on their way. */
   losing = 0;
@@ -59,7 +59,7 @@ class FakeBoard {
   prompt = true;
 
   constructor(incarnation = LIFE) {
-    this.asker = new RpcClient({
+    this.client = new RpcClient({
       id: SERVER,
       cluster: CLUSTER,
       incarnation,
@@ -69,7 +69,7 @@ class FakeBoard {
 
   propose(command: string, timeout = 5000): Promise<RequestOutcome> {
     const payload = new TextEncoder().encode(command);
-    return this.asker.request({ to: BOARD, kind: RpcKind.PROPOSE, term: 3, payload, timeout });
+    return this.client.request({ to: BOARD, kind: RpcKind.PROPOSE, term: 3, payload, timeout });
   }
 
   receive(ask: Uint8Array): void {
@@ -113,7 +113,7 @@ class FakeBoard {
     // As over a network: not while the ask is being sent.
     queueMicrotask(() => {
       if (this.losing > 0) this.losing -= 1;
-      else this.asker.received(response);
+      else this.client.received(response);
     });
   }
 }
@@ -202,9 +202,9 @@ describe("an ask", () => {
     const board = new FakeBoard();
     board.prompt = false;
     const outcome = board.propose("a", 60_000);
-    board.asker.leaderChanged(3);
+    board.client.leaderChanged(3);
     await vi.advanceTimersByTimeAsync(5000);
-    board.asker.leaderChanged(4);
+    board.client.leaderChanged(4);
     await vi.advanceTimersByTimeAsync(500);
     expect((await outcome).kind).toBe("silent");
   });
@@ -230,7 +230,7 @@ describe("an ask", () => {
       [48, 3],
       [52, 9],
     ].map(([at, byte]) => changed(at ?? 0, byte ?? 0));
-    for (const response of [...wrong, right.slice(0, 79), right.slice(0, 20)]) board.asker.received(response);
+    for (const response of [...wrong, right.slice(0, 79), right.slice(0, 20)]) board.client.received(response);
     await vi.advanceTimersByTimeAsync(1000);
     expect((await outcome).kind).toBe("silent");
   });

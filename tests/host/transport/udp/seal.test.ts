@@ -38,7 +38,7 @@ class Pair {
     this.sent.push(datagram);
     const opened = this.ends[to]?.open(datagram);
     if (opened?.kind === "message") this.heard.push(`${opened.from}: ${new TextDecoder().decode(opened.message)}`);
-    if (opened?.kind === "unknown") this.deliver(1 - to, this.ends[to]?.ask(2 - to));
+    if (opened?.kind === "unknown") this.deliver(1 - to, this.ends[to]?.requestSession(2 - to));
     if (opened?.kind === "message" || opened?.kind === "handshake") this.deliver(1 - to, opened.reply);
   }
 }
@@ -75,7 +75,11 @@ test("two nodes that ask each other at the same moment agree", () => {
     const opened = pair.ends[to]?.open(datagram);
     if (opened?.kind === "message") pair.heard.push(`${opened.from}: ${new TextDecoder().decode(opened.message)}`);
     const response =
-      opened?.kind === "unknown" ? pair.ends[to]?.ask(2 - to) : opened?.kind === "refused" ? undefined : opened?.reply;
+      opened?.kind === "unknown"
+        ? pair.ends[to]?.requestSession(2 - to)
+        : opened?.kind === "refused"
+          ? undefined
+          : opened?.reply;
     if (response !== undefined) under.push({ to: 1 - to, datagram: response });
   }
   expect(pair.heard.sort()).toEqual(["1: both", "2: both"]);
@@ -86,7 +90,7 @@ test("an answer that takes longer than the next question counts", () => {
   const [one, two] = pair.ends;
   const question = one?.seal(2, bytesOf("slow")) ?? new Uint8Array();
   pair.now += HASTE_MS;
-  expect(one?.ask(2)).toEqual(question);
+  expect(one?.requestSession(2)).toEqual(question);
   const response = two?.open(question);
   pair.deliver(0, response?.kind === "handshake" ? response.reply : undefined);
   expect(pair.heard).toEqual(["1: slow"]);
@@ -137,7 +141,7 @@ test("a node with another key, or of another cluster, is not heard", () => {
   const foreign = new Pair([{ current: [NEW_KEY] }, { current: [KEY] }]);
   foreign.send(0, "hello");
   expect(foreign.heard).toEqual([]);
-  const question = new Sealer({ id: 1, cluster: 43n, keys: { current: [KEY] }, now: () => 0 }).ask(2);
+  const question = new Sealer({ id: 1, cluster: 43n, keys: { current: [KEY] }, now: () => 0 }).requestSession(2);
   expect(foreign.ends[1]?.open(question ?? new Uint8Array())).toMatchObject({
     kind: "refused",
     reason: "it is forged, or damaged",
