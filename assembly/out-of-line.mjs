@@ -11,7 +11,7 @@
 /** Functions by file in assembly/. */
 const OUT_OF_LINE = {
   index: ["check"],
-  "raft/dues": ["scheduleHeartbeat"],
+  "raft/due-flags": ["scheduleHeartbeat"],
   "raft/events": ["recordEvent"],
   "raft/outbox": ["shrinkForWitness"],
   "raft/progress": ["forgetFlight"],

@@ -6,7 +6,7 @@ export { LogPath, LogTree } from "./base/log-tree.js";
 export * from "./base/messages.js";
 export { Random } from "./base/random.js";
 export { type Circumstances, InvariantViolation } from "./base/violation.js";
-export * from "./checkers/conduct.js";
+export * from "./checkers/behaviour.js";
 export * from "./checkers/history.js";
 export * from "./checkers/invariants.js";
 export * from "./checkers/linearizability/linearizability.js";

@@ -8,7 +8,7 @@ import { EntryKind } from "../abi/entry";
 import { EventKind } from "../abi/event";
 import { Node, Role, TimerKind } from "../abi/node";
 import { StatusCode } from "../abi/status-code";
-import { StorageAnswer } from "../abi/storage-answer";
+import { StorageAnswer } from "../abi/storage-result";
 import { HostEffects } from "../raft/effects";
 import { flushNode } from "../raft/flush";
 import { brokenInvariant } from "../raft/invariants";

@@ -4,7 +4,7 @@
  */
 
 import { Node } from "../abi/node";
-import { StorageAnswer } from "../abi/storage-answer";
+import { StorageAnswer } from "../abi/storage-result";
 import { Effects } from "../raft/effects";
 
 export class Recorded {

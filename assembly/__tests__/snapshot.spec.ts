@@ -5,7 +5,7 @@ import { EntryKind } from "../abi/entry";
 import { Node, Role } from "../abi/node";
 import { Due } from "../abi/peer";
 import { StatusCode } from "../abi/status-code";
-import { StorageAnswer } from "../abi/storage-answer";
+import { StorageAnswer } from "../abi/storage-result";
 import { flushNode } from "../raft/flush";
 import { brokenInvariant } from "../raft/invariants";
 import { beginLog, takeSnapshot } from "../raft/snapshot";

@@ -15,7 +15,7 @@ import { push } from "../state/window";
 import { configurationIsValid, firstMember, nextMember } from "../wire/configuration";
 import { outboxOf } from "../wire/encode";
 import { isReady } from "./commit";
-import { markAppends } from "./dues";
+import { markAppends } from "./due-flags";
 import { activateLast } from "./membership";
 import { wakeAtFlush } from "./quiescence";
 import { isInContact } from "./quorum";

@@ -5,7 +5,7 @@
 
 import { EventKind } from "../abi/event";
 import { Node, Role } from "../abi/node";
-import { markAppends } from "./dues";
+import { markAppends } from "./due-flags";
 import { isObserved, recordEvent } from "./events";
 import { quorumMatch } from "./quorum";
 

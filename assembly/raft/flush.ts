@@ -6,7 +6,7 @@
 import { Entry, EntryKind } from "../abi/entry";
 import { Flush, Node, Rest, TimerAction, TimerKind } from "../abi/node";
 import { StatusCode } from "../abi/status-code";
-import { StorageAnswer } from "../abi/storage-answer";
+import { StorageAnswer } from "../abi/storage-result";
 import { at, planOf } from "../state/arena";
 import { low } from "../state/memory";
 import { entryAt, entryWithin, offsetOf, payloadOf, runEnd, sizeOf } from "../state/window";

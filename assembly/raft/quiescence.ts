@@ -9,7 +9,7 @@ import { Node, Rest, Role, TimerAction } from "../abi/node";
 import { Due } from "../abi/peer";
 import { planOf } from "../state/arena";
 import { peerAt } from "../state/peers";
-import { scheduleHeartbeat } from "./dues";
+import { scheduleHeartbeat } from "./due-flags";
 import { recordEvent } from "./events";
 import { restartElectionTimer } from "./role";
 

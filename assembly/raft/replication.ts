@@ -17,7 +17,7 @@ import { entrySize, hasTerm, lastUpToTerm, push, spanFrom } from "../state/windo
 import { bodyOf } from "../wire/encode";
 import { changeByItself } from "./change";
 import { advanceCommit } from "./commit";
-import { markAppends, scheduleHeartbeat } from "./dues";
+import { markAppends, scheduleHeartbeat } from "./due-flags";
 import { recordEvent } from "./events";
 import { becomePipeline, becomeProbe, beginProgress, recordAcknowledged } from "./progress";
 import { quiesceIfIdle, wakeAtFlush } from "./quiescence";

@@ -7,7 +7,7 @@ import { Peer, Vote } from "../abi/peer";
 import { planOf } from "../state/arena";
 import { peerAt, strangerOf } from "../state/peers";
 import { entrySize, push } from "../state/window";
-import { scheduleHeartbeat } from "./dues";
+import { scheduleHeartbeat } from "./due-flags";
 import { recordEvent } from "./events";
 import { beginProgress } from "./progress";
 import { refuseReads } from "./reads";

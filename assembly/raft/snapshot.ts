@@ -9,7 +9,7 @@ import { EventKind } from "../abi/event";
 import { Header, InstallSnapshot, MessageFlag, MessageFormat, MessageKind, SnapshotReply } from "../abi/message";
 import { Node, Role } from "../abi/node";
 import { Due, Peer, PeerState } from "../abi/peer";
-import { SnapshotAnswer } from "../abi/snapshot-answer";
+import { SnapshotAnswer } from "../abi/snapshot-result";
 import { StatusCode } from "../abi/status-code";
 import { at, planOf } from "../state/arena";
 import { isNumber, low } from "../state/memory";

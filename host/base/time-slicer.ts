@@ -4,7 +4,7 @@
  * time, too: however much is pending, a turn spends no more on it.
  */
 
-import { nextTurn } from "./next-turn.js";
+import { nextTurn } from "./next-tick.js";
 
 /** ms that a turn has for long work. */
 export const LONG_WORK_MS = 1;

@@ -3,7 +3,7 @@
  * provides its own, and then nothing that a node does depends on the machine.
  */
 
-import { nextTurn } from "../base/next-turn.js";
+import { nextTurn } from "../base/next-tick.js";
 import { TIME_SLICER, type TimeSlicer } from "../base/time-slicer.js";
 
 export interface Runtime {

@@ -7,7 +7,7 @@
  * were sent.
  */
 
-import { nextTurn } from "../base/next-turn.js";
+import { nextTurn } from "../base/next-tick.js";
 import { type NodeId, type Transport, TransportError, type TransportEvents } from "../traits/transport.js";
 
 export interface MemoryNetworkOptions {

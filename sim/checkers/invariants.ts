@@ -7,7 +7,7 @@
 import { equalBytes } from "../base/bytes.js";
 import { EMPTY_LOG, LogPath, type LogTree } from "../base/log-tree.js";
 import type { Report } from "../base/violation.js";
-import { ChunksOfOneLeader, Compaction, Loyalty, PreVote, RemovedLeadersLeave, VoterChanges } from "./conduct.js";
+import { ChunksOfOneLeader, Compaction, Loyalty, PreVote, RemovedLeadersLeave, VoterChanges } from "./behaviour.js";
 
 /** Election Safety: at most one node leads in a term, ever. */
 export class ElectionSafety {

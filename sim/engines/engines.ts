@@ -6,8 +6,8 @@ import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { shippedCore } from "../../host/core/module.js";
 import type { CoreUnderTest } from "./core-under-test.js";
-import type { Command } from "./driven/pipe.js";
-import { DrivenCore } from "./driven-core.js";
+import type { Command } from "./remote/pipe.js";
+import { DrivenCore } from "./remote-core.js";
 import { V8Core } from "./v8-core.js";
 
 /** An engine's name, as `--core` takes it. */

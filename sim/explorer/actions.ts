@@ -6,8 +6,8 @@ import { COMMAND_BYTES, KEYS } from "../core-world/clients/register-command.js";
 import { kindOf } from "../core-world/network.js";
 import { UNARMED } from "../core-world/sim-node.js";
 import type { Step } from "../core-world/step.js";
+import type { Line } from "./branch.js";
 import { MessageColumn } from "./history.js";
-import type { Line } from "./line.js";
 import type { Wish } from "./operator.js";
 
 export type Action =

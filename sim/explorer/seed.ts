@@ -4,7 +4,7 @@ import { RandomDriver } from "../core-world/driver/driver.js";
 import { parseFaultMix, weightsOf } from "../core-world/faults/fault-mix.js";
 import { openRun, type SettingsOptions, settle } from "../core-world/settings.js";
 import type { CoreUnderTest } from "../engines/core-under-test.js";
-import { Line } from "./line.js";
+import { Line } from "./branch.js";
 
 /** What a run follows from, as the command's flags have it. */
 export interface Seed {

@@ -8,12 +8,12 @@ import type { CoreUnderTest } from "../engines/core-under-test.js";
 import { CHANGED } from "../trace/json-lines.js";
 import type { Trace } from "../trace/trace.js";
 import { type Action, remarkOn, stepsOf } from "./actions.js";
+import { Line } from "./branch.js";
 import { Moment } from "./history.js";
-import { Line } from "./line.js";
 import { nextChange } from "./operator.js";
-import { Director } from "./scenario/director.js";
-import { type Stage, settingsOf } from "./scenario/stage.js";
-import type { Deed, Story } from "./scenario/story.js";
+import { type Stage, settingsOf } from "./scenario/preset.js";
+import type { Deed, Story } from "./scenario/scenario.js";
+import { Director } from "./scenario/scheduler.js";
 import { runSeed, type Seed } from "./seed.js";
 
 /** Steps that one look may let happen: a long pause of the page must not end in a long wait. */

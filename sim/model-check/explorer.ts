@@ -5,10 +5,10 @@
 
 import { MessageKind, Role } from "../../host/core/abi.js";
 import type { CoreModule } from "../../host/core/module.js";
+import { Judge } from "./checker.js";
 import { Choices } from "./choices.js";
 import { initialRoles, renameRoles } from "./configurations.js";
 import { isCrash } from "./input.js";
-import { Judge } from "./judge.js";
 import { LocalModel } from "./local/local-model.js";
 import { Local, type Renaming } from "./local/local-state.js";
 import { CRASH_WEIGHT, progressOf } from "./local/progress.js";

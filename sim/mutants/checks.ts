@@ -30,7 +30,7 @@ const LIMITS: Readonly<Record<CheckName, number>> = {
 /** Where the contract's scenarios find the core that they judge (tests/contract/support/cores.ts). */
 const MODULE_VARIABLE = "METALRAFT_MODULE";
 /** The hunter of a checkout. */
-const HUNTER = "dist/sim/mutants/hunt.js";
+const HUNTER = "dist/sim/mutants/runner.js";
 
 /** About as many worlds of servers as one core runs in a minute. */
 const SERVER_RUNS = 40;

@@ -2,9 +2,9 @@
 
 export type { Step, StepName, Tap, TraceStep } from "../core-world/step.js";
 export { drawTrace } from "./diagram.js";
+export { findParting, type Parting, type Side } from "./divergence.js";
 export { readTrace, writeTrace } from "./file.js";
 export { endsOtherwise, TraceError } from "./json-lines.js";
-export { findParting, type Parting, type Side } from "./part.js";
 export { recordRun, rerecord } from "./record.js";
 export { Replay, type Replayed, type ReplayOptions, replayTrace } from "./replay.js";
 export { type ShrinkOptions, type Shrunk, shrinkTrace } from "./shrink.js";

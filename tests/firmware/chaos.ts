@@ -10,7 +10,7 @@ import { CoreError } from "../../host/core/node.js";
 import type { Capacity, Plan } from "../../host/core/plan.js";
 import { Random } from "../../sim/base/random.js";
 import type { CoreEffects, CoreUnderTest, NodeUnderTest, Region } from "../../sim/engines/core-under-test.js";
-import { region } from "../../sim/engines/driven/region.js";
+import { region } from "../../sim/engines/remote/region.js";
 import { ChaosDisk } from "./chaos-disk.js";
 
 const NODES = 4;

@@ -5,10 +5,10 @@
 
 import { beforeAll, describe, expect, it } from "vitest";
 import { ROOMY_CAPACITY, runSimulation, TINY_CAPACITY } from "../../sim/core-world/run.js";
-import { DrivenCore } from "../../sim/engines/driven-core.js";
 import { type EngineName, engineCommand, engineIsBuilt } from "../../sim/engines/engines.js";
 import { type Numbering, Recorder } from "../../sim/engines/lockstep/recorder.js";
 import { compare, type Player } from "../../sim/engines/lockstep/replay.js";
+import { DrivenCore } from "../../sim/engines/remote-core.js";
 import { TESTED_ENGINES } from "../contract/support/cores.js";
 import { byExtent } from "../support/extent.js";
 import { Chaos } from "./chaos.js";

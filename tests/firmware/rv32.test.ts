@@ -12,8 +12,8 @@ import { shippedCore } from "../../host/core/module.js";
 import { MICRO_CAPACITY } from "../../host/core/plan.js";
 import { ENGINES, emulator, type Image, imageFile, runBench } from "../../host/tools/firmware-rv32.mjs";
 import { runSimulation } from "../../sim/core-world/run.js";
-import { DrivenCore } from "../../sim/engines/driven-core.js";
 import { engineIsBuilt, openCore } from "../../sim/engines/engines.js";
+import { DrivenCore } from "../../sim/engines/remote-core.js";
 
 /** Exit statuses: board.h. */
 const OK = 0;

@@ -9,7 +9,7 @@ import { runProgram, statusOf } from "../process/child.js";
 import { tell, UsageError } from "../process/output.js";
 import { keyClientOf } from "./connect.js";
 import { HeldLease } from "./held-lease.js";
-import { type Turn, waitForTurn } from "./turn.js";
+import { type Turn, waitForTurn } from "./wait-queue.js";
 
 const EXAMPLES = `
 Example:

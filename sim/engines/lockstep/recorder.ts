@@ -11,9 +11,9 @@ import { type Plan, writePlan } from "../../../host/core/plan.js";
 import { high, low } from "../../../host/core/words.js";
 import { Digest } from "../../base/digest.js";
 import type { CoreEffects, CoreUnderTest, NodeUnderTest } from "../core-under-test.js";
-import { FrameBuffer } from "../driven/frames.js";
-import { CalledNode, type ExportName } from "../driven/node.js";
-import { FrameFlag, FrameKind } from "../driven/protocol.js";
+import { FrameBuffer } from "../remote/frames.js";
+import { CalledNode, type ExportName } from "../remote/node.js";
+import { FrameFlag, FrameKind } from "../remote/protocol.js";
 import { Tape } from "./tape.js";
 
 /** The numbers of exports and imports: their positions in these lists. */

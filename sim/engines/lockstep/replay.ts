@@ -3,10 +3,10 @@
  * then finds the first call that differs, each time with a new process, and shows its details.
  */
 
-import { DrivenFault } from "../driven/conversation.js";
-import { type Command, DrivenProcessError } from "../driven/pipe.js";
-import { FrameKind, TapeRequest } from "../driven/protocol.js";
-import { DrivenCore, digestAt } from "../driven-core.js";
+import { DrivenFault } from "../remote/conversation.js";
+import { type Command, DrivenProcessError } from "../remote/pipe.js";
+import { FrameKind, TapeRequest } from "../remote/protocol.js";
+import { DrivenCore, digestAt } from "../remote-core.js";
 import type { Recorder } from "./recorder.js";
 import type { Tape } from "./tape.js";
 import { describeDifference } from "./trace.js";

@@ -4,9 +4,9 @@
  */
 
 import { Digest } from "../../base/digest.js";
-import { FrameBuffer } from "../driven/frames.js";
-import { FrameKind } from "../driven/protocol.js";
-import { region } from "../driven/region.js";
+import { FrameBuffer } from "../remote/frames.js";
+import { FrameKind } from "../remote/protocol.js";
+import { region } from "../remote/region.js";
 
 const INITIAL_BYTES = 1 << 20;
 const NO_BYTES = new Uint8Array(0);

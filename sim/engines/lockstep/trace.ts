@@ -1,12 +1,12 @@
 /** What a call did on two engines, side by side, for people. */
 
 import { Node as Layout, StatusCodeName } from "../../../host/core/abi.js";
-import { DrivenFault } from "../driven/conversation.js";
-import type { Frame } from "../driven/frames.js";
-import { DrivenProcessError } from "../driven/pipe.js";
-import { FRAME_HEADER, FrameKind, REPLY_HEADER } from "../driven/protocol.js";
-import { padded } from "../driven/region.js";
-import type { DrivenCore } from "../driven-core.js";
+import { DrivenFault } from "../remote/conversation.js";
+import type { Frame } from "../remote/frames.js";
+import { DrivenProcessError } from "../remote/pipe.js";
+import { FRAME_HEADER, FrameKind, REPLY_HEADER } from "../remote/protocol.js";
+import { padded } from "../remote/region.js";
+import type { DrivenCore } from "../remote-core.js";
 import type { Recorder } from "./recorder.js";
 import type { Tape } from "./tape.js";
 

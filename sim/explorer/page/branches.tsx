@@ -1,6 +1,6 @@
 /** The branches of a run: how it went, and how else it might have gone. */
 
-import type { Parting } from "../parting.js";
+import type { Parting } from "../divergence.js";
 import type { Player, PlayerState } from "./player.js";
 
 export function Branches({ player, state }: { player: Player; state: PlayerState }) {

@@ -2,7 +2,7 @@
 
 import { decodeText } from "../../../host/base/text.js";
 import type { Remote } from "../rpc.js";
-import type { Stage } from "../scenario/stage.js";
+import type { Stage } from "../scenario/preset.js";
 import type { Seed } from "../seed.js";
 import type { Player } from "./player.js";
 

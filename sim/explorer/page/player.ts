@@ -5,7 +5,7 @@
 
 import type { Action } from "../actions.js";
 import type { BranchView, Place } from "../api.js";
-import type { Parting } from "../parting.js";
+import type { Parting } from "../divergence.js";
 import type { Remote } from "../rpc.js";
 import type { Scene } from "../scene/scene.js";
 import type { Explanation, Topic } from "../why/explanation.js";

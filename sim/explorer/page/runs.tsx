@@ -1,7 +1,7 @@
 /** The dialog in which runs are opened, saved and passed on. */
 
 import { useRef, useState } from "preact/hooks";
-import { MAX_ON_STAGE } from "../scenario/stage.js";
+import { MAX_ON_STAGE } from "../scenario/preset.js";
 import { linkTo, openCluster, openFile, openSeed, saveTrace, seedOf } from "./opening.js";
 import type { Player } from "./player.js";
 

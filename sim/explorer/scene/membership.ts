@@ -2,8 +2,8 @@
 
 import { MemberRole, Role } from "../../../host/core/abi.js";
 import { membersOf } from "../../base/messages.js";
+import type { Line } from "../branch.js";
 import { NodeBit, NodeColumn } from "../history.js";
-import type { Line } from "../line.js";
 
 export interface Membership {
   /** Members' roles by their ids. */

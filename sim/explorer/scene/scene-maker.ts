@@ -3,9 +3,9 @@
 import { EntryKind, MemberRole, MessageKind, StatusCodeName } from "../../../host/core/abi.js";
 import { EMPTY_LOG } from "../../base/log-tree.js";
 import { UNARMED } from "../../core-world/sim-node.js";
+import type { Line } from "../branch.js";
 import { Fate, type History, LinkState, MessageColumn, Moment, NodeBit, NodeColumn } from "../history.js";
-import type { Line } from "../line.js";
-import { latencyOf } from "../scenario/director.js";
+import { latencyOf } from "../scenario/scheduler.js";
 import { entryText } from "../text/entry-text.js";
 import { nameOf, readAppend } from "../text/message-fields.js";
 import { stateOf } from "../text/state-text.js";

@@ -2,7 +2,7 @@
 
 import { EntryKind } from "../../../host/core/abi.js";
 import { EMPTY_LOG } from "../../base/log-tree.js";
-import type { Line } from "../line.js";
+import type { Line } from "../branch.js";
 import { entryText } from "./entry-text.js";
 
 /** Entries that are looked at, the newest first. */

@@ -2,8 +2,8 @@
 
 import { MessageFlag, MessageKind } from "../../../host/core/abi.js";
 import { membersOf } from "../../base/messages.js";
+import type { Line } from "../branch.js";
 import { type History, MessageColumn, Moment, NodeColumn } from "../history.js";
-import type { Line } from "../line.js";
 
 /** A message that a node got. */
 export interface Heard {

@@ -1,8 +1,8 @@
 /** Answers "why?": the chain of things that led to what a node is, whom it voted for, or what it holds to be committed. */
 
 import { Role } from "../../../host/core/abi.js";
+import type { Line } from "../branch.js";
 import { NodeBit, NodeColumn } from "../history.js";
-import type { Line } from "../line.js";
 import { describeMoment } from "../text/step-text.js";
 import { whyCommitted } from "./commit.js";
 import { campaign, whyFollows, whyLeads, whyVoted } from "./election.js";

@@ -8,8 +8,8 @@ import { readFileSync } from "node:fs";
 import { onTestFinished } from "vitest";
 import { compileCore } from "../../../host/core/module.js";
 import type { CoreUnderTest } from "../../../sim/engines/core-under-test.js";
-import { DrivenCore } from "../../../sim/engines/driven-core.js";
 import { ENGINES, type EngineName, engineIsBuilt, openCore } from "../../../sim/engines/engines.js";
+import { DrivenCore } from "../../../sim/engines/remote-core.js";
 import { V8Core } from "../../../sim/engines/v8-core.js";
 import { byExtent } from "../../support/extent.js";
 

@@ -9,7 +9,7 @@ import type { CoreModule } from "../../../host/core/module.js";
 import { V8Core } from "../../../sim/engines/v8-core.js";
 import { byExtent } from "../../support/extent.js";
 import { compileNamed } from "../model-check/check-mutants.js";
-import { huntInMix } from "./mix-hunt.js";
+import { huntInMix } from "./mix-runs.js";
 
 /** Seeds of a mix within which it has to find its mutant. One seed in two or three finds most of them, one in thirty the last. */
 const MAX_SEEDS = 12;

@@ -1,9 +1,9 @@
 import { beforeAll, expect, test } from "vitest";
 import { V8Core } from "../../../sim/engines/v8-core.js";
+import { Line } from "../../../sim/explorer/branch.js";
 import { NodeColumn } from "../../../sim/explorer/history.js";
-import { Line } from "../../../sim/explorer/line.js";
-import { Director } from "../../../sim/explorer/scenario/director.js";
-import { settingsOf } from "../../../sim/explorer/scenario/stage.js";
+import { settingsOf } from "../../../sim/explorer/scenario/preset.js";
+import { Director } from "../../../sim/explorer/scenario/scheduler.js";
 import type { Topic } from "../../../sim/explorer/why/explanation.js";
 import { explain } from "../../../sim/explorer/why/why.js";
 

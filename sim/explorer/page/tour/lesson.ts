@@ -1,6 +1,6 @@
 /** What a scene of the tour is made of. */
 
-import type { Stage } from "../../scenario/stage.js";
+import type { Stage } from "../../scenario/preset.js";
 import type { NodeView, Scene } from "../../scene/scene.js";
 
 /** Something to do, and how the page sees that it is done. */

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterEach, expect, test, vi } from "vitest";
 import { INDEX_HEADER, TERM_HEADER } from "../../../../host/server/api/v1/backup-routes.js";
-import { DrivenPipe } from "../../../../sim/engines/driven/pipe.js";
+import { DrivenPipe } from "../../../../sim/engines/remote/pipe.js";
 import { temporaryDirectory } from "../../../support/processes/harness.js";
 
 const MAIN = fileURLToPath(new URL("../../../../dist/host/cli/main.js", import.meta.url));

@@ -6,12 +6,12 @@
 import { Node as Layout, NodeFormat, Plan as PlanLayout } from "../../host/core/abi.js";
 import { type Plan, planFits, writePlan } from "../../host/core/plan.js";
 import type { CoreEffects, CoreUnderTest } from "./core-under-test.js";
-import { Conversation, DrivenFault } from "./driven/conversation.js";
-import { IMPORTS, type ImportHandler } from "./driven/effects.js";
-import type { Frame } from "./driven/frames.js";
-import { badPlan, CalledNode, type ExportName } from "./driven/node.js";
-import type { Command } from "./driven/pipe.js";
-import { CREATED_HEADER, FaultKind, FrameFlag, FrameKind, PROTOCOL, REPLY_HEADER } from "./driven/protocol.js";
+import { Conversation, DrivenFault } from "./remote/conversation.js";
+import { IMPORTS, type ImportHandler } from "./remote/effects.js";
+import type { Frame } from "./remote/frames.js";
+import { badPlan, CalledNode, type ExportName } from "./remote/node.js";
+import type { Command } from "./remote/pipe.js";
+import { CREATED_HEADER, FaultKind, FrameFlag, FrameKind, PROTOCOL, REPLY_HEADER } from "./remote/protocol.js";
 
 const SHA256_BYTES = 32;
 /** Bytes in a HELLO's reply before the sha256. */

@@ -7,10 +7,10 @@ import type { Envelope } from "../../core-world/network.js";
 import { kindOf } from "../../core-world/network.js";
 import { type SimNode, TIMER_KINDS, UNARMED } from "../../core-world/sim-node.js";
 import type { Step } from "../../core-world/step.js";
+import type { Line } from "../branch.js";
 import { MessageColumn, Moment, NodeColumn } from "../history.js";
-import type { Line } from "../line.js";
 import { nextChange } from "../operator.js";
-import { LATENCY, SPREAD, WRITE_TIME } from "./stage.js";
+import { LATENCY, SPREAD, WRITE_TIME } from "./preset.js";
 
 /** Ms from one thing that the operator does to the next. */
 const OPERATOR_PAUSE = 500;

@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
 import { V8Core } from "../../../sim/engines/v8-core.js";
+import { Line } from "../../../sim/explorer/branch.js";
 import { Moment, NodeColumn } from "../../../sim/explorer/history.js";
-import { Line } from "../../../sim/explorer/line.js";
-import { Director } from "../../../sim/explorer/scenario/director.js";
-import { settingsOf } from "../../../sim/explorer/scenario/stage.js";
+import { settingsOf } from "../../../sim/explorer/scenario/preset.js";
+import { Director } from "../../../sim/explorer/scenario/scheduler.js";
 import { membershipAt } from "../../../sim/explorer/scene/membership.js";
 import { Mark, overviewOf } from "../../../sim/explorer/scene/overview.js";
 import { Session } from "../../../sim/explorer/session.js";

@@ -1,5 +1,5 @@
 /**
- * A process of its own that hunts one mutant: node hunt.js simulator|checker|world|servers <module> <runs>. It writes a line of JSON, a
+ * A process of its own that hunts one mutant: node runner.js simulator|checker|world|servers <module> <runs>. It writes a line of JSON, a
  * finding without its time. A mutant may never return from a call, so whoever starts this bounds its time. One of a host is
  * hunted by the hunter of its own checkout.
  */

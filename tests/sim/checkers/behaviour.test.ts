@@ -17,11 +17,11 @@ import {
   RemovedLeadersLeave,
   VoterChanges,
   type VoterSets,
-} from "../../../sim/checkers/conduct.js";
+} from "../../../sim/checkers/behaviour.js";
 import type { CoreUnderTest, NodeUnderTest } from "../../../sim/engines/core-under-test.js";
 import { V8Core } from "../../../sim/engines/v8-core.js";
 import { TAKES_ALL } from "../../support/extent.js";
-import { huntInMix } from "../campaign/mix-hunt.js";
+import { huntInMix } from "../campaign/mix-runs.js";
 import { FalsifiedCore, type Falsify, kindAt } from "../core-world/falsified-core.js";
 import { compileNamed } from "../model-check/check-mutants.js";
 

@@ -5,7 +5,7 @@
 
 import * as v from "#included/valibot";
 import type { Action } from "../actions.js";
-import { MAX_ON_STAGE, type Stage } from "./stage.js";
+import { MAX_ON_STAGE, type Stage } from "./preset.js";
 
 const whole = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 const node = v.pipe(whole, v.minValue(1));

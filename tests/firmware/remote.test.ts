@@ -12,12 +12,12 @@ import { CoreError } from "../../host/core/node.js";
 import { MICRO_CAPACITY, type Plan, SERVER_CAPACITY } from "../../host/core/plan.js";
 import { wasmFile } from "../../host/core/wasm-file.js";
 import type { CoreEffects } from "../../sim/engines/core-under-test.js";
-import { DrivenFault } from "../../sim/engines/driven/conversation.js";
-import { DrivenPipe, DrivenProcessError } from "../../sim/engines/driven/pipe.js";
-import { FaultKind, FrameKind } from "../../sim/engines/driven/protocol.js";
-import { region } from "../../sim/engines/driven/region.js";
-import { DrivenCore } from "../../sim/engines/driven-core.js";
 import { engineCommand, engineIsBuilt } from "../../sim/engines/engines.js";
+import { DrivenFault } from "../../sim/engines/remote/conversation.js";
+import { DrivenPipe, DrivenProcessError } from "../../sim/engines/remote/pipe.js";
+import { FaultKind, FrameKind } from "../../sim/engines/remote/protocol.js";
+import { region } from "../../sim/engines/remote/region.js";
+import { DrivenCore } from "../../sim/engines/remote-core.js";
 import { V8Core } from "../../sim/engines/v8-core.js";
 import { type ModuleFunction, makeModule } from "./wasm-module.js";
 
