@@ -6,7 +6,7 @@
  * the host and may trap; nothing else does.
  */
 
-import { Flush, Node, NodeFormat, ReadKind, Rest, Stage, TimerKind } from "./abi/node";
+import { Flush, Node, NodeFormat, ReadKind, Quiescence, Stage, TimerKind } from "./abi/node";
 import { Plan } from "./abi/plan";
 import { StatusCode } from "./abi/status-code";
 import { reconfigure as changeMembers } from "./raft/change";
@@ -18,7 +18,7 @@ import { wake } from "./raft/quiescence";
 import * as reads from "./raft/reads";
 import * as replication from "./raft/replication";
 import * as restore from "./raft/restore";
-import { dropIncoming, takeSnapshot } from "./raft/snapshot";
+import { dropReceivedChunks, takeSnapshot } from "./raft/snapshot";
 import { receiveMessage } from "./raft/step";
 import * as transfers from "./raft/transfer";
 import { arenaBytes, checkPlan, layOut } from "./state/arena";
@@ -43,7 +43,7 @@ function checkInline(handle: usize, stage: u32, nowLow: u32, nowHigh: u32): i32 
   const n = changetype<Node>(handle);
   // No arena is at address 0, so the magic word is never there.
   if (((<u32>handle & 7) | (n.magic ^ NodeFormat.MAGIC)) != 0) return StatusCode.BAD_HANDLE;
-  if (((n.stage ^ stage) | n.busy | <u32>n.failure) != 0) return objection(n, stage);
+  if (((n.stage ^ stage) | n.busy | <u32>n.failure) != 0) return rejectCall(n, stage);
   const now = join(nowLow, nowHigh);
   if (now > n.now) {
     if (!isNumber(now)) return StatusCode.BAD_ARGUMENT;
@@ -53,7 +53,7 @@ function checkInline(handle: usize, stage: u32, nowLow: u32, nowHigh: u32): i32 
 }
 
 /** Why a node refuses a call; OK if the call is allowed in any stage. */
-function objection(n: Node, stage: u32): i32 {
+function rejectCall(n: Node, stage: u32): i32 {
   if (n.busy != 0) return StatusCode.REENTERED;
   if (stage == ANY_STAGE) return StatusCode.OK;
   return n.failure != 0 ? StatusCode.STOPPED : StatusCode.BAD_STAGE;
@@ -223,7 +223,7 @@ export function read(node: usize, nowLow: u32, nowHigh: u32, kind: u32): i32 {
   const status = check(node, Stage.RUNNING, nowLow, nowHigh);
   if (status != StatusCode.OK) return status;
   if (kind > ReadKind.LEASE) return StatusCode.BAD_ARGUMENT;
-  if (changetype<Node>(node).quiet != Rest.AWAKE) wake(changetype<Node>(node));
+  if (changetype<Node>(node).quiet != Quiescence.AWAKE) wake(changetype<Node>(node));
   return reads.read(changetype<Node>(node), kind);
 }
 
@@ -298,7 +298,7 @@ export function snapshot(
  */
 export function snapshotFailed(node: usize): i32 {
   const status = check(node, Stage.RUNNING, 0, 0);
-  if (status == StatusCode.OK) dropIncoming(changetype<Node>(node));
+  if (status == StatusCode.OK) dropReceivedChunks(changetype<Node>(node));
   return status;
 }
 

@@ -65,7 +65,7 @@ function having(roles: StaticArray<u32>, role: u32): u32 {
 function leaderOf(roles: StaticArray<u32>, flags: u32): Node | null {
   const configuration = written(roles, flags);
   const n = newNode(newPlan());
-  const valid = configurationIsValid(configuration.place, configuration.length, planOf(n));
+  const valid = configurationIsValid(configuration.address, configuration.length, planOf(n));
   if (valid) setUp(n, configuration);
   configuration.free();
   if (!valid) {
@@ -129,8 +129,8 @@ function trySteps(fromRoles: StaticArray<u32>, fromFlags: u32, toRoles: StaticAr
     for (let k: u32 = 0; k < choices(toRoles); k++) {
       const to = choose(toRoles, k);
       const configuration = written(to, toFlags);
-      const valid = configurationIsValid(configuration.place, configuration.length, planOf(n));
-      const status = reconfigure(n, configuration.place, configuration.length, true);
+      const valid = configurationIsValid(configuration.address, configuration.length, planOf(n));
+      const status = reconfigure(n, configuration.address, configuration.length, true);
       configuration.free();
       const fits = votersFit(from, fromFlags, to, toFlags) && kindsStay(from, to);
       const ready = votersAreReady(from, to);
@@ -174,10 +174,10 @@ describe("a step", () => {
 
 /** The roles of all members of the configuration in force, as bytes of a word. */
 function rolesInForce(n: Node): u32 {
-  const place = at(n, n.configurationOffset);
+  const address = at(n, n.configurationOffset);
   let packed: u32 = 0;
-  let member = firstMember(place);
-  for (let i: u32 = 0; i < changetype<Configuration>(place).count; i++) {
+  let member = firstMember(address);
+  for (let i: u32 = 0; i < changetype<Configuration>(address).count; i++) {
     const length = (member.id - 1) * 3;
     assert(member.addressLength == length);
     for (let k: u32 = 0; k < length; k++) assert(load<u8>(changetype<usize>(member) + 8 + k) == 0x61);
@@ -268,8 +268,8 @@ describe("what follows by itself", () => {
 
 /** Length of the configuration in force. */
 function writtenLength(n: Node): u32 {
-  const place = at(n, n.configurationOffset);
-  let member = firstMember(place);
-  for (let i: u32 = 0; i < changetype<Configuration>(place).count; i++) member = nextMember(member);
-  return <u32>(changetype<usize>(member) - place);
+  const address = at(n, n.configurationOffset);
+  let member = firstMember(address);
+  for (let i: u32 = 0; i < changetype<Configuration>(address).count; i++) member = nextMember(member);
+  return <u32>(changetype<usize>(member) - address);
 }

@@ -8,7 +8,7 @@ import { EntryKind } from "../abi/entry";
 import { EventKind } from "../abi/event";
 import { Node, Role, TimerKind } from "../abi/node";
 import { StatusCode } from "../abi/status-code";
-import { StorageAnswer } from "../abi/storage-result";
+import { StorageResult } from "../abi/storage-result";
 import { HostEffects } from "../raft/effects";
 import { flushNode } from "../raft/flush";
 import { brokenInvariant } from "../raft/invariants";
@@ -53,7 +53,7 @@ function leader(): Node {
 }
 
 beforeEach(() => {
-  Recorded.answer = StorageAnswer.DURABLE;
+  Recorded.result = StorageResult.DURABLE;
   Recorded.lines = [];
 });
 
@@ -98,7 +98,7 @@ describe("a flush", () => {
   it("lets many proposals out as one append and one message a follower, before they are durable here", () => {
     const n = leader();
     flushed(n);
-    Recorded.answer = StorageAnswer.TAKEN;
+    Recorded.result = StorageResult.TAKEN;
     for (let i = 0; i < 5; i++) propose(n, Recorded.message, 8);
     // Both followers are still being probed, and have their probes.
     expect(flushed(n)).toBe("append 3 5 2 120");

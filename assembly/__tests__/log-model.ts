@@ -61,7 +61,7 @@ export class LogModel {
     this.copy = heap.alloc(arenaBytes(planOf(n)));
     const configuration = votersOf(voters);
     this.rows.push(new Row(0, EntryKind.CONFIGURATION, configuration.length, voters));
-    memory.copy(at(n, n.baseOffset), configuration.place, configuration.length);
+    memory.copy(at(n, n.baseOffset), configuration.address, configuration.length);
     activate(n, at(n, n.baseOffset), 0);
     configuration.free();
   }
@@ -105,18 +105,18 @@ export class LogModel {
     memory.copy(this.copy, changetype<usize>(n), bytes);
     if (!push(n, row.term, row.kind, this.payload, row.length, until)) {
       assert(memory.compare(this.copy, changetype<usize>(n), bytes) == 0);
-      this.assertRefusalIsDue(entrySize(row.length), until);
+      this.assertIsFull(entrySize(row.length), until);
       return false;
     }
     assert(n.first <= max(first, until + 1));
     this.rows.push(row);
     if (row.kind == EntryKind.CONFIGURATION) activate(n, payloadOf(entryAt(n, n.last)), n.last);
-    this.noteLowest();
+    this.recordLowest();
     return true;
   }
 
   /** What has to stay leaves no slot, or less than twice the size: of two free pieces one is at least half of them. */
-  private assertRefusalIsDue(size: u32, until: u64): void {
+  private assertIsFull(size: u32, until: u64): void {
     const n = this.n;
     const oldest = max(until + 1, n.first);
     const entries = n.last + 1 - oldest;
@@ -125,7 +125,7 @@ export class LogModel {
   }
 
   /** The table of terms forgets for good what is older than the newest PlanLimit.TERMS outside the window. */
-  private noteLowest(): void {
+  private recordLowest(): void {
     let i = <i32>this.n.first - 1;
     for (let terms: u32 = 1; i > 0; i--) {
       if (this.rows[i].term != this.rows[i - 1].term && terms++ == PlanLimit.TERMS) break;
@@ -146,7 +146,7 @@ export class LogModel {
     memory.fill(this.payload, 0, padded);
     if (row.kind == EntryKind.CONFIGURATION) {
       const configuration = votersOf(row.mark);
-      memory.copy(this.payload, configuration.place, row.length);
+      memory.copy(this.payload, configuration.address, row.length);
       configuration.free();
     } else {
       for (let i: u32 = 0; i < row.length; i++) store<u8>(this.payload + i, <u8>(row.mark * 7 + i + 1));
@@ -186,7 +186,7 @@ export class LogModel {
   }
 
   /** Spans and runs are those found entry by entry. */
-  assertPlaces(): void {
+  assertOffsets(): void {
     const n = this.n;
     let span: u32 = 0;
     let end = n.last;

@@ -5,7 +5,7 @@ import { EntryKind } from "../abi/entry";
 import { Node, Role } from "../abi/node";
 import { PeerState } from "../abi/peer";
 import { activate, mayLead, rollBack } from "../raft/membership";
-import { findPeer, peerAt, peerToReplyTo, strangerOf } from "../state/peers";
+import { findPeer, peerAt, peerToReplyTo, nonMemberOf } from "../state/peers";
 import { push, removeFrom } from "../state/window";
 import { ConfigurationWriter, freeNode, newNode, newPlan, Random, setUp } from "./node-kit";
 
@@ -32,8 +32,8 @@ function membersOf(n: Node): u32 {
 }
 
 function append(n: Node, configuration: ConfigurationWriter): void {
-  push(n, 1, EntryKind.CONFIGURATION, configuration.place, configuration.length, n.durable);
-  activate(n, configuration.place, n.last);
+  push(n, 1, EntryKind.CONFIGURATION, configuration.address, configuration.length, n.durable);
+  activate(n, configuration.address, n.last);
 }
 
 describe("putting a configuration in force", () => {
@@ -47,7 +47,7 @@ describe("putting a configuration in force", () => {
       n.role = Role.LEADER;
       setUp(n, voters(before));
       for (let i: u32 = 0; i < n.members; i++) peerAt(n, i).match = peerAt(n, i).id * 10;
-      activate(n, voters(after).place, 1);
+      activate(n, voters(after).address, 1);
       assert(membersOf(n) == after);
       for (let i: u32 = 0; i < n.members; i++) {
         const peer = peerAt(n, i);
@@ -82,7 +82,7 @@ describe("putting a configuration in force", () => {
     const joint = new ConfigurationWriter(ConfigurationFlag.JOINT)
       .add(1, MemberRole.OUTGOING | MemberRole.LEARNER)
       .add(2, MemberRole.VOTER | MemberRole.OUTGOING);
-    activate(n, joint.place, 3);
+    activate(n, joint.address, 3);
     expect(peerAt(n, 0).roles).toBe(MemberRole.OUTGOING | MemberRole.LEARNER);
     expect(n.configurationFlags).toBe(ConfigurationFlag.JOINT);
     expect(n.configurationIndex).toBe(3);
@@ -142,9 +142,9 @@ describe("a node that is no member", () => {
     const n = newNode(newPlan());
     setUp(n, voters(0b101));
     expect(changetype<usize>(peerToReplyTo(n, 3))).toBe(changetype<usize>(peerAt(n, 1)));
-    const stranger = peerToReplyTo(n, 8);
-    stranger.due = 4;
-    expect(changetype<usize>(stranger)).toBe(changetype<usize>(strangerOf(n)));
+    const nonMember = peerToReplyTo(n, 8);
+    nonMember.due = 4;
+    expect(changetype<usize>(nonMember)).toBe(changetype<usize>(nonMemberOf(n)));
     expect(peerToReplyTo(n, 8).due).toBe(4);
     expect(peerToReplyTo(n, 9).due).toBe(0);
     expect(findPeer(n, 9)).toBeNull();

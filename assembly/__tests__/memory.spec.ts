@@ -52,17 +52,17 @@ describe("copyWords", () => {
 
 describe("isPadded", () => {
   it("sees a single bit anywhere in the padding, and nothing outside", () => {
-    const place = heap.alloc(64);
-    memory.fill(place, 0, 64);
+    const address = heap.alloc(64);
+    memory.fill(address, 0, 64);
     for (let length: u32 = 0; length <= 48; length++) {
-      expect(isPadded(place, length)).toBe(true);
+      expect(isPadded(address, length)).toBe(true);
       for (let i: u32 = 0; i < 64; i++) {
-        store<u8>(place + i, i % 2 == 0 ? 0x80 : 0x01);
-        expect(isPadded(place, length)).toBe((i < length) | (i >= align8(length)));
-        store<u8>(place + i, 0);
+        store<u8>(address + i, i % 2 == 0 ? 0x80 : 0x01);
+        expect(isPadded(address, length)).toBe((i < length) | (i >= align8(length)));
+        store<u8>(address + i, 0);
       }
     }
-    heap.free(place);
+    heap.free(address);
   });
 });
 

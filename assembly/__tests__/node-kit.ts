@@ -64,34 +64,34 @@ export function settle(n: Node, index: u64): void {
 /** Writes a configuration of members without addresses: ids in ascending order, each with its roles. */
 export class ConfigurationWriter {
   /** Where it lies. */
-  place: usize;
+  address: usize;
   length: u32 = <u32>offsetof<Configuration>();
 
   constructor(flags: u32) {
-    this.place = heap.alloc(2048);
-    memory.fill(this.place, 0, 2048);
-    changetype<Configuration>(this.place).flags = flags;
+    this.address = heap.alloc(2048);
+    memory.fill(this.address, 0, 2048);
+    changetype<Configuration>(this.address).flags = flags;
   }
 
   add(id: u32, roles: u32, addressLength: u32 = 0): ConfigurationWriter {
-    const member = changetype<Member>(this.place + this.length);
+    const member = changetype<Member>(this.address + this.length);
     member.id = id;
     member.roles = <u8>roles;
     member.addressLength = <u8>addressLength;
     memory.fill(changetype<usize>(member) + offsetof<Member>(), 0x61, addressLength);
-    changetype<Configuration>(this.place).count++;
+    changetype<Configuration>(this.address).count++;
     this.length += <u32>offsetof<Member>() + align8(addressLength);
     return this;
   }
 
   free(): void {
-    heap.free(this.place);
+    heap.free(this.address);
   }
 }
 
 /** Puts a configuration in force as the one that the node was set up with. */
 export function setUp(n: Node, configuration: ConfigurationWriter): void {
   assert(configuration.length <= 8 + planOf(n).nodes * 16);
-  memory.copy(at(n, n.baseOffset), configuration.place, configuration.length);
+  memory.copy(at(n, n.baseOffset), configuration.address, configuration.length);
   activate(n, at(n, n.baseOffset), 0);
 }

@@ -4,14 +4,14 @@
  */
 
 import { Node } from "../abi/node";
-import { StorageAnswer } from "../abi/storage-result";
+import { StorageResult } from "../abi/storage-result";
 import { Effects } from "../raft/effects";
 
 export class Recorded {
   /** A line an effect. */
   static lines: string[] = [];
   /** What storage effects answer. */
-  static answer: i32 = StorageAnswer.DURABLE;
+  static result: i32 = StorageResult.DURABLE;
   /** The last message to node 1. */
   static message: usize = heap.alloc(512);
   static messageLength: u32 = 0;
@@ -23,22 +23,22 @@ export class Recorded {
 export class RecordingEffects extends Effects {
   hardState(_n: Node, term: u64, vote: u32): i32 {
     Recorded.lines.push(`hardState ${term} ${vote}`);
-    return Recorded.answer;
+    return Recorded.result;
   }
 
   truncate(_n: Node, from: u64): i32 {
     Recorded.lines.push(`truncate ${from}`);
-    return Recorded.answer;
+    return Recorded.result;
   }
 
   append(_n: Node, first: u64, count: u32, term: u64, _entries: usize, length: u32): i32 {
     Recorded.lines.push(`append ${first} ${count} ${term} ${length}`);
-    return Recorded.answer;
+    return Recorded.result;
   }
 
   compact(_n: Node, index: u64): i32 {
     Recorded.lines.push(`compact ${index}`);
-    return Recorded.answer;
+    return Recorded.result;
   }
 
   read(_n: Node, index: u64, count: u32, _into: usize, _capacity: u32): i32 {
@@ -90,23 +90,23 @@ export class RecordingEffects extends Effects {
 @final @unmanaged
 export class BrokenDisk extends Effects {
   hardState(_n: Node, _term: u64, _vote: u32): i32 {
-    return StorageAnswer.FAILED;
+    return StorageResult.FAILED;
   }
 
   truncate(_n: Node, _from: u64): i32 {
-    return StorageAnswer.FAILED;
+    return StorageResult.FAILED;
   }
 
   append(_n: Node, _first: u64, _count: u32, _term: u64, _entries: usize, _length: u32): i32 {
-    return StorageAnswer.FAILED;
+    return StorageResult.FAILED;
   }
 
   compact(_n: Node, _index: u64): i32 {
-    return StorageAnswer.FAILED;
+    return StorageResult.FAILED;
   }
 
   read(_n: Node, _index: u64, _count: u32, _into: usize, _capacity: u32): i32 {
-    return StorageAnswer.FAILED;
+    return StorageResult.FAILED;
   }
 
   send(_n: Node, to: u32, _message: usize, _length: u32, _barrier: bool): void {

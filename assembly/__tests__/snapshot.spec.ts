@@ -5,7 +5,7 @@ import { EntryKind } from "../abi/entry";
 import { Node, Role } from "../abi/node";
 import { Due } from "../abi/peer";
 import { StatusCode } from "../abi/status-code";
-import { StorageAnswer } from "../abi/storage-result";
+import { StorageResult } from "../abi/storage-result";
 import { flushNode } from "../raft/flush";
 import { brokenInvariant } from "../raft/invariants";
 import { beginLog, takeSnapshot } from "../raft/snapshot";
@@ -36,7 +36,7 @@ function follower(keepEntries: u32 = 0): Node {
 
 function take(n: Node, index: u64, term: u64): i32 {
   const configuration = voters();
-  const status = takeSnapshot(n, index, term, configuration.place, configuration.length);
+  const status = takeSnapshot(n, index, term, configuration.address, configuration.length);
   configuration.free();
   assert(brokenInvariant(n) == 0);
   return status;
@@ -66,7 +66,7 @@ function randomLog(random: Random, length: u32): Node {
 }
 
 beforeEach(() => {
-  Recorded.answer = StorageAnswer.DURABLE;
+  Recorded.result = StorageResult.DURABLE;
   Recorded.lines = [];
 });
 
@@ -75,12 +75,12 @@ describe("a log that begins", () => {
     const n = follower();
     for (let i: u64 = 1; i < 30; i++) push(n, min(i, 9), EntryKind.NOOP, 0, 0, 0);
     const configuration = new ConfigurationWriter(0).add(1, MemberRole.VOTER).add(7, MemberRole.VOTER, 5);
-    beginLog(n, 100, 4, configuration.place, configuration.length);
-    expect(memory.compare(at(n, n.configurationOffset), configuration.place, configuration.length)).toBe(0);
+    beginLog(n, 100, 4, configuration.address, configuration.length);
+    expect(memory.compare(at(n, n.configurationOffset), configuration.address, configuration.length)).toBe(0);
     expect(n.configurationOffset).toBe(n.baseOffset);
     configuration.free();
-    const places = [n.snapshotIndex, n.compacted, n.last, n.commit, n.applied, n.durable, n.written, n.baseIndex];
-    for (let i = 0; i < places.length; i++) expect(places[i]).toBe(100);
+    const addresses = [n.snapshotIndex, n.compacted, n.last, n.commit, n.applied, n.durable, n.written, n.baseIndex];
+    for (let i = 0; i < addresses.length; i++) expect(addresses[i]).toBe(100);
     expect(n.first).toBe(101);
     expect(n.lastTerm).toBe(4);
     expect(n.snapshotTerm).toBe(4);
@@ -158,7 +158,7 @@ describe("a snapshot of more than is applied", () => {
     const n = randomLog(new Random(1), 4);
     n.role = Role.LEADER;
     const configuration = voters();
-    expect(takeSnapshot(n, 9, 9, configuration.place, configuration.length)).toBe(StatusCode.STALE);
+    expect(takeSnapshot(n, 9, 9, configuration.address, configuration.length)).toBe(StatusCode.STALE);
     expect(n.last).toBe(4);
     configuration.free();
     freeNode(n);

@@ -2,7 +2,7 @@
 
 import { Node } from "../abi/node";
 import { PlanLimit } from "../abi/plan";
-import { beginTerms, forgetTerms, lowestKnown, newestTerm, noteTerm, skipTerms, termBefore } from "../state/terms";
+import { beginTerms, forgetTerms, lowestKnown, newestTerm, recordTerm, skipTerms, termBefore } from "../state/terms";
 import { freeNode, newNode, newPlan, Random } from "./node-kit";
 
 /** Term of each entry; of the snapshot, in front. */
@@ -18,7 +18,7 @@ function begin(n: Node, index: u64, term: u64): void {
 
 /** The next entry leaves the window. */
 function leave(n: Node, term: u64): void {
-  noteTerm(n, start + log.length, term);
+  recordTerm(n, start + log.length, term);
   log.push(term);
 }
 

@@ -20,7 +20,7 @@ function assertAll(log: LogModel, random: Random): void {
   assert(brokenInvariant(n) == 0);
   log.assertEntries();
   log.assertTerms();
-  log.assertPlaces();
+  log.assertOffsets();
   log.assertConfiguration();
   for (let i = 0; i < 4; i++) {
     const index = <u64>random.below(<u32>n.last + 1);

@@ -24,7 +24,7 @@ describe("the window", () => {
       if (i > 0 && offsetOf(n, n.last) == 0) wraps++;
       assert(brokenInvariant(n) == 0);
       log.assertEntries();
-      log.assertPlaces();
+      log.assertOffsets();
     }
     expect(wraps).toBe(4, "nine entries of 216 bytes in each round of 2048");
     log.free();
@@ -54,7 +54,7 @@ describe("the window", () => {
     expect(log.n.first).toBe(2);
     expect(spanFrom(log.n, 2)).toBe(1024);
     log.assertEntries();
-    log.assertPlaces();
+    log.assertOffsets();
     log.free();
     const many = roomyLog();
     fillSlots(many);

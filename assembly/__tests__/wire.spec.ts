@@ -11,7 +11,7 @@ import { ConfigurationWriter, newPlan } from "./node-kit";
 const PLAN: Plan = newPlan();
 
 function isValid(configuration: ConfigurationWriter): bool {
-  return configurationIsValid(configuration.place, configuration.length, PLAN);
+  return configurationIsValid(configuration.address, configuration.length, PLAN);
 }
 
 describe("a configuration", () => {
@@ -19,19 +19,19 @@ describe("a configuration", () => {
     const configuration = new ConfigurationWriter(0);
     for (let i: u32 = 0; i < 9; i++) configuration.add(i + 1, MemberRole.VOTER, i);
     expect(isValid(configuration)).toBe(true);
-    let member = firstMember(configuration.place);
+    let member = firstMember(configuration.address);
     for (let i: u32 = 0; i < 9; i++) {
       expect(member.id).toBe(i + 1);
       member = nextMember(member);
     }
-    expect(changetype<usize>(member)).toBe(configuration.place + configuration.length);
+    expect(changetype<usize>(member)).toBe(configuration.address + configuration.length);
     configuration.free();
   });
 
   it("is exactly as long as its members: neither a byte more nor any prefix", () => {
     const configuration = new ConfigurationWriter(0).add(1, MemberRole.VOTER, 5).add(2, MemberRole.VOTER);
     for (let length: u32 = 0; length < configuration.length + 32; length++) {
-      expect(configurationIsValid(configuration.place, length, PLAN)).toBe(length == configuration.length);
+      expect(configurationIsValid(configuration.address, length, PLAN)).toBe(length == configuration.length);
     }
     configuration.free();
   });
@@ -70,13 +70,13 @@ describe("a configuration", () => {
 
   it("whose count or address length is anything is read no further than its end", () => {
     const configuration = new ConfigurationWriter(0).add(1, MemberRole.VOTER);
-    const header = changetype<Configuration>(configuration.place);
+    const header = changetype<Configuration>(configuration.address);
     for (let count: u32 = 0; count < 64; count++) {
       header.count = count;
       expect(isValid(configuration)).toBe(count == 1);
     }
     header.count = 1;
-    const member = changetype<Member>(configuration.place + offsetof<Configuration>());
+    const member = changetype<Member>(configuration.address + offsetof<Configuration>());
     for (let length: u32 = 0; length < 256; length++) {
       member.addressLength = <u8>length;
       expect(isValid(configuration)).toBe(length == 0);
@@ -86,63 +86,63 @@ describe("a configuration", () => {
 });
 
 /** Writes an entry; answers its size. */
-function write(place: usize, term: u64, length: u32, kind: u32 = EntryKind.NORMAL): u32 {
+function write(address: usize, term: u64, length: u32, kind: u32 = EntryKind.NORMAL): u32 {
   const size = EntryFrame.HEADER + align8(length);
-  memory.fill(place, 0, size);
-  const entry = changetype<Entry>(place);
+  memory.fill(address, 0, size);
+  const entry = changetype<Entry>(address);
   entry.term = term;
   entry.length = length;
   entry.kind = <u8>kind;
-  memory.fill(place + EntryFrame.HEADER, 0x61, length);
+  memory.fill(address + EntryFrame.HEADER, 0x61, length);
   return size;
 }
 
 describe("an entry", () => {
   it("has the size of its padded payload, if the bytes are there", () => {
-    const place = heap.alloc(256);
+    const address = heap.alloc(256);
     for (let length: u32 = 0; length < 64; length++) {
-      const size = write(place, 1, length);
-      expect(checkEntry(place, size, PLAN)).toBe(size);
-      expect(checkEntry(place, size + 8, PLAN)).toBe(size);
-      for (let short: u32 = 0; short < size; short++) expect(checkEntry(place, short, PLAN)).toBe(0);
+      const size = write(address, 1, length);
+      expect(checkEntry(address, size, PLAN)).toBe(size);
+      expect(checkEntry(address, size + 8, PLAN)).toBe(size);
+      for (let short: u32 = 0; short < size; short++) expect(checkEntry(address, short, PLAN)).toBe(0);
     }
-    heap.free(place);
+    heap.free(address);
   });
 
   it("of a length near the end of 32 bits does not wrap", () => {
-    const place = heap.alloc(256);
-    write(place, 1, 0);
+    const address = heap.alloc(256);
+    write(address, 1, 0);
     for (let length: u32 = 0xffffffe0; length != 0; length++) {
-      changetype<Entry>(place).length = length;
-      expect(checkEntry(place, 256, PLAN)).toBe(0);
+      changetype<Entry>(address).length = length;
+      expect(checkEntry(address, 256, PLAN)).toBe(0);
     }
-    heap.free(place);
+    heap.free(address);
   });
 
   it("has zeroes in every byte of padding", () => {
-    const place = heap.alloc(64);
+    const address = heap.alloc(64);
     for (let length: u32 = 1; length < 8; length++) {
       for (let i = length; i < 8; i++) {
-        const size = write(place, 1, length);
-        store<u8>(place + EntryFrame.HEADER + i, 1);
-        expect(checkEntry(place, size, PLAN)).toBe(0);
+        const size = write(address, 1, length);
+        store<u8>(address + EntryFrame.HEADER + i, 1);
+        expect(checkEntry(address, size, PLAN)).toBe(0);
       }
     }
-    heap.free(place);
+    heap.free(address);
   });
 });
 
 describe("a run of entries", () => {
   it("has as many entries as it says, and terms that do not fall between its limits", () => {
-    const place = heap.alloc(1024);
+    const address = heap.alloc(1024);
     for (let code: u32 = 0; code < 125; code++) {
       const terms: u32[] = [1 + (code % 5), 1 + ((code / 5) % 5), 1 + code / 25];
       let length: u32 = 0;
-      for (let i = 0; i < 3; i++) length += write(place + length, terms[i], <u32>i * 5);
+      for (let i = 0; i < 3; i++) length += write(address + length, terms[i], <u32>i * 5);
       const ascending = terms[0] >= 2 && terms[0] <= terms[1] && terms[1] <= terms[2] && terms[2] <= 4;
-      expect(countEntries(place, length, 2, 4, PLAN) == 3).toBe(ascending);
+      expect(countEntries(address, length, 2, 4, PLAN) == 3).toBe(ascending);
     }
-    expect(countEntries(place, 0, 1, 1, PLAN)).toBe(0);
-    heap.free(place);
+    expect(countEntries(address, 0, 1, 1, PLAN)).toBe(0);
+    heap.free(address);
   });
 });

@@ -6,7 +6,7 @@ import { Append, Header, MessageFormat } from "../abi/message";
 import { Node, Role } from "../abi/node";
 import { PeerState } from "../abi/peer";
 import { StatusCode } from "../abi/status-code";
-import { StorageAnswer } from "../abi/storage-result";
+import { StorageResult } from "../abi/storage-result";
 import { flushNode } from "../raft/flush";
 import { markAppends } from "../raft/due-flags";
 import { findPeer, peerAt } from "../state/peers";
@@ -46,7 +46,7 @@ function append(n: Node, random: Random, term: u64): void {
     assert(push(n, term, EntryKind.NOOP, 0, 0, 0));
   } else if (kind == 1) {
     const configuration = new ConfigurationWriter(0).add(2, MemberRole.VOTER, 5);
-    assert(push(n, term, EntryKind.CONFIGURATION, configuration.place, configuration.length, 0));
+    assert(push(n, term, EntryKind.CONFIGURATION, configuration.address, configuration.length, 0));
     configuration.free();
   } else {
     assert(push(n, term, EntryKind.NORMAL, Recorded.message, random.below(50), 0));
@@ -65,27 +65,27 @@ function checked(n: Node): u64 {
   const header = changetype<Header>(Recorded.message);
   assert(header.length == Recorded.messageLength);
   const body = bodyOf<Append>(header);
-  let place = Recorded.message + MessageFormat.APPEND;
+  let address = Recorded.message + MessageFormat.APPEND;
   const end = Recorded.message + Recorded.messageLength;
   let index = body.prevIndex;
   for (let i: u32 = 0; i < body.count; i++) {
     const own = entryAt(n, ++index);
-    const entry = changetype<Entry>(place);
-    const size = checkEntry(place, <u32>(end - place), planOf(n));
+    const entry = changetype<Entry>(address);
+    const size = checkEntry(address, <u32>(end - address), planOf(n));
     assert(size != 0 && entry.term == own.term);
     if (own.kind == EntryKind.NORMAL) {
-      assert(entry.kind == EntryKind.HOLLOW && entry.length == 0 && size == EntryFrame.HEADER);
+      assert(entry.kind == EntryKind.STRIPPED && entry.length == 0 && size == EntryFrame.HEADER);
     } else {
-      assert(memory.compare(place, changetype<usize>(own), sizeOf(own)) == 0);
+      assert(memory.compare(address, changetype<usize>(own), sizeOf(own)) == 0);
     }
-    place += size;
+    address += size;
   }
-  assert(place == end);
+  assert(address == end);
   return index;
 }
 
 beforeEach(() => {
-  Recorded.answer = StorageAnswer.TAKEN;
+  Recorded.result = StorageResult.TAKEN;
   Recorded.lines = [];
 });
 
@@ -107,7 +107,7 @@ describe("a witness", () => {
       flush(n);
       assert(Recorded.messageLength != 0 && checked(n) == n.last);
       // The leader's own log is left alone.
-      assert(n.head == copy && entryAt(n, n.last).kind != EntryKind.HOLLOW);
+      assert(n.head == copy && entryAt(n, n.last).kind != EntryKind.STRIPPED);
       freeNode(n);
     }
   });

@@ -29,9 +29,12 @@ export namespace EntryKind {
   /** A configuration, which takes effect when it is appended (thesis 4.1). Never applied. */
   // @ts-ignore: decorator
   @inline export const CONFIGURATION: u32 = 2;
-  /** Replaces a NORMAL entry in a witness's log, without its payload. Never applied. */
+  /**
+   * Replaces a NORMAL entry in a witness's log, without its payload. Never applied.
+   * @formerly HOLLOW
+   */
   // @ts-ignore: decorator
-  @inline export const HOLLOW: u32 = 3;
+  @inline export const STRIPPED: u32 = 3;
 }
 
 /** Framing of entries. */

@@ -37,9 +37,12 @@ export namespace EventKind {
   /** (last index, bytes of the entry) An entry was refused because the window or the limit on uncommitted bytes is full. */
   // @ts-ignore: decorator
   @inline export const FULL: u32 = 10;
-  /** (candidate, term asked for) A vote or pre-vote was denied because a leader was heard from recently. */
+  /**
+   * (candidate, term asked for) A vote or pre-vote was denied because a leader was heard from recently.
+   * @formerly LOYAL
+   */
   // @ts-ignore: decorator
-  @inline export const LOYAL: u32 = 11;
+  @inline export const STICKY: u32 = 11;
   /** (follower, messages in flight) Sending paused because the in-flight window is full. */
   // @ts-ignore: decorator
   @inline export const INFLIGHT_FULL: u32 = 12;
@@ -52,9 +55,12 @@ export namespace EventKind {
   /** (target or 0, 0) A leadership transfer began; with 0, one was given up. */
   // @ts-ignore: decorator
   @inline export const TRANSFER: u32 = 15;
-  /** (1 or 0, term) The group rests, or is awake again. */
+  /**
+   * (1 or 0, term) The group rests, or is awake again.
+   * @formerly QUIET
+   */
   // @ts-ignore: decorator
-  @inline export const QUIET: u32 = 16;
+  @inline export const QUIESCENCE: u32 = 16;
   /** (follower, index) A follower has lost entries up to this index that it had acknowledged: its disk lost them, or its folder was
    * replaced with an older copy. The leader sends them again. */
   // @ts-ignore: decorator

@@ -181,16 +181,23 @@ export namespace MessageFlag {
   /** Append reply: the Append did not match. */
   // @ts-ignore: decorator
   @inline export const REJECTED: u32 = 4;
-  /** Append without entries: it only carries the commit index, and needs no reply if it matches. */
+  /**
+   * Append without entries: it only carries the commit index, and needs no reply if it matches.
+   * @formerly QUIET
+   */
   // @ts-ignore: decorator
-  @inline export const QUIET: u32 = 8;
+  @inline export const NO_REPLY: u32 = 8;
   /** Vote request: the leader requested the campaign, so loyalty to it is no reason to refuse. With PRE_VOTE: asks the leader whether
    * it still agrees. */
   // @ts-ignore: decorator
   @inline export const TRANSFER: u32 = 16;
-  /** Append without entries: the leader rests and sends no more heartbeats. It needs no reply if the follower can rest too. */
+  /**
+   * Append without entries: the leader rests and sends no more heartbeats. It needs no reply if the follower can rest
+   * too.
+   * @formerly REST
+   */
   // @ts-ignore: decorator
-  @inline export const REST: u32 = 32;
+  @inline export const QUIESCE: u32 = 32;
   /** InstallSnapshot: the last chunk. */
   // @ts-ignore: decorator
   @inline export const LAST: u32 = 64;

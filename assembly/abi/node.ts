@@ -74,7 +74,7 @@ export class Node {
   lastHeard: u64;
   /** Leader: the target of a transfer; 0 if there is none. */
   transferTarget: u32;
-  /** A Rest. */
+  /** A Quiescence. */
   quiet: u32;
   /** Where the current configuration lies, in wire form. */
   configurationOffset: u32;
@@ -132,8 +132,12 @@ export class Node {
   sharedLength: u32;
   /** The `next` of those followers. */
   sharedNext: u64;
-  /** Leader: 0. If it was elected by its own vote alone, the first index of its term: once that is durable, so is the term. */
-  officeIndex: u64;
+  /**
+   * Leader: 0. If it was elected by its own vote alone, the first index of its term: once that is durable, so is the
+   * term.
+   * @formerly officeIndex
+   */
+  soleVoteIndex: u64;
   /** Number of the latest heartbeat round, and of the latest ticket for reads. Starts at the incarnation and never decreases. */
   round: u64;
   /** Leader: the first index of its term. Once that is committed it may change members and answer reads. */
@@ -224,14 +228,20 @@ export namespace Role {
   @inline export const LEADER: u32 = 3;
 }
 
-/** Whether the node rests because its group is idle. */
-export namespace Rest {
+/**
+ * Whether the node rests because its group is idle.
+ * @formerly Rest
+ */
+export namespace Quiescence {
   /** The timers run. */
   // @ts-ignore: decorator
   @inline export const AWAKE: u32 = 0;
-  /** No timer runs. Any input wakes the node. */
+  /**
+   * No timer runs. Any input wakes the node.
+   * @formerly RESTING
+   */
   // @ts-ignore: decorator
-  @inline export const RESTING: u32 = 1;
+  @inline export const QUIESCENT: u32 = 1;
   /** An input without a time arrived: the next flush wakes the node. */
   // @ts-ignore: decorator
   @inline export const WAKING: u32 = 2;

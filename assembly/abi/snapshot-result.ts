@@ -1,5 +1,8 @@
-/** Results of `readSnapshot` other than a number of bytes. Anything below LATER is a failure and stops the node. */
-export namespace SnapshotAnswer {
+/**
+ * Results of `readSnapshot` other than a number of bytes. Anything below LATER is a failure and stops the node.
+ * @formerly SnapshotAnswer
+ */
+export namespace SnapshotResult {
   /** Not available yet: a later flush will ask again. */
   // @ts-ignore: decorator
   @inline export const LATER: i32 = -1;

@@ -1,5 +1,8 @@
-/** The result of a storage effect. Any negative number is a failure. */
-export namespace StorageAnswer {
+/**
+ * The result of a storage effect. Any negative number is a failure.
+ * @formerly StorageAnswer
+ */
+export namespace StorageResult {
   /** Accepted, but not durable yet. */
   // @ts-ignore: decorator
   @inline export const TAKEN: i32 = 0;

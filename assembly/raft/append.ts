@@ -81,21 +81,21 @@ export function receiveInstall(n: Node, header: Header, body: InstallSnapshot): 
 /** An Append of any term. */
 export function receiveAppend(n: Node, header: Header, append: Append): i32 {
   if (!followSender(n, header)) return StatusCode.STALE;
-  const fitting = fits(n, append);
-  const matched = fitting ? take(n, header, append) : 0;
+  const isMatch = fits(n, append);
+  const matched = isMatch ? take(n, header, append) : 0;
   if (n.failure != 0) return n.failure;
-  if (fitting) {
+  if (isMatch) {
     const verified = max(n.verified, matched);
     n.verified = verified;
     commitTo(n, min(append.commit, verified));
-    if ((header.flags & MessageFlag.QUIET) != 0) return StatusCode.OK;
+    if ((header.flags & MessageFlag.NO_REPLY) != 0) return StatusCode.OK;
   }
   // Not earlier: a configuration among the entries may have moved the sender's record.
   const peer = peerToReplyTo(n, header.from);
   if (<i32>(append.sequence - peer.replySequence) > 0) peer.replySequence = append.sequence;
   recordEcho(peer, append.round, append.sent);
-  if (!fitting) return reject(n, peer, append);
-  if ((header.flags & MessageFlag.REST) != 0 && mayQuiesce(n, append)) {
+  if (!isMatch) return reject(n, peer, append);
+  if ((header.flags & MessageFlag.QUIESCE) != 0 && mayQuiesce(n, append)) {
     quiesce(n);
     return StatusCode.OK;
   }

@@ -106,7 +106,7 @@ export function returnCredit(n: Node, peer: Peer, mark: u32, flight: u32, length
 function adaptCredit(n: Node, peer: Peer, took: u32, bytes: u32, length: u32): void {
   const plan = planOf(n);
   const wasDrained = peer.untilDrain == 0;
-  const target = measureLine(peer, took, plan.electionTimeout);
+  const target = measureLink(peer, took, plan.electionTimeout);
   // What the line carries within the target, at least. Growth stays close to what it has carried.
   const reach = (<u64>bytes * (target + 1)) / (took + 1);
   const proven = <u64>min(bytes + (peer.caution != 0 ? bytes / 4 : bytes), MAX_CREDIT);
@@ -130,7 +130,7 @@ function adaptCredit(n: Node, peer: Peer, took: u32, bytes: u32, length: u32): v
 }
 
 /** Updates the estimates of the line with a message that took `took` ms. Returns the target, in ms. */
-function measureLine(peer: Peer, took: u32, timeout: u32): u32 {
+function measureLink(peer: Peer, took: u32, timeout: u32): u32 {
   if (peer.timedAlone != 0) {
     peer.loneRoundTrip = took;
     peer.latency = peer.replyDelay;

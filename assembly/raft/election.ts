@@ -8,7 +8,7 @@
 
 import { EventKind } from "../abi/event";
 import { Header, MessageFlag, VoteRequest } from "../abi/message";
-import { Node, Rest, Role, TimerAction } from "../abi/node";
+import { Node, Quiescence, Role, TimerAction } from "../abi/node";
 import { Due, Vote } from "../abi/peer";
 import { PlanLimit } from "../abi/plan";
 import { StatusCode } from "../abi/status-code";
@@ -32,7 +32,7 @@ export function isUpToDate(n: Node, lastTerm: u64, lastIndex: u64): bool {
 
 /** The election timer fired. Messages from a leader do not restart the timer; this function checks when the last one came. */
 export function electionTimeout(n: Node): void {
-  if ((n.role == Role.LEADER) | (n.quiet != Rest.AWAKE)) return;
+  if ((n.role == Role.LEADER) | (n.quiet != Quiescence.AWAKE)) return;
   const waited = n.now - n.electionBase;
   const timeout = effectiveTimeout(n);
   if (waited < timeout) {
@@ -69,7 +69,7 @@ function countVotes(n: Node): void {
 }
 
 /** Marks the reply to a pre-vote request as due. */
-function answerPreVote(n: Node, header: Header, grant: bool): void {
+function replyToPreVote(n: Node, header: Header, grant: bool): void {
   const peer = peerToReplyTo(n, header.from);
   peer.replyGranted = <u32>grant;
   peer.replyTerm = header.term;
@@ -87,10 +87,10 @@ export function receiveVoteRequest(n: Node, header: Header, request: VoteRequest
   const handOver = (header.flags & MessageFlag.TRANSFER) != 0;
   const sticky = isSticky(n) & !handOver;
   const upToDate = isUpToDate(n, request.lastTerm, request.lastIndex);
-  if (sticky && header.term > n.term) recordEvent(n, EventKind.LOYAL, header.from, header.term);
+  if (sticky && header.term > n.term) recordEvent(n, EventKind.STICKY, header.from, header.term);
   if ((header.flags & MessageFlag.PRE_VOTE) != 0) {
     const grant = handOver ? consents(n, header.from) : !sticky & upToDate;
-    answerPreVote(n, header, (header.term > n.term) & grant);
+    replyToPreVote(n, header, (header.term > n.term) & grant);
     return StatusCode.OK;
   }
   if (header.term > n.term) {

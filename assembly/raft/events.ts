@@ -33,7 +33,7 @@ export function flushEvents<Sink extends Effects>(n: Node): void {
   n.eventsPending = 0;
   for (let kind: u32 = 0; kind < EventKind.COUNT; kind++) {
     if ((pending & (1 << kind)) == 0) continue;
-    const place = argumentsOf(n, kind);
-    changetype<Sink>(0).event(n, kind, load<u64>(place), load<u64>(place, 8));
+    const at = argumentsOf(n, kind);
+    changetype<Sink>(0).event(n, kind, load<u64>(at), load<u64>(at, 8));
   }
 }

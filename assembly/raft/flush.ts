@@ -4,9 +4,9 @@
  */
 
 import { Entry, EntryKind } from "../abi/entry";
-import { Flush, Node, Rest, TimerAction, TimerKind } from "../abi/node";
+import { Flush, Node, Quiescence, TimerAction, TimerKind } from "../abi/node";
 import { StatusCode } from "../abi/status-code";
-import { StorageAnswer } from "../abi/storage-result";
+import { StorageResult } from "../abi/storage-result";
 import { at, planOf } from "../state/arena";
 import { low } from "../state/memory";
 import { entryAt, entryWithin, offsetOf, payloadOf, runEnd, sizeOf } from "../state/window";
@@ -25,7 +25,7 @@ const APPLY_BATCH: u64 = 64;
 
 /** Emits everything that is due. Returns OK, MORE, or why the node stopped. */
 export function flushNode<Sink extends Effects>(n: Node): i32 {
-  if (n.quiet == Rest.WAKING) wake(n);
+  if (n.quiet == Quiescence.WAKING) wake(n);
   let status = flushStorage<Sink>(n);
   if (status == StatusCode.OK) {
     flushChunk<Sink>(n);
@@ -70,10 +70,10 @@ function flushStorage<Sink extends Effects>(n: Node): i32 {
       term = entryAt(n, last).term;
     }
     const entries = at(n, n.bytesOffset) + start;
-    const answer = changetype<Sink>(0).append(n, first, low(last - first) + 1, term, entries, end - start);
-    if (answer < 0) return StatusCode.STORAGE_FAILED;
+    const result = changetype<Sink>(0).append(n, first, low(last - first) + 1, term, entries, end - start);
+    if (result < 0) return StatusCode.STORAGE_FAILED;
     n.written = last;
-    if (answer == StorageAnswer.DURABLE) markDurable(n, last);
+    if (result == StorageResult.DURABLE) markDurable(n, last);
   }
   return StatusCode.OK;
 }
@@ -117,8 +117,8 @@ function flushApplies<Sink extends Effects>(n: Node): i32 {
       assert(stored <= end);
     }
     if (entry.kind == EntryKind.NORMAL) {
-      const answer = changetype<Sink>(0).apply(n, index, entry.term, payloadOf(entry), entry.length);
-      if (answer != 0) return StatusCode.MACHINE_FAILED;
+      const result = changetype<Sink>(0).apply(n, index, entry.term, payloadOf(entry), entry.length);
+      if (result != 0) return StatusCode.MACHINE_FAILED;
     }
     n.applied = index;
     if (n.busy == Flush.PAUSING) break;

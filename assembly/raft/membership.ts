@@ -40,7 +40,7 @@ function dropMissing(n: Node, configuration: usize): void {
 }
 
 /** The record at `position` in the table for this member. Creates it for a new member. */
-function placeMember(n: Node, position: u32, member: Member): Peer {
+function putMember(n: Node, position: u32, member: Member): Peer {
   const peer = peerAt(n, position);
   if ((position < n.members) & (peer.id == member.id)) return peer;
   assert(n.members < planOf(n).nodes);
@@ -70,7 +70,7 @@ export function activate(n: Node, configuration: usize, index: u64): void {
   let priority: u32 = 0;
   let highest: u32 = 0;
   for (let i: u32 = 0; i < header.count; i++) {
-    const peer = placeMember(n, i, member);
+    const peer = putMember(n, i, member);
     peer.roles = member.roles;
     peer.priority = member.priority;
     highest = max(highest, peer.priority);

@@ -17,12 +17,12 @@ import {
   SnapshotReply,
   VoteRequest,
 } from "../abi/message";
-import { Node, Rest, Role } from "../abi/node";
+import { Node, Quiescence, Role } from "../abi/node";
 import { Due, Peer, PeerState } from "../abi/peer";
 import { StatusCode } from "../abi/status-code";
 import { at, entryCapacity, planOf } from "../state/arena";
 import { copyWords, low } from "../state/memory";
-import { nextPeer, peerAt, strangerOf } from "../state/peers";
+import { nextPeer, peerAt, nonMemberOf } from "../state/peers";
 import { knowsTerm, offsetOf, sizeOf, termAt } from "../state/window";
 import { bodyOf, outboxOf, writeAppend, writeHeader } from "../wire/encode";
 import { expireCredit, hasCredit, messageLimit } from "./credit";
@@ -53,11 +53,11 @@ export function flushMessages<Sink extends Effects>(n: Node): i32 {
     expireCredit(peer);
   }
   // It is no member, so it gets answers only.
-  const stranger = strangerOf(n);
-  const due = stranger.due;
+  const nonMember = nonMemberOf(n);
+  const due = nonMember.due;
   if (due == 0) return StatusCode.OK;
-  stranger.due = 0;
-  flushReplies<Sink>(n, stranger, due);
+  nonMember.due = 0;
+  flushReplies<Sink>(n, nonMember, due);
   return StatusCode.OK;
 }
 
@@ -220,7 +220,7 @@ function stripPayloads(entries: usize, bytes: u32): u32 {
     let size = sizeOf(entry);
     const next = from + size;
     if (entry.kind == EntryKind.NORMAL) {
-      entry.kind = <u8>EntryKind.HOLLOW;
+      entry.kind = <u8>EntryKind.STRIPPED;
       entry.length = 0;
       size = EntryFrame.HEADER;
     }
@@ -232,7 +232,7 @@ function stripPayloads(entries: usize, bytes: u32): u32 {
 }
 
 /** Whether the in-flight window has room for another message. */
-function hasPlace(n: Node, peer: Peer): bool {
+function hasFlightSlot(n: Node, peer: Peer): bool {
   if (messagesInFlight(peer) == 0) return true;
   if ((messagesInFlight(peer) < planOf(n).inflightMessages) & hasCredit(n, peer, meanLength(peer))) return true;
   recordEvent(n, EventKind.INFLIGHT_FULL, peer.id, messagesInFlight(peer));
@@ -258,7 +258,7 @@ function sendAppends<Sink extends Effects>(n: Node, peer: Peer, heartbeat: bool)
     return min(outcome, StatusCode.OK);
   }
   // Bounded by the in-flight window.
-  while (peer.next <= last && hasPlace(n, peer)) {
+  while (peer.next <= last && hasFlightSlot(n, peer)) {
     const outcome = sendAppend<Sink>(n, peer, true, last, false);
     if (outcome != SENT) return outcome;
     sent = true;
@@ -308,17 +308,17 @@ function sendAppend<Sink extends Effects>(n: Node, peer: Peer, withEntries: bool
   const body = bodyOf<Append>(header);
   const last = body.prevIndex + body.count;
   header.to = peer.id;
-  header.flags = quiet ? MessageFlag.QUIET : 0;
+  header.flags = quiet ? MessageFlag.NO_REPLY : 0;
   if (withEntries) {
     recordSent(n, peer, length - MessageFormat.APPEND);
     if (peer.state == PeerState.PIPELINE) peer.next = last + 1;
-  } else if (n.quiet != Rest.AWAKE) {
-    header.flags = MessageFlag.REST;
+  } else if (n.quiet != Quiescence.AWAKE) {
+    header.flags = MessageFlag.QUIESCE;
   }
   body.sequence = peer.sequenceSent;
   peer.commitSent = max(peer.commitSent, min(n.commit, last));
   // No other node may see a term before it is durable.
-  sendOutbox<Sink>(n, peer, length, n.durable < n.officeIndex);
+  sendOutbox<Sink>(n, peer, length, n.durable < n.soleVoteIndex);
   return SENT;
 }
 

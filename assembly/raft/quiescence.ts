@@ -5,7 +5,7 @@
  */
 
 import { EventKind } from "../abi/event";
-import { Node, Rest, Role, TimerAction } from "../abi/node";
+import { Node, Quiescence, Role, TimerAction } from "../abi/node";
 import { Due } from "../abi/peer";
 import { planOf } from "../state/arena";
 import { peerAt } from "../state/peers";
@@ -17,14 +17,14 @@ import { restartElectionTimer } from "./role";
 // @ts-ignore: decorator
 @inline
 export function wakeAtFlush(n: Node): void {
-  if (n.quiet != Rest.AWAKE) n.quiet = Rest.WAKING;
+  if (n.quiet != Quiescence.AWAKE) n.quiet = Quiescence.WAKING;
 }
 
 /** Ends the rest. */
 export function wake(n: Node): void {
-  n.quiet = Rest.AWAKE;
+  n.quiet = Quiescence.AWAKE;
   n.idleRounds = 0;
-  recordEvent(n, EventKind.QUIET, 0, n.term);
+  recordEvent(n, EventKind.QUIESCENCE, 0, n.term);
   if (n.role == Role.LEADER) {
     n.contactBase = n.now;
     scheduleHeartbeat(n);
@@ -59,7 +59,7 @@ export function quiesceIfIdle(n: Node): bool {
 
 /** Stops the timers. */
 export function quiesce(n: Node): void {
-  n.quiet = Rest.RESTING;
+  n.quiet = Quiescence.QUIESCENT;
   n.timers = TimerAction.CANCEL_ELECTION | TimerAction.CANCEL_HEARTBEAT;
-  recordEvent(n, EventKind.QUIET, 1, n.term);
+  recordEvent(n, EventKind.QUIESCENCE, 1, n.term);
 }

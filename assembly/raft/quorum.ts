@@ -4,7 +4,7 @@
  */
 
 import { MemberRole } from "../abi/configuration";
-import { Node, Rest } from "../abi/node";
+import { Node, Quiescence } from "../abi/node";
 import { Peer, Vote } from "../abi/peer";
 import { planOf } from "../state/arena";
 import { nextPeer, peerAt } from "../state/peers";
@@ -53,7 +53,7 @@ export function durableOn(n: Node, peer: Peer): u64 {
 /** A member's answer: an index, a round, or 1 for yes and 0 for no. This node, too, counts only entries that are durable. */
 // @ts-ignore: decorator
 @inline
-function answerOf(n: Node, peer: Peer, question: u32, since: u64): u64 {
+function valueOf(n: Node, peer: Peer, question: u32, since: u64): u64 {
   if (question == Question.HOLDS) return durableOn(n, peer);
   const isSelf = peer.id == planOf(n).id;
   if (question == Question.CONFIRMED) return isSelf ? n.round : peer.ackRound;
@@ -85,10 +85,10 @@ function majorityReached(n: Node, set: u32, question: u32, best: u64, since: u64
     let lowest = u64.MAX_VALUE;
     for (let i = n.members, peer = peerAt(n, 0); i != 0; i--, peer = nextPeer(peer)) {
       if ((peer.roles & set) == 0) continue;
-      const answer = answerOf(n, peer, question, since);
-      if (answer > best) {
+      const value = valueOf(n, peer, question, since);
+      if (value > best) {
         balance++;
-        lowest = min(lowest, answer);
+        lowest = min(lowest, value);
       } else {
         balance--;
       }
@@ -147,7 +147,7 @@ export function contactLimit(n: Node): u64 {
  * its members count as heard. */
 export function isInContact(n: Node, peer: Peer): bool {
   const heard = max(peer.lastAck, n.contactBase) > contactLimit(n);
-  return heard | (n.quiet != Rest.AWAKE) | (peer.id == planOf(n).id);
+  return heard | (n.quiet != Quiescence.AWAKE) | (peer.id == planOf(n).id);
 }
 
 /** Whether the full members that were heard from within an election timeout are a quorum. */

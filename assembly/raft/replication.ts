@@ -7,7 +7,7 @@ import { MemberRole } from "../abi/configuration";
 import { EntryKind } from "../abi/entry";
 import { EventKind } from "../abi/event";
 import { AppendReply, Header, MessageFlag, MessageKind, SnapshotReply } from "../abi/message";
-import { Node, Rest, Role } from "../abi/node";
+import { Node, Quiescence, Role } from "../abi/node";
 import { Due, Peer, PeerState } from "../abi/peer";
 import { StatusCode } from "../abi/status-code";
 import { planOf } from "../state/arena";
@@ -29,7 +29,7 @@ import { handOverTo, pursueTransfer } from "./transfer";
 
 /** The heartbeat timer fired. A leader that has not heard from a quorum for an election timeout steps down (thesis 6.2). */
 export function heartbeatTimeout(n: Node): void {
-  if ((n.role != Role.LEADER) | (n.quiet != Rest.AWAKE)) return;
+  if ((n.role != Role.LEADER) | (n.quiet != Quiescence.AWAKE)) return;
   const since = contactLimit(n);
   if (n.contactBase >= since || quorumActive(n, since)) {
     pursueTransfer(n);

@@ -5,13 +5,13 @@ import { EventKind } from "../abi/event";
 import { Node, Role, TimerAction } from "../abi/node";
 import { Peer, Vote } from "../abi/peer";
 import { planOf } from "../state/arena";
-import { peerAt, strangerOf } from "../state/peers";
+import { peerAt, nonMemberOf } from "../state/peers";
 import { entrySize, push } from "../state/window";
 import { scheduleHeartbeat } from "./due-flags";
 import { recordEvent } from "./events";
 import { beginProgress } from "./progress";
 import { refuseReads } from "./reads";
-import { dropIncoming } from "./snapshot";
+import { dropReceivedChunks } from "./snapshot";
 
 /** How long this node waits for a leader before it campaigns. Members with a lower priority wait one jitter longer than the one
  * with the highest, so that it campaigns first. If it is dead, they follow. */
@@ -30,7 +30,7 @@ export function restartElectionTimer(n: Node): void {
 /** Forgets all messages due in an earlier term or role, and the values that replies would echo. */
 function clearAllPending(n: Node): void {
   for (let i: u32 = 0; i < n.members; i++) clearPending(peerAt(n, i));
-  clearPending(strangerOf(n));
+  clearPending(nonMemberOf(n));
   n.dueToAll = 0;
 }
 
@@ -64,7 +64,7 @@ export function becomeFollower(n: Node, term: u64, leader: u32): void {
     n.term = term;
     n.vote = 0;
     n.verified = 0;
-    dropIncoming(n);
+    dropReceivedChunks(n);
     clearAllPending(n);
     setRole(n, Role.FOLLOWER);
     setLeader(n, 0);
@@ -87,7 +87,7 @@ export function becomeCandidate(n: Node, role: u32): void {
   if (role == Role.CANDIDATE) {
     n.term++;
     n.vote = planOf(n).id;
-    dropIncoming(n);
+    dropReceivedChunks(n);
     clearAllPending(n);
   }
   setRole(n, role);
@@ -114,7 +114,7 @@ export function becomeLeader(n: Node): void {
     return;
   }
   // If others voted, they answered a request that waited for the term to be durable. Otherwise it may not be durable yet.
-  n.officeIndex = votes > 1 ? 0 : n.last;
+  n.soleVoteIndex = votes > 1 ? 0 : n.last;
   n.termIndex = n.last;
   n.roundConfirmed = n.round;
   n.handOver = 0;

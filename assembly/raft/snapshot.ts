@@ -9,7 +9,7 @@ import { EventKind } from "../abi/event";
 import { Header, InstallSnapshot, MessageFlag, MessageFormat, MessageKind, SnapshotReply } from "../abi/message";
 import { Node, Role } from "../abi/node";
 import { Due, Peer, PeerState } from "../abi/peer";
-import { SnapshotAnswer } from "../abi/snapshot-result";
+import { SnapshotResult } from "../abi/snapshot-result";
 import { StatusCode } from "../abi/status-code";
 import { at, planOf } from "../state/arena";
 import { isNumber, low } from "../state/memory";
@@ -97,7 +97,7 @@ function install(n: Node, index: u64, term: u64, configuration: usize, length: u
 }
 
 /** Forgets the snapshot that is being received. The leader starts again with the first chunk. */
-export function dropIncoming(n: Node): void {
+export function dropReceivedChunks(n: Node): void {
   n.incomingIndex = 0;
   n.chunkLength = 0;
 }
@@ -140,9 +140,9 @@ export function flushChunk<Sink extends Effects>(n: Node): void {
   n.chunkLength = 0;
   const header = outboxOf(n);
   const body = bodyOf<InstallSnapshot>(header);
-  const place = changetype<usize>(header) + MessageFormat.INSTALL_SNAPSHOT;
+  const at = changetype<usize>(header) + MessageFormat.INSTALL_SNAPSHOT;
   const last = (header.flags & MessageFlag.LAST) != 0;
-  if (changetype<Sink>(0).writeSnapshot(n, body.index, body.term, body.offset, place, bytes, last) != 0) return;
+  if (changetype<Sink>(0).writeSnapshot(n, body.index, body.term, body.offset, at, bytes, last) != 0) return;
   n.incomingOffset += bytes;
   n.incomingDone = u32(last);
 }
@@ -190,11 +190,11 @@ export function maySendChunk(n: Node, peer: Peer): bool {
 export function encodeChunk<Sink extends Effects>(n: Node, peer: Peer): i32 {
   const room = chunkBytes(n, peer);
   const offset = peer.chunkOffset + peer.flight;
-  const place = changetype<usize>(outboxOf(n)) + MessageFormat.INSTALL_SNAPSHOT;
+  const at = changetype<usize>(outboxOf(n)) + MessageFormat.INSTALL_SNAPSHOT;
   const witness = (peer.roles & MemberRole.WITNESS) != 0;
   n.sharedLength = 0;
-  const bytes = changetype<Sink>(0).readSnapshot(n, n.snapshotIndex, offset, place, room, witness);
-  if (bytes < 0) return bytes == SnapshotAnswer.LATER ? 0 : StatusCode.STORAGE_FAILED;
+  const bytes = changetype<Sink>(0).readSnapshot(n, n.snapshotIndex, offset, at, room, witness);
+  if (bytes < 0) return bytes == SnapshotResult.LATER ? 0 : StatusCode.STORAGE_FAILED;
   assert(<u32>bytes <= room);
   const length = MessageFormat.INSTALL_SNAPSHOT + <u32>bytes;
   const flags = <u32>bytes < room ? MessageFlag.LAST : 0;

@@ -15,7 +15,7 @@ import {
   ReadRequest,
   VoteRequest,
 } from "../abi/message";
-import { Node, Rest, Role } from "../abi/node";
+import { Node, Quiescence, Role } from "../abi/node";
 import { StatusCode } from "../abi/status-code";
 import { bodyOf } from "../wire/encode";
 import { validate } from "../wire/validate";
@@ -33,7 +33,7 @@ import { receiveConsent, receiveTimeoutNow } from "./transfer";
 export function receiveMessage(n: Node, message: usize, length: u32): i32 {
   const status = check(n, message, length);
   if (status == StatusCode.OK) {
-    if (n.quiet != Rest.AWAKE) wake(n);
+    if (n.quiet != Quiescence.AWAKE) wake(n);
     return dispatch(n, changetype<Header>(message));
   }
   recordEvent(n, EventKind.REFUSED, <u32>status, length < offsetof<Header>() ? 0 : changetype<Header>(message).kind);

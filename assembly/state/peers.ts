@@ -21,7 +21,7 @@ export function nextPeer(peer: Peer): Peer {
 /** The record for a node that is not a member but must get a reply, such as a leader whose configuration has not arrived yet. */
 // @ts-ignore: decorator
 @inline
-export function strangerOf(n: Node): Peer {
+export function nonMemberOf(n: Node): Peer {
   return peerAt(n, planOf(n).nodes);
 }
 
@@ -38,12 +38,12 @@ export function findPeer(n: Node, id: u32): Peer | null {
 export function peerToReplyTo(n: Node, id: u32): Peer {
   const member = findPeer(n, id);
   if (member !== null) return member;
-  const stranger = strangerOf(n);
-  if (stranger.id != id) {
-    memory.fill(changetype<usize>(stranger), 0, offsetof<Peer>());
-    stranger.id = id;
+  const nonMember = nonMemberOf(n);
+  if (nonMember.id != id) {
+    memory.fill(changetype<usize>(nonMember), 0, offsetof<Peer>());
+    nonMember.id = id;
   }
-  return stranger;
+  return nonMember;
 }
 
 /** The roles of this node; 0 if it is not a member. */

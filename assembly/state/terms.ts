@@ -41,7 +41,7 @@ export function beginTerms(n: Node, index: u64, term: u64): void {
 }
 
 /** Records the term of an entry that leaves the window. A full table loses its oldest row. */
-export function noteTerm(n: Node, index: u64, term: u64): void {
+export function recordTerm(n: Node, index: u64, term: u64): void {
   if (newestTerm(n) == term) return;
   if (n.termCount == PlanLimit.TERMS) {
     n.termCount--;

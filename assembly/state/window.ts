@@ -11,7 +11,7 @@ import { Node } from "../abi/node";
 import { PlanLimit } from "../abi/plan";
 import { at, planOf } from "./arena";
 import { align8, copyWords } from "./memory";
-import { forgetTerms, lowestKnown, newestTerm, noteTerm, skipTerms, termBefore } from "./terms";
+import { forgetTerms, lowestKnown, newestTerm, recordTerm, skipTerms, termBefore } from "./terms";
 
 /** Bytes of an entry with a payload of `length` bytes. */
 // @ts-ignore: decorator
@@ -137,7 +137,7 @@ function evictFirst(n: Node): void {
     n.baseIndex = n.first;
     if (n.configurationIndex == n.first) n.configurationOffset = n.baseOffset;
   }
-  noteTerm(n, n.first, entry.term);
+  recordTerm(n, n.first, entry.term);
   n.first++;
 }
 

@@ -77,7 +77,7 @@ function bodyIsValid(header: Header, plan: Plan): bool {
       return hasForm(header, MessageFormat.HEADER, MessageFlag.PRE_VOTE | MessageFlag.GRANTED);
     case MessageKind.APPEND:
       return (
-        hasOpenForm(header, MessageFormat.APPEND, MessageFlag.QUIET | MessageFlag.REST) &&
+        hasOpenForm(header, MessageFormat.APPEND, MessageFlag.NO_REPLY | MessageFlag.QUIESCE) &&
         appendIsValid(header, bodyOf<Append>(header), plan)
       );
     case MessageKind.APPEND_REPLY:
@@ -175,10 +175,10 @@ export function countEntries(entries: usize, length: u32, least: u64, most: u64,
 }
 
 /** The size of the entry at the start of `length` bytes; 0 if it is not well-formed or does not fit a message. */
-export function checkEntry(place: usize, length: u32, plan: Plan): u32 {
+export function checkEntry(at: usize, length: u32, plan: Plan): u32 {
   if (length < EntryFrame.HEADER) return 0;
-  const entry = changetype<Entry>(place);
-  const payload = place + EntryFrame.HEADER;
+  const entry = changetype<Entry>(at);
+  const payload = at + EntryFrame.HEADER;
   const size = entrySize(entry.length);
   // The first comparison ensures that the size did not wrap around.
   if ((entry.length > length) | (size > length) | (size > entryCapacity(plan)) | (entry.term == 0)) return 0;
@@ -190,5 +190,5 @@ export function checkEntry(place: usize, length: u32, plan: Plan): u32 {
 /** Whether the payload is one that the algorithm itself gives to an entry of this kind. */
 function payloadIsValid(kind: u32, payload: usize, length: u32, plan: Plan): bool {
   if (kind == EntryKind.CONFIGURATION) return configurationIsValid(payload, length, plan);
-  return (length == 0) & ((kind == EntryKind.NOOP) | (kind == EntryKind.HOLLOW));
+  return (length == 0) & ((kind == EntryKind.NOOP) | (kind == EntryKind.STRIPPED));
 }

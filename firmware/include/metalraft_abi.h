@@ -107,7 +107,8 @@ METALRAFT_ABI_ASSERT(metalraft_entry_size, offsetof(metalraft_entry, reserved16)
 /* A configuration, which takes effect when it is appended (thesis 4.1). Never applied. */
 #define METALRAFT_ENTRY_KIND_CONFIGURATION UINT32_C(2)
 /* Replaces a NORMAL entry in a witness's log, without its payload. Never applied. */
-#define METALRAFT_ENTRY_KIND_HOLLOW UINT32_C(3)
+#define METALRAFT_ENTRY_KIND_STRIPPED UINT32_C(3)
+#define METALRAFT_ENTRY_KIND_HOLLOW METALRAFT_ENTRY_KIND_STRIPPED /* deprecated */
 
 /* EntryFrame. Framing of entries. */
 /* Bytes before the payload. */
@@ -144,7 +145,8 @@ METALRAFT_ABI_ASSERT(metalraft_entry_size, offsetof(metalraft_entry, reserved16)
  */
 #define METALRAFT_EVENT_KIND_FULL UINT32_C(10)
 /* (candidate, term asked for) A vote or pre-vote was denied because a leader was heard from recently. */
-#define METALRAFT_EVENT_KIND_LOYAL UINT32_C(11)
+#define METALRAFT_EVENT_KIND_STICKY UINT32_C(11)
+#define METALRAFT_EVENT_KIND_LOYAL METALRAFT_EVENT_KIND_STICKY /* deprecated */
 /* (follower, messages in flight) Sending paused because the in-flight window is full. */
 #define METALRAFT_EVENT_KIND_INFLIGHT_FULL UINT32_C(12)
 /* (status code as an unsigned number, 0) The node stopped for good. */
@@ -154,7 +156,8 @@ METALRAFT_ABI_ASSERT(metalraft_entry_size, offsetof(metalraft_entry, reserved16)
 /* (target or 0, 0) A leadership transfer began; with 0, one was given up. */
 #define METALRAFT_EVENT_KIND_TRANSFER UINT32_C(15)
 /* (1 or 0, term) The group rests, or is awake again. */
-#define METALRAFT_EVENT_KIND_QUIET UINT32_C(16)
+#define METALRAFT_EVENT_KIND_QUIESCENCE UINT32_C(16)
+#define METALRAFT_EVENT_KIND_QUIET METALRAFT_EVENT_KIND_QUIESCENCE /* deprecated */
 /*
  * (follower, index) A follower has lost entries up to this index that it had acknowledged: its disk lost them, or its
  * folder was replaced with an older copy. The leader sends them again.
@@ -416,7 +419,8 @@ METALRAFT_ABI_ASSERT(metalraft_read_reply_size, offsetof(metalraft_read_reply, i
 /* Append reply: the Append did not match. */
 #define METALRAFT_MESSAGE_FLAG_REJECTED UINT32_C(4)
 /* Append without entries: it only carries the commit index, and needs no reply if it matches. */
-#define METALRAFT_MESSAGE_FLAG_QUIET UINT32_C(8)
+#define METALRAFT_MESSAGE_FLAG_NO_REPLY UINT32_C(8)
+#define METALRAFT_MESSAGE_FLAG_QUIET METALRAFT_MESSAGE_FLAG_NO_REPLY /* deprecated */
 /*
  * Vote request: the leader requested the campaign, so loyalty to it is no reason to refuse. With PRE_VOTE: asks the
  * leader whether it still agrees.
@@ -426,7 +430,8 @@ METALRAFT_ABI_ASSERT(metalraft_read_reply_size, offsetof(metalraft_read_reply, i
  * Append without entries: the leader rests and sends no more heartbeats. It needs no reply if the follower can rest
  * too.
  */
-#define METALRAFT_MESSAGE_FLAG_REST UINT32_C(32)
+#define METALRAFT_MESSAGE_FLAG_QUIESCE UINT32_C(32)
+#define METALRAFT_MESSAGE_FLAG_REST METALRAFT_MESSAGE_FLAG_QUIESCE /* deprecated */
 /* InstallSnapshot: the last chunk. */
 #define METALRAFT_MESSAGE_FLAG_LAST UINT32_C(64)
 /* Read request: the leader may use its lease. */
@@ -522,7 +527,7 @@ typedef struct metalraft_node {
   uint64_t last_heard;
   /* Leader: the target of a transfer; 0 if there is none. */
   uint32_t transfer_target;
-  /* A Rest. */
+  /* A Quiescence. */
   uint32_t quiet;
   /* Where the current configuration lies, in wire form. */
   uint32_t configuration_offset;
@@ -572,7 +577,7 @@ typedef struct metalraft_node {
    * Leader: 0. If it was elected by its own vote alone, the first index of its term: once that is durable, so is the
    * term.
    */
-  uint64_t office_index;
+  uint64_t sole_vote_index;
   /*
    * Number of the latest heartbeat round, and of the latest ticket for reads. Starts at the incarnation and never
    * decreases.
@@ -689,7 +694,7 @@ typedef struct metalraft_node {
 #define METALRAFT_NODE_OFFSET_EVENTS_PENDING UINT32_C(284)
 #define METALRAFT_NODE_OFFSET_SHARED_LENGTH UINT32_C(288)
 #define METALRAFT_NODE_OFFSET_SHARED_NEXT UINT32_C(296)
-#define METALRAFT_NODE_OFFSET_OFFICE_INDEX UINT32_C(304)
+#define METALRAFT_NODE_OFFSET_SOLE_VOTE_INDEX UINT32_C(304)
 #define METALRAFT_NODE_OFFSET_ROUND UINT32_C(312)
 #define METALRAFT_NODE_OFFSET_TERM_INDEX UINT32_C(320)
 #define METALRAFT_NODE_OFFSET_ROUND_LAST UINT32_C(328)
@@ -715,6 +720,8 @@ typedef struct metalraft_node {
 #define METALRAFT_NODE_OFFSET_READ_TOLD UINT32_C(456)
 #define METALRAFT_NODE_OFFSET_SAVED_COMPACTED UINT32_C(464)
 #define METALRAFT_NODE_OFFSET_ROOM UINT32_C(472)
+#define office_index sole_vote_index /* deprecated */
+#define METALRAFT_NODE_OFFSET_OFFICE_INDEX METALRAFT_NODE_OFFSET_SOLE_VOTE_INDEX /* deprecated */
 METALRAFT_ABI_ASSERT(metalraft_node_magic, offsetof(metalraft_node, magic) == METALRAFT_NODE_OFFSET_MAGIC);
 METALRAFT_ABI_ASSERT(metalraft_node_stage, offsetof(metalraft_node, stage) == METALRAFT_NODE_OFFSET_STAGE);
 METALRAFT_ABI_ASSERT(metalraft_node_failure, offsetof(metalraft_node, failure) == METALRAFT_NODE_OFFSET_FAILURE);
@@ -767,7 +774,7 @@ METALRAFT_ABI_ASSERT(metalraft_node_event_mask, offsetof(metalraft_node, event_m
 METALRAFT_ABI_ASSERT(metalraft_node_events_pending, offsetof(metalraft_node, events_pending) == METALRAFT_NODE_OFFSET_EVENTS_PENDING);
 METALRAFT_ABI_ASSERT(metalraft_node_shared_length, offsetof(metalraft_node, shared_length) == METALRAFT_NODE_OFFSET_SHARED_LENGTH);
 METALRAFT_ABI_ASSERT(metalraft_node_shared_next, offsetof(metalraft_node, shared_next) == METALRAFT_NODE_OFFSET_SHARED_NEXT);
-METALRAFT_ABI_ASSERT(metalraft_node_office_index, offsetof(metalraft_node, office_index) == METALRAFT_NODE_OFFSET_OFFICE_INDEX);
+METALRAFT_ABI_ASSERT(metalraft_node_sole_vote_index, offsetof(metalraft_node, sole_vote_index) == METALRAFT_NODE_OFFSET_SOLE_VOTE_INDEX);
 METALRAFT_ABI_ASSERT(metalraft_node_round, offsetof(metalraft_node, round) == METALRAFT_NODE_OFFSET_ROUND);
 METALRAFT_ABI_ASSERT(metalraft_node_term_index, offsetof(metalraft_node, term_index) == METALRAFT_NODE_OFFSET_TERM_INDEX);
 METALRAFT_ABI_ASSERT(metalraft_node_round_last, offsetof(metalraft_node, round_last) == METALRAFT_NODE_OFFSET_ROUND_LAST);
@@ -814,13 +821,16 @@ METALRAFT_ABI_ASSERT(metalraft_node_size, offsetof(metalraft_node, room) + sizeo
 #define METALRAFT_ROLE_CANDIDATE UINT32_C(2)
 #define METALRAFT_ROLE_LEADER UINT32_C(3)
 
-/* Rest. Whether the node rests because its group is idle. */
+/* Quiescence. Whether the node rests because its group is idle. */
 /* The timers run. */
-#define METALRAFT_REST_AWAKE UINT32_C(0)
+#define METALRAFT_QUIESCENCE_AWAKE UINT32_C(0)
+#define METALRAFT_REST_AWAKE METALRAFT_QUIESCENCE_AWAKE /* deprecated */
 /* No timer runs. Any input wakes the node. */
-#define METALRAFT_REST_RESTING UINT32_C(1)
+#define METALRAFT_QUIESCENCE_QUIESCENT UINT32_C(1)
+#define METALRAFT_REST_RESTING METALRAFT_QUIESCENCE_QUIESCENT /* deprecated */
 /* An input without a time arrived: the next flush wakes the node. */
-#define METALRAFT_REST_WAKING UINT32_C(2)
+#define METALRAFT_QUIESCENCE_WAKING UINT32_C(2)
+#define METALRAFT_REST_WAKING METALRAFT_QUIESCENCE_WAKING /* deprecated */
 
 /* Flush. Whether `flush` runs. Within `machine.apply`, the host may change RUNNING to PAUSING. */
 /* It does not run. */
@@ -1179,13 +1189,15 @@ METALRAFT_ABI_ASSERT(metalraft_plan_size, offsetof(metalraft_plan, reserved1) + 
 #define METALRAFT_PLAN_LIMIT_NUMBER UINT64_C(0x1fffffffffffff)
 
 /*
- * SnapshotAnswer. Results of `readSnapshot` other than a number of bytes. Anything below LATER is a failure and stops
+ * SnapshotResult. Results of `readSnapshot` other than a number of bytes. Anything below LATER is a failure and stops
  * the node.
  */
 /* Not available yet: a later flush will ask again. */
-#define METALRAFT_SNAPSHOT_ANSWER_LATER (-1)
+#define METALRAFT_SNAPSHOT_RESULT_LATER (-1)
+#define METALRAFT_SNAPSHOT_ANSWER_LATER METALRAFT_SNAPSHOT_RESULT_LATER /* deprecated */
 /* Failed: the node stops. */
-#define METALRAFT_SNAPSHOT_ANSWER_FAILED (-2)
+#define METALRAFT_SNAPSHOT_RESULT_FAILED (-2)
+#define METALRAFT_SNAPSHOT_ANSWER_FAILED METALRAFT_SNAPSHOT_RESULT_FAILED /* deprecated */
 
 /* StatusCode. The result of an export. Zero and above: accepted. Below zero: refused, and the node is unchanged. */
 /* Accepted. */
@@ -1274,13 +1286,16 @@ METALRAFT_ABI_ASSERT(metalraft_plan_size, offsetof(metalraft_plan, reserved1) + 
  */
 #define METALRAFT_STATUS_WINDOW_TOO_SMALL (-50)
 
-/* StorageAnswer. The result of a storage effect. Any negative number is a failure. */
+/* StorageResult. The result of a storage effect. Any negative number is a failure. */
 /* Accepted, but not durable yet. */
-#define METALRAFT_STORAGE_ANSWER_TAKEN 0
+#define METALRAFT_STORAGE_RESULT_TAKEN 0
+#define METALRAFT_STORAGE_ANSWER_TAKEN METALRAFT_STORAGE_RESULT_TAKEN /* deprecated */
 /* Accepted, and durable together with all earlier effects. */
-#define METALRAFT_STORAGE_ANSWER_DURABLE 1
+#define METALRAFT_STORAGE_RESULT_DURABLE 1
+#define METALRAFT_STORAGE_ANSWER_DURABLE METALRAFT_STORAGE_RESULT_DURABLE /* deprecated */
 /* Failed: the node stops. */
-#define METALRAFT_STORAGE_ANSWER_FAILED (-1)
+#define METALRAFT_STORAGE_RESULT_FAILED (-1)
+#define METALRAFT_STORAGE_ANSWER_FAILED METALRAFT_STORAGE_RESULT_FAILED /* deprecated */
 
 /* A row of the table of terms: the entries from `index` up to the next row's, or up to the window, are of `term`. */
 typedef struct metalraft_term_start {
@@ -1307,7 +1322,7 @@ METALRAFT_ABI_ASSERT(metalraft_term_start_size, offsetof(metalraft_term_start, t
 
 /*
  * Imports from the module "storage". The storage trait, as the core sees it. Effects must become durable in the order
- * of the calls. Each returns a StorageAnswer. Any failure stops the node before it sends a message that relies on the
+ * of the calls. Each returns a StorageResult. Any failure stops the node before it sends a message that relies on the
  * effect.
  */
 

@@ -30,7 +30,7 @@ const ACTIONS: Readonly<Record<string, string>> = { mkdir: "create the folder", 
  * Says why an operation on a file failed, and what to do about it.
  * @param next what to do once the cause is removed
  */
-export function fileProblem(action: string, file: string, cause: unknown, next = "try again"): string {
+export function describeFileError(action: string, file: string, cause: unknown, next = "try again"): string {
   const code = codeOf(cause);
   const message = reasonOf(cause);
   const meaning = SYSTEM_MESSAGE.exec(message)?.[1] ?? message;
@@ -40,11 +40,11 @@ export function fileProblem(action: string, file: string, cause: unknown, next =
 }
 
 /** The same for an error from an unknown operation; undefined if it is not about a file. */
-export function uncaughtFileProblem(error: unknown, next: string): string | undefined {
+export function describeUncaughtFileError(error: unknown, next: string): string | undefined {
   if (!(error instanceof Error && "syscall" in error) || codeOf(error) === undefined) return undefined;
   const call = String(error.syscall);
-  if ("path" in error) return fileProblem(ACTIONS[call] ?? call, String(error.path), error, next);
-  return call === "write" ? fileProblem("write", "the output", error, next) : undefined;
+  if ("path" in error) return describeFileError(ACTIONS[call] ?? call, String(error.path), error, next);
+  return call === "write" ? describeFileError("write", "the output", error, next) : undefined;
 }
 
 /** The system's code of an error, such as ENOENT. */

@@ -1,7 +1,7 @@
 /** Reads the files that commands take: all of them through here, so that all are accepted in the same forms (text.ts). */
 
 import { readFileSync } from "node:fs";
-import { codeOf, fileProblem } from "./fs-errors.js";
+import { codeOf, describeFileError } from "./fs-errors.js";
 import { decodeText, TextError } from "./text.js";
 
 /** The bytes of a file. @throws {TextError} when the system does not give them */
@@ -9,7 +9,7 @@ export function readFile(file: string): Uint8Array<ArrayBuffer> {
   try {
     return new Uint8Array(readFileSync(file));
   } catch (error) {
-    throw new TextError(fileProblem("read", file, error, "try again"), { cause: error });
+    throw new TextError(describeFileError("read", file, error, "try again"), { cause: error });
   }
 }
 

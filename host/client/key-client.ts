@@ -121,7 +121,7 @@ export class KeyClient {
   }
 
   /** The node that answered last is asked last from now on. */
-  turnAway(): void {
+  skipNode(): void {
     const [first] = this.#nodes.splice(0, 1);
     if (first !== undefined) this.#nodes.push(first);
   }

@@ -99,6 +99,8 @@ export const EntryKind = {
   /** A configuration, which takes effect when it is appended (thesis 4.1). Never applied. */
   CONFIGURATION: 2,
   /** Replaces a NORMAL entry in a witness's log, without its payload. Never applied. */
+  STRIPPED: 3,
+  /** @deprecated Use `STRIPPED`. */
   HOLLOW: 3,
 } as const;
 export type EntryKind = (typeof EntryKind)[keyof typeof EntryKind];
@@ -156,6 +158,8 @@ export const EventKind = {
    */
   FULL: 10,
   /** (candidate, term asked for) A vote or pre-vote was denied because a leader was heard from recently. */
+  STICKY: 11,
+  /** @deprecated Use `STICKY`. */
   LOYAL: 11,
   /** (follower, messages in flight) Sending paused because the in-flight window is full. */
   INFLIGHT_FULL: 12,
@@ -166,6 +170,8 @@ export const EventKind = {
   /** (target or 0, 0) A leadership transfer began; with 0, one was given up. */
   TRANSFER: 15,
   /** (1 or 0, term) The group rests, or is awake again. */
+  QUIESCENCE: 16,
+  /** @deprecated Use `QUIESCENCE`. */
   QUIET: 16,
   /**
    * (follower, index) A follower has lost entries up to this index that it had acknowledged: its disk lost them, or its
@@ -401,6 +407,8 @@ export const MessageFlag = {
   /** Append reply: the Append did not match. */
   REJECTED: 4,
   /** Append without entries: it only carries the commit index, and needs no reply if it matches. */
+  NO_REPLY: 8,
+  /** @deprecated Use `NO_REPLY`. */
   QUIET: 8,
   /**
    * Vote request: the leader requested the campaign, so loyalty to it is no reason to refuse. With PRE_VOTE: asks the
@@ -411,6 +419,8 @@ export const MessageFlag = {
    * Append without entries: the leader rests and sends no more heartbeats. It needs no reply if the follower can rest
    * too.
    */
+  QUIESCE: 32,
+  /** @deprecated Use `QUIESCE`. */
   REST: 32,
   /** InstallSnapshot: the last chunk. */
   LAST: 64,
@@ -525,7 +535,7 @@ export const Node = {
   lastHeard: 160,
   /** u32. Leader: the target of a transfer; 0 if there is none. */
   transferTarget: 168,
-  /** u32. A Rest. */
+  /** u32. A Quiescence. */
   quiet: 172,
   /** u32. Where the current configuration lies, in wire form. */
   configurationOffset: 176,
@@ -575,6 +585,8 @@ export const Node = {
    * u64. Leader: 0. If it was elected by its own vote alone, the first index of its term: once that is durable, so is
    * the term.
    */
+  soleVoteIndex: 304,
+  /** @deprecated Use `soleVoteIndex`. */
   officeIndex: 304,
   /**
    * u64. Number of the latest heartbeat round, and of the latest ticket for reads. Starts at the incarnation and never
@@ -693,22 +705,31 @@ export const RoleName: Readonly<Record<number, string>> = {
 };
 
 /** Whether the node rests because its group is idle. */
-export const Rest = {
+export const Quiescence = {
   /** The timers run. */
   AWAKE: 0,
   /** No timer runs. Any input wakes the node. */
+  QUIESCENT: 1,
+  /** @deprecated Use `QUIESCENT`. */
   RESTING: 1,
   /** An input without a time arrived: the next flush wakes the node. */
   WAKING: 2,
 } as const;
-export type Rest = (typeof Rest)[keyof typeof Rest];
+export type Quiescence = (typeof Quiescence)[keyof typeof Quiescence];
 
-/** The name of each Rest, for people. */
-export const RestName: Readonly<Record<number, string>> = {
+/** The name of each Quiescence, for people. */
+export const QuiescenceName: Readonly<Record<number, string>> = {
   0: "AWAKE",
   1: "RESTING",
   2: "WAKING",
 };
+
+/** @deprecated Use `Quiescence`. */
+export const Rest = Quiescence;
+/** @deprecated Use `Quiescence`. */
+export type Rest = Quiescence;
+/** @deprecated Use `QuiescenceName`. */
+export const RestName = QuiescenceName;
 
 /** Whether `flush` runs. Within `machine.apply`, the host may change RUNNING to PAUSING. */
 export const Flush = {
@@ -1011,19 +1032,26 @@ export const PlanLimitName: Readonly<Record<number, string>> = {
 };
 
 /** Results of `readSnapshot` other than a number of bytes. Anything below LATER is a failure and stops the node. */
-export const SnapshotAnswer = {
+export const SnapshotResult = {
   /** Not available yet: a later flush will ask again. */
   LATER: -1,
   /** Failed: the node stops. */
   FAILED: -2,
 } as const;
-export type SnapshotAnswer = (typeof SnapshotAnswer)[keyof typeof SnapshotAnswer];
+export type SnapshotResult = (typeof SnapshotResult)[keyof typeof SnapshotResult];
 
-/** The name of each SnapshotAnswer, for people. */
-export const SnapshotAnswerName: Readonly<Record<number, string>> = {
+/** The name of each SnapshotResult, for people. */
+export const SnapshotResultName: Readonly<Record<number, string>> = {
   [-1]: "LATER",
   [-2]: "FAILED",
 };
+
+/** @deprecated Use `SnapshotResult`. */
+export const SnapshotAnswer = SnapshotResult;
+/** @deprecated Use `SnapshotResult`. */
+export type SnapshotAnswer = SnapshotResult;
+/** @deprecated Use `SnapshotResultName`. */
+export const SnapshotAnswerName = SnapshotResultName;
 
 /** The result of an export. Zero and above: accepted. Below zero: refused, and the node is unchanged. */
 export const StatusCode = {
@@ -1153,7 +1181,7 @@ export const StatusCodeName: Readonly<Record<number, string>> = {
 };
 
 /** The result of a storage effect. Any negative number is a failure. */
-export const StorageAnswer = {
+export const StorageResult = {
   /** Accepted, but not durable yet. */
   TAKEN: 0,
   /** Accepted, and durable together with all earlier effects. */
@@ -1161,14 +1189,21 @@ export const StorageAnswer = {
   /** Failed: the node stops. */
   FAILED: -1,
 } as const;
-export type StorageAnswer = (typeof StorageAnswer)[keyof typeof StorageAnswer];
+export type StorageResult = (typeof StorageResult)[keyof typeof StorageResult];
 
-/** The name of each StorageAnswer, for people. */
-export const StorageAnswerName: Readonly<Record<number, string>> = {
+/** The name of each StorageResult, for people. */
+export const StorageResultName: Readonly<Record<number, string>> = {
   0: "TAKEN",
   1: "DURABLE",
   [-1]: "FAILED",
 };
+
+/** @deprecated Use `StorageResult`. */
+export const StorageAnswer = StorageResult;
+/** @deprecated Use `StorageResult`. */
+export type StorageAnswer = StorageResult;
+/** @deprecated Use `StorageResultName`. */
+export const StorageAnswerName = StorageResultName;
 
 /**
  * A row of the table of terms: the entries from `index` up to the next row's, or up to the window, are of `term`.
@@ -1198,7 +1233,7 @@ export type CoreImports = {
   };
   /**
    * The storage trait, as the core sees it. Effects must become durable in the order of the calls. Each returns a
-   * StorageAnswer. Any failure stops the node before it sends a message that relies on the effect.
+   * StorageResult. Any failure stops the node before it sends a message that relies on the effect.
    */
   readonly storage: {
     /**
@@ -1207,7 +1242,7 @@ export type CoreImports = {
      * @param termLow low word of the term
      * @param termHigh high word of the term
      * @param vote the id of the node voted for, or 0
-     * @returns a StorageAnswer
+     * @returns a StorageResult
      */
     hardState(node: number, termLow: number, termHigh: number, vote: number): number;
     /**
@@ -1216,7 +1251,7 @@ export type CoreImports = {
      * @param node the handle
      * @param fromLow low word of the first index to remove
      * @param fromHigh high word of it
-     * @returns a StorageAnswer
+     * @returns a StorageResult
      */
     truncate(node: number, fromLow: number, fromHigh: number): number;
     /**
@@ -1229,7 +1264,7 @@ export type CoreImports = {
      * @param termHigh high word of it
      * @param entries where the entries lie
      * @param length its length in bytes
-     * @returns a StorageAnswer
+     * @returns a StorageResult
      */
     append(
       node: number,
@@ -1247,7 +1282,7 @@ export type CoreImports = {
      * @param node the handle
      * @param indexLow low word of the index
      * @param indexHigh high word of it
-     * @returns a StorageAnswer
+     * @returns a StorageResult
      */
     compact(node: number, indexLow: number, indexHigh: number): number;
     /**
@@ -1318,7 +1353,7 @@ export type CoreImports = {
      * @param into where to copy it
      * @param capacity bytes there are
      * @param witness 1: the snapshot for a witness, which is only the configuration
-     * @returns the bytes copied, fewer than `capacity` only at the end of the snapshot; or a SnapshotAnswer
+     * @returns the bytes copied, fewer than `capacity` only at the end of the snapshot; or a SnapshotResult
      */
     readSnapshot(
       node: number,

@@ -12,7 +12,7 @@ import type { CoreModule } from "./module.js";
 import * as words from "./words.js";
 
 /** What a flush emits, in the order of the durability contract. Addresses refer to the instance's memory and are valid
- * only during the call. Storage effects return a StorageAnswer. */
+ * only during the call. Storage effects return a StorageResult. */
 export interface Effects {
   hardState(term: number, vote: number): number;
   truncate(from: number): number;
@@ -24,7 +24,7 @@ export interface Effects {
   cancel(kind: number): void;
   /** Returns 0, or anything else to stop the node. */
   apply(index: number, term: number, command: number, length: number): number;
-  /** Returns the bytes copied, fewer than `capacity` only at the end of the snapshot, or a SnapshotAnswer. */
+  /** Returns the bytes copied, fewer than `capacity` only at the end of the snapshot, or a SnapshotResult. */
   readSnapshot(index: number, offset: number, into: number, capacity: number, witness: boolean): number;
   /** Returns 0 if the chunk was accepted. */
   writeSnapshot(index: number, term: number, offset: number, bytes: number, length: number, last: boolean): number;
@@ -123,9 +123,9 @@ export class CoreInstance {
   release(address: number, size: number): void {
     const bytes = align(size);
     this.bytes.fill(0, address, address + bytes);
-    const places = this.#free.get(bytes);
-    if (places === undefined) this.#free.set(bytes, [address]);
-    else places.push(address);
+    const addresses = this.#free.get(bytes);
+    if (addresses === undefined) this.#free.set(bytes, [address]);
+    else addresses.push(address);
   }
 
   /** A u64 of the memory as a number. */

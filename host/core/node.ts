@@ -7,7 +7,7 @@ import { expectBytes } from "../base/checks.js";
 import { type CoreExports, Flush, MessageFormat, Node, Plan as PlanLayout, StatusCode, StatusCodeName } from "./abi.js";
 import { configurationLength, rolesIn } from "./configuration.js";
 import type { CoreInstance, Effects } from "./instance.js";
-import { describePlanProblem, type Plan, planFits, writePlan } from "./plan.js";
+import { describeBadPlan, type Plan, planFits, writePlan } from "./plan.js";
 import * as words from "./words.js";
 
 // The engine folds the constants of a file into its code, but looks up imported names at each use.
@@ -49,7 +49,7 @@ export function planBytes(instance: CoreInstance, plan: Plan): number {
 }
 
 function badPlan(plan: Plan, status: number): CoreError {
-  return new CoreError(`the capacity plan cannot be used: ${describePlanProblem(plan)}`, status);
+  return new CoreError(`the capacity plan cannot be used: ${describeBadPlan(plan)}`, status);
 }
 
 export class CoreNode {
@@ -102,7 +102,7 @@ export class CoreNode {
   /** Restores where the log begins. `configuration` is in wire form, empty if unknown. Storage holds the entries after
    * `compacted`, so that a slow follower can get these instead of the snapshot. */
   restoreSnapshot(index: number, term: number, configuration: Uint8Array, compacted = index): void {
-    const place = this.#toInbox(configuration);
+    const address = this.#toInbox(configuration);
     const { handle } = this;
     this.#expectOk(
       "restoreSnapshot",
@@ -114,7 +114,7 @@ export class CoreNode {
         high(term),
         low(compacted),
         high(compacted),
-        place,
+        address,
         configuration.length,
       ),
     );
@@ -122,8 +122,8 @@ export class CoreNode {
 
   /** Restores whole entries, at most `maxMessage` bytes at a time. */
   restoreEntries(entries: Uint8Array): void {
-    const place = this.#toInbox(entries);
-    this.#expectOk("restoreEntries", this.instance.exports.restoreEntries(this.handle, place, entries.length));
+    const address = this.#toInbox(entries);
+    this.#expectOk("restoreEntries", this.instance.exports.restoreEntries(this.handle, address, entries.length));
   }
 
   start(now: number): void {
@@ -204,7 +204,7 @@ export class CoreNode {
    * after it, and the host must restore the state machine from it before the next flush. */
   snapshot(index: number, term: number, configuration: Uint8Array): number {
     if (configuration.length > this.plan.maxMessage) return StatusCode.BAD_CONFIGURATION;
-    const place = this.#toInbox(configuration);
+    const address = this.#toInbox(configuration);
     const { handle } = this;
     return this.instance.exports.snapshot(
       handle,
@@ -212,7 +212,7 @@ export class CoreNode {
       high(index),
       low(term),
       high(term),
-      place,
+      address,
       configuration.length,
     );
   }

@@ -1,6 +1,6 @@
 /**
  * Capacity planning: the core's Plan struct as an object, two default plans, and the memory that a plan takes. The core
- * defines the limits (assembly/abi/plan.ts) and rejects plans outside them; `describePlanProblem` says what is wrong.
+ * defines the limits (assembly/abi/plan.ts) and rejects plans outside them; `describeBadPlan` says what is wrong.
  */
 
 import { Plan as Layout, PlanLimit } from "./abi.js";
@@ -149,7 +149,7 @@ const RANGES: readonly (readonly [keyof Capacity | "id", number, number])[] = [
 ];
 
 /** Says what is wrong with a plan that the core rejected. */
-export function describePlanProblem(plan: Plan): string {
+export function describeBadPlan(plan: Plan): string {
   if (plan.cluster <= 0n || plan.cluster >= 1n << 64n)
     return `cluster is ${plan.cluster}, and must be from 1 to 2^64 - 1`;
   if (plan.group !== plan.group >>> 0) return `group is ${plan.group}, and must be a whole number from 0 to 4294967295`;

@@ -4,7 +4,7 @@ import { existsSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 
 /** Relative to host/core/ in the sources, and to dist/host/core/ in the package. */
-const PLACES = ["../../build/metalraft.wasm", "../../../build/metalraft.wasm"];
+const CANDIDATES = ["../../build/metalraft.wasm", "../../../build/metalraft.wasm"];
 
 /** The path of the module that is shipped with this package; undefined in a bundled program, which has no such file. */
 export function findWasmFile(): string | undefined {
@@ -12,7 +12,7 @@ export function findWasmFile(): string | undefined {
     const here = import.meta.url;
     // A bundle could lie where these paths lead to another release's file.
     if (!/\/core\/wasm-file\.[jt]s$/.test(here)) return undefined;
-    return PLACES.map((place) => fileURLToPath(new URL(place, here))).find((path) => existsSync(path));
+    return CANDIDATES.map((candidate) => fileURLToPath(new URL(candidate, here))).find((path) => existsSync(path));
   } catch {
     return undefined;
   }

@@ -1,7 +1,7 @@
 /** The core's effects, and their targets. Each effect is valid only during its call, because its bytes are in the
  * core's memory. */
 
-import { EventKind, SnapshotAnswer, StatusCode, StorageAnswer } from "../core/abi.js";
+import { EventKind, SnapshotResult, StatusCode, StorageResult } from "../core/abi.js";
 import type { CoreInstance, Effects } from "../core/instance.js";
 import type { Observer } from "../traits/observer.js";
 import { READ_FAILED, READ_LATER, type Storage } from "../traits/storage.js";
@@ -57,8 +57,8 @@ export function makeEffects<Result>(targets: EffectTargets<Result>): Effects {
   const write = (action: () => void): number =>
     attempt(() => {
       action();
-      return storage.durable === storage.written ? StorageAnswer.DURABLE : StorageAnswer.TAKEN;
-    }, StorageAnswer.FAILED);
+      return storage.durable === storage.written ? StorageResult.DURABLE : StorageResult.TAKEN;
+    }, StorageResult.FAILED);
   /** Whether bytes are still on their way from the disk. The core then asks for them again when they have arrived. */
   const isFetching = (fetching: Promise<void> | undefined): boolean => {
     void fetching?.then(targets.flushAgain);
@@ -74,7 +74,7 @@ export function makeEffects<Result>(targets: EffectTargets<Result>): Effects {
     },
     append: (first, count, lastTerm, entries, length) => {
       const response = write(() => storage.append(first, slice(entries, length)));
-      if (response === StorageAnswer.TAKEN) barrier.appended(storage.written, first + count - 1, lastTerm);
+      if (response === StorageResult.TAKEN) barrier.appended(storage.written, first + count - 1, lastTerm);
       targets.snapshots().appended(length);
       return response;
     },
@@ -104,9 +104,9 @@ export function makeEffects<Result>(targets: EffectTargets<Result>): Effects {
     readSnapshot: (index, offset, into, capacity, witness) =>
       attempt(() => {
         const snapshots = targets.snapshots();
-        if (!witness && isFetching(snapshots.prefetch(index, offset, capacity))) return SnapshotAnswer.LATER;
+        if (!witness && isFetching(snapshots.prefetch(index, offset, capacity))) return SnapshotResult.LATER;
         return snapshots.readChunk(index, offset, slice(into, capacity), witness);
-      }, SnapshotAnswer.FAILED),
+      }, SnapshotResult.FAILED),
     writeSnapshot: (index, term, offset, bytes, length, last) =>
       targets.snapshots().writeChunk(index, term, offset, slice(bytes, length), last),
     reads: (ticket, _index, answered) => applier.after(() => targets.reads().respond(ticket, answered)),

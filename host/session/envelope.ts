@@ -46,7 +46,7 @@ const KINDS = ["plain", "register", "command", "keepAlive", "close", "keyed"] as
 export const MAX_IDEMPOTENCY_KEY_LENGTH = 255;
 
 /** What is wrong with an idempotency key, or undefined. */
-export function idempotencyKeyProblem(key: string): string | undefined {
+export function checkIdempotencyKey(key: string): string | undefined {
   if (/^[!-~]{1,255}$/.test(key)) return undefined;
   return `an idempotency key has 1 to ${MAX_IDEMPOTENCY_KEY_LENGTH} visible ASCII characters without spaces`;
 }
@@ -68,7 +68,7 @@ export function encodeEnvelope(envelope: Envelope): Uint8Array {
   writer.u8(VERSION);
   writer.u8(KINDS.indexOf(envelope.kind));
   writer.u64(envelope.time);
-  const problem = envelopeProblem(envelope);
+  const problem = checkEnvelope(envelope);
   if (problem !== undefined) writer.fail(problem);
   if ("session" in envelope) writer.u64(envelope.session);
   if ("sequence" in envelope) writer.u64(envelope.sequence);
@@ -91,7 +91,7 @@ export function decodeEnvelope(bytes: Uint8Array): Envelope {
   if (version !== VERSION) reader.fail(`the envelope has format ${version}, and this program reads ${VERSION}`);
   const envelope = readBody(reader);
   reader.end();
-  const problem = reader.fault ?? envelopeProblem(envelope);
+  const problem = reader.fault ?? checkEnvelope(envelope);
   if (problem !== undefined) throw new EnvelopeError(problem);
   return envelope;
 }
@@ -127,8 +127,8 @@ export function readKey(reader: FieldReader): string {
 }
 
 /** Checks the numbers and the key of an envelope. */
-function envelopeProblem(envelope: Envelope): string | undefined {
-  if (envelope.kind === "keyed") return idempotencyKeyProblem(envelope.key);
+function checkEnvelope(envelope: Envelope): string | undefined {
+  if (envelope.kind === "keyed") return checkIdempotencyKey(envelope.key);
   if ("lowest" in envelope && envelope.lowest < 1) return "sequence numbers start with 1";
   if (envelope.kind === "command" && envelope.sequence < envelope.lowest) {
     return `sequence ${envelope.sequence} is below ${envelope.lowest}, the lowest that its client has no answer to`;

@@ -6,11 +6,11 @@
 
 import { createHash } from "node:crypto";
 import { type FieldReader, FieldWriter } from "../base/bytes.js";
-import { idempotencyKeyProblem, readKey } from "./envelope.js";
+import { checkIdempotencyKey, readKey } from "./envelope.js";
 import type { SessionLimits } from "./limits.js";
 import { inPieces } from "./pieces.js";
 import { refused } from "./responses.js";
-import { type Place, readResponse, responseNotKept, writeResponse } from "./session-table.js";
+import { type Admission, readResponse, responseNotKept, writeResponse } from "./session-table.js";
 
 /** Bytes stored of the command's sha256: enough that two different commands never look the same. */
 const FINGERPRINT_BYTES = 16;
@@ -50,7 +50,7 @@ export class KeyTable {
   }
 
   /** Decides what to do with a command. */
-  place(key: string, command: Uint8Array, now: number): Place {
+  place(key: string, command: Uint8Array, now: number): Admission {
     const fingerprint = fingerprintOf(command);
     const known = this.#keys.get(key);
     if (known !== undefined) return replay(known, fingerprint);
@@ -79,7 +79,7 @@ export class KeyTable {
       const key = readKey(reader);
       const time = reader.u64();
       const fingerprint = new Uint8Array(reader.view(FINGERPRINT_BYTES));
-      const problem = idempotencyKeyProblem(key);
+      const problem = checkIdempotencyKey(key);
       if (problem !== undefined) reader.fail(problem);
       if (this.#keys.has(key)) reader.fail(`the idempotency key ${key} occurs twice`);
       if (time < last || time > now) reader.fail(`the idempotency key ${key} is not in the order of application`);
@@ -121,7 +121,7 @@ function writeKeyed(writer: FieldWriter, { response, fingerprint, key, time }: K
   writeResponse(writer, response);
 }
 
-function replay({ response, fingerprint }: Keyed, asked: Uint8Array): Place {
+function replay({ response, fingerprint }: Keyed, asked: Uint8Array): Admission {
   if (Buffer.compare(fingerprint, asked) !== 0) {
     return refused("key reused", "the idempotency key was used for another command: use a new key for each command");
   }

@@ -16,7 +16,7 @@ import { decodeEnvelope, type Envelope, EnvelopeError, isEnvelope } from "./enve
 import { KeyTable } from "./key-table.js";
 import { SESSION_LIMITS, type SessionLimits } from "./limits.js";
 import { refused, type SessionAnswer } from "./responses.js";
-import { type Place, responseNotKept, SessionTable } from "./session-table.js";
+import { type Admission, responseNotKept, SessionTable } from "./session-table.js";
 import { damaged, SessionSnapshotReader, WholeSnapshot } from "./snapshot-reader.js";
 
 export { SessionSnapshotError } from "./snapshot-reader.js";
@@ -168,13 +168,13 @@ export class SessionMachine<Result> implements Required<StateMachine<SessionAnsw
     }
   }
 
-  #once(place: Place, command: Uint8Array, position: EntryPosition): SessionAnswer<Result> {
-    if (place.kind === "refused") return place;
-    if (place.kind === "answered") return this.#repeated(place.response);
+  #once(admission: Admission, command: Uint8Array, position: EntryPosition): SessionAnswer<Result> {
+    if (admission.kind === "refused") return admission;
+    if (admission.kind === "answered") return this.#repeated(admission.response);
     const first = this.#inner.apply(command, position, this.#logTime);
     // The response is kept now.
     const result = this.#inner.finish?.() ?? first;
-    place.keep(this.#encode(result));
+    admission.keep(this.#encode(result));
     return { kind: "applied", result, replayed: false };
   }
 

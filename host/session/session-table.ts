@@ -24,7 +24,7 @@ interface Session {
 }
 
 /** What to do with a command of a session. */
-export type Place =
+export type Admission =
   /** It was applied before: its response. */
   | { readonly kind: "answered"; readonly response: Uint8Array }
   /** It must be applied now, and its encoded answer passed to this function, or null if it has none. */
@@ -82,7 +82,7 @@ export class SessionTable {
   }
 
   /** Decides what to do with a command. */
-  place(id: number, sequence: number, lowest: number, now: number): Place {
+  place(id: number, sequence: number, lowest: number, now: number): Admission {
     const session = this.#use(id, lowest, now);
     if (session === undefined) return unknownSession(id);
     const known = session.answers.get(sequence);

@@ -36,7 +36,7 @@ export function parseAddress(text: string): SocketAddress {
 }
 
 /** What is wrong with a host to listen on if it is in brackets, which belong to addresses with a port; undefined otherwise. */
-export function bracketProblem(host: string): string | undefined {
+export function checkBrackets(host: string): string | undefined {
   const [, inner] = /^\[(.*)\]$/.exec(host) ?? [];
   return inner === undefined ? undefined : `the host to listen on is ${host}: write it without brackets, as ${inner}`;
 }

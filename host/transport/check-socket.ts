@@ -2,7 +2,7 @@
 
 import { kindOf } from "../base/checks.js";
 import { TransportError } from "../traits/transport.js";
-import { bracketProblem } from "./address.js";
+import { checkBrackets } from "./address.js";
 
 const MAX_CLUSTER_ID = 0xffffffffffffffffn;
 
@@ -17,6 +17,6 @@ export function checkSocket({ cluster, host }: { readonly cluster: unknown; read
       `the host to listen on is ${kindOf(host)}: give an address, or 0.0.0.0 or :: for all interfaces`,
     );
   }
-  const problem = bracketProblem(host);
+  const problem = checkBrackets(host);
   if (problem !== undefined) throw new TransportError(problem);
 }

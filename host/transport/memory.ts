@@ -134,8 +134,8 @@ export class MemoryNetwork {
   /** One turn: delivers what was waiting when it began. Messages sent meanwhile wait for the next turn. */
   #deliver(): void {
     this.#scheduled = false;
-    const turn = [...this.#stations].map(([id, station]) => ({ id, station, ...empty(station) }));
-    for (const { id, station, letters, hints } of turn) {
+    const batch = [...this.#stations].map(([id, station]) => ({ id, station, ...empty(station) }));
+    for (const { id, station, letters, hints } of batch) {
       for (const [peer, reason] of hints) {
         if (this.#stations.get(id) === station) station.events.unreachable(peer, reason);
       }

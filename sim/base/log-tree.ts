@@ -99,7 +99,7 @@ export class LogTree {
   }
 
   /** Like `copy`, but in the form that a witness stores. */
-  copyHollow(id: number, target: Int32Array, start: number): void {
+  copyStripped(id: number, target: Int32Array, start: number): void {
     if (this.kind(id) !== EntryKind.NORMAL) {
       this.copy(id, target, start);
       return;
@@ -108,7 +108,12 @@ export class LogTree {
     target[start] = this.#words[from] as number;
     target[start + 1] = this.#words[from + 1] as number;
     target[start + (Entry.length >> 2)] = 0;
-    target[start + (Entry.kind >> 2)] = EntryKind.HOLLOW;
+    target[start + (Entry.kind >> 2)] = EntryKind.STRIPPED;
+  }
+
+  /** @deprecated Use {@link copyStripped}. */
+  copyHollow(id: number, target: Int32Array, start: number): void {
+    this.copyStripped(id, target, start);
   }
 
   /** The id of the entry (index, term); EMPTY_LOG if nobody ever wrote it. */
@@ -144,15 +149,15 @@ export class LogTree {
     const index = this.index(parent) + 1;
     if (index >= this.#heads.length) this.#heads = grown(this.#heads, index + 1);
     const id = this.find(index, term);
-    const hollow = ((words[start + (Entry.kind >> 2)] as number) & 0xff) === EntryKind.HOLLOW;
-    if (id === EMPTY_LOG && hollow)
+    const stripped = ((words[start + (Entry.kind >> 2)] as number) & 0xff) === EntryKind.STRIPPED;
+    if (id === EMPTY_LOG && stripped)
       this.#report("log matching", `a witness holds ${index}/${term}, which nobody wrote`);
     if (id === EMPTY_LOG) return this.#make(parent, index, term, words, start);
     if (at(this.#parents, id) !== parent) {
       const before = `${this.describe(parent)} and ${this.describe(this.parent(id))}`;
       this.#report("log matching", `entry ${index}/${term} stands after both ${before}`);
     }
-    if (hollow ? this.kind(id) !== EntryKind.NORMAL : !this.#equals(id, words, start)) {
+    if (stripped ? this.kind(id) !== EntryKind.NORMAL : !this.#equals(id, words, start)) {
       this.#report("log matching", `two entries with different content have the place ${index}/${term}`);
     }
     return id;

@@ -118,7 +118,7 @@ export interface AppendSpec {
 /** Encodes an Append. */
 export function encodeAppend(address: Address, spec: AppendSpec): Uint8Array {
   const entries = encodeEntries(spec.entries ?? []);
-  const flags = spec.quiet === true ? MessageFlag.QUIET : 0;
+  const flags = spec.quiet === true ? MessageFlag.NO_REPLY : 0;
   const view = message(MessageKind.APPEND, flags, MessageFormat.APPEND + entries.length, address);
   const fields = ["prevIndex", "prevTerm", "commit", "round", "sent"] as const;
   for (const field of fields) putNumber(view, Header.size + Append[field], spec[field] ?? 0);
@@ -219,7 +219,7 @@ function describeAppend(view: DataView, flags: number, term: string): string {
     offset += entrySizeAt(view, offset);
   }
   const carried = entries.length === 0 ? "" : ` entries=${entries.join(",")}`;
-  return `APPEND ${term} ${prev}${carried} ${commit}${(flags & MessageFlag.QUIET) !== 0 ? " quiet" : ""}${(flags & MessageFlag.REST) !== 0 ? " rest" : ""}`;
+  return `APPEND ${term} ${prev}${carried} ${commit}${(flags & MessageFlag.NO_REPLY) !== 0 ? " quiet" : ""}${(flags & MessageFlag.QUIESCE) !== 0 ? " rest" : ""}`;
 }
 
 /** "4:2" for the entry of term 2 at index 4, with its kind if it is not a command. */

@@ -13,7 +13,7 @@
  */
 
 import { Random } from "../base/random.js";
-import { judge, type Verdict } from "../core-world/checks/verdict.js";
+import { type Verdict, verdictOf } from "../core-world/checks/verdict.js";
 import { WEIGHTS, type Weights } from "../core-world/faults/faults.js";
 import { EFFECT_KINDS, type EffectKind } from "../core-world/node/effect-gate.js";
 import type { SimulationOptions } from "../core-world/run.js";
@@ -173,7 +173,7 @@ class Search {
     const death: Step = { do: "BOUNDARY", node, effects, ...this.#drawKept() };
     const replay = new Replay({ settings: unasked(trace.settings) }, core);
     const { world } = replay;
-    const { before, verdict } = judge(replay.run, trace.settings, () => {
+    const { before, verdict } = verdictOf(replay.run, trace.settings, () => {
       for (let i = 0; i < step; i++) replay.take(this.#stepAt(i));
       world.askInvariants = trace.settings.askInvariants;
       replay.take({ step: death, hold: false });

@@ -13,13 +13,13 @@ const NODES = [3, 5, 4, 3, 7] as const;
 const STEPS = 20_000;
 
 /** A run, and its name in reports. */
-export interface HuntingRun {
+export interface MutantRun {
   readonly name: string;
   readonly options: SettingsOptions;
 }
 
 /** This many runs, the same ones each time. */
-export function* huntingRuns(count: number): Generator<HuntingRun> {
+export function* mutantRuns(count: number): Generator<MutantRun> {
   const period = MIX_NAMES.length + 1;
   for (let i = 0; i < count; i++) {
     const seed = 1 + Math.floor(i / period);

@@ -23,17 +23,17 @@ export interface Pool<Report> {
 export async function runWorkers<Report>(pool: Pool<Report>): Promise<void> {
   const running = new Set<Worker>();
   let isOver = false;
-  const keepRunning = async (place: number) => {
+  const keepRunning = async (slot: number) => {
     for (;;) {
-      const worker = new Worker(pool.script, { workerData: pool.dataOf(place) });
+      const worker = new Worker(pool.script, { workerData: pool.dataOf(slot) });
       running.add(worker);
       const death = await deathOf(worker, pool);
       running.delete(worker);
-      if (death === null || isOver || !pool.onDeath(place, death.error)) return;
+      if (death === null || isOver || !pool.onDeath(slot, death.error)) return;
     }
   };
   try {
-    await Promise.all(Array.from({ length: pool.jobs }, (_, place) => keepRunning(place)));
+    await Promise.all(Array.from({ length: pool.jobs }, (_, slot) => keepRunning(slot)));
   } finally {
     isOver = true;
     await Promise.all([...running].map((worker) => worker.terminate()));

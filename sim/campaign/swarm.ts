@@ -48,7 +48,7 @@ const KEPT = [0, 0, 5, 40, 1000];
 /** How far clocks drift apart in a run with leases, in thousandths. */
 const DRIFTS = [0, 0, 0, 50, 200];
 /** Rounds after which a group rests. */
-const REST = [0, 0, 0, 1, 3];
+const QUIESCE_ROUNDS = [0, 0, 0, 1, 3];
 const HEARTBEATS = [10, 10, 30];
 const INFLIGHT = [1, 2, 3, 16];
 /** Of that generator. */
@@ -84,7 +84,7 @@ function drawAnything(seed: number, own: Random): SettingsOptions {
     ...base,
     keepEntries: pick(KEPT),
     leaseDrift: pick(DRIFTS),
-    quiesceRounds: pick(REST),
+    quiesceRounds: pick(QUIESCE_ROUNDS),
     heartbeat: pick(HEARTBEATS),
     inflightMessages: pick(INFLIGHT),
   };

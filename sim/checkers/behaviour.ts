@@ -37,7 +37,7 @@ export class PreVote {
  * A response may leave later than the request came, with other messages in between. A pre-vote answers the latest
  * request of its candidate, so it is judged by when that one came.
  */
-export class Loyalty {
+export class LeaderStickiness {
   /** By node: when it heard from a leader or started, by its clock, and its election timeout; both in ms. */
   readonly #heard: number[] = [];
   readonly #timeouts: number[] = [];
@@ -59,7 +59,7 @@ export class Loyalty {
   /** The node receives a request for a pre-vote; `handsOver` if the request says that the leader wants the election. */
   asksForPreVote(node: number, candidate: number, now: number, handsOver: boolean): void {
     const refuses = this.#refuses[node];
-    if (refuses !== undefined) refuses[candidate] = !handsOver && this.#isLoyal(node, now);
+    if (refuses !== undefined) refuses[candidate] = !handsOver && this.#isSticky(node, now);
   }
 
   /**
@@ -67,7 +67,7 @@ export class Loyalty {
    * changes.
    */
   takesOver(node: number, candidate: number, now: number, term: number): void {
-    if (!this.#isLoyal(node, now)) return;
+    if (!this.#isSticky(node, now)) return;
     this.report("loyalty", `node ${node} has just heard from a leader, and takes over term ${term} of ${candidate}`);
   }
 
@@ -77,10 +77,15 @@ export class Loyalty {
     this.report("loyalty", `node ${node} had just heard from a leader, and grants ${candidate} a pre-vote`);
   }
 
-  #isLoyal(node: number, now: number): boolean {
+  #isSticky(node: number, now: number): boolean {
     return now - (this.#heard[node] as number) < (this.#timeouts[node] as number);
   }
 }
+
+/** @deprecated Use {@link LeaderStickiness}. */
+export const Loyalty = LeaderStickiness;
+/** @deprecated Use {@link LeaderStickiness}. */
+export type Loyalty = LeaderStickiness;
 
 /**
  * One leader's snapshot (thesis 5): the node is in the same term when it takes the first chunk and any later one. A

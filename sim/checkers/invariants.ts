@@ -7,7 +7,14 @@
 import { equalBytes } from "../base/bytes.js";
 import { EMPTY_LOG, LogPath, type LogTree } from "../base/log-tree.js";
 import type { Report } from "../base/violation.js";
-import { ChunksOfOneLeader, Compaction, Loyalty, PreVote, RemovedLeadersLeave, VoterChanges } from "./behaviour.js";
+import {
+  ChunksOfOneLeader,
+  Compaction,
+  LeaderStickiness,
+  PreVote,
+  RemovedLeadersLeave,
+  VoterChanges,
+} from "./behaviour.js";
 
 /** Election Safety: at most one node leads in a term, ever. */
 export class ElectionSafety {
@@ -435,7 +442,7 @@ export class Rules {
   readonly order: FlushOrder;
   readonly core: CoreInvariants;
   readonly preVote: PreVote;
-  readonly loyalty: Loyalty;
+  readonly leaderStickiness: LeaderStickiness;
   readonly chunks: ChunksOfOneLeader;
   readonly compaction: Compaction;
   readonly changes: VoterChanges;
@@ -458,10 +465,15 @@ export class Rules {
     this.order = new FlushOrder(report);
     this.core = new CoreInvariants(report);
     this.preVote = new PreVote(report);
-    this.loyalty = new Loyalty(report);
+    this.leaderStickiness = new LeaderStickiness(report);
     this.chunks = new ChunksOfOneLeader(report);
     this.compaction = new Compaction(report);
     this.changes = new VoterChanges(report);
     this.removal = new RemovedLeadersLeave(report);
+  }
+
+  /** @deprecated Use {@link leaderStickiness}. */
+  get loyalty(): LeaderStickiness {
+    return this.leaderStickiness;
   }
 }

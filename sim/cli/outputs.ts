@@ -2,7 +2,7 @@
 
 import { accessSync, constants, statSync } from "node:fs";
 import { dirname } from "node:path";
-import { fileProblem } from "../../host/base/fs-errors.js";
+import { describeFileError } from "../../host/base/fs-errors.js";
 import { UsageError } from "../../host/cli/process/output.js";
 
 /**
@@ -11,14 +11,14 @@ import { UsageError } from "../../host/cli/process/output.js";
  */
 export function expectWritable(file: string): void {
   if (file === "") throw new UsageError("the name of the file to write is empty: choose one");
-  let place = file;
+  let path = file;
   try {
     const found = statSync(file, { throwIfNoEntry: false });
     if (found?.isDirectory() === true) throw new UsageError(`${file} is a folder: give the name of a file to write`);
     // With a slash at the end, a file does not pass for a directory.
-    if (found === undefined) place = `${dirname(file)}/`;
-    accessSync(place, constants.W_OK);
+    if (found === undefined) path = `${dirname(file)}/`;
+    accessSync(path, constants.W_OK);
   } catch (error) {
-    throw error instanceof UsageError ? error : new UsageError(fileProblem("write to", place, error));
+    throw error instanceof UsageError ? error : new UsageError(describeFileError("write to", path, error));
   }
 }

@@ -8,7 +8,7 @@ import {
   describeStep,
   drawTrace,
   endsOtherwise,
-  findParting,
+  findDivergence,
   readTrace,
   replayTrace,
   type Trace,
@@ -81,17 +81,17 @@ function compare(trace: Trace, core: OpenCore, name: string, asJson: boolean): v
   // A trace may have any name that no core has.
   const isTrace = /\.(trace|jsonl)$/.test(name) || (!isCore(name) && existsSync(name));
   const other = isTrace ? { trace: readTrace(name), core } : { trace, core: openAny(name) };
-  const parting = findParting({ trace, core }, other);
+  const divergence = findDivergence({ trace, core }, other);
   if (!isTrace) (other.core as OpenCore).close();
-  if (asJson) sayJson({ parting });
-  if (parting === null) {
+  if (asJson) sayJson({ divergence });
+  if (divergence === null) {
     if (!asJson) say("they are equal to the end");
     return;
   }
   process.exitCode = 1;
   if (asJson) return;
-  const step = trace.steps[parting.at]?.step;
-  const where = step === undefined ? "" : `: ${describeStep(step)} (line ${parting.at + 2} of the trace)`;
-  say(`they differ from step ${parting.at + 1} on${where}`);
-  for (const difference of parting.differences) say(`  ${difference}`);
+  const step = trace.steps[divergence.at]?.step;
+  const where = step === undefined ? "" : `: ${describeStep(step)} (line ${divergence.at + 2} of the trace)`;
+  say(`they differ from step ${divergence.at + 1} on${where}`);
+  for (const difference of divergence.differences) say(`  ${difference}`);
 }

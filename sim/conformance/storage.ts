@@ -23,12 +23,15 @@ import {
 } from "./log-model.js";
 
 /** Where a storage keeps its data between two runs. */
-export interface StoragePlace {
+export interface StorageFixture {
   /** Creates the storage for the next run, not open yet. The previous one has been closed. */
   next(): Storage;
   /** Called at the end of the test. */
   cleanUp?(): void | Promise<void>;
 }
+
+/** @deprecated Use {@link StorageFixture}. */
+export type StoragePlace = StorageFixture;
 
 /** Entries of a first term, each with other bytes and another length. */
 const FIVE = [1, 2, 3, 4, 5].map((i) => entry(1, 10 * i, i));
@@ -40,8 +43,8 @@ class Subject {
   storage: Storage;
   reports = new Reports();
 
-  constructor(readonly place: StoragePlace) {
-    this.storage = place.next();
+  constructor(readonly fixture: StorageFixture) {
+    this.storage = fixture.next();
   }
 
   /** Opens the storage, and returns what it found. */
@@ -52,7 +55,7 @@ class Subject {
   /** Ends this run and begins the next. */
   async reopen(): Promise<string> {
     await this.storage.close();
-    this.storage = this.place.next();
+    this.storage = this.fixture.next();
     this.reports = new Reports();
     return this.open();
   }
@@ -240,18 +243,18 @@ const CASES: Readonly<Record<string, (subject: Subject) => Promise<void>>> = {
   },
 };
 
-/** The tests of a storage. @param makePlace makes a new place for each test */
-export function storageConformance(makePlace: () => StoragePlace): readonly ConformanceCase[] {
+/** The tests of a storage. @param makeFixture makes a new place for each test */
+export function storageConformance(makeFixture: () => StorageFixture): readonly ConformanceCase[] {
   return Object.entries(CASES).map(([name, test]) => ({
     name,
     run: async () => {
-      const place = makePlace();
-      const subject = new Subject(place);
+      const fixture = makeFixture();
+      const subject = new Subject(fixture);
       try {
         await test(subject);
       } finally {
         await subject.storage.close();
-        await place.cleanUp?.();
+        await fixture.cleanUp?.();
       }
     },
   }));

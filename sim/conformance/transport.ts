@@ -12,7 +12,7 @@ import { encodeAppend } from "../base/messages.js";
 import type { ConformanceCase } from "./case.js";
 
 /** What connects the transports of a test. */
-export interface TransportPlace {
+export interface TransportFixture {
   /** The cluster named in the messages' headers. */
   readonly cluster: bigint;
   /** A transport for the node with this id, not started yet. */
@@ -23,8 +23,11 @@ export interface TransportPlace {
   cleanUp?(): void | Promise<void>;
 }
 
+/** @deprecated Use {@link TransportFixture}. */
+export type TransportPlace = TransportFixture;
+
 /** ms in which a message must arrive if it is sent again and again. */
-const PATIENCE = 10_000;
+const TIMEOUT_MS = 10_000;
 /** ms from one attempt to the next. */
 const PAUSE = 5;
 /** ms after which a message that must not arrive would have arrived. */
@@ -60,10 +63,10 @@ class Station implements TransportEvents {
 class Network {
   readonly stations: Station[] = [];
 
-  constructor(readonly place: TransportPlace) {}
+  constructor(readonly fixture: TransportFixture) {}
 
   make(id: NodeId): Station {
-    const station = new Station(id, this.place.make(id));
+    const station = new Station(id, this.fixture.make(id));
     this.stations.push(station);
     return station;
   }
@@ -80,7 +83,7 @@ class Network {
 
   /** Tells a node the address of another one. */
   introduce(who: Station, to: Station): void {
-    to.transport.addPeer(who.id, this.place.addressOf(who.transport, who.id));
+    to.transport.addPeer(who.id, this.fixture.addressOf(who.transport, who.id));
   }
 
   send(from: Station, to: NodeId, text: string): void {
@@ -92,7 +95,7 @@ class Network {
   /** Sends until the message has arrived. */
   async deliver(from: Station, to: Station, text: string): Promise<void> {
     for (let waited = 0; !to.messages.includes(text); waited += PAUSE) {
-      ok(waited < PATIENCE, `node ${to.id} never gets the message "${text}" of node ${from.id}`);
+      ok(waited < TIMEOUT_MS, `node ${to.id} never gets the message "${text}" of node ${from.id}`);
       this.send(from, to.id, text);
       await sleep(PAUSE);
     }
@@ -100,7 +103,10 @@ class Network {
 
   /** A message as the core writes it, with a text inside. */
   encode(from: NodeId, to: NodeId, text: string): Uint8Array {
-    return encodeAppend({ from, to, term: 1, cluster: this.place.cluster }, { entries: [{ term: 1, payload: text }] });
+    return encodeAppend(
+      { from, to, term: 1, cluster: this.fixture.cluster },
+      { entries: [{ term: 1, payload: text }] },
+    );
   }
 }
 
@@ -117,7 +123,7 @@ const CASES: Readonly<Record<string, (network: Network) => Promise<void>>> = {
   "takes a message as it is at the call, whatever becomes of its bytes": async (network) => {
     const [one, two] = await network.pair();
     await network.deliver(one, two, "first");
-    for (let waited = 0; !two.messages.includes("second") && waited < PATIENCE; waited += PAUSE) {
+    for (let waited = 0; !two.messages.includes("second") && waited < TIMEOUT_MS; waited += PAUSE) {
       const bytes = network.encode(one.id, two.id, "second");
       one.transport.send(two.id, bytes);
       bytes.fill(255);
@@ -141,7 +147,7 @@ const CASES: Readonly<Record<string, (network: Network) => Promise<void>>> = {
 
   "ignores unknown nodes, itself, and addresses that it cannot use": async (network) => {
     const [one, two] = await network.pair();
-    one.transport.addPeer(1, network.place.addressOf(one.transport, 1));
+    one.transport.addPeer(1, network.fixture.addressOf(one.transport, 1));
     one.transport.addPeer(7, "");
     one.transport.addPeer(8, "no address at all");
     for (const id of [1, 7, 8, 9]) network.send(one, id, "lost");
@@ -172,18 +178,18 @@ const CASES: Readonly<Record<string, (network: Network) => Promise<void>>> = {
   },
 };
 
-/** The tests of a transport. @param makePlace makes a new place for each test */
-export function transportConformance(makePlace: () => TransportPlace): readonly ConformanceCase[] {
+/** The tests of a transport. @param makeFixture makes a new place for each test */
+export function transportConformance(makeFixture: () => TransportFixture): readonly ConformanceCase[] {
   return Object.entries(CASES).map(([name, test]) => ({
     name,
     run: async () => {
-      const place = makePlace();
-      const network = new Network(place);
+      const fixture = makeFixture();
+      const network = new Network(fixture);
       try {
         await test(network);
       } finally {
         for (const { transport } of network.stations) await transport.stop();
-        await place.cleanUp?.();
+        await fixture.cleanUp?.();
       }
     },
   }));

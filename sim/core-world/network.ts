@@ -29,7 +29,7 @@ export interface Envelope extends Region {
 }
 
 /** Told of every message: when it is created, and when it is gone. */
-export interface MessageWatcher {
+export interface MessageObserver {
   made(envelope: Envelope): void;
   gone(envelope: Envelope): void;
 }
@@ -40,7 +40,7 @@ const SMALLEST_BUFFER_BITS = 7;
 /** Reuses envelopes, so that a long run creates no garbage. */
 export class EnvelopePool {
   /** Null unless somebody observes the run. */
-  watcher: MessageWatcher | null = null;
+  observer: MessageObserver | null = null;
   readonly #spare: Envelope[][] = [];
   #serial = 0;
 
@@ -58,12 +58,12 @@ export class EnvelopePool {
     envelope.awaits = 0;
     envelope.nth = 0;
     envelope.isCopy = false;
-    this.watcher?.made(envelope);
+    this.observer?.made(envelope);
     return envelope;
   }
 
   release(envelope: Envelope): void {
-    this.watcher?.gone(envelope);
+    this.observer?.gone(envelope);
     const bits = 31 - Math.clz32(envelope.bytes.length);
     const list = this.#spare[bits];
     if (list === undefined) this.#spare[bits] = [envelope];

@@ -3,7 +3,7 @@
 import { EventKindName } from "../../host/core/abi.js";
 import type { CoreUnderTest } from "../engines/core-under-test.js";
 import { V8Core } from "../engines/v8-core.js";
-import { judge, type Verdict } from "./checks/verdict.js";
+import { type Verdict, verdictOf } from "./checks/verdict.js";
 import { type DrawCounts, RandomDriver } from "./driver/driver.js";
 import { type InjectedCounts, injectedIn } from "./driver/injected.js";
 import type { Fault } from "./faults/faults.js";
@@ -76,7 +76,7 @@ export function runSimulation({ core = new V8Core(), tap, ...options }: Simulati
   if (tap !== undefined) world.tap = tap;
   const driver = new RandomDriver(world, clients, random, settings.faults, settings.weights);
   let injected = injectedIn(world, driver.counts);
-  const { before, verdict } = judge(run, settings, () => {
+  const { before, verdict } = verdictOf(run, settings, () => {
     try {
       driver.run(settings.steps);
     } finally {

@@ -129,7 +129,7 @@ export class SimNode {
     this.machine.load(state);
     context.rules.monotonic.restarts(this.id, term);
     context.rules.applies.restarts(this.id, index);
-    context.rules.loyalty.restarts(this.id, this.clock, this.plan.electionTimeout);
+    context.rules.leaderStickiness.restarts(this.id, this.clock, this.plan.electionTimeout);
     context.rules.compaction.restarts(this.id);
     this.seenTerm = term;
     this.seenRole = Role.FOLLOWER;
@@ -271,16 +271,16 @@ export class SimNode {
   /** Checks the consequences of a message that the core received in the term `before`. */
   #checkTaken(envelope: Envelope, before: number): void {
     const { id, clock } = this;
-    const { loyalty } = this.context.rules;
+    const { leaderStickiness } = this.context.rules;
     const kind = kindOf(envelope);
-    if (kind === MessageKind.APPEND || kind === MessageKind.INSTALL_SNAPSHOT) loyalty.hears(id, clock);
+    if (kind === MessageKind.APPEND || kind === MessageKind.INSTALL_SNAPSHOT) leaderStickiness.hears(id, clock);
     if (kind !== MessageKind.VOTE_REQUEST) return;
     const { from, words } = envelope;
     const flags = words[Header.flags >> 2] as number;
     const handsOver = (flags & MessageFlag.TRANSFER) !== 0;
     const { term } = this.core.state;
-    if ((flags & MessageFlag.PRE_VOTE) !== 0) loyalty.asksForPreVote(id, from, clock, handsOver);
-    else if (term > before && !handsOver) loyalty.takesOver(id, from, clock, term);
+    if ((flags & MessageFlag.PRE_VOTE) !== 0) leaderStickiness.asksForPreVote(id, from, clock, handsOver);
+    else if (term > before && !handsOver) leaderStickiness.takesOver(id, from, clock, term);
   }
 
   #checkCore(): void {

@@ -15,13 +15,13 @@ export type { Region };
  * multiple of 8, and a length. They are valid only during the call: copy what you keep.
  */
 export interface CoreEffects {
-  /** Answers a StorageAnswer. */
+  /** Answers a StorageResult. */
   hardState(term: number, vote: number): number;
-  /** Answers a StorageAnswer. */
+  /** Answers a StorageResult. */
   truncate(from: number): number;
-  /** Answers a StorageAnswer. */
+  /** Answers a StorageResult. */
   append(first: number, count: number, lastTerm: number, memory: Region, offset: number, length: number): number;
-  /** Answers a StorageAnswer. */
+  /** Answers a StorageResult. */
   compact(index: number): number;
   /** Copies whole entries to this place. Returns their bytes, 0 for later, below 0 for a failure. */
   read(index: number, count: number, memory: Region, offset: number, capacity: number): number;
@@ -30,20 +30,20 @@ export interface CoreEffects {
   cancel(kind: number): void;
   /** Returns 0, or anything else to stop the node. */
   apply(index: number, term: number, memory: Region, offset: number, length: number): number;
-  /** Copies a piece of the snapshot. Returns its bytes, fewer than `capacity` only at its end, or a SnapshotAnswer. */
+  /** Copies a piece of the snapshot. Returns its bytes, fewer than `capacity` only at its end, or a SnapshotResult. */
   readSnapshot(
     index: number,
-    place: number,
+    position: number,
     memory: Region,
     offset: number,
     capacity: number,
     witness: boolean,
   ): number;
-  /** Takes a chunk of a snapshot, which begins at `place` in it. Returns 0 if it was accepted. */
+  /** Takes a chunk of a snapshot, which begins at `position` in it. Returns 0 if it was accepted. */
   writeSnapshot(
     index: number,
     term: number,
-    place: number,
+    position: number,
     memory: Region,
     offset: number,
     length: number,

@@ -7,7 +7,7 @@ import { fileURLToPath } from "node:url";
 import { shippedCore } from "../../host/core/module.js";
 import type { CoreUnderTest } from "./core-under-test.js";
 import type { Command } from "./remote/pipe.js";
-import { DrivenCore } from "./remote-core.js";
+import { RemoteCore } from "./remote-core.js";
 import { V8Core } from "./v8-core.js";
 
 /** An engine's name, as `--core` takes it. */
@@ -25,7 +25,7 @@ export class EngineError extends Error {
 export const HOW_TO_BUILD = "node host/tools/firmware.mjs";
 
 /** From sim/ of the sources, and from dist/sim/. */
-const PLACES = ["../../build/firmware", "../../../build/firmware"];
+const CANDIDATES = ["../../build/firmware", "../../../build/firmware"];
 
 interface Process {
   /** Directory of build/firmware/. */
@@ -68,7 +68,9 @@ export const ENGINES: readonly EngineName[] = [
 /** The path of an image in a directory of build/firmware/; undefined when it was not built, or built with another core than the
  * shipped one. */
 export function firmwareImage({ folder: directory, image }: Pick<Process, "folder" | "image">): string | undefined {
-  const paths = PLACES.map((place) => fileURLToPath(new URL(`${place}/${directory}/${image}`, import.meta.url)));
+  const paths = CANDIDATES.map((candidate) =>
+    fileURLToPath(new URL(`${candidate}/${directory}/${image}`, import.meta.url)),
+  );
   const path = paths.find((found) => existsSync(found));
   if (path === undefined) return undefined;
   const digest = join(dirname(path), "module.sha256");
@@ -100,7 +102,7 @@ export function engineCommand(name: Exclude<EngineName, "v8">): Command {
  */
 export function openCore(name: EngineName): OpenCore {
   if (name === "v8") return Object.assign(new V8Core(), { close: () => {} });
-  const core = new DrivenCore(name, engineCommand(name));
+  const core = new RemoteCore(name, engineCommand(name));
   if (core.sha256 === shippedCore().sha256) return core;
   core.close();
   throw new EngineError(`the firmware for --core ${name} has another core in it: run \`${HOW_TO_BUILD}\``);

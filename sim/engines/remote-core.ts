@@ -6,7 +6,7 @@
 import { Node as Layout, NodeFormat, Plan as PlanLayout } from "../../host/core/abi.js";
 import { type Plan, planFits, writePlan } from "../../host/core/plan.js";
 import type { CoreEffects, CoreUnderTest } from "./core-under-test.js";
-import { Conversation, DrivenFault } from "./remote/conversation.js";
+import { Conversation, RemoteFault } from "./remote/conversation.js";
 import { IMPORTS, type ImportHandler } from "./remote/effects.js";
 import type { Frame } from "./remote/frames.js";
 import { badPlan, CalledNode, type ExportName } from "./remote/node.js";
@@ -19,21 +19,21 @@ const VERSION_BYTES = 8;
 
 /** The two lanes of a digest as sim/base/digest.ts writes it. */
 export function digestAt(words: Int32Array, at: number): string {
-  const lane = (place: number) => ((words[place] as number) >>> 0).toString(16).padStart(8, "0");
+  const lane = (index: number) => ((words[index] as number) >>> 0).toString(16).padStart(8, "0");
   return lane(at) + lane(at + 1);
 }
 
-export class DrivenNode extends CalledNode {
+export class RemoteNode extends CalledNode {
   readonly maxPayload: number;
   protected readonly size: number;
-  readonly #core: DrivenCore;
+  readonly #core: RemoteCore;
   readonly #number: number;
   /** Optional parts that were requested once, as FrameFlags: from then on, every reply contains them. */
   #flags = 0;
   #broken: number | null = null;
   #digest: string | null = null;
 
-  constructor(core: DrivenCore, plan: Plan, effects: CoreEffects, eventMask: number) {
+  constructor(core: RemoteCore, plan: Plan, effects: CoreEffects, eventMask: number) {
     super(plan);
     this.#core = core;
     this.#number = core.conversation.enter(effects);
@@ -85,7 +85,7 @@ export class DrivenNode extends CalledNode {
       return conversation.request(FrameKind.CREATE, this.#number, [eventMask, 0], bytes);
     } catch (error) {
       conversation.leave(this.#number);
-      throw error instanceof DrivenFault && error.kind === FaultKind.PLAN ? badPlan(plan) : error;
+      throw error instanceof RemoteFault && error.kind === FaultKind.PLAN ? badPlan(plan) : error;
     }
   }
 
@@ -97,7 +97,7 @@ export class DrivenNode extends CalledNode {
 }
 
 /** The core in a process that speaks the driven protocol. Close it to end the process. */
-export class DrivenCore implements CoreUnderTest {
+export class RemoteCore implements CoreUnderTest {
   readonly name: string;
   readonly sha256: string;
   /** WAMR's interpreter: "fast" or "classic". */
@@ -109,8 +109,8 @@ export class DrivenCore implements CoreUnderTest {
   readonly #exports: ReadonlyMap<string, number>;
 
   /**
-   * @throws {DrivenFault} if the process cannot open its core
-   * @throws {DrivenProcessError} if there is no such process
+   * @throws {RemoteFault} if the process cannot open its core
+   * @throws {RemoteProcessError} if there is no such process
    */
   constructor(name: string, command: Command) {
     this.name = name;
@@ -134,8 +134,8 @@ export class DrivenCore implements CoreUnderTest {
     }
   }
 
-  create(plan: Plan, effects: CoreEffects, eventMask: number): DrivenNode {
-    return new DrivenNode(this, plan, effects, eventMask);
+  create(plan: Plan, effects: CoreEffects, eventMask: number): RemoteNode {
+    return new RemoteNode(this, plan, effects, eventMask);
   }
 
   /** An export's number in the process. */

@@ -6,9 +6,9 @@ import { COMMAND_BYTES, KEYS } from "../core-world/clients/register-command.js";
 import { kindOf } from "../core-world/network.js";
 import { UNARMED } from "../core-world/sim-node.js";
 import type { Step } from "../core-world/step.js";
-import type { Line } from "./branch.js";
+import type { Branch } from "./branch.js";
 import { MessageColumn } from "./history.js";
-import type { Wish } from "./operator.js";
+import type { DesiredMembers } from "./operator.js";
 
 export type Action =
   /** A client writes a key of its choice, or a text. */
@@ -29,39 +29,39 @@ export type Action =
   /** The disk says that all is safe that was written, although it is not. */
   | { readonly do: "lie"; readonly node: number }
   | { readonly do: "deliver" | "lose" | "repeat" | "hold up" | "let go"; readonly serial: number }
-  | ({ readonly do: "members" } & Wish);
+  | ({ readonly do: "members" } & DesiredMembers);
 
 /** The steps of an action as things stand at the end of a run; none if it makes no sense. */
-export function stepsOf(line: Line, action: Exclude<Action, { do: "pause" | "members" | "recover" }>): Step[] {
+export function stepsOf(branch: Branch, action: Exclude<Action, { do: "pause" | "members" | "recover" }>): Step[] {
   switch (action.do) {
     case "write":
-      return writes(line, action.node, action.text);
+      return writes(branch, action.node, action.text);
     case "read":
-      return reads(line, action.node);
+      return reads(branch, action.node);
     case "stop":
-      return [{ do: "CRASH", node: action.node, keep: line.world.node(action.node).disk.pending.length, torn: 0 }];
+      return [{ do: "CRASH", node: action.node, keep: branch.world.node(action.node).disk.pending.length, torn: 0 }];
     case "crash":
       return [{ do: "CRASH", node: action.node, keep: 0, torn: 0 }];
     case "restart":
-      return restarts(line, action.node);
+      return restarts(branch, action.node);
     case "lose disk":
       return [{ do: "LOSE_DISK", node: action.node }];
     case "snapshot":
       return [{ do: "SNAPSHOT", node: action.node }];
     case "fire timer":
-      return fires(line, action.node);
+      return fires(branch, action.node);
     case "transfer":
       return [{ do: "TRANSFER", node: action.node, target: action.target }];
     case "lie":
-      return lies(line, action.node);
+      return lies(branch, action.node);
     case "cut":
     case "heal":
     case "cut off":
     case "connect":
     case "heal all":
-      return onLinks(line, action);
+      return onLinks(branch, action);
     default:
-      return onMessage(line, action.do, action.serial);
+      return onMessage(branch, action.do, action.serial);
   }
 }
 
@@ -73,50 +73,50 @@ export function remarkOn(action: Action): string | undefined {
   return undefined;
 }
 
-function idleClient(line: Line): number {
+function idleClient(branch: Branch): number {
   let client = 0;
-  while (line.run.clients.isIdle(client) === false && client < 31) client++;
+  while (branch.run.clients.isIdle(client) === false && client < 31) client++;
   return client;
 }
 
-function writes(line: Line, node: number, text: string | undefined): Step[] {
+function writes(branch: Branch, node: number, text: string | undefined): Step[] {
   if (text !== undefined) return [{ do: "COMMAND", node, payload: toText(new TextEncoder().encode(text)) }];
-  const client = idleClient(line);
-  const key = line.history.length % KEYS;
+  const client = idleClient(branch);
+  const key = branch.history.length % KEYS;
   return [{ do: "PROPOSE", node, client, key, write: true, length: COMMAND_BYTES }];
 }
 
-function reads(line: Line, node: number): Step[] {
-  return [{ do: "READ", node, kind: ReadKind.INDEX, client: idleClient(line), key: 0 }];
+function reads(branch: Branch, node: number): Step[] {
+  return [{ do: "READ", node, kind: ReadKind.INDEX, client: idleClient(branch), key: 0 }];
 }
 
 /** A node whose core has stopped is a process that has to end first. */
-function restarts(line: Line, id: number): Step[] {
+function restarts(branch: Branch, id: number): Step[] {
   const restart = { do: "RESTART", node: id } as const;
-  return line.world.node(id).isUp ? [{ do: "CRASH", node: id, keep: 0, torn: 0 }, restart] : [restart];
+  return branch.world.node(id).isUp ? [{ do: "CRASH", node: id, keep: 0, torn: 0 }, restart] : [restart];
 }
 
 /** A leader sends a heartbeat; another node looks at its clock, and finds that it has waited long enough. */
-function fires(line: Line, node: number): Step[] {
-  if (!line.world.node(node).isUp) return [];
-  const { core, deadlines } = line.world.node(node);
+function fires(branch: Branch, node: number): Step[] {
+  if (!branch.world.node(node).isUp) return [];
+  const { core, deadlines } = branch.world.node(node);
   const isArmed = (timer: number) => (deadlines[timer] ?? UNARMED) !== UNARMED;
   const fire = (timer: number): Step[] => (isArmed(timer) ? [{ do: "TIMER", node, timer }] : []);
   if (core.state.role === Role.LEADER) return fire(TimerKind.HEARTBEAT);
-  return [{ do: "ADVANCE", node, ms: line.settings.capacity.electionTimeout }, ...fire(TimerKind.ELECTION)];
+  return [{ do: "ADVANCE", node, ms: branch.settings.capacity.electionTimeout }, ...fire(TimerKind.ELECTION)];
 }
 
-function lies(line: Line, id: number): Step[] {
-  const { disk } = line.world.node(id);
-  const { tree } = line.world;
+function lies(branch: Branch, id: number): Step[] {
+  const { disk } = branch.world.node(id);
+  const { tree } = branch.world;
   return [{ do: "REPORT", node: id, index: disk.written.last, term: tree.term(disk.written.tip) }];
 }
 
 type OnLinks = Extract<Action, { do: "cut" | "heal" | "cut off" | "connect" | "heal all" }>;
 
-function onLinks(line: Line, action: OnLinks): Step[] {
+function onLinks(branch: Branch, action: OnLinks): Step[] {
   const blocks = action.do === "cut" || action.do === "cut off";
-  const concerned = line.world.network.links.filter(({ blocked, from, to }) => {
+  const concerned = branch.world.network.links.filter(({ blocked, from, to }) => {
     if (blocked === blocks) return false;
     if (action.do === "heal all") return true;
     if ("node" in action) return from === action.node || to === action.node;
@@ -133,7 +133,7 @@ const ON_MESSAGES = {
   "let go": "LET_GO",
 } as const;
 
-function onMessage({ history, world }: Line, what: keyof typeof ON_MESSAGES, serial: number): Step[] {
+function onMessage({ history, world }: Branch, what: keyof typeof ON_MESSAGES, serial: number): Step[] {
   const from = history.message(serial, MessageColumn.FROM);
   const to = history.message(serial, MessageColumn.TO);
   const isHeld = world.network.heldUp.some((held) => held.serial === serial);

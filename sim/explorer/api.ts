@@ -4,11 +4,11 @@ import type { CoreModule } from "../../host/core/module.js";
 import { WasmCore } from "../engines/wasm-core.js";
 import { formatTrace, parseTrace } from "../trace/trace.js";
 import type { Action } from "./actions.js";
-import { type Parting, partingOf } from "./divergence.js";
+import { type Divergence, divergenceOf } from "./divergence.js";
 import { Moment } from "./history.js";
 import { pack, unpack } from "./packing.js";
-import type { Stage } from "./scenario/preset.js";
-import { parseStory } from "./scenario/scenario.js";
+import type { Preset } from "./scenario/preset.js";
+import { parseScenario } from "./scenario/scenario.js";
 import { type Overview, overviewOf } from "./scene/overview.js";
 import type { Scene } from "./scene/scene.js";
 import { sceneOf } from "./scene/scene-maker.js";
@@ -19,14 +19,14 @@ import type { Explanation, Topic } from "./why/explanation.js";
 import { explain } from "./why/why.js";
 
 /** A place in a branch. */
-export interface Place {
+export interface Cursor {
   readonly branch: number;
   readonly tick: number;
   /** Where there are several positions at a tick; the last of them unless stated. */
   readonly position?: number | undefined;
 }
 
-export interface Look extends Place {
+export interface Look extends Cursor {
   /** Time goes on where the branch ends. */
   readonly runs: boolean;
   /** Entries that each log shows. */
@@ -57,14 +57,14 @@ export class Api {
     this.#session = new Session(new WasmCore(module));
   }
 
-  begin(stage: Stage): void {
-    this.#session.begin(stage);
+  begin(preset: Preset): void {
+    this.#session.begin(preset);
   }
 
   /** Lets the cluster go on until somebody leads; answers when that is. */
-  lead(): Place {
+  lead(): Cursor {
     this.#session.lead();
-    const { history } = this.#session.branch(0).line;
+    const { history } = this.#session.entry(0).branch;
     return { branch: 0, position: history.length, tick: history.moment(history.length, Moment.TICK) };
   }
 
@@ -83,18 +83,20 @@ export class Api {
 
   /** Tells a story again; answers what is to be said of it, if anything. */
   async tell(packed: string): Promise<string | null> {
-    const story = parseStory(await unpack(packed));
-    this.#session.tell(story);
-    if (this.digest(0) === story.digest) return null;
-    const why = this.module.sha256.startsWith(story.core) ? "another version of this page" : `the core ${story.core}`;
+    const scenario = parseScenario(await unpack(packed));
+    this.#session.tell(scenario);
+    if (this.digest(0) === scenario.digest) return null;
+    const why = this.module.sha256.startsWith(scenario.core)
+      ? "another version of this page"
+      : `the core ${scenario.core}`;
     return `This story was made with ${why}: here it goes differently.`;
   }
 
   /** A branch up to its end, packed for a link: what was done in it, or all of its steps. */
-  async pack(branch: number): Promise<{ readonly kind: "story" | "run"; readonly packed: string }> {
-    const story = this.#session.storyOf(branch);
-    if (story !== null) return { kind: "story", packed: await pack(JSON.stringify(story)) };
-    return { kind: "run", packed: await pack(this.save(branch)) };
+  async pack(id: number): Promise<{ readonly kind: "story" | "run"; readonly packed: string }> {
+    const scenario = this.#session.scenarioOf(id);
+    if (scenario !== null) return { kind: "story", packed: await pack(JSON.stringify(scenario)) };
+    return { kind: "run", packed: await pack(this.save(id)) };
   }
 
   async openPacked(packed: string): Promise<string | null> {
@@ -102,46 +104,46 @@ export class Api {
   }
 
   /** A branch as a trace, which the simulator's command reads. */
-  save(branch: number): string {
-    const { line } = this.#session.branch(branch);
-    const { steps, violation } = line.history;
+  save(id: number): string {
+    const { branch } = this.#session.entry(id);
+    const { steps, violation } = branch.history;
     const rule = violation?.rule ?? null;
-    const { settings } = line;
-    return formatTrace({ settings, core: this.module.sha256, exact: true, digest: this.digest(branch), rule, steps });
+    const { settings } = branch;
+    return formatTrace({ settings, core: this.module.sha256, exact: true, digest: this.digest(id), rule, steps });
   }
 
   /** Where two branches begin to differ: the last position at which all that had happened was the same, and what came next. */
-  compare(one: number, other: number): Parting {
-    return partingOf(this.#session.branch(one).line.history, this.#session.branch(other).line.history);
+  compare(one: number, other: number): Divergence {
+    return divergenceOf(this.#session.entry(one).branch.history, this.#session.entry(other).branch.history);
   }
 
-  look({ branch, entries, lastIndex, position, runs, stateOf, tick }: Look): Scene {
-    const { line } = this.#session.branch(branch);
-    const { history } = line;
-    if (runs && tick > history.moment(history.length, Moment.TICK)) this.#session.run(branch, tick);
+  look({ branch: id, entries, lastIndex, position, runs, stateOf, tick }: Look): Scene {
+    const { branch } = this.#session.entry(id);
+    const { history } = branch;
+    if (runs && tick > history.moment(history.length, Moment.TICK)) this.#session.run(id, tick);
     const at = position ?? history.positionAt(tick);
-    const shown = line.isOver ? Math.min(tick, history.moment(history.length, Moment.TICK)) : tick;
+    const shown = branch.isOver ? Math.min(tick, history.moment(history.length, Moment.TICK)) : tick;
     const from = Math.max(shown, history.moment(at, Moment.TICK));
-    return sceneOf(line, { run: this.#session.runs, position: at, tick: from, entries, lastIndex, stateOf });
+    return sceneOf(branch, { run: this.#session.runs, position: at, tick: from, entries, lastIndex, stateOf });
   }
 
   /** Goes one thing that happens ahead, or back: answers where that is. Time that passes is nothing that happens. */
-  step({ branch, position = 0 }: Place, by: 1 | -1): Place {
-    const { history } = this.#session.branch(branch).line;
+  step({ branch: id, position = 0 }: Cursor, by: 1 | -1): Cursor {
+    const { history } = this.#session.entry(id).branch;
     const here = history.told.find(position);
-    if (by > 0 && here + 1 >= history.told.length) this.#session.step(branch);
+    if (by > 0 && here + 1 >= history.told.length) this.#session.step(id);
     const isBetween = here >= 0 && history.told.at(here, 0) < position;
     const next = here + (by < 0 && isBetween ? 0 : by);
     const to = next < 0 ? 0 : history.told.at(Math.min(next, history.told.length - 1), 0);
-    return { branch, position: to, tick: history.moment(to, Moment.TICK) };
+    return { branch: id, position: to, tick: history.moment(to, Moment.TICK) };
   }
 
   /** Answers where it was done: in a new branch unless the place is the end of one. Null if it makes no sense there. */
-  act(place: Place, action: Action): Place | null {
-    const { position, tick } = this.#catchUp(place);
-    const target = this.#session.act(place.branch, position, tick, action);
+  act(cursor: Cursor, action: Action): Cursor | null {
+    const { position, tick } = this.#catchUp(cursor);
+    const target = this.#session.act(cursor.branch, position, tick, action);
     if (target === null) return null;
-    const { history } = this.#session.branch(target).line;
+    const { history } = this.#session.entry(target).branch;
     return { branch: target, position: history.length, tick: history.moment(history.length, Moment.TICK) };
   }
 
@@ -149,25 +151,30 @@ export class Api {
    * At the end of a branch, all happens first that was due by the time that is shown. If that is too much, the action comes
    * earlier: time must not jump over heartbeats.
    */
-  #catchUp({ branch, position, tick }: Place): { readonly position: number; readonly tick: number } {
-    const { history } = this.#session.branch(branch).line;
+  #catchUp({ branch: id, position, tick }: Cursor): { readonly position: number; readonly tick: number } {
+    const { history } = this.#session.entry(id).branch;
     if (position !== undefined && position < history.length) return { position, tick };
     const end = () => history.moment(history.length, Moment.TICK);
-    const isReached = tick <= end() || this.#session.run(branch, tick);
+    const isReached = tick <= end() || this.#session.run(id, tick);
     return { position: history.length, tick: isReached ? tick : end() };
   }
 
-  overview(branch: number, since: number): Overview {
-    return overviewOf(this.#session.branch(branch).line.history, since);
+  overview(id: number, since: number): Overview {
+    return overviewOf(this.#session.entry(id).branch.history, since);
   }
 
   branches(): BranchView[] {
-    return this.#session.branches.map(({ from, line, name }, id) => ({ id, name, from, length: line.history.length }));
+    return this.#session.branches.map(({ from, branch, name }, id) => ({
+      id,
+      name,
+      from,
+      length: branch.history.length,
+    }));
   }
 
   /** The news in words, from the `first`th on, counted from 0. */
-  news(branch: number, first: number, count: number): Told[] {
-    const { history } = this.#session.branch(branch).line;
+  news(id: number, first: number, count: number): Told[] {
+    const { history } = this.#session.entry(id).branch;
     const last = Math.min(history.news.length, first + count);
     return Array.from({ length: Math.max(0, last - first) }, (_, i) => {
       const position = history.news.at(first + i, 0);
@@ -176,11 +183,11 @@ export class Api {
   }
 
   /** Why a node is what it is at a position, or why it holds an entry to be committed. */
-  why(branch: number, position: number, node: number, topic: Topic): Explanation {
-    return explain(this.#session.branch(branch).line, position, node, topic);
+  why(id: number, position: number, node: number, topic: Topic): Explanation {
+    return explain(this.#session.entry(id).branch, position, node, topic);
   }
 
-  digest(branch: number): string {
-    return this.#session.branch(branch).line.world.digest.hex();
+  digest(id: number): string {
+    return this.#session.entry(id).branch.world.digest.hex();
   }
 }

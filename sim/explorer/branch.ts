@@ -13,17 +13,17 @@ import type { World } from "../core-world/world.js";
 import type { CoreUnderTest } from "../engines/core-under-test.js";
 import { Replay } from "../trace/replay.js";
 import type { History } from "./history.js";
-import type { Wish } from "./operator.js";
+import type { DesiredMembers } from "./operator.js";
 import { Recorder } from "./recorder.js";
 
 /** The rule that the core never traps on what comes from outside. */
 const NO_TRAP = "the core never traps";
 
-export class Line {
+export class Branch {
   readonly #replay: Replay;
   readonly #recorder: Recorder;
   /** Answers of clients that were judged. */
-  #judged = 0;
+  #checked = 0;
 
   private constructor(
     readonly core: CoreUnderTest,
@@ -37,9 +37,9 @@ export class Line {
 
   /** A world as its settings have it, before anything happens.
    * @param run its world and clients, if they are there already */
-  static begin(core: CoreUnderTest, settings: Settings, run?: OpenRun): Line {
+  static begin(core: CoreUnderTest, settings: Settings, run?: OpenRun): Branch {
     const replay = new Replay({ settings }, core, run);
-    return new Line(core, settings, replay, new Recorder(replay.world));
+    return new Branch(core, settings, replay, new Recorder(replay.world));
   }
 
   get world(): World {
@@ -63,7 +63,7 @@ export class Line {
   /** Takes a step; false if it makes no sense now. A broken rule ends the run. */
   take(step: TraceStep): boolean {
     if (this.isOver) return false;
-    return this.watch(() => this.#replay.take(step)) ?? true;
+    return this.record(() => this.#replay.take(step)) ?? true;
   }
 
   /** Takes a step that is followed by a flush. If a client hears a response in it, all responses are judged. */
@@ -76,8 +76,8 @@ export class Line {
   /** All that clients heard has to fit one order of their requests. */
   checkResponses(): void {
     const { clients } = this.run;
-    if (this.isOver || clients.answered === this.#judged) return;
-    this.#judged = clients.answered;
+    if (this.isOver || clients.answered === this.#checked) return;
+    this.#checked = clients.answered;
     const result = checkLinearizable(clients.history());
     if (result.verdict !== "not linearizable") return;
     this.history.violation = { at: this.history.length, rule: LINEARIZABILITY, detail: result.explanation.text };
@@ -86,12 +86,12 @@ export class Line {
   /** All faults end: the cluster has to recover. */
   recover(): void {
     for (const node of this.paused) this.pause(node, false);
-    if (!this.isOver) this.watch(() => recover(this.run));
+    if (!this.isOver) this.record(() => recover(this.run));
     this.checkResponses();
   }
 
   /** Acts in the world, and writes down what comes of it; undefined if a rule was broken. */
-  watch<Result>(act: () => Result): Result | undefined {
+  record<Result>(act: () => Result): Result | undefined {
     try {
       const result = act();
       this.#recorder.settle();
@@ -116,17 +116,17 @@ export class Line {
   }
 
   /** Certain members are wanted; or something was just done for those that are. */
-  want(wish: Wish): void {
-    this.history.wishes.push({ since: this.history.length, wish });
+  want(desired: DesiredMembers): void {
+    this.history.desiredMembers.push({ since: this.history.length, desired });
   }
 
   /** Another run that is this one up to a position. */
-  fork(position: number): Line {
+  fork(position: number): Branch {
     const { history } = this;
     const replay = new Replay({ settings: this.settings }, this.core);
     for (const step of history.steps.slice(0, position)) replay.take(step);
     const paused = history.pausedAt(position);
-    return new Line(this.core, this.settings, replay, new Recorder(replay.world, history.fork(position), paused));
+    return new Branch(this.core, this.settings, replay, new Recorder(replay.world, history.fork(position), paused));
   }
 
   /** Gives the world's memory back; the history stays. */

@@ -3,7 +3,7 @@
 import { type History, Moment } from "./history.js";
 import { describeMoment } from "./text/step-text.js";
 
-export interface Parting {
+export interface Divergence {
   /** The last position at which all was the same; that of the shorter run if the other only goes on. */
   readonly position: number;
   readonly tick: number;
@@ -11,7 +11,7 @@ export interface Parting {
   readonly next: readonly [string, string];
 }
 
-export function partingOf(one: History, other: History): Parting {
+export function divergenceOf(one: History, other: History): Divergence {
   let low = 0;
   let high = Math.min(one.length, other.length);
   while (low < high) {

@@ -7,7 +7,7 @@
  */
 
 import type { TraceStep } from "../core-world/step.js";
-import type { Wish } from "./operator.js";
+import type { DesiredMembers } from "./operator.js";
 import { Table } from "./table.js";
 
 /** Columns of a position. */
@@ -87,14 +87,14 @@ export const MessageColumn = {
   MADE: 0,
   LEFT: 1,
   ENDED: 2,
-  FATE: 3,
+  DELIVERY: 3,
   FROM: 4,
   TO: 5,
   KIND: 6,
   FLAGS: 7,
   TERM: 8,
   /** Where its bytes lie, and how many there are. */
-  PLACE: 9,
+  OFFSET: 9,
   LENGTH: 10,
   /** Number in the order in which its link took messages. */
   NTH: 11,
@@ -105,7 +105,7 @@ export const MessageColumn = {
 } as const;
 
 /** What became of a message. */
-export const Fate = {
+export const Delivery = {
   IN_FLIGHT: 0,
   DELIVERED: 1,
   /** Its receiver was down. */
@@ -148,7 +148,7 @@ export class History {
   /** Every LIST_EVERY positions the messages that were neither delivered nor lost. */
   lists: (readonly number[])[] = [];
   /** What members were wanted, and since which position nothing was done about it. */
-  wishes: { readonly since: number; readonly wish: Wish }[] = [];
+  desiredMembers: { readonly since: number; readonly desired: DesiredMembers }[] = [];
   /** What a person did, by the position that it led to, where the step alone does not say it. */
   readonly remarks = new Map<number, string>();
   violation: Violation | null = null;
@@ -198,21 +198,21 @@ export class History {
 
   /** The bytes of a message, as it was sent. */
   bytesOf(serial: number): Uint8Array {
-    const place = this.message(serial, MessageColumn.PLACE);
-    return this.#bytes.subarray(place, place + this.message(serial, MessageColumn.LENGTH));
+    const offset = this.message(serial, MessageColumn.OFFSET);
+    return this.#bytes.subarray(offset, offset + this.message(serial, MessageColumn.LENGTH));
   }
 
   /** Keeps the bytes of a message; answers where. */
   keep(bytes: Uint8Array): number {
-    const place = this.#used;
+    const offset = this.#used;
     this.#used += (bytes.length + 7) & ~7;
     if (this.#used > this.#bytes.length) {
       const longer = new Uint8Array(Math.max(this.#used, this.#bytes.length * 2));
       longer.set(this.#bytes);
       this.#bytes = longer;
     }
-    this.#bytes.set(bytes, place);
-    return place;
+    this.#bytes.set(bytes, offset);
+    return offset;
   }
 
   /** Numbers of the messages that are neither delivered nor lost at a position, oldest first. */
@@ -237,7 +237,7 @@ export class History {
     copy.news = this.news.fork(this.news.find(position) + 1);
     copy.terms = this.terms.slice(0, this.moment(position, Moment.ENTRIES));
     copy.lists = this.lists.slice(0, Math.floor(position / LIST_EVERY) + 1);
-    copy.wishes = this.wishes.filter(({ since }) => since <= position);
+    copy.desiredMembers = this.desiredMembers.filter(({ since }) => since <= position);
     for (const [at, remark] of this.remarks) if (at <= position) copy.remarks.set(at, remark);
     copy.steeredFrom = Math.min(this.steeredFrom, position);
     copy.#bytes = this.#bytes.slice();
@@ -263,7 +263,7 @@ export class History {
 function forget(messages: Table, row: number, position: number): void {
   if (messages.at(row, MessageColumn.ENDED) > position) {
     messages.set(row, MessageColumn.ENDED, 0);
-    messages.set(row, MessageColumn.FATE, Fate.IN_FLIGHT);
+    messages.set(row, MessageColumn.DELIVERY, Delivery.IN_FLIGHT);
   }
   for (const column of [MessageColumn.LEFT, MessageColumn.HELD, MessageColumn.FREED]) {
     if (messages.at(row, column) > position) messages.set(row, column, 0);

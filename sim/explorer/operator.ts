@@ -13,7 +13,7 @@ import type { Step } from "../core-world/step.js";
 import type { World } from "../core-world/world.js";
 
 /** The members that are wanted. */
-export interface Wish {
+export interface DesiredMembers {
   readonly voters: readonly number[];
   readonly learners: readonly number[];
 }
@@ -24,7 +24,7 @@ function leaderOf({ nodes }: World): SimNode | undefined {
 }
 
 /** What the leader is to be asked for next; null if there is nothing to ask, "later" if something has to happen first. */
-export function nextChange(world: World, { learners, voters }: Wish): Step | "later" | null {
+export function nextChange(world: World, { learners, voters }: DesiredMembers): Step | "later" | null {
   const leader = leaderOf(world);
   if (leader === undefined) return null;
   if (leader.core.state.configurationIndex > leader.core.state.commit) return "later";

@@ -3,12 +3,12 @@
 import { Header, MemberRole, MessageKind, TimerKind } from "../../host/core/abi.js";
 import { EMPTY_LOG } from "../base/log-tree.js";
 import { membersOf } from "../base/messages.js";
-import type { Envelope, MessageWatcher } from "../core-world/network.js";
+import type { Envelope, MessageObserver } from "../core-world/network.js";
 import { kindOf } from "../core-world/network.js";
 import { type SimNode, UNARMED } from "../core-world/sim-node.js";
 import type { Step, Tap } from "../core-world/step.js";
 import type { World } from "../core-world/world.js";
-import { Fate, History, LIST_EVERY, LinkState, MessageColumn, Moment, NodeBit, NodeColumn } from "./history.js";
+import { Delivery, History, LIST_EVERY, LinkState, MessageColumn, Moment, NodeBit, NodeColumn } from "./history.js";
 import { STEP_TICKS } from "./scene/scene.js";
 import { Table } from "./table.js";
 
@@ -33,7 +33,7 @@ function isRoutine(step: Step): step is Routine {
   return step.do === "DELIVER" && (step.kind === MessageKind.APPEND || step.kind === MessageKind.APPEND_REPLY);
 }
 
-export class Recorder implements MessageWatcher {
+export class Recorder implements MessageObserver {
   /** Nodes that stand still. */
   readonly paused: Set<number>;
   /** Whether a step is begun and not written down yet. */
@@ -58,7 +58,7 @@ export class Recorder implements MessageWatcher {
   ) {
     this.paused = new Set(paused);
     world.tap = this.tap;
-    world.network.pool.watcher = this;
+    world.network.pool.observer = this;
     if (history.moments.length > 0) this.#resume();
     else this.#begin();
   }
@@ -86,7 +86,7 @@ export class Recorder implements MessageWatcher {
   /** Nobody listens any more. */
   close(): void {
     this.world.tap = null;
-    this.world.network.pool.watcher = null;
+    this.world.network.pool.observer = null;
   }
 
   made(envelope: Envelope): void {
@@ -100,7 +100,7 @@ export class Recorder implements MessageWatcher {
     row[MessageColumn.KIND] = kindOf(envelope);
     row[MessageColumn.FLAGS] = words[Header.flags >> 2] as number;
     row[MessageColumn.TERM] = words[Header.term >> 2] as number;
-    row[MessageColumn.PLACE] = this.history.keep(bytes.subarray(0, length));
+    row[MessageColumn.OFFSET] = this.history.keep(bytes.subarray(0, length));
     row[MessageColumn.LENGTH] = length;
     messages.push(row);
     this.#waiting.push(envelope);
@@ -109,25 +109,25 @@ export class Recorder implements MessageWatcher {
   gone(envelope: Envelope): void {
     const { messages } = this.history;
     const row = envelope.serial - 1;
-    const fate = this.#fateOf(envelope);
+    const delivery = this.#deliveryOf(envelope);
     // One that arrives at once, as the step that made it ends it, has left, too.
-    if (fate === Fate.DELIVERED && messages.at(row, MessageColumn.LEFT) === 0) this.#left(envelope);
+    if (delivery === Delivery.DELIVERED && messages.at(row, MessageColumn.LEFT) === 0) this.#left(envelope);
     messages.set(row, MessageColumn.ENDED, this.history.length);
-    messages.set(row, MessageColumn.FATE, fate);
+    messages.set(row, MessageColumn.DELIVERY, delivery);
     const at = this.#waiting.indexOf(envelope);
     if (at >= 0) this.#waiting.splice(at, 1);
   }
 
-  #fateOf(envelope: Envelope): number {
+  #deliveryOf(envelope: Envelope): number {
     const step = this.#step;
     const isAbout = step !== null && "to" in step && step.from === envelope.from && step.to === envelope.to;
     if (isAbout && (step.do === "DELIVER" || step.do === "CORRUPT" || step.do === "DROP")) {
       this.#message = envelope.serial;
-      if (step.do === "DROP") return Fate.DROPPED;
-      return this.world.node(step.to).isUp ? Fate.DELIVERED : Fate.UNHEARD;
+      if (step.do === "DROP") return Delivery.DROPPED;
+      return this.world.node(step.to).isUp ? Delivery.DELIVERED : Delivery.UNHEARD;
     }
-    if (step?.do === "INJECT") return Fate.DELIVERED;
-    return envelope.nth === 0 && this.#isCrash ? Fate.NEVER_LEFT : Fate.CUT;
+    if (step?.do === "INJECT") return Delivery.DELIVERED;
+    return envelope.nth === 0 && this.#isCrash ? Delivery.NEVER_LEFT : Delivery.CUT;
   }
 
   // What a step has brought.
@@ -246,7 +246,7 @@ export class Recorder implements MessageWatcher {
     } else {
       const { state } = node.core;
       // What is in force may not be handed to the disk yet.
-      const place = disk.written.at(Math.min(state.configurationIndex, disk.written.last));
+      const offset = disk.written.at(Math.min(state.configurationIndex, disk.written.last));
       bits |= NodeBit.UP | (state.quiet !== 0 ? NodeBit.QUIET : 0);
       row[NodeColumn.ROLE] = state.role;
       row[NodeColumn.TERM] = state.term;
@@ -254,7 +254,7 @@ export class Recorder implements MessageWatcher {
       row[NodeColumn.LEADER] = state.leader;
       row[NodeColumn.COMMIT] = state.commit;
       row[NodeColumn.APPLIED] = state.applied;
-      row[NodeColumn.CONFIGURATION] = this.world.tree.configuration(place);
+      row[NodeColumn.CONFIGURATION] = this.world.tree.configuration(offset);
       row[NodeColumn.TRANSFER] = state.transferTarget;
       row[NodeColumn.FAILURE] = state.failure;
     }

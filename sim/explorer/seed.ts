@@ -4,7 +4,7 @@ import { RandomDriver } from "../core-world/driver/driver.js";
 import { parseFaultMix, weightsOf } from "../core-world/faults/fault-mix.js";
 import { openRun, type SettingsOptions, settle } from "../core-world/settings.js";
 import type { CoreUnderTest } from "../engines/core-under-test.js";
-import { Line } from "./branch.js";
+import { Branch } from "./branch.js";
 
 /** What a run follows from, as the command's flags have it. */
 export interface Seed {
@@ -25,11 +25,11 @@ function optionsOf({ faults, ...rest }: Seed): SettingsOptions {
 }
 
 /** Takes a run. @throws {Error} when a flag is out of its range */
-export function runSeed(core: CoreUnderTest, seed: Seed): Line {
+export function runSeed(core: CoreUnderTest, seed: Seed): Branch {
   const { random, settings } = settle(optionsOf(seed));
   const run = openRun(settings, core, random);
-  const line = Line.begin(core, settings, run);
+  const branch = Branch.begin(core, settings, run);
   const driver = new RandomDriver(run.world, run.clients, random, settings.faults, settings.weights);
-  line.watch(() => driver.run(settings.steps));
-  return line;
+  branch.record(() => driver.run(settings.steps));
+  return branch;
 }

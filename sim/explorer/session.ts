@@ -8,12 +8,12 @@ import type { CoreUnderTest } from "../engines/core-under-test.js";
 import { CHANGED } from "../trace/json-lines.js";
 import type { Trace } from "../trace/trace.js";
 import { type Action, remarkOn, stepsOf } from "./actions.js";
-import { Line } from "./branch.js";
+import { Branch } from "./branch.js";
 import { Moment } from "./history.js";
 import { nextChange } from "./operator.js";
-import { type Stage, settingsOf } from "./scenario/preset.js";
-import type { Deed, Story } from "./scenario/scenario.js";
-import { Director } from "./scenario/scheduler.js";
+import { type Preset, settingsOf } from "./scenario/preset.js";
+import type { Scenario, ScenarioStep } from "./scenario/scenario.js";
+import { Scheduler } from "./scenario/scheduler.js";
 import { runSeed, type Seed } from "./seed.js";
 
 /** Steps that one look may let happen: a long pause of the page must not end in a long wait. */
@@ -30,104 +30,110 @@ function isSettled({ core: { state } }: SimNode): boolean {
 }
 
 /** A run, and where it comes from. */
-export interface Branch {
-  readonly line: Line;
+export interface BranchEntry {
+  readonly branch: Branch;
   /** What was done where it parted from another. */
   readonly name: string;
   /** The branch that it parted from, and where; null for the first one. */
   readonly from: { readonly branch: number; readonly position: number } | null;
   /** What was done in it, from the very beginning on; null if it began as a trace. */
-  readonly deeds: Deed[] | null;
+  readonly deeds: ScenarioStep[] | null;
 }
 
 export class Session {
   /** Those of the run that was opened last. */
-  readonly branches: Branch[] = [];
+  readonly branches: BranchEntry[] = [];
   /** How many runs were opened. */
   runs = 0;
-  #stage: Stage = { nodes: 1, seed: 0 };
+  #preset: Preset = { nodes: 1, seed: 0 };
 
   constructor(readonly core: CoreUnderTest) {}
 
   /** Begins anew with a cluster that a person steers. */
-  begin(stage: Stage): void {
-    this.#enter(steered(this.core, stage), stage);
+  begin(preset: Preset): void {
+    this.#enter(steered(this.core, preset), preset);
   }
 
   /** Begins anew with a trace, judged to its end. */
   open(trace: Trace): void {
     expectLength(trace.steps.length);
-    const line = filled(Line.begin(this.core, trace.settings), (begun) => {
+    const branch = filled(Branch.begin(this.core, trace.settings), (begun) => {
       for (const [i, step] of trace.steps.entries()) {
         if (!begun.take(step) && trace.exact && trace.core === this.core.sha256) {
           throw new Error(`line ${i + 2} of the trace makes no sense here: ${CHANGED}`);
         }
         if (begun.isOver) return;
       }
-      judgeEnd(begun);
+      checkEnd(begun);
     });
-    this.#enter({ line, name: "Trace", from: null, deeds: null });
+    this.#enter({ branch, name: "Trace", from: null, deeds: null });
   }
 
   /** Begins anew with the run of a seed. */
   simulate(seed: Seed): void {
     expectLength(seed.steps);
-    const line = filled(runSeed(this.core, seed), judgeEnd);
-    this.#enter({ line, name: `Seed ${seed.seed}`, from: null, deeds: null });
+    const branch = filled(runSeed(this.core, seed), checkEnd);
+    this.#enter({ branch, name: `Seed ${seed.seed}`, from: null, deeds: null });
   }
 
   /** Tells a story again. */
-  tell({ deeds, length, stage }: Story): void {
-    const branch = steered(this.core, stage);
-    filled(branch.line, (line) => {
-      const director = new Director(line);
+  tell({ deeds, length, stage: preset }: Scenario): void {
+    const entry = steered(this.core, preset);
+    filled(entry.branch, (branch) => {
+      const scheduler = new Scheduler(branch);
       for (const { action, after, at } of deeds) {
-        director.goTo(after);
-        this.#do(branch, at, action);
+        scheduler.goTo(after);
+        this.#do(entry, at, action);
       }
-      director.goTo(Math.min(length, MAX_STEPS));
+      scheduler.goTo(Math.min(length, MAX_STEPS));
     });
-    this.#enter(branch, stage);
+    this.#enter(entry, preset);
   }
 
   /** The story of a branch; null if it began as a trace. */
-  storyOf(id: number): Story | null {
-    const { deeds, line } = this.branch(id);
+  scenarioOf(id: number): Scenario | null {
+    const { deeds, branch } = this.entry(id);
     if (deeds === null) return null;
-    const { length } = line.history;
-    return { core: this.core.sha256.slice(0, 16), stage: this.#stage, deeds, length, digest: line.world.digest.hex() };
+    const { length } = branch.history;
+    return {
+      core: this.core.sha256.slice(0, 16),
+      stage: this.#preset,
+      deeds,
+      length,
+      digest: branch.world.digest.hex(),
+    };
   }
 
-  branch(id: number): Branch {
-    const branch = this.branches[id];
-    if (branch === undefined) throw new RangeError(`there is no branch ${id}`);
-    return branch;
+  entry(id: number): BranchEntry {
+    const entry = this.branches[id];
+    if (entry === undefined) throw new RangeError(`there is no branch ${id}`);
+    return entry;
   }
 
   /** Lets time pass at the end of a branch, up to a tick. @returns false if more was due than one look may take */
   run(id: number, tick: number): boolean {
-    const { line } = this.branch(id);
-    const { history } = line;
-    line.steer();
+    const { branch } = this.entry(id);
+    const { history } = branch;
+    branch.steer();
     if (history.length >= MAX_STEPS) return true;
     const lag = history.moment(history.length, Moment.TICK) - history.moment(history.length, Moment.ELAPSED);
-    return new Director(line).run(tick - lag, MAX_STEPS_PER_LOOK);
+    return new Scheduler(branch).run(tick - lag, MAX_STEPS_PER_LOOK);
   }
 
   /** Lets the first branch go on until somebody leads, and all know of it. */
   lead(): void {
-    const { line } = this.branch(0);
-    const director = new Director(line);
+    const { branch } = this.entry(0);
+    const scheduler = new Scheduler(branch);
     const isLed = () =>
-      line.world.nodes.every((node) => !node.isUp || node.core.state.members === 0 || isSettled(node));
-    while (!isLed() && director.now < LONGEST_ELECTION && director.step());
+      branch.world.nodes.every((node) => !node.isUp || node.core.state.members === 0 || isSettled(node));
+    while (!isLed() && scheduler.now < LONGEST_ELECTION && scheduler.step());
   }
 
   /** Lets the next thing happen at the end of a branch. */
   step(id: number): void {
-    const { line } = this.branch(id);
-    line.steer();
-    new Director(line).step();
+    const { branch } = this.entry(id);
+    branch.steer();
+    new Scheduler(branch).step();
   }
 
   /**
@@ -135,65 +141,65 @@ export class Session {
    * which it was done; null if it makes no sense there.
    */
   act(id: number, position: number, tick: number, action: Action): number | null {
-    const branch = this.branch(id);
-    const { history } = branch.line;
-    const isEnd = position >= history.length && !branch.line.isOver;
-    const target = isEnd ? branch : this.#fork(id, position, action);
-    const begun = target.line.history;
+    const entry = this.entry(id);
+    const { history } = entry.branch;
+    const isEnd = position >= history.length && !entry.branch.isOver;
+    const target = isEnd ? entry : this.#fork(id, position, action);
+    const begun = target.branch.history;
     const late = Math.floor(tick) - begun.moment(begun.length, Moment.TICK);
     const isDone = this.#do(target, begun.moment(begun.length, Moment.ELAPSED) + Math.max(0, late), action);
     if (isEnd) return isDone ? id : null;
     if (isDone) return this.branches.push(target) - 1;
-    target.line.close();
+    target.branch.close();
     return null;
   }
 
   close(): void {
-    for (const { line } of this.branches) line.close();
+    for (const { branch } of this.branches) branch.close();
     this.branches.length = 0;
   }
 
   /** Only now the run that was there before gives way: what cannot be opened costs nothing. */
-  #enter(first: Branch, stage: Stage = { nodes: 1, seed: 0 }): void {
+  #enter(first: BranchEntry, preset: Preset = { nodes: 1, seed: 0 }): void {
     this.close();
     this.branches.push(first);
-    this.#stage = stage;
+    this.#preset = preset;
     this.runs++;
   }
 
   /** Does something when so much time has passed in the world. */
-  #do({ deeds, line }: Branch, at: number, action: Action): boolean {
-    line.steer();
-    const after = line.history.length;
-    new Director(line).pass(at);
+  #do({ deeds, branch }: BranchEntry, at: number, action: Action): boolean {
+    branch.steer();
+    const after = branch.history.length;
+    new Scheduler(branch).pass(at);
     let isDone = false;
     if (action.do === "pause") {
-      line.pause(action.node, action.on);
-      isDone = line.do({ do: "FLUSH", node: action.node });
+      branch.pause(action.node, action.on);
+      isDone = branch.do({ do: "FLUSH", node: action.node });
     } else if (action.do === "recover") {
-      line.recover();
+      branch.recover();
       isDone = true;
     } else if (action.do === "members") {
-      const step = nextChange(line.world, action);
-      isDone = step === "later" || (step !== null && line.do(step));
+      const step = nextChange(branch.world, action);
+      isDone = step === "later" || (step !== null && branch.do(step));
       // Afterwards, so that a branch that begins before it knows nothing of it.
-      line.want(action);
+      branch.want(action);
     } else {
-      for (const step of stepsOf(line, action)) isDone = line.do(step) || isDone;
+      for (const step of stepsOf(branch, action)) isDone = branch.do(step) || isDone;
     }
     const remark = remarkOn(action);
-    if (isDone && remark !== undefined && !line.isOver) line.history.remarks.set(line.history.length, remark);
+    if (isDone && remark !== undefined && !branch.isOver) branch.history.remarks.set(branch.history.length, remark);
     // What came to nothing counts, too: time may have passed for it.
-    deeds?.push({ after, upTo: line.history.length, at, action });
+    deeds?.push({ after, upTo: branch.history.length, at, action });
     return isDone;
   }
 
-  #fork(id: number, position: number, action: Action): Branch {
-    const { deeds, line } = this.branch(id);
-    const at = line.isOver ? Math.min(position, line.history.length - 1) : position;
+  #fork(id: number, position: number, action: Action): BranchEntry {
+    const { deeds, branch } = this.entry(id);
+    const at = branch.isOver ? Math.min(position, branch.history.length - 1) : position;
     const isWithin = deeds?.some(({ after, upTo }) => after < at && at < upTo) ?? true;
     const before = isWithin ? null : (deeds?.filter(({ upTo }) => upTo <= at) ?? null);
-    return { line: line.fork(at), name: nameOf(action), from: { branch: id, position: at }, deeds: before };
+    return { branch: branch.fork(at), name: nameOf(action), from: { branch: id, position: at }, deeds: before };
   }
 }
 
@@ -204,19 +210,19 @@ function nameOf(action: Action): string {
 }
 
 /** A run that a person steers, before anything happens. */
-function steered(core: CoreUnderTest, stage: Stage): Branch {
-  const line = Line.begin(core, settingsOf(stage));
-  line.history.steeredFrom = 0;
-  return { line, name: "Beginning", from: null, deeds: [] };
+function steered(core: CoreUnderTest, preset: Preset): BranchEntry {
+  const branch = Branch.begin(core, settingsOf(preset));
+  branch.history.steeredFrom = 0;
+  return { branch, name: "Beginning", from: null, deeds: [] };
 }
 
 /** Lets a run go on; gives its memory back if that fails. */
-function filled(line: Line, fill: (line: Line) => void): Line {
+function filled(branch: Branch, fill: (branch: Branch) => void): Branch {
   try {
-    fill(line);
-    return line;
+    fill(branch);
+    return branch;
   } catch (error) {
-    line.close();
+    branch.close();
     throw error;
   }
 }
@@ -230,7 +236,7 @@ function expectLength(steps: number): void {
 /**
  * What is judged only once a run is over: that the cluster recovers, if that is asked for, and the clients' responses.
  */
-function judgeEnd(line: Line): void {
-  if (line.settings.liveness) line.recover();
-  else line.checkResponses();
+function checkEnd(branch: Branch): void {
+  if (branch.settings.liveness) branch.recover();
+  else branch.checkResponses();
 }

@@ -31,7 +31,7 @@ interface View {
 /** How many judged combinations are remembered. */
 const REMEMBERED = 1 << 16;
 
-export class Judge {
+export class StateChecker {
   readonly nodes: number;
   readonly #configurations: LogConfigurations;
   readonly #views: View[] = [];
@@ -62,7 +62,7 @@ export class Judge {
    * @param term that leader's term
    * @returns the broken rule, or null
    */
-  judge(world: Int32Array, committed: number, term: number): RuleBroken | null {
+  check(world: Int32Array, committed: number, term: number): RuleBroken | null {
     const row = this.#row;
     let hash = Math.imul(committed, 0x9e3779b1) + term;
     for (let i = 0; i < this.nodes; i++) {
@@ -73,8 +73,8 @@ export class Judge {
     }
     row[this.nodes] = committed;
     row[this.nodes + 1] = term;
-    const place = (hash & (REMEMBERED - 1)) * this.#width;
-    if (this.#remembers(place)) return null;
+    const slot = (hash & (REMEMBERED - 1)) * this.#width;
+    if (this.#remembers(slot)) return null;
     try {
       this.#examine(
         Array.from({ length: this.nodes }, (_, i) => this.#views[row[i] as number] as View),
@@ -85,7 +85,7 @@ export class Judge {
       if (error instanceof RuleBroken) return error;
       throw error;
     }
-    this.#right.set(row, place);
+    this.#right.set(row, slot);
     return null;
   }
 
@@ -101,8 +101,8 @@ export class Judge {
     return this.paths.isPrefix(committed, before) || this.paths.isPrefix(before, committed);
   }
 
-  #remembers(place: number): boolean {
-    for (let i = 0; i < this.#width; i++) if (this.#right[place + i] !== this.#row[i]) return false;
+  #remembers(slot: number): boolean {
+    for (let i = 0; i < this.#width; i++) if (this.#right[slot + i] !== this.#row[i]) return false;
     // A row of zeroes is a free place: term 0 and views of 0 would look like it, and are judged anew.
     return this.#row[this.nodes + 1] !== 0 || this.#row[0] !== 0;
   }
@@ -133,29 +133,29 @@ export class Judge {
 
   #examine(views: readonly View[], committed: number, term: number): void {
     for (const view of views) {
-      this.#judgeCommitted(view, committed);
-      this.#judgeLeader(view, committed, term);
-      for (const other of views) this.#judgePair(view, other);
+      this.#checkCommitted(view, committed);
+      this.#checkLeader(view, committed, term);
+      for (const other of views) this.#checkPair(view, other);
     }
-    this.#judgeDurable(views, committed);
-    this.#judgeChanges(views, committed);
+    this.#checkDurable(views, committed);
+    this.#checkChanges(views, committed);
   }
 
   /** State Machine Safety: what a node holds as committed is what a leader committed. */
-  #judgeCommitted({ committed, node }: View, whole: number): void {
+  #checkCommitted({ committed, node }: View, whole: number): void {
     if (this.paths.isPrefix(committed, whole)) return;
     const both = `${this.paths.describe(committed)} as committed, and ${this.paths.describe(whole)} is`;
     reportBroken("state machine safety", `node ${node} holds ${both}`);
   }
 
   /** Leader Completeness: what was committed in an earlier term is in the leader's log. */
-  #judgeLeader({ leads, node, tip }: View, committed: number, term: number): void {
+  #checkLeader({ leads, node, tip }: View, committed: number, term: number): void {
     if (leads <= term || this.paths.isPrefix(committed, tip)) return;
     const logs = `${this.paths.describe(tip)}, and ${this.paths.describe(committed)} was committed in term ${term}`;
     reportBroken("leader completeness", `node ${node}, leader of term ${leads}, has the log ${logs}`);
   }
 
-  #judgePair(one: View, other: View): void {
+  #checkPair(one: View, other: View): void {
     if (one.node < other.node && (one.led & other.led) !== 0) {
       const term = 31 - Math.clz32(one.led & other.led);
       reportBroken("election safety", `nodes ${one.node} and ${other.node} both lead in term ${term}`);
@@ -169,7 +169,7 @@ export class Judge {
    * Nothing acknowledged is lost: what is committed is on the disks of a majority, of the configuration that was in force
    * when it was committed. That one is at the end of what is committed, or after that in somebody's log.
    */
-  #judgeDurable(views: readonly View[], committed: number): void {
+  #checkDurable(views: readonly View[], committed: number): void {
     if (committed === EMPTY) return;
     const holds = (id: number) => this.paths.isPrefix(committed, (views[id - 1] as View).diskTip);
     const logs = [committed, ...views.flatMap(({ diskTip, tip }) => [diskTip, tip])];
@@ -186,7 +186,7 @@ export class Judge {
   }
 
   /** One change at a time: a configuration that was followed by another one had been committed before, by its own majority. */
-  #judgeChanges(views: readonly View[], committed: number): void {
+  #checkChanges(views: readonly View[], committed: number): void {
     for (const [at, roles] of this.#configurations.replaced(committed)) {
       const holds = (id: number) => this.paths.isPrefix(at, (views[id - 1] as View).diskTip);
       if (this.#configurations.isQuorum(roles, holds, this.nodes)) continue;

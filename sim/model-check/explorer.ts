@@ -5,7 +5,7 @@
 
 import { MessageKind, Role } from "../../host/core/abi.js";
 import type { CoreModule } from "../../host/core/module.js";
-import { Judge } from "./checker.js";
+import { StateChecker } from "./checker.js";
 import { Choices } from "./choices.js";
 import { initialRoles, renameRoles } from "./configurations.js";
 import { isCrash } from "./input.js";
@@ -48,7 +48,7 @@ export class Explorer {
   readonly #model: LocalModel;
   readonly #steps: Steps;
   readonly #symmetry: Symmetry;
-  readonly #judge: Judge;
+  readonly #checker: StateChecker;
   /** Whether a message that has arrived may arrive again, any number of times. */
   readonly #keepsMessages: boolean;
   readonly #lists: MoveLists;
@@ -82,7 +82,7 @@ export class Explorer {
     this.#steps = new Steps(this.#model, choices, this.#locals, this.messages, this.sets, names, selfCheck);
     this.#lists = new MoveLists(nodes, this.#steps, this.sets, this.messages, this.#keepsMessages);
     this.#symmetry = new Symmetry(nodes, names, this.#steps, this.sets);
-    this.#judge = new Judge(options, this.#locals, this.#model.format, this.paths);
+    this.#checker = new StateChecker(options, this.#locals, this.#model.format, this.paths);
     this.#next = new Int32Array(this.width);
   }
 
@@ -200,16 +200,16 @@ export class Explorer {
   }
 
   /** Judges a world by the rules over several nodes. */
-  judge(world: Int32Array): RuleBroken | null {
+  check(world: Int32Array): RuleBroken | null {
     const committed = world[this.#nodes] as number;
-    return this.#judge.judge(world, committedTip(committed), committedTerm(committed));
+    return this.#checker.check(world, committedTip(committed), committedTerm(committed));
   }
 
   /** What the rules over several nodes look at in a world, as a line; of two worlds the same exactly if they see the same. */
-  describeJudged(world: Int32Array): string {
+  describeChecked(world: Int32Array): string {
     const committed = world[this.#nodes] as number;
     const log = this.paths.describe(committedTip(committed));
-    return `${this.#judge.describe(world)} committed ${log} in ${committedTerm(committed)}`;
+    return `${this.#checker.describe(world)} committed ${log} in ${committedTerm(committed)}`;
   }
 
   #isAfforded(world: Int32Array, { input, isDuplicate, position }: Change): boolean {
@@ -259,7 +259,7 @@ export class Explorer {
 
   #commit(next: Int32Array, { committed, committedTerm: term }: Outcome, position: number): RuleBroken | null {
     const before = committedTip(next[this.#nodes] as number);
-    if (!this.#judge.extends(committed, before)) {
+    if (!this.#checker.extends(committed, before)) {
       const both = `${this.paths.describe(committed)}, and ${this.paths.describe(before)} was committed before`;
       return new RuleBroken("state machine safety", `node ${position + 1} commits ${both}`);
     }

@@ -74,8 +74,8 @@ export class SearchWorker {
   begin(): void {
     const first = this.#explorer.initial();
     this.#explorer.close(first);
-    const place = this.#worlds.add(this.#explorer.variants, this.#explorer.chooseNames(first), NO_PARENT);
-    this.#agenda.put(place, 0);
+    const index = this.#worlds.add(this.#explorer.variants, this.#explorer.chooseNames(first), NO_PARENT);
+    this.#agenda.put(index, 0);
   }
 
   /** Searches until everything is found or the search is stopped. */
@@ -92,38 +92,38 @@ export class SearchWorker {
 
   #search(): void {
     for (let looked = 0; !this.#agenda.isDone; ) {
-      const place = this.#agenda.take();
-      if (place < 0 || looked % PORTION === 0) {
+      const index = this.#agenda.take();
+      if (index < 0 || looked % PORTION === 0) {
         if (this.#isStopped()) return;
         // Others are at worlds from which more may come.
-        if (place < 0) Atomics.wait(this.#control, Control.STOP, Stop.NONE, WAIT);
+        if (index < 0) Atomics.wait(this.#control, Control.STOP, Stop.NONE, WAIT);
       }
-      if (place < 0) continue;
+      if (index < 0) continue;
       if (looked % REPORT === 0) this.onProgress(this.#worlds.count, this.#control[Control.DEPTH] as number);
       looked++;
-      this.#expand(place);
+      this.#expand(index);
       this.#agenda.done();
     }
   }
 
-  #expand(place: number): void {
-    if (this.#worlds.isCovered(place, this.shortest)) return;
-    const start = place * this.#worlds.width;
+  #expand(index: number): void {
+    if (this.#worlds.isCovered(index, this.shortest)) return;
+    const start = index * this.#worlds.width;
     const world = this.#worlds.words.subarray(start, start + this.#worlds.width);
-    const broken = this.#explorer.expand(world, (next) => this.#found(next, place));
-    if (broken !== null) this.#report(place, broken[1]);
+    const broken = this.#explorer.expand(world, (next) => this.#found(next, index));
+    if (broken !== null) this.#report(index, broken[1]);
   }
 
   #found(next: Int32Array, parent: number): void {
     const count = this.#explorer.chooseNames(next);
     const { variants } = this.#explorer;
     const world = variants[0] as Int32Array;
-    const place = this.#worlds.add(variants, count, parent);
-    if (place < 0) return;
-    const depth = this.#worlds.depth(place);
+    const index = this.#worlds.add(variants, count, parent);
+    if (index < 0) return;
+    const depth = this.#worlds.depth(index);
     if (depth > (this.#control[Control.DEPTH] as number)) Atomics.store(this.#control, Control.DEPTH, depth);
-    this.#agenda.put(place, this.shortest ? depth : this.#explorer.progress(world));
-    const broken = this.#explorer.judge(world);
+    this.#agenda.put(index, this.shortest ? depth : this.#explorer.progress(world));
+    const broken = this.#explorer.check(world);
     if (broken !== null) this.#report(parent, broken);
   }
 

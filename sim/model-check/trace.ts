@@ -29,10 +29,10 @@ interface Event {
   readonly onlyTells: boolean;
 }
 
-/** A trace to a broken rule that a change of the world at `place` breaks. */
-export function traceTo(explorer: Explorer, worlds: WorldTable, place: number): Trace {
+/** A trace to a broken rule that a change of the world at `index` breaks. */
+export function traceTo(explorer: Explorer, worlds: WorldTable, index: number): Trace {
   const way: number[] = [];
-  for (let at = place; at !== NO_PARENT; at = worlds.parent(at)) way.unshift(at);
+  for (let at = index; at !== NO_PARENT; at = worlds.parent(at)) way.unshift(at);
   const walk = new Walk(explorer);
   for (const at of way.slice(1)) walk.follow(worlds.words.slice(at * worlds.width, (at + 1) * worlds.width));
   const broken = walk.breakRule();
@@ -68,7 +68,7 @@ class Walk {
   breakRule(): RuleBroken {
     const found: (readonly [Change, RuleBroken])[] = [];
     const inChange = this.#explorer.expand(this.#world, (next, change) => {
-      const broken = this.#explorer.judge(next);
+      const broken = this.#explorer.check(next);
       if (broken !== null) found.push([change, broken]);
     });
     const first = inChange ?? found[0];

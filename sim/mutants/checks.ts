@@ -30,13 +30,13 @@ const LIMITS: Readonly<Record<CheckName, number>> = {
 /** Where the contract's scenarios find the core that they judge (tests/contract/support/cores.ts). */
 const MODULE_VARIABLE = "METALRAFT_MODULE";
 /** The hunter of a checkout. */
-const HUNTER = "dist/sim/mutants/runner.js";
+const RUNNER = "dist/sim/mutants/runner.js";
 
 /** About as many worlds of servers as one core runs in a minute. */
 const SERVER_RUNS = 40;
 
 /** Runs that a hunt may take. */
-export interface HuntRuns {
+export interface CheckRuns {
   /** Of the simulator of cores. */
   readonly seeds: number;
   /** Of the simulator of hosts. */
@@ -49,12 +49,12 @@ export interface HuntRuns {
  * @param module the core's path
  * @param directory a directory for reports
  */
-export async function askAboutCore(
+export async function checkCore(
   check: CoreCheck,
   { directory, module, origin }: { readonly directory: string; readonly module: string; readonly origin: string },
-  { seeds }: HuntRuns,
+  { seeds }: CheckRuns,
 ): Promise<Finding> {
-  if (check !== "contract") return huntBy(check, origin, module, seeds);
+  if (check !== "contract") return runCheck(check, origin, module, seeds);
   const env = { [MODULE_VARIABLE]: module };
   return runTests({ root: origin, directory, files: ["tests/contract"], env, together: true, limit: LIMITS.contract });
 }
@@ -63,30 +63,32 @@ export async function askAboutCore(
  * Asks one check about a host.
  * @param directory a checkout made of it
  */
-export async function askAboutHost(
+export async function checkHost(
   check: HostCheck,
   directory: string,
   { servers = false, tests }: Pick<HostMutant, "servers" | "tests">,
-  { worlds }: HuntRuns,
+  { worlds }: CheckRuns,
 ): Promise<Finding> {
   if (check === "tests")
     return runTests({ root: directory, directory, files: tests, together: false, limit: LIMITS.tests });
   const module = join(directory, "build/metalraft.wasm");
-  return servers ? huntBy(check, directory, module, SERVER_RUNS, "servers") : huntBy(check, directory, module, worlds);
+  return servers
+    ? runCheck(check, directory, module, SERVER_RUNS, "servers")
+    : runCheck(check, directory, module, worlds);
 }
 
-async function huntBy(
+async function runCheck(
   check: CheckName,
   root: string,
   module: string,
   runs: number,
-  hunt: string = check,
+  mode: string = check,
 ): Promise<Finding> {
   const limit = LIMITS[check];
-  return judgementOf(await runProgram([join(root, HUNTER), hunt, module, `${runs}`], { cwd: root, limit }), limit);
+  return findingOf(await runProgram([join(root, RUNNER), mode, module, `${runs}`], { cwd: root, limit }), limit);
 }
 
-function judgementOf({ ended, ms, output, status }: Ending, limit: number): Finding {
+function findingOf({ ended, ms, output, status }: Ending, limit: number): Finding {
   if (!ended) return { ms, outcome: "undecided", by: `no end within ${limit} ms` };
   const lines = output.trimEnd().split("\n");
   const line = lines.at(-1) ?? "";

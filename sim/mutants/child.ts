@@ -46,13 +46,13 @@ export function runProgram(args: readonly string[], options: ChildOptions): Prom
       ended = false;
       killGroup();
     }, options.limit);
-    const gather = (chunk: Buffer) => {
+    const collect = (chunk: Buffer) => {
       output = (output + chunk.toString("utf8")).slice(-OUTPUT_LIMIT);
     };
     // With the parent goes the child.
     process.once("exit", killGroup);
-    child.stdout.on("data", gather);
-    child.stderr.on("data", gather);
+    child.stdout.on("data", collect);
+    child.stderr.on("data", collect);
     const done = () => {
       clearTimeout(timer);
       process.off("exit", killGroup);

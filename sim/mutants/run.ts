@@ -5,15 +5,7 @@
 
 import { parseArgs } from "node:util";
 import { reasonOf } from "../../host/base/fs-errors.js";
-import {
-  askAboutCore,
-  askAboutHost,
-  CHECKS,
-  type CheckName,
-  CORE_CHECKS,
-  HOST_CHECKS,
-  type HuntRuns,
-} from "./checks.js";
+import { CHECKS, type CheckName, type CheckRuns, CORE_CHECKS, checkCore, checkHost, HOST_CHECKS } from "./checks.js";
 import { CORE_MUTANTS } from "./core.js";
 import type { Finding } from "./finding.js";
 import { HOST_MUTANTS } from "./hosts.js";
@@ -22,10 +14,10 @@ import { figuresOf, lineOf, type Outcome, outcomeOf, summaryOf, tableOf } from "
 import { compileQuickly, inWorkshop, prepareHosts, takeOrigin } from "./workshop.js";
 
 /** Enough for nearly all that more of them find, in well under a minute. */
-const USUAL_RUNS: HuntRuns = { seeds: 250, worlds: 115 };
+const USUAL_RUNS: CheckRuns = { seeds: 250, worlds: 115 };
 
 /** Runs before the contract, unless checks are named. They catch most mutants of the core in less time than the contract takes to start. */
-const GLANCE: HuntRuns = { seeds: 25, worlds: 0 };
+const QUICK_RUNS: CheckRuns = { seeds: 25, worlds: 0 };
 
 const USAGE = `usage: npm run mutants -- [options]
 
@@ -49,7 +41,7 @@ interface Options {
   readonly hosts: readonly HostMutant[];
   readonly checks: readonly CheckName[];
   readonly all: boolean;
-  readonly runs: HuntRuns;
+  readonly runs: CheckRuns;
   readonly jobs: number;
   readonly baseline: boolean;
   readonly json: boolean;
@@ -110,7 +102,7 @@ function wholeNumber(flag: string, text: string): number {
 }
 
 /** Asks those checks of some that are to be asked, until one has caught the mutant, or all. */
-async function ask<C extends CheckName>(
+async function runChecks<C extends CheckName>(
   { all, checks }: Options,
   known: readonly C[],
   question: (check: C) => Promise<Finding>,
@@ -125,19 +117,19 @@ async function ask<C extends CheckName>(
 }
 
 /** @param mutant undefined: the core as it is */
-function huntCore(mutant: Mutant | undefined, origin: string, options: Options): Promise<Map<CheckName, Finding>> {
+function testCore(mutant: Mutant | undefined, origin: string, options: Options): Promise<Map<CheckName, Finding>> {
   return inWorkshop(async (directory) => {
     const module = await compileQuickly(directory, origin, mutant);
     if (mutant !== undefined && !options.all && options.checks.length === CHECKS.length) {
-      const glance = await askAboutCore("simulator", { directory, module, origin }, GLANCE);
+      const glance = await checkCore("simulator", { directory, module, origin }, QUICK_RUNS);
       if (glance.outcome === "caught") return new Map([["simulator", glance]]);
     }
-    return ask(options, CORE_CHECKS, (check) => askAboutCore(check, { directory, module, origin }, options.runs));
+    return runChecks(options, CORE_CHECKS, (check) => checkCore(check, { directory, module, origin }, options.runs));
   });
 }
 
 /** @param mutant undefined: the hosts as they are */
-function huntHost(
+function testHost(
   mutant: HostMutant | undefined,
   tests: HostMutant["tests"],
   origin: string,
@@ -145,19 +137,19 @@ function huntHost(
 ): Promise<Map<CheckName, Finding>> {
   return inWorkshop(async (directory) => {
     prepareHosts(directory, origin, mutant);
-    return ask(options, HOST_CHECKS, (check) => askAboutHost(check, directory, { ...mutant, tests }, options.runs));
+    return runChecks(options, HOST_CHECKS, (check) => checkHost(check, directory, { ...mutant, tests }, options.runs));
   });
 }
 
 /** Asks the checks about the sources as they are: answers what is not silent. */
-async function baselineProblems(options: Options, origin: string): Promise<string[]> {
+async function checkBaseline(options: Options, origin: string): Promise<string[]> {
   const { core, hosts } = options;
   // Each of them, whatever the one before says.
   const all = { ...options, all: true };
   const tests = [...new Set(hosts.flatMap((mutant) => mutant.tests))];
   const findings = [
-    ...(core.length > 0 ? await huntCore(undefined, origin, all) : []),
-    ...(hosts.length > 0 ? await huntHost(undefined, tests, origin, all) : []),
+    ...(core.length > 0 ? await testCore(undefined, origin, all) : []),
+    ...(hosts.length > 0 ? await testHost(undefined, tests, origin, all) : []),
   ];
   return findings
     .filter(([, { outcome }]) => outcome !== "nothing")
@@ -165,9 +157,13 @@ async function baselineProblems(options: Options, origin: string): Promise<strin
 }
 
 /** One that cannot be made is a survivor that says so: the others are hunted all the same. */
-async function hunted(mutant: Mutant, kind: Outcome["kind"], hunt: Promise<Map<CheckName, Finding>>): Promise<Outcome> {
+async function outcomeOfRun(
+  mutant: Mutant,
+  kind: Outcome["kind"],
+  pending: Promise<Map<CheckName, Finding>>,
+): Promise<Outcome> {
   try {
-    return outcomeOf(mutant, kind, await hunt);
+    return outcomeOf(mutant, kind, await pending);
   } catch (error) {
     const what = reasonOf(error);
     return { ...outcomeOf(mutant, kind, new Map()), by: `it could not be hunted: ${what}` };
@@ -175,10 +171,12 @@ async function hunted(mutant: Mutant, kind: Outcome["kind"], hunt: Promise<Map<C
 }
 
 /** Hunts them all, some at the same time; outcomes come in the order of the mutants. */
-async function huntAll(options: Options, origin: string, tell: (line: string) => void): Promise<Outcome[]> {
+async function testAll(options: Options, origin: string, tell: (line: string) => void): Promise<Outcome[]> {
   const tasks = [
-    ...options.core.map((mutant) => () => hunted(mutant, "core", huntCore(mutant, origin, options))),
-    ...options.hosts.map((mutant) => () => hunted(mutant, "host", huntHost(mutant, mutant.tests, origin, options))),
+    ...options.core.map((mutant) => () => outcomeOfRun(mutant, "core", testCore(mutant, origin, options))),
+    ...options.hosts.map(
+      (mutant) => () => outcomeOfRun(mutant, "host", testHost(mutant, mutant.tests, origin, options)),
+    ),
   ];
   const outcomes: Outcome[] = [];
   let next = 0;
@@ -212,7 +210,7 @@ function tell(line: string): void {
   process.stderr.write(`${line}\n`);
 }
 
-async function hunt(options: Options): Promise<number> {
+async function pending(options: Options): Promise<number> {
   if (options.list) {
     for (const { name, rule } of [...options.core, ...options.hosts]) process.stdout.write(`${name}: ${rule}\n`);
     return 0;
@@ -221,11 +219,11 @@ async function hunt(options: Options): Promise<number> {
     takeOrigin(origin);
     if (options.baseline) {
       tell("the sources as they are");
-      const problems = await baselineProblems(options, origin);
+      const problems = await checkBaseline(options, origin);
       for (const problem of problems) tell(problem);
       if (problems.length > 0) return 2;
     }
-    const outcomes = await huntAll(options, origin, tell);
+    const outcomes = await testAll(options, origin, tell);
     print(outcomes, options);
     return outcomes.every(({ caughtBy }) => caughtBy !== null) ? 0 : 1;
   });
@@ -241,7 +239,7 @@ const SIGNALS = { SIGINT: 130, SIGTERM: 143 } as const;
 export async function main(args: readonly string[]): Promise<number> {
   for (const [signal, status] of Object.entries(SIGNALS)) process.once(signal, () => process.exit(status));
   try {
-    return await hunt(parseOptions(args));
+    return await pending(parseOptions(args));
   } catch (error) {
     const usage = error instanceof UsageError || (error instanceof TypeError && "code" in error);
     process.stderr.write(`mutants: ${reasonOf(error)}\n${usage ? `\n${USAGE}` : ""}`);

@@ -6,26 +6,26 @@
 
 import { readFileSync } from "node:fs";
 import { type CoreModule, compileCore } from "../../host/core/module.js";
-import { huntingRuns } from "../campaign/index.js";
+import { mutantRuns } from "../campaign/index.js";
 import { runSimulation } from "../core-world/run.js";
 import { runTimed } from "../core-world/timed/run.js";
 import { V8Core } from "../engines/v8-core.js";
 import { AssumptionBroken, type CheckOptions, check } from "../model-check/index.js";
 import type { Finding } from "./finding.js";
-import { huntInServers, huntInWorlds, namedWorlds } from "./worlds.js";
+import { findInServers, findInWorlds, namedWorlds } from "./worlds.js";
 
-type Judgement = Omit<Finding, "ms">;
+type Verdict = Omit<Finding, "ms">;
 
-const NOTHING: Judgement = { outcome: "nothing", by: "" };
+const NOTHING: Verdict = { outcome: "nothing", by: "" };
 
 /** The most timed runs of a hunt: each takes as long as several random ones. */
 const TIMED_RUNS = 120;
 
 /** Runs simulations, random and timed ones in turn, until a rule is broken. */
-function simulate(path: string, runs: number): Judgement {
+function simulate(path: string, runs: number): Verdict {
   const core = new V8Core(compileCore(new Uint8Array(readFileSync(path))));
   let seed = 0;
-  for (const { name, options } of huntingRuns(runs)) {
+  for (const { name, options } of mutantRuns(runs)) {
     const result = runSimulation({ ...options, core });
     if (result.violation !== null) return { outcome: "caught", by: `${firstLine(result.violation)} (${name})` };
     if (!result.linearizable) return { outcome: "caught", by: `not linearizable (${name})` };
@@ -64,7 +64,7 @@ const WORLDS: readonly Partial<CheckOptions>[] = [
 ];
 
 /** Searches small worlds until a rule is broken. */
-async function search(path: string): Promise<Judgement> {
+async function search(path: string): Promise<Verdict> {
   const core = compileCore(new Uint8Array(readFileSync(path)));
   for (const world of WORLDS) {
     try {
@@ -86,23 +86,23 @@ async function search(path: string): Promise<Judgement> {
 }
 
 /** Runs worlds of whole hosts until a rule is broken. An error that ends a run is none: nothing says what it breaks. */
-async function live(path: string, hunt: (core: CoreModule) => Promise<string | undefined>): Promise<Judgement> {
+async function runHosts(path: string, find: (core: CoreModule) => Promise<string | undefined>): Promise<Verdict> {
   try {
-    const by = await hunt(compileCore(new Uint8Array(readFileSync(path))));
+    const by = await find(compileCore(new Uint8Array(readFileSync(path))));
     return by === undefined ? NOTHING : { outcome: "caught", by };
   } catch (error) {
     return { outcome: "undecided", by: `an error ended a run: ${firstLine(String(error))}` };
   }
 }
 
-const HUNTS: Readonly<Record<string, (path: string, runs: number) => Judgement | Promise<Judgement>>> = {
+const SEARCHES: Readonly<Record<string, (path: string, runs: number) => Verdict | Promise<Verdict>>> = {
   simulator: simulate,
   checker: search,
-  world: (path, runs) => live(path, (core) => huntInWorlds(namedWorlds(runs), core)),
-  servers: (path, runs) => live(path, (core) => huntInServers(runs, core)),
+  world: (path, runs) => runHosts(path, (core) => findInWorlds(namedWorlds(runs), core)),
+  servers: (path, runs) => runHosts(path, (core) => findInServers(runs, core)),
 };
 
 const [kind = "", path = "", runs = "0"] = process.argv.slice(2);
-const hunt = HUNTS[kind];
-if (hunt === undefined) throw new Error(`"${kind}" is not a hunt: there are ${Object.keys(HUNTS).join(", ")}`);
-process.stdout.write(`${JSON.stringify(await hunt(path, Number(runs)))}\n`);
+const find = SEARCHES[kind];
+if (find === undefined) throw new Error(`"${kind}" is not a hunt: there are ${Object.keys(SEARCHES).join(", ")}`);
+process.stdout.write(`${JSON.stringify(await find(path, Number(runs)))}\n`);

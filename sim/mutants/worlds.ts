@@ -100,7 +100,7 @@ export function* namedWorlds(count: number): Generator<NamedWorld> {
  * Runs worlds until a rule is broken.
  * @returns the rule, and the run; undefined if none is broken
  */
-export async function huntInWorlds(
+export async function findInWorlds(
   worlds: Iterable<NamedWorld>,
   core: CoreModule = shippedCore(),
 ): Promise<string | undefined> {
@@ -115,7 +115,7 @@ export async function huntInWorlds(
  * Runs the seeds of `metalraft sim --host --servers --campaign` until a rule is broken.
  * @returns the rule, and the run; undefined if none is broken
  */
-export async function huntInServers(runs: number, core: CoreModule): Promise<string | undefined> {
+export async function findInServers(runs: number, core: CoreModule): Promise<string | undefined> {
   const watchdog = new Watchdog(core);
   for (let seed = 1; seed <= runs; seed++) {
     const result = await watchdog.run(drawServerSwarm(seed));

@@ -112,12 +112,12 @@ export function specMessage(bytes: Uint8Array): SpecMessage {
 function appendBody(view: DataView) {
   const body = (field: number) => numberAt(view, Header.size + field);
   const entries: SpecEntry[] = [];
-  let place: number = MessageFormat.APPEND;
+  let offset: number = MessageFormat.APPEND;
   for (let i = 0; i < view.getUint32(Header.size + Append.count, true); i++) {
-    const length = view.getUint32(place + Entry.length, true);
-    const payload = new Uint8Array(view.buffer, view.byteOffset + place + Entry.size, length);
-    entries.push(specEntry(numberAt(view, place + Entry.term), view.getUint8(place + Entry.kind), payload));
-    place += entrySizeAt(view, place);
+    const length = view.getUint32(offset + Entry.length, true);
+    const payload = new Uint8Array(view.buffer, view.byteOffset + offset + Entry.size, length);
+    entries.push(specEntry(numberAt(view, offset + Entry.term), view.getUint8(offset + Entry.kind), payload));
+    offset += entrySizeAt(view, offset);
   }
   return {
     prevIndex: body(Append.prevIndex),

@@ -13,7 +13,7 @@ import { Replay } from "./replay.js";
 import type { Trace } from "./trace.js";
 
 /** Number of points at which a bracket is compared. */
-const PLACES = 64;
+const MAX_WORDS = 64;
 
 /** One of two runs. */
 export interface Side {
@@ -22,7 +22,7 @@ export interface Side {
 }
 
 /** The first step after which two runs differ. */
-export interface Parting {
+export interface Divergence {
   /** Its position in the traces, from 0 on; -1 if they differ before the first one. */
   readonly at: number;
   /** What differs, in words. */
@@ -33,21 +33,21 @@ export interface Parting {
  * Finds where two runs diverge; null if they are equal to the end of the longer one. Cores with a different layout of
  * the arena, or other constants in it, differ before anything happens; then only effects are compared.
  */
-export function findParting(one: Side, other: Side): Parting | null {
+export function findDivergence(one: Side, other: Side): Divergence | null {
   const atOnce = firstDifference(one, other, { from: -1, to: -1, stride: 1, arenas: true });
   const arenas = atOnce === null || one.core.sha256 === other.core.sha256;
   return bisect(one, other, arenas);
 }
 
-function bisect(one: Side, other: Side, arenas: boolean): Parting | null {
+function bisect(one: Side, other: Side, arenas: boolean): Divergence | null {
   const length = Math.max(one.trace.steps.length, other.trace.steps.length);
   let same = -1;
-  let stride = Math.max(1, Math.ceil(length / PLACES));
+  let stride = Math.max(1, Math.ceil(length / MAX_WORDS));
   let parted = firstDifference(one, other, { from: -1, to: length - 1, stride, arenas });
   if (parted === null) return null;
   while (stride > 1) {
     same = Math.max(same, parted.at - stride);
-    stride = Math.max(1, Math.ceil(stride / PLACES));
+    stride = Math.max(1, Math.ceil(stride / MAX_WORDS));
     const closer = firstDifference(one, other, { from: same, to: parted.at, stride, arenas });
     if (closer === null) throw new Error("two runs differ, but not when they are repeated");
     parted = closer;
@@ -64,7 +64,7 @@ interface Bracket {
 }
 
 /** Does both runs, and compares them at every `stride`th step of a bracket, and at its end. */
-function firstDifference(one: Side, other: Side, bracket: Bracket): Parting | null {
+function firstDifference(one: Side, other: Side, bracket: Bracket): Divergence | null {
   const first = new Walk(one);
   const second = new Walk(other);
   const found = compare(first, second, bracket);
@@ -73,7 +73,7 @@ function firstDifference(one: Side, other: Side, bracket: Bracket): Parting | nu
   return found;
 }
 
-function compare(first: Walk, second: Walk, { arenas, from, stride, to }: Bracket): Parting | null {
+function compare(first: Walk, second: Walk, { arenas, from, stride, to }: Bracket): Divergence | null {
   for (let at = -1; at <= to; at++) {
     if (at >= 0) {
       first.step(at);

@@ -2,7 +2,7 @@
 
 export type { Step, StepName, Tap, TraceStep } from "../core-world/step.js";
 export { drawTrace } from "./diagram.js";
-export { findParting, type Parting, type Side } from "./divergence.js";
+export { type Divergence, findDivergence, type Side } from "./divergence.js";
 export { readTrace, writeTrace } from "./file.js";
 export { endsOtherwise, TraceError } from "./json-lines.js";
 export { recordRun, rerecord } from "./record.js";

@@ -7,7 +7,7 @@ import { Role } from "../../host/core/abi.js";
 import { toBytes } from "../base/bytes.js";
 import { Random } from "../base/random.js";
 import { CheckedActions } from "../core-world/checks/checked-actions.js";
-import { judge, type Standing, type Verdict } from "../core-world/checks/verdict.js";
+import { type Standing, type Verdict, verdictOf } from "../core-world/checks/verdict.js";
 import { DAMAGE_NAMES } from "../core-world/faults/damage.js";
 import { mayAskFor, mayLoseDisk } from "../core-world/lost-disks.js";
 import { type Envelope, kindOf, type Link } from "../core-world/network.js";
@@ -332,7 +332,7 @@ export function replayTrace(trace: Trace, core: CoreUnderTest, options: ReplayOp
       else skipped++;
     }
   };
-  const { before, verdict } = judge(replay.run, trace.settings, act, recoveryTap);
+  const { before, verdict } = verdictOf(replay.run, trace.settings, act, recoveryTap);
   return { ...before, verdict, skipped, world };
 }
 

@@ -130,11 +130,11 @@ describe.each(cores)("combinations on $name", ({ make }) => {
       w.snapshot(1);
       w.snapshot(2);
       w.live(LONG);
-      expect([w.rests(1), w.rests(2)]).toEqual([false, false]);
+      expect([w.isQuiescent(1), w.isQuiescent(2)]).toEqual([false, false]);
       w.heal();
       w.live(LONG);
       expect(w.applied(3)).toBe(w.applied(leaderOf(w)));
-      expect([1, 2, 3].map((id) => w.rests(id))).toEqual([true, true, true]);
+      expect([1, 2, 3].map((id) => w.isQuiescent(id))).toEqual([true, true, true]);
       expect([1, 2, 3].map((id) => w.state(id).failure)).toEqual([0, 0, 0]);
     });
 
@@ -253,7 +253,7 @@ describe.each(cores)("combinations on $name", ({ make }) => {
     it("rest: a leader that is removed from a group at rest is followed by another, and the group rests again", () => {
       const w = led({ capacity: { quiesceRounds: 2 } });
       w.live(LONG);
-      expect(w.rests(1)).toBe(true);
+      expect(w.isQuiescent(1)).toBe(true);
       expect(w.reconfigure(1, voters(2, 3))).toBe(OK);
       w.deliverAll();
       const next = leaderOf(w);
@@ -261,7 +261,7 @@ describe.each(cores)("combinations on $name", ({ make }) => {
       w.live(LONG);
       w.commit(leaderOf(w), "x");
       w.live(LONG);
-      expect([2, 3].map((id) => w.rests(id))).toEqual([true, true]);
+      expect([2, 3].map((id) => w.isQuiescent(id))).toEqual([true, true]);
       expect(w.members(2)).toBe("2 3");
     });
 
@@ -274,7 +274,9 @@ describe.each(cores)("combinations on $name", ({ make }) => {
       w.live(LONG);
       w.reconfigure(1, [...voters(1, 2, 3), { id: 4, roles: LEARNER | PROMOTE }]);
       w.live(LONG);
-      expect([1, 2, 3, 4].map((id) => [w.members(id), w.rests(id)])).toEqual(new Array(4).fill(["1 2 3 4", true]));
+      expect([1, 2, 3, 4].map((id) => [w.members(id), w.isQuiescent(id)])).toEqual(
+        new Array(4).fill(["1 2 3 4", true]),
+      );
     });
 
     it("a rollback: a change of a leader that is cut off while it hands over goes out of force, and a read of it is refused", () => {
@@ -356,7 +358,7 @@ describe.each(cores)("combinations on $name", ({ make }) => {
       const w = ledWithWitness({ capacity: { quiesceRounds: 2 } });
       w.commit(1, "x");
       w.live(LONG);
-      expect([1, 2, 3].map((id) => w.rests(id))).toEqual([true, true, true]);
+      expect([1, 2, 3].map((id) => w.isQuiescent(id))).toEqual([true, true, true]);
       w.crash(1);
       w.unreachable(2, 1);
       w.live(LONG);
@@ -435,7 +437,7 @@ describe.each(cores)("combinations on $name", ({ make }) => {
       w.live(2 * CAPACITY.heartbeat);
       if (!w.node(1).leads) throw new Error(`node 1 is to lead on: ${w.describe(1)}`);
       w.live(LONG);
-      expect(w.rests(1)).toBe(true);
+      expect(w.isQuiescent(1)).toBe(true);
       expect(w.read(1, ReadKind.LEASE).status).toBe(OK);
     });
 
@@ -444,7 +446,7 @@ describe.each(cores)("combinations on $name", ({ make }) => {
       w.live(LONG);
       w.isolate(3);
       w.commit(1, "x");
-      expect(w.rests(3)).toBe(true);
+      expect(w.isQuiescent(3)).toBe(true);
       w.heal();
       expect(w.transfer(1, 3)).toBe(OK);
       w.rounds(1, 3);

@@ -49,8 +49,8 @@ describe.each(cores)("guards on $name", ({ make }) => {
   it("a timer that had fired before it was cancelled makes no node that rests campaign", () => {
     const w = new Scenario(make(), { nodes: 3, capacity: { quiesceRounds: ROUNDS } });
     w.elect(1);
-    for (let i = 0; i < ROUNDS + 3 && !w.rests(1); i++) w.rounds(1);
-    expect([1, 2, 3].map((id) => w.rests(id))).toEqual([true, true, true]);
+    for (let i = 0; i < ROUNDS + 3 && !w.isQuiescent(1); i++) w.rounds(1);
+    expect([1, 2, 3].map((id) => w.isQuiescent(id))).toEqual([true, true, true]);
     w.transcript();
     w.forgetLeaders();
     // Longer than any node waits.
@@ -58,7 +58,7 @@ describe.each(cores)("guards on $name", ({ make }) => {
     w.node(2).timer(TimerKind.ELECTION);
     w.world.flush(w.node(2));
     expect(w.state(2).role).toBe(Role.FOLLOWER);
-    expect(w.rests(2)).toBe(true);
+    expect(w.isQuiescent(2)).toBe(true);
     expect(w.inFlight()).toEqual([]);
   });
 

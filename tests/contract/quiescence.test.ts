@@ -26,7 +26,7 @@ describe.each(cores)("rest on $name", ({ make }) => {
 
   /** Enough rounds for the group to rest if it can. */
   function idle(w: Scenario, leader = 1): void {
-    for (let i = 0; i < ROUNDS + 3 && w.node(leader).leads && !w.rests(leader); i++) w.rounds(leader);
+    for (let i = 0; i < ROUNDS + 3 && w.node(leader).leads && !w.isQuiescent(leader); i++) w.rounds(leader);
   }
 
   /** All nodes rest. */
@@ -39,7 +39,7 @@ describe.each(cores)("rest on $name", ({ make }) => {
   }
 
   function resters(w: Scenario): number[] {
-    return w.world.nodes.filter(({ id, isUp }) => isUp && w.rests(id)).map(({ id }) => id);
+    return w.world.nodes.filter(({ id, isUp }) => isUp && w.isQuiescent(id)).map(({ id }) => id);
   }
 
   function leaderOf(w: Scenario): number {
@@ -99,7 +99,7 @@ describe.each(cores)("rest on $name", ({ make }) => {
       expect(resters(w)).toEqual([]);
       w.heal();
       w.live(LONG);
-      expect(w.world.nodes.map(({ id }) => w.rests(id))).toEqual([true, true, true]);
+      expect(w.world.nodes.map(({ id }) => w.isQuiescent(id))).toEqual([true, true, true]);
     });
 
     it("a learner that cannot be reached keeps it awake as well: it would not catch up", () => {
@@ -151,7 +151,7 @@ describe.each(cores)("rest on $name", ({ make }) => {
 
     it("a late last heartbeat does not put a follower to rest that has more by now", () => {
       const w = led();
-      while (!w.rests(1)) {
+      while (!w.isQuiescent(1)) {
         w.deliverAll();
         w.heartbeat(1);
       }
@@ -161,16 +161,16 @@ describe.each(cores)("rest on $name", ({ make }) => {
       expect(resters(w)).toEqual([1, 2, 3]);
       w.propose(1, "x");
       w.deliverOnly(1, 3, "entries=2:1");
-      expect(w.rests(3)).toBe(false);
+      expect(w.isQuiescent(3)).toBe(false);
       w.deliverOnly(1, 3, "rest");
-      expect(w.rests(3)).toBe(false);
+      expect(w.isQuiescent(3)).toBe(false);
       w.deliverAll();
       expect(w.applied(3)).toBe("2:x");
     });
 
     it("a late last heartbeat of an earlier term puts nobody to rest", () => {
       const w = led();
-      while (!w.rests(1)) {
+      while (!w.isQuiescent(1)) {
         w.deliverAll();
         w.heartbeat(1);
       }
@@ -186,7 +186,7 @@ describe.each(cores)("rest on $name", ({ make }) => {
       }
       expect(w.describe(2)).toBe("LEADER t2 commit=2");
       expect(w.deliverOnly(1, 3, "rest")).toBe("STALE");
-      expect(w.rests(3)).toBe(false);
+      expect(w.isQuiescent(3)).toBe(false);
     });
 
     it("a follower that waits for a read does not rest before it is answered", () => {
@@ -197,7 +197,7 @@ describe.each(cores)("rest on $name", ({ make }) => {
       w.heartbeat(1);
       expect(w.inFlight(1, 3)[0]).toContain("rest");
       w.deliver(1, 3);
-      expect(w.rests(3)).toBe(false);
+      expect(w.isQuiescent(3)).toBe(false);
       w.deliverAll();
       expect(read.state).toBe("answered");
     });
@@ -302,7 +302,7 @@ describe.each(cores)("rest on $name", ({ make }) => {
       const w = resting();
       w.crash(3);
       w.restart(3);
-      expect(w.rests(3)).toBe(false);
+      expect(w.isQuiescent(3)).toBe(false);
       w.live(LONG);
       expect(w.describe(1)).toBe("LEADER t1 commit=1");
       expect(resters(w)).toEqual([1, 2, 3]);
@@ -356,7 +356,7 @@ describe.each(cores)("rest on $name", ({ make }) => {
       w.expire(2);
       w.deliver(2, 3);
       expect(w.inFlight(3, 2)).toEqual(["3 -> 2 PRE-VOTE t1 denied"]);
-      expect(w.rests(3)).toBe(false);
+      expect(w.isQuiescent(3)).toBe(false);
       w.live(LONG);
       expect(leaderOf(w)).toBeGreaterThan(1);
     });
@@ -369,7 +369,7 @@ describe.each(cores)("rest on $name", ({ make }) => {
       const next = w.node(2).leads ? 2 : 3;
       w.commit(next, "x");
       expect(w.describe(1)).toBe("LEADER t1 commit=1");
-      expect(w.rests(1)).toBe(true);
+      expect(w.isQuiescent(1)).toBe(true);
       const read = w.read(1);
       expect(read.state).toBe("waiting");
       w.live(LONG);
@@ -398,7 +398,7 @@ describe.each(cores)("rest on $name", ({ make }) => {
       w.live(LONG, 1);
       const next = w.node(2).leads ? 2 : 3;
       w.commit(next, "x");
-      expect(w.rests(1)).toBe(true);
+      expect(w.isQuiescent(1)).toBe(true);
       const read = w.read(1, ReadKind.LEASE);
       expect(read).toEqual({ status: OK, state: "waiting" });
       w.heal();
@@ -417,7 +417,7 @@ describe.each(cores)("rest on $name", ({ make }) => {
       const w = resting();
       w.isolate(3);
       w.commit(1, "x");
-      expect(w.rests(3)).toBe(true);
+      expect(w.isQuiescent(3)).toBe(true);
       expect(w.describe(2)).toBe("FOLLOWER t1 commit=2");
       w.heal();
       w.live(LONG);

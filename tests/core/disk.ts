@@ -4,7 +4,7 @@
  * ascend.
  */
 
-import { Entry, EntryKind, StorageAnswer } from "../../host/core/abi.js";
+import { Entry, EntryKind, StorageResult } from "../../host/core/abi.js";
 import { configurationLength } from "../../host/core/configuration.js";
 import type { CoreInstance, Effects } from "../../host/core/instance.js";
 import { split } from "../../sim/conformance/log-model.js";
@@ -139,7 +139,7 @@ export class RecordingEffects implements Effects {
     readonly instance: CoreInstance,
     public disk = new Disk(),
     /** What storage effects answer. */
-    public response: number = StorageAnswer.TAKEN,
+    public response: number = StorageResult.TAKEN,
   ) {}
 
   /** The effects since the last call. */

@@ -4,7 +4,7 @@
  * well-formed.
  */
 
-import { Header, Node, StatusCode, StorageAnswer } from "../../host/core/abi.js";
+import { Header, Node, StatusCode, StorageResult } from "../../host/core/abi.js";
 import type { CoreInstance } from "../../host/core/instance.js";
 import { CoreNode, statusName } from "../../host/core/node.js";
 import type { Capacity } from "../../host/core/plan.js";
@@ -158,7 +158,7 @@ export class Fork {
   }
 
   /** Lets out what is due and looks at what is sent. */
-  flush(now: number, response: number = StorageAnswer.TAKEN): number {
+  flush(now: number, response: number = StorageResult.TAKEN): number {
     this.#effects.response = response;
     const status = this.settle(this.#node.flush(now));
     for (const effect of this.#effects.take()) {

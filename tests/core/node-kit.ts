@@ -1,6 +1,6 @@
 /** A single node brought by hand to where a test wants it: its log, its role, its neighbours' messages. */
 
-import { MessageFlag, MessageKind, Role, StatusCode, StorageAnswer, TimerKind } from "../../host/core/abi.js";
+import { MessageFlag, MessageKind, Role, StatusCode, StorageResult, TimerKind } from "../../host/core/abi.js";
 import { encodeConfiguration, type MemberInfo } from "../../host/core/configuration.js";
 import { CoreInstance } from "../../host/core/instance.js";
 import { shippedCore } from "../../host/core/module.js";
@@ -38,7 +38,7 @@ export class TestNode {
   now = 0;
 
   constructor({ plan = {}, members = THREE, disk = new Disk(), instance = newInstance(), started = true }: Setup = {}) {
-    this.effects = new RecordingEffects(instance, disk, StorageAnswer.DURABLE);
+    this.effects = new RecordingEffects(instance, disk, StorageResult.DURABLE);
     this.node = new CoreNode(instance, { ...PLAN, ...plan }, this.effects);
     this.node.restoreHardState(disk.term, disk.vote);
     this.node.restoreSnapshot(0, 0, members.length === 0 ? new Uint8Array(0) : encodeConfiguration(members));

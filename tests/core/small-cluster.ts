@@ -8,7 +8,7 @@
  * late; a crash loses what is not durable. The network never makes up bytes.
  */
 
-import { ReadKind, Role, StatusCode, StorageAnswer } from "../../host/core/abi.js";
+import { ReadKind, Role, StatusCode, StorageResult } from "../../host/core/abi.js";
 import type { CoreInstance } from "../../host/core/instance.js";
 import { CoreNode, statusName } from "../../host/core/node.js";
 import type { Plan } from "../../host/core/plan.js";
@@ -276,7 +276,7 @@ export class SmallCluster {
   }
 
   #flush(member: Member): void {
-    member.effects.response = this.#random.oneIn(5) ? StorageAnswer.DURABLE : StorageAnswer.TAKEN;
+    member.effects.response = this.#random.oneIn(5) ? StorageResult.DURABLE : StorageResult.TAKEN;
     for (let i = 0; ; i++) {
       const status = member.node.flush(this.now);
       this.#input(member, status);
@@ -290,7 +290,7 @@ export class SmallCluster {
   #carryOut(member: Member, effect: Effect): void {
     if (STORAGE_EFFECTS.includes(effect.kind)) {
       member.written++;
-      if (member.effects.response === StorageAnswer.DURABLE) this.#sync(member);
+      if (member.effects.response === StorageResult.DURABLE) this.#sync(member);
     } else if (effect.kind === "send") {
       const packet = { from: member.id, to: effect.to, message: effect.message };
       if (effect.barrier && member.synced < member.written) member.held.push(packet);

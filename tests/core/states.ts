@@ -82,8 +82,8 @@ function anyConfiguration(random: Random, witness: number): Uint8Array {
 }
 
 /** What a witness has in place of a log. */
-function hollow(entries: readonly Uint8Array[]): Uint8Array[] {
-  return entries.map((bytes) => (isNormal(bytes) ? entry(termOf(bytes), "", { kind: EntryKind.HOLLOW }) : bytes));
+function stripped(entries: readonly Uint8Array[]): Uint8Array[] {
+  return entries.map((bytes) => (isNormal(bytes) ? entry(termOf(bytes), "", { kind: EntryKind.STRIPPED }) : bytes));
 }
 
 function command(random: Random, term: number, most: number): Uint8Array {
@@ -126,7 +126,7 @@ function anyDisks(random: Random, configuration: Uint8Array, witness: number): D
   return [
     compactedDisk(new Disk(2, VOTERS[0], [...common, ...uncommittedLog(random, 2, witness)]), covered, configuration),
     compactedDisk(new Disk(3, VOTERS[1], [...common, ...uncommittedLog(random, 3, witness)]), covered, configuration),
-    new Disk(3, VOTERS[1], witness === 0 ? short : hollow(short)),
+    new Disk(3, VOTERS[1], witness === 0 ? short : stripped(short)),
   ];
 }
 

@@ -4,7 +4,7 @@
  * progress: this is for comparing engines on inputs that no world would give. Everything follows from the seed.
  */
 
-import { ConfigurationFlag, EventKind, StatusCode, StorageAnswer } from "../../host/core/abi.js";
+import { ConfigurationFlag, EventKind, StatusCode, StorageResult } from "../../host/core/abi.js";
 import { encodeConfiguration } from "../../host/core/configuration.js";
 import { CoreError } from "../../host/core/node.js";
 import type { Capacity, Plan } from "../../host/core/plan.js";
@@ -48,7 +48,7 @@ class ChaosNode implements CoreEffects {
 
   hardState(term: number, vote: number): number {
     const response = this.chaos.storageAnswer();
-    if (response !== StorageAnswer.FAILED) Object.assign(this.disk, { term, vote });
+    if (response !== StorageResult.FAILED) Object.assign(this.disk, { term, vote });
     return response;
   }
   truncate(from: number): number {
@@ -150,8 +150,8 @@ export class Chaos {
   }
 
   storageAnswer(): number {
-    if (this.random.oneIn(400)) return StorageAnswer.FAILED;
-    return this.random.oneIn(4) ? StorageAnswer.TAKEN : StorageAnswer.DURABLE;
+    if (this.random.oneIn(400)) return StorageResult.FAILED;
+    return this.random.oneIn(4) ? StorageResult.TAKEN : StorageResult.DURABLE;
   }
 
   post(message: Message): void {

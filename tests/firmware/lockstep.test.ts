@@ -8,7 +8,7 @@ import { ROOMY_CAPACITY, runSimulation, TINY_CAPACITY } from "../../sim/core-wor
 import { type EngineName, engineCommand, engineIsBuilt } from "../../sim/engines/engines.js";
 import { type Numbering, Recorder } from "../../sim/engines/lockstep/recorder.js";
 import { compare, type Player } from "../../sim/engines/lockstep/replay.js";
-import { DrivenCore } from "../../sim/engines/remote-core.js";
+import { RemoteCore } from "../../sim/engines/remote-core.js";
 import { TESTED_ENGINES } from "../contract/support/cores.js";
 import { byExtent } from "../support/extent.js";
 import { Chaos } from "./chaos.js";
@@ -54,7 +54,7 @@ function playerOf(name: Built): Player {
 
 /** Names' numbers are the same in all engines: they are those of the generated header. */
 function numberingOf(name: Built): Numbering {
-  const core = new DrivenCore(name, engineCommand(name));
+  const core = new RemoteCore(name, engineCommand(name));
   core.close();
   return core;
 }

@@ -13,11 +13,11 @@ import { MICRO_CAPACITY, type Plan, SERVER_CAPACITY } from "../../host/core/plan
 import { wasmFile } from "../../host/core/wasm-file.js";
 import type { CoreEffects } from "../../sim/engines/core-under-test.js";
 import { engineCommand, engineIsBuilt } from "../../sim/engines/engines.js";
-import { DrivenFault } from "../../sim/engines/remote/conversation.js";
-import { DrivenPipe, DrivenProcessError } from "../../sim/engines/remote/pipe.js";
+import { RemoteFault } from "../../sim/engines/remote/conversation.js";
+import { RemotePipe, RemoteProcessError } from "../../sim/engines/remote/pipe.js";
 import { FaultKind, FrameKind } from "../../sim/engines/remote/protocol.js";
 import { region } from "../../sim/engines/remote/region.js";
-import { DrivenCore } from "../../sim/engines/remote-core.js";
+import { RemoteCore } from "../../sim/engines/remote-core.js";
 import { V8Core } from "../../sim/engines/v8-core.js";
 import { type ModuleFunction, makeModule } from "./wasm-module.js";
 
@@ -52,26 +52,26 @@ describe.each(["wamr", "wamr-classic"] as const)("the driven core on %s", (engin
   const built = engineIsBuilt(engine);
 
   /** Opens the port with options, until the test ends. */
-  function open(...options: string[]): DrivenCore {
+  function open(...options: string[]): RemoteCore {
     const { program, args } = engineCommand(engine);
-    const core = new DrivenCore(engine, { program, args: [...args, ...options] });
+    const core = new RemoteCore(engine, { program, args: [...args, ...options] });
     onTestFinished(() => core.close());
     return core;
   }
 
   /** Opens it with another module, whose digest it is told. */
-  function openWith(bytes: Uint8Array): DrivenCore {
+  function openWith(bytes: Uint8Array): RemoteCore {
     const file = join(directory, `${engine}.wasm`);
     writeFileSync(file, bytes);
     return open("--core", file, "--sha256", createHash("sha256").update(bytes).digest("hex"));
   }
 
   /** What opening fails with. */
-  function faultOf(opened: () => unknown): DrivenFault {
+  function faultOf(opened: () => unknown): RemoteFault {
     try {
       opened();
     } catch (error) {
-      if (error instanceof DrivenFault) return error;
+      if (error instanceof RemoteFault) return error;
       throw error;
     }
     throw new Error("it was opened");
@@ -207,7 +207,7 @@ describe.each(["wamr", "wamr-classic"] as const)("the driven core on %s", (engin
     ]) {
       const core = open();
       core.create(PLAN, OBLIGING, MASK);
-      expect(() => core.conversation.request(FrameKind.CALL, 0, words)).toThrow(DrivenProcessError);
+      expect(() => core.conversation.request(FrameKind.CALL, 0, words)).toThrow(RemoteProcessError);
     }
   });
 
@@ -224,18 +224,18 @@ describe.each(["wamr", "wamr-classic"] as const)("the driven core on %s", (engin
     node.start(1);
     node.timer(5000, 0);
     expect(() => node.flush(5000)).toThrow("thrown by an effect");
-    expect(() => node.flush(5000)).toThrow(DrivenProcessError);
+    expect(() => node.flush(5000)).toThrow(RemoteProcessError);
   });
 });
 
 describe("a process at the end of a pipe", () => {
   it("is missed when there is none", () => {
-    const pipe = new DrivenPipe({ program: join(tmpdir(), "no-such-program"), args: [] });
-    expect(() => pipe.need(1)).toThrow(DrivenProcessError);
+    const pipe = new RemotePipe({ program: join(tmpdir(), "no-such-program"), args: [] });
+    expect(() => pipe.need(1)).toThrow(RemoteProcessError);
   });
 
   it("has what it complained about in the error", () => {
-    const pipe = new DrivenPipe({ program: process.execPath, args: ["-e", "console.error('not today')"] });
+    const pipe = new RemotePipe({ program: process.execPath, args: ["-e", "console.error('not today')"] });
     expect(() => pipe.need(1)).toThrow(/not today/);
   });
 });

@@ -13,7 +13,7 @@ import { MICRO_CAPACITY } from "../../host/core/plan.js";
 import { ENGINES, emulator, type Image, imageFile, runBench } from "../../host/tools/firmware-rv32.mjs";
 import { runSimulation } from "../../sim/core-world/run.js";
 import { engineIsBuilt, openCore } from "../../sim/engines/engines.js";
-import { DrivenCore } from "../../sim/engines/remote-core.js";
+import { RemoteCore } from "../../sim/engines/remote-core.js";
 
 /** Exit statuses: board.h. */
 const OK = 0;
@@ -112,7 +112,7 @@ describe.each(ENGINES)("rv32, engine %s", (interpreter) => {
   });
 
   test.skipIf(!built)("a node in the board's RAM does what it does on V8", () => {
-    const core = new DrivenCore("rv32", emulator(board));
+    const core = new RemoteCore("rv32", emulator(board));
     onTestFinished(() => core.close());
     const options = { seed: 11, nodes: 1, steps: STEPS, capacity: MICRO_CAPACITY, membership: "voters" as const };
     const run = runSimulation({ ...options, core });

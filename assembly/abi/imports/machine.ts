@@ -34,7 +34,7 @@ export declare function apply(
  * @param into where to copy it
  * @param capacity bytes there are
  * @param witness 1: the snapshot for a witness, which is only the configuration
- * @returns the bytes copied, fewer than `capacity` only at the end of the snapshot; or a SnapshotAnswer
+ * @returns the bytes copied, fewer than `capacity` only at the end of the snapshot; or a SnapshotResult
  */
 // @ts-ignore: decorator
 @external("machine", "readSnapshot")

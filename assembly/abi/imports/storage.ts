@@ -1,5 +1,5 @@
 /**
- * The storage trait, as the core sees it. Effects must become durable in the order of the calls. Each returns a StorageAnswer. Any
+ * The storage trait, as the core sees it. Effects must become durable in the order of the calls. Each returns a StorageResult. Any
  * failure stops the node before it sends a message that relies on the effect.
  */
 
@@ -9,7 +9,7 @@
  * @param termLow low word of the term
  * @param termHigh high word of the term
  * @param vote the id of the node voted for, or 0
- * @returns a StorageAnswer
+ * @returns a StorageResult
  */
 // @ts-ignore: decorator
 @external("storage", "hardState")
@@ -21,7 +21,7 @@ export declare function hardState(node: usize, termLow: u32, termHigh: u32, vote
  * @param node the handle
  * @param fromLow low word of the first index to remove
  * @param fromHigh high word of it
- * @returns a StorageAnswer
+ * @returns a StorageResult
  */
 // @ts-ignore: decorator
 @external("storage", "truncate")
@@ -37,7 +37,7 @@ export declare function truncate(node: usize, fromLow: u32, fromHigh: u32): i32;
  * @param termHigh high word of it
  * @param entries where the entries lie
  * @param length its length in bytes
- * @returns a StorageAnswer
+ * @returns a StorageResult
  */
 // @ts-ignore: decorator
 @external("storage", "append")
@@ -58,7 +58,7 @@ export declare function append(
  * @param node the handle
  * @param indexLow low word of the index
  * @param indexHigh high word of it
- * @returns a StorageAnswer
+ * @returns a StorageResult
  */
 // @ts-ignore: decorator
 @external("storage", "compact")

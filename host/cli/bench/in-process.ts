@@ -4,7 +4,7 @@
  * log of its own.
  */
 
-import { Role, StatusCode, StorageAnswer, TimerKind } from "../../core/abi.js";
+import { Role, StatusCode, StorageResult, TimerKind } from "../../core/abi.js";
 import { encodeConfiguration } from "../../core/configuration.js";
 import { CoreInstance, type Effects } from "../../core/instance.js";
 import { type CoreModule, shippedCore } from "../../core/module.js";
@@ -12,7 +12,7 @@ import { CoreNode, statusName } from "../../core/node.js";
 import { type Capacity, SERVER_CAPACITY } from "../../core/plan.js";
 import { type BenchResult, timed } from "./result.js";
 
-const { DURABLE } = StorageAnswer;
+const { DURABLE } = StorageResult;
 const NODES = 3;
 /** Words of 8 bytes in each node's stored log, a ring, because a benchmark reads nothing back. It keeps 8,192 commands of 16 bytes, as the
  * other implementations do in the comparison with them (tests/bench/peers/). */
@@ -120,7 +120,7 @@ class MemoryHost implements Effects {
   }
 
   read(): number {
-    return StorageAnswer.FAILED;
+    return StorageResult.FAILED;
   }
 
   send(to: number, message: number, length: number): void {

@@ -11,7 +11,7 @@
 import { randomBytes, type X509Certificate } from "node:crypto";
 import { chmodSync, chownSync, existsSync, readdirSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { fileProblem } from "../../base/fs-errors.js";
+import { describeFileError } from "../../base/fs-errors.js";
 import { readTextFile } from "../../base/text-file.js";
 import { makeDirectories, SHARED_DIRECTORY } from "../../storage/fs/node-file-system.js";
 import type { NodeId } from "../../traits/transport.js";
@@ -188,6 +188,6 @@ function writeWhole(file: string, text: string): void {
     renameSync(next, file);
   } catch (error) {
     rmSync(next, { force: true });
-    throw new UsageError(fileProblem("write", file, error, "try again"));
+    throw new UsageError(describeFileError("write", file, error, "try again"));
   }
 }

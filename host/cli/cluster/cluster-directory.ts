@@ -100,7 +100,7 @@ export async function settlePlan(options: ClusterDirectoryOptions): Promise<Clus
   return planOf("now");
 }
 
-interface PortWish {
+interface PortRequest {
   readonly what: string;
   readonly flag: string;
   /** The first of a row; undefined for any. */
@@ -120,7 +120,7 @@ interface SettledPorts {
   readonly kept: readonly number[];
 }
 
-async function settlePorts({ asked, count, except, first, flag, last, what }: PortWish): Promise<SettledPorts> {
+async function settlePorts({ asked, count, except, first, flag, last, what }: PortRequest): Promise<SettledPorts> {
   if (asked !== undefined) {
     const ports = rowOf(asked, count);
     const taken = await firstTaken(ports, except);

@@ -85,14 +85,14 @@ export class ClusterNode {
     return this.end === undefined;
   }
 
-  /** Closes the channel to the process, which then stops, and kills it after `patience` ms. All nodes stop at once, so
+  /** Closes the channel to the process, which then stops, and kills it after `timeout` ms. All nodes stop at once, so
    * there is no signal: that would make the leader look for a successor. @returns whether it stopped without being
    * killed. */
-  async stop(patience: number): Promise<boolean> {
+  async stop(timeout: number): Promise<boolean> {
     if (!this.running) return true;
     let timer: NodeJS.Timeout | undefined;
     const late = new Promise<"late">((resolve) => {
-      timer = setTimeout(resolve, patience, "late");
+      timer = setTimeout(resolve, timeout, "late");
     });
     const { connected } = this.#child;
     if (connected) this.#child.disconnect();

@@ -9,7 +9,7 @@ import { ClusterNode, MAIN } from "./cluster-node.js";
 /** ms that all nodes may take to serve and to elect a leader. */
 const START_TIMEOUT_MS = 30_000;
 /** ms that a node may take to stop: longer than it waits for requests in progress. */
-const STOP_PATIENCE_MS = 10_000;
+const STOP_TIMEOUT_MS = 10_000;
 
 export interface ClusterRunOptions {
   readonly directory: string;
@@ -103,8 +103,8 @@ export class ClusterRun {
     this.#stopping = true;
     const stopped = await Promise.all(
       this.nodes.map(async (node) => {
-        const byItself = await node.stop(STOP_PATIENCE_MS);
-        if (!byItself) tell(`node ${node.id} did not stop within ${STOP_PATIENCE_MS / 1000} s and was killed`);
+        const byItself = await node.stop(STOP_TIMEOUT_MS);
+        if (!byItself) tell(`node ${node.id} did not stop within ${STOP_TIMEOUT_MS / 1000} s and was killed`);
         return byItself;
       }),
     );

@@ -31,7 +31,7 @@ const TLS_PROBLEMS: readonly (readonly [RegExp, (server: NamedServer) => string]
 ];
 
 /** Why a server did not do something. */
-export function problemOf(server: NamedServer, { message }: RpcError): string {
+export function describeError(server: NamedServer, { message }: RpcError): string {
   const found = TLS_PROBLEMS.find(([pattern]) => pattern.test(message));
   if (found !== undefined) return found[1](server);
   const isPlain =
@@ -44,6 +44,6 @@ export async function ask<T>(server: ImportServer, act: () => Promise<T>): Promi
   try {
     return await act();
   } catch (error) {
-    throw error instanceof RpcError ? new UsageError(`${server.url}: ${problemOf(server, error)}`) : error;
+    throw error instanceof RpcError ? new UsageError(`${server.url}: ${describeError(server, error)}`) : error;
   }
 }

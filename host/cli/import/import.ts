@@ -14,7 +14,7 @@ import { type AdminFlags, addAdminFlags, nodesOf } from "../admin/flags.js";
 import { clientCredentials } from "../flags/tls-flags.js";
 import { readLogin } from "../flags/user-flags.js";
 import { say, sayJson, sentence, tell, UsageError } from "../process/output.js";
-import { ask, type ImportServer, problemOf } from "./import-servers.js";
+import { ask, describeError, type ImportServer } from "./import-servers.js";
 
 const EXAMPLES = `
 Examples:
@@ -96,7 +96,7 @@ async function runImport(url: string, flags: ImportFlags): Promise<void> {
       const left =
         done === 0 ? "No key was copied" : `${done} keys were copied before that: give --overwrite to begin again`;
       const lost = [source, own].find(({ client }) => client.isLost);
-      const problem = lost === undefined ? problemOf(own, error) : `${lost.url}: ${problemOf(lost, error)}`;
+      const problem = lost === undefined ? describeError(own, error) : `${lost.url}: ${describeError(lost, error)}`;
       throw new UsageError(`${sentence(problem)} ${left}`);
     });
     if (flags.json === true) sayJson(copied);

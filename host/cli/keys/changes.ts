@@ -54,7 +54,7 @@ export async function* changesOf(
     }
     if (signal?.aborted === true) return;
     tell(`the connection was lost: another node goes on${last === undefined ? "" : ` after revision ${last}`}`);
-    client.turnAway();
+    client.skipNode();
   }
 }
 

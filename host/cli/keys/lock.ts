@@ -9,7 +9,7 @@ import { runProgram, statusOf } from "../process/child.js";
 import { tell, UsageError } from "../process/output.js";
 import { keyClientOf } from "./connect.js";
 import { HeldLease } from "./held-lease.js";
-import { type Turn, waitForTurn } from "./wait-queue.js";
+import { acquire, type HeldLock } from "./wait-queue.js";
 
 const EXAMPLES = `
 Example:
@@ -50,7 +50,7 @@ async function runLock(
   command: Command,
 ): Promise<void> {
   // Whoever does not say how long waits for as long as it takes.
-  const isPatient = command.getOptionValueSource("timeout") === "default";
+  const waitsForever = command.getOptionValueSource("timeout") === "default";
   const begun = performance.now();
   const client = keyClientOf(flags);
   await client.learn();
@@ -58,10 +58,10 @@ async function runLock(
   const waiting = new AbortController();
   let before = "";
   try {
-    const turns = [waitForTurn(client, name, lease.id, onWait, waiting.signal), lostBy(lease)];
-    if (!isPatient) turns.push(isLate());
-    const turn = await untilSignalled(lease, Promise.race(turns)).finally(() => waiting.abort());
-    process.exitCode = await runHolding(name, lease, turn, program, args);
+    const attempts = [acquire(client, name, lease.id, onWait, waiting.signal), lostBy(lease)];
+    if (!waitsForever) attempts.push(isLate());
+    const held = await untilSignalled(lease, Promise.race(attempts)).finally(() => waiting.abort());
+    process.exitCode = await runHolding(name, lease, held, program, args);
   } finally {
     await lease.release().catch((error: unknown) => {
       // It has ended.
@@ -84,14 +84,14 @@ async function runLock(
 }
 
 /** A signal while it waits ends this process, which leaves the line first. */
-async function untilSignalled(lease: HeldLease, turn: Promise<Turn>): Promise<Turn> {
+async function untilSignalled(lease: HeldLease, held: Promise<HeldLock>): Promise<HeldLock> {
   const end = (signal: NodeJS.Signals) => {
     const leave = () => process.exit(statusOf(signal));
     lease.release().then(leave, leave);
   };
   for (const signal of WAITING_SIGNALS) process.once(signal, end);
   try {
-    return await turn;
+    return await held;
   } finally {
     for (const signal of WAITING_SIGNALS) process.off(signal, end);
   }
@@ -104,7 +104,7 @@ async function lostBy(lease: HeldLease): Promise<never> {
 async function runHolding(
   name: string,
   lease: HeldLease,
-  { key, revision }: Turn,
+  { key, revision }: HeldLock,
   program: string,
   args: readonly string[],
 ): Promise<number> {

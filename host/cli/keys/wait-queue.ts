@@ -12,7 +12,7 @@ import { transact } from "./txn-response.js";
 /** Most keys of one lock. */
 const MAX_WAITING = "10000";
 
-export interface Turn {
+export interface HeldLock {
   /** The key that stands for the lock while it is held. */
   readonly key: string;
   /** The revision that created it: higher than that of every earlier holder. */
@@ -20,13 +20,13 @@ export interface Turn {
 }
 
 /** Resolves when it is the turn of a lease. @param onWait is called with each key that comes before @param signal ends the waiting */
-export async function waitForTurn(
+export async function acquire(
   client: KeyClient,
   name: string,
   lease: string,
   onWait: (before: string) => void,
   signal: AbortSignal,
-): Promise<Turn> {
+): Promise<HeldLock> {
   const prefix = `${name}/`;
   const key = `${prefix}${BigInt.asUintN(64, BigInt(lease)).toString(16)}`;
   const revision = await standInLine(client, key, lease);

@@ -1,7 +1,7 @@
 /** A command's output: results on standard output, progress and errors on standard error. */
 
 import { readFileSync } from "node:fs";
-import { codeOf, reasonOf, uncaughtFileProblem } from "../../base/fs-errors.js";
+import { codeOf, describeUncaughtFileError, reasonOf } from "../../base/fs-errors.js";
 import { sentence, UsageError } from "../../base/usage-error.js";
 
 export { sentence, UsageError };
@@ -24,7 +24,7 @@ export function sayJson(value: unknown): void {
 /** Says why a command failed: to people on standard error and, with --json, as the object that ends standard output. */
 export function sayFailure(error: unknown, asJson: boolean): void {
   const kind = error instanceof UsageError ? error.kind : "failed";
-  const message = uncaughtFileProblem(error, "try again") ?? reasonOf(error);
+  const message = describeUncaughtFileError(error, "try again") ?? reasonOf(error);
   tell(message);
   if (asJson) sayJson({ error: kind, message });
 }
@@ -43,9 +43,9 @@ const MANIFESTS = ["../../../package.json", "../../../../package.json"];
 
 /** The version of this package. */
 export function packageVersion(): string {
-  for (const place of MANIFESTS) {
+  for (const path of MANIFESTS) {
     try {
-      return JSON.parse(readFileSync(new URL(place, import.meta.url), "utf8")).version;
+      return JSON.parse(readFileSync(new URL(path, import.meta.url), "utf8")).version;
     } catch (error) {
       if (codeOf(error) !== "ENOENT") throw error;
     }

@@ -11,7 +11,7 @@ const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 /** Processes that still end may write into a directory while it is removed. */
 const RETRIES = 5;
 
-const places = new Set<string>();
+const paths = new Set<string>();
 
 /** Makes a directory. Only for commands that return to the event loop: others would not notice signals any more.
  * @param name what it is for */
@@ -22,25 +22,25 @@ export function makeTemporaryDirectory(name: string): string {
 }
 
 /** Has a file or directory removed when the command ends, unless {@link removeTemporary} does it before. */
-export function removeAtEnd(place: string): void {
-  if (places.size === 0) {
+export function removeAtEnd(path: string): void {
+  if (paths.size === 0) {
     process.on("exit", removeAll);
     for (const signal of SIGNALS) process.on(signal, leave);
   }
-  places.add(place);
+  paths.add(path);
 }
 
 /** Removes a file, or a directory with its contents, if it is still there. */
-export function removeTemporary(place: string): void {
-  rmSync(place, { recursive: true, force: true, maxRetries: RETRIES });
-  places.delete(place);
-  if (places.size > 0) return;
+export function removeTemporary(path: string): void {
+  rmSync(path, { recursive: true, force: true, maxRetries: RETRIES });
+  paths.delete(path);
+  if (paths.size > 0) return;
   process.off("exit", removeAll);
   for (const signal of SIGNALS) process.off(signal, leave);
 }
 
 function removeAll(): void {
-  for (const place of places) removeTemporary(place);
+  for (const path of paths) removeTemporary(path);
 }
 
 function leave(signal: NodeJS.Signals): void {

@@ -76,7 +76,7 @@ function stripCommand(entry: Uint8Array): Uint8Array {
   if (entry[Entry.kind] !== EntryKind.NORMAL) return entry;
   const stripped = new Uint8Array(Entry.size);
   stripped.set(entry.subarray(0, Entry.length));
-  stripped[Entry.kind] = EntryKind.HOLLOW;
+  stripped[Entry.kind] = EntryKind.STRIPPED;
   return stripped;
 }
 
@@ -109,7 +109,7 @@ export class RepairClient {
       const entries = [...entriesIn(run)];
       const isWanted = ({ buffer, byteOffset }: Uint8Array) => {
         const view = new DataView(buffer, byteOffset);
-        const hasData = isWitness || view.getUint8(Entry.kind) !== EntryKind.HOLLOW;
+        const hasData = isWitness || view.getUint8(Entry.kind) !== EntryKind.STRIPPED;
         return hasData && view.getBigUint64(Entry.term, true) === BigInt(term);
       };
       const isWhole = run.length > 0 && entries.reduce((sum, { length }) => sum + length, 0) === run.length;

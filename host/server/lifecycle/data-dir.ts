@@ -5,7 +5,7 @@
 
 import { join } from "node:path";
 import * as v from "#included/valibot";
-import { codeOf, fileProblem, reasonOf } from "../../base/fs-errors.js";
+import { codeOf, describeFileError, reasonOf } from "../../base/fs-errors.js";
 import { decodeText, TextError } from "../../base/text.js";
 import { UsageError } from "../../base/usage-error.js";
 import type { FileSystem } from "../../storage/fs/file-system.js";
@@ -172,7 +172,7 @@ export function readIfThere(file: string, fileSystem: FileSystem): Uint8Array | 
     }
   } catch (error) {
     if (isMissing(error)) return undefined;
-    throw new TextError(fileProblem("read", file, error, "try again"), { cause: error });
+    throw new TextError(describeFileError("read", file, error, "try again"), { cause: error });
   }
 }
 

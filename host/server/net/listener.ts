@@ -7,7 +7,7 @@
 import { createServer, type Server, type Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import { MemoryBudget } from "../../base/memory-budget.js";
-import { bracketProblem, formatAddress, type SocketAddress } from "../../transport/address.js";
+import { checkBrackets, formatAddress, type SocketAddress } from "../../transport/address.js";
 import { Acceptor } from "../../transport/tls/acceptor.js";
 import { SYSTEM_RUNTIME } from "../environment/runtime.js";
 import { ConnectionLimiter } from "./connection-limiter.js";
@@ -102,7 +102,7 @@ export class ClientListener {
 
   /** Begins to listen. @throws {ServiceError} that says what to do when the port is taken. */
   listen({ host, port }: SocketAddress): Promise<void> {
-    const problem = bracketProblem(host);
+    const problem = checkBrackets(host);
     if (problem !== undefined) return Promise.reject(new ServiceError(problem));
     return new Promise((resolve, reject) => {
       const failed = (error: Error) => reject(listenError(formatAddress(host, port), error));
@@ -185,7 +185,7 @@ export class ClientListener {
       minVersion: "TLSv1.2",
       // Clients that offer both get more responses a second with HTTP/2: one connection carries all (R23).
       protocols: ["h2", "http/1.1"],
-      patience: this.#timeouts.headers,
+      timeoutMs: this.#timeouts.headers,
       onSecure: (secure: TLSSocket, accepted) => {
         this.#handshakes.delete(accepted);
         secure.disableRenegotiation();

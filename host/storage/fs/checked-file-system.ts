@@ -3,7 +3,7 @@
  * StorageErrors that name the file and say what to do.
  */
 
-import { fileProblem } from "../../base/fs-errors.js";
+import { describeFileError } from "../../base/fs-errors.js";
 import { StorageError } from "../../traits/storage.js";
 import type { FileSystem, FolderLock, OpenMode, WalFile } from "./file-system.js";
 
@@ -154,5 +154,5 @@ async function attemptLater<T>(action: string, file: string, call: () => Promise
 /** A call of the file system failed. @param next what to do once the cause is removed */
 function ioFailure(action: string, file: string, cause: unknown, next?: string): StorageError {
   if (cause instanceof StorageError) return cause;
-  return new StorageError(fileProblem(action, file, cause, next), file, undefined, { cause });
+  return new StorageError(describeFileError(action, file, cause, next), file, undefined, { cause });
 }

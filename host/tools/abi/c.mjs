@@ -34,13 +34,26 @@ function cValue(constant) {
   return constant.value < 0n ? `(${text})` : text;
 }
 
+/**
+ * A deprecated alias, unless the name is unchanged.
+ * @param {string} former
+ * @param {string} name
+ */
+function aliasLines(former, name) {
+  return former === name ? [] : [`#define ${former} ${name} /* deprecated */`];
+}
+
 /** @param {Group} group @returns {string[]} */
-function groupLines({ name, doc, constants }) {
+function groupLines({ name, doc, formerly, constants }) {
   return [
     ...blockComment([doc === "" ? `${name}.` : `${name}. ${doc}`], "", "/*"),
     ...constants.flatMap((constant) => [
       ...blockComment([constant.doc], "", "/*"),
       `#define ${macro(name)}_${constant.name} ${cValue(constant)}`,
+      ...aliasLines(
+        `${macro(formerly || name)}_${constant.formerly || constant.name}`,
+        `${macro(name)}_${constant.name}`,
+      ),
     ]),
     "",
   ];
@@ -67,6 +80,9 @@ function structLines({ name, doc, fields, size }) {
     `} ${tag};`,
     `#define ${macro(name)}_SIZE UINT32_C(${size})`,
     ...fields.map((field) => `#define ${offset(field.name)} UINT32_C(${field.offset})`),
+    ...fields.flatMap((field) =>
+      [member, offset].flatMap((nameOf) => aliasLines(nameOf(field.formerly || field.name), nameOf(field.name))),
+    ),
     ...fields.map(
       (field) =>
         `METALRAFT_ABI_ASSERT(${tag}_${member(field.name)}, offsetof(${tag}, ${member(field.name)}) == ${offset(field.name)});`,

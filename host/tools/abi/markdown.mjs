@@ -50,9 +50,17 @@ function traitLines({ module, doc, functions }) {
   return [`### ${module}`, "", ...paragraph(doc), ...functions.flatMap((func) => functionLines(func, "####"))];
 }
 
+/**
+ * The description of a declaration, with its deprecated name if it has one.
+ * @param {{ doc: string, formerly: string }} declared
+ */
+function meaningOf({ doc, formerly }) {
+  return formerly === "" ? doc : `${doc} Formerly \`${formerly}\`, which still works.`;
+}
+
 /** @param {Struct} struct @returns {string[]} */
 function structLines({ name, doc, fields, size }) {
-  const rows = fields.map((field) => [String(field.offset), `\`${field.name}\``, field.type, field.doc]);
+  const rows = fields.map((field) => [String(field.offset), `\`${field.name}\``, field.type, meaningOf(field)]);
   return [
     `### ${name}`,
     "",
@@ -62,9 +70,10 @@ function structLines({ name, doc, fields, size }) {
 }
 
 /** @param {Group} group @returns {string[]} */
-function groupLines({ name, doc, constants }) {
-  const rows = constants.map((constant) => [literal(constant), `\`${constant.name}\``, constant.doc]);
-  return [`### ${name}`, "", ...paragraph(doc), ...table(["value", "name", "meaning"], rows)];
+function groupLines(group) {
+  const { name, constants } = group;
+  const rows = constants.map((constant) => [literal(constant), `\`${constant.name}\``, meaningOf(constant)]);
+  return [`### ${name}`, "", ...paragraph(meaningOf(group)), ...table(["value", "name", "meaning"], rows)];
 }
 
 /** @param {Section} section @returns {string[]} */

@@ -45,6 +45,7 @@ export function scalar(type) {
  * @property {string} name
  * @property {string} type A key of SCALARS.
  * @property {string} doc
+ * @property {string} formerly Its deprecated name; empty if it has none.
  * @property {number} offset
  *
  * @typedef {object} Struct
@@ -58,6 +59,7 @@ export function scalar(type) {
  * @property {string} name
  * @property {string} type A key of SCALARS.
  * @property {string} doc
+ * @property {string} formerly Its deprecated name; empty if it has none.
  * @property {bigint} value
  * @property {boolean} hex Written in hexadecimal where it is declared.
  *
@@ -65,6 +67,7 @@ export function scalar(type) {
  * @property {"group"} form
  * @property {string} name
  * @property {string} doc
+ * @property {string} formerly Its deprecated name; empty if it has none.
  * @property {readonly Constant[]} constants
  *
  * @typedef {object} Parameter
@@ -100,7 +103,7 @@ export function scalar(type) {
 /**
  * Places fields as AssemblyScript does in an unmanaged class: in order of declaration, each at the next multiple of its
  * own size. `offsetof<T>()` is the end of the last field; unlike C, nothing is added after it.
- * @param {readonly { name: string, type: string, doc: string }[]} fields
+ * @param {readonly Omit<Field, "offset">[]} fields
  * @param {number} [start] Where the first field may lie: the end of the base class.
  * @returns {{ fields: Field[], size: number }}
  */

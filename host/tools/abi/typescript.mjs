@@ -15,29 +15,69 @@ function jsValue(constant) {
   return exact ? literal(constant) : `${literal(constant)}n`;
 }
 
+/**
+ * The deprecated alias of a constant or a field, if it has one.
+ * @param {{ name: string, formerly: string }} member
+ * @param {string | number} value
+ */
+function aliasLines({ name, formerly }, value) {
+  return formerly === "" ? [] : [`  /** @deprecated Use \`${name}\`. */`, `  ${formerly}: ${value},`];
+}
+
+/**
+ * A group, and its deprecated alias if it has one.
+ * @param {Group} group
+ */
+function groupWithAlias(group) {
+  const { name, formerly } = group;
+  if (formerly === "") return groupLines(group);
+  const deprecated = `/** @deprecated Use \`${name}\`. */`;
+  return [
+    ...groupLines(group),
+    ...[`const ${formerly} = ${name};`, `type ${formerly} = ${name};`].flatMap((line) => [
+      deprecated,
+      `export ${line}`,
+    ]),
+    ...(hasNames(group)
+      ? [`/** @deprecated Use \`${name}Name\`. */`, `export const ${formerly}Name = ${name}Name;`]
+      : []),
+    "",
+  ];
+}
+
+/**
+ * Whether a table from values to names is possible.
+ * @param {Group} group
+ */
+function hasNames({ constants }) {
+  const values = new Set(constants.map(({ value }) => value));
+  return values.size === constants.length && constants.every((constant) => !jsValue(constant).endsWith("n"));
+}
+
 /** @param {Group} group @returns {string[]} */
-function groupLines({ name, doc, constants }) {
+function groupLines(group) {
+  const { name, doc, constants } = group;
   const lines = [
     ...blockComment([doc], ""),
     `export const ${name} = {`,
     ...constants.flatMap((constant) => [
       ...blockComment([constant.doc], "  "),
       `  ${constant.name}: ${jsValue(constant)},`,
+      ...aliasLines(constant, jsValue(constant)),
     ]),
     "} as const;",
     `export type ${name} = (typeof ${name})[keyof typeof ${name}];`,
     "",
   ];
-  const values = new Set(constants.map(({ value }) => value));
-  const named = values.size === constants.length && constants.every((constant) => !jsValue(constant).endsWith("n"));
-  if (!named) return lines;
+  if (!hasNames(group)) return lines;
   return [
     ...lines,
     `/** The name of each ${name}, for people. */`,
     `export const ${name}Name: Readonly<Record<number, string>> = {`,
     ...constants.map((constant) => {
       const key = constant.value < 0n ? `[${constant.value}]` : `${constant.value}`;
-      return `  ${key}: "${constant.name}",`;
+      // Reports and traces contain these names, so a renamed constant keeps its former one here.
+      return `  ${key}: "${constant.formerly || constant.name}",`;
     }),
     "};",
     "",
@@ -53,6 +93,7 @@ function structLines({ name, doc, fields, size }) {
     ...fields.flatMap((field) => [
       ...blockComment([`${field.type}. ${field.doc}`], "  "),
       `  ${field.name}: ${field.offset},`,
+      ...aliasLines(field, field.offset),
     ]),
     "} as const;",
     "",
@@ -101,7 +142,7 @@ export function emitTypeScript(abi, notice) {
     ...blockComment(["The core's ABI, as the TypeScript hosts see it.", notice], ""),
     "",
     ...abi.sections.flatMap(({ items }) =>
-      items.flatMap((item) => (item.form === "group" ? groupLines(item) : structLines(item))),
+      items.flatMap((item) => (item.form === "group" ? groupWithAlias(item) : structLines(item))),
     ),
     "/** The functions that a host provides, by import module. Numbers arrive signed: `x >>> 0` makes a u32 of an i32. */",
     "export type CoreImports = {",

@@ -105,7 +105,7 @@ export class FrameDecoder {
     const chunk = new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
     let at = 0;
     while (at < chunk.length && this.#refusal === undefined && !this.#stopped) {
-      at = this.#held > 0 ? this.#gather(chunk, at) : this.#inPlace(chunk, at);
+      at = this.#held > 0 ? this.#collect(chunk, at) : this.#inPlace(chunk, at);
     }
     return this.#refusal;
   }
@@ -127,7 +127,7 @@ export class FrameDecoder {
   }
 
   /** Adds to the frame that is being collected. Its header comes first, because that says how much is needed. */
-  #gather(chunk: Uint8Array, at: number): number {
+  #collect(chunk: Uint8Array, at: number): number {
     const inHeader = this.#held < FRAME_HEADER_BYTES;
     const wanted = inHeader ? FRAME_HEADER_BYTES : frameSizeAt(this.#partial, 0);
     const next = this.#hold(chunk, at, Math.min(wanted - this.#held, chunk.length - at));

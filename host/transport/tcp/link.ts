@@ -126,7 +126,7 @@ export class Link implements ConnectionGreeter, ConnectionOwner {
     }
     if (this.#flushScheduled) return;
     this.#flushScheduled = true;
-    queueMicrotask(this.#endOfTurn);
+    queueMicrotask(this.#endOfTick);
   }
 
   greeted(hello: Hello): ConnectionOwner | string {
@@ -224,7 +224,7 @@ export class Link implements ConnectionGreeter, ConnectionOwner {
     this.#dialling = undefined;
   }
 
-  readonly #endOfTurn = (): void => {
+  readonly #endOfTick = (): void => {
     this.#flushScheduled = false;
     if (this.#closed) return;
     const hint = this.#hint;

@@ -40,14 +40,14 @@ export class Listener {
     const acceptor = new Acceptor({
       credentials,
       minVersion: "TLSv1.3",
-      patience: context.limits.helloTimeoutMs,
+      timeoutMs: context.limits.helloTimeoutMs,
       onSecure: (secure, accepted) => {
         context.sockets.forget(accepted);
-        const distrust = verifyPeer(secure);
-        if (distrust === undefined) accept(secure);
+        const rejection = verifyPeer(secure);
+        if (rejection === undefined) accept(secure);
         else {
           context.sockets.add(secure);
-          refuse(originOf(secure), `its certificate is not trusted: ${distrust}`);
+          refuse(originOf(secure), `its certificate is not trusted: ${rejection}`);
           secure.destroy();
         }
       },

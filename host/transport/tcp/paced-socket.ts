@@ -6,7 +6,7 @@
 import type { Duplex } from "node:stream";
 
 /** After so many bytes in one direction, the rest waits for the next turn. */
-export const TURN_BYTES = 256 << 10;
+export const TICK_BYTES = 256 << 10;
 
 type Done = (error?: Error | null) => void;
 
@@ -19,7 +19,7 @@ export class PacedSocket {
   readonly #socket: Duplex;
   /** Writes that have not been passed to the socket yet, oldest first. */
   readonly #waiting: Write[] = [];
-  /** Bytes since the last pause in each direction. Writing is paused while its count is at least TURN_BYTES. */
+  /** Bytes since the last pause in each direction. Writing is paused while its count is at least TICK_BYTES. */
   #read = 0;
   #written = 0;
 
@@ -28,7 +28,7 @@ export class PacedSocket {
     socket.on("data", (chunk: Buffer) => {
       take(chunk);
       this.#read += chunk.length;
-      if (this.#read >= TURN_BYTES) this.#pauseReading();
+      if (this.#read >= TICK_BYTES) this.#pauseReading();
     });
   }
 
@@ -56,14 +56,14 @@ export class PacedSocket {
   }
 
   #pass(): void {
-    for (let write = this.#waiting[0]; write !== undefined && this.#written < TURN_BYTES; write = this.#waiting[0]) {
+    for (let write = this.#waiting[0]; write !== undefined && this.#written < TICK_BYTES; write = this.#waiting[0]) {
       const { bytes, done } = write;
-      const isWhole = bytes.length <= TURN_BYTES;
+      const isWhole = bytes.length <= TICK_BYTES;
       if (isWhole) this.#waiting.shift();
-      else write.bytes = bytes.subarray(TURN_BYTES);
+      else write.bytes = bytes.subarray(TICK_BYTES);
       this.#written += bytes.length;
-      if (this.#written < TURN_BYTES) this.#socket.write(bytes, done);
-      else this.#writeAndPause(bytes.subarray(0, TURN_BYTES), isWhole ? done : undefined);
+      if (this.#written < TICK_BYTES) this.#socket.write(bytes, done);
+      else this.#writeAndPause(bytes.subarray(0, TICK_BYTES), isWhole ? done : undefined);
     }
   }
 

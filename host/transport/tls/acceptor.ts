@@ -12,7 +12,7 @@ export interface AcceptorOptions {
   /** Protocols that may be asked for, the preferred one first. */
   readonly protocols?: readonly string[];
   /** ms for a handshake. */
-  readonly patience: number;
+  readonly timeoutMs: number;
   /** Whether the other side has shown a certificate that is trusted is for the caller to look at. */
   readonly onSecure: (secure: TLSSocket, accepted: Socket) => void;
   /** A handshake came to nothing, and the connection has ended. */
@@ -28,13 +28,13 @@ export class Acceptor {
 
   constructor(options: AcceptorOptions) {
     this.#options = options;
-    const { credentials, minVersion, patience, protocols } = options;
+    const { credentials, minVersion, timeoutMs, protocols } = options;
     this.#used = credentials.current;
     this.#server = createServer({
       ...this.#used.options,
       minVersion,
       ...(protocols === undefined ? {} : { ALPNProtocols: [...protocols] }),
-      handshakeTimeout: patience,
+      handshakeTimeout: timeoutMs,
       requestCert: true,
       rejectUnauthorized: false,
     });

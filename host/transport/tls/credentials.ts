@@ -154,7 +154,7 @@ function load(files: CredentialFiles): LoadedCredentials {
   }
   const ca = trustAnchors(read(files.ca));
   // An authority that is replaced may run out before it is removed.
-  if (!certificatesOf(files.ca, ca).some((one) => datesProblem(files.ca, one) === undefined)) expectFirst(files.ca, ca);
+  if (!certificatesOf(files.ca, ca).some((one) => checkDates(files.ca, one) === undefined)) expectFirst(files.ca, ca);
   let options: SecureContextOptions = { ca };
   if (files.cert !== undefined && files.key !== undefined) {
     const [cert, key] = [read(files.cert), read(files.key)];
@@ -191,11 +191,11 @@ function certificatesOf(file: string, text: string): readonly [X509Certificate, 
 
 /** @throws {TransportError} unless the first certificate of a file is valid now */
 function expectFirst(file: string, text: string): void {
-  const problem = datesProblem(file, certificatesOf(file, text)[0]);
+  const problem = checkDates(file, certificatesOf(file, text)[0]);
   if (problem !== undefined) throw new TransportError(problem);
 }
 
-function datesProblem(file: string, { validFrom, validTo }: X509Certificate): string | undefined {
+function checkDates(file: string, { validFrom, validTo }: X509Certificate): string | undefined {
   if (Date.parse(validTo) < Date.now()) return `the certificate in ${file} expired on ${validTo}: renew it`;
   if (Date.parse(validFrom) <= Date.now()) return undefined;
   return `the certificate in ${file} is valid from ${validFrom} on: is this machine's clock right?`;

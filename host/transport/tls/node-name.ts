@@ -21,7 +21,7 @@ function namedNodes(names: string | undefined): string[] {
 }
 
 /** Why a certificate does not let its holder speak for a node; undefined if it does. */
-export function nameProblem(certificate: X509Certificate | undefined, id: NodeId): string | undefined {
+export function checkNodeName(certificate: X509Certificate | undefined, id: NodeId): string | undefined {
   const named = namedNodes(certificate?.subjectAltName);
   if (named.includes(String(id)) || named.includes("*")) return undefined;
   return named.length === 0 ? `of no node: it lacks the name URI:${nodeName(id)}` : `that of node ${named.join(", ")}`;
@@ -34,7 +34,7 @@ export function isNodeCertificate(socket: TLSSocket): boolean {
 
 /** Why the other side may not speak for a node; undefined if it may. */
 export function verifyNodeId(socket: TLSSocket, id: NodeId): string | undefined {
-  const problem = nameProblem(socket.getPeerX509Certificate(), id);
+  const problem = checkNodeName(socket.getPeerX509Certificate(), id);
   return problem === undefined ? undefined : `says it is node ${id}, and its certificate is ${problem}`;
 }
 

@@ -6,7 +6,7 @@
 import type { X509Certificate } from "node:crypto";
 import type { SecureContextOptions } from "node:tls";
 import { type NodeId, TransportError } from "../../traits/transport.js";
-import { nameProblem } from "./node-name.js";
+import { checkNodeName } from "./node-name.js";
 import { certificatesIn } from "./pem.js";
 
 /** What a node's certificate has to be good for, as extended key usages. Without any, it is good for everything. */
@@ -19,7 +19,7 @@ const PURPOSES = [
 export function expectOwnCertificate({ ca, cert }: SecureContextOptions, id: NodeId): void {
   const [own, ...between] = certificatesIn(textOf(cert));
   if (own === undefined) throw new TransportError(`node ${id} needs a certificate of its own: give cert and key, too`);
-  const problem = nameProblem(own, id) ?? usageProblem(own);
+  const problem = checkNodeName(own, id) ?? checkKeyUsage(own);
   if (problem !== undefined) throw new TransportError(`this is node ${id}, and its certificate is ${problem}`);
   if (ca !== undefined && !isSignedBy(certificatesIn(textOf(ca)), own, between)) {
     throw new TransportError(
@@ -33,7 +33,7 @@ function textOf(pem: SecureContextOptions["cert"]): string {
   return [pem ?? []].flat().map(String).join("\n");
 }
 
-function usageProblem({ keyUsage }: X509Certificate): string | undefined {
+function checkKeyUsage({ keyUsage }: X509Certificate): string | undefined {
   // Deno lists the basic key usages here, by name.
   if (keyUsage?.some((usage) => !/^[\d.]+$/.test(usage)) === true) return undefined;
   const missing = PURPOSES.find(([purpose]) => keyUsage?.includes(purpose) === false);

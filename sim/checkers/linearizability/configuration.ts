@@ -56,7 +56,7 @@ export class Configuration {
 
   readonly #bitOf: Int32Array;
   readonly #record: Int32Array;
-  readonly #askers: Int32Array;
+  readonly #dependents: Int32Array;
   readonly #producers: Int32Array;
   /** Steps linearized: the index of a certain one, or that of a group plus the number of certain ones. */
   readonly #trail: number[] = [];
@@ -81,7 +81,7 @@ export class Configuration {
     const effects = new Map<string, number>();
     this.effectOf = Int32Array.from(certain, (step) => effectNumber(effects, step));
     this.groups = groupByEffect(possible, effects);
-    this.#askers = new Int32Array(values);
+    this.#dependents = new Int32Array(values);
     this.#producers = new Int32Array(values);
     for (const step of certain) this.#recount(step, 1);
     for (const { sets } of possible) adjust(this.#producers, sets, 1);
@@ -110,8 +110,8 @@ export class Configuration {
   }
 
   /** Certain steps not linearized that require a value. */
-  askers(value: number): number {
-    return at(this.#askers, value);
+  dependents(value: number): number {
+    return at(this.#dependents, value);
   }
 
   /** Steps not linearized that set a value. */
@@ -288,7 +288,7 @@ export class Configuration {
   }
 
   #recount({ requires, sets }: Step, by: number): void {
-    adjust(this.#askers, requires, by);
+    adjust(this.#dependents, requires, by);
     adjust(this.#producers, sets, by);
   }
 }

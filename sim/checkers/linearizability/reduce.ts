@@ -83,7 +83,7 @@ class Usage {
   /** Steps that set the value. */
   readonly #producers: Int32Array;
   /** Steps that require the value. */
-  readonly #askers: Int32Array;
+  readonly #dependents: Int32Array;
   /** Steps that require the value to be another. */
   readonly #avoiders: Int32Array;
   readonly #needed: Float64Array;
@@ -92,7 +92,7 @@ class Usage {
   constructor({ certain, possible, initial, values }: Problem) {
     this.#initial = initial;
     this.#producers = new Int32Array(values);
-    this.#askers = new Int32Array(values);
+    this.#dependents = new Int32Array(values);
     this.#avoiders = new Int32Array(values);
     this.#needed = new Float64Array(values).fill(Infinity);
     for (const step of certain) this.#count(step);
@@ -102,7 +102,7 @@ class Usage {
   #count({ requires, differs, sets, deadline }: Step): void {
     if (sets !== NONE) this.#producers[sets] = at(this.#producers, sets) + 1;
     if (requires !== NONE) {
-      this.#askers[requires] = at(this.#askers, requires) + 1;
+      this.#dependents[requires] = at(this.#dependents, requires) + 1;
       this.#needed[requires] = Math.min(this.needed(requires), deadline);
     }
     if (differs !== NONE) {
@@ -128,7 +128,7 @@ class Usage {
    */
   mayMatter({ requires, sets }: Step): boolean {
     if (requires !== NONE && !this.#obtainable(requires)) return false;
-    return at(this.#askers, sets) > 0 || this.#guardsAgainst > at(this.#avoiders, sets);
+    return at(this.#dependents, sets) > 0 || this.#guardsAgainst > at(this.#avoiders, sets);
   }
 
   /** Whether a step is the only one that sets a value that a certain step requires. */

@@ -135,7 +135,7 @@ class Search {
     if (!this.#at.fits(step)) return false;
     if (bare && step.requires === NONE && step.differs === NONE) return false;
     if (step.sets === state) return isCertain;
-    const others = this.#at.askers(state) - (isCertain && step.requires === state ? 1 : 0);
+    const others = this.#at.dependents(state) - (isCertain && step.requires === state ? 1 : 0);
     return others === 0 || this.#at.producers(state) > 0;
   }
 

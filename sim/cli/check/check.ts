@@ -153,8 +153,8 @@ function requireVoters({ nodes, voters }: CheckOptions): void {
 /** @throws {UsageError} when there is not one of the nodes for each term */
 function requireCampaigns({ campaigns = null, maxTerm, nodes }: CheckOptions): void {
   if (campaigns === null) return;
-  const stranger = campaigns.find((node) => node > nodes);
-  if (stranger !== undefined) throw new UsageError(`--campaigns names node ${stranger}, and there are ${nodes}`);
+  const unknown = campaigns.find((node) => node > nodes);
+  if (unknown !== undefined) throw new UsageError(`--campaigns names node ${unknown}, and there are ${nodes}`);
   if (campaigns.length === maxTerm) return;
   throw new UsageError(
     `--campaigns has ${campaigns.length} nodes: one for each term up to --max-term, here ${maxTerm}`,

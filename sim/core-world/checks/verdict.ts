@@ -38,7 +38,7 @@ export interface Standing {
  * @param act takes the actions
  * @param recoveryTap receives the steps of the recovery, which belong to no trace
  */
-export function judge(
+export function verdictOf(
   run: OpenRun,
   { liveness }: Pick<Settings, "liveness">,
   act: () => void,

@@ -21,7 +21,7 @@ import { RandomProcess } from "./process.js";
 import { RandomReplacement } from "./replacement.js";
 import { RandomRequests } from "./requests.js";
 import { RandomTimers } from "./timers.js";
-import { type Act, type DrawCounts, type Lot, WeightedChoice } from "./weighted-choice.js";
+import { type Act, type Choice, type DrawCounts, WeightedChoice } from "./weighted-choice.js";
 
 export type { DrawCounts } from "./weighted-choice.js";
 
@@ -40,7 +40,7 @@ export class RandomDriver {
   readonly #process: RandomProcess;
   readonly #nodes: RandomNodes;
   readonly #timers: RandomTimers;
-  readonly #lots: WeightedChoice;
+  readonly #choices: WeightedChoice;
 
   constructor(
     readonly world: World,
@@ -60,11 +60,11 @@ export class RandomDriver {
       ...this.#onNodes(),
       ...this.#asked(),
     };
-    this.#lots = new WeightedChoice({ faults, weights, sessions: clients.sessions !== null }, acts);
+    this.#choices = new WeightedChoice({ faults, weights, sessions: clients.sessions !== null }, acts);
   }
 
   get counts(): DrawCounts {
-    return this.#lots.counts;
+    return this.#choices.counts;
   }
 
   /** Takes actions until the world has taken `steps`. */
@@ -76,20 +76,20 @@ export class RandomDriver {
   }
 
   #act(): void {
-    const { all } = this.#lots;
+    const { all } = this.#choices;
     if (this.world.network.count > MAX_IN_FLIGHT) {
       if (!this.#take(all.deliver)) this.#process.awakeAll();
       return;
     }
-    for (let i = 0; i < DRAWS; i++) if (this.#take(this.#lots.draw(this.random))) return;
+    for (let i = 0; i < DRAWS; i++) if (this.#take(this.#choices.draw(this.random))) return;
     const isRestarted = this.#take(all.restart);
     if (!this.#take(all.time) && !isRestarted) this.#process.awakeAll();
   }
 
-  #take(lot: Lot): boolean {
+  #take(choice: Choice): boolean {
     this.world.autoFlush = !this.#batches || !this.random.oneIn(4);
-    const taken = lot.act();
-    if (taken) lot.taken++;
+    const taken = choice.act();
+    if (taken) choice.taken++;
     return taken;
   }
 

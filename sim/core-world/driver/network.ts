@@ -94,9 +94,9 @@ export class RandomNetwork {
     const reach = (length + 2) >> 2;
     // In smaller clusters, all would hear each other.
     if (2 * reach + 1 >= length) return false;
-    const place = this.#places();
+    const rank = this.#ranks();
     return this.#cut((from, to) => {
-      const apart = Math.abs((place[from] as number) - (place[to] as number));
+      const apart = Math.abs((rank[from] as number) - (rank[to] as number));
       return Math.min(apart, length - apart) > reach;
     });
   }
@@ -228,14 +228,14 @@ export class RandomNetwork {
   }
 
   /** Each node's position in a random order, by id. */
-  #places(): number[] {
-    const places: number[] = [];
-    for (const [place, { id }] of shuffled(this.world.nodes, this.random).entries()) places[id] = place;
-    return places;
+  #ranks(): number[] {
+    const ranks: number[] = [];
+    for (const [rank, { id }] of shuffled(this.world.nodes, this.random).entries()) ranks[id] = rank;
+    return ranks;
   }
 
   /** Which of two halves each node belongs to, by id. */
   #sides(): number[] {
-    return this.#places().map((place) => (place < this.world.nodes.length >> 1 ? 0 : 1));
+    return this.#ranks().map((rank) => (rank < this.world.nodes.length >> 1 ? 0 : 1));
   }
 }

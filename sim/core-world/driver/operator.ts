@@ -69,18 +69,18 @@ export class RandomOperator {
   }
 
   /** The next step in replacing a lost node by a new one. Returns whether nothing is left to do. */
-  replace(leader: SimNode, lost: SimNode, newcomer: SimNode): boolean {
+  replace(leader: SimNode, lost: SimNode, replacement: SimNode): boolean {
     const { configurationFlags } = leader.core.state;
     const members = membersOf(leader.core.configuration());
     const has = (node: SimNode) => members.some(({ id }) => id === node.id);
     if ((configurationFlags & ConfigurationFlag.JOINT) !== 0) this.#propose(leader, this.#leaving(members), 0);
-    else if (has(lost) && (has(newcomer) || this.random.oneIn(2))) {
+    else if (has(lost) && (has(replacement) || this.random.oneIn(2))) {
       this.#propose(
         leader,
         members.filter(({ id }) => id !== lost.id),
         0,
       );
-    } else if (!has(newcomer)) this.#propose(leader, [...members, learner(newcomer.id, LEARNER | PROMOTE)], 0);
+    } else if (!has(replacement)) this.#propose(leader, [...members, learner(replacement.id, LEARNER | PROMOTE)], 0);
     else return true;
     return false;
   }

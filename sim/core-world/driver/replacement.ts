@@ -13,7 +13,7 @@ const MAX_REPLACING = 100;
 
 export class RandomReplacement {
   /** Nodes that are to replace others. */
-  readonly #newcomers = new Set<SimNode>();
+  readonly #replacements = new Set<SimNode>();
 
   constructor(
     readonly random: Random,
@@ -25,19 +25,19 @@ export class RandomReplacement {
   /** Loses a node with its disk; the operator replaces it. */
   loseDisk(): boolean {
     const { process, world } = this.nodes;
-    const newcomer = world.nodes.find((node) => isNew(node) && !this.#newcomers.has(node));
-    const lost = newcomer === undefined ? null : process.loseDisk();
-    if (newcomer === undefined || lost === null) return false;
-    this.#newcomers.add(newcomer);
-    this.#replace(lost, newcomer, MAX_REPLACING);
+    const replacement = world.nodes.find((node) => isNew(node) && !this.#replacements.has(node));
+    const lost = replacement === undefined ? null : process.loseDisk();
+    if (replacement === undefined || lost === null) return false;
+    this.#replacements.add(replacement);
+    this.#replace(lost, replacement, MAX_REPLACING);
     return true;
   }
 
-  #replace(lost: SimNode, newcomer: SimNode, left: number): void {
+  #replace(lost: SimNode, replacement: SimNode, left: number): void {
     const { nodes, operator } = this;
     this.agenda.add(nodes.world.steps + 1 + this.random.below(REPLACING), () => {
-      const isDone = nodes.withLeader((leader) => operator.replace(leader, lost, newcomer));
-      if (!isDone && left > 0) this.#replace(lost, newcomer, left - 1);
+      const isDone = nodes.withLeader((leader) => operator.replace(leader, lost, replacement));
+      if (!isDone && left > 0) this.#replace(lost, replacement, left - 1);
     });
   }
 }

@@ -9,7 +9,7 @@ export type DrawCounts = Record<Draw, number>;
 /** Carries out a draw; false if it does not apply now. */
 export type Act = () => boolean;
 
-export interface Lot {
+export interface Choice {
   readonly draw: Draw;
   readonly weight: number;
   readonly act: Act;
@@ -18,7 +18,7 @@ export interface Lot {
 }
 
 /** What the run has. */
-export interface LotOptions {
+export interface ChoiceOptions {
   readonly faults: readonly Fault[];
   readonly weights: Weights;
   /** Whether there are clients with sessions. */
@@ -27,32 +27,32 @@ export interface LotOptions {
 
 export class WeightedChoice {
   /** All kinds, including those that this run does not have. */
-  readonly all: Readonly<Record<Draw, Lot>>;
-  readonly #lots: readonly Lot[];
+  readonly all: Readonly<Record<Draw, Choice>>;
+  readonly #choices: readonly Choice[];
   readonly #total: number;
 
-  constructor({ faults, sessions, weights }: LotOptions, acts: Readonly<Record<Draw, Act>>) {
+  constructor({ faults, sessions, weights }: ChoiceOptions, acts: Readonly<Record<Draw, Act>>) {
     const isLeftOut = (draw: Draw) => {
       const fault = neededFor(draw);
       if (fault !== undefined && !faults.includes(fault)) return true;
       return !sessions && SESSION_DRAWS.includes(draw);
     };
     const draws = Object.keys(WEIGHTS) as Draw[];
-    const lots = draws.map((draw): Lot => ({ draw, weight: weights[draw], act: acts[draw], taken: 0 }));
-    this.all = Object.fromEntries(lots.map((lot) => [lot.draw, lot])) as Record<Draw, Lot>;
-    this.#lots = lots.filter(({ draw }) => !isLeftOut(draw));
-    this.#total = this.#lots.reduce((sum, { weight }) => sum + weight, 0);
+    const choices = draws.map((draw): Choice => ({ draw, weight: weights[draw], act: acts[draw], taken: 0 }));
+    this.all = Object.fromEntries(choices.map((choice) => [choice.draw, choice])) as Record<Draw, Choice>;
+    this.#choices = choices.filter(({ draw }) => !isLeftOut(draw));
+    this.#total = this.#choices.reduce((sum, { weight }) => sum + weight, 0);
   }
 
   get counts(): DrawCounts {
     return Object.fromEntries(Object.values(this.all).map(({ draw, taken }) => [draw, taken])) as DrawCounts;
   }
 
-  draw(random: Random): Lot {
+  draw(random: Random): Choice {
     let rest = random.below(this.#total);
-    for (const lot of this.#lots) {
-      rest -= lot.weight;
-      if (rest < 0) return lot;
+    for (const choice of this.#choices) {
+      rest -= choice.weight;
+      if (rest < 0) return choice;
     }
     throw new Error("the weights do not add up");
   }

@@ -49,7 +49,7 @@ export class NodeChecker {
   /** Checks a node that died within a flush: others may already know its new state. */
   died(node: SimNode): void {
     const { state } = node.core;
-    this.#checkOffice(node);
+    this.#checkLeadership(node);
     if (state.commit !== node.seenCommit && this.#leads(node)) this.#checkCommit(node, state.commit);
   }
 
@@ -63,7 +63,7 @@ export class NodeChecker {
       return;
     }
     checkMemory(node);
-    this.#checkOffice(node);
+    this.#checkLeadership(node);
     if (state.commit !== node.seenCommit) this.#checkCommit(node, state.commit);
     if (state.role === Role.LEADER && state.configurationIndex <= state.commit) this.#checkRemoval(node);
     node.seenConfiguration = state.configurationIndex;
@@ -76,7 +76,7 @@ export class NodeChecker {
   }
 
   /** Checks that the node may lead, if it has become leader since the last check. */
-  #checkOffice(node: SimNode): void {
+  #checkLeadership(node: SimNode): void {
     const { role, term } = node.core.state;
     if (role === Role.LEADER && (node.seenRole !== Role.LEADER || node.seenTerm !== term)) {
       if (this.#rules.election.leads(node.id, term)) {

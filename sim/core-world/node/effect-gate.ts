@@ -5,7 +5,7 @@
  * unwinding its stack.
  */
 
-import { SnapshotAnswer, StorageAnswer } from "../../../host/core/abi.js";
+import { SnapshotResult, StorageResult } from "../../../host/core/abi.js";
 import type { CoreEffects, Region } from "../../engines/core-under-test.js";
 
 /** Kinds of effects: the imports of the core. */
@@ -27,7 +27,7 @@ export const EFFECT_KINDS = [
 export type EffectKind = (typeof EFFECT_KINDS)[number];
 
 /** The index of each kind in EFFECT_KINDS. */
-const Place = {
+const EffectIndex = {
   hardState: 0,
   truncate: 1,
   append: 2,
@@ -93,64 +93,64 @@ export class EffectGate implements CoreEffects {
   }
 
   hardState(term: number, vote: number): number {
-    return this.#passes(Place.hardState) ? this.to.hardState(term, vote) : StorageAnswer.FAILED;
+    return this.#passes(EffectIndex.hardState) ? this.to.hardState(term, vote) : StorageResult.FAILED;
   }
   truncate(from: number): number {
-    return this.#passes(Place.truncate) ? this.to.truncate(from) : StorageAnswer.FAILED;
+    return this.#passes(EffectIndex.truncate) ? this.to.truncate(from) : StorageResult.FAILED;
   }
   append(first: number, count: number, lastTerm: number, memory: Region, offset: number, length: number): number {
-    return this.#passes(Place.append)
+    return this.#passes(EffectIndex.append)
       ? this.to.append(first, count, lastTerm, memory, offset, length)
-      : StorageAnswer.FAILED;
+      : StorageResult.FAILED;
   }
   compact(index: number): number {
-    return this.#passes(Place.compact) ? this.to.compact(index) : StorageAnswer.FAILED;
+    return this.#passes(EffectIndex.compact) ? this.to.compact(index) : StorageResult.FAILED;
   }
   read(index: number, count: number, memory: Region, offset: number, capacity: number): number {
-    return this.#passes(Place.read) ? this.to.read(index, count, memory, offset, capacity) : StorageAnswer.FAILED;
+    return this.#passes(EffectIndex.read) ? this.to.read(index, count, memory, offset, capacity) : StorageResult.FAILED;
   }
   send(to: number, memory: Region, offset: number, length: number, barrier: boolean): void {
-    if (this.#passes(Place.send)) this.to.send(to, memory, offset, length, barrier);
+    if (this.#passes(EffectIndex.send)) this.to.send(to, memory, offset, length, barrier);
   }
   arm(kind: number, delay: number, jitter: number): void {
-    if (this.#passes(Place.arm)) this.to.arm(kind, delay, jitter);
+    if (this.#passes(EffectIndex.arm)) this.to.arm(kind, delay, jitter);
   }
   cancel(kind: number): void {
-    if (this.#passes(Place.cancel)) this.to.cancel(kind);
+    if (this.#passes(EffectIndex.cancel)) this.to.cancel(kind);
   }
   apply(index: number, term: number, memory: Region, offset: number, length: number): number {
-    return this.#passes(Place.apply) ? this.to.apply(index, term, memory, offset, length) : NOT_APPLIED;
+    return this.#passes(EffectIndex.apply) ? this.to.apply(index, term, memory, offset, length) : NOT_APPLIED;
   }
   readSnapshot(
     index: number,
-    place: number,
+    position: number,
     memory: Region,
     offset: number,
     capacity: number,
     witness: boolean,
   ): number {
-    return this.#passes(Place.readSnapshot)
-      ? this.to.readSnapshot(index, place, memory, offset, capacity, witness)
-      : SnapshotAnswer.FAILED;
+    return this.#passes(EffectIndex.readSnapshot)
+      ? this.to.readSnapshot(index, position, memory, offset, capacity, witness)
+      : SnapshotResult.FAILED;
   }
   writeSnapshot(
     index: number,
     term: number,
-    place: number,
+    position: number,
     memory: Region,
     offset: number,
     length: number,
     last: boolean,
   ): number {
-    return this.#passes(Place.writeSnapshot)
-      ? this.to.writeSnapshot(index, term, place, memory, offset, length, last)
-      : SnapshotAnswer.FAILED;
+    return this.#passes(EffectIndex.writeSnapshot)
+      ? this.to.writeSnapshot(index, term, position, memory, offset, length, last)
+      : SnapshotResult.FAILED;
   }
   reads(ticket: number, index: number, answered: boolean): void {
-    if (this.#passes(Place.reads)) this.to.reads(ticket, index, answered);
+    if (this.#passes(EffectIndex.reads)) this.to.reads(ticket, index, answered);
   }
   event(kind: number, first: number, second: number): void {
-    if (this.#passes(Place.event)) this.to.event(kind, first, second);
+    if (this.#passes(EffectIndex.event)) this.to.event(kind, first, second);
   }
 
   #passes(kind: number): boolean {

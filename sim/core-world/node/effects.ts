@@ -3,7 +3,7 @@
  * changes the node's disk, messages, timers or machine, or fails if a fault says so.
  */
 
-import { EntryKind, Role, SnapshotAnswer, StorageAnswer } from "../../../host/core/abi.js";
+import { EntryKind, Role, SnapshotResult, StorageResult } from "../../../host/core/abi.js";
 import { voterSets } from "../../base/messages.js";
 import { FlushStep } from "../../checkers/invariants.js";
 import type { CoreEffects, Region } from "../../engines/core-under-test.js";
@@ -75,9 +75,9 @@ export class NodeEffects implements CoreEffects {
     digest.number(term);
     digest.word(vote);
     const fails = this.#fails(FailingEffect.HARD_STATE);
-    if (fails && !this.#failedIsKept) return StorageAnswer.FAILED;
+    if (fails && !this.#failedIsKept) return StorageResult.FAILED;
     this.writeHardState(term, vote);
-    return fails ? StorageAnswer.FAILED : this.#respondToWrite();
+    return fails ? StorageResult.FAILED : this.#respondToWrite();
   }
 
   truncate(from: number): number {
@@ -92,10 +92,10 @@ export class NodeEffects implements CoreEffects {
     const before = this.#termBefore === UNCHANGED ? this.disk.hardStateWritten.term : this.#termBefore;
     rules.machine.truncates(this.id, before, from, this.disk.written.at(from));
     const fails = this.#fails(FailingEffect.TRUNCATE);
-    if (fails && !this.#failedIsKept) return StorageAnswer.FAILED;
+    if (fails && !this.#failedIsKept) return StorageResult.FAILED;
     this.disk.truncate(from);
     this.counts.truncations++;
-    return fails ? StorageAnswer.FAILED : this.#respondToWrite();
+    return fails ? StorageResult.FAILED : this.#respondToWrite();
   }
 
   append(first: number, count: number, lastTerm: number, memory: Region, offset: number, length: number): number {
@@ -108,22 +108,22 @@ export class NodeEffects implements CoreEffects {
       report("append order", `node ${this.id} appends from ${first} to a log that ends at ${written.last}`);
     }
     const fails = this.#fails(FailingEffect.APPEND);
-    if (fails && !this.#failedIsKept) return StorageAnswer.FAILED;
+    if (fails && !this.#failedIsKept) return StorageResult.FAILED;
     if (count > this.#ids.length) this.#ids = new Int32Array(count * 2);
     let id = written.tip;
-    let place = offset;
+    let position = offset;
     for (let i = 0; i < count; i++) {
-      id = tree.add(id, memory, place);
+      id = tree.add(id, memory, position);
       if (tree.kind(id) === EntryKind.CONFIGURATION) this.#checkChange(id);
       this.#ids[i] = id;
-      place += this.node.log.sizeAt(memory, place);
+      position += this.node.log.sizeAt(memory, position);
     }
-    if (place !== offset + length || tree.term(id) !== lastTerm) {
+    if (position !== offset + length || tree.term(id) !== lastTerm) {
       report("append order", `node ${this.id} appends ${count} entries up to term ${lastTerm}, and hands over others`);
     }
     this.disk.append(this.#ids, count);
     this.counts.appends++;
-    return fails ? StorageAnswer.FAILED : this.#respondToWrite();
+    return fails ? StorageResult.FAILED : this.#respondToWrite();
   }
 
   compact(index: number): number {
@@ -134,33 +134,33 @@ export class NodeEffects implements CoreEffects {
     const { snapshot, written } = this.disk;
     rules.compaction.compacts(this.id, index, snapshot, written, this.node.plan.keepEntries);
     const fails = this.#fails(FailingEffect.COMPACT);
-    if (fails && !this.#failedIsKept) return StorageAnswer.FAILED;
+    if (fails && !this.#failedIsKept) return StorageResult.FAILED;
     this.disk.compact(index);
     this.counts.compactions++;
-    return fails ? StorageAnswer.FAILED : this.#respondToWrite();
+    return fails ? StorageResult.FAILED : this.#respondToWrite();
   }
 
   readSnapshot(
     index: number,
-    place: number,
+    position: number,
     memory: Region,
     offset: number,
     capacity: number,
     witness: boolean,
   ): number {
     this.counts.chunksRead++;
-    if (this.#fails(FailingEffect.READ)) return SnapshotAnswer.FAILED;
+    if (this.#fails(FailingEffect.READ)) return SnapshotResult.FAILED;
     if (this.node.readsDeferred) {
       this.counts.readsLater++;
-      return SnapshotAnswer.LATER;
+      return SnapshotResult.LATER;
     }
-    return this.node.snapshots.read(index, place, memory.bytes.subarray(offset, offset + capacity), witness);
+    return this.node.snapshots.read(index, position, memory.bytes.subarray(offset, offset + capacity), witness);
   }
 
   writeSnapshot(
     index: number,
     term: number,
-    place: number,
+    position: number,
     memory: Region,
     offset: number,
     length: number,
@@ -169,9 +169,9 @@ export class NodeEffects implements CoreEffects {
     const { rules, digest } = this.context;
     rules.order.takes(this.id, FlushStep.CHUNK);
     digest.word(last ? 0x19 : 0x18);
-    digest.number(place);
+    digest.number(position);
     this.counts.chunksWritten++;
-    return this.node.snapshots.write({ index, term, place, last }, memory.bytes.subarray(offset, offset + length));
+    return this.node.snapshots.write({ index, term, position, last }, memory.bytes.subarray(offset, offset + length));
   }
 
   reads(ticket: number, index: number, answered: boolean): void {
@@ -189,7 +189,7 @@ export class NodeEffects implements CoreEffects {
     digest.word(0x13);
     digest.number(index);
     this.counts.reads++;
-    if (this.#fails(FailingEffect.READ)) return StorageAnswer.FAILED;
+    if (this.#fails(FailingEffect.READ)) return StorageResult.FAILED;
     if (index <= this.disk.compacted || index + count - 1 > written.last) {
       report("read-back", `node ${this.id} reads ${count} entries from ${index} of a log that ends at ${written.last}`);
     }
@@ -277,12 +277,12 @@ export class NodeEffects implements CoreEffects {
   #respondToWrite(): number {
     if (!this.node.synchronous) {
       this.counts.writesLater++;
-      return StorageAnswer.TAKEN;
+      return StorageResult.TAKEN;
     }
     while (this.disk.pending.length > 0) {
       this.disk.completeOne();
       this.node.outbox.letGo();
     }
-    return StorageAnswer.DURABLE;
+    return StorageResult.DURABLE;
   }
 }

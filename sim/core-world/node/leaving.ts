@@ -15,7 +15,7 @@ export function checkLeaving(node: SimulatedNode, envelope: Envelope): void {
   const kind = kindOf(envelope);
   const flags = words[Header.flags >> 2] as number;
   if ((flags & MessageFlag.PRE_VOTE) !== 0) {
-    if ((flags & MessageFlag.GRANTED) !== 0) rules.loyalty.grantsPreVote(id, envelope.to);
+    if ((flags & MessageFlag.GRANTED) !== 0) rules.leaderStickiness.grantsPreVote(id, envelope.to);
     return;
   }
   const term = numberAt(words, Header.term);

@@ -12,13 +12,13 @@ export class NodeLog {
   constructor(readonly node: SimulatedNode) {}
 
   /** The bytes of the entry at an address; only a witness receives commands without payload. */
-  sizeAt(memory: Region, place: number): number {
+  sizeAt(memory: Region, position: number): number {
     const { context, id, isWitness } = this.node;
-    const kind = (memory.words[(place + Entry.kind) >>> 2] as number) & 0xff;
-    if (kind === (isWitness ? EntryKind.NORMAL : EntryKind.HOLLOW)) {
+    const kind = (memory.words[(position + Entry.kind) >>> 2] as number) & 0xff;
+    if (kind === (isWitness ? EntryKind.NORMAL : EntryKind.STRIPPED)) {
       context.report("witnesses", `node ${id} appends an entry of kind ${kind}`);
     }
-    return entrySizeOf(memory.words[(place + Entry.length) >>> 2] as number);
+    return entrySizeOf(memory.words[(position + Entry.length) >>> 2] as number);
   }
 
   /** Copies up to `count` entries from `index` on, as many as fit; returns their length in bytes. */
@@ -61,7 +61,7 @@ export class NodeLog {
 
   #copy(id: number, target: Int32Array, start: number): void {
     const { tree } = this.node.context;
-    if (this.node.isWitness) tree.copyHollow(id, target, start);
+    if (this.node.isWitness) tree.copyStripped(id, target, start);
     else tree.copy(id, target, start);
   }
 }

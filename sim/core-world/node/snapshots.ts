@@ -25,7 +25,7 @@ export interface Chunk {
   readonly index: number;
   readonly term: number;
   /** Its offset in the snapshot. */
-  readonly place: number;
+  readonly position: number;
   readonly last: boolean;
 }
 
@@ -158,7 +158,7 @@ export class NodeSnapshots {
   }
 
   /** See CoreEffects.readSnapshot. */
-  read(index: number, place: number, into: Uint8Array, witness: boolean): number {
+  read(index: number, position: number, into: Uint8Array, witness: boolean): number {
     const { context, disk, id } = this.node;
     if (disk.snapshot === null || disk.snapshot.index < index) {
       return context.report("compaction", `node ${id} reads a snapshot of ${index}, which it does not have`);
@@ -166,7 +166,7 @@ export class NodeSnapshots {
     // A newer one is durable, but the core does not know of it yet.
     if (disk.snapshot.index > index) return -1;
     const image = witness ? split(disk.snapshot.image)[0] : disk.snapshot.image;
-    const piece = image.subarray(place, place + into.length);
+    const piece = image.subarray(position, position + into.length);
     into.set(piece);
     return piece.length;
   }
@@ -176,14 +176,14 @@ export class NodeSnapshots {
     if (this.busy) return -1;
     const { core, context, id } = this.node;
     const { term } = core.state;
-    if (chunk.place === 0) {
+    if (chunk.position === 0) {
       const image = bytes.slice();
       this.#incoming = { index: chunk.index, term: chunk.term, begun: term, image, complete: chunk.last };
       return 0;
     }
     const incoming = this.#incoming;
-    if (incoming === null || incoming.image.length !== chunk.place || incoming.index !== chunk.index) {
-      return context.report("chunks", `node ${id} is handed a chunk at ${chunk.place} out of order`);
+    if (incoming === null || incoming.image.length !== chunk.position || incoming.index !== chunk.index) {
+      return context.report("chunks", `node ${id} is handed a chunk at ${chunk.position} out of order`);
     }
     context.rules.chunks.continues(id, incoming.begun, term);
     incoming.image = extended(incoming.image, bytes);

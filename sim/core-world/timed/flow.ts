@@ -184,7 +184,7 @@ const LARGE = { maxMessage: 64 * KIB, inflightBytes: 256 * KIB, uncommittedBytes
 const SATURATED = 60;
 
 /** Bursts of commands, each after the previous one has arrived, and then more than the lines carry. Some followers are behind thin lines, which they may share. */
-export const thinLines: Experiment = ({ note, open, random, timeout }) => {
+export const thinLinks: Experiment = ({ note, open, random, timeout }) => {
   const timeline = open({ nodes: pick(random, [3, 3, 5]), capacity: LARGE });
   const { followers, leader } = timeline.elect();
   // A leader serves its followers by id, so these may be offered an Append that was made for a fast one.
@@ -194,7 +194,7 @@ export const thinLines: Experiment = ({ note, open, random, timeout }) => {
   for (const node of thin) {
     const roundTrip = 2 + random.below(timeout / 4);
     timeline.connect(leader, node, roundTrip, bandwidth);
-    timeline.setLine(leader, node, roundTrip / 2, uplink);
+    timeline.setLink(leader, node, roundTrip / 2, uplink);
     note(`node ${node.id}: ${describePath({ bandwidth, roundTrip, sync: 0 })}${uplink ? ", on a shared uplink" : ""}`);
   }
   for (const node of timeline.world.nodes) timeline.steady.add(node);

@@ -38,7 +38,7 @@ export const olderLog: Experiment = ({ note, open, random, timeout }) => {
   note(
     `node ${returning.id} keeps ${returning.disk.durable.last} of ${world.committed} entries, and answers after ${delay} ms`,
   );
-  timeline.setLine(returning, leader, delay);
+  timeline.setLink(returning, leader, delay);
   const link = world.network.link(returning.id, leader.id);
   timeline.until("the follower answers", 1, () => link.messages.length > 0);
   const minority = [leader, ...others.slice(0, (followers.length >> 1) - 1)].map(({ id }) => id);
@@ -51,7 +51,7 @@ export const olderLog: Experiment = ({ note, open, random, timeout }) => {
     }
   };
   timeline.pass(3 * timeout);
-  timeline.setLine(returning, leader, 1);
+  timeline.setLink(returning, leader, 1);
   for (const one of cut) if (one.blocked) world.unblock(one);
   untilAllHaveEverything(timeline);
 };

@@ -6,7 +6,7 @@ import { Random } from "../../base/random.js";
 import type { CoreUnderTest } from "../../engines/core-under-test.js";
 import { firstBroken } from "../checks/verdict.js";
 import { type Experiment, KIB, OpaqueMachine, pick, type Setup } from "./experiment.js";
-import { entryFlow, snapshotFlow, thinLines } from "./flow.js";
+import { entryFlow, snapshotFlow, thinLinks } from "./flow.js";
 import { lastingFaults } from "./lasting-faults.js";
 import { longLog, olderLog } from "./restarts.js";
 import { Timeline } from "./timeline.js";
@@ -14,7 +14,7 @@ import { Timeline } from "./timeline.js";
 const EXPERIMENTS = {
   "entry flow": entryFlow,
   "snapshot flow": snapshotFlow,
-  "thin lines": thinLines,
+  "thin lines": thinLinks,
   "lasting faults": lastingFaults,
   "older log": olderLog,
   "long log": longLog,

@@ -29,7 +29,7 @@ export class Transmitter {
 }
 
 /** One direction between two nodes. Messages arrive in order. */
-interface Line {
+interface TimedLink {
   readonly link: Link;
   latency: number;
   transmitter: Transmitter;
@@ -60,7 +60,7 @@ export class Timeline {
   /** Called in every ms, before the nodes flush: the clients. */
   onTick: () => void = () => undefined;
   readonly #batches: boolean;
-  readonly #lines = new Map<Link, Line>();
+  readonly #timedLinks = new Map<Link, TimedLink>();
   readonly #syncers = new Map<SimNode, Syncer>();
   readonly #rolledBack = new Set<number>();
 
@@ -74,7 +74,7 @@ export class Timeline {
       onEvent: (node, kind, first) => this.#checkEvent(node, kind, first),
     });
     for (const link of this.world.network.links) {
-      this.#lines.set(link, { link, latency: 1, transmitter: new Transmitter(), arrivals: [] });
+      this.#timedLinks.set(link, { link, latency: 1, transmitter: new Transmitter(), arrivals: [] });
     }
     for (const node of this.world.nodes) this.#syncers.set(node, { duration: 0, covers: 0, ends: 0 });
   }
@@ -85,17 +85,17 @@ export class Timeline {
   }
 
   /** Changes one direction, for the messages that are sent from now on. */
-  setLine(from: SimNode, to: SimNode, latency: number, transmitter?: Transmitter): void {
-    const line = this.#lines.get(this.world.network.link(from.id, to.id)) as Line;
-    line.latency = latency;
-    line.transmitter = transmitter ?? line.transmitter;
+  setLink(from: SimNode, to: SimNode, latency: number, transmitter?: Transmitter): void {
+    const timed = this.#timedLinks.get(this.world.network.link(from.id, to.id)) as TimedLink;
+    timed.latency = latency;
+    timed.transmitter = transmitter ?? timed.transmitter;
   }
 
   /** Changes both directions between two nodes. Without a bandwidth, that stays as it is. */
   connect(one: SimNode, other: SimNode, roundTrip: number, bandwidth?: number): void {
     const transmitter = () => (bandwidth === undefined ? undefined : new Transmitter(bandwidth));
-    this.setLine(one, other, roundTrip / 2, transmitter());
-    this.setLine(other, one, roundTrip / 2, transmitter());
+    this.setLink(one, other, roundTrip / 2, transmitter());
+    this.setLink(other, one, roundTrip / 2, transmitter());
   }
 
   setSyncDuration(node: SimNode, ms: number): void {
@@ -105,7 +105,7 @@ export class Timeline {
   /** Loses the message at a position of a link. */
   lose(link: Link, position: number): void {
     this.world.drop(link, position);
-    this.#lines.get(link)?.arrivals.splice(position, 1);
+    this.#timedLinks.get(link)?.arrivals.splice(position, 1);
   }
 
   crash(node: SimNode): void {
@@ -149,7 +149,7 @@ export class Timeline {
     this.now++;
     world.advanceAll(1);
     world.autoFlush = !this.#batches;
-    for (const line of this.#lines.values()) this.#deliver(line);
+    for (const timed of this.#timedLinks.values()) this.#deliver(timed);
     for (const node of world.nodes) if (node.isUp) this.#serve(node);
     world.autoFlush = false;
     this.onTick();
@@ -158,7 +158,7 @@ export class Timeline {
 
   /** Gives each new message its time of arrival, and starts the syncs of new writes. */
   #schedule(): void {
-    for (const { arrivals, latency, link, transmitter } of this.#lines.values()) {
+    for (const { arrivals, latency, link, transmitter } of this.#timedLinks.values()) {
       while (arrivals.length < link.messages.length) {
         const bytes = link.messages[arrivals.length]?.length ?? 0;
         transmitter.busyUntil = Math.max(transmitter.busyUntil, this.now) + bytes / transmitter.bandwidth;
@@ -172,7 +172,7 @@ export class Timeline {
     }
   }
 
-  #deliver({ arrivals, link }: Line): void {
+  #deliver({ arrivals, link }: TimedLink): void {
     for (let [next] = link.messages; next !== undefined; [next] = link.messages) {
       if ((arrivals[0] ?? Number.POSITIVE_INFINITY) > this.now) return;
       arrivals.shift();

@@ -23,7 +23,7 @@ export interface Numbering {
 }
 
 /** Details of a single call. */
-export interface Watched {
+export interface Captured {
   /** The frames that came back, in order. */
   readonly came: Uint8Array;
   /** The node's arena afterwards. */
@@ -88,16 +88,26 @@ class TapedEffects implements Effects {
     this.#tell("machine.apply", [low(index), high(index), low(term), high(term), 0, length], command, length);
     return this.#respond(this.to.apply(index, term, this.recorder.instance, command, length));
   }
-  readSnapshot(index: number, place: number, into: number, capacity: number, witness: boolean): number {
-    const words = [low(index), high(index), low(place), high(place), 0, capacity, witness ? 1 : 0];
+  readSnapshot(index: number, position: number, into: number, capacity: number, witness: boolean): number {
+    const words = [low(index), high(index), low(position), high(position), 0, capacity, witness ? 1 : 0];
     this.#tell("machine.readSnapshot", words);
     const { instance } = this.recorder;
-    return this.#respond(this.to.readSnapshot(index, place, instance, into, capacity, witness), into);
+    return this.#respond(this.to.readSnapshot(index, position, instance, into, capacity, witness), into);
   }
-  writeSnapshot(index: number, term: number, place: number, bytes: number, length: number, last: boolean): number {
-    const words = [low(index), high(index), low(term), high(term), low(place), high(place), 0, length, last ? 1 : 0];
+  writeSnapshot(index: number, term: number, position: number, bytes: number, length: number, last: boolean): number {
+    const words = [
+      low(index),
+      high(index),
+      low(term),
+      high(term),
+      low(position),
+      high(position),
+      0,
+      length,
+      last ? 1 : 0,
+    ];
     this.#tell("machine.writeSnapshot", words, bytes, length);
-    return this.#respond(this.to.writeSnapshot(index, term, place, this.recorder.instance, bytes, length, last));
+    return this.#respond(this.to.writeSnapshot(index, term, position, this.recorder.instance, bytes, length, last));
   }
   reads(ticket: number, index: number, answered: boolean): void {
     this.#tell("machine.reads", [low(ticket), high(ticket), low(index), high(index), answered ? 1 : 0]);
@@ -108,17 +118,21 @@ class TapedEffects implements Effects {
     this.to.event(kind, first, second);
   }
 
-  #tell(name: string, words: readonly number[], place = 0, length = 0): void {
+  #tell(name: string, words: readonly number[], position = 0, length = 0): void {
     const { came, instance } = this.recorder;
-    const bytes = length === 0 ? NO_BYTES : instance.bytes.subarray(place, place + length);
+    const bytes = length === 0 ? NO_BYTES : instance.bytes.subarray(position, position + length);
     came.add(FrameKind.EFFECT + this.recorder.importNumber(name), this.number, words, bytes);
   }
 
   /** Tapes a response with the bytes that were written. */
-  #respond(response: number, place?: number): number {
-    const length = place === undefined ? 0 : Math.max(response, 0);
+  #respond(response: number, position?: number): number {
+    const length = position === undefined ? 0 : Math.max(response, 0);
     const { tape, instance } = this.recorder;
-    tape.respond(this.number, response, length === 0 ? NO_BYTES : instance.bytes.slice(place, (place ?? 0) + length));
+    tape.respond(
+      this.number,
+      response,
+      length === 0 ? NO_BYTES : instance.bytes.slice(position, (position ?? 0) + length),
+    );
     return response;
   }
 }
@@ -190,13 +204,13 @@ class RecordedNode extends CalledNode {
     const { instance, came } = this.#recorder;
     const { handle, inbox, effects } = this.#node;
     came.clear();
-    const place = bytes === undefined ? [] : [inbox, bytes.length];
+    const position = bytes === undefined ? [] : [inbox, bytes.length];
     if (bytes !== undefined) instance.bytes.set(bytes, inbox);
     const call: (...words: number[]) => number = instance.exports[name];
     const outer = instance.current;
     if (name === "flush") instance.current = effects;
     try {
-      return call(handle, ...words, ...place);
+      return call(handle, ...words, ...position);
     } finally {
       instance.current = outer;
     }
@@ -233,16 +247,16 @@ export class Recorder implements CoreUnderTest {
   /** What came back from the current call. */
   readonly came = new FrameBuffer();
   /** The watched call, once it has been made. */
-  watched: Watched | null = null;
+  captured: Captured | null = null;
 
   readonly #exports: ReadonlyMap<string, number>;
   readonly #imports: ReadonlyMap<string, number>;
   readonly #taken = new Set<number>();
 
-  /** `watch` is the number of a call whose details are recorded. */
+  /** `capture` is the number of a call whose details are recorded. */
   constructor(
     numbering: Numbering,
-    readonly watch: number | null = null,
+    readonly capture: number | null = null,
     module: CoreModule = shippedCore(),
   ) {
     this.sha256 = module.sha256;
@@ -272,8 +286,8 @@ export class Recorder implements CoreUnderTest {
 
   /** A call has ended; `arena` copies its node's arena. */
   settled(arena: () => Uint8Array): void {
-    if (this.tape.calls - 1 !== this.watch) return;
-    this.watched = { came: this.came.frames.slice(), arena: arena() };
+    if (this.tape.calls - 1 !== this.capture) return;
+    this.captured = { came: this.came.frames.slice(), arena: arena() };
   }
 }
 

@@ -3,10 +3,10 @@
  * then finds the first call that differs, each time with a new process, and shows its details.
  */
 
-import { DrivenFault } from "../remote/conversation.js";
-import { type Command, DrivenProcessError } from "../remote/pipe.js";
+import { RemoteFault } from "../remote/conversation.js";
+import { type Command, RemoteProcessError } from "../remote/pipe.js";
 import { FrameKind, TapeRequest } from "../remote/protocol.js";
-import { DrivenCore, digestAt } from "../remote-core.js";
+import { digestAt, RemoteCore } from "../remote-core.js";
 import type { Recorder } from "./recorder.js";
 import type { Tape } from "./tape.js";
 import { describeDifference } from "./trace.js";
@@ -29,24 +29,24 @@ export interface Player {
 }
 
 /** Plays the calls up to `to` in one go. Returns the digest, or what ended it early. */
-function play(core: DrivenCore, tape: Tape, from: number, to: number): string {
+function play(core: RemoteCore, tape: Tape, from: number, to: number): string {
   try {
     core.conversation.sendFrames(tape.frames(from, to));
     return mark(core, TapeRequest.MARK);
   } catch (error) {
-    if (error instanceof DrivenProcessError || error instanceof DrivenFault) return error.message;
+    if (error instanceof RemoteProcessError || error instanceof RemoteFault) return error.message;
     throw error;
   }
 }
 
 /** Sends a TAPE. Returns the digest so far. */
-function mark(core: DrivenCore, what: number): string {
+function mark(core: RemoteCore, what: number): string {
   const { memory, offset } = core.conversation.request(FrameKind.TAPE, 0, [what, 0]);
   return digestAt(memory.words, (offset >>> 2) + 2);
 }
 
-function withCore<T>({ name, command }: Player, use: (core: DrivenCore) => T): T {
-  const core = new DrivenCore(name, command);
+function withCore<T>({ name, command }: Player, use: (core: RemoteCore) => T): T {
+  const core = new RemoteCore(name, command);
   try {
     return use(core);
   } finally {
@@ -78,7 +78,7 @@ function bisect(player: Player, tape: Tape, good: number, bad: number): number {
  * @param again makes the same tape once more and watches one of its calls
  * @returns where the engine diverges from the tape; null if it does not
  */
-export function compare(player: Player, tape: Tape, again: (watch: number) => Recorder): Difference | null {
+export function compare(player: Player, tape: Tape, again: (capture: number) => Recorder): Difference | null {
   let good = 0;
   const bad = withCore(player, (core) => {
     mark(core, TapeRequest.BEGIN);

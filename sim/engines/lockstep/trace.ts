@@ -1,12 +1,12 @@
 /** What a call did on two engines, side by side, for people. */
 
 import { Node as Layout, StatusCodeName } from "../../../host/core/abi.js";
-import { DrivenFault } from "../remote/conversation.js";
+import { RemoteFault } from "../remote/conversation.js";
 import type { Frame } from "../remote/frames.js";
-import { DrivenProcessError } from "../remote/pipe.js";
+import { RemoteProcessError } from "../remote/pipe.js";
 import { FRAME_HEADER, FrameKind, REPLY_HEADER } from "../remote/protocol.js";
 import { padded } from "../remote/region.js";
-import type { DrivenCore } from "../remote-core.js";
+import type { RemoteCore } from "../remote-core.js";
 import type { Recorder } from "./recorder.js";
 import type { Tape } from "./tape.js";
 
@@ -42,7 +42,7 @@ function framesOf(came: Uint8Array): Frame[] {
 }
 
 /** Makes the call on the engine, and returns what came back. */
-function callLive(core: DrivenCore, tape: Tape, call: number): { readonly lines: string[]; readonly node: number } {
+function callLive(core: RemoteCore, tape: Tape, call: number): { readonly lines: string[]; readonly node: number } {
   const lines: string[] = [];
   let node = 0;
   try {
@@ -59,7 +59,7 @@ function callLive(core: DrivenCore, tape: Tape, call: number): { readonly lines:
 
 function isOutcome(error: unknown): error is Error {
   return (
-    error instanceof DrivenFault || error instanceof DrivenProcessError || error instanceof WebAssembly.RuntimeError
+    error instanceof RemoteFault || error instanceof RemoteProcessError || error instanceof WebAssembly.RuntimeError
   );
 }
 
@@ -78,7 +78,7 @@ function describeArenas(expected: Uint8Array, found: Uint8Array): string {
 }
 
 /** The engine's arena after the call; undefined if it can no longer be read. */
-function arenaOf(core: DrivenCore, node: number, bytes: number): Uint8Array | undefined {
+function arenaOf(core: RemoteCore, node: number, bytes: number): Uint8Array | undefined {
   try {
     const { memory, offset } = core.conversation.request(FrameKind.PEEK, node, [0, bytes]);
     return memory.bytes.slice(offset + REPLY_HEADER, offset + REPLY_HEADER + bytes);
@@ -91,19 +91,20 @@ function arenaOf(core: DrivenCore, node: number, bytes: number): Uint8Array | un
 /**
  * Says what a call did here and there.
  * @param core the engine, with the tape played up to the call
- * @param watcher the recorder that watched the call
+ * @param capturing the recorder that watched the call
  */
-export function describeDifference(core: DrivenCore, tape: Tape, call: number, watcher: Recorder): string {
-  const { watched } = watcher;
+export function describeDifference(core: RemoteCore, tape: Tape, call: number, capturing: Recorder): string {
+  const { captured } = capturing;
   const { lines, node } = callLive(core, tape, call);
-  const here = watched === null ? ["released"] : framesOf(watched.came).map((f) => describeFrame(f, core.importNames));
-  const arena = watched === null ? undefined : arenaOf(core, node, watched.arena.length);
-  const text = [`${core.name} differs from ${watcher.name} after call ${call + 1} of ${tape.calls}:`];
+  const here =
+    captured === null ? ["released"] : framesOf(captured.came).map((f) => describeFrame(f, core.importNames));
+  const arena = captured === null ? undefined : arenaOf(core, node, captured.arena.length);
+  const text = [`${core.name} differs from ${capturing.name} after call ${call + 1} of ${tape.calls}:`];
   for (let i = Math.max(0, call - SHOWN_BEFORE); i <= call; i++) text.push(`  ${i + 1}. ${tape.title(i)}`);
   for (let i = 0; i < Math.max(here.length, lines.length); i++) {
     if (here[i] === lines[i]) text.push(`  both: ${here[i]}`);
-    else text.push(`  ${watcher.name}: ${here[i] ?? "-"}`, `  ${core.name}: ${lines[i] ?? "-"}`);
+    else text.push(`  ${capturing.name}: ${here[i] ?? "-"}`, `  ${core.name}: ${lines[i] ?? "-"}`);
   }
-  if (watched !== null && arena !== undefined) text.push(`  ${describeArenas(watched.arena, arena)}`);
+  if (captured !== null && arena !== undefined) text.push(`  ${describeArenas(captured.arena, arena)}`);
   return text.join("\n");
 }

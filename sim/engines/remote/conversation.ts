@@ -3,13 +3,13 @@
 import type { CoreEffects } from "../core-under-test.js";
 import type { ImportHandler } from "./effects.js";
 import { type Frame, FrameBuffer } from "./frames.js";
-import { type Command, DrivenPipe, DrivenProcessError } from "./pipe.js";
+import { type Command, RemotePipe, RemoteProcessError } from "./pipe.js";
 import { FaultKind, FRAME_HEADER, FrameKind } from "./protocol.js";
 import { padded } from "./region.js";
 
 /** The process refused: the core could not be opened, there is no room for a node, or one of its own rules was
  * broken. */
-export class DrivenFault extends Error {
+export class RemoteFault extends Error {
   override readonly name = "DrivenFault";
   constructor(
     message: string,
@@ -24,7 +24,7 @@ const decoder = new TextDecoder();
 const NO_BYTES = new Uint8Array(0);
 
 export class Conversation {
-  readonly #pipe: DrivenPipe;
+  readonly #pipe: RemotePipe;
   readonly #nodes = new Map<number, CoreEffects>();
   #handlers: readonly ImportHandler[] = [];
   readonly #out = new FrameBuffer();
@@ -32,7 +32,7 @@ export class Conversation {
   #isLost = false;
 
   constructor(command: Command) {
-    this.#pipe = new DrivenPipe(command);
+    this.#pipe = new RemotePipe(command);
   }
 
   /** Sets what handles each import, by its number. */
@@ -67,7 +67,7 @@ export class Conversation {
    */
   request(kind: number, node: number, words: readonly number[], bytes: Uint8Array = NO_BYTES): Frame {
     if (this.#isRunning) throw new Error("a core was called from inside one of its own effects");
-    if (this.#isLost) throw new DrivenProcessError("the core's process was ended");
+    if (this.#isLost) throw new RemoteProcessError("the core's process was ended");
     this.#isRunning = true;
     try {
       return this.#untilReply(
@@ -144,5 +144,5 @@ export class Conversation {
 function faultOf({ memory, offset, length }: Frame): Error {
   const kind = memory.words[offset >>> 2] as number;
   const text = decoder.decode(memory.bytes.subarray(offset + 8, offset + length));
-  return kind === FaultKind.TRAP ? new WebAssembly.RuntimeError(text) : new DrivenFault(text, kind);
+  return kind === FaultKind.TRAP ? new WebAssembly.RuntimeError(text) : new RemoteFault(text, kind);
 }

@@ -17,13 +17,13 @@ const HIGH_WORD = 2 ** 32;
 const NO_BYTES = new Uint8Array(0);
 
 /** An argument of the import, by its position without the handle. */
-function word({ memory, offset }: Frame, place: number): number {
-  return memory.words[(offset >>> 2) + place] as number;
+function word({ memory, offset }: Frame, index: number): number {
+  return memory.words[(offset >>> 2) + index] as number;
 }
 
 /** The number that two arguments form. */
-function number(frame: Frame, place: number): number {
-  return (word(frame, place + 1) >>> 0) * HIGH_WORD + (word(frame, place) >>> 0);
+function number(frame: Frame, index: number): number {
+  return (word(frame, index + 1) >>> 0) * HIGH_WORD + (word(frame, index) >>> 0);
 }
 
 /** The position of the bytes of an import with this many arguments. */
@@ -34,7 +34,7 @@ function bytesBehind(frame: Frame, count: number): number {
 let scratch = region(1 << 12);
 
 /** Lets a reading effect write into a buffer, and returns what it wrote. */
-function reading(capacity: number, read: (place: typeof scratch) => number): BytesResponse {
+function reading(capacity: number, read: (index: typeof scratch) => number): BytesResponse {
   if (capacity > scratch.bytes.length) scratch = region(2 * capacity);
   const status = read(scratch);
   return { status, bytes: status > 0 ? scratch.bytes.subarray(0, status) : NO_BYTES };
@@ -56,7 +56,7 @@ export const IMPORTS: Readonly<Record<string, ImportHandler>> = {
   "storage.compact": (effects, frame) => effects.compact(number(frame, 0)),
   "storage.read": (effects, frame) => {
     const capacity = word(frame, 4) >>> 0;
-    return reading(capacity, (place) => effects.read(number(frame, 0), word(frame, 2) >>> 0, place, 0, capacity));
+    return reading(capacity, (index) => effects.read(number(frame, 0), word(frame, 2) >>> 0, index, 0, capacity));
   },
   "transport.send": (effects, frame) => {
     effects.send(word(frame, 0) >>> 0, frame.memory, bytesBehind(frame, 4), word(frame, 2) >>> 0, word(frame, 3) !== 0);
@@ -75,8 +75,8 @@ export const IMPORTS: Readonly<Record<string, ImportHandler>> = {
   "machine.readSnapshot": (effects, frame) => {
     const capacity = word(frame, 5) >>> 0;
     const witness = word(frame, 6) !== 0;
-    return reading(capacity, (place) =>
-      effects.readSnapshot(number(frame, 0), number(frame, 2), place, 0, capacity, witness),
+    return reading(capacity, (index) =>
+      effects.readSnapshot(number(frame, 0), number(frame, 2), index, 0, capacity, witness),
     );
   },
   "machine.writeSnapshot": (effects, frame) => {

@@ -6,7 +6,7 @@
 import { Configuration, type CoreExports, Node as Layout, Member, StatusCode } from "../../../host/core/abi.js";
 import { configurationLength } from "../../../host/core/configuration.js";
 import { CoreError, statusName } from "../../../host/core/node.js";
-import { describePlanProblem, type Plan } from "../../../host/core/plan.js";
+import { describeBadPlan, type Plan } from "../../../host/core/plan.js";
 import { high, low } from "../../../host/core/words.js";
 import { blankState, readState } from "../core-state.js";
 import type { NodeUnderTest, Region } from "../core-under-test.js";
@@ -19,7 +19,7 @@ export type ExportName = Exclude<
 
 /** The error for a plan that the core rejects; it names the field. */
 export function badPlan(plan: Plan): CoreError {
-  return new CoreError(`the capacity plan cannot be used: ${describePlanProblem(plan)}`, StatusCode.BAD_PLAN);
+  return new CoreError(`the capacity plan cannot be used: ${describeBadPlan(plan)}`, StatusCode.BAD_PLAN);
 }
 
 export abstract class CalledNode implements NodeUnderTest {

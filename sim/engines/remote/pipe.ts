@@ -13,7 +13,7 @@ import type { Region } from "../core-under-test.js";
 import { region } from "./region.js";
 
 /** The process ended or cannot be started. */
-export class DrivenProcessError extends Error {
+export class RemoteProcessError extends Error {
   override readonly name = "DrivenProcessError";
 }
 
@@ -31,14 +31,14 @@ const MAX_COMPLAINT = 2000;
  * other. */
 function makePipe(path: string): { readonly read: number; readonly write: number } {
   const made = spawnSync("mkfifo", [path]);
-  if (made.status !== 0) throw new DrivenProcessError(`mkfifo cannot make a pipe: ${made.error ?? made.stderr}`);
+  if (made.status !== 0) throw new RemoteProcessError(`mkfifo cannot make a pipe: ${made.error ?? made.stderr}`);
   const both = openSync(path, "r+");
   const ends = { read: openSync(path, "r"), write: openSync(path, "w") };
   closeSync(both);
   return ends;
 }
 
-export class DrivenPipe {
+export class RemotePipe {
   /** The received bytes that are still needed, from `start` to `end`. */
   input: Region = region(INITIAL_BUFFER);
   start = 0;
@@ -125,6 +125,6 @@ export class DrivenPipe {
     }
     this.close();
     const said = complaint === "" ? "it is not there, or said nothing" : complaint;
-    throw new DrivenProcessError(`the core's process ended (${[program, ...args].join(" ")}): ${said}`);
+    throw new RemoteProcessError(`the core's process ended (${[program, ...args].join(" ")}): ${said}`);
   }
 }

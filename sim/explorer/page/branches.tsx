@@ -1,6 +1,6 @@
 /** The branches of a run: how it went, and how else it might have gone. */
 
-import type { Parting } from "../divergence.js";
+import type { Divergence } from "../divergence.js";
 import type { Player, PlayerState } from "./player.js";
 
 export function Branches({ player, state }: { player: Player; state: PlayerState }) {
@@ -27,16 +27,16 @@ export function Branches({ player, state }: { player: Player; state: PlayerState
           )}
         </span>
       ))}
-      {other !== null && <Difference parting={other.parting} player={player} />}
+      {other !== null && <Difference divergence={other.divergence} player={player} />}
     </nav>
   );
 }
 
-function Difference({ parting, player }: { parting: Parting; player: Player }) {
-  const [here, there] = parting.next;
+function Difference({ divergence, player }: { divergence: Divergence; player: Player }) {
+  const [here, there] = divergence.next;
   return (
     <p class="parting">
-      <button type="button" onClick={() => player.seekPosition(parting.position)}>
+      <button type="button" onClick={() => player.seekPosition(divergence.position)}>
         They part here
       </button>
       : <b>{here === "" ? "this one ends" : here}</b> <i>or</i> <b>{there === "" ? "the other ends" : there}</b>

@@ -54,7 +54,7 @@ function onKey(player: Player, event: KeyboardEvent): boolean {
 /** The next message that is in flight. */
 function selectMessage(player: Player): void {
   const { scene, selection } = player.state;
-  const serials = scene?.messages.filter(({ fate }) => fate !== "lost").map(({ serial }) => serial) ?? [];
+  const serials = scene?.messages.filter(({ delivery }) => delivery !== "lost").map(({ serial }) => serial) ?? [];
   const here = selection !== null && "message" in selection ? serials.indexOf(selection.message) : -1;
   const next = serials[(here + 1) % Math.max(1, serials.length)];
   if (next !== undefined) player.select({ message: next });

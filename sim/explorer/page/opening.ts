@@ -2,12 +2,12 @@
 
 import { decodeText } from "../../../host/base/text.js";
 import type { Remote } from "../rpc.js";
-import type { Stage } from "../scenario/preset.js";
+import type { Preset } from "../scenario/preset.js";
 import type { Seed } from "../seed.js";
 import type { Player } from "./player.js";
 
 /** The cluster that a page begins with. */
-export const FIRST: Stage = { nodes: 5, seed: 1 };
+export const FIRST: Preset = { nodes: 5, seed: 1 };
 /** Longest address that mail and chat programs leave whole. */
 const LONGEST_LINK = 8000;
 
@@ -39,10 +39,10 @@ export function coreOf(hash: string): string | undefined {
 /** Opens what the address names after its "#". */
 export async function openAddress(player: Player, hash: string): Promise<void> {
   const parameters = new URLSearchParams(hash.replace(/^#/, ""));
-  const story = parameters.get("story");
+  const scenario = parameters.get("story");
   const run = parameters.get("run");
   const trace = parameters.get("trace");
-  if (story !== null) await openRun(player, (remote) => remote.tell(story));
+  if (scenario !== null) await openRun(player, (remote) => remote.tell(scenario));
   else if (run !== null) await openRun(player, (remote) => remote.openPacked(run));
   else if (trace !== null) await openUrl(player, trace);
   else if (parameters.has("seed")) await openSeed(player, seedOf(parameters));
@@ -50,9 +50,9 @@ export async function openAddress(player: Player, hash: string): Promise<void> {
 }
 
 /** A new cluster, whose time runs. */
-export async function openCluster(player: Player, stage: Stage): Promise<void> {
+export async function openCluster(player: Player, preset: Preset): Promise<void> {
   await player.open(async (remote) => {
-    await remote.begin(stage);
+    await remote.begin(preset);
     return undefined;
   });
   player.play(true);

@@ -4,8 +4,8 @@
  */
 
 import type { Action } from "../actions.js";
-import type { BranchView, Place } from "../api.js";
-import type { Parting } from "../divergence.js";
+import type { BranchView, Cursor } from "../api.js";
+import type { Divergence } from "../divergence.js";
 import type { Remote } from "../rpc.js";
 import type { Scene } from "../scene/scene.js";
 import type { Explanation, Topic } from "../why/explanation.js";
@@ -21,7 +21,7 @@ export type Selection =
 /** A branch that is shown beside the one where one is. */
 export interface Other {
   readonly branch: number;
-  readonly parting: Parting;
+  readonly divergence: Divergence;
   readonly scene: Scene | null;
 }
 
@@ -90,7 +90,7 @@ export class Player {
   }
 
   /** Where one is: without a position at the end of a run that goes on, as that may have moved already. */
-  get place(): Place {
+  get cursor(): Cursor {
     const { branch, isPlaying, scene } = this.state;
     const isGoingOn = isPlaying && this.#goesOn && scene?.position === scene?.length;
     return { branch, tick: this.#tick, position: isGoingOn ? undefined : scene?.position };
@@ -102,27 +102,27 @@ export class Player {
    * Lets the worker open another run, and shows it. If that fails, all is as it was.
    * @param open answers where to begin; at the beginning of the run if nowhere
    */
-  async open(open: (remote: Remote) => Promise<Place | undefined>): Promise<void> {
+  async open(open: (remote: Remote) => Promise<Cursor | undefined>): Promise<void> {
     this.#set({ isPlaying: false });
     this.#isOpening = true;
     try {
       await this.#asking;
-      const place = await open(this.remote);
+      const cursor = await open(this.remote);
       this.#isOpening = false;
       this.notify(null);
-      await this.enter(place);
+      await this.enter(cursor);
     } finally {
       this.#isOpening = false;
     }
   }
 
   /** Shows a run of the worker, from its beginning or from a place. */
-  async enter(place: Place = { branch: 0, tick: 0 }): Promise<void> {
+  async enter(cursor: Cursor = { branch: 0, tick: 0 }): Promise<void> {
     const branches = await this.remote.branches();
-    this.#tick = place.tick;
-    this.#position = place.position;
+    this.#tick = cursor.tick;
+    this.#position = cursor.position;
     this.lastIndex = undefined;
-    this.#set({ branch: place.branch, branches, selection: null, why: null, other: null, isPlaying: false });
+    this.#set({ branch: cursor.branch, branches, selection: null, why: null, other: null, isPlaying: false });
     await this.look();
   }
 
@@ -146,7 +146,7 @@ export class Player {
   step(by: 1 | -1): Promise<void> {
     return this.#inTurn(async () => {
       await this.#halt();
-      const { position, tick } = await this.remote.step(this.place, by);
+      const { position, tick } = await this.remote.step(this.cursor, by);
       this.#tick = tick;
       this.#position = position;
       await this.look();
@@ -218,21 +218,21 @@ export class Player {
 
   async #act(action: Action): Promise<void> {
     const { scene } = this.state;
-    const place = await this.remote.act(this.place, action);
-    if (place === null) {
+    const cursor = await this.remote.act(this.cursor, action);
+    if (cursor === null) {
       this.notify("That is not possible here and now.");
       // Time has passed for it where the run ends: that is still the end.
       if (scene?.position === scene?.length) this.#position = undefined;
       await this.look();
       return;
     }
-    const isNew = place.branch !== this.state.branch;
+    const isNew = cursor.branch !== this.state.branch;
     if (isNew) this.notify("From here on it goes differently: this is a new branch.");
-    this.#tick = place.tick;
-    this.#position = place.position;
+    this.#tick = cursor.tick;
+    this.#position = cursor.position;
     this.#goesOn = true;
     this.#set({
-      branch: place.branch,
+      branch: cursor.branch,
       branches: await this.remote.branches(),
       why: null,
       ...(isNew && { other: null }),
@@ -266,8 +266,8 @@ export class Player {
       this.#set({ other: null });
       return;
     }
-    const parting = await this.remote.compare(this.state.branch, branch);
-    this.#set({ other: { branch, parting, scene: null } });
+    const divergence = await this.remote.compare(this.state.branch, branch);
+    this.#set({ other: { branch, divergence, scene: null } });
     await this.look();
   }
 

@@ -1,7 +1,7 @@
 /** The dialog in which runs are opened, saved and passed on. */
 
 import { useRef, useState } from "preact/hooks";
-import { MAX_ON_STAGE } from "../scenario/preset.js";
+import { MAX_PRESET_NODES } from "../scenario/preset.js";
 import { linkTo, openCluster, openFile, openSeed, saveTrace, seedOf } from "./opening.js";
 import type { Player } from "./player.js";
 
@@ -40,7 +40,7 @@ export function Runs({ onDo, player }: Props) {
 type Run = (act: () => Promise<void>) => void;
 
 function NewCluster({ player, run }: { player: Player; run: Run }) {
-  const sizes = [1, 3, 5, MAX_ON_STAGE];
+  const sizes = [1, 3, 5, MAX_PRESET_NODES];
   return (
     <section>
       <h2>A new cluster</h2>

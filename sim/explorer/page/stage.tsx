@@ -59,7 +59,7 @@ export function Stage({ lesson, onLesson, player, scene, state }: StageProps) {
             player={player}
             branch={branch}
             scene={scene}
-            parting={state.other?.parting.position}
+            divergence={state.other?.divergence.position}
           />
         )}
       </aside>
@@ -68,7 +68,13 @@ export function Stage({ lesson, onLesson, player, scene, state }: StageProps) {
         <Branches player={player} state={state} />
         <div class="time">
           <Transport player={player} scene={scene} isPlaying={isPlaying} speed={speed} />
-          <Timeline key={scene.run} player={player} branch={branch} scene={scene} parting={state.other?.parting.tick} />
+          <Timeline
+            key={scene.run}
+            player={player}
+            branch={branch}
+            scene={scene}
+            divergence={state.other?.divergence.tick}
+          />
         </div>
         {notice !== null && (
           <p class="notice" role="status">

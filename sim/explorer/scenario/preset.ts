@@ -30,19 +30,19 @@ const CAPACITY: Capacity = {
 /** Nodes that belong to no cluster at first, and can be added. */
 export const SPARES = 2;
 /** Most nodes that a stage begins with. */
-export const MAX_ON_STAGE = 7;
+export const MAX_PRESET_NODES = 7;
 /** Steps that a steered run is said to have; its trace has those that it has. */
 const STEPS = 1_000_000;
 
-export interface Stage {
-  /** 1 to MAX_ON_STAGE. */
+export interface Preset {
+  /** 1 to MAX_PRESET_NODES. */
   readonly nodes: number;
   readonly seed: number;
 }
 
 /** @throws {RangeError} for a number of nodes that the stage has no room for */
-export function settingsOf({ nodes, seed }: Stage): Settings {
-  expectWhole("nodes", nodes, 1, MAX_ON_STAGE);
+export function settingsOf({ nodes, seed }: Preset): Settings {
+  expectWhole("nodes", nodes, 1, MAX_PRESET_NODES);
   return {
     seed,
     nodes,

@@ -5,7 +5,7 @@
 
 import * as v from "#included/valibot";
 import type { Action } from "../actions.js";
-import { MAX_ON_STAGE, type Stage } from "./preset.js";
+import { MAX_PRESET_NODES, type Preset } from "./preset.js";
 
 const whole = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 const node = v.pipe(whole, v.minValue(1));
@@ -26,35 +26,36 @@ const actionSchema = v.variant("do", [
 ]);
 
 /** Something that was done: how many steps there were before and after it, and how late it was, in ms. */
-export interface Deed {
+export interface ScenarioStep {
   readonly after: number;
   readonly upTo: number;
   readonly at: number;
   readonly action: Action;
 }
 
-const storySchema = v.object({
+const scenarioSchema = v.object({
   /** What the core's sha256 begins with. */
   core: v.string(),
-  stage: v.object({ nodes: v.pipe(node, v.maxValue(MAX_ON_STAGE)), seed: whole }),
+  stage: v.object({ nodes: v.pipe(node, v.maxValue(MAX_PRESET_NODES)), seed: whole }),
   deeds: v.pipe(v.array(v.object({ after: whole, upTo: whole, at: whole, action: actionSchema })), v.maxLength(10_000)),
   /** Steps that it has in all, and the digest that is known to come of them. */
   length: whole,
   digest: v.string(),
 });
 
-export interface Story {
+export interface Scenario {
   readonly core: string;
-  readonly stage: Stage;
-  readonly deeds: readonly Deed[];
+  /** The preset. Links contain the names of these fields, so they stay as they are. */
+  readonly stage: Preset;
+  readonly deeds: readonly ScenarioStep[];
   readonly length: number;
   readonly digest: string;
 }
 
 /** @throws {Error} that says what is wrong with it */
-export function parseStory(text: string): Story {
-  const result = v.safeParse(storySchema, JSON.parse(text));
-  if (result.success) return result.output as Story;
+export function parseScenario(text: string): Scenario {
+  const result = v.safeParse(scenarioSchema, JSON.parse(text));
+  if (result.success) return result.output as Scenario;
   const [issue] = result.issues;
   throw new Error(`the link holds no story: ${v.getDotPath(issue) ?? ""} ${issue.message}`);
 }

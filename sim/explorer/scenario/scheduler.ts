@@ -7,7 +7,7 @@ import type { Envelope } from "../../core-world/network.js";
 import { kindOf } from "../../core-world/network.js";
 import { type SimNode, TIMER_KINDS, UNARMED } from "../../core-world/sim-node.js";
 import type { Step } from "../../core-world/step.js";
-import type { Line } from "../branch.js";
+import type { Branch } from "../branch.js";
 import { MessageColumn, Moment, NodeColumn } from "../history.js";
 import { nextChange } from "../operator.js";
 import { LATENCY, SPREAD, WRITE_TIME } from "./preset.js";
@@ -26,21 +26,21 @@ export function latencyOf(serial: number): number {
   return LATENCY + ((Math.imul(serial, 0x9e3779b1) >>> 16) % SPREAD);
 }
 
-export class Director {
-  constructor(readonly line: Line) {}
+export class Scheduler {
+  constructor(readonly branch: Branch) {}
 
   /** True time that has passed in the world, in ms. */
   get now(): number {
-    const { history } = this.line;
+    const { history } = this.branch;
     return history.moment(history.length, Moment.ELAPSED);
   }
 
   /** Lets everything happen that is due up to a time. Answers whether that time was reached: a broken rule ends a run, and
    * so do more steps than may be taken at once. */
   run(until: number, maxSteps: number): boolean {
-    const { history } = this.line;
+    const { history } = this.branch;
     for (const end = history.length + maxSteps; history.length < end; ) {
-      if (this.line.isOver) return true;
+      if (this.branch.isOver) return true;
       const next = this.next();
       if (next === null || next.at > until) return true;
       this.#take(next);
@@ -51,9 +51,9 @@ export class Director {
   /** Lets things happen until so many steps are taken. The time that passes before something happens is a step of its own, and
    * may be the last one. */
   goTo(length: number): void {
-    const { history } = this.line;
+    const { history } = this.branch;
     while (history.length < length) {
-      const next = this.line.isOver ? null : this.next();
+      const next = this.branch.isOver ? null : this.next();
       if (next === null) return;
       if (history.length + 1 === length && Math.floor(next.at) > this.now) this.pass(next.at);
       else this.#take(next);
@@ -62,7 +62,7 @@ export class Director {
 
   /** Lets the next thing happen; false if nothing ever does. */
   step(): boolean {
-    const next = this.line.isOver ? null : this.next();
+    const next = this.branch.isOver ? null : this.next();
     if (next === null) return false;
     this.#take(next);
     return true;
@@ -71,7 +71,7 @@ export class Director {
   /** Lets time pass up to a moment, without anything happening. */
   pass(until: number): void {
     const ms = Math.floor(until) - this.now;
-    if (ms > 0) this.line.do({ do: "ADVANCE", node: 0, ms });
+    if (ms > 0) this.branch.do({ do: "ADVANCE", node: 0, ms });
   }
 
   /** What happens next. Of things at the same time the first named here comes first. */
@@ -83,15 +83,15 @@ export class Director {
 
   #take({ at, step }: Due): void {
     this.pass(at);
-    if (this.line.isOver) return;
-    if (!this.line.do(step)) throw new Error(`what is due makes no sense: ${JSON.stringify(step)}`);
-    const wish = step.do === "RECONFIGURE" ? this.line.history.wishes.at(-1)?.wish : undefined;
-    if (wish !== undefined) this.line.want(wish);
+    if (this.branch.isOver) return;
+    if (!this.branch.do(step)) throw new Error(`what is due makes no sense: ${JSON.stringify(step)}`);
+    const desired = step.do === "RECONFIGURE" ? this.branch.history.desiredMembers.at(-1)?.desired : undefined;
+    if (desired !== undefined) this.branch.want(desired);
   }
 
   *#candidates(): Generator<Due> {
-    const { nodes, network } = this.line.world;
-    const { paused } = this.line;
+    const { nodes, network } = this.branch.world;
+    const { paused } = this.branch;
     for (const node of nodes) if (node.isUp && !paused.has(node.id)) yield* this.#ofHost(node);
     for (const { from, messages, to } of network.links) {
       const [oldest] = messages;
@@ -125,23 +125,23 @@ export class Director {
 
   /** The operator looks again after a while. */
   *#ofOperator(): Generator<Due> {
-    const { history, world } = this.line;
-    const latest = history.wishes.at(-1);
+    const { history, world } = this.branch;
+    const latest = history.desiredMembers.at(-1);
     if (latest === undefined) return;
-    const step = nextChange(world, latest.wish);
+    const step = nextChange(world, latest.desired);
     const at = history.moment(latest.since, Moment.ELAPSED) + OPERATOR_PAUSE;
     if (step !== null && step !== "later") yield { at: Math.max(this.now, at), step };
   }
 
   #arrival({ serial }: Envelope): number {
-    const { history } = this.line;
+    const { history } = this.branch;
     const left = Math.max(history.message(serial, MessageColumn.LEFT), history.message(serial, MessageColumn.FREED));
     return Math.max(this.now, history.moment(left, Moment.ELAPSED) + latencyOf(serial));
   }
 
   /** When the oldest write in flight becomes durable. */
   #written(id: number): number {
-    const { history } = this.line;
+    const { history } = this.branch;
     const rows = history.nodes[id];
     if (rows === undefined) return this.now;
     let row = rows.length - 1;

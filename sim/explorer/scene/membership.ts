@@ -2,7 +2,7 @@
 
 import { MemberRole, Role } from "../../../host/core/abi.js";
 import { membersOf } from "../../base/messages.js";
-import type { Line } from "../branch.js";
+import type { Branch } from "../branch.js";
 import { NodeBit, NodeColumn } from "../history.js";
 
 export interface Membership {
@@ -12,16 +12,16 @@ export interface Membership {
   readonly isJoint: boolean;
 }
 
-export function membershipAt(line: Line, position: number): Membership {
-  const { world } = line;
-  const members = membersOf(world.configurationBytes(configurationAt(line, position)));
+export function membershipAt(branch: Branch, position: number): Membership {
+  const { world } = branch;
+  const members = membersOf(world.configurationBytes(configurationAt(branch, position)));
   const voters = members.filter(({ roles }) => (roles & MemberRole.VOTER) !== 0).map(({ id }) => id);
   const isJoint = members.some(({ roles }) => (roles & MemberRole.OUTGOING) !== 0);
   return { roles: new Map(members.map(({ id, roles }) => [id, roles])), voters, isJoint };
 }
 
 /** The configuration of the leader of the latest term; without a leader the newest that anybody has. */
-function configurationAt({ history, world }: Line, position: number): number {
+function configurationAt({ history, world }: Branch, position: number): number {
   let found = 0;
   let rank = -1;
   for (const { id } of world.nodes) {

@@ -3,8 +3,8 @@
 import { EntryKind, MemberRole, MessageKind, StatusCodeName } from "../../../host/core/abi.js";
 import { EMPTY_LOG } from "../../base/log-tree.js";
 import { UNARMED } from "../../core-world/sim-node.js";
-import type { Line } from "../branch.js";
-import { Fate, type History, LinkState, MessageColumn, Moment, NodeBit, NodeColumn } from "../history.js";
+import type { Branch } from "../branch.js";
+import { Delivery, type History, LinkState, MessageColumn, Moment, NodeBit, NodeColumn } from "../history.js";
 import { latencyOf } from "../scenario/scheduler.js";
 import { entryText } from "../text/entry-text.js";
 import { nameOf, readAppend } from "../text/message-fields.js";
@@ -32,15 +32,15 @@ export interface View {
   readonly stateOf?: number | undefined;
 }
 
-export function sceneOf(line: Line, view: View): Scene {
-  const { history } = line;
+export function sceneOf(branch: Branch, view: View): Scene {
+  const { history } = branch;
   const { position, run, tick } = view;
-  const ids = line.world.nodes.map(({ id }) => id);
-  const lasts = ids.map((id) => line.world.tree.index(history.node(id, position, NodeColumn.WRITTEN)));
+  const ids = branch.world.nodes.map(({ id }) => id);
+  const lasts = ids.map((id) => branch.world.tree.index(history.node(id, position, NodeColumn.WRITTEN)));
   const newest = Math.max(view.entries, ...lasts);
   const lastIndex = Math.min(newest, Math.max(view.lastIndex ?? newest, view.entries));
   const window = [lastIndex - view.entries + 1, lastIndex] as const;
-  const membership = membershipAt(line, position);
+  const membership = membershipAt(branch, position);
   const told = history.told.find(position);
   const next = position < history.length ? history.moment(position + 1, Moment.TICK) : Number.POSITIVE_INFINITY;
   return {
@@ -52,7 +52,7 @@ export function sceneOf(line: Line, view: View): Scene {
     steered: history.steeredFrom <= history.length,
     nextTick: next,
     endTick: history.moment(history.length, Moment.TICK),
-    nodes: ids.map((id) => nodeView(line, id, view, { window, roles: membership.roles })),
+    nodes: ids.map((id) => nodeView(branch, id, view, { window, roles: membership.roles })),
     messages: messagesOf(history, position, tick),
     links: linksOf(history, position),
     committed: history.moment(position, Moment.COMMITTED),
@@ -72,13 +72,13 @@ interface Frame {
 }
 
 function nodeView(
-  line: Line,
+  branch: Branch,
   id: number,
   { position, stateOf: asked, tick }: View,
   { roles, window }: Frame,
 ): NodeView {
-  const { history } = line;
-  const { tree } = line.world;
+  const { history } = branch;
+  const { tree } = branch.world;
   const get = (column: number) => history.node(id, position, column);
   const has = (bit: number) => (get(NodeColumn.BITS) & bit) !== 0;
   const failure = get(NodeColumn.FAILURE);
@@ -104,14 +104,14 @@ function nodeView(
     writes: get(NodeColumn.WRITES),
     reads: get(NodeColumn.READS),
     transferTarget: get(NodeColumn.TRANSFER),
-    timer: timerOf(line, id, position, tick),
-    entries: entriesOf(line, id, position, window),
-    state: id === asked && has(NodeBit.UP) ? stateOf(line, get(NodeColumn.WRITTEN), get(NodeColumn.APPLIED)) : [],
+    timer: timerOf(branch, id, position, tick),
+    entries: entriesOf(branch, id, position, window),
+    state: id === asked && has(NodeBit.UP) ? stateOf(branch, get(NodeColumn.WRITTEN), get(NodeColumn.APPLIED)) : [],
   };
 }
 
-function timerOf(line: Line, id: number, position: number, tick: number): NodeView["timer"] {
-  const { history, settings } = line;
+function timerOf(branch: Branch, id: number, position: number, tick: number): NodeView["timer"] {
+  const { history, settings } = branch;
   const since = position > history.steeredFrom || history.steeredFrom === 0;
   const now = history.moment(position, Moment.ELAPSED) + (since ? tick - history.moment(position, Moment.TICK) : 0);
   const heartbeat = history.node(id, position, NodeColumn.HEARTBEAT);
@@ -120,12 +120,17 @@ function timerOf(line: Line, id: number, position: number, tick: number): NodeVi
   if (heartbeat !== UNARMED) return { kind: "heartbeat", left: Math.max(0, heartbeat - now), of: pause };
   if (election === UNARMED) return null;
   // The timer is not wound up with every message: when it fires, the node looks how long it has really waited.
-  const patience = Math.max(election, history.node(id, position, NodeColumn.HEARD) + electionTimeout);
-  return { kind: "election", left: Math.max(0, patience - now), of: electionTimeout + electionJitter };
+  const deadline = Math.max(election, history.node(id, position, NodeColumn.HEARD) + electionTimeout);
+  return { kind: "election", left: Math.max(0, deadline - now), of: electionTimeout + electionJitter };
 }
 
-function entriesOf(line: Line, id: number, position: number, [first, last]: readonly [number, number]): EntryView[] {
-  const { history, settings, world } = line;
+function entriesOf(
+  branch: Branch,
+  id: number,
+  position: number,
+  [first, last]: readonly [number, number],
+): EntryView[] {
+  const { history, settings, world } = branch;
   const { tree } = world;
   const get = (column: number) => history.node(id, position, column);
   const commit = get(NodeColumn.COMMIT);
@@ -165,7 +170,7 @@ function justLost(history: History, position: number, tick: number): number[] {
     const ended = history.message(serial, MessageColumn.ENDED);
     const made = history.moment(history.message(serial, MessageColumn.MADE), Moment.TICK);
     if (made < tick - SEEN_LOST) break;
-    if (ended > 0 && ended <= position && history.message(serial, MessageColumn.FATE) === Fate.CUT)
+    if (ended > 0 && ended <= position && history.message(serial, MessageColumn.DELIVERY) === Delivery.CUT)
       serials.push(serial);
   }
   return serials;
@@ -181,7 +186,7 @@ function messageView(history: History, serial: number, position: number): Messag
   const hasLeft = left > 0 && left <= position;
   const leaves = history.moment(isFreed ? freed : hasLeft ? left : get(MessageColumn.MADE), Moment.TICK);
   const isHeld = held > 0 && held <= position && !isFreed;
-  const fate = isLost ? "lost" : isHeld ? "held up" : hasLeft ? "under way" : "waits for the disk";
+  const delivery = isLost ? "lost" : isHeld ? "held up" : hasLeft ? "under way" : "waits for the disk";
   const kind = get(MessageColumn.KIND);
   const count = kind === MessageKind.APPEND ? readAppend(history.bytesOf(serial)).count : 0;
   return {
@@ -192,7 +197,7 @@ function messageView(history: History, serial: number, position: number): Messag
     term: get(MessageColumn.TERM),
     leaves,
     arrives: !isLost && ended > 0 ? history.moment(ended, Moment.TICK) : leaves + latencyOf(serial),
-    fate,
+    delivery,
   };
 }
 

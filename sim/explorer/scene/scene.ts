@@ -65,7 +65,7 @@ export interface MessageView {
   /** Ticks at which it leaves and arrives. */
   readonly leaves: number;
   readonly arrives: number;
-  readonly fate: "under way" | "waits for the disk" | "held up" | "lost";
+  readonly delivery: "under way" | "waits for the disk" | "held up" | "lost";
 }
 
 export interface LinkView {

@@ -2,7 +2,7 @@
 
 import { EntryKind } from "../../../host/core/abi.js";
 import { EMPTY_LOG } from "../../base/log-tree.js";
-import type { Line } from "../branch.js";
+import type { Branch } from "../branch.js";
 import { entryText } from "./entry-text.js";
 
 /** Entries that are looked at, the newest first. */
@@ -12,7 +12,7 @@ const MAX_KEYS = 16;
 
 /** The newest values of keys: of the log that ends in an entry, as far as it is applied. */
 export function stateOf(
-  { settings, world: { tree } }: Line,
+  { settings, world: { tree } }: Branch,
   tip: number,
   applied: number,
 ): (readonly [string, string])[] {

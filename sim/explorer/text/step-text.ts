@@ -5,7 +5,7 @@ import { toBytes } from "../../base/bytes.js";
 import { describeConfiguration } from "../../base/messages.js";
 import type { Step } from "../../core-world/step.js";
 import { describeStep } from "../../trace/words.js";
-import { Fate, type History, MessageColumn, Moment } from "../history.js";
+import { Delivery, type History, MessageColumn, Moment } from "../history.js";
 import { describeCommand, keyName } from "./entry-text.js";
 import { nameOf, readAppend } from "./message-fields.js";
 
@@ -33,7 +33,7 @@ export function describeMoment(history: History, position: number): string {
   const sent = describeSent(history, serial);
   switch (step.do) {
     case "DELIVER":
-      if (history.message(serial, MessageColumn.FATE) !== Fate.UNHEARD) return `Node ${step.to} gets ${sent}`;
+      if (history.message(serial, MessageColumn.DELIVERY) !== Delivery.UNHEARD) return `Node ${step.to} gets ${sent}`;
       return `Node ${step.to} is down, and misses ${sent}`;
     case "DROP":
       return `Lost on its way to node ${step.to}: ${sent}`;

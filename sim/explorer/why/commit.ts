@@ -45,7 +45,7 @@ function byDisks(past: Past, leader: number, at: number, commit: number): Cause[
     });
   }
   const own = past.history.node(leader, at, NodeColumn.DURABLE);
-  const isOwn = past.line.world.tree.index(own) >= commit;
+  const isOwn = past.branch.world.tree.index(own) >= commit;
   if (isOwn) causes.push({ position: durable, text: `Node ${leader} had it on its own disk.` });
   causes.sort((a, b) => a.position - b.position);
   const holders = [...known.map(({ from }) => from), ...(isOwn ? [leader] : [])];
@@ -56,7 +56,7 @@ function byDisks(past: Past, leader: number, at: number, commit: number): Cause[
 
 /** The first position from which on a node's log, by one of its columns, holds an entry that it holds at a position. */
 function firstWith(past: Past, node: number, position: number, column: number, index: number): number {
-  const { tree } = past.line.world;
+  const { tree } = past.branch.world;
   const rows = past.history.nodes[node];
   let row = past.history.rowOf(node, position);
   if (rows === undefined) return 0;
@@ -73,7 +73,7 @@ function firstReplies(past: Past, leader: number, range: readonly [number, numbe
 
 /** Where an entry comes from. */
 function request(past: Past, leader: number, at: number, index: number): Cause {
-  const { settings, world } = past.line;
+  const { settings, world } = past.branch;
   let entry = past.get(leader, at, NodeColumn.WRITTEN);
   while (world.tree.index(entry) > index) entry = world.tree.parent(entry);
   if (world.tree.kind(entry) === EntryKind.NOOP) {

@@ -16,7 +16,7 @@ function begun(past: Past, node: number, position: number): number {
 }
 
 /** Why a node began to campaign. */
-function patience(past: Past, node: number, at: number): Cause {
+function timedOut(past: Past, node: number, at: number): Cause {
   const serial = past.arrival(at);
   if (serial > 0 && past.message(serial, MessageColumn.KIND) === MessageKind.TIMEOUT_NOW) {
     const from = past.message(serial, MessageColumn.FROM);
@@ -33,7 +33,7 @@ function patience(past: Past, node: number, at: number): Cause {
 /** How a node came to ask for votes in the term that it has at a position. */
 export function campaign(past: Past, node: number, position: number): Cause[] {
   const start = begun(past, node, position);
-  const causes = [patience(past, node, start)];
+  const causes = [timedOut(past, node, start)];
   const term = past.get(node, position, NodeColumn.TERM);
   const asks = past.since(node, position, NodeColumn.TERM);
   const promises = past.votes(node, [start, asks], true).map(({ from }) => from);

@@ -2,7 +2,7 @@
 
 import { MessageFlag, MessageKind } from "../../../host/core/abi.js";
 import { membersOf } from "../../base/messages.js";
-import type { Line } from "../branch.js";
+import type { Branch } from "../branch.js";
 import { type History, MessageColumn, Moment, NodeColumn } from "../history.js";
 
 /** A message that a node got. */
@@ -16,8 +16,8 @@ export interface Heard {
 export class Past {
   readonly history: History;
 
-  constructor(readonly line: Line) {
-    this.history = line.history;
+  constructor(readonly branch: Branch) {
+    this.history = branch.history;
   }
 
   /** What a node's column held at a position. */
@@ -81,7 +81,7 @@ export class Past {
 
   /** How many vote where a node's configuration is in force. */
   voters(node: number, position: number): number {
-    const { world } = this.line;
+    const { world } = this.branch;
     const configuration = world.configurationBytes(this.get(node, position, NodeColumn.CONFIGURATION));
     return membersOf(configuration).filter(({ roles }) => (roles & 1) !== 0).length;
   }
@@ -89,6 +89,6 @@ export class Past {
   /** "7/3" for the end of a node's log: index and term. */
   end(node: number, position: number): { readonly index: number; readonly term: number } {
     const tip = this.get(node, position, NodeColumn.WRITTEN);
-    return { index: this.line.world.tree.index(tip), term: this.history.terms[tip] ?? 0 };
+    return { index: this.branch.world.tree.index(tip), term: this.history.terms[tip] ?? 0 };
   }
 }

@@ -1,7 +1,7 @@
 /** Answers "why?": the chain of things that led to what a node is, whom it voted for, or what it holds to be committed. */
 
 import { Role } from "../../../host/core/abi.js";
-import type { Line } from "../branch.js";
+import type { Branch } from "../branch.js";
 import { NodeBit, NodeColumn } from "../history.js";
 import { describeMoment } from "../text/step-text.js";
 import { whyCommitted } from "./commit.js";
@@ -9,8 +9,8 @@ import { campaign, whyFollows, whyLeads, whyVoted } from "./election.js";
 import type { Cause, Explanation, Topic } from "./explanation.js";
 import { Past } from "./past.js";
 
-export function explain(line: Line, position: number, node: number, topic: Topic): Explanation {
-  const past = new Past(line);
+export function explain(branch: Branch, position: number, node: number, topic: Topic): Explanation {
+  const past = new Past(branch);
   const get = (column: number) => past.get(node, position, column);
   if (topic === "commit" || typeof topic === "object") {
     const commit = get(NodeColumn.COMMIT);

@@ -101,16 +101,16 @@ export class ArenaImage {
     this.#put(NODE_WORDS, this.base, words, start + Local.CORE, role, junk);
     const peers = this.#peers - this.base;
     for (let i = 0; i < this.format.peerRecords; i++) {
-      const record = this.#peers + i * PEER_STRIDE;
+      const peer = this.#peers + i * PEER_STRIDE;
       const from = peers + i * PEER_STRIDE;
       if (junk && this.#isUnused(i)) {
-        memory.fill(JUNK, record, record + PEER_STRIDE);
+        memory.fill(JUNK, peer, peer + PEER_STRIDE);
         continue;
       }
-      for (let word = 0; word < PEER_STRIDE; word++) memory[record + word] = running[from + word] as number;
+      for (let word = 0; word < PEER_STRIDE; word++) memory[peer + word] = running[from + word] as number;
       this.#put(
         PEER_WORDS,
-        record,
+        peer,
         words,
         start + this.format.peers + i * PEER_WORDS.live.length,
         this.#roleFor(i, role),
@@ -155,9 +155,9 @@ export class ArenaImage {
     record[Local.TIP] = this.#takeLog(memory);
     this.#take(NODE_WORDS, this.base, record, Local.CORE, role);
     const durable = this.format.durable(record, 0);
-    const office = NODE_WORDS.leaders[0] as number;
+    const soleVote = NODE_WORDS.leaders[0] as number;
     // A leader compares it with what is durable, which does not fall while it leads.
-    if ((record[Local.CORE + office] as number) <= durable) record[Local.CORE + office] = 0;
+    if ((record[Local.CORE + soleVote] as number) <= durable) record[Local.CORE + soleVote] = 0;
     if (!this.beginnings.counts) record[Local.CORE + ROUND_LAST] = 0;
     const width = PEER_WORDS.live.length;
     for (let i = 0; i < this.format.peerRecords; i++) {
@@ -166,8 +166,8 @@ export class ArenaImage {
         record.fill(0, at, at + width);
         continue;
       }
-      const place = this.#peers + i * PEER_STRIDE;
-      this.#take(PEER_WORDS, place, record, at, this.#roleFor(i, role));
+      const peer = this.#peers + i * PEER_STRIDE;
+      this.#take(PEER_WORDS, peer, record, at, this.#roleFor(i, role));
       if (this.beginnings.forgets && record[at + VOTE] === DENIED) record[at + VOTE] = 0;
       // A leader counts itself by its own fields.
       if (record[at + PEER_WORDS.position("id")] !== this.plan.id) continue;

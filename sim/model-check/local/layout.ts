@@ -23,7 +23,7 @@ const NODE = {
   ],
   dead: ["electionDelay sharedLength sharedNext"],
   abstracted: ["electionBase lastHeard round room"],
-  leaders: ["officeIndex termIndex roundLast"],
+  leaders: ["soleVoteIndex termIndex roundLast"],
   candidates: ["handOver"],
   ids: ["vote leader savedVote"],
 };
@@ -64,8 +64,9 @@ function names(lines: readonly string[]): Set<string> {
 }
 
 function classify(struct: Struct, classes: typeof NODE | typeof PEER): WordClasses {
+  // A deprecated alias follows its field, with the same offset.
   const fields = Object.entries(struct)
-    .filter(([name]) => name !== "size")
+    .filter(([name, offset], i, all) => name !== "size" && offset !== all[i - 1]?.[1])
     .sort(([, a], [, b]) => a - b);
   const known = new Set(fields.map(([name]) => name));
   for (const name of Object.values(classes).flatMap((lines) => [...names(lines)])) {

@@ -6,7 +6,7 @@
  * when all writes before it are durable.
  */
 
-import { EntryKind, MessageFlag, MessageKind, StorageAnswer } from "../../../host/core/abi.js";
+import { EntryKind, MessageFlag, MessageKind, StorageResult } from "../../../host/core/abi.js";
 import { entrySizeOf } from "../../../host/core/entry.js";
 import type { CoreInstance, Effects } from "../../../host/core/instance.js";
 import { DurableBeforeSent, FlushOrder, FlushStep, LeaderAppendOnly, OneVoteATerm } from "../../checkers/invariants.js";
@@ -27,7 +27,7 @@ export class LocalEffects implements Effects {
   /** Writes in flight, oldest first. */
   writes: Write[] = [];
   /** What the disk held after each write of this step that was durable at once. */
-  turn: Write[] = [];
+  stepWrites: Write[] = [];
   /** Messages that have left. */
   readonly sends: number[] = [];
   /** Index of the last command that the state machine was given. */
@@ -56,7 +56,7 @@ export class LocalEffects implements Effects {
     this.diskTip = EMPTY;
     this.written = EMPTY;
     this.writes = [];
-    this.turn = [];
+    this.stepWrites = [];
     this.sends.length = 0;
     this.applied = 0;
     this.leads = 0;
@@ -108,11 +108,11 @@ export class LocalEffects implements Effects {
 
   /** Loses what this step has done but the oldest `kept` writes. */
   interrupt(kept: number): void {
-    const last = this.turn[kept - 1];
-    if (last === undefined) throw new Error(`no crash after ${kept} of ${this.turn.length} writes`);
+    const last = this.stepWrites[kept - 1];
+    if (last === undefined) throw new Error(`no crash after ${kept} of ${this.stepWrites.length} writes`);
     this.#end(last);
     this.crash(0);
-    this.turn = [];
+    this.stepWrites = [];
     this.sends.length = 0;
   }
 
@@ -144,7 +144,7 @@ export class LocalEffects implements Effects {
     }
     const { words } = this.instance;
     let at = entries;
-    let response: number = StorageAnswer.TAKEN;
+    let response: number = StorageResult.TAKEN;
     for (let i = 0; i < count; i++) {
       this.written = this.paths.add(this.written, words, at >> 2);
       response = this.#issue({ tip: this.written });
@@ -238,11 +238,11 @@ export class LocalEffects implements Effects {
     const write = { term: before.term, vote: before.vote, ends: false, held: [], ...change };
     if (this.mode === "async") {
       this.writes.push(write);
-      return StorageAnswer.TAKEN;
+      return StorageResult.TAKEN;
     }
     this.#end(write);
-    this.turn.push(write);
-    return StorageAnswer.DURABLE;
+    this.stepWrites.push(write);
+    return StorageResult.DURABLE;
   }
 
   #end(write: Write): void {

@@ -115,9 +115,9 @@ export class LocalModel {
     const given = interruptedInput(input);
     if (kindOf(given) === InputKind.CRASH) this.#crash(image, argumentOf(given));
     else this.#give(image, given);
-    const committed = this.#judge(image, commitBefore);
+    const committed = this.#checkNode(image, commitBefore);
     this.#flush(image);
-    const committedInFlush = this.#judge(image, commitBefore);
+    const committedInFlush = this.#checkNode(image, commitBefore);
     if (given !== input) {
       this.#interrupt(image, keptOf(input));
       return this.#outcome(image, led, 0);
@@ -130,7 +130,7 @@ export class LocalModel {
     this.#effects.interrupt(kept);
     this.#restart(image);
     this.#flush(image);
-    this.#judge(image, 0);
+    this.#checkNode(image, 0);
   }
 
   /**
@@ -148,7 +148,7 @@ export class LocalModel {
     // One that may not campaign stays as it is; one whose own vote is a majority would do more than ask.
     if (asks(node)) {
       this.#flush(image);
-      this.#judge(image, node.commit);
+      this.#checkNode(image, node.commit);
       return before;
     }
     image.putBack(kept);
@@ -255,7 +255,7 @@ export class LocalModel {
   }
 
   /** Judges a node after a call; answers the commit index if it is a leader that has raised it, else 0. */
-  #judge(image: ArenaImage, commitBefore: number): number {
+  #checkNode(image: ArenaImage, commitBefore: number): number {
     const { node } = image;
     if (node.failure !== 0) reportBroken("nodes go on", `node ${node.plan.id} stops: ${statusName(node.failure)}`);
     this.#invariants.holds(node.plan.id, node.brokenInvariant());
@@ -298,7 +298,7 @@ export class LocalModel {
   #outcome(image: ArenaImage, led: number, commit: number): Outcome {
     const { node } = image;
     const isOutside = this.#isOutside(node);
-    const writes = this.#effects.turn.length;
+    const writes = this.#effects.stepWrites.length;
     const committed = commit === 0 ? EMPTY : this.paths.upTo(image.takeTip(), commit);
     const committedTerm = commit === 0 ? 0 : node.term;
     const before = isOutside ? 0 : this.#campaignEarly(image, led);

@@ -100,22 +100,22 @@ export class WorldTable {
   }
   /** Whether a world need not be looked at, as another one covers it. With `shortest`, one that is reached on as short a
    * way. */
-  isCovered(place: number, shortest: boolean): boolean {
-    const covered = this.#covered[place] as number;
+  isCovered(index: number, shortest: boolean): boolean {
+    const covered = this.#covered[index] as number;
     return shortest ? covered === COVERED : covered !== 0;
   }
   /** Changes on the way on which a world was found. */
-  depth(place: number): number {
-    return this.#depths[place] as number;
+  depth(index: number): number {
+    return this.#depths[index] as number;
   }
-  parent(place: number): number {
-    return this.#parents[place] as number;
+  parent(index: number): number {
+    return this.#parents[index] as number;
   }
 
   /** Worlds that no other one covers. */
   countUncovered(): number {
     let count = 0;
-    for (let place = 0; place < this.count; place++) if (this.#covered[place] === 0) count++;
+    for (let index = 0; index < this.count; index++) if (this.#covered[index] === 0) count++;
     return count;
   }
 
@@ -140,37 +140,37 @@ export class WorldTable {
   #addLocked(variants: readonly Int32Array[], count: number, parent: number, home: number): number {
     const world = variants[0] as Int32Array;
     let slot = home;
-    let place = -1;
+    let index = -1;
     for (;;) {
       let head = Atomics.load(this.#slots, slot);
       if (head === 0) {
-        if (place < 0) place = this.#write(world, parent);
-        head = Atomics.compareExchange(this.#slots, slot, 0, place + 1);
-        if (head === 0) return place;
+        if (index < 0) index = this.#write(world, parent);
+        head = Atomics.compareExchange(this.#slots, slot, 0, index + 1);
+        if (head === 0) return index;
       }
       if (this.#hasKey((head - 1) * this.width, world)) break;
       slot = (slot + 1) & this.#mask;
     }
     let head = Atomics.load(this.#slots, slot);
     for (let i = 0; i < count; i++) if (this.#isKnown(head, variants[i] as Int32Array)) return -1;
-    if (place < 0) place = this.#write(world, parent);
-    for (let i = 0; i < count; i++) head = this.#withoutCovered(head, variants[i] as Int32Array, this.depth(place));
-    this.#chains[place] = head;
-    Atomics.store(this.#slots, slot, place + 1);
-    return place;
+    if (index < 0) index = this.#write(world, parent);
+    for (let i = 0; i < count; i++) head = this.#withoutCovered(head, variants[i] as Int32Array, this.depth(index));
+    this.#chains[index] = head;
+    Atomics.store(this.#slots, slot, index + 1);
+    return index;
   }
 
   #write(world: Int32Array, parent: number): number {
-    const place = Atomics.add(this.#control, COUNT, 1);
-    if (place >= this.capacity) {
+    const index = Atomics.add(this.#control, COUNT, 1);
+    if (index >= this.capacity) {
       Atomics.sub(this.#control, COUNT, 1);
       throw new MemoryExhausted(`no room for more states: ${this.capacity} are known`);
     }
-    const start = place * this.width;
+    const start = index * this.width;
     for (let i = 0; i < this.width; i++) this.words[start + i] = world[i] as number;
-    this.#parents[place] = parent;
-    this.#depths[place] = parent === NO_PARENT ? 0 : Math.min(this.depth(parent) + 1, MAX_DEPTH);
-    return place;
+    this.#parents[index] = parent;
+    this.#depths[index] = parent === NO_PARENT ? 0 : Math.min(this.depth(parent) + 1, MAX_DEPTH);
+    return index;
   }
 
   #hasKey(start: number, world: Int32Array): boolean {

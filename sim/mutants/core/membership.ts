@@ -247,14 +247,14 @@ export const MEMBERSHIP_MUTANTS: readonly Mutant[] = [
     rule: "A witness is sent no payloads.",
     file: OUTBOX,
     text: "if (entry.kind == EntryKind.NORMAL) {",
-    instead: "if (entry.kind == EntryKind.HOLLOW) {",
+    instead: "if (entry.kind == EntryKind.STRIPPED) {",
   },
   {
     name: "hollow-entries-applied",
     rule: "An entry without its payload is not applied.",
     file: "assembly/raft/flush.ts",
     text: "if (entry.kind == EntryKind.NORMAL) {",
-    instead: "if ((entry.kind == EntryKind.NORMAL) | (entry.kind == EntryKind.HOLLOW)) {",
+    instead: "if ((entry.kind == EntryKind.NORMAL) | (entry.kind == EntryKind.STRIPPED)) {",
   },
   {
     name: "transfer-without-catch-up",

@@ -81,8 +81,8 @@ export const REPLICATION_MUTANTS: readonly Mutant[] = [
     also: [
       {
         file: "assembly/raft/role.ts",
-        text: "    n.verified = 0;\n    dropIncoming(n);",
-        instead: "    dropIncoming(n);",
+        text: "    n.verified = 0;\n    dropReceivedChunks(n);",
+        instead: "    dropReceivedChunks(n);",
       },
     ],
   },
@@ -207,7 +207,7 @@ export const REPLICATION_MUTANTS: readonly Mutant[] = [
     name: "quiet-follower-campaigns",
     rule: "A node that rests does not campaign.",
     file: "assembly/raft/election.ts",
-    text: "if ((n.role == Role.LEADER) | (n.quiet != Rest.AWAKE)) return;",
+    text: "if ((n.role == Role.LEADER) | (n.quiet != Quiescence.AWAKE)) return;",
     instead: "if (n.role == Role.LEADER) return;",
   },
   {

@@ -72,7 +72,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     name: "incoming-kept-over-terms",
     rule: "What came in from the leader of one term is not continued by the next one's.",
     file: "assembly/raft/role.ts",
-    text: "    dropIncoming(n);\n    clearAllPending(n);\n    setRole(n, Role.FOLLOWER);",
+    text: "    dropReceivedChunks(n);\n    clearAllPending(n);\n    setRole(n, Role.FOLLOWER);",
     instead: "    clearAllPending(n);\n    setRole(n, Role.FOLLOWER);",
   },
   {

@@ -31,7 +31,7 @@ export interface NodeView {
   /** Whether the configuration in force is still uncommitted. */
   readonly isChanging: boolean;
   /** Whether no timer runs. */
-  readonly rests: boolean;
+  readonly isQuiescent: boolean;
 }
 
 /** The node that received a request, and its term then. */
@@ -126,7 +126,7 @@ export interface ClusterDriver {
 /** What is visible of a node that is down. */
 export function downView(id: number): NodeView {
   const none = { term: 0, leader: 0, commit: 0, applied: 0, last: 0, snapshot: 0, commands: [], members: [] };
-  return { id, isUp: false, leads: false, isJoint: false, isChanging: false, rests: false, ...none };
+  return { id, isUp: false, leads: false, isJoint: false, isChanging: false, isQuiescent: false, ...none };
 }
 
 /** A request that its mode settles. */

@@ -84,7 +84,7 @@ export class RealTimeDriver extends Driver {
       members: life.node.members(),
       isJoint: joint,
       isChanging: changePending,
-      rests: quiet,
+      isQuiescent: quiet,
     };
   }
 

@@ -91,7 +91,7 @@ export class TimelessDriver extends Driver {
       members: decodeMembers(node.core.configuration()),
       isJoint: configurationFlags !== 0,
       isChanging: configurationIndex > commit,
-      rests: quiet !== 0,
+      isQuiescent: quiet !== 0,
     };
   }
 

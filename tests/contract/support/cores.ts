@@ -9,7 +9,7 @@ import { onTestFinished } from "vitest";
 import { compileCore } from "../../../host/core/module.js";
 import type { CoreUnderTest } from "../../../sim/engines/core-under-test.js";
 import { ENGINES, type EngineName, engineIsBuilt, openCore } from "../../../sim/engines/engines.js";
-import { DrivenCore } from "../../../sim/engines/remote-core.js";
+import { RemoteCore } from "../../../sim/engines/remote-core.js";
 import { V8Core } from "../../../sim/engines/v8-core.js";
 import { byExtent } from "../../support/extent.js";
 
@@ -20,17 +20,17 @@ export interface Engine {
 }
 
 /** Idle processes of earlier tests: starting a new one takes longer than most tests. */
-const idle = new Map<EngineName, DrivenCore>();
+const idle = new Map<EngineName, RemoteCore>();
 
 function openFor(name: EngineName): CoreUnderTest {
   const core = idle.get(name) ?? openCore(name);
   idle.delete(name);
-  if (core instanceof DrivenCore) onTestFinished(() => putAway(name, core));
+  if (core instanceof RemoteCore) onTestFinished(() => putAway(name, core));
   return core;
 }
 
 /** Keeps a process for the next test, if it is in order and the only one. */
-function putAway(name: EngineName, core: DrivenCore): void {
+function putAway(name: EngineName, core: RemoteCore): void {
   if (!core.reset() || idle.has(name)) core.close();
   else idle.set(name, core);
 }

@@ -296,7 +296,7 @@ export class Scenario {
   }
 
   /** Whether a node rests, which means that no timer runs. */
-  rests(id: number): boolean {
+  isQuiescent(id: number): boolean {
     return this.state(id).quiet !== 0;
   }
 

@@ -1,7 +1,7 @@
 /** Changes of membership: why each is refused, and what follows from one that is taken. */
 
 import { describe, expect, it } from "vitest";
-import { ConfigurationFlag, MemberRole, MessageKind, Role, StatusCode, StorageAnswer } from "../../../host/core/abi.js";
+import { ConfigurationFlag, MemberRole, MessageKind, Role, StatusCode, StorageResult } from "../../../host/core/abi.js";
 import { encodeConfiguration, type MemberInfo } from "../../../host/core/configuration.js";
 import { badConfigurations } from "../configurations.js";
 import { kindOf, noop } from "../messages.js";
@@ -75,7 +75,7 @@ describe("a change of membership", () => {
 
   it("is refused while the window is full of entries that are not durable", () => {
     const node = leader({ plan: { windowEntries: 16 } });
-    node.effects.response = StorageAnswer.TAKEN;
+    node.effects.response = StorageResult.TAKEN;
     while (node.node.propose(new Uint8Array(0)) === OK) node.flush();
     expect(node.refusal(() => node.node.reconfigure(FOUR))).toBe(BUSY);
     expect(node.node.members).toBe(3);

@@ -11,7 +11,7 @@ import { PLAN } from "../node-kit.js";
 import { cases, cut, END, follower, inRole, otherFlags, padded } from "./message-cases.js";
 
 const { VOTE_REQUEST, VOTE_REPLY, APPEND, APPEND_REPLY } = MessageKind;
-const { PRE_VOTE, GRANTED, REJECTED, QUIET, TRANSFER, REST } = MessageFlag;
+const { PRE_VOTE, GRANTED, REJECTED, NO_REPLY, TRANSFER, QUIESCE } = MessageFlag;
 const { MALFORMED, BAD_VERSION, FOREIGN, OVERSIZED, OK, STALE } = StatusCode;
 const OVER = 2 ** 53;
 
@@ -143,9 +143,9 @@ describe("an Append", () => {
   it.each(
     cases([
       ["nothing", {}],
-      ["nothing, quietly", { flags: QUIET }],
-      ["nothing, for the last time", { flags: REST }],
-      ["a hollow entry", {}, {}, [entry(3, "", { kind: EntryKind.HOLLOW })]],
+      ["nothing, quietly", { flags: NO_REPLY }],
+      ["nothing, for the last time", { flags: QUIESCE }],
+      ["a hollow entry", {}, {}, [entry(3, "", { kind: EntryKind.STRIPPED })]],
       ["a place before the log", {}, { prevIndex: 0, prevTerm: 0 }],
       ["a commit index far ahead", {}, { commit: PlanLimit.NUMBER }],
       ["a number of bytes that is no multiple of 8", {}, {}, [entry(3, "x")]],
@@ -157,7 +157,7 @@ describe("an Append", () => {
 
   it.each(
     cases([
-      ...otherFlags(QUIET, REST).map((flags) => [`flag ${flags}`, { flags }] as const),
+      ...otherFlags(NO_REPLY, QUIESCE).map((flags) => [`flag ${flags}`, { flags }] as const),
       ["a previous index above 2^53 - 1", {}, { prevIndex: OVER }],
       ["a previous term above the sender's", {}, { prevTerm: 4 }],
       ["a previous term without an index", {}, { prevIndex: 0 }],
@@ -166,8 +166,8 @@ describe("an Append", () => {
       ["a round above 2^53 - 1", {}, { round: OVER }],
       ["a time above 2^53 - 1", {}, { sent: OVER }],
       ["entries above 2^53 - 1", {}, { prevIndex: PlanLimit.NUMBER, prevTerm: 3 }, [noop(3)]],
-      ["entries, quietly", { flags: QUIET }, {}, [noop(3)]],
-      ["entries, for the last time", { flags: REST }, {}, [noop(3)]],
+      ["entries, quietly", { flags: NO_REPLY }, {}, [noop(3)]],
+      ["entries, for the last time", { flags: QUIESCE }, {}, [noop(3)]],
       ["more entries than it says", {}, { count: 1 }, [noop(3), noop(3)]],
       ["fewer entries than it says", {}, { count: 2 }, [noop(3)]],
       ["entries that it does not count", {}, { count: 0 }, [noop(3)]],
@@ -185,7 +185,7 @@ describe("an Append", () => {
     ["with a reserved byte", [entry(3, "x", { reserved8: 1 })]],
     ["with a reserved half-word", [entry(3, "x", { reserved16: 256 })]],
     ["of an unknown kind", [entry(3, "x", { kind: 4 })]],
-    ["that is hollow and carries something", [entry(3, "x", { kind: EntryKind.HOLLOW })]],
+    ["that is hollow and carries something", [entry(3, "x", { kind: EntryKind.STRIPPED })]],
     ["longer than the message", [entry(3, "x", { length: 17 })]],
     ["longer than the message by its padding", [entry(3, "x", { length: 9 })]],
     ["as long as a word holds", [entry(3, "x", { length: 0xffffffff })]],

@@ -3,7 +3,7 @@
 import { describe, expect, it } from "vitest";
 import { Plan as Layout, PlanLimit, StatusCode } from "../../../host/core/abi.js";
 import { CoreError, planBytes } from "../../../host/core/node.js";
-import { describePlanProblem, type Plan, writePlan } from "../../../host/core/plan.js";
+import { describeBadPlan, type Plan, writePlan } from "../../../host/core/plan.js";
 import { setFields, type Values } from "../messages.js";
 import { newInstance, PLAN } from "../node-kit.js";
 
@@ -88,7 +88,7 @@ describe("a plan", () => {
     // Beyond the limits of a word there is nothing to ask the core; but the host may still be asked to explain.
     const words = plans.filter((plan) => plan[field] >= 0 && plan[field] <= 0xffffffff);
     for (const plan of words) expect(ask(plan)).toBe(StatusCode.BAD_PLAN);
-    for (const plan of plans) expect(describePlanProblem(plan)).toContain(field);
+    for (const plan of plans) expect(describeBadPlan(plan)).toContain(field);
   });
 
   it.each(LIMITS)("is refused with $field as large as a word holds", ({ field, most }) => {
@@ -101,19 +101,19 @@ describe("a plan", () => {
   it.each(["windowBytes", "maxMessage", "addressBytes"] as const)("has %s that is a multiple of 8", (field) => {
     const plan = { ...ROOMY, [field]: ROOMY[field] + 4 };
     expect(ask(plan)).toBe(StatusCode.BAD_PLAN);
-    expect(describePlanProblem(plan)).toMatch(new RegExp(`${field}.*multiple of 8`));
+    expect(describeBadPlan(plan)).toMatch(new RegExp(`${field}.*multiple of 8`));
   });
 
   it("has windowEntries that is a power of two", () => {
     const plan = { ...ROOMY, windowEntries: 48 };
     expect(ask(plan)).toBe(StatusCode.BAD_PLAN);
-    expect(describePlanProblem(plan)).toMatch(/windowEntries.*power of two/);
+    expect(describeBadPlan(plan)).toMatch(/windowEntries.*power of two/);
   });
 
   it("names a cluster", () => {
     const plan = { ...ROOMY, cluster: 0n };
     expect(ask(plan)).toBe(StatusCode.BAD_PLAN);
-    expect(describePlanProblem(plan)).toContain("cluster");
+    expect(describeBadPlan(plan)).toContain("cluster");
     expect(ask({ ...ROOMY, cluster: 1n << 63n })).toBeGreaterThan(0);
   });
 
@@ -127,7 +127,7 @@ describe("a plan", () => {
     expect(ask({ ...plan, inflightBytes: least, uncommittedBytes: least })).toBeGreaterThan(0);
     const shorter = { ...plan, maxMessage: least - 8 };
     expect(ask(shorter)).toBe(StatusCode.BAD_PLAN);
-    expect(describePlanProblem(shorter)).toContain("maxMessage");
+    expect(describeBadPlan(shorter)).toContain("maxMessage");
   });
 
   it("that cannot be used is an error that says why", () => {

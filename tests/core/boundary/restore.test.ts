@@ -127,7 +127,7 @@ describe("a log", () => {
     ["an entry with a reserved byte", entry(3, "x", { reserved8: 1 })],
     ["an entry with a reserved half-word", entry(3, "x", { reserved16: 1 })],
     ["an entry of an unknown kind", entry(3, "x", { kind: 4 })],
-    ["a hollow entry that carries something", entry(3, "x", { kind: EntryKind.HOLLOW })],
+    ["a hollow entry that carries something", entry(3, "x", { kind: EntryKind.STRIPPED })],
     ["an empty entry that carries something", entry(3, "x", { kind: EntryKind.NOOP })],
     ["an entry longer than what came", entry(3, "x", { length: 100 })],
     ["an entry of a length that rounds up to nothing", entry(3, "x", { length: 0xfffffff9 })],

@@ -1,7 +1,7 @@
 /** Snapshots and compaction: what a host may report, what the log is afterwards, and how chunks come in and go out. */
 
 import { describe, expect, it } from "vitest";
-import { MessageFlag, MessageKind, Role, StatusCode, StorageAnswer } from "../../../host/core/abi.js";
+import { MessageFlag, MessageKind, Role, StatusCode, StorageResult } from "../../../host/core/abi.js";
 import { encodeConfiguration } from "../../../host/core/configuration.js";
 import type { Plan } from "../../../host/core/plan.js";
 import { high, low } from "../../../host/core/words.js";
@@ -371,7 +371,7 @@ describe("a node restored with a snapshot", () => {
 describe("compaction", () => {
   it("that storage refuses stops the node before it sends anything", () => {
     const node = SCENARIOS.compact(new TestNode().node.instance);
-    node.effects.response = StorageAnswer.FAILED;
+    node.effects.response = StorageResult.FAILED;
     expect(node.node.flush(node.now)).toBe(StatusCode.STORAGE_FAILED);
     expect(node.effects.take().map(({ kind }) => kind)).toEqual(["compact"]);
   });

@@ -6,7 +6,7 @@
 
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { ConfigurationFlag, MemberRole, PlanLimit, Role, StatusCode, StorageAnswer } from "../../../host/core/abi.js";
+import { ConfigurationFlag, MemberRole, PlanLimit, Role, StatusCode, StorageResult } from "../../../host/core/abi.js";
 import { encodeConfiguration } from "../../../host/core/configuration.js";
 import type { CoreNode } from "../../../host/core/node.js";
 import { statusName } from "../../../host/core/node.js";
@@ -94,7 +94,7 @@ const inputArbitrary: fc.Arbitrary<Input> = fc.oneof(
   fc.record({ kind: fc.constant("observe" as const), mask: fc.constantFrom(0, 0xffffffff) }),
   fc.record({
     kind: fc.constant("flush" as const),
-    response: fc.constantFrom(StorageAnswer.TAKEN, StorageAnswer.DURABLE),
+    response: fc.constantFrom(StorageResult.TAKEN, StorageResult.DURABLE),
   }),
 );
 

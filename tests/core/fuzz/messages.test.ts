@@ -7,7 +7,7 @@
 
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { MessageKind, ReadKind, StatusCode, StorageAnswer, TimerKind } from "../../../host/core/abi.js";
+import { MessageKind, ReadKind, StatusCode, StorageResult, TimerKind } from "../../../host/core/abi.js";
 import { CoreInstance } from "../../../host/core/instance.js";
 import { shippedCore } from "../../../host/core/module.js";
 import { statusName } from "../../../host/core/node.js";
@@ -112,7 +112,7 @@ const KEPT = [StatusCode.OK, StatusCode.STALE, StatusCode.BAD_CONFIGURATION];
 function goOn(fork: Fork, state: State): void {
   const { node } = fork;
   const later = state.now + 5000;
-  among(fork.flush(state.now, StorageAnswer.DURABLE), TAKEN);
+  among(fork.flush(state.now, StorageResult.DURABLE), TAKEN);
   among(fork.settle(node.timer(later, TimerKind.ELECTION)), TAKEN);
   among(fork.settle(node.timer(later, TimerKind.HEARTBEAT)), TAKEN);
   among(fork.settle(node.propose(new Uint8Array(9))), PROPOSED);

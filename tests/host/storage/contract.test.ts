@@ -7,17 +7,17 @@ import { describe, expect, it, test } from "vitest";
 import { MemoryStorage } from "../../../host/storage/memory.js";
 import { WalStorage } from "../../../host/storage/wal/wal.js";
 import { entry, Reports } from "../../../sim/conformance/log-model.js";
-import { type StoragePlace, storageConformance } from "../../../sim/conformance/storage.js";
+import { type StorageFixture, storageConformance } from "../../../sim/conformance/storage.js";
 
 /** A log in a directory of its own. */
-function onDisk(make: (directory: string) => WalStorage): () => StoragePlace {
+function onDisk(make: (directory: string) => WalStorage): () => StorageFixture {
   return () => {
     const directory = mkdtempSync(join(tmpdir(), "metalraft-storage-"));
     return { next: () => make(directory), cleanUp: () => rmSync(directory, { recursive: true }) };
   };
 }
 
-function inMemory(): StoragePlace {
+function inMemory(): StorageFixture {
   const storage = new MemoryStorage();
   return { next: () => storage };
 }

@@ -5,18 +5,18 @@ import type { Transport } from "../../../host/traits/transport.js";
 import { MemoryNetwork, MemoryTransport } from "../../../host/transport/memory.js";
 import { TcpTransport } from "../../../host/transport/tcp/tcp.js";
 import { UdpTransport } from "../../../host/transport/udp/udp.js";
-import { type TransportPlace, transportConformance } from "../../../sim/conformance/transport.js";
+import { type TransportFixture, transportConformance } from "../../../sim/conformance/transport.js";
 
 const CLUSTER = 42n;
 const HOST = "127.0.0.1";
 
-function inMemory(): TransportPlace {
+function inMemory(): TransportFixture {
   const network = new MemoryNetwork();
   return { cluster: CLUSTER, make: (id) => new MemoryTransport(network, id), addressOf: () => "" };
 }
 
 /** Over sockets, on ports that are free. */
-function overSockets(make: (id: number) => TcpTransport | UdpTransport): () => TransportPlace {
+function overSockets(make: (id: number) => TcpTransport | UdpTransport): () => TransportFixture {
   const addressOf = (transport: Transport) => (transport as TcpTransport | UdpTransport).address;
   return () => ({ cluster: CLUSTER, make, addressOf });
 }

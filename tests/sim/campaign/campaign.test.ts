@@ -3,7 +3,7 @@
 import { describe, expect, it } from "vitest";
 import { MessageKind } from "../../../host/core/abi.js";
 import { coreSimulator } from "../../../sim/campaign/core-simulator.js";
-import { drawSwarm, huntingRuns, MIX_NAMES, mixOf, REQUIRED_PROBES, runCampaign } from "../../../sim/campaign/index.js";
+import { drawSwarm, MIX_NAMES, mixOf, mutantRuns, REQUIRED_PROBES, runCampaign } from "../../../sim/campaign/index.js";
 import { missedProbes } from "../../../sim/campaign/probes.js";
 import { addRun, emptyTally } from "../../../sim/campaign/tally.js";
 import { ELECTABILITY } from "../../../sim/core-world/checks/liveness.js";
@@ -72,12 +72,12 @@ describe("a campaign", () => {
   it("hunts with runs of each mix, and of the usual faults, each one another", () => {
     const times = 4;
     const count = times * (MIX_NAMES.length + 1);
-    const runs = [...huntingRuns(count)];
+    const runs = [...mutantRuns(count)];
     expect(new Set(runs.map(({ name }) => name)).size).toBe(count);
     for (const mix of MIX_NAMES) {
       expect(runs.filter(({ name }) => name.startsWith(`${mix}, `)).length).toBe(times);
     }
-    expect(runs).toEqual([...huntingRuns(count)]);
+    expect(runs).toEqual([...mutantRuns(count)]);
   });
 
   it("tells of each failure with a trace that repeats it, and its diagram", async () => {

@@ -9,7 +9,7 @@ import type { CoreModule } from "../../../host/core/module.js";
 import { V8Core } from "../../../sim/engines/v8-core.js";
 import { byExtent } from "../../support/extent.js";
 import { compileNamed } from "../model-check/check-mutants.js";
-import { huntInMix } from "./mix-runs.js";
+import { findInMix } from "./mix-runs.js";
 
 /** Seeds of a mix within which it has to find its mutant. One seed in two or three finds most of them, one in thirty the last. */
 const MAX_SEEDS = 12;
@@ -36,10 +36,10 @@ describe.each(FOUND.slice(0, byExtent({ quick: 2, all: FOUND.length })))("%s", (
   }, COMPILING);
 
   it(`is found by the mix "${mix}"`, () => {
-    expect(huntInMix(mix, seeds, new V8Core(module))).toMatchObject({ rule });
+    expect(findInMix(mix, seeds, new V8Core(module))).toMatchObject({ rule });
   });
 
   it("and nothing is found in the core as it is", () => {
-    expect(huntInMix(mix, seeds, new V8Core())).toBeNull();
+    expect(findInMix(mix, seeds, new V8Core())).toBeNull();
   });
 });

@@ -12,7 +12,7 @@ import type { MixName } from "../../../sim/campaign/index.js";
 import {
   ChunksOfOneLeader,
   Compaction,
-  Loyalty,
+  LeaderStickiness,
   PreVote,
   RemovedLeadersLeave,
   VoterChanges,
@@ -21,7 +21,7 @@ import {
 import type { CoreUnderTest, NodeUnderTest } from "../../../sim/engines/core-under-test.js";
 import { V8Core } from "../../../sim/engines/v8-core.js";
 import { TAKES_ALL } from "../../support/extent.js";
-import { huntInMix } from "../campaign/mix-runs.js";
+import { findInMix } from "../campaign/mix-runs.js";
 import { FalsifiedCore, type Falsify, kindAt } from "../core-world/falsified-core.js";
 import { compileNamed } from "../model-check/check-mutants.js";
 
@@ -50,7 +50,7 @@ describe("the rules of conduct", () => {
   });
 
   it("loyalty: no term is taken over within an election timeout of hearing from a leader, or of the start", () => {
-    const rule = new Loyalty(report);
+    const rule = new LeaderStickiness(report);
     rule.restarts(1, 100, 10);
     expect(() => rule.takesOver(1, 2, 109, 5)).toThrow(/^loyalty: /);
     rule.takesOver(1, 2, 110, 5);
@@ -63,7 +63,7 @@ describe("the rules of conduct", () => {
   });
 
   it("loyalty: a pre-vote is judged by when its latest request came", () => {
-    const rule = new Loyalty(report);
+    const rule = new LeaderStickiness(report);
     rule.restarts(1, 0, 10);
     rule.asksForPreVote(1, 2, 10, false);
     rule.hears(1, 10);
@@ -204,7 +204,7 @@ describe("in whole runs they catch a core", () => {
     ["that keeps no entries", /^compaction: .* is to keep/, "chunks", new CompactingCore(() => ({}))],
     ["that joins images of two leaders", /^chunks: .* continues in term/, "chunks", new FalsifiedCore(continueImages)],
   ])("%s", (_, violation, mix, core) => {
-    expect(huntInMix(mix, MAX_SEEDS, core)?.violation).toMatch(violation);
+    expect(findInMix(mix, MAX_SEEDS, core)?.violation).toMatch(violation);
   });
 });
 
@@ -224,7 +224,7 @@ describe.runIf(TAKES_ALL).each([
   }, COMPILING);
 
   it("the mutant is caught, and the core as it is is not", () => {
-    expect(huntInMix(mix, MAX_SEEDS, new V8Core(module))?.violation).toMatch(violation);
-    expect(huntInMix(mix, MAX_SEEDS, new V8Core())).toBeNull();
+    expect(findInMix(mix, MAX_SEEDS, new V8Core(module))?.violation).toMatch(violation);
+    expect(findInMix(mix, MAX_SEEDS, new V8Core())).toBeNull();
   });
 });

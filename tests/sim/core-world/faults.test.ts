@@ -5,7 +5,7 @@ import { MemberRole, MessageFormat, MessageKind, Role, StatusCode } from "../../
 import { encodeVoteRequest, membersOf } from "../../../sim/base/messages.js";
 import { Agenda } from "../../../sim/core-world/agenda.js";
 import { recover } from "../../../sim/core-world/checks/liveness.js";
-import { judge } from "../../../sim/core-world/checks/verdict.js";
+import { verdictOf } from "../../../sim/core-world/checks/verdict.js";
 import { RandomDriver } from "../../../sim/core-world/driver/driver.js";
 import { INJECTED_FAULTS, injectedIn } from "../../../sim/core-world/driver/injected.js";
 import { RandomNetwork } from "../../../sim/core-world/driver/network.js";
@@ -535,7 +535,7 @@ describe("clocks that keep to no bound", () => {
       const capacity = { ...ROOMY_CAPACITY, leaseDrift: 200 };
       const run = open({ seed, nodes: 3, faults, weights, capacity });
       if (isJudged) run.world.leasesHold = true;
-      const { verdict } = judge(run, { liveness: false }, () => run.driver.run(8000));
+      const { verdict } = verdictOf(run, { liveness: false }, () => run.driver.run(8000));
       if (verdict.rule !== null) rules.add(verdict.rule);
     }
     return rules;

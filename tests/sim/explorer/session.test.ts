@@ -18,35 +18,35 @@ afterEach(() => session.close());
 
 /** Does something at the end of the run, and lets a second pass. */
 function act(action: Parameters<Session["act"]>[3]): void {
-  const { history } = session.branch(0).line;
+  const { history } = session.entry(0).branch;
   session.act(0, history.length, 0, action);
   session.run(0, history.moment(history.length, 0) + 1000);
 }
 
 test("clients' answers are judged as they come: a read that misses a write ends the run", () => {
   act({ do: "write", node: 1 });
-  const { line } = session.branch(0);
-  const written = line.history.steps.map(({ step }) => step).find((step) => step.do === "PROPOSE");
+  const { branch } = session.entry(0);
+  const written = branch.history.steps.map(({ step }) => step).find((step) => step.do === "PROPOSE");
   if (written?.do !== "PROPOSE") throw new Error("nothing was written");
-  line.run.clients.query(1, { client: 5, key: written.key })(0);
-  expect(line.isOver).toBe(false);
+  branch.run.clients.query(1, { client: 5, key: written.key })(0);
+  expect(branch.isOver).toBe(false);
   session.step(0);
-  expect(line.history.violation).toMatchObject({ at: line.history.length, rule: LINEARIZABILITY });
+  expect(branch.history.violation).toMatchObject({ at: branch.history.length, rule: LINEARIZABILITY });
 });
 
 test("a node that is stopped keeps what was still being written; one that crashes loses it", () => {
-  const { line } = session.branch(0);
+  const { branch } = session.entry(0);
   const lastAfter = (what: "stop" | "crash") => {
-    const { history } = line;
+    const { history } = branch;
     session.act(0, history.length, 0, { do: "write", node: 1 });
     session.act(0, history.length, 0, { do: what, node: 1 });
-    const { last } = line.world.node(1).disk.durable;
+    const { last } = branch.world.node(1).disk.durable;
     session.act(0, history.length, 0, { do: "restart", node: 1 });
     session.lead();
     return last;
   };
   expect(lastAfter("stop")).toBe(2);
-  const before = line.world.node(1).disk.durable.last;
+  const before = branch.world.node(1).disk.durable.last;
   expect(lastAfter("crash")).toBe(before);
 });
 
@@ -61,8 +61,8 @@ test("a cluster recovers when all faults end, and its run can be told again", ()
   }
   api.act(at(), { do: "pause", node: 3, on: true });
   api.act(at(), { do: "cut off", node: 3 });
-  const place = api.act(at(), { do: "recover" });
-  const { links, nodes, step, violation } = api.look({ branch: 0, tick: 0, ...place, runs: false, entries: 4 });
+  const cursor = api.act(at(), { do: "recover" });
+  const { links, nodes, step, violation } = api.look({ branch: 0, tick: 0, ...cursor, runs: false, entries: 4 });
   expect([links, violation, step]).toEqual([[], null, "All faults are over, and the cluster has recovered"]);
   expect(nodes.filter(({ leader, paused, up }) => up && !paused && leader !== 0)).toHaveLength(3);
 
@@ -75,7 +75,7 @@ test("a cluster that does not recover breaks a rule", () => {
   const hanging = new Session(new FalsifiedCore(() => ({ arm: () => undefined })));
   hanging.begin({ nodes: 3, seed: 1 });
   expect(hanging.act(0, 0, 0, { do: "recover" })).toBe(0);
-  expect(hanging.branch(0).line.history.violation).toMatchObject({ rule: "liveness" });
+  expect(hanging.entry(0).branch.history.violation).toMatchObject({ rule: "liveness" });
   hanging.close();
 });
 
@@ -108,8 +108,8 @@ test("a link tells a branch again, wherever it begins, with what came to nothing
   const begun = api.act({ branch: 0, position, tick }, { do: "crash", node: 2 });
   if (begun === null) throw new Error("the node does not crash");
   expect(api.act({ ...begun, tick: begun.tick + 100 }, { do: "fire timer", node: 2 })).toBeNull();
-  const place = api.act({ branch: begun.branch, tick: begun.tick + 200 }, { do: "write", node: 1 });
-  expect(place?.branch).toBe(begun.branch);
+  const cursor = api.act({ branch: begun.branch, tick: begun.tick + 200 }, { do: "write", node: 1 });
+  expect(cursor?.branch).toBe(begun.branch);
   const again = new Api(shippedCore());
   expect(await again.tell((await api.pack(begun.branch)).packed)).toBeNull();
   expect(again.digest(0)).toBe(api.digest(begun.branch));
@@ -149,8 +149,8 @@ test("members that are wanted while others join are seen to later", () => {
   api.begin({ nodes: 3, seed: 1 });
   const { tick } = api.lead();
   for (const spare of [4, 5]) {
-    const place = api.act({ branch: 0, tick }, { do: "members", voters: [1, 2, 3, spare], learners: [] });
-    expect(place?.branch).toBe(0);
+    const cursor = api.act({ branch: 0, tick }, { do: "members", voters: [1, 2, 3, spare], learners: [] });
+    expect(cursor?.branch).toBe(0);
   }
   const { nodes } = api.look({ branch: 0, tick: tick + 20_000, runs: true, entries: 4 });
   expect(nodes.flatMap(({ id, learner, member }) => (member && !learner ? [id] : []))).toEqual([1, 2, 3, 5]);

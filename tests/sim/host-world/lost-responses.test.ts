@@ -4,7 +4,7 @@ import { afterEach, describe, expect, it, vi } from "vitest";
 import { LostError } from "../../../host/node/errors.js";
 import { PendingProposals } from "../../../host/node/proposals/pending.js";
 import { drawNodeSwarm, runHostWorld } from "../../../sim/host-world/index.js";
-import { huntInWorlds, namedWorlds } from "../../../sim/mutants/worlds.js";
+import { findInWorlds, namedWorlds } from "../../../sim/mutants/worlds.js";
 import { byExtent } from "../../support/extent.js";
 
 /** One seed in three finds it. */
@@ -37,12 +37,12 @@ describe("a command whose index a leader uses again", () => {
 
   it("is not lost for that: a node that says so is found", async () => {
     callLostTooEarly();
-    expect(await huntInWorlds(worlds())).toMatch(/^definite answers: .* is lost, and has committed nothing/);
+    expect(await findInWorlds(worlds())).toMatch(/^definite answers: .* is lost, and has committed nothing/);
   });
 
   it("is not called lost by the nodes as they are", async () => {
     expect(worlds()).toHaveLength(SEEDS);
-    expect(await huntInWorlds(worlds())).toBeUndefined();
+    expect(await findInWorlds(worlds())).toBeUndefined();
   });
 });
 

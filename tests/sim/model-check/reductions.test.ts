@@ -20,7 +20,7 @@ const AN_HOUR = 3_600_000;
  * All combinations of what the rules look at in the nodes of a world, of all worlds that a search
  * finds: with all reductions, or breadth-first with none.
  */
-function judgedIn(chosen: Partial<CheckOptions>, reductions: boolean): Set<string> {
+function checkedIn(chosen: Partial<CheckOptions>, reductions: boolean): Set<string> {
   const oneByOne = !reductions;
   const options = { ...DEFAULT_OPTIONS, memory: 256, symmetry: false, selfCheck: false, reductions, ...chosen };
   const tables = reserveTables(options);
@@ -32,7 +32,7 @@ function judgedIn(chosen: Partial<CheckOptions>, reductions: boolean): Set<strin
   const found = new Set<string>();
   for (let place = 0; place < worlds.count; place++) {
     const start = place * worlds.width;
-    found.add(explorer.describeJudged(worlds.words.subarray(start, start + worlds.width)));
+    found.add(explorer.describeChecked(worlds.words.subarray(start, start + worlds.width)));
   }
   return found;
 }
@@ -51,8 +51,8 @@ describe("nothing is lost by what is left out", () => {
   it.each(byExtent({ quick: SMALL, all: [...SMALL, ...LARGER] }))(
     "%j",
     (options) => {
-      const all = judgedIn(options, false);
-      const reduced = judgedIn(options, true);
+      const all = checkedIn(options, false);
+      const reduced = checkedIn(options, true);
       expect(all.size).toBeGreaterThan(20);
       expect(reduced).toEqual(all);
     },

@@ -6,7 +6,7 @@ import type { CheckName } from "../../../sim/mutants/checks.js";
 import type { Finding } from "../../../sim/mutants/finding.js";
 import { figuresOf, type Outcome, outcomeOf, summaryOf, tableOf } from "../../../sim/mutants/report.js";
 import { main } from "../../../sim/mutants/run.js";
-import { huntInWorlds, namedWorlds } from "../../../sim/mutants/worlds.js";
+import { findInWorlds, namedWorlds } from "../../../sim/mutants/worlds.js";
 
 const NOTHING: Finding = { ms: 9000, outcome: "nothing", by: "" };
 const caughtIn = (ms: number): Finding => ({ ms, outcome: "caught", by: "a rule" });
@@ -56,7 +56,7 @@ describe("arguments", () => {
   afterEach(() => void vi.restoreAllMocks());
 
   /** What the hunt writes, and its status. */
-  async function hunt(...args: string[]): Promise<{ status: number; text: string }> {
+  async function runMutants(...args: string[]): Promise<{ status: number; text: string }> {
     let text = "";
     const write = (chunk: unknown) => {
       text += String(chunk);
@@ -68,7 +68,7 @@ describe("arguments", () => {
   }
 
   it("name checks, and those mutants are hunted that one of them is about", async () => {
-    const names = async (checks: string) => (await hunt("--list", "--checks", checks)).text;
+    const names = async (checks: string) => (await runMutants("--list", "--checks", checks)).text;
     expect(await names("world")).toContain("wal-skips-fsync: ");
     expect(await names("world")).not.toContain("learner-counted: ");
     expect(await names("checker")).toContain("learner-counted: ");
@@ -84,7 +84,7 @@ describe("arguments", () => {
     [["--only", "nobody"], 'has "nobody" in its name'],
     [["--worlds", "0"], "--worlds is 0, and must be 1 or more"],
   ])("%j are refused", async (args, message) => {
-    const { status, text } = await hunt(...args);
+    const { status, text } = await runMutants(...args);
     expect(status).toBe(2);
     expect(text).toContain(message);
   });
@@ -101,7 +101,7 @@ describe("worlds", () => {
   const settings = { seed: 1, nodes: 3, steps: 500, faults: new Map() };
 
   it("are silent about sound hosts", async () => {
-    expect(await huntInWorlds([{ name: "sound", settings }])).toBeUndefined();
+    expect(await findInWorlds([{ name: "sound", settings }])).toBeUndefined();
   });
 
   it("end with the first in which a rule is broken", async () => {
@@ -111,6 +111,6 @@ describe("worlds", () => {
       { name: "sound", settings },
       { name: "blind", settings: broken },
     ];
-    expect(await huntInWorlds(worlds)).toMatch(/^linearizability: .*\(blind\)$/);
+    expect(await findInWorlds(worlds)).toMatch(/^linearizability: .*\(blind\)$/);
   });
 });

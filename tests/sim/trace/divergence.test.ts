@@ -3,7 +3,7 @@
 import { describe, expect, it } from "vitest";
 import { MessageKind } from "../../../host/core/abi.js";
 import { V8Core } from "../../../sim/engines/v8-core.js";
-import { drawTrace, findParting, recordRun, shrinkTrace } from "../../../sim/trace/index.js";
+import { drawTrace, findDivergence, recordRun, shrinkTrace } from "../../../sim/trace/index.js";
 import { FalsifiedCore, withoutBarrier } from "../core-world/falsified-core.js";
 
 describe("the step at which two runs part", () => {
@@ -11,7 +11,7 @@ describe("the step at which two runs part", () => {
   const core = new V8Core();
 
   it("is none if they are the same", () => {
-    expect(findParting({ trace, core }, { trace, core: new V8Core() })).toBeNull();
+    expect(findDivergence({ trace, core }, { trace, core: new V8Core() })).toBeNull();
   });
 
   it.each([0, 1, 777, 2500])("is where a step was left out: %i", (place) => {
@@ -21,9 +21,9 @@ describe("the step at which two runs part", () => {
       exact: false,
       steps: trace.steps.with(at, { step: { do: "GIVE_UP", client: 0 }, hold: false }),
     };
-    const parting = findParting({ trace, core }, { trace: other, core });
-    expect(parting?.at).toBe(at);
-    expect(parting?.differences.join()).toContain("all effects so far");
+    const divergence = findDivergence({ trace, core }, { trace: other, core });
+    expect(divergence?.at).toBe(at);
+    expect(divergence?.differences.join()).toContain("all effects so far");
   });
 
   it("is found when only a core's memory differs", () => {
@@ -31,14 +31,14 @@ describe("the step at which two runs part", () => {
     const late = new FalsifiedCore((effects) => ({
       arm: (kind, delay, jitter) => effects.arm(kind, jitter > 0 ? delay + 1 : delay, jitter),
     }));
-    const parting = findParting({ trace: { ...trace, exact: false }, core }, { trace, core: late });
-    expect(parting).not.toBeNull();
-    expect(parting?.at).toBeGreaterThan(0);
+    const divergence = findDivergence({ trace: { ...trace, exact: false }, core }, { trace, core: late });
+    expect(divergence).not.toBeNull();
+    expect(divergence?.at).toBeGreaterThan(0);
   });
 
   it("is where the shorter one of two traces ends", () => {
     const shorter = { ...trace, steps: trace.steps.slice(0, 100) };
-    expect(findParting({ trace, core }, { trace: shorter, core })).toMatchObject({
+    expect(findDivergence({ trace, core }, { trace: shorter, core })).toMatchObject({
       at: 100,
       differences: expect.arrayContaining(["how it goes on: on and its trace ends"]),
     });

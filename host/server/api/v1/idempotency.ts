@@ -5,7 +5,7 @@
 
 import type { KvResult } from "../../../kv/machine.js";
 import type { KvStoreResult } from "../../../kv/store.js";
-import { idempotencyKeyProblem } from "../../../session/envelope.js";
+import { checkIdempotencyKey } from "../../../session/envelope.js";
 import { IDEMPOTENCY_HEADER } from "../../cluster/forwarder.js";
 import { badRequest, HttpError, KEYED_HINT, outcomeUnknown } from "../../net/http/http-error.js";
 import type { BufferedResponse } from "../../net/http/response.js";
@@ -21,7 +21,7 @@ export function idempotencyKeyOf({ request }: Pick<RequestContext, "request">): 
   const given = request.headers[IDEMPOTENCY_HEADER];
   if (given === undefined) return undefined;
   const key = Array.isArray(given) ? given.join(", ") : given;
-  const problem = idempotencyKeyProblem(key);
+  const problem = checkIdempotencyKey(key);
   if (problem !== undefined) throw badRequest(`the header Idempotency-Key: ${problem}`);
   return key;
 }

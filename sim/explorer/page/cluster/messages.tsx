@@ -39,11 +39,11 @@ export const SHAPES: Readonly<Record<MessageName, Shape>> = {
   "read reply": { path: TICK, tone: "answer", label: "how far a read must see" },
 };
 
-function partOf({ arrives, fate, leaves }: MessageView, tick: number): number {
-  if (fate === "waits for the disk") return 0;
-  if (fate === "held up") return HALFWAY;
+function partOf({ arrives, delivery, leaves }: MessageView, tick: number): number {
+  if (delivery === "waits for the disk") return 0;
+  if (delivery === "held up") return HALFWAY;
   const part = Math.max(0, (tick - leaves) / Math.max(1, arrives - leaves));
-  return Math.min(part, fate === "lost" ? HALFWAY : NEARLY);
+  return Math.min(part, delivery === "lost" ? HALFWAY : NEARLY);
 }
 
 interface Props {
@@ -63,7 +63,7 @@ export function Messages({ messages, onSelect, places, selected, tick }: Props) 
         if (from === undefined || to === undefined) return null;
         const { x, y } = between(from, to, partOf(message, tick));
         const { label, path, tone } = SHAPES[message.name];
-        const state = `${message.fate === "under way" ? "" : message.fate.replaceAll(" ", "-")}`;
+        const state = `${message.delivery === "under way" ? "" : message.delivery.replaceAll(" ", "-")}`;
         return (
           // biome-ignore lint/a11y/noStaticElementInteractions: they move too fast to be reached by keys
           <g

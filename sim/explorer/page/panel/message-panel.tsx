@@ -20,7 +20,7 @@ export function MessagePanel({ onAct, scene, serial }: Props) {
       </section>
     );
   }
-  const isHeld = message.fate === "held up";
+  const isHeld = message.delivery === "held up";
   const acts = isHeld ? (["let go", "deliver", "lose"] as const) : (["hold up", "deliver", "lose", "repeat"] as const);
   return (
     <section class="card" aria-label="Message">
@@ -29,9 +29,9 @@ export function MessagePanel({ onAct, scene, serial }: Props) {
       </h2>
       <p>
         {`${capital(SHAPES[message.name].label)} (term ${message.term})`}
-        {message.fate === "waits for the disk" ? ". It leaves once what it promises is on disk." : "."}
+        {message.delivery === "waits for the disk" ? ". It leaves once what it promises is on disk." : "."}
       </p>
-      {(message.fate === "under way" || isHeld) && (
+      {(message.delivery === "under way" || isHeld) && (
         <div class="actions">
           {acts.map((what) => (
             <button key={what} type="button" class="do" onClick={() => onAct({ do: what, serial })}>

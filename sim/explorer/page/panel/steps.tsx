@@ -21,7 +21,7 @@ interface Props {
   readonly branch: number;
   readonly scene: Scene;
   /** The last position that the branch beside has, too. */
-  readonly parting: number | undefined;
+  readonly divergence: number | undefined;
 }
 
 /** Lines by block, asked for once. */
@@ -97,7 +97,7 @@ function useScrolling(here: number, all: number) {
   };
 }
 
-export function Steps({ branch, parting, player, scene }: Props) {
+export function Steps({ branch, divergence, player, scene }: Props) {
   const [here, all] = scene.news;
   const { height, list, top } = useScrolling(here, all);
   const [, redraw] = useState(0);
@@ -129,7 +129,7 @@ export function Steps({ branch, parting, player, scene }: Props) {
               told={lines.current?.at(line, all)}
               scene={scene}
               player={player}
-              parting={parting}
+              divergence={divergence}
             />
           ))}
         </ol>
@@ -144,13 +144,13 @@ interface LineProps {
   readonly told: Told | undefined;
   readonly scene: Scene;
   readonly player: Player;
-  readonly parting: number | undefined;
+  readonly divergence: number | undefined;
 }
 
-function Line({ here, line, parting, player, scene, told }: LineProps) {
+function Line({ here, line, divergence, player, scene, told }: LineProps) {
   const state = line + 1 === here ? "now" : line >= here ? "later" : "";
   if (told === undefined) return <li style={`top: ${line * LINE}px`} />;
-  const isOwn = parting !== undefined && told.position > parting;
+  const isOwn = divergence !== undefined && told.position > divergence;
   return (
     <li style={`top: ${line * LINE}px`} class={`${state} ${isOwn ? "own" : ""}`}>
       <button

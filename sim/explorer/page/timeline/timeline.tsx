@@ -56,10 +56,10 @@ interface Props {
   readonly branch: number;
   readonly scene: Scene;
   /** The tick at which the branch beside parts from this one. */
-  readonly parting: number | undefined;
+  readonly divergence: number | undefined;
 }
 
-export function Timeline({ branch, parting, player, scene }: Props) {
+export function Timeline({ branch, divergence, player, scene }: Props) {
   const canvas = useRef<HTMLCanvasElement>(null);
   const track = useTrack(player, branch, scene.length);
   const { from, to, turn } = useView(scene.tick, Math.max(MIN_SPAN, scene.endTick, scene.tick));
@@ -129,7 +129,9 @@ export function Timeline({ branch, parting, player, scene }: Props) {
         }}
       >
         <canvas ref={canvas} />
-        {parting !== undefined && parting >= from && parting <= to && <span class="parted" style={left(parting)} />}
+        {divergence !== undefined && divergence >= from && divergence <= to && (
+          <span class="parted" style={left(divergence)} />
+        )}
         <span class="now" style={left(scene.tick)} />
       </div>
     </>

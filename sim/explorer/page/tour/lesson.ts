@@ -1,6 +1,6 @@
 /** What a scene of the tour is made of. */
 
-import type { Stage } from "../../scenario/preset.js";
+import type { Preset } from "../../scenario/preset.js";
 import type { NodeView, Scene } from "../../scene/scene.js";
 
 /** Something to do, and how the page sees that it is done. */
@@ -19,7 +19,7 @@ export interface Lesson {
   readonly tasks: readonly Task[];
   /** What there is to take along. */
   readonly end: string;
-  readonly stage: Stage;
+  readonly preset: Preset;
   /** It begins once somebody leads. */
   readonly isLed: boolean;
   readonly speed: number;

@@ -18,7 +18,7 @@ export async function beginLesson(player: Player, at: number): Promise<void> {
   const lesson = LESSONS[at];
   if (lesson === undefined) throw new Error(`the tour has ${LESSONS.length} scenes, and none is number ${at + 1}`);
   await player.open(async (remote) => {
-    await remote.begin(lesson.stage);
+    await remote.begin(lesson.preset);
     return lesson.isLed ? remote.lead() : undefined;
   });
   player.setSpeed(lesson.speed);

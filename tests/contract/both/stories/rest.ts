@@ -12,11 +12,11 @@ export const rest: readonly Story[] = [
     states: ["a write: it wakes everybody and is committed at once, without any timer"],
     tell: async (c) => {
       await c.commit("a");
-      await c.until("all rest", () => c.ids.every((id) => c.node(id).rests));
+      await c.until("all rest", () => c.ids.every((id) => c.node(id).isQuiescent));
       await c.commit("b");
       await c.agree();
       for (const id of c.ids) expect(c.node(id).commands).toEqual(["a", "b"]);
-      await c.until("all rest again", () => c.ids.every((id) => c.node(id).rests));
+      await c.until("all rest again", () => c.ids.every((id) => c.node(id).isQuiescent));
     },
   },
   {
@@ -26,7 +26,7 @@ export const rest: readonly Story[] = [
     tell: async (c) => {
       await c.commit("a");
       await c.pass(4);
-      expect(c.ids.filter((id) => c.node(id).rests)).toEqual([]);
+      expect(c.ids.filter((id) => c.node(id).isQuiescent)).toEqual([]);
     },
   },
   {
@@ -36,7 +36,7 @@ export const rest: readonly Story[] = [
     tell: async (c) => {
       await c.commit("a");
       for (const id of c.ids) {
-        await c.until("all rest", () => c.ids.every((node) => c.node(node).rests));
+        await c.until("all rest", () => c.ids.every((node) => c.node(node).isQuiescent));
         expect(await c.read(id)).toEqual(["a"]);
       }
     },
@@ -52,9 +52,9 @@ export const rest: readonly Story[] = [
       await c.crash(away);
       await c.commit("b");
       await c.pass(4);
-      expect(c.ids.filter((id) => c.node(id).isUp && c.node(id).rests)).toEqual([]);
+      expect(c.ids.filter((id) => c.node(id).isUp && c.node(id).isQuiescent)).toEqual([]);
       await c.restart(away);
-      await c.until("all rest", () => c.ids.every((id) => c.node(id).rests));
+      await c.until("all rest", () => c.ids.every((id) => c.node(id).isQuiescent));
       expect(c.node(away).commands).toEqual(["a", "b"]);
     },
   },
@@ -66,14 +66,14 @@ export const rest: readonly Story[] = [
     ],
     tell: async (c) => {
       await c.commit("a");
-      await c.until("all rest", () => c.ids.every((id) => c.node(id).rests));
+      await c.until("all rest", () => c.ids.every((id) => c.node(id).isQuiescent));
       const dead = await c.leader();
       await c.crash(dead);
       expect(await c.read((dead % 3) + 1)).toEqual(["a"]);
       await c.commit("b");
       await c.restart(dead);
       await c.agree();
-      await c.until("all rest again", () => c.ids.every((id) => c.node(id).rests));
+      await c.until("all rest again", () => c.ids.every((id) => c.node(id).isQuiescent));
     },
   },
   {
@@ -82,9 +82,9 @@ export const rest: readonly Story[] = [
     states: ["a change of members, and the new one rests with the others"],
     tell: async (c) => {
       await c.commit("a");
-      await c.until("all rest", () => [1, 2, 3].every((id) => c.node(id).rests));
+      await c.until("all rest", () => [1, 2, 3].every((id) => c.node(id).isQuiescent));
       await c.become(1, 2, 3, 4);
-      await c.until("all rest again", () => c.ids.every((id) => c.node(id).rests));
+      await c.until("all rest again", () => c.ids.every((id) => c.node(id).isQuiescent));
       expect(c.node(4).commands).toEqual(["a"]);
     },
   },
@@ -94,9 +94,9 @@ export const rest: readonly Story[] = [
     states: ["a transfer, which is done at once"],
     tell: async (c) => {
       await c.commit("a");
-      await c.until("all rest", () => c.ids.every((id) => c.node(id).rests));
+      await c.until("all rest", () => c.ids.every((id) => c.node(id).isQuiescent));
       await c.handOver(((await c.leader()) % 3) + 1);
-      await c.until("all rest again", () => c.ids.every((id) => c.node(id).rests));
+      await c.until("all rest again", () => c.ids.every((id) => c.node(id).isQuiescent));
     },
   },
 ];

@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createServer } from "node:tls";
 import { expect, onTestFinished, test } from "vitest";
-import { problemOf } from "../../../../host/cli/import/import-servers.js";
+import { describeError } from "../../../../host/cli/import/import-servers.js";
 import { Code, RpcError } from "../../../../host/server/net/grpc/status.js";
 import { startServer } from "../../../../host/server/start-server.js";
 import { ServedUsers } from "../../server/auth/served-users.js";
@@ -67,5 +67,5 @@ test.each([
   const server = { url: "https://a:1", ca: "", cert: "--from-cert", user: "", needed: "" };
   const openSsl = `803CC875F17F0000:error:0A00045C:SSL routines:${said}:../openssl/record.c:1601:SSL alert number 116\n`;
   const error = new RpcError(Code.UNAVAILABLE, said.startsWith("ssl3") ? openSsl : said);
-  expect(problemOf(server, error)).toContain(told);
+  expect(describeError(server, error)).toContain(told);
 });

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterEach, expect, test, vi } from "vitest";
 import { INDEX_HEADER, TERM_HEADER } from "../../../../host/server/api/v1/backup-routes.js";
-import { DrivenPipe } from "../../../../sim/engines/remote/pipe.js";
+import { RemotePipe } from "../../../../sim/engines/remote/pipe.js";
 import { temporaryDirectory } from "../../../support/processes/harness.js";
 
 const MAIN = fileURLToPath(new URL("../../../../dist/host/cli/main.js", import.meta.url));
@@ -51,12 +51,12 @@ test("a backup that is interrupted leaves no files", async () => {
 test("a process that is driven through pipes has no files while it runs, and its complaint is told", () => {
   const directory = temporaryDirectory();
   vi.stubEnv("TMPDIR", directory);
-  const echo = new DrivenPipe({ program: "cat", args: [] });
+  const echo = new RemotePipe({ program: "cat", args: [] });
   expect(readdirSync(directory)).toEqual([]);
   echo.write(Uint8Array.of(1, 2, 3));
   echo.need(3);
   expect([...echo.input.bytes.subarray(echo.start, echo.start + 3)]).toEqual([1, 2, 3]);
   echo.close();
-  const broken = new DrivenPipe({ program: "sh", args: ["-c", "echo no luck >&2"] });
+  const broken = new RemotePipe({ program: "sh", args: ["-c", "echo no luck >&2"] });
   expect(() => broken.need(1)).toThrow(/: no luck$/);
 });

@@ -35,7 +35,7 @@ function askForVote(): void {
 }
 
 async function rest(): Promise<void> {
-  hear(MessageFlag.REST);
+  hear(MessageFlag.QUIESCE);
   await turn();
   expect(node.status.quiet).toBe(true);
 }
@@ -60,7 +60,7 @@ beforeEach(async () => {
       stop: async () => undefined,
     } satisfies Transport,
     observer: {
-      mask: 1 << EventKind.QUIET,
+      mask: 1 << EventKind.QUIESCENCE,
       event: (_kind, rests) => {
         if (rests === 0) saidInTheFlush = node.staleness();
       },
@@ -108,7 +108,7 @@ it("is that of the leader's next message, whoever woke the node before, and unle
 it("goes on when the node is sent to rest and woken within one turn", async () => {
   hear();
   timers.advance(1);
-  hear(MessageFlag.REST);
+  hear(MessageFlag.QUIESCE);
   timers.advance(LONG);
   askForVote();
   expect(node.staleness()).toBe(LONG);

@@ -1,6 +1,6 @@
 import { Duplex } from "node:stream";
 import { describe, expect, it, vi } from "vitest";
-import { PacedSocket, TURN_BYTES } from "../../../../host/transport/tcp/paced-socket.js";
+import { PacedSocket, TICK_BYTES } from "../../../../host/transport/tcp/paced-socket.js";
 import { bytesOf, turn } from "../peers.js";
 
 /** Takes everything at once, like a kernel with much room. */
@@ -17,8 +17,8 @@ class RoomySocket extends Duplex {
 }
 
 const PARTS = 8;
-const LONG = Uint8Array.from({ length: PARTS * TURN_BYTES + 5 }, (_, at) => at % 251);
-const SHORT = LONG.subarray(0, TURN_BYTES / 4);
+const LONG = Uint8Array.from({ length: PARTS * TICK_BYTES + 5 }, (_, at) => at % 251);
+const SHORT = LONG.subarray(0, TICK_BYTES / 4);
 
 function paced() {
   const socket = new RoomySocket();
@@ -44,7 +44,7 @@ describe("PacedSocket", () => {
     pace.write(LONG, done);
     pace.write(bytesOf("ping"), done);
     expect(pace.isDrained).toBe(false);
-    expect(await maxPerTick(() => socket.all.length, LONG.length + 4)).toBeLessThanOrEqual(2 * TURN_BYTES);
+    expect(await maxPerTick(() => socket.all.length, LONG.length + 4)).toBeLessThanOrEqual(2 * TICK_BYTES);
     expect(socket.all.equals(Buffer.concat([LONG, bytesOf("ping")]))).toBe(true);
     expect(lengths).toEqual([LONG.length + 4, LONG.length + 4]);
     expect(pace.isDrained).toBe(true);
@@ -53,10 +53,10 @@ describe("PacedSocket", () => {
   it("pauses between short writes, too, if each follows the one before", async () => {
     const { pace, socket } = paced();
     const next = () => {
-      if (socket.all.length < PARTS * TURN_BYTES) pace.write(SHORT, next);
+      if (socket.all.length < PARTS * TICK_BYTES) pace.write(SHORT, next);
     };
     next();
-    expect(await maxPerTick(() => socket.all.length, PARTS * TURN_BYTES)).toBeLessThanOrEqual(2 * TURN_BYTES);
+    expect(await maxPerTick(() => socket.all.length, PARTS * TICK_BYTES)).toBeLessThanOrEqual(2 * TICK_BYTES);
   });
 
   it("gives a socket that is full only one part", async () => {
@@ -64,7 +64,7 @@ describe("PacedSocket", () => {
     socket.cork();
     pace.write(LONG, vi.fn());
     for (let turns = 0; turns < PARTS; turns++) await turn();
-    expect(socket.writableLength).toBe(TURN_BYTES);
+    expect(socket.writableLength).toBe(TICK_BYTES);
   });
 
   it("writes all that waits before it ends", async () => {
@@ -81,7 +81,7 @@ describe("PacedSocket", () => {
   it("reads a part in each turn", async () => {
     const { socket, taken } = paced();
     for (let at = 0; at < LONG.length; at += SHORT.length) socket.push(LONG.subarray(at, at + SHORT.length));
-    expect(await maxPerTick(() => Buffer.concat(taken).length, LONG.length)).toBeLessThanOrEqual(2 * TURN_BYTES);
+    expect(await maxPerTick(() => Buffer.concat(taken).length, LONG.length)).toBeLessThanOrEqual(2 * TICK_BYTES);
     expect(Buffer.concat(taken).equals(LONG)).toBe(true);
   });
 });
