@@ -211,7 +211,7 @@ export function propose(node: usize, command: usize, length: u32): i32 {
 }
 
 /**
- * Input: a linearizable read. `machine.reads` reports the answer, by ticket.
+ * Input: a linearizable read. `machine.reads` reports the result, by ticket.
  * @param node the handle
  * @param nowLow low word of the time in ms
  * @param nowHigh high word of it

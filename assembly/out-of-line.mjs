@@ -1,8 +1,8 @@
 /**
- * A transform of the AssemblyScript compiler: keeps functions out of line that are seldom called from where every commit
- * passes. Inlined there, which the optimizer does with what has one caller or is small, they make the hot functions large
- * and the module larger. Each function costs a board 130 bytes of RAM, so one belongs here only if the module is larger without it. What
- * it gains is measured by `metalraft bench` (commit), `metalraft inspect` (bytes) and firmware/ports/qemu-rv32/sizes.mjs (RAM).
+ * A transform of the AssemblyScript compiler that prevents the inlining of cold functions on the commit path. The
+ * optimizer inlines functions that are small or have one caller, which makes the hot functions and the module larger.
+ * Each function costs a board 130 bytes of RAM, so one belongs here only if the module is larger without it. `metalraft
+ * bench` (commit), `metalraft inspect` (bytes) and firmware/ports/qemu-rv32/sizes.mjs (RAM) measure the gain.
  *
  * Named here and not in the sources, because AssemblyScript has no decorator for it. A name that no function has is an
  * error: the list cannot go stale unnoticed.

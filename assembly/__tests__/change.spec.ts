@@ -1,6 +1,6 @@
 /**
- * Which configuration may follow which, and which one follows by itself (raft/change.ts): every step between small
- * configurations against the rules of thesis chapter 4, written down once more.
+ * Membership changes (raft/change.ts): every step between small configurations, against a second statement of the rules
+ * of thesis chapter 4.
  */
 
 import { Configuration, ConfigurationFlag, MemberRole } from "../abi/configuration";
@@ -15,7 +15,7 @@ import { ConfigurationWriter, freeNode, newNode, newPlan, setUp } from "./node-k
 
 /** Members of the small configurations; node 1 leads. */
 const MEMBERS: u32 = 3;
-/** What is committed. A member that answers has caught up if this was sent to it. */
+/** The commit index. A member that answers has caught up if this was sent to it. */
 const COMMIT: u64 = 5;
 const JOINT: u32 = ConfigurationFlag.JOINT;
 
@@ -27,7 +27,7 @@ const P: u32 = MemberRole.PROMOTE;
 /** Not a role: marks a member that has caught up. */
 const UP: u32 = 128;
 
-/** What a member may be in a simple configuration, and in a joint one. 0: it is no member. */
+/** The possible roles of a member in a simple configuration, and in a joint one. 0: no member. */
 const SIMPLE: StaticArray<u32> = [0, V, L, V | W, L | W];
 const IN_JOINT: StaticArray<u32> = [0, V, O, V | O, L, O | L, V | O | W];
 const SIMPLE_UP: StaticArray<u32> = [0, V, L, L | UP, V | W, L | W, L | W | UP];
@@ -116,7 +116,7 @@ function someoneLeads(to: StaticArray<u32>): bool {
   return (having(to, V) & ~having(to, W)) != 0;
 }
 
-/** Tries every step between two sorts of configurations. Answers how many are allowed. */
+/** Tries every step between two sorts of configurations. Returns how many are allowed. */
 function trySteps(fromRoles: StaticArray<u32>, fromFlags: u32, toRoles: StaticArray<u32>, toFlags: u32): u32 {
   let allowed: u32 = 0;
   for (let i: u32 = 0; i < choices(fromRoles); i++) {
@@ -193,7 +193,7 @@ function packed(roles: StaticArray<u32>): u32 {
   return word;
 }
 
-/** What follows by itself: of a joint configuration that says so the incoming set, else one more voter. */
+/** The automatic successor: the incoming set of a joint configuration that asks for it, else one more voter. */
 function successorOf(from: StaticArray<u32>, flags: u32): StaticArray<u32> {
   const to = StaticArray.fromArray<u32>([from[0], from[1], from[2]]);
   let changed = false;
@@ -224,7 +224,7 @@ describe("what follows by itself", () => {
       const changes = packed(to) != packed(from);
       assert(rolesInForce(n) == packed(to));
       assert(n.last == (changes ? 1 : 0));
-      // Who is no voter any more leads no longer.
+      // A node that is no longer a voter steps down.
       assert(n.role == (changes || (from[0] & V) != 0 ? Role.LEADER : Role.FOLLOWER));
       if (changes) promotions++;
       freeNode(n);

@@ -1,4 +1,6 @@
-/** What leaves the log window (state/window.ts) when room is needed, and what is kept of it. */
+/**
+ * Eviction from the log window (state/window.ts): the entries that leave when room is needed, and the terms that stay.
+ */
 
 import { lowestKnown } from "../state/terms";
 import { knowsTerm, termAt } from "../state/window";

@@ -19,7 +19,7 @@ import { push } from "../state/window";
 import { ConfigurationWriter, freeNode, newNode, newPlan, setUp } from "./node-kit";
 import { BrokenDisk, Recorded, RecordingEffects } from "./sinks";
 
-/** Flushes, and answers what came out, a line an effect. */
+/** Flushes, and returns the effects, a line an effect. */
 function flushed(n: Node): string {
   Recorded.lines = [];
   assert(flushNode<RecordingEffects>(n) == StatusCode.OK);

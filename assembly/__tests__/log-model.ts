@@ -1,6 +1,6 @@
 /**
- * The plainest model of a log, a list of entries, and what the window (state/window.ts) has to answer by it. Where the
- * window ends is the window's own affair: the model takes it as it is.
+ * A minimal model of a log, as a list of entries, and the results that the window (state/window.ts) must give by it.
+ * The model takes the window's end as it is.
  */
 
 import { MemberRole } from "../abi/configuration";
@@ -44,7 +44,7 @@ export function votersOf(ids: u32): ConfigurationWriter {
   return configuration;
 }
 
-/** A node's log, and the list it has to equal. Index i is at place i; place 0 is what the node was set up with. */
+/** A node's log, and the list it has to equal. Index i is at position i; position 0 is the node's initial state. */
 export class LogModel {
   private rows: Row[] = [];
   private marks: u32 = 0;
@@ -115,7 +115,10 @@ export class LogModel {
     return true;
   }
 
-  /** What has to stay leaves no slot, or less than twice the size: of two free pieces one is at least half of them. */
+  /**
+   * The entries that must stay leave no slot, or less than twice the size: of two free pieces one is at least half of
+   * them.
+   */
   private assertIsFull(size: u32, until: u64): void {
     const n = this.n;
     const oldest = max(until + 1, n.first);
@@ -140,7 +143,7 @@ export class LogModel {
     this.rows.length = <i32>from;
   }
 
-  /** Writes the payload of an entry as it has to be, padded. Answers its padded length. */
+  /** Writes the payload of an entry as it has to be, padded. Returns its padded length. */
   private writePayload(row: Row): u32 {
     const padded = entrySize(row.length) - EntryFrame.HEADER;
     memory.fill(this.payload, 0, padded);
@@ -178,7 +181,7 @@ export class LogModel {
     assert(n.lastTerm == this.rows[<i32>this.last].term);
   }
 
-  /** What may be asked of an `index` in the log, a `floor` and a term. */
+  /** Checks `lastUpToTerm` for an `index` in the log, a `floor` and a term. */
   assertLastUpToTerm(index: u64, floor: u64, term: u64): void {
     let found = index;
     while (found > floor && found >= this.lowest && this.rows[<i32>found].term > term) found--;

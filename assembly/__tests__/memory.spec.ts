@@ -1,4 +1,4 @@
-/** Words, alignment and copies (state/memory.ts), and what the layouts promise. */
+/** Words, alignment and copies (state/memory.ts), and the guarantees of the layouts. */
 
 import { Entry, EntryFrame } from "../abi/entry";
 import { Append, AppendReply, Header, MessageFormat, VoteRequest } from "../abi/message";
@@ -86,7 +86,7 @@ describe("the layouts", () => {
   });
 
   it("leave no byte of a message without a field", () => {
-    // What is not written could tell what was in the outbox before.
+    // Unwritten bytes could leak the outbox's earlier contents.
     expect(offsetof<Header>("term") + 8).toBe(MessageFormat.HEADER);
     expect(offsetof<Header>("cluster")).toBe(2 + 1 + 1 + 5 * 4);
     expect(offsetof<Append>("count")).toBe(5 * 8 + 4);

@@ -1,4 +1,4 @@
-/** What the white-box tests build nodes from: plans, arenas, configurations in wire form, and a small generator. */
+/** The building blocks of the white-box tests: plans, arenas, configurations in wire form, and a small generator. */
 
 import { Configuration, Member } from "../abi/configuration";
 import { Node, Stage } from "../abi/node";
@@ -63,7 +63,7 @@ export function settle(n: Node, index: u64): void {
 
 /** Writes a configuration of members without addresses: ids in ascending order, each with its roles. */
 export class ConfigurationWriter {
-  /** Where it lies. */
+  /** Its address. */
   address: usize;
   length: u32 = <u32>offsetof<Configuration>();
 

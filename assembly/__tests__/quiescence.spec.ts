@@ -1,4 +1,4 @@
-/** Rest (raft/quiescence.ts): what keeps a group awake, one thing at a time, and what a node is like that wakes. */
+/** Quiescence (raft/quiescence.ts): each condition that keeps a group awake, and the state of a node that wakes. */
 
 import { MemberRole } from "../abi/configuration";
 import { EntryKind } from "../abi/entry";

@@ -1,4 +1,6 @@
-/** Tickets of reads (raft/reads.ts): which round they wait for, with which index they are latched, when they are told. */
+/**
+ * Read tickets (raft/reads.ts): the round that they wait for, the index that they latch, and when they are reported.
+ */
 
 import { MemberRole } from "../abi/configuration";
 import { EntryKind } from "../abi/entry";
@@ -137,7 +139,7 @@ describe("a leader's tickets", () => {
     }
     n.applied = 12;
     expect(told(n)).toBe("reads 1 at 12");
-    // What was confirmed meanwhile is latched next, together.
+    // Reads that were confirmed meanwhile are latched next, together.
     n.applied = 26;
     expect(told(n)).toBe("");
     expect(n.readIndex).toBe(27);

@@ -1,6 +1,6 @@
 /**
- * Sinks of effects for the white-box tests. A sink has no state of its own, as it is called on a null `this`: what comes
- * out of it lies in `Recorded`.
+ * Sinks of effects for the white-box tests. A sink is called on a null `this`, so it has no state of its own: its
+ * output is in `Recorded`.
  */
 
 import { Node } from "../abi/node";
@@ -10,7 +10,7 @@ import { Effects } from "../raft/effects";
 export class Recorded {
   /** A line an effect. */
   static lines: string[] = [];
-  /** What storage effects answer. */
+  /** The result of storage effects. */
   static result: i32 = StorageResult.DURABLE;
   /** The last message to node 1. */
   static message: usize = heap.alloc(512);

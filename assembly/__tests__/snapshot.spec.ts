@@ -1,4 +1,4 @@
-/** What a snapshot means for the log (raft/snapshot.ts): this node's own, and one that a leader sent. */
+/** The effect of a snapshot on the log (raft/snapshot.ts): this node's own, and one that a leader sent. */
 
 import { MemberRole } from "../abi/configuration";
 import { EntryKind } from "../abi/entry";

@@ -1,4 +1,4 @@
-/** The terms of what has left the window (state/terms.ts) against a list with the term at every index. */
+/** The terms of entries that have left the window (state/terms.ts), against a list with the term at every index. */
 
 import { Node } from "../abi/node";
 import { PlanLimit } from "../abi/plan";
@@ -148,7 +148,7 @@ describe("the table of terms, through any sequence of entries that leave and are
           const newest = newestTerm(n);
           leave(n, newest + (newest == 0 || random.below(newTerms) == 0 ? 1 + <u64>random.below(3) : 0));
         }
-        // What is forgotten once does not come back.
+        // Forgotten terms do not come back.
         lowest = max(lowest, lowestByHand());
         assert(lowestKnown(n) == lowest);
         assert(n.termCount <= PlanLimit.TERMS);

@@ -1,4 +1,4 @@
-/** Who is most fit to lead next (raft/transfer.ts), against looking for it in the plainest way. */
+/** The choice of the best successor (raft/transfer.ts), against a naive search. */
 
 import { MemberRole } from "../abi/configuration";
 import { Node, Role } from "../abi/node";

@@ -6,7 +6,7 @@ import { lowestKnown } from "../state/terms";
 import { LogModel } from "./log-model";
 import { newNode, newPlan, Random } from "./node-kit";
 
-/** What was reached, so that a sequence that no longer reaches it is noticed. */
+/** Counts of the cases reached, so that a sequence that no longer reaches one is noticed. */
 let refused = 0;
 let wraps = 0;
 let removed = 0;
@@ -62,7 +62,7 @@ function remove(log: LogModel, random: Random): void {
   assert(n.durable <= n.last && n.written <= n.last);
 }
 
-/** What makes the sequences of a round differ: how often terms change, and entries are committed, one time in so many. */
+/** The parameters of a round: how often terms change, and entries are committed, one time in so many. */
 function run(plan: Plan, seed: u32, rounds: u32, termEvery: u32, commitEvery: u32): void {
   const random = new Random(seed);
   for (let round: u32 = 0; round < rounds; round++) {

@@ -1,4 +1,7 @@
-/** The log window (state/window.ts), rule by rule; eviction.spec.ts has what leaves it, window-model.spec.ts sequences. */
+/**
+ * The log window (state/window.ts), rule by rule. eviction.spec.ts tests eviction, window-model.spec.ts random
+ * sequences.
+ */
 
 import { Entry, EntryKind } from "../abi/entry";
 import { EventKind } from "../abi/event";

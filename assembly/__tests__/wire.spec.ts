@@ -1,4 +1,4 @@
-/** What the checks of the wire format decide on their own: configurations and runs of entries (wire/). */
+/** The checks of the wire format (wire/): configurations and runs of entries. */
 
 import { Configuration, ConfigurationFlag, Member, MemberRole } from "../abi/configuration";
 import { Entry, EntryFrame, EntryKind } from "../abi/entry";
@@ -85,7 +85,7 @@ describe("a configuration", () => {
   });
 });
 
-/** Writes an entry; answers its size. */
+/** Writes an entry; returns its size. */
 function write(address: usize, term: u64, length: u32, kind: u32 = EntryKind.NORMAL): u32 {
   const size = EntryFrame.HEADER + align8(length);
   memory.fill(address, 0, size);

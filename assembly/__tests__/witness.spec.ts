@@ -1,4 +1,4 @@
-/** What a witness gets (raft/outbox.ts): entries without payloads, and none that full members do not hold. */
+/** Replication to a witness (raft/outbox.ts): entries without payloads, and none that full members do not hold. */
 
 import { MemberRole } from "../abi/configuration";
 import { Entry, EntryFrame, EntryKind } from "../abi/entry";

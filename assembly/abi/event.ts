@@ -56,12 +56,12 @@ export namespace EventKind {
   // @ts-ignore: decorator
   @inline export const TRANSFER: u32 = 15;
   /**
-   * (1 or 0, term) The group rests, or is awake again.
+   * (1 or 0, term) The group is quiescent, or awake again.
    * @formerly QUIET
    */
   // @ts-ignore: decorator
   @inline export const QUIESCENCE: u32 = 16;
-  /** (follower, index) A follower has lost entries up to this index that it had acknowledged: its disk lost them, or its folder was
+  /** (follower, index) A follower has lost entries up to this index that it had acknowledged: its disk lost them, or its directory was
    * replaced with an older copy. The leader sends them again. */
   // @ts-ignore: decorator
   @inline export const REGRESSED: u32 = 17;

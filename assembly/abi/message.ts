@@ -187,13 +187,15 @@ export namespace MessageFlag {
    */
   // @ts-ignore: decorator
   @inline export const NO_REPLY: u32 = 8;
-  /** Vote request: the leader requested the campaign, so loyalty to it is no reason to refuse. With PRE_VOTE: asks the leader whether
-   * it still agrees. */
+  /**
+   * Vote request: the leader requested the campaign, so leader stickiness is no reason to refuse. With PRE_VOTE: asks
+   * the leader whether it still agrees.
+   */
   // @ts-ignore: decorator
   @inline export const TRANSFER: u32 = 16;
   /**
-   * Append without entries: the leader rests and sends no more heartbeats. It needs no reply if the follower can rest
-   * too.
+   * Append without entries: the leader quiesces and sends no more heartbeats. It needs no reply if the follower can
+   * quiesce too.
    * @formerly REST
    */
   // @ts-ignore: decorator

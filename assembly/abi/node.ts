@@ -1,6 +1,6 @@
 /**
- * The arena begins with a Node: everything a node knows, or where in the arena it lies. No field is a pointer: places are
- * offsets from the start of the arena, so that a copy of the arena is a copy of the node.
+ * The Node struct, with which an arena begins: a node's whole state, or the offsets of its parts. No field is a
+ * pointer, so a copy of the arena is a copy of the node.
  */
 
 /**
@@ -85,7 +85,7 @@ export class Node {
   /** Where the host can put the bytes of an input, up to `maxMessage`. Free between two calls. */
   inboxOffset: u32;
 
-  // Places in the arena, fixed by init.
+  // Offsets in the arena, fixed by init.
 
   /** The window's bytes. */
   bytesOffset: u32;
@@ -206,7 +206,7 @@ export namespace NodeFormat {
   @inline export const ABI_VERSION: i32 = 2;
 }
 
-/** Which calls a node accepts. */
+/** The stage of a node, which decides the calls that it accepts. */
 export namespace Stage {
   /** Initialized: accepts what was recovered from storage. */
   // @ts-ignore: decorator
@@ -229,7 +229,7 @@ export namespace Role {
 }
 
 /**
- * Whether the node rests because its group is idle.
+ * The quiescence of a node whose group is idle.
  * @formerly Rest
  */
 export namespace Quiescence {
@@ -280,7 +280,7 @@ export namespace TimerKind {
 }
 
 /**
- * What is due for the timers.
+ * The pending actions for the timers.
  * @internal
  */
 export namespace TimerAction {

@@ -1,6 +1,6 @@
 /**
- * What a node knows about each member, and which messages are due to it. There is one record per member, including the node itself,
- * sorted by id, and one more for a node that is not a member but must get a reply.
+ * The Peer struct: a node's view of one member, and the messages that are due to it. There is one record per member,
+ * including the node itself, sorted by id, and one more for a node that is not a member but must get a reply.
  */
 
 /** One member's progress, and the messages due to it. */
@@ -77,15 +77,15 @@ export class Peer {
   chunkSent: u64;
   /** Sending a snapshot: 1 after a chunk was lost. The rest is sent one chunk at a time. */
   chunkLost: u32;
-  /** Leader: the bytes that the line carries in time. `credit <= capacity`. */
+  /** Leader: the bytes that the link carries in time. `credit <= capacity`. */
   capacity: u32;
-  /** Leader: the bytes that an empty line carries in time if they are sent at once. */
+  /** Leader: the bytes that an empty link carries in time if they are sent at once. */
   burst: u32;
   /** Leader: most bytes of entries, or of a snapshot, in one message. */
   messageBytes: u32;
   /** Leader: 1 if nothing was in flight ahead of the timed message. */
   timedAlone: u32;
-  /** Leader: ms from sending entries or a chunk over an empty line to the acknowledgement. */
+  /** Leader: ms from sending entries or a chunk over an empty link to the acknowledgement. */
   loneRoundTrip: u32;
   /** Leader: the part of `loneRoundTrip` that a heartbeat takes, too. */
   latency: u32;

@@ -25,17 +25,19 @@ export class Plan {
   windowBytes: u32;
   /** Longest message: a multiple of 8, 256 to 2^24, and long enough for a configuration of `nodes` members. */
   maxMessage: u32;
-  /** Messages with entries that may be under way to one follower: 1 to 1024. */
+  /** Messages with entries that may be in flight to one follower: 1 to 1024. */
   inflightMessages: u32;
-  /** Bytes of entries that may be under way to one follower, fewer if its line is slow: at least `maxMessage`, up to 2^30. Above
+  /** Bytes of entries that may be in flight to one follower, fewer if its link is slow: at least `maxMessage`, up to 2^30. Above
    * what the smallest follower's window takes, entries are sent in vain and again. */
   inflightBytes: u32;
   /** Bytes of uncommitted entries at which a leader refuses proposals: at least `maxMessage`, up to 2^30. */
   uncommittedBytes: u32;
   /** Longest address of a member: a multiple of 8, 0 to 248. */
   addressBytes: u32;
-  /** Minimum election timeout: 2 to 3,600,000. Also the time a follower stays loyal to a leader it heard from, and
-   * within which a leader must hear from a quorum. */
+  /**
+   * Minimum election timeout: 2 to 3,600,000. Also the time a follower sticks to a leader it heard from, and within
+   * which a leader must hear from a quorum.
+   */
   electionTimeout: u32;
   /** The host draws from [0, electionJitter] and adds it to each election timeout: 1 to 3,600,000. */
   electionJitter: u32;
@@ -44,12 +46,14 @@ export class Plan {
   /** Entries before this node's own snapshot that stay in storage, for slow followers. The host may change it between two calls: the plan
    * follows the node's fields, at a multiple of 8. */
   keepEntries: u32;
-  /** Leader leases: 0 turns them off; else how far two clocks may drift apart, in thousandths, 1 to 500. A lease lasts
-   * for the election timeout less that share, so all nodes must have the same election timeout and keep to the bound. */
+  /**
+   * Leader leases: 0 disables them; else how far two clocks may drift apart, in thousandths, 1 to 500. A lease lasts
+   * for the election timeout less that share, so all nodes must have the same election timeout and keep to the bound.
+   */
   leaseDrift: u32;
-  /** Idle heartbeat rounds after which a group rests; 0: never. */
+  /** Idle heartbeat rounds after which a group quiesces; 0: never. */
   quiesceRounds: u32;
-  /** A random number up to 2^52, new at each start. Tickets of reads begin there, so that a late answer to a read before a restart
+  /** A random number up to 2^52, new at each start. Tickets of reads begin there, so that a late reply to a read before a restart
    * does not match a read after it. */
   incarnation: u64;
   /** Must be 0. */
@@ -63,7 +67,7 @@ export namespace PlanLimit {
   /** Most members of a configuration: quorums are counted by comparing all pairs. */
   // @ts-ignore: decorator
   @inline export const NODES: u32 = 64;
-  /** Fewest entries in a window: so that some can be under way while others are written. */
+  /** Fewest entries in a window: so that some can be in flight while others are written. */
   // @ts-ignore: decorator
   @inline export const WINDOW_ENTRIES_MIN: u32 = 16;
   /** Most entries in a window: bounds every loop over the window. */
@@ -78,7 +82,7 @@ export namespace PlanLimit {
   /** Longest `maxMessage`. */
   // @ts-ignore: decorator
   @inline export const MESSAGE: u32 = 1 << 24;
-  /** Most messages under way to one follower. */
+  /** Most messages in flight to one follower. */
   // @ts-ignore: decorator
   @inline export const INFLIGHT: u32 = 1024;
   /** Most bytes of an address: its length is one byte in a configuration. */

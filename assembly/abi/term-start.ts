@@ -1,4 +1,4 @@
-/** Where a term begins in the part of the log that has left the window. */
+/** The start of a term in the part of the log that has left the window. */
 
 /** A row of the table of terms: the entries from `index` up to the next row's, or up to the window, are of `term`. */
 // @ts-ignore: decorator

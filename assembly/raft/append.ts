@@ -121,8 +121,10 @@ function fits(n: Node, append: Append): bool {
   return (append.prevIndex <= n.commit) | continuesLog(n, append) || hasTerm(n, append.prevIndex, append.prevTerm);
 }
 
-/** Marks a rejection as due, with a hint where the logs may agree: entries after that place have terms above that of the
- * entry that the leader sent. */
+/**
+ * Marks a rejection as due, with a hint where the logs may agree: entries after that index have terms above that of the
+ * entry that the leader sent.
+ */
 function reject(n: Node, peer: Peer, append: Append): i32 {
   const lowest = lowestKnown(n);
   // The conflict lies where no earlier term is known. Because terms never decrease along a log, it may also show there

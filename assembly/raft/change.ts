@@ -44,7 +44,7 @@ function append(n: Node, configuration: usize, length: u32): bool {
 
 /**
  * Whether a follower keeps up: it answers, and it has everything that is committed and was in the log at the latest heartbeat, or that is
- * on its way. No more is in flight to it than its line and its disk take in within an election timeout (credit.ts). To wait for
+ * on its way. No more is in flight to it than its link and its disk take in within an election timeout (credit.ts). To wait for
  * the acknowledgement would be too much: if it takes longer than a heartbeat, it is always about older entries.
  */
 function hasCaughtUp(n: Node, peer: Peer): bool {

@@ -2,9 +2,9 @@
  * Flow control: how many bytes a leader keeps in flight to one follower, as entries or as chunks of a snapshot
  * (docs/adr/R25-flow-control.md).
  *
- * Heartbeats queue behind everything in flight, so too much costs a healthy leader its leadership. Too little leaves a long line
+ * Heartbeats queue behind everything in flight, so too much costs a healthy leader its leadership. Too little leaves a long link
  * idle. The leader therefore times one message per round trip, and scales the credit so that a message takes a target time: the
- * round trip of an empty line, plus a short queue.
+ * round trip of an empty link, plus a short queue.
  *
  *     0         latency     lone round trip          target        election timeout
  *     |------------|---------------|-------------------|------------------|
@@ -14,7 +14,7 @@
  * The scaling assumes that all of the measured time is transmission. So a wrong estimate of the round trip changes only the
  * target, and the target always leaves a reserve.
  *
- * A full line has its bytes spread over the round trip. The same bytes sent at once would all queue, so unused credit expires, down
+ * A full link has its bytes spread over the round trip. The same bytes sent at once would all queue, so unused credit expires, down
  * to a burst that fits the queue.
  */
 
@@ -28,17 +28,17 @@ import { low } from "../state/memory";
 const MIN_CREDIT: u32 = 1024;
 /** The largest credit, so that sums stay within 32 bits. The plan's `inflightBytes` applies as well. */
 const MAX_CREDIT: u32 = 1 << 30;
-/** The credit is spent in this many messages, so that acknowledgements keep arriving while the line is full. */
+/** The credit is spent in this many messages, so that acknowledgements keep arriving while the link is full. */
 const MESSAGES_PER_CREDIT: u32 = 8;
-/** While messages are delayed, the leader lets the line drain once in this many lone round trips, plus DRAIN_TIMEOUTS election
- * timeouts. A drain leaves the line idle for two or three round trips. */
+/** While messages are delayed, the leader lets the link drain once in this many lone round trips, plus DRAIN_TIMEOUTS election
+ * timeouts. A drain leaves the link idle for two or three round trips. */
 const DRAIN_ROUND_TRIPS: u32 = 60;
 const DRAIN_TIMEOUTS: u32 = 4;
-/** After a late message, this many timed messages raise the credit by a quarter at most. The line is nearly full then, and
+/** After a late message, this many timed messages raise the credit by a quarter at most. The link is nearly full then, and
  * acknowledgements that arrive together overstate its rate. */
 const CAUTIOUS_STEPS: u32 = 4;
 
-/** Nothing is known about the line. */
+/** Nothing is known about the link. */
 export function resetCredit(n: Node, peer: Peer): void {
   peer.credit = MIN_CREDIT;
   peer.capacity = MIN_CREDIT;
@@ -65,7 +65,7 @@ export function messageLimit(peer: Peer): u32 {
 
 /**
  * A message of `bytes` leaves. `mark` identifies it: its sequence number, or the offset at which a chunk ends. A message on an
- * empty line is timed, unless such a message has just returned. Otherwise the last one of a burst is: it tests the whole credit.
+ * empty link is timed, unless such a message has just returned. Otherwise the last one of a burst is: it tests the whole credit.
  */
 // @ts-ignore: decorator
 @inline
@@ -96,18 +96,19 @@ export function returnCredit(n: Node, peer: Peer, mark: u32, flight: u32, length
   peer.flight = flight;
   if ((peer.timed == 0) | (<i32>(mark - peer.timed) < 0)) return;
   peer.timed = 0;
-  // The usual case on a local network teaches nothing: an answer within the same ms, as before, to a small part of a burst.
+  // The usual case on a local network teaches nothing: a reply within the same ms, as before, to a small part of a burst.
   const isInstant = (n.now == peer.timedSince) & (peer.loneRoundTrip == 0) & (peer.untilDrain != 0);
   if (isInstant & (carried + carried <= min(peer.burst, peer.messageBytes))) return;
   adaptCredit(n, peer, low(min(n.now - peer.timedSince, <u64>PlanLimit.TIME)), carried, length);
 }
 
-/** The line carried `bytes` in `took` ms. */
+/** The link carried `bytes` in `took` ms. */
 function adaptCredit(n: Node, peer: Peer, took: u32, bytes: u32, length: u32): void {
   const plan = planOf(n);
   const wasDrained = peer.untilDrain == 0;
   const target = measureLink(peer, took, plan.electionTimeout);
-  // What the line carries within the target, at least. Growth stays close to what it has carried.
+  // A lower bound on the bytes that the link carries within the target. Growth stays close to the bytes that it has
+  // carried.
   const reach = (<u64>bytes * (target + 1)) / (took + 1);
   const proven = <u64>min(bytes + (peer.caution != 0 ? bytes / 4 : bytes), MAX_CREDIT);
   let capacity = low(min(reach, proven));
@@ -129,7 +130,7 @@ function adaptCredit(n: Node, peer: Peer, took: u32, bytes: u32, length: u32): v
   peer.credit = min(peer.capacity, max(capacity, wasDrained ? bytes + whole : max(peer.credit, bytes + peer.burst)));
 }
 
-/** Updates the estimates of the line with a message that took `took` ms. Returns the target, in ms. */
+/** Updates the estimates of the link with a message that took `took` ms. Returns the target, in ms. */
 function measureLink(peer: Peer, took: u32, timeout: u32): u32 {
   if (peer.timedAlone != 0) {
     peer.loneRoundTrip = took;
@@ -145,7 +146,7 @@ function measureLink(peer: Peer, took: u32, timeout: u32): u32 {
   // The disk's part counts twice: a write may have to wait for the previous one.
   const wanted = timeout / 4 + 2 * lone - latency;
   const target = min(wanted, (3 * (timeout - timeout / 8) + min(lone, timeout / 2)) / 4);
-  // A delay is a queue, or a round trip that has grown. Only an empty line tells them apart.
+  // A delay is a queue, or a round trip that has grown. Only an empty link tells them apart.
   if (took > lone + timeout / 8) peer.untilDrain -= min(peer.untilDrain, took > target + target / 8 ? 8 * took : took);
   return target;
 }

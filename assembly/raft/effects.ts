@@ -1,6 +1,7 @@
 /**
- * Where effects go. `flush` is generic over this class: it is compiled once for the imports and, in the white-box tests, once
- * for a recorder. The calls are static because the module must not contain a table of functions (docs/internals/assemblyscript.md).
+ * The sink of effects. `flush` is generic over this class: it is compiled once for the imports and, in the white-box
+ * tests, once for a recorder. The calls are static because the module must not contain a table of functions
+ * (docs/internals/assemblyscript.md).
  */
 
 import * as machine from "../abi/imports/machine";

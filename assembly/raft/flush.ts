@@ -99,7 +99,7 @@ function flushApplies<Sink extends Effects>(n: Node): i32 {
   if (n.applied == n.commit) return StatusCode.OK;
   const due = min(n.commit, n.durable);
   const until = min(due, n.applied + APPLY_BATCH);
-  // What was read back and is not applied yet.
+  // Entries that were read back and are not applied yet.
   let stored: usize = 0;
   let end: usize = 0;
   for (let index = n.applied + 1; index <= until; index++) {

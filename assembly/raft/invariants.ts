@@ -1,5 +1,5 @@
 /**
- * What always holds for a node between two calls. Each rule is a sentence with a number, and the numbers are in order. The
+ * The invariants of a node between two calls. Each rule is a sentence with a number, and the numbers are in order. The
  * checker returns the number of the first broken rule. The simulator and the fuzzer call it after every input.
  */
 

@@ -36,7 +36,7 @@ import { beginSnapshot, encodeChunk, maySendChunk, needsSnapshot, rewindChunks }
 /** An Append was sent. */
 const SENT: i32 = 1;
 
-/** Sends what is due to all members and to a stranger. Returns OK, or why the node must stop. */
+/** Sends the pending messages to all members and to a non-member. Returns OK, or why the node must stop. */
 export function flushMessages<Sink extends Effects>(n: Node): i32 {
   n.sharedLength = 0;
   const dueToAll = n.dueToAll;
@@ -52,7 +52,7 @@ export function flushMessages<Sink extends Effects>(n: Node): i32 {
     if (status != StatusCode.OK) return status;
     expireCredit(peer);
   }
-  // It is no member, so it gets answers only.
+  // It is no member, so it gets replies only.
   const nonMember = nonMemberOf(n);
   const due = nonMember.due;
   if (due == 0) return StatusCode.OK;
@@ -270,7 +270,7 @@ function sendAppends<Sink extends Effects>(n: Node, peer: Peer, heartbeat: bool)
 }
 
 /** Sends chunks of the snapshot, as many as the credit allows. They are repeated only after the follower has answered a later
- * message: until then they may still be in flight on a slow line. A heartbeat in between is an Append that fits every log. */
+ * message: until then they may still be in flight on a slow link. A heartbeat in between is an Append that fits every log. */
 function sendChunks<Sink extends Effects>(n: Node, peer: Peer, heartbeat: bool): i32 {
   if (heartbeat & (peer.lastAck > peer.chunkSent)) rewindChunks(peer);
   // Bounded by the in-flight window.

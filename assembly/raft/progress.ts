@@ -11,7 +11,8 @@ export function beginProgress(n: Node, peer: Peer): void {
   peer.match = 0;
   peer.matchRound = 0;
   peer.next = n.last + 1;
-  // The follower gets an election timeout to make contact. That is no promise of the follower's, so no lease rests on it.
+  // The follower gets an election timeout to make contact. That is no promise of the follower's, so no lease relies on
+  // it.
   peer.lastAck = n.now;
   peer.leaseBase = 0;
   peer.ackRound = 0;

@@ -1,6 +1,6 @@
 /**
  * Quiescence. The leader of an idle group announces it in a last heartbeat and stops its timer. Followers that have everything stop
- * theirs. Any input wakes a node. Safety does not depend on the rest: a node that wakes behaves as if it had just heard from its
+ * theirs. Any input wakes a node. Safety does not depend on the idle time: a node that wakes behaves as if it had just heard from its
  * leader, or had just been in contact with its followers, and restarts its timer.
  */
 
@@ -13,14 +13,14 @@ import { scheduleHeartbeat } from "./due-flags";
 import { recordEvent } from "./events";
 import { restartElectionTimer } from "./role";
 
-/** Makes the next flush wake a resting node. Inputs without a time use this. */
+/** Makes the next flush wake a quiescent node. Inputs without a time use this. */
 // @ts-ignore: decorator
 @inline
 export function wakeAtFlush(n: Node): void {
   if (n.quiet != Quiescence.AWAKE) n.quiet = Quiescence.WAKING;
 }
 
-/** Ends the rest. */
+/** Ends the quiescence. */
 export function wake(n: Node): void {
   n.quiet = Quiescence.AWAKE;
   n.idleRounds = 0;
@@ -46,7 +46,7 @@ function isIdle(n: Node): bool {
   return true;
 }
 
-/** Leader, when a heartbeat is due: whether the group rests instead. */
+/** Leader, when a heartbeat is due: whether the group quiesces instead. */
 export function quiesceIfIdle(n: Node): bool {
   const rounds = planOf(n).quiesceRounds;
   if (rounds == 0) return false;

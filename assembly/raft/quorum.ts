@@ -50,7 +50,7 @@ export function durableOn(n: Node, peer: Peer): u64 {
   return peer.id == planOf(n).id ? n.durable : peer.match;
 }
 
-/** A member's answer: an index, a round, or 1 for yes and 0 for no. This node, too, counts only entries that are durable. */
+/** A member's value: an index, a round, or 1 for yes and 0 for no. This node, too, counts only entries that are durable. */
 // @ts-ignore: decorator
 @inline
 function valueOf(n: Node, peer: Peer, question: u32, since: u64): u64 {
@@ -65,22 +65,22 @@ function valueOf(n: Node, peer: Peer, question: u32, since: u64): u64 {
 }
 
 /**
- * The highest answer that a majority of one set has reached, but at least `best`.
+ * The highest value that a majority of one set has reached, but at least `best`.
  *
- * Call a value reached if more than half of the set answer it or more. Every value below a reached one is reached too, so the result
- * is the greater of `best` and the highest reached value. A pass counts the members whose answers are above `best`:
+ * Call a value reached if more than half of the set have it or more. Every value below a reached one is reached too, so the result
+ * is the greater of `best` and the highest reached value. A pass counts the members whose values are above `best`:
  *
  * - They are no majority (`balance <= 0`). Then no value above `best` is reached.
- * - They are a majority. Then their lowest answer is reached. A higher value loses at least the member with that answer, which
+ * - They are a majority. Then their lowest value is reached. A higher value loses at least the member with that value, which
  *   lowers the balance by 2. So with `balance <= 2`, no higher value is reached.
- * - Otherwise, `best` rises to the lowest answer, which changes nothing about the result. The next pass counts at least one member
+ * - Otherwise, `best` rises to the lowest value, which changes nothing about the result. The next pass counts at least one member
  *   fewer, so there are at most as many passes as members.
  */
 // @ts-ignore: decorator
 @inline
 function majorityReached(n: Node, set: u32, question: u32, best: u64, since: u64): u64 {
   while (true) {
-    // The members that are beyond `best`, minus those that are not, and the lowest answer beyond it.
+    // The members that are beyond `best`, minus those that are not, and the lowest value beyond it.
     let balance: i32 = 0;
     let lowest = u64.MAX_VALUE;
     for (let i = n.members, peer = peerAt(n, 0); i != 0; i--, peer = nextPeer(peer)) {
@@ -118,7 +118,7 @@ function askQuorum(n: Node, question: u32, since: u64): u64 {
   return quorumReached(n, question, 0, since);
 }
 
-/** Whether a quorum answers yes. */
+/** Whether a quorum agrees. */
 function quorumAgrees(n: Node, question: u32, since: u64): bool {
   return askQuorum(n, question, since) != 0;
 }
@@ -143,8 +143,10 @@ export function contactLimit(n: Node): u64 {
   return ago(n, planOf(n).electionTimeout);
 }
 
-/** Whether this leader heard from a member less than an election timeout ago. While a group rests, and just after it wakes, all
- * its members count as heard. */
+/**
+ * Whether this leader heard from a member less than an election timeout ago. While a group is quiescent, and just after
+ * it wakes, all its members count as heard.
+ */
 export function isInContact(n: Node, peer: Peer): bool {
   const heard = max(peer.lastAck, n.contactBase) > contactLimit(n);
   return heard | (n.quiet != Quiescence.AWAKE) | (peer.id == planOf(n).id);

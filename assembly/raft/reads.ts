@@ -54,8 +54,8 @@ export function read(n: Node, kind: u32): i32 {
   return StatusCode.OK;
 }
 
-/** Follower: a request to the leader is due if reads wait, unless an earlier answer still waits for its index to be applied: until
- * then another answer would be ignored. Called on every heartbeat, because requests may be lost. */
+/** Follower: a request to the leader is due if reads wait, unless an earlier reply still waits for its index to be applied: until
+ * then another reply would be ignored. Called on every heartbeat, because requests may be lost. */
 export function askLeader(n: Node): void {
   const free = (n.readConfirmed == n.readTold) | (n.applied >= n.readIndex);
   if (free & (n.readTicket != n.readConfirmed)) peerToReplyTo(n, n.leader).due |= Due.READ_REQUEST;
@@ -73,7 +73,7 @@ export function confirmRounds(n: Node): void {
   }
 }
 
-/** Leader: reads from a follower. If its earlier reads still wait, or their answer is due, those come first. Otherwise they
+/** Leader: reads from a follower. If its earlier reads still wait, or their reply is due, those come first. Otherwise they
  * might wait forever, and the new reads would be answered with the earlier round. */
 export function receiveReadRequest(n: Node, header: Header, request: ReadRequest): i32 {
   const peer = findPeer(n, header.from);
@@ -89,7 +89,7 @@ export function receiveReadRequest(n: Node, header: Header, request: ReadRequest
   return StatusCode.OK;
 }
 
-/** Follower: the leader's answer. It is ignored while the previous one waits for its index; the leader is asked again then. */
+/** Follower: the leader's reply. It is ignored while the previous one waits for its index; the leader is asked again then. */
 export function receiveReadReply(n: Node, header: Header, reply: ReadReply): i32 {
   if ((header.from != n.leader) | (reply.ticket <= n.readTold) | (reply.ticket > n.readTicket)) return StatusCode.STALE;
   if (n.readConfirmed != n.readTold) return StatusCode.STALE;
@@ -108,7 +108,7 @@ export function refuseReads(n: Node): void {
   n.roundWanted = 0;
 }
 
-/** Reports reads to the host. An answer keeps its index until that is applied, so that a stream of later reads cannot delay it
+/** Reports reads to the host. A reply keeps its index until that is applied, so that a stream of later reads cannot delay it
  * forever. */
 export function flushReads<Sink extends Effects>(n: Node): void {
   if (n.readRefused > n.readTold) {

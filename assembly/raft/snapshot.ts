@@ -206,7 +206,7 @@ export function encodeChunk<Sink extends Effects>(n: Node, peer: Peer): i32 {
   body.sent = n.now;
   peer.chunkSent = n.now;
   spendCredit(n, peer, <u32>bytes, low(offset) + <u32>bytes);
-  // The first chunk shows whether the follower is there. A line without latency is full with one chunk.
+  // The first chunk shows whether the follower is there. A link without latency is full with one chunk.
   peer.paused = u32((flags != 0) | (offset == 0) | (peer.chunkLost != 0) | (peer.latency == 0));
   return length;
 }

@@ -87,7 +87,7 @@ function dispatch(n: Node, header: Header): i32 {
   return n.role == Role.LEADER ? receiveAsLeader(n, kind, header) : receiveFromLeader(n, kind, header);
 }
 
-/** What members answer their leader, or ask it for. */
+/** The replies and requests of members to their leader. */
 // @ts-ignore: decorator
 @inline
 function receiveAsLeader(n: Node, kind: u32, header: Header): i32 {
@@ -98,7 +98,7 @@ function receiveAsLeader(n: Node, kind: u32, header: Header): i32 {
   return StatusCode.STALE;
 }
 
-/** What a leader answers its members, or asks them for. */
+/** The replies and requests of a leader to its members. */
 function receiveFromLeader(n: Node, kind: u32, header: Header): i32 {
   if (kind == MessageKind.TIMEOUT_NOW) return receiveTimeoutNow(n, header);
   if (kind == MessageKind.READ_REPLY) return receiveReadReply(n, header, bodyOf<ReadReply>(header));

@@ -40,7 +40,7 @@ export function align8(bytes: u32): u32 {
   return (bytes + 7) & ~7;
 }
 
-/** Copies `bytes`, a multiple of 8, between places that do not overlap. */
+/** Copies `bytes`, a multiple of 8, between ranges that do not overlap. */
 // @ts-ignore: decorator
 @inline
 export function copyWords(to: usize, from: usize, bytes: u32): void {

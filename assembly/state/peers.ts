@@ -1,4 +1,4 @@
-/** The table of peers: the members of the current configuration, sorted by id, and one record for a stranger. */
+/** The table of peers: the members of the current configuration, sorted by id, and one record for a non-member. */
 
 import { Node } from "../abi/node";
 import { Peer } from "../abi/peer";
@@ -33,8 +33,10 @@ export function findPeer(n: Node, id: u32): Peer | null {
   return null;
 }
 
-/** The record for replies to a node. There is only one for strangers: a second stranger replaces the first, whose reply is lost.
- * It will ask again. */
+/**
+ * The record for replies to a node. There is only one for non-members: a second non-member replaces the first, whose
+ * reply is lost. It will ask again.
+ */
 export function peerToReplyTo(n: Node, id: u32): Peer {
   const member = findPeer(n, id);
   if (member !== null) return member;

@@ -29,7 +29,7 @@ export class FieldReader {
     this.#bytes = bytes;
   }
 
-  /** What is wrong with the bytes read so far; undefined if nothing is. */
+  /** The first error in the bytes read so far; undefined if there is none. */
   get fault(): string | undefined {
     return this.#fault;
   }
@@ -143,7 +143,7 @@ export class FieldWriter {
     this.#bytes = capacity === undefined ? takeSpare() : new Uint8Array(capacity);
   }
 
-  /** What could not be written; undefined if everything could. */
+  /** The first value that could not be written; undefined if all could. */
   get fault(): string | undefined {
     return this.#fault;
   }
@@ -220,7 +220,7 @@ export class FieldWriter {
     return written;
   }
 
-  /** What has been written, without a copy: the writer cannot be used any more. */
+  /** The written bytes, without a copy: the writer cannot be used any more. */
   take(): Uint8Array {
     return this.#bytes.subarray(0, this.#length);
   }

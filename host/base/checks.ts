@@ -1,6 +1,6 @@
 /**
- * Checks what a caller gives to the library. Types protect TypeScript programs from most mistakes. JavaScript programs,
- * and casts, get a message that names the value and says what to give instead.
+ * The checks of the library's arguments. Types protect TypeScript programs from most mistakes. JavaScript programs, and
+ * casts, get a message that names the value and says what to give instead.
  */
 
 /** setTimeout accepts no more: a longer time would end at once. */
@@ -12,7 +12,7 @@ export function isBytes(value: unknown): value is Uint8Array {
   return value instanceof Uint8Array || Object.prototype.toString.call(value) === "[object Uint8Array]";
 }
 
-/** What is wrong with a value that is not a Uint8Array. */
+/** The error for a value that is not a Uint8Array. */
 export function notBytesError(what: string, value: unknown): TypeError {
   const hint = typeof value === "string" ? "encode it with new TextEncoder().encode(...)" : "give its bytes";
   return new TypeError(`${what} must be a Uint8Array and is ${kindOf(value)}: ${hint}`);
@@ -23,7 +23,10 @@ export function expectBytes(what: string, value: unknown): asserts value is Uint
   if (!isBytes(value)) throw notBytesError(what, value);
 }
 
-/** An object with these methods. @throws {TypeError} */
+/**
+ * An object with these methods.
+ * @throws {TypeError}
+ */
 export function expectObject(what: string, value: unknown, methods: readonly string[] = []): void {
   if (typeof value !== "object" || value === null) throw new TypeError(`${what} is ${kindOf(value)}: give an object`);
   for (const method of methods) {
@@ -31,7 +34,10 @@ export function expectObject(what: string, value: unknown, methods: readonly str
   }
 }
 
-/** A non-empty string. @throws {TypeError} */
+/**
+ * A non-empty string.
+ * @throws {TypeError}
+ */
 export function expectText(what: string, value: unknown): void {
   if (typeof value !== "string" || value === "")
     throw new TypeError(`${what} is ${kindOf(value)}: give a non-empty string`);
@@ -53,7 +59,10 @@ export function expectWhole(what: string, value: unknown, least: number, most: n
   throw new RangeError(`${what} is ${kindOf(value)}: give a whole number from ${least} to ${most}`);
 }
 
-/** An optional time in ms. @throws {RangeError} */
+/**
+ * An optional time in ms.
+ * @throws {RangeError}
+ */
 export function expectTime(what: string, value: unknown): void {
   if (value === undefined || (typeof value === "number" && value >= 0 && value <= MAX_MS)) return;
   throw new RangeError(`${what} is ${kindOf(value)}: give ms, from 0 to ${MAX_MS}`);

@@ -52,8 +52,10 @@ export function codeOf(error: unknown): string | undefined {
   return error instanceof Error && "code" in error && typeof error.code === "string" ? error.code : undefined;
 }
 
-/** What an error says, for the message of another one. Whatever is thrown has a text, and errors need not be of this
- * realm: test runners have their own. */
+/**
+ * The text of an error, for the message of another one. Any thrown value has a text, and errors need not be of this
+ * realm: test runners have their own.
+ */
 export function reasonOf(error: unknown): string {
   const message = typeof error === "object" && error !== null && "message" in error ? error.message : undefined;
   return typeof message === "string" ? message : String(error);

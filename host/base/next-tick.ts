@@ -1,4 +1,4 @@
-/** Runs tasks in a later turn of the event loop, in order, in any JavaScript runtime. */
+/** Runs tasks in a later tick of the event loop, in order, in any JavaScript runtime. */
 
 /** Browsers delay nested timeouts by 4 ms, and messages not at all. */
 function inBrowser(): (task: () => void) => void {

@@ -4,7 +4,10 @@ import { readFileSync } from "node:fs";
 import { codeOf, describeFileError } from "./fs-errors.js";
 import { decodeText, TextError } from "./text.js";
 
-/** The bytes of a file. @throws {TextError} when the system does not give them */
+/**
+ * The bytes of a file.
+ * @throws {TextError} when the system does not give them
+ */
 export function readFile(file: string): Uint8Array<ArrayBuffer> {
   try {
     return new Uint8Array(readFileSync(file));
@@ -23,7 +26,10 @@ export function readIfThere(file: string): Uint8Array<ArrayBuffer> | undefined {
   }
 }
 
-/** The text of a file, with a line feed after each line. @throws {TextError} when it cannot be read, or is no text */
+/**
+ * The text of a file, with a line feed after each line.
+ * @throws {TextError} when it cannot be read, or is no text
+ */
 export function readTextFile(file: string): string {
   return decodeText(readFile(file), file);
 }

@@ -25,8 +25,11 @@ const LINE_END = 0x0a;
 /** A line that a spreadsheet took for one cell: in quotes, with those inside doubled. */
 const QUOTED = /^"((?:[^"]|"")*)"\s*$/;
 
-/** The text that bytes are, with a line feed after each line. @param name what they are called in errors
- * @throws {TextError} when they are none */
+/**
+ * The text that bytes are, with a line feed after each line.
+ * @param name what they are called in errors
+ * @throws {TextError} when they are none
+ */
 export function decodeText(bytes: Uint8Array, name: string): string {
   const encoding = encodingOf(bytes);
   let text: string;

@@ -1,31 +1,31 @@
 /**
- * Divides long work into turns of the event loop, so that other work never waits for long. A long task does a short
- * step, asks whether there is time for another one, and otherwise waits for a later turn. All who share an instance share the
- * time, too: however much is pending, a turn spends no more on it.
+ * The time slicer, which spreads long work over ticks of the event loop, so that other work never waits for long. A
+ * long task does a short step, asks whether there is time for another one, and otherwise waits for a later tick. All
+ * tasks on one instance share its time slice, however many they are.
  */
 
 import { nextTurn } from "./next-tick.js";
 
-/** ms that a turn has for long work. */
+/** The time slice: ms of long work per tick. */
 export const LONG_WORK_MS = 1;
 
 export class TimeSlicer {
   readonly #later: (action: () => void) => void;
   readonly #now: (() => number) | undefined;
   readonly #waiting: (() => void)[] = [];
-  /** When the time of the present turn is over; undefined before its first step. */
+  /** When the time of the present tick is over; undefined before its first step. */
   #end: number | undefined;
 
   /**
-   * @param later calls a function in a later turn
-   * @param now a clock in ms; without one, a turn has time for a single step
+   * @param later calls a function in a later tick
+   * @param now a clock in ms; without one, a tick has time for a single step
    */
   constructor(later: (action: () => void) => void = nextTurn, now?: () => number) {
     this.#later = later;
     this.#now = now;
   }
 
-  /** Whether there is time for another short step in this turn. */
+  /** Whether there is time for another short step in this tick. */
   hasTime(): boolean {
     if (this.#now === undefined) return false;
     const now = this.#now();
@@ -33,7 +33,7 @@ export class TimeSlicer {
     return now < this.#end;
   }
 
-  /** Resolves in a later turn, when it is time for a step of the caller. */
+  /** Resolves in a later tick, when it is time for a step of the caller. */
   next(): Promise<void> {
     return new Promise((resolve) => {
       this.#waiting.push(resolve);
@@ -41,7 +41,10 @@ export class TimeSlicer {
     });
   }
 
-  /** Does all steps of some work, in as many turns as it takes. @returns its result */
+  /**
+   * Does all steps of some work, in as many ticks as it takes.
+   * @returns its result
+   */
   async finish<Result>(steps: Iterator<unknown, Result>): Promise<Result> {
     for (let step = steps.next(); ; step = steps.next()) {
       if (step.done === true) return step.value;
@@ -49,7 +52,7 @@ export class TimeSlicer {
     }
   }
 
-  /** The time of a turn begins. */
+  /** The time of a tick begins. */
   #endOf(now: number): number {
     const end = now + LONG_WORK_MS;
     this.#later(() => {
@@ -58,7 +61,7 @@ export class TimeSlicer {
     return end;
   }
 
-  /** Those who wait have time of their own, even if others have just begun with something. */
+  /** Waiting tasks get a slice of their own, even if another task has just begun. */
   #begin(): void {
     this.#end = this.#now === undefined ? undefined : this.#endOf(this.#now());
     this.#serve();
@@ -68,7 +71,7 @@ export class TimeSlicer {
   #serve(): void {
     this.#waiting.shift()?.();
     if (this.#waiting.length === 0) return;
-    // What was resolved goes on before this does.
+    // The resumed task runs before this continues.
     queueMicrotask(() => {
       if (this.hasTime()) this.#serve();
       else this.#later(() => this.#begin());

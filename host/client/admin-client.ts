@@ -61,7 +61,7 @@ export type AdminReply =
       readonly mayBeDone: boolean;
     };
 
-/** What a node says to those who do not log in. */
+/** A node's error text for clients that do not log in. */
 const NOBODY = "this cluster has users: say who you are";
 
 /** As whom this process speaks to nodes; undefined: without TLS. */
@@ -96,7 +96,7 @@ export function userHeaders(): Readonly<Record<string, string>> {
   return user === undefined ? {} : { authorization: authorization(user) };
 }
 
-/** What the paths of etcd's API answer when they refuse something. */
+/** The error body of etcd's API. */
 const etcdErrorSchema = v.pipe(
   v.object({ code: v.number(), message: v.string(), reason: v.optional(v.string()) }),
   v.transform(({ message, reason }): ErrorBody => {
@@ -246,8 +246,10 @@ export function refusedWith({ error, message }: Pick<ErrorBody, "error" | "messa
   return new UsageError(message === NOBODY ? `${message} with --user NAME` : message, error);
 }
 
-/** Parses the body of a response. @throws {UsageError} if it has another format, because another program answers
- * there. */
+/**
+ * Parses the body of a response.
+ * @throws {UsageError} if it has another format, because another program answers there.
+ */
 export function parseBody<Output>(schema: v.GenericSchema<unknown, Output>, body: unknown): Output {
   const result = v.safeParse(schema, body);
   if (result.success) return result.output;

@@ -84,7 +84,10 @@ export class KeyClient {
     this.#timeout = timeout * 1000;
   }
 
-  /** The body of the response. @throws {UsageError} if the request is refused, or nobody answers in time */
+  /**
+   * The body of the response.
+   * @throws {UsageError} if the request is refused, or nobody answers in time
+   */
   bytes(asked: KeyRequest, retry?: RetryOptions): Promise<Buffer> {
     return this.#ask(asked, wholeBody, retry);
   }
@@ -158,8 +161,10 @@ export class KeyClient {
     }
   }
 
-  /** A node that knows no leader may have been removed or cut off: from now on, the other members are asked, too. @returns
-   * whether there are others */
+  /**
+   * A node that knows no leader may have been removed or cut off: from now on, the other members are asked, too.
+   * @returns whether there are others
+   */
   async #discoverMembers(obstacle: UsageError): Promise<boolean> {
     if (this.#hasDiscovered) return false;
     this.#hasDiscovered = true;

@@ -36,6 +36,8 @@ function align8(bytes: number): number {
 /**
  * Encodes a configuration. Members may come in any order.
  * @throws {RangeError} if a member's fields cannot be encoded; the core decides whether the whole is valid
+ * @example
+ * const bytes = encodeConfiguration([{ id: 1 }, { id: 2 }, { id: 3, roles: abi.MemberRole.LEARNER }]);
  */
 export function encodeConfiguration(members: readonly MemberInfo[], flags = 0): Uint8Array {
   for (const member of members) checkFields(member);
@@ -83,6 +85,8 @@ export function rolesIn(view: DataView, offset: number, id: number): number {
 /**
  * Reads the configuration at the start of the bytes, and ignores what follows it.
  * @throws {RangeError} if it is not complete
+ * @example
+ * const { members, joint } = decodeConfiguration(encodeConfiguration([{ id: 1 }, { id: 2 }]));
  */
 export function decodeConfiguration(bytes: Uint8Array): ConfigurationInfo {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);

@@ -88,7 +88,7 @@ interface Global {
   readonly constant: number | undefined;
 }
 
-/** What has been read so far. */
+/** The contents that have been read so far. */
 class Contents {
   readonly imports: ModuleImport[] = [];
   readonly exports: (ModuleExport & { readonly index: number })[] = [];

@@ -11,8 +11,10 @@ import { type CoreExports, type CoreImports, NodeFormat } from "./abi.js";
 import type { CoreModule } from "./module.js";
 import * as words from "./words.js";
 
-/** What a flush emits, in the order of the durability contract. Addresses refer to the instance's memory and are valid
- * only during the call. Storage effects return a StorageResult. */
+/**
+ * The effects of a flush, in the order of the durability contract. Addresses refer to the instance's memory and are
+ * valid only during the call. Storage effects return a StorageResult.
+ */
 export interface Effects {
   hardState(term: number, vote: number): number;
   truncate(from: number): number;
@@ -61,6 +63,11 @@ const NO_EFFECTS: Effects = {
   event: outsideFlush,
 };
 
+/**
+ * An instance of the core, whose linear memory holds any number of nodes.
+ * @example
+ * const instance = new CoreInstance(shippedCore());
+ */
 export class CoreInstance {
   // `declare`: see CoreNode.
   declare readonly exports: CoreExports;

@@ -11,7 +11,11 @@ export type { CoreModule } from "./embedded.js";
 
 let shipped: CoreModule | undefined;
 
-/** Compiles a core from its bytes. */
+/**
+ * Compiles a core from its bytes.
+ * @example
+ * const core = compileCore(new Uint8Array(readFileSync("metalraft.wasm")));
+ */
 export function compileCore(bytes: Uint8Array<ArrayBuffer>): CoreModule {
   return {
     module: new WebAssembly.Module(bytes),
@@ -23,6 +27,8 @@ export function compileCore(bytes: Uint8Array<ArrayBuffer>): CoreModule {
 /**
  * The core that is shipped with this package, compiled once a process: from its file, or in a bundled program from the copy in the bundle.
  * @param module `metalraft/metalraft.wasm` as a `WebAssembly.Module`, for a runtime that compiles none from bytes, such as workerd
+ * @example
+ * console.log(shippedCore().sha256);
  */
 export function shippedCore(module?: object): CoreModule {
   if (shipped !== undefined) return shipped;

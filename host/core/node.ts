@@ -52,6 +52,13 @@ function badPlan(plan: Plan, status: number): CoreError {
   return new CoreError(`the capacity plan cannot be used: ${describeBadPlan(plan)}`, status);
 }
 
+/**
+ * A node in an instance of the core. The caller provides all its effects.
+ * @example
+ * const node = new CoreNode(instance, { ...SERVER_CAPACITY, cluster: 1n, group: 0, id: 1 }, effects);
+ * node.restoreSnapshot(0, 0, encodeConfiguration([{ id: 1 }]));
+ * node.start(0);
+ */
 export class CoreNode {
   // With `declare`, a field is not undefined before it gets its value. The engine then knows its type, and checks it less often.
   declare readonly instance: CoreInstance;
@@ -67,7 +74,7 @@ export class CoreNode {
   /** The exports that are called most often. */
   readonly #receive: CoreExports["receive"];
   readonly #flush: CoreExports["flush"];
-  /** When a node that rests, or has not heard from a leader since it woke, last heard from one. */
+  /** When a node that is quiescent, or has not heard from a leader since it woke, last heard from one. */
   #heardBefore: number | undefined;
 
   constructor(
@@ -151,7 +158,7 @@ export class CoreNode {
     // For a node that woke from a rest and has not heard from its leader yet.
     const wokenClock = this.#heardBefore === undefined || this.quiet ? undefined : this.#electionClock();
     const status = this.#receive(this.handle, low(now), high(now), address, length);
-    // A follower rests when its leader says so. Any message wakes it, and its clock is set then as well.
+    // A follower quiesces when its leader says so. Any message wakes it, and its clock is set then as well.
     if (this.quiet) this.#heardBefore = this.#electionClock();
     else if (wokenClock !== undefined && this.#electionClock() !== wokenClock) this.#heardBefore = undefined;
     return status;
@@ -340,7 +347,7 @@ export class CoreNode {
   get transferTarget(): number {
     return this.instance.u32(this.handle + Layout.transferTarget);
   }
-  /** Whether the group rests: no timer runs. */
+  /** Whether the group is quiescent: no timer runs. */
   get quiet(): boolean {
     return this.instance.u32(this.handle + Layout.quiet) !== 0;
   }

@@ -22,7 +22,7 @@ export interface Capacity {
   readonly keepEntries: number;
   /** 0: no leader leases; otherwise how far two clocks may drift apart, in thousandths. */
   readonly leaseDrift: number;
-  /** Idle heartbeat rounds after which a group rests; 0: never. */
+  /** Idle heartbeat rounds after which a group quiesces; 0: never. */
   readonly quiesceRounds: number;
 }
 

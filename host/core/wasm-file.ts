@@ -18,7 +18,10 @@ export function findWasmFile(): string | undefined {
   }
 }
 
-/** Like {@link findWasmFile}. @throws {Error} that says how to get the file if it does not exist */
+/**
+ * Like {@link findWasmFile}.
+ * @throws {Error} that says how to get the file if it does not exist
+ */
 export function wasmFile(): string {
   const found = findWasmFile();
   if (found !== undefined) return found;

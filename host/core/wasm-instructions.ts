@@ -72,7 +72,10 @@ function isIn(ranges: readonly Range[], opcode: number): boolean {
   return ranges.some(([first, last]) => opcode >= first && opcode <= last);
 }
 
-/** Reads one instruction. @returns by how much it changes the nesting depth. */
+/**
+ * Reads one instruction.
+ * @returns by how much it changes the nesting depth.
+ */
 export function instruction(reader: WasmReader, counts: InstructionCounts): number {
   const start = reader.offset;
   const opcode = reader.u8();

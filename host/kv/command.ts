@@ -66,7 +66,11 @@ const KEY_START = 4;
 const LENGTH_BYTES = 4;
 const COMPARISONS = ["value", "absent", "modIndex", "modIndexIn", "modIndexNotIn"] as const;
 
-/** Encodes a command. @throws {KvCommandError} if it breaks a limit */
+/**
+ * Encodes a command. @throws {KvCommandError} if it breaks a limit
+ * @example
+ * await node.propose(encodeCommand({ kind: "put", key: "colour", value: new TextEncoder().encode("blue") }));
+ */
 export function encodeCommand(command: KvCommand): Uint8Array {
   const writer = new ByteWriter();
   writer.u8(VERSION);
@@ -76,6 +80,8 @@ export function encodeCommand(command: KvCommand): Uint8Array {
 /**
  * Encodes a command that is refused if the store would have more than `limit` bytes. @throws like {@link
  * encodeCommand}
+ * @example
+ * await node.propose(encodeLimited({ kind: "put", key: "colour", value }, 64 << 20));
  */
 export function encodeLimited(command: KvCommand, limit: number): Uint8Array {
   const writer = new ByteWriter();

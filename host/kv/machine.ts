@@ -46,6 +46,13 @@ export class KvSessionsError extends Error {
   }
 }
 
+/**
+ * The key-value state machine.
+ * @example
+ * const machine = new KvMachine();
+ * machine.apply(encodeCommand({ kind: "put", key: "colour", value }), { index: 1, term: 1 });
+ * const entry = machine.get("colour");
+ */
 export class KvMachine implements Required<StateMachine<KvResult>>, MakesRoom, AppliesInSteps<KvResult> {
   readonly #store: KvStore;
   readonly #machine: SessionMachine<KvStoreResult>;

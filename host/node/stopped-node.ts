@@ -86,7 +86,13 @@ export interface WrittenConfiguration {
   readonly index: number;
 }
 
-/** The directory of a stopped node, locked until `release`. */
+/**
+ * The directory of a stopped node, locked until `release`.
+ * @example
+ * const stopped = new StoppedNode({ id: 1, folder: "data/1" });
+ * const { lastIndex, configuration } = await stopped.read();
+ * stopped.release();
+ */
 export class StoppedNode {
   readonly #id: NodeId;
   readonly #directory: string;

@@ -6,6 +6,14 @@
 import { expectWhole } from "../base/checks.js";
 import { encodeEnvelope } from "./envelope.js";
 
+/**
+ * A client's side of a session.
+ * @example
+ * const session = new ClientSession(id);
+ * const sequence = session.begin();
+ * await node.propose(session.encode(sequence, command, clock.now())); // may be repeated
+ * session.end(sequence);
+ */
 export class ClientSession {
   #next = 1;
   /** Sequence numbers without a response, in rising order. */
@@ -34,8 +42,10 @@ export class ClientSession {
     this.#open.delete(sequence);
   }
 
-  /** Encodes a command for the log; `time` is log time in ms. @throws {RangeError} if the sequence number is not
-   * open */
+  /**
+   * Encodes a command for the log; `time` is log time in ms.
+   * @throws {RangeError} if the sequence number is not open
+   */
   encode(sequence: number, command: Uint8Array, time: number): Uint8Array {
     if (!this.#open.has(sequence)) throw new RangeError(`sequence ${sequence} is not open: begin() gives one`);
     return encodeEnvelope({ kind: "command", time, session: this.id, sequence, lowest: this.lowest, command });

@@ -16,7 +16,7 @@
 
 import { FieldReader, FieldWriter } from "../base/bytes.js";
 
-/** What a client sends. Sequence numbers start with 1. */
+/** A client's request. Sequence numbers start with 1. */
 export type Envelope =
   | { readonly kind: "plain"; readonly time: number; readonly command: Uint8Array }
   | { readonly kind: "register"; readonly time: number }
@@ -45,7 +45,7 @@ const KINDS = ["plain", "register", "command", "keepAlive", "close", "keyed"] as
 /** Longest idempotency key, in ASCII characters: its length is one byte. */
 export const MAX_IDEMPOTENCY_KEY_LENGTH = 255;
 
-/** What is wrong with an idempotency key, or undefined. */
+/** Checks an idempotency key. Returns the error message, or undefined. */
 export function checkIdempotencyKey(key: string): string | undefined {
   if (/^[!-~]{1,255}$/.test(key)) return undefined;
   return `an idempotency key has 1 to ${MAX_IDEMPOTENCY_KEY_LENGTH} visible ASCII characters without spaces`;
@@ -56,12 +56,20 @@ export function isEnvelope(bytes: Uint8Array): boolean {
   return bytes[0] === MARK;
 }
 
-/** Encodes a command that belongs to no session. */
+/**
+ * Encodes a command that belongs to no session.
+ * @example
+ * await node.propose(encodePlain(command));
+ */
 export function encodePlain(command: Uint8Array): Uint8Array {
   return isEnvelope(command) ? encodeEnvelope({ kind: "plain", time: 0, command }) : command;
 }
 
-/** @throws {EnvelopeError} if a field is out of range */
+/**
+ * @throws {EnvelopeError} if a field is out of range
+ * @example
+ * await node.propose(encodeEnvelope({ kind: "register", time: clock.now() }));
+ */
 export function encodeEnvelope(envelope: Envelope): Uint8Array {
   const writer = new FieldWriter();
   writer.u8(MARK);
@@ -82,7 +90,10 @@ export function encodeEnvelope(envelope: Envelope): Uint8Array {
   return writer.finish();
 }
 
-/** Decodes an envelope. Its command is not copied. @throws {EnvelopeError} that says what is wrong with the bytes */
+/**
+ * Decodes an envelope. Its command is not copied.
+ * @throws {EnvelopeError} that says what is wrong with the bytes
+ */
 export function decodeEnvelope(bytes: Uint8Array): Envelope {
   const reader = new FieldReader(bytes);
   const mark = reader.u8();

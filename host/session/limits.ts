@@ -1,6 +1,6 @@
 /**
- * How much is stored for clients. The limits influence the result of commands, so they are part of the replicated state
- * machine: they must be the same on all nodes, and change on all of them at once.
+ * The limits on the state that is stored for clients. They influence the result of commands, so they are part of the
+ * replicated state machine: they must be the same on all nodes, and change on all of them at once.
  */
 
 export interface SessionLimits {

@@ -7,6 +7,11 @@
  * may be recent, however low their stamps are.
  */
 
+/**
+ * The clock with which a proposer stamps envelopes.
+ * @example
+ * const clock = new LogClock(() => machine.logTime, () => performance.now());
+ */
 export class LogClock {
   readonly #logTime: () => number;
   readonly #monotonic: () => number;

@@ -25,7 +25,10 @@ export { SessionSnapshotError } from "./snapshot-reader.js";
 export interface InnerMachine<Result> extends Required<StateMachine<Result>>, Partial<RestoresInPieces> {
   /** Like `apply` of any machine. `logTime`, in ms, is the latest time from the log: the only clock there is. */
   apply(command: Uint8Array, position: EntryPosition, logTime?: number): Result;
-  /** Completes the latest command, of which steps may be left. @returns its result; undefined if it was complete */
+  /**
+   * Completes the latest command, of which steps may be left.
+   * @returns its result; undefined if it was complete
+   */
   finish?(): Result | undefined;
 }
 
@@ -38,6 +41,12 @@ export interface ResultCodec<Result> {
 
 const SNAPSHOT_VERSION = 1;
 
+/**
+ * A state machine with sessions around another one.
+ * @example
+ * const machine = new SessionMachine(inner, codec);
+ * const node = new RaftNode({ ...options, machine });
+ */
 export class SessionMachine<Result> implements Required<StateMachine<SessionAnswer<Result>>>, RestoresInPieces {
   readonly #inner: InnerMachine<Result>;
   readonly #codec: ResultCodec<Result>;
@@ -120,7 +129,10 @@ export class SessionMachine<Result> implements Required<StateMachine<SessionAnsw
     );
   }
 
-  /** Reads what comes before the inner machine's snapshot. @returns a function that makes it this machine's state */
+  /**
+   * Reads what comes before the inner machine's snapshot.
+   * @returns a function that makes it this machine's state
+   */
   #readHead(reader: FieldReader): () => void {
     const version = reader.u8();
     if (version !== SNAPSHOT_VERSION) {

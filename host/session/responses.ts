@@ -53,7 +53,12 @@ export class SessionRefusedError extends Error {
   }
 }
 
-/** The result of a command. @throws {SessionRefusedError} if it was not applied, or its response was not stored */
+/**
+ * The result of a command.
+ * @throws {SessionRefusedError} if it was not applied, or its response was not stored
+ * @example
+ * const result = resultOf(await node.propose(session.encode(sequence, command, clock.now())));
+ */
 export function resultOf<Result>(response: SessionAnswer<Result>): Result {
   if (response.kind === "plain" || response.kind === "applied") return response.result;
   if (response.kind === "refused") throw new SessionRefusedError(response.refusal, response.reason);

@@ -23,7 +23,7 @@ interface Session {
   bytes: number;
 }
 
-/** What to do with a command of a session. */
+/** The decision on a command of a session. */
 export type Admission =
   /** It was applied before: its response. */
   | { readonly kind: "answered"; readonly response: Uint8Array }

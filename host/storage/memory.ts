@@ -19,6 +19,11 @@ const INITIAL_BYTES = 4096;
 /** Recovery returns runs of about this size, so that their reader can copy them into a buffer of fixed size. */
 const RUN_BYTES = 64 * 1024;
 
+/**
+ * A log in memory.
+ * @example
+ * const node = new RaftNode({ ...options, storage: new MemoryStorage() });
+ */
 export class MemoryStorage implements Storage {
   private readonly state = new LogState();
   private opened = false;

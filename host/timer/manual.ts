@@ -29,6 +29,13 @@ interface Arming extends ArmedTimer {
   readonly order: number;
 }
 
+/**
+ * Timers that move only on request.
+ * @example
+ * const timers = new ManualTimers({ seed: 1 });
+ * await new RaftNode({ ...options, timers }).start();
+ * timers.advance(2000);
+ */
 export class ManualTimers implements Timers {
   readonly #random: () => number;
   readonly #armed = new Map<number, Arming>();

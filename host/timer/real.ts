@@ -33,6 +33,11 @@ interface Slot {
   readonly wake: () => void;
 }
 
+/**
+ * Timers on the machine's clock.
+ * @example
+ * const node = new RaftNode({ ...options, timers: new RealTimers() });
+ */
 export class RealTimers implements Timers {
   readonly #random: () => number;
   readonly #unref: boolean;

@@ -18,7 +18,12 @@ const MAX_PORT = 65535;
 /** A host, either in brackets or with the characters allowed in names, then a colon and the digits of the port. */
 const ADDRESS = /^(?:\[([^[\]]+)\]|([\w.-]+)):(\d{1,5})$/;
 
-/** Parses an address. @throws TransportError that shows the format of an address. */
+/**
+ * Parses an address.
+ * @throws TransportError that shows the format of an address.
+ * @example
+ * const { host, port } = parseAddress("[::1]:7001");
+ */
 export function parseAddress(text: string): SocketAddress {
   const [, bracketed, plain, digits] = ADDRESS.exec(text) ?? [];
   const host = bracketed ?? plain ?? "";
@@ -35,7 +40,10 @@ export function parseAddress(text: string): SocketAddress {
   return { host, port };
 }
 
-/** What is wrong with a host to listen on if it is in brackets, which belong to addresses with a port; undefined otherwise. */
+/**
+ * Checks that a host to listen on is not in brackets, which belong to addresses with a port. Returns the error message,
+ * or undefined.
+ */
 export function checkBrackets(host: string): string | undefined {
   const [, inner] = /^\[(.*)\]$/.exec(host) ?? [];
   return inner === undefined ? undefined : `the host to listen on is ${host}: write it without brackets, as ${inner}`;

@@ -1,4 +1,4 @@
-/** Checks what all transports with sockets are told alike. */
+/** The checks of the options that all transports with sockets share. */
 
 import { kindOf } from "../base/checks.js";
 import { TransportError } from "../traits/transport.js";

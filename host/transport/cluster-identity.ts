@@ -26,7 +26,8 @@ export function otherCluster(theirs: bigint, own: bigint): string {
 }
 
 /**
- * Compares the ids of two nodes. A node without an identity is judged by the name, because it needs a connection to learn one.
+ * Compares the ids of two nodes. A node without an identity is checked by the name, because it needs a connection to
+ * learn one.
  * @returns why the other node belongs to another cluster, as the rest of a sentence about it; undefined if nothing shows that
  */
 export function checkCluster(own: ClusterIds, theirs: ClusterIds): string | undefined {

@@ -2,7 +2,7 @@
  * Transport within one process: nodes that share a {@link MemoryNetwork} exchange messages through it. For tests, for
  * several nodes in one program, and for browsers; it needs nothing from Node.
  *
- * A message is copied when it is sent, and delivered in a later turn, never from inside `send`, because the sender's
+ * A message is copied when it is sent, and delivered in a later tick, never from inside `send`, because the sender's
  * core is in the middle of its flush then. Each node has one bounded inbox. Messages to it keep the order in which they
  * were sent.
  */
@@ -15,7 +15,7 @@ export interface MemoryNetworkOptions {
   readonly maxMessages?: number;
   /** Bytes waiting for one node, with the same rule. A longer message is never delivered. Default 16 MiB. */
   readonly maxBytes?: number;
-  /** Runs a task in a later turn, never at once. Default: the event loop's next turn. Tests may keep the task and run
+  /** Runs a task in a later tick, never at once. Default: the event loop's next tick. Tests may keep the task and run
    * it when they choose. */
   readonly schedule?: (task: () => void) => void;
 }
@@ -47,10 +47,16 @@ interface Station {
   readonly met: Set<NodeId>;
   inbox: Letter[];
   inboxBytes: number;
-  /** Peers to report as out of reach in the next turn, with the reason: once per turn, however many messages. */
+  /** Peers to report as out of reach in the next tick, with the reason: once per tick, however many messages. */
   hints: Map<NodeId, string>;
 }
 
+/**
+ * The network between the transports of one process.
+ * @example
+ * const network = new MemoryNetwork();
+ * network.filter = (from, to) => from !== 3 && to !== 3; // cuts node 3 off
+ */
 export class MemoryNetwork {
   /** If set, only messages for which it returns true are carried. Messages sent before are still delivered. */
   filter: MessageFilter | undefined;
@@ -73,7 +79,10 @@ export class MemoryNetwork {
     return { ...this.#stats };
   }
 
-  /** Called by a transport when it starts. @throws TransportError if the id is taken. */
+  /**
+   * Called by a transport when it starts.
+   * @throws TransportError if the id is taken.
+   */
   attach(id: NodeId, events: TransportEvents): void {
     if (this.#stations.has(id)) {
       throw new TransportError(`node ${id} is already on this network: stop it first, or use another id`);
@@ -131,7 +140,9 @@ export class MemoryNetwork {
     this.#schedule(() => this.#deliver());
   }
 
-  /** One turn: delivers what was waiting when it began. Messages sent meanwhile wait for the next turn. */
+  /**
+   * One tick: delivers the messages that were waiting when it began. Messages sent meanwhile wait for the next tick.
+   */
   #deliver(): void {
     this.#scheduled = false;
     const batch = [...this.#stations].map(([id, station]) => ({ id, station, ...empty(station) }));
@@ -149,7 +160,11 @@ export class MemoryNetwork {
   }
 }
 
-/** A node's access to a network. Peers are identified only by id, so addresses have no meaning here. */
+/**
+ * A node's access to a network. Peers are identified only by id, so addresses have no meaning here.
+ * @example
+ * const node = new RaftNode({ ...options, id: 1, transport: new MemoryTransport(network, 1) });
+ */
 export class MemoryTransport implements Transport {
   readonly #network: MemoryNetwork;
   readonly #id: NodeId;

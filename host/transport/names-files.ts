@@ -1,4 +1,4 @@
-/** What the system's files say about names: the hosts file, and the domains in which a short name is looked up. */
+/** Parses the system's files about names: the hosts file, and the search domains for short names. */
 
 import type { LookupAddress } from "node:dns";
 import { readFileSync } from "node:fs";

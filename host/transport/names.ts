@@ -34,7 +34,7 @@ const MAX_NAMES = 256;
 export type SeenAt = (host: string) => string | undefined;
 
 export interface NamesOptions {
-  /** What it tells is tried after what the name servers say. */
+  /** Its addresses are tried after those from the name servers. */
   readonly seenAt?: SeenAt | undefined;
   /** Name servers, as "address:port". Default: those of the system. */
   readonly servers?: readonly string[];
@@ -86,7 +86,10 @@ export class Names {
     );
   };
 
-  /** The addresses of a host, at least one. @throws {NameError} */
+  /**
+   * The addresses of a host, at least one.
+   * @throws {NameError}
+   */
   async find(host: string): Promise<readonly LookupAddress[]> {
     const family = isIP(host);
     if (family !== 0) return [{ address: host, family }];
@@ -131,7 +134,10 @@ export class Names {
     return isMissing(found) || last.length === 0 ? new NameError(host, found) : last;
   }
 
-  /** Asks the name servers. @returns addresses, or the code of an error */
+  /**
+   * Asks the name servers.
+   * @returns addresses, or the code of an error
+   */
   async #ask(host: string): Promise<readonly LookupAddress[] | string> {
     const { search = readSearch(), servers } = this.#options;
     const resolver = new Resolver({ timeout: SERVER_TIMEOUT_MS, tries: ROUNDS });

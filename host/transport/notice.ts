@@ -15,7 +15,7 @@ export type NoticeKind =
   | "connect-failed"
   /** The other end belongs to another cluster, has another protocol version, or is the wrong node. */
   | "refused"
-  /** Received bytes were not a frame, or the frame was damaged, too long or out of place. The connection was closed. */
+  /** Received bytes were not a frame, or the frame was damaged, too long or out of order. The connection was closed. */
   | "bad-frame"
   /** A peer restarted while the connection to its earlier process was still open: either the network was down, or two
    * nodes have the same id. */

@@ -12,7 +12,7 @@
 
 /** The result of a replay. */
 export interface Outcome<Trace> {
-  /** What the replay really did. */
+  /** The steps that the replay really took. */
   readonly trace: Trace;
   /** In the unit of the limit for all replays. */
   readonly cost: number;
@@ -30,7 +30,7 @@ export interface Shrunk<Trace> {
 }
 
 export interface DeltaDebuggingOptions {
-  /** What all replays together may cost. */
+  /** The budget for all replays together. */
   readonly maxCost: number;
   /** Longest trace of which all pairs of parts are tried. */
   readonly maxPaired: number;
@@ -63,7 +63,7 @@ export abstract class DeltaDebugging<Trace extends { readonly rule: string | nul
     return { trace: this.#trace, replays: this.#replays, isMinimal: this.#trace === this.#minimal };
   }
 
-  /** What is left. */
+  /** The remaining trace. */
   protected get trace(): Trace {
     return this.#trace;
   }

@@ -35,7 +35,7 @@ export class Digest {
     this.#b = b;
   }
 
-  /** Writes the digest so far into two places. */
+  /** Writes the digest so far into two words. */
   store(into: Int32Array, at: number): void {
     into[at] = this.#a;
     into[at + 1] = this.#b;

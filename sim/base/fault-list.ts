@@ -10,7 +10,7 @@ export const MAX_FACTOR = 1000;
 /** The faults of a run, each with the factor by which it differs from its usual frequency. */
 export type FaultMix<Fault extends string> = ReadonlyMap<Fault, number>;
 
-/** What a list may contain. */
+/** The names that a list may contain. */
 export interface FaultWords<Fault extends string> {
   readonly faults: readonly Fault[];
   /** Sets by name, in order of preference for formatting a mix. */

@@ -1,8 +1,8 @@
 /**
  * All entries that any node of a world ever wrote, as a tree: an entry's parent is the previous entry in the log. A log
  * is then the path to its last entry. The Log Matching property (paper 5.3: two logs with an entry of the same index
- * and term are equal up to there) says that (index, term) identifies one place in the tree. Adding an entry checks
- * that. Two logs are compared by comparing two numbers.
+ * and term are equal up to there) says that (index, term) identifies one node of the tree. Adding an entry checks that.
+ * Two logs are compared by comparing two numbers.
  *
  * Memory grows by one record for each new entry, so the length of a run limits it.
  */
@@ -133,7 +133,7 @@ export class LogTree {
     for (let i = ids.length - 1; i >= 0; i--) path.push(ids[i] as number);
   }
 
-  /** Whether the payload equals the bytes at a place. */
+  /** Whether the payload equals the bytes at an offset. */
   payloadEquals(id: number, memory: Region, offset: number, length: number): boolean {
     if (at(this.#lengths, id) !== length) return false;
     const start = at(this.#starts, id) * 4 + EntryFrame.HEADER;

@@ -45,7 +45,11 @@ export interface Address {
 
 const encoder = new TextEncoder();
 
-/** Encodes entries, one after the other. */
+/**
+ * Encodes entries, one after the other.
+ * @example
+ * const bytes = encodeEntries([{ term: 1, payload: "a" }, { term: 2, payload: "b" }]);
+ */
 export function encodeEntries(entries: readonly EntrySpec[]): Uint8Array {
   const payloads = entries.map(({ payload = "" }) => (typeof payload === "string" ? encoder.encode(payload) : payload));
   const bytes = new Uint8Array(payloads.reduce((sum, payload) => sum + entrySizeOf(payload.length), 0));
@@ -88,7 +92,11 @@ export interface VoteRequestSpec {
   readonly pre?: boolean;
 }
 
-/** Encodes a vote or pre-vote request. */
+/**
+ * Encodes a vote or pre-vote request.
+ * @example
+ * const bytes = encodeVoteRequest({ cluster: 1n, from: 1, to: 2, term: 3 }, { lastIndex: 7, lastTerm: 2 });
+ */
 export function encodeVoteRequest(address: Address, { lastIndex, lastTerm, pre = false }: VoteRequestSpec): Uint8Array {
   const flags = pre ? MessageFlag.PRE_VOTE : 0;
   const view = message(MessageKind.VOTE_REQUEST, flags, MessageFormat.VOTE_REQUEST, address);
@@ -97,7 +105,11 @@ export function encodeVoteRequest(address: Address, { lastIndex, lastTerm, pre =
   return new Uint8Array(view.buffer);
 }
 
-/** Encodes a vote or pre-vote reply. */
+/**
+ * Encodes a vote or pre-vote reply.
+ * @example
+ * const granted = encodeVoteReply({ cluster: 1n, from: 2, to: 1, term: 3 }, true);
+ */
 export function encodeVoteReply(address: Address, granted: boolean, pre = false): Uint8Array {
   const flags = (granted ? MessageFlag.GRANTED : 0) | (pre ? MessageFlag.PRE_VOTE : 0);
   return new Uint8Array(message(MessageKind.VOTE_REPLY, flags, MessageFormat.HEADER, address).buffer);
@@ -115,7 +127,11 @@ export interface AppendSpec {
   readonly quiet?: boolean;
 }
 
-/** Encodes an Append. */
+/**
+ * Encodes an Append.
+ * @example
+ * const bytes = encodeAppend({ cluster: 1n, from: 1, to: 2, term: 3 }, { entries: [{ term: 3, payload: "a" }] });
+ */
 export function encodeAppend(address: Address, spec: AppendSpec): Uint8Array {
   const entries = encodeEntries(spec.entries ?? []);
   const flags = spec.quiet === true ? MessageFlag.NO_REPLY : 0;
@@ -141,7 +157,11 @@ export interface AppendReplySpec {
   readonly sequence?: number;
 }
 
-/** Encodes an append reply. */
+/**
+ * Encodes an append reply.
+ * @example
+ * const bytes = encodeAppendReply({ cluster: 1n, from: 2, to: 1, term: 3 }, { match: 1 });
+ */
 export function encodeAppendReply(address: Address, spec: AppendReplySpec): Uint8Array {
   const flags = spec.rejected === undefined ? 0 : MessageFlag.REJECTED;
   const length = flags === 0 ? MessageFormat.APPEND_REPLY : MessageFormat.REJECTION;
@@ -157,7 +177,11 @@ function getNumber(view: DataView, offset: number): number {
   return Number(view.getBigUint64(offset, true));
 }
 
-/** One line that says what a message is: "1 -> 2 APPEND t2 prev=3/1 entries=4:2,5:2 commit=3". */
+/**
+ * One line that says what a message is: "1 -> 2 APPEND t2 prev=3/1 entries=4:2,5:2 commit=3".
+ * @example
+ * console.log(describeMessage(encodeVoteReply({ cluster: 1n, from: 2, to: 1, term: 3 }, true)));
+ */
 export function describeMessage(bytes: Uint8Array): string {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const from = view.getUint32(Header.from, true);
@@ -245,7 +269,11 @@ export interface MemberRow {
   readonly address: string;
 }
 
-/** The members of a configuration in wire form. */
+/**
+ * The members of a configuration in wire form.
+ * @example
+ * const ids = membersOf(encodeConfiguration([{ id: 1 }, { id: 2 }])).map(({ id }) => id);
+ */
 export function membersOf(configuration: Uint8Array): MemberRow[] {
   if (configuration.length === 0) return [];
   const view = new DataView(configuration.buffer, configuration.byteOffset, configuration.byteLength);
@@ -264,7 +292,11 @@ export function membersOf(configuration: Uint8Array): MemberRow[] {
   return members;
 }
 
-/** The sets of voters of a configuration in wire form: the incoming one, and the outgoing one, empty unless joint. */
+/**
+ * The sets of voters of a configuration in wire form: the incoming one, and the outgoing one, empty unless joint.
+ * @example
+ * const [incoming, outgoing] = voterSets(encodeConfiguration([{ id: 1 }, { id: 2 }]));
+ */
 export function voterSets(
   configuration: Uint8Array,
 ): readonly [incoming: readonly number[], outgoing: readonly number[]] {
@@ -282,7 +314,11 @@ export function voterSets(
   return [incoming, outgoing];
 }
 
-/** "1:voter 2:learner". */
+/**
+ * "1:voter 2:learner".
+ * @example
+ * console.log(describeConfiguration(encodeConfiguration([{ id: 1 }, { id: 2 }])));
+ */
 export function describeConfiguration(configuration: Uint8Array): string {
   return membersOf(configuration)
     .map(({ id, roles }) => `${id}:${describeRoles(roles)}`)

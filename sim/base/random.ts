@@ -41,7 +41,10 @@ export class Random {
     return this.below(times) === 0;
   }
 
-  /** A whole number from `min` to `max`, both included. @example random.between(1, 6) */
+  /**
+   * A whole number from `min` to `max`, both included.
+   * @example random.between(1, 6)
+   */
   between(min: number, max: number): number {
     return min + this.below(max - min + 1);
   }
@@ -51,7 +54,11 @@ export class Random {
     return this.next() / 2 ** 32;
   }
 
-  /** One of the values. @throws {RangeError} if there is none @example random.pick(["ada", "bob"]) */
+  /**
+   * One of the values.
+   * @throws {RangeError} if there is none
+   * @example random.pick(["ada", "bob"])
+   */
   pick<Value>(values: readonly Value[]): Value {
     if (!(values.length > 0)) throw new RangeError("pick needs an array with at least one value");
     return values[this.below(values.length)] as Value;

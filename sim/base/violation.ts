@@ -1,6 +1,6 @@
-/** How a broken rule is reported: what was broken, and how to see it again. */
+/** The error for a broken rule: the rule, and how to repeat the run. */
 
-/** Where in a run something happened. */
+/** The point in a run at which something happened. */
 export interface Circumstances {
   /** The run's seed; null when a test decided every step. */
   readonly seed: number | null;
@@ -16,7 +16,7 @@ export class InvariantViolation extends Error {
   constructor(
     /** The rule's name. */
     readonly rule: string,
-    /** What contradicts it. */
+    /** The facts that contradict the rule. */
     readonly detail: string,
     readonly circumstances: Circumstances,
   ) {

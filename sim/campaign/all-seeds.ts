@@ -68,7 +68,7 @@ export async function runAllSeeds<Tally extends Sums, Trace>(
       onReport({ tally: { ...simulator.emptyTally(), runs: 1 }, failures: [brokenSimulator(unfinished, error)] });
       return true;
     }
-    // Whatever ends a worker before it has a seed would end the next one too. Earlier findings are still reported.
+    // An error that ends a worker before it has a seed would end the next one too. Earlier findings are still reported.
     if (failures.length === 0) throw error;
     troubles.push(`a worker ended before it had a seed, and was not replaced: ${inspect(error)}`);
     return false;

@@ -10,7 +10,7 @@ export interface Failure {
   readonly seed: number;
   /** The broken rule, or SIMULATOR_ERROR. */
   readonly rule: string;
-  /** What contradicts the rule, and what happened last; for an error, its stack. */
+  /** The facts that contradict the rule, and the last actions; for an error, its stack. */
   readonly detail: string;
   /** The seed of the timed run that failed, if it was one. */
   readonly timedSeed?: number;
@@ -20,7 +20,7 @@ export interface Failure {
   /** The trace as a file, shrunk as far as possible, and its diagram; null if there is none. */
   readonly trace: string | null;
   readonly diagram: string | null;
-  /** What could not be done with the failure, and why: recording, shrinking or drawing it. */
+  /** The steps that failed, with their errors: recording, shrinking or drawing it. */
   readonly troubles: readonly string[];
 }
 

@@ -72,8 +72,10 @@ const MIXES = {
     ],
     steps: 8000,
   },
-  /** Two nodes do not hear each other, and a third hears both: does it stay loyal to a leader that has its lease? There
-   * are few writes, because a node that is cut off would soon lag, and could not be elected anyway. */
+  /**
+   * Two nodes do not hear each other, and a third hears both: does it stick to a leader that has its lease? There are
+   * few writes, because a node that is cut off would soon lag, and could not be elected anyway.
+   */
   loyalty: {
     faults: ["bridge", "alone", "crash", "query"],
     weights: {
@@ -298,7 +300,7 @@ const MIXES = {
 } as const satisfies Readonly<Record<string, Mix>>;
 
 export type MixName = keyof typeof MIXES;
-/** Their names, in the order in which they are used in turn. */
+/** Their names, in the order of their rotation. */
 export const MIX_NAMES = Object.keys(MIXES) as MixName[];
 
 /** A run of a mix. The seed draws what the mix leaves open. Membership and capacity are fixed, so the run draws

@@ -1,13 +1,13 @@
 /**
- * The simulator runs that hunt a mutant: one of each mix that concentrates on one thing, then one with the usual
- * faults, and again with the next seed. So whatever a rule is about comes up soon, and often enough.
+ * The simulator's runs for a mutant: one of each focused mix, then one with the usual faults, and again with the next
+ * seed. So the case that a rule exists for comes up soon, and often enough.
  */
 
 import type { SettingsOptions } from "../core-world/settings.js";
 import { drawMix, MIX_NAMES } from "./mixes.js";
 import { generatorOf } from "./swarm.js";
 
-/** Nodes of runs of usual faults, in turn. */
+/** Nodes of runs of usual faults, in rotation. */
 const NODES = [3, 5, 4, 3, 7] as const;
 /** Actions of such a run: enough for snapshots, membership changes and full windows. */
 const STEPS = 20_000;

@@ -9,10 +9,13 @@ export interface Pool<Report> {
   /** The script of a worker; it posts reports. */
   readonly script: URL;
   readonly jobs: number;
-  /** What a worker is started with, as its workerData. */
+  /** A worker's workerData. */
   dataOf(worker: number): unknown;
   onReport(report: Report): void;
-  /** A worker has ended with an error, or because it ran out of memory. @returns whether a new one replaces it */
+  /**
+   * A worker has ended with an error, or because it ran out of memory.
+   * @returns whether a new one replaces it
+   */
   onDeath(worker: number, error: unknown): boolean;
 }
 

@@ -19,7 +19,7 @@ export const REQUIRED_PROBES: readonly string[] = [
   ...["readsAnswered", "readsRefused", "readsByLease", "readsAtDeposedLeaders"],
   ...["STALE_DURABLE", "restartsBehindSnapshot"],
   ...["jointsEntered", "jointsLeft", "promotions", "transfersCompleted"],
-  // What the rarer faults do.
+  // The effects of the rarer faults.
   ...["lostInBursts", "lostByKind", "overflows", "otherVersions", "refused"],
   ...["heldUp", "arrivedInLaterTerm", "disksLost"],
   ...["deaths", "runs with sessions"],

@@ -1,6 +1,6 @@
 /**
- * What the workers of a campaign share, whatever kind its runs are. Exactly one of them takes each seed, and they all
- * end when there is no time or no seed left, or there were too many failures.
+ * The queue of seeds that the workers of any campaign share. Exactly one worker takes each seed. They all end when
+ * there is no time or no seed left, or there were too many failures.
  */
 
 /** Words in shared memory. From AT_WORK on, there is one for each worker: 1 + the number of its current seed, 0 if it

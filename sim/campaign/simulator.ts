@@ -1,14 +1,14 @@
-/** What a campaign needs from a simulator, whatever its runs are. */
+/** The interface between a campaign and any simulator. */
 
 /** Sums over runs. */
 export interface Sums {
   runs: number;
 }
 
-/** What a run broke. */
+/** The rule that a run broke. */
 export interface Broken {
   readonly rule: string;
-  /** What contradicts the rule, and what happened last. */
+  /** The facts that contradict the rule, and the last actions. */
   readonly detail: string;
   /** The seed of the timed run that broke it, if it was one. Such a run has no trace. */
   readonly timedSeed?: number;
@@ -30,7 +30,9 @@ export interface Recorder<Trace> {
 export interface Simulator<Tally extends Sums, Trace> extends Recorder<Trace> {
   emptyTally(): Tally;
   addTally(tally: Tally, other: Tally): void;
-  /** Does the run of a seed, and adds up its results. @returns what it broke; null if it broke nothing, or only allowed
-   * rules */
+  /**
+   * Does the run of a seed, and adds up its results.
+   * @returns what it broke; null if it broke nothing, or only allowed rules
+   */
   run(seed: number, tally: Tally): Broken | null | Promise<Broken | null>;
 }

@@ -28,7 +28,7 @@ const RARER_CHANCES = 10;
 const MAX_RARER = 4;
 /** One run in this many has clients with sessions. */
 const SESSIONS = 3;
-/** What weights are multiplied by. */
+/** The factors for weights. */
 const FACTORS = [0.25, 1, 1, 4];
 /** Multipliers for the actions that a run needs to make progress: with fewer of them, nothing happens until faults
  * stop. */
@@ -47,7 +47,7 @@ const FOCUSED = 3;
 const KEPT = [0, 0, 5, 40, 1000];
 /** How far clocks drift apart in a run with leases, in thousandths. */
 const DRIFTS = [0, 0, 0, 50, 200];
-/** Rounds after which a group rests. */
+/** Rounds after which a group quiesces. */
 const QUIESCE_ROUNDS = [0, 0, 0, 1, 3];
 const HEARTBEATS = [10, 10, 30];
 const INFLIGHT = [1, 2, 3, 16];

@@ -7,7 +7,7 @@ import { coreSimulator } from "./core-simulator.js";
 import { runSeeds } from "./runner.js";
 import type { SeedsTask } from "./seeds.js";
 
-/** What a worker is started with, beside its task. */
+/** A worker's parameters, beside its task. */
 export interface CampaignData {
   readonly core: CoreModule;
   readonly allowed: readonly string[];

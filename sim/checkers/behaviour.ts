@@ -1,10 +1,9 @@
 /**
- * Rules about how nodes behave, beyond what safety requires: which nodes disturb others, when a removed leader
- * leaves, and what is kept of a log and of a snapshot. A core that breaks one of these rules may run for long without
- * a wrong answer, with needless elections or less on its disk than was agreed. Nothing else notices that. As in
- * invariants.ts, each rule is a class that is told what happens and reports by throwing. Each judges a node only by
- * that node's own clock, term, log and configuration, so no delay, loss or restart elsewhere makes a correct node
- * break it.
+ * Behavioural invariants, which go beyond safety: which nodes disturb others, when a removed leader leaves, and what is
+ * kept of a log and of a snapshot. A core that breaks one of these rules may run for long without a wrong answer, with
+ * needless elections or less on its disk than was agreed. Nothing else notices that. As in invariants.ts, each rule is
+ * a class that is told what happens and reports by throwing. Each checks a node only by that node's own clock, term,
+ * log and configuration, so no delay, loss or restart elsewhere makes a correct node break it.
  */
 
 import type { LogPath } from "../base/log-tree.js";
@@ -29,19 +28,19 @@ export class PreVote {
 }
 
 /**
- * Loyalty (thesis 4.2.3): a node that heard from a leader less than an election timeout ago, by its own clock,
- * neither adopts the term of a candidate nor grants it a pre-vote, unless the leader itself is transferring its
- * leadership. A node that has just started is loyal too: it may have heard from a leader before, and a lease may rest
+ * Leader stickiness (thesis 4.2.3): a node that heard from a leader less than an election timeout ago, by its own
+ * clock, neither adopts the term of a candidate nor grants it a pre-vote, unless the leader itself is transferring its
+ * leadership. A node that has just started is sticky too: it may have heard from a leader before, and a lease may rely
  * on its response.
  *
  * A response may leave later than the request came, with other messages in between. A pre-vote answers the latest
- * request of its candidate, so it is judged by when that one came.
+ * request of its candidate, so it is checked by when that one came.
  */
 export class LeaderStickiness {
   /** By node: when it heard from a leader or started, by its clock, and its election timeout; both in ms. */
   readonly #heard: number[] = [];
   readonly #timeouts: number[] = [];
-  /** By node, and by candidate: whether the node was loyal when the latest request for a pre-vote came. */
+  /** By node, and by candidate: whether the node was sticky when the latest request for a pre-vote came. */
   readonly #refuses: boolean[][] = [];
   constructor(readonly report: Report) {}
 

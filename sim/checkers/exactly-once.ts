@@ -1,7 +1,7 @@
 /**
  * Exactly once (thesis 6.3): a command of a session is applied at one position of the log, however often the log
- * contains it, and each repetition gets the first response. This is judged by what state machines do: for every entry
- * on every node, whether the command reached the machine inside the sessions, and what was answered.
+ * contains it, and each repetition gets the first response. The checker observes the state machines: for every entry on
+ * every node, whether the command reached the machine inside the sessions, and what was answered.
  *
  * A node that restarts applies the same positions again, and must get the same results as the others. So a node that
  * has lost its sessions, for example in a snapshot, is found when it applies what others have applied.

@@ -1,6 +1,6 @@
 /**
- * Client histories: what the clients of a replicated register requested, what they were answered, and in which order
- * these events happened. Whoever drives the clients records a history, and the linearizability checker judges it.
+ * Client histories: the requests of a replicated register's clients, their responses, and the order of these events.
+ * The clients' driver records a history, and the linearizability checker verifies it.
  *
  * Time is the order of events: each event gets the next integer. An operation without a response is "unknown": it may
  * take effect at any time after its invocation, or never. "failed" is a promise that it never takes effect. A
@@ -10,17 +10,17 @@
 import * as v from "#included/valibot";
 import { reasonOf } from "../../host/base/fs-errors.js";
 
-/** What a key holds; null when it is absent. */
+/** The value of a key; null when it is absent. */
 export type Value = string | null;
 
-/** What a client requests for one key. `cas` replaces the value if it is `expected`; either may be null, for absent. */
+/** A client's request for one key. `cas` replaces the value if it is `expected`; either may be null, for absent. */
 export type Call =
   | { readonly kind: "read" }
   | { readonly kind: "write"; readonly argument: string }
   | { readonly kind: "delete" }
   | { readonly kind: "cas"; readonly argument: { readonly expected: Value; readonly value: Value } };
 
-/** What a client is answered: the value for a read, whether a cas took place, null for a write or a delete. */
+/** A client's result: the value for a read, whether a cas took effect, null for a write or a delete. */
 export type Result = Value | boolean;
 
 /** How a call ended. `returned` is the event number of the response; null when none came. */
@@ -39,7 +39,13 @@ export class HistoryError extends Error {
   override readonly name = "HistoryError";
 }
 
-/** Records operations as they begin and end, and numbers the events. */
+/**
+ * Records operations as they begin and end, and numbers the events.
+ * @example
+ * const history = new History();
+ * history.ok(history.begin(1, { kind: "write", key: "a", argument: "1" }));
+ * history.ok(history.begin(2, { kind: "read", key: "a" }), "1");
+ */
 export class History {
   readonly #operations: Operation[] = [];
   readonly #open = new Set<OperationHandle>();
@@ -92,6 +98,8 @@ export class History {
 /**
  * Refuses an operation that contradicts itself.
  * @throws HistoryError when it returns before it begins, or its result is not one that its kind can have
+ * @example
+ * for (const operation of history.operations) assertConsistent(operation);
  */
 export function assertConsistent(operation: Operation): void {
   const { invoked, returned } = operation;
@@ -127,7 +135,11 @@ const operationSchema = v.intersect([
   completionSchema,
 ]);
 
-/** One JSON object a line, in the order given; every line ends in a newline. */
+/**
+ * One JSON object a line, in the order given; every line ends in a newline.
+ * @example
+ * writeFileSync("history.jsonl", toJsonLines(history.operations));
+ */
 export function toJsonLines(operations: Iterable<Operation>): string {
   let text = "";
   for (const operation of operations) text += `${JSON.stringify(operation)}\n`;
@@ -137,6 +149,8 @@ export function toJsonLines(operations: Iterable<Operation>): string {
 /**
  * Reads what {@link toJsonLines} wrote; empty lines are skipped.
  * @throws HistoryError naming the line that cannot be read
+ * @example
+ * const { verdict } = checkLinearizable(fromJsonLines(readFileSync("history.jsonl", "utf8")));
  */
 export function fromJsonLines(text: string): Operation[] {
   const operations: Operation[] = [];

@@ -1,7 +1,7 @@
 /**
- * What must always be true of a cluster, whatever the network, the disks and the clocks do (Raft paper, figure 3, and
- * the durability contract). Each rule is a class that is told what happens, stores only what it needs to judge the
- * next step, and reports by throwing. `LogTree` itself checks the log matching property.
+ * The safety invariants of a cluster, which hold whatever the network, the disks and the clocks do (Raft paper, figure
+ * 3, and the durability contract). Each rule is a class that is told what happens, stores only what it needs to check
+ * the next step, and reports by throwing. `LogTree` itself checks the log matching property.
  */
 
 import { equalBytes } from "../base/bytes.js";
@@ -219,7 +219,7 @@ export class Monotonic {
   }
 }
 
-/** What is durable on a node's disk. */
+/** The durable state of a node's disk. */
 export interface Durable {
   readonly term: number;
   readonly durable: LogPath;

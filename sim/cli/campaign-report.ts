@@ -14,7 +14,7 @@ const MINUTE = 60_000;
 
 export type ReportFlags = Pick<SimFlags, "core" | "json" | "minutes" | "out" | "runs" | "verbose">;
 
-/** What differs between the simulators. */
+/** The words that differ between the simulators. */
 export interface Wording {
   /** The command of a run, without its seed or trace. */
   readonly command: string;
@@ -70,7 +70,10 @@ export class CampaignReport {
     this.#progress.update(share, `${runs} runs, ${work}, ${this.#failures} failures`);
   }
 
-  /** Reports the result of a campaign, the verdict last. @param lines for people */
+  /**
+   * Reports the result of a campaign, the verdict last.
+   * @param lines for people
+   */
   end<Campaign extends Result>(result: Campaign, lines: readonly string[], missed: readonly string[]): void {
     this.#progress.clear();
     const { line: verdict, passed } = verdictOf(result, missed, this.wording.sufficientRuns);
@@ -103,7 +106,10 @@ export class CampaignReport {
     if (this.wording.hasPage) tell(`in a browser: ${command} --trace ${shellWord(file)} --explore${on}`);
   }
 
-  /** Writes a file. @returns its path; null if it could not be written, which does not end the campaign */
+  /**
+   * Writes a file.
+   * @returns its path; null if it could not be written, which does not end the campaign
+   */
   #write(name: string, text: string): string | null {
     const { out } = this.flags;
     const file = join(out, `${this.wording.prefix}${name}`);

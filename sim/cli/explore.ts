@@ -15,15 +15,19 @@ const HOST = "127.0.0.1";
 const TRACE = "run.trace";
 const CORE = "core.wasm";
 
-/** Call this before a long run, because nothing can be shown without the page. @throws {UsageError} that says how to
- * build it */
+/**
+ * Call this before a long run, because nothing can be shown without the page.
+ * @throws {UsageError} that says how to build it
+ */
 export function expectPage(): void {
   if (new PageFiles().isBuilt) return;
   throw new UsageError("the explorer is not built: run npm run explorer, then repeat this command");
 }
 
-/** Shows a trace. @param core the value of `--core`. The page runs a core itself, so any engine means the shipped
- * core */
+/**
+ * Shows a trace.
+ * @param core the value of `--core`. The page runs a core itself, so any engine means the shipped core
+ */
 export function explore(trace: Trace, core: string): Promise<void> {
   return serveExplorer(`trace=${TRACE}&core=${CORE}`, {
     [TRACE]: ["application/jsonl", Buffer.from(formatTrace(trace))],
@@ -31,7 +35,10 @@ export function explore(trace: Trace, core: string): Promise<void> {
   });
 }
 
-/** Serves the page with further files beside it. @param hash tells the page what to show */
+/**
+ * Serves the page with further files beside it.
+ * @param hash tells the page what to show
+ */
 export async function serveExplorer(
   hash: string,
   files: Readonly<Record<string, readonly [type: string, body: Uint8Array]>>,

@@ -1,5 +1,5 @@
 /**
- * Which flags of `metalraft sim` apply to which mode. A flag without effect is refused, with the names of the modes
+ * The modes of `metalraft sim`, and the flags of each. A flag without effect is refused, with the names of the modes
  * that it belongs to. The table's flags are keys of SimFlags. A flag that selects a mode is listed only there.
  */
 

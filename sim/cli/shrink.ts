@@ -12,7 +12,10 @@ export function tellSound(file: string): void {
   tell(`no rule is broken: nothing is written to ${file}`);
 }
 
-/** Writes the shortest trace that breaks the same rule, and returns it. @param name the value of `--core` */
+/**
+ * Writes the shortest trace that breaks the same rule, and returns it.
+ * @param name the value of `--core`
+ */
 export function writeShrunk(file: string, trace: Trace, core: OpenCore, name: string): Trace {
   const on = onCore(name);
   const progress = new Progress();

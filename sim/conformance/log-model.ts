@@ -1,4 +1,4 @@
-/** What a storage must contain after a sequence of writes, in the simplest form, and the entries that tests write. */
+/** A minimal model of a storage's contents after a sequence of writes, and the entries that tests write. */
 
 import { Entry } from "../../host/core/abi.js";
 import { entrySizeAt, entrySizeOf } from "../../host/core/entry.js";

@@ -22,7 +22,7 @@ import {
   type Write,
 } from "./log-model.js";
 
-/** Where a storage keeps its data between two runs. */
+/** The fixture of a storage test: it keeps the data between two runs. */
 export interface StorageFixture {
   /** Creates the storage for the next run, not open yet. The previous one has been closed. */
   next(): Storage;
@@ -243,7 +243,16 @@ const CASES: Readonly<Record<string, (subject: Subject) => Promise<void>>> = {
   },
 };
 
-/** The tests of a storage. @param makeFixture makes a new place for each test */
+/**
+ * The tests of a storage.
+ * @param makeFixture makes a new fixture for each test
+ * @example
+ * const makeFixture = () => {
+ *   const storage = new MemoryStorage();
+ *   return { next: () => storage };
+ * };
+ * for (const { name, run } of storageConformance(makeFixture)) test(name, run);
+ */
 export function storageConformance(makeFixture: () => StorageFixture): readonly ConformanceCase[] {
   return Object.entries(CASES).map(([name, test]) => ({
     name,

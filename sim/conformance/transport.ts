@@ -11,7 +11,7 @@ import type { NodeId, Transport, TransportEvents } from "../../host/traits/trans
 import { encodeAppend } from "../base/messages.js";
 import type { ConformanceCase } from "./case.js";
 
-/** What connects the transports of a test. */
+/** The fixture of a transport test: it connects the transports. */
 export interface TransportFixture {
   /** The cluster named in the messages' headers. */
   readonly cluster: bigint;
@@ -178,7 +178,16 @@ const CASES: Readonly<Record<string, (network: Network) => Promise<void>>> = {
   },
 };
 
-/** The tests of a transport. @param makeFixture makes a new place for each test */
+/**
+ * The tests of a transport.
+ * @param makeFixture makes a new fixture for each test
+ * @example
+ * const makeFixture = () => {
+ *   const network = new MemoryNetwork();
+ *   return { cluster: 1n, make: (id: number) => new MemoryTransport(network, id), addressOf: () => "" };
+ * };
+ * for (const { name, run } of transportConformance(makeFixture)) test(name, run);
+ */
 export function transportConformance(makeFixture: () => TransportFixture): readonly ConformanceCase[] {
   return Object.entries(CASES).map(([name, test]) => ({
     name,

@@ -1,4 +1,4 @@
-/** What a random driver has planned, by the number of actions taken: faults that end or continue by themselves. */
+/** The planned events of a random driver, by the number of actions taken: faults that end or continue by themselves. */
 
 interface Item {
   readonly due: number;

@@ -59,11 +59,11 @@ export class Cluster implements NodeContext {
   /** Whether to check the core's own invariants after each call. */
   askInvariants: boolean;
   readonly nodes: readonly SimNode[];
-  /** Whether a flush follows every input. A driver that flushes by itself turns it off. */
+  /** Whether a flush follows every input. A driver that flushes by itself disables it. */
   autoFlush = true;
   /** Whether clocks stay within the bound that leases rely on; if not, reads by lease are not checked. */
   leasesHold = true;
-  /** What leaders did about membership. */
+  /** The counts of leaders' membership operations. */
   readonly operations = new OperationCounts();
   /** Called after every crash. */
   onCrash: ((node: SimNode) => void) | null = null;
@@ -135,7 +135,7 @@ export class Cluster implements NodeContext {
     return node;
   }
 
-  // What actions are made of.
+  // The building blocks of actions.
 
   /** An action begins: it is added to the digest, and to what a report shows. */
   begin(action: Action, a: number, b: number): void {
@@ -165,7 +165,7 @@ export class Cluster implements NodeContext {
     for (const node of this.nodes) if (node.isUp) node.core.release();
   }
 
-  // What the nodes see of the world.
+  // The world's interface to its nodes.
 
   event(node: SimNode, kind: number, first: number, second: number): void {
     this.events[kind] = (this.events[kind] as number) + 1;

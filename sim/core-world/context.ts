@@ -1,4 +1,4 @@
-/** What a simulated node sees of its world, and what its parts see of the node. */
+/** The contexts of a simulated node: its view of the world, and its parts' view of the node. */
 
 import type { Plan } from "../../host/core/plan.js";
 import type { Digest } from "../base/digest.js";
@@ -40,7 +40,7 @@ export interface SimulatedNode {
   readonly seenRole: number;
 }
 
-/** What all nodes of a world share. */
+/** The context that all nodes of a world share. */
 export interface NodeContext {
   readonly core: CoreUnderTest;
   readonly tree: LogTree;

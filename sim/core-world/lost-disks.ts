@@ -1,5 +1,5 @@
 /**
- * Which disks may be lost. A lost node never returns under its id, so no rule is in danger: it is as if it had
+ * Decides which disks may be lost. A lost node never returns under its id, so no rule is in danger: it is as if it had
  * crashed for good. But a cluster recovers only while it has its majorities. The operator must make sure of that.
  */
 

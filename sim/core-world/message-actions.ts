@@ -1,6 +1,4 @@
-/**
- * What can be done to the messages of a world: to those on links, to delayed ones, and to messages that no node sent.
- */
+/** The actions on a world's messages: on those on links, on delayed ones, and on messages that no node sent. */
 
 import { Header } from "../../host/core/abi.js";
 import { toText } from "../base/bytes.js";
@@ -16,7 +14,7 @@ import type { WorldCounts } from "./world-counts.js";
 /** The rule that a malformed message, or one of another version, does nothing. */
 const ERRORS = "malformed messages are refused";
 
-/** What the actions need of their world besides its nodes and its network. */
+/** The parts of a world that the actions need, besides its nodes and its network. */
 interface ActedOnWorld extends Cluster {
   readonly tap: Tap | null;
   readonly counts: WorldCounts;

@@ -90,7 +90,7 @@ export function isOfThisVersion(envelope: Envelope): boolean {
   return envelope.bytes[Header.version] === MessageFormat.VERSION;
 }
 
-/** What can be wrong with a link that is not cut. */
+/** The faults of a link that is not cut. */
 export interface Hindrance {
   /** A bit for each of the next 32 messages, the lowest first: whether it is lost. */
   readonly losses: number;

@@ -67,6 +67,8 @@ export interface SimulationResult extends Verdict {
 /**
  * Runs a simulation. A broken rule ends it and is part of the result.
  * @throws {SimulationError} when an option is out of range
+ * @example
+ * const { digest, violation } = runSimulation({ seed: 1, steps: 10_000 });
  */
 export function runSimulation({ core = new V8Core(), tap, ...options }: SimulationOptions): SimulationResult {
   const started = performance.now();

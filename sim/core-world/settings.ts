@@ -99,6 +99,8 @@ export interface OpenRun {
 /**
  * Draws the settings that depend on the seed. The run continues with the same generator.
  * @throws {SimulationError} when an option is out of range
+ * @example
+ * const { settings, random } = settle({ seed: 1, steps: 10_000 });
  */
 export function settle(options: SettingsOptions): { readonly settings: Settings; readonly random: Random } {
   const { seed, steps, nodes = 5, faults = USUAL_FAULTS, weights = weightsFor(faults) } = options;

@@ -1,6 +1,6 @@
 /**
- * One simulated node: the core under test, its disk, its clock and its timers; its start, its inputs, and its end.
- * The effects of its core are in node-effects.ts. The World decides what happens to it.
+ * One simulated node: the core under test, its disk, its clock and its timers; its start, its inputs, and its end. The
+ * effects of its core are in node/effects.ts. The World decides what happens to it.
  */
 
 import { Header, MessageFlag, MessageKind, Role, StatusCode } from "../../host/core/abi.js";
@@ -50,7 +50,7 @@ export class SimNode {
   readonly snapshots = new NodeSnapshots(this);
   readonly pendingReads = new NodeReads(this);
   readonly outbox: Outbox;
-  /** What all effects of this node's cores pass through. */
+  /** The gate for all effects of this node's cores. */
   readonly gate: EffectGate;
   /** Number of inputs since the last flush. */
   unflushed = 0;
@@ -58,7 +58,7 @@ export class SimNode {
 
   #core: NodeUnderTest | null = null;
   readonly #effects: NodeEffects;
-  // What was checked last.
+  // The state at the last check.
   seenTerm = 0;
   seenRole = 0;
   seenCommit = 0;

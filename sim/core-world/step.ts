@@ -18,11 +18,11 @@ const message = {
   kind: whole,
   // The number of messages on the link up to and including this one.
   nth: node,
-  // Its place among messages of its kind on the link, used if there is no such `nth`.
+  // Its position among messages of its kind on the link, used if there is no such `nth`.
   at: whole,
 } as const;
 
-/** What a link suffers from; see Hindrance. */
+/** The faults of a link; see Hindrance. */
 const hindrance = {
   losses: whole,
   kinds: whole,
@@ -39,7 +39,7 @@ const schemas = [
   v.object({ do: v.literal("DROP"), ...message }),
   v.object({ do: v.literal("DUPLICATE"), ...message }),
   v.object({ do: v.literal("HOLD_UP"), ...message }),
-  /** A message that was held up is sent on; its place is that among those of its link and kind. */
+  /** A message that was held up is sent on; its position is that among those of its link and kind. */
   v.object({ do: v.literal("LET_GO"), ...message }),
   /** Delivers it damaged; see damage.ts. */
   v.object({ do: v.literal("CORRUPT"), ...message, way: whole, draw: whole }),
@@ -53,13 +53,13 @@ const schemas = [
   /** For all clocks if `node` is 0. */
   v.object({ do: v.literal("ADVANCE"), node: whole, ms: whole }),
   v.object({ do: v.literal("PROPOSE"), node, ...request, write: v.boolean(), length: whole }),
-  // What clients with sessions do.
+  // The actions of clients with sessions.
   v.object({ do: v.literal("REGISTER"), node, client: whole }),
   v.object({ do: v.literal("BEGIN"), node, ...request, write: v.boolean() }),
   v.object({ do: v.literal("RETRY"), node, client: whole, sequence: whole }),
   v.object({ do: v.literal("KEEP_ALIVE"), node, client: whole }),
   v.object({ do: v.literal("CLOSE"), node, client: whole }),
-  /** What the client sent to a node this many requests ago arrives again. */
+  /** The request that the client sent to a node this many requests ago arrives again. */
   v.object({ do: v.literal("ECHO"), node, client: whole, back: whole }),
   /** A proposal of no client. */
   v.object({ do: v.literal("COMMAND"), node, payload: base64 }),
@@ -94,7 +94,7 @@ const schemas = [
 /** A step as an object. */
 export const stepSchema = v.variant("do", [...schemas]);
 
-/** What is done. */
+/** One step of a trace. */
 export type Step = v.InferOutput<typeof stepSchema>;
 /** A step's name. */
 export type StepName = Step["do"];

@@ -11,19 +11,19 @@ import type { Region } from "../base/bytes.js";
 export type { Region };
 
 /**
- * What a flush emits, in the order of the durability contract. Bytes are given as a region, an offset that is a
+ * The effects of a flush, in the order of the durability contract. Bytes are given as a region, an offset that is a
  * multiple of 8, and a length. They are valid only during the call: copy what you keep.
  */
 export interface CoreEffects {
-  /** Answers a StorageResult. */
+  /** Returns a StorageResult. */
   hardState(term: number, vote: number): number;
-  /** Answers a StorageResult. */
+  /** Returns a StorageResult. */
   truncate(from: number): number;
-  /** Answers a StorageResult. */
+  /** Returns a StorageResult. */
   append(first: number, count: number, lastTerm: number, memory: Region, offset: number, length: number): number;
-  /** Answers a StorageResult. */
+  /** Returns a StorageResult. */
   compact(index: number): number;
-  /** Copies whole entries to this place. Returns their bytes, 0 for later, below 0 for a failure. */
+  /** Copies whole entries to this offset. Returns their bytes, 0 for later, below 0 for a failure. */
   read(index: number, count: number, memory: Region, offset: number, capacity: number): number;
   send(to: number, memory: Region, offset: number, length: number, barrier: boolean): void;
   arm(kind: number, delay: number, jitter: number): void;
@@ -74,7 +74,7 @@ export interface CoreState {
   readonly lastHeard: number;
   /** The target of this leader's transfer; 0 if there is none. */
   readonly transferTarget: number;
-  /** 0 unless the group rests. */
+  /** 0 unless the group is quiescent. */
   readonly quiet: number;
   /** 0 while the node works, otherwise the status code that says why it stopped. */
   readonly failure: number;

@@ -21,7 +21,7 @@ export class EngineError extends Error {
   override readonly name = "EngineError";
 }
 
-/** What builds the firmware. */
+/** The command that builds the firmware. */
 export const HOW_TO_BUILD = "node host/tools/firmware.mjs";
 
 /** From sim/ of the sources, and from dist/sim/. */

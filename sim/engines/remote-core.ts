@@ -1,6 +1,7 @@
 /**
- * The core in another process, on WAMR. It speaks the driven protocol (firmware/include/metalraft/remote.h) over pipes
- * and handles the effects that come back, and can replace the core on V8. One process holds all nodes of a world.
+ * The remote engine: the core in another process, on WAMR. It speaks the remote protocol
+ * (firmware/include/metalraft/remote.h) over pipes and handles the effects that come back, and can replace the core on
+ * V8. One process holds all nodes of a world.
  */
 
 import { Node as Layout, NodeFormat, Plan as PlanLayout } from "../../host/core/abi.js";
@@ -96,7 +97,7 @@ export class RemoteNode extends CalledNode {
   }
 }
 
-/** The core in a process that speaks the driven protocol. Close it to end the process. */
+/** The core in a process that speaks the remote protocol. Close it to end the process. */
 export class RemoteCore implements CoreUnderTest {
   readonly name: string;
   readonly sha256: string;

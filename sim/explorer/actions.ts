@@ -1,4 +1,4 @@
-/** What a person can do to a cluster, and the steps that it comes to. */
+/** The actions that a person can take on a cluster, and their steps. */
 
 import { ReadKind, Role, TimerKind } from "../../host/core/abi.js";
 import { toText } from "../base/bytes.js";
@@ -14,7 +14,7 @@ export type Action =
   /** A client writes a key of its choice, or a text. */
   | { readonly do: "write"; readonly node: number; readonly text?: string }
   | { readonly do: "read"; readonly node: number }
-  /** What it has written is on its disk before it ends; a crash loses what is not. */
+  /** A clean stop makes all writes durable first. A crash loses those that are not. */
   | { readonly do: "stop"; readonly node: number }
   | { readonly do: "crash" | "restart" | "lose disk" | "snapshot" | "fire timer"; readonly node: number }
   | { readonly do: "pause"; readonly node: number; readonly on: boolean }
@@ -23,15 +23,15 @@ export type Action =
   /** The links between two nodes. */
   | { readonly do: "cut" | "heal"; readonly from: number; readonly to: number }
   | { readonly do: "heal all" }
-  /** Links heal, nodes restart, and all that is in flight is done: then somebody has to lead, and to answer. */
+  /** Links heal, nodes restart, and everything in flight completes. Then a node must lead and respond. */
   | { readonly do: "recover" }
   | { readonly do: "transfer"; readonly node: number; readonly target: number }
-  /** The disk says that all is safe that was written, although it is not. */
+  /** The disk reports all writes as durable, although they are not. */
   | { readonly do: "lie"; readonly node: number }
   | { readonly do: "deliver" | "lose" | "repeat" | "hold up" | "let go"; readonly serial: number }
   | ({ readonly do: "members" } & DesiredMembers);
 
-/** The steps of an action as things stand at the end of a run; none if it makes no sense. */
+/** The steps of an action at the end of a run; none if it does not apply there. */
 export function stepsOf(branch: Branch, action: Exclude<Action, { do: "pause" | "members" | "recover" }>): Step[] {
   switch (action.do) {
     case "write":
@@ -65,7 +65,7 @@ export function stepsOf(branch: Branch, action: Exclude<Action, { do: "pause" | 
   }
 }
 
-/** What is to be told of an action whose steps do not say it. */
+/** The remark for an action that its steps do not describe. */
 export function remarkOn(action: Action): string | undefined {
   if (action.do === "stop") return `Node ${action.node} is stopped, with all that it wrote on disk`;
   if (action.do === "pause") return `Node ${action.node} ${action.on ? "is paused" : "wakes up"}`;

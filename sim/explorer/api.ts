@@ -1,4 +1,4 @@
-/** What a page can ask of the worker that runs the world. */
+/** The API between the page and the worker that runs the world. */
 
 import type { CoreModule } from "../../host/core/module.js";
 import { WasmCore } from "../engines/wasm-core.js";
@@ -18,7 +18,7 @@ import { describeMoment } from "./text/step-text.js";
 import type { Explanation, Topic } from "./why/explanation.js";
 import { explain } from "./why/why.js";
 
-/** A place in a branch. */
+/** A point in a branch. */
 export interface Cursor {
   readonly branch: number;
   readonly tick: number;
@@ -43,7 +43,7 @@ export interface BranchView {
   readonly length: number;
 }
 
-/** Something that happened. */
+/** An event in words. */
 export interface Told {
   readonly position: number;
   readonly tick: number;
@@ -61,14 +61,14 @@ export class Api {
     this.#session.begin(preset);
   }
 
-  /** Lets the cluster go on until somebody leads; answers when that is. */
+  /** Runs the cluster until a node leads, and returns that point. */
   lead(): Cursor {
     this.#session.lead();
     const { history } = this.#session.entry(0).branch;
     return { branch: 0, position: history.length, tick: history.moment(history.length, Moment.TICK) };
   }
 
-  /** Opens a trace; answers what is to be said of it, if anything. */
+  /** Opens a trace. Returns a warning about it, if there is one. */
   open(text: string, name: string): string | null {
     const trace = parseTrace(text, name);
     this.#session.open(trace);
@@ -81,7 +81,7 @@ export class Api {
     this.#session.simulate(seed);
   }
 
-  /** Tells a story again; answers what is to be said of it, if anything. */
+  /** Replays a packed scenario. Returns a warning about it, if there is one. */
   async tell(packed: string): Promise<string | null> {
     const scenario = parseScenario(await unpack(packed));
     this.#session.tell(scenario);
@@ -92,7 +92,7 @@ export class Api {
     return `This story was made with ${why}: here it goes differently.`;
   }
 
-  /** A branch up to its end, packed for a link: what was done in it, or all of its steps. */
+  /** A branch up to its end, packed for a link: its scenario, or all of its steps. */
   async pack(id: number): Promise<{ readonly kind: "story" | "run"; readonly packed: string }> {
     const scenario = this.#session.scenarioOf(id);
     if (scenario !== null) return { kind: "story", packed: await pack(JSON.stringify(scenario)) };
@@ -112,7 +112,7 @@ export class Api {
     return formatTrace({ settings, core: this.module.sha256, exact: true, digest: this.digest(id), rule, steps });
   }
 
-  /** Where two branches begin to differ: the last position at which all that had happened was the same, and what came next. */
+  /** Where two branches diverge: their last common position, and the next event in each. */
   compare(one: number, other: number): Divergence {
     return divergenceOf(this.#session.entry(one).branch.history, this.#session.entry(other).branch.history);
   }
@@ -127,7 +127,7 @@ export class Api {
     return sceneOf(branch, { run: this.#session.runs, position: at, tick: from, entries, lastIndex, stateOf });
   }
 
-  /** Goes one thing that happens ahead, or back: answers where that is. Time that passes is nothing that happens. */
+  /** Moves one event ahead or back, and returns that point. The passing of time is no event. */
   step({ branch: id, position = 0 }: Cursor, by: 1 | -1): Cursor {
     const { history } = this.#session.entry(id).branch;
     const here = history.told.find(position);
@@ -138,7 +138,10 @@ export class Api {
     return { branch: id, position: to, tick: history.moment(to, Moment.TICK) };
   }
 
-  /** Answers where it was done: in a new branch unless the place is the end of one. Null if it makes no sense there. */
+  /**
+   * Takes an action, in a new branch unless `point` is the end of one. Returns the point after it, or null if it does
+   * not apply there.
+   */
   act(cursor: Cursor, action: Action): Cursor | null {
     const { position, tick } = this.#catchUp(cursor);
     const target = this.#session.act(cursor.branch, position, tick, action);
@@ -148,8 +151,8 @@ export class Api {
   }
 
   /**
-   * At the end of a branch, all happens first that was due by the time that is shown. If that is too much, the action comes
-   * earlier: time must not jump over heartbeats.
+   * At the end of a branch, first runs all events that are due by the time shown. If they are too many, the action
+   * comes earlier: time must not jump over heartbeats.
    */
   #catchUp({ branch: id, position, tick }: Cursor): { readonly position: number; readonly tick: number } {
     const { history } = this.#session.entry(id).branch;
@@ -182,7 +185,7 @@ export class Api {
     });
   }
 
-  /** Why a node is what it is at a position, or why it holds an entry to be committed. */
+  /** Explains a node's role at a position, or why it regards an entry as committed. */
   why(id: number, position: number, node: number, topic: Topic): Explanation {
     return explain(this.#session.entry(id).branch, position, node, topic);
   }

@@ -1,6 +1,6 @@
 /**
- * A run that goes on: a world, and the history of how it came about. A world cannot go back; another one is made that takes
- * the same steps up to the place from where it is to go on differently.
+ * A branch of a run: a world and its history. A world cannot go back, so a fork is a new world that repeats the steps
+ * up to the fork's position.
  */
 
 import { InvariantViolation } from "../base/violation.js";
@@ -22,7 +22,7 @@ const NO_TRAP = "the core never traps";
 export class Branch {
   readonly #replay: Replay;
   readonly #recorder: Recorder;
-  /** Answers of clients that were judged. */
+  /** The number of client responses that were checked. */
   #checked = 0;
 
   private constructor(
@@ -66,14 +66,14 @@ export class Branch {
     return this.record(() => this.#replay.take(step)) ?? true;
   }
 
-  /** Takes a step that is followed by a flush. If a client hears a response in it, all responses are judged. */
+  /** Takes a step that is followed by a flush. If a client gets a response in it, all responses are checked. */
   do(step: Step): boolean {
     const isDone = this.take({ step, hold: false });
     this.checkResponses();
     return isDone;
   }
 
-  /** All that clients heard has to fit one order of their requests. */
+  /** Checks that the clients' history is linearizable. */
   checkResponses(): void {
     const { clients } = this.run;
     if (this.isOver || clients.answered === this.#checked) return;
@@ -90,7 +90,7 @@ export class Branch {
     this.checkResponses();
   }
 
-  /** Acts in the world, and writes down what comes of it; undefined if a rule was broken. */
+  /** Acts in the world, and records the result. Undefined if a rule was broken. */
   record<Result>(act: () => Result): Result | undefined {
     try {
       const result = act();
@@ -115,7 +115,7 @@ export class Branch {
     else this.#recorder.paused.delete(node);
   }
 
-  /** Certain members are wanted; or something was just done for those that are. */
+  /** Sets the desired members, or records a step towards them. */
   want(desired: DesiredMembers): void {
     this.history.desiredMembers.push({ since: this.history.length, desired });
   }

@@ -1,4 +1,4 @@
-/** What the page has in place of `node:crypto`: host/session names commands by their sha256. */
+/** The browser's replacement for `node:crypto`, with which host/session hashes commands. */
 
 import { sha256 } from "@noble/hashes/sha2.js";
 

@@ -1,13 +1,16 @@
-/** Compares two runs: where the first thing differs. Digests grow with all that happens, so that they never meet again. */
+/**
+ * Finds the position at which two runs diverge. A digest covers all earlier events, so digests that differ never meet
+ * again.
+ */
 
 import { type History, Moment } from "./history.js";
 import { describeMoment } from "./text/step-text.js";
 
 export interface Divergence {
-  /** The last position at which all was the same; that of the shorter run if the other only goes on. */
+  /** The last common position. If one run only continues the other, the end of the shorter one. */
   readonly position: number;
   readonly tick: number;
-  /** What came next in each; nothing where it ends. */
+  /** The next event in each run; empty if it ends there. */
   readonly next: readonly [string, string];
 }
 

@@ -1,7 +1,7 @@
 /**
- * What is known of a run at each of its positions: everything that the picture shows, without the world being there any more.
- * Position p is how things stand once p steps are taken. Whatever changes is kept as rows that hold from a position on, so
- * that a look at any of them costs the same.
+ * The history of a run: everything that the picture shows, at each position, independent of the world. Position p is
+ * the state after p steps. Changing values are stored as rows that hold from a position on, so every position costs the
+ * same to read.
  *
  * Entries are named by their ids in the world's tree of all logs, which only grows.
  */
@@ -56,7 +56,7 @@ export const NodeColumn = {
   HEARTBEAT: 14,
   /** Writes in flight to the disk. */
   WRITES: 15,
-  /** Reads that wait for their response. */
+  /** Pending reads. */
   READS: 16,
   TRANSFER: 17,
   /** Status code with which its core stopped; 0 while it works. */
@@ -75,7 +75,7 @@ export const NodeBit = {
   /** It stands still: nothing reaches it, and its timers do not fire. */
   PAUSED: 8,
   WITNESS: 16,
-  /** Its group rests. */
+  /** Its group is quiescent. */
   QUIET: 32,
   /** It learns: it gets the log and does not vote. */
   LEARNER: 64,
@@ -93,7 +93,7 @@ export const MessageColumn = {
   KIND: 6,
   FLAGS: 7,
   TERM: 8,
-  /** Where its bytes lie, and how many there are. */
+  /** The offset and the length of its bytes. */
   OFFSET: 9,
   LENGTH: 10,
   /** Number in the order in which its link took messages. */
@@ -104,7 +104,7 @@ export const MessageColumn = {
   size: 14,
 } as const;
 
-/** What became of a message. */
+/** The outcome of a message. */
 export const Delivery = {
   IN_FLIGHT: 0,
   DELIVERED: 1,
@@ -139,20 +139,20 @@ export class History {
   nodes: Table[] = [];
   messages = new Table(MessageColumn.size);
   links = new Table(LinkColumn.size);
-  /** Positions to which something happened led: all but those to which only time did. */
+  /** The positions that an event led to: all except those at which only time passed. */
   told = new Table(1);
-  /** Those of them that changed something: no heartbeats that only say that all is well. */
+  /** Those of them that changed something, so no routine heartbeats. */
   news = new Table(1);
   /** Terms of entries by their id, as they were when they were made. */
   terms: number[] = [];
   /** Every LIST_EVERY positions the messages that were neither delivered nor lost. */
   lists: (readonly number[])[] = [];
-  /** What members were wanted, and since which position nothing was done about it. */
+  /** The desired members, and the position of the last step towards them. */
   desiredMembers: { readonly since: number; readonly desired: DesiredMembers }[] = [];
-  /** What a person did, by the position that it led to, where the step alone does not say it. */
+  /** A person's actions by the position that they led to, where the step alone does not describe them. */
   readonly remarks = new Map<number, string>();
   violation: Violation | null = null;
-  /** From this position on time is what a director lets pass; before it each step takes as long. */
+  /** From this position on, the scheduler sets the time. Before it, all steps take equally long. */
   steeredFrom = Number.POSITIVE_INFINITY;
   #bytes = new Uint8Array(1 << 16);
   #used = 0;
@@ -202,7 +202,7 @@ export class History {
     return this.#bytes.subarray(offset, offset + this.message(serial, MessageColumn.LENGTH));
   }
 
-  /** Keeps the bytes of a message; answers where. */
+  /** Stores the bytes of a message, and returns their offset. */
   keep(bytes: Uint8Array): number {
     const offset = this.#used;
     this.#used += (bytes.length + 7) & ~7;
@@ -226,7 +226,7 @@ export class History {
     return serials;
   }
 
-  /** What is known up to a position: the beginning of another run. */
+  /** The history up to a position, as the beginning of another run. */
   fork(position: number): History {
     const copy = new History();
     copy.steps.push(...this.steps.slice(0, position));
@@ -259,7 +259,7 @@ export class History {
   }
 }
 
-/** Takes back what became of a message after a position. */
+/** Undoes a message's outcome after a position. */
 function forget(messages: Table, row: number, position: number): void {
   if (messages.at(row, MessageColumn.ENDED) > position) {
     messages.set(row, MessageColumn.ENDED, 0);

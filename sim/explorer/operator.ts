@@ -1,6 +1,6 @@
 /**
- * The operator, who wants the cluster to have certain members and sees it through: new voters learn first, and change places
- * with the old ones once they have caught up, in a joint change if several do.
+ * The operator, which moves the cluster to the desired members. New voters are learners first, and replace the old ones
+ * once they have caught up, in a joint change if they are several.
  */
 
 import { MemberRole } from "../../host/core/abi.js";
@@ -12,7 +12,7 @@ import type { SimNode } from "../core-world/sim-node.js";
 import type { Step } from "../core-world/step.js";
 import type { World } from "../core-world/world.js";
 
-/** The members that are wanted. */
+/** The desired members. */
 export interface DesiredMembers {
   readonly voters: readonly number[];
   readonly learners: readonly number[];
@@ -23,7 +23,7 @@ function leaderOf({ nodes }: World): SimNode | undefined {
   return nodes.filter(({ leads }) => leads).sort((a, b) => b.core.state.term - a.core.state.term)[0];
 }
 
-/** What the leader is to be asked for next; null if there is nothing to ask, "later" if something has to happen first. */
+/** The next change to request from the leader. Null if there is none, "later" if something has to happen first. */
 export function nextChange(world: World, { learners, voters }: DesiredMembers): Step | "later" | null {
   const leader = leaderOf(world);
   if (leader === undefined) return null;

@@ -1,4 +1,4 @@
-/** Listens to a run, and writes down what is to be known of each position. The run does not notice. */
+/** Records the history of a run, position by position, without influencing it. */
 
 import { Header, MemberRole, MessageKind, TimerKind } from "../../host/core/abi.js";
 import { EMPTY_LOG } from "../base/log-tree.js";
@@ -12,7 +12,7 @@ import { Delivery, History, LIST_EVERY, LinkState, MessageColumn, Moment, NodeBi
 import { STEP_TICKS } from "./scene/scene.js";
 import { Table } from "./table.js";
 
-/** What is news when it changes. */
+/** The columns whose changes are news. */
 const NEWS = [NodeColumn.ROLE, NodeColumn.TERM, NodeColumn.LEADER, NodeColumn.COMMIT, NodeColumn.WRITTEN] as const;
 
 const LINK_STEPS: readonly string[] = ["BLOCK", "UNBLOCK", "HINDER", "RELIEVE"];
@@ -47,10 +47,10 @@ export class Recorder implements MessageObserver {
   readonly #row = new Int32Array(NodeColumn.size);
   readonly #moment = new Int32Array(Moment.size);
   readonly #sent = new Int32Array(MessageColumn.size);
-  /** What members' roles are, by configuration entry. */
+  /** The members' roles, by configuration entry. */
   readonly #roles = new Map<number, ReadonlyMap<number, number>>();
 
-  /** @param history what is known of the world as it is; new unless it goes on */
+  /** @param history the history of the world so far; a new one by default */
   constructor(
     readonly world: World,
     readonly history: History = new History(),
@@ -63,7 +63,7 @@ export class Recorder implements MessageObserver {
     else this.#begin();
   }
 
-  /** A step begins: what came before it is over. */
+  /** A step begins, so the previous one is complete. */
   readonly tap: Tap = (step, hold) => {
     this.settle();
     this.history.steps.push({ step, hold });
@@ -74,7 +74,7 @@ export class Recorder implements MessageObserver {
     if (step.do === "ADVANCE" && step.node === 0) this.#elapsed += step.ms;
   };
 
-  /** Writes down what has come of the last step. */
+  /** Records the result of the last step. */
   settle(): void {
     if (!this.#isOpen) return;
     this.#isOpen = false;
@@ -130,7 +130,7 @@ export class Recorder implements MessageObserver {
     return envelope.nth === 0 && this.#isCrash ? Delivery.NEVER_LEFT : Delivery.CUT;
   }
 
-  // What a step has brought.
+  // Records a message that has left its node.
 
   #left(envelope: Envelope): void {
     this.history.messages.set(envelope.serial - 1, MessageColumn.LEFT, this.history.length);
@@ -169,7 +169,7 @@ export class Recorder implements MessageObserver {
     if (history.length % LIST_EVERY === 0) history.lists[history.length / LIST_EVERY] = this.#inFlight();
   }
 
-  /** Time that passes tells nothing, nor does a node that looks at its clock and finds that it has heard from its leader. */
+  /** Two steps are no events: the passing of time, and a timer that finds the leader in contact. */
   #tell(): void {
     const step = this.#step;
     if (step === null || (step.do === "ADVANCE" && step.node === 0)) return;
@@ -245,7 +245,7 @@ export class Recorder implements MessageObserver {
       row[NodeColumn.FAILURE] = 0;
     } else {
       const { state } = node.core;
-      // What is in force may not be handed to the disk yet.
+      // The current configuration may not have reached the disk yet.
       const offset = disk.written.at(Math.min(state.configurationIndex, disk.written.last));
       bits |= NodeBit.UP | (state.quiet !== 0 ? NodeBit.QUIET : 0);
       row[NodeColumn.ROLE] = state.role;

@@ -1,4 +1,4 @@
-/** Calls from a page to its worker: messages with a number, answered in any order. */
+/** Calls from the page to its worker: numbered messages, whose responses come in any order. */
 
 import type { Api } from "./api.js";
 

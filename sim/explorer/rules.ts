@@ -1,4 +1,4 @@
-/** Each rule of the simulator in one sentence: what must never be otherwise, and what would be lost if it were. */
+/** Each rule of the simulator in one sentence: the invariant, and the consequence of breaking it. */
 
 export const RULES: Readonly<Record<string, string>> = {
   "acknowledged matches":
@@ -42,7 +42,7 @@ export const RULES: Readonly<Record<string, string>> = {
   witnesses: "A witness keeps terms, and never the commands themselves.",
 };
 
-/** What a rule says, in one sentence. */
+/** A rule in one sentence. */
 export function sentenceOf(rule: string): string {
   return RULES[rule] ?? "A rule of the simulator was broken.";
 }

@@ -6,7 +6,7 @@ import { openRun, type SettingsOptions, settle } from "../core-world/settings.js
 import type { CoreUnderTest } from "../engines/core-under-test.js";
 import { Branch } from "./branch.js";
 
-/** What a run follows from, as the command's flags have it. */
+/** The parameters of a run, as in the command's flags. */
 export interface Seed {
   readonly seed: number;
   readonly nodes: number;
@@ -24,7 +24,10 @@ function optionsOf({ faults, ...rest }: Seed): SettingsOptions {
   return isPlain ? options : { ...options, weights: weightsOf(mix, settle(options).settings.weights) };
 }
 
-/** Takes a run. @throws {Error} when a flag is out of its range */
+/**
+ * Takes a run.
+ * @throws {Error} when a flag is out of its range
+ */
 export function runSeed(core: CoreUnderTest, seed: Seed): Branch {
   const { random, settings } = settle(optionsOf(seed));
   const run = openRun(settings, core, random);

@@ -1,6 +1,6 @@
 /**
- * All runs that a page has open: the one that it began with, and those that went on differently from some place. What is
- * done at the end of a run goes on with it; what is done earlier begins another one.
+ * The branches that a page has open: the first run, and its forks. An action at the end of a branch continues it. An
+ * earlier action begins a new branch.
  */
 
 import type { SimNode } from "../core-world/sim-node.js";
@@ -32,11 +32,11 @@ function isSettled({ core: { state } }: SimNode): boolean {
 /** A run, and where it comes from. */
 export interface BranchEntry {
   readonly branch: Branch;
-  /** What was done where it parted from another. */
+  /** The action with which it forked from another branch. */
   readonly name: string;
-  /** The branch that it parted from, and where; null for the first one. */
+  /** The branch that it forked from, and the position; null for the first one. */
   readonly from: { readonly branch: number; readonly position: number } | null;
-  /** What was done in it, from the very beginning on; null if it began as a trace. */
+  /** Its actions from the very beginning; null if it began as a trace. */
   readonly deeds: ScenarioStep[] | null;
 }
 
@@ -54,7 +54,7 @@ export class Session {
     this.#enter(steered(this.core, preset), preset);
   }
 
-  /** Begins anew with a trace, judged to its end. */
+  /** Begins anew with a trace, checked to its end. */
   open(trace: Trace): void {
     expectLength(trace.steps.length);
     const branch = filled(Branch.begin(this.core, trace.settings), (begun) => {
@@ -76,7 +76,7 @@ export class Session {
     this.#enter({ branch, name: `Seed ${seed.seed}`, from: null, deeds: null });
   }
 
-  /** Tells a story again. */
+  /** Replays a scenario. */
   tell({ deeds, length, stage: preset }: Scenario): void {
     const entry = steered(this.core, preset);
     filled(entry.branch, (branch) => {
@@ -90,7 +90,7 @@ export class Session {
     this.#enter(entry, preset);
   }
 
-  /** The story of a branch; null if it began as a trace. */
+  /** The scenario of a branch; null if it began as a trace. */
   scenarioOf(id: number): Scenario | null {
     const { deeds, branch } = this.entry(id);
     if (deeds === null) return null;
@@ -110,7 +110,10 @@ export class Session {
     return entry;
   }
 
-  /** Lets time pass at the end of a branch, up to a tick. @returns false if more was due than one look may take */
+  /**
+   * Lets time pass at the end of a branch, up to a tick.
+   * @returns false if more was due than one look may take
+   */
   run(id: number, tick: number): boolean {
     const { branch } = this.entry(id);
     const { history } = branch;
@@ -137,8 +140,8 @@ export class Session {
   }
 
   /**
-   * Does something at a position and a tick of a branch: in a new branch unless it is the end of it. Answers the branch in
-   * which it was done; null if it makes no sense there.
+   * Takes an action at a position and a tick of a branch, in a new branch unless that is its end. Returns the branch,
+   * or null if the action does not apply there.
    */
   act(id: number, position: number, tick: number, action: Action): number | null {
     const entry = this.entry(id);
@@ -159,7 +162,7 @@ export class Session {
     this.branches.length = 0;
   }
 
-  /** Only now the run that was there before gives way: what cannot be opened costs nothing. */
+  /** The previous run is closed only now, so that a failure to open loses nothing. */
   #enter(first: BranchEntry, preset: Preset = { nodes: 1, seed: 0 }): void {
     this.close();
     this.branches.push(first);
@@ -189,7 +192,7 @@ export class Session {
     }
     const remark = remarkOn(action);
     if (isDone && remark !== undefined && !branch.isOver) branch.history.remarks.set(branch.history.length, remark);
-    // What came to nothing counts, too: time may have passed for it.
+    // An action without effect counts too, because time may have passed for it.
     deeds?.push({ after, upTo: branch.history.length, at, action });
     return isDone;
   }
@@ -233,9 +236,7 @@ function expectLength(steps: number): void {
   throw new Error(`the run has ${has} steps, and this page shows up to ${most}`);
 }
 
-/**
- * What is judged only once a run is over: that the cluster recovers, if that is asked for, and the clients' responses.
- */
+/** The final checks of a run: the cluster's recovery, if requested, and the clients' responses. */
 function checkEnd(branch: Branch): void {
   if (branch.settings.liveness) branch.recover();
   else branch.checkResponses();

@@ -1,4 +1,4 @@
-/** Rows of whole numbers, one after the other in one growing array: a long run makes hundreds of thousands of them. */
+/** A table of integers in one growing array, row after row. A long run has hundreds of thousands of rows. */
 
 const FIRST_ROWS = 64;
 

@@ -1,7 +1,4 @@
-/**
- * How the explorer's page is built: a directory of static files that works from any address, and loads nothing from
- * elsewhere.
- */
+/** The build of the explorer's page: static files that work from any address, and load nothing from elsewhere. */
 
 import { fileURLToPath } from "node:url";
 import { defineConfig, type Plugin } from "vite";

@@ -1,4 +1,4 @@
-/** The worker of the page: loads the core that lies beside it, and does what the page asks for. */
+/** The worker of the page: it loads the core from the file beside it, and serves the page's calls. */
 
 import { sha256 } from "@noble/hashes/sha2.js";
 import { bytesToHex } from "@noble/hashes/utils.js";

@@ -1,6 +1,6 @@
 /**
- * The model checker: all that can happen in a small world, on the compiled core. docs/internals/model-checking.md says what is
- * searched and why nothing is missed.
+ * The model checker: an exhaustive search of a small cluster's states, on the compiled core.
+ * docs/internals/model-checking.md describes the search and why it misses nothing.
  */
 
 import { Worker } from "node:worker_threads";
@@ -16,7 +16,7 @@ import type { WorkerTask } from "./worker.js";
 /** Why a search ended. */
 export type Ending = "complete" | "violation" | "memory" | "time";
 
-/** What came of a search. */
+/** The result of a search. */
 export interface CheckResult {
   /** The bounds. */
   readonly nodes: number;
@@ -38,26 +38,26 @@ export interface CheckResult {
   readonly reductions: boolean;
   readonly selfCheck: boolean;
   readonly jobs: number;
-  /** Worlds that differ by more than names, and of which none can do all that another one can. */
+  /** Distinct worlds, up to renaming of nodes, that no other world covers. */
   readonly states: number;
-  /** Worlds found on the way, those included that others turned out to cover. */
+  /** All worlds found, including those that others turned out to cover. */
   readonly found: number;
-  /** Things that happened in them, with those that changed nothing. */
+  /** Transitions taken, including those that changed nothing. */
   readonly transitions: number;
-  /** Changes on the longest way on which a world was found. */
+  /** The length of the longest path on which a world was found. */
   readonly depth: number;
   /** Whether there is nothing left to find within the bounds. */
   readonly complete: boolean;
   readonly ended: Ending;
   readonly violations: number;
-  /** The broken rule and a shortest way to it. */
+  /** The broken rule and a shortest path to it. */
   readonly violation: Trace | null;
   readonly wallMs: number;
   /** Time that all threads of the process ran, in ms. */
   readonly cpuMs: number;
   readonly statesPerSecond: number;
   readonly transitionsPerSecond: number;
-  /** The same, of the time that the processors gave: what other work on the machine takes away does not count. */
+  /** Transitions per second of CPU time, which other load on the machine does not affect. */
   readonly transitionsPerCpuSecond: number;
   /** Distinct states of a node, messages and sets of messages that the worlds consist of. */
   readonly nodeStates: number;
@@ -69,7 +69,7 @@ export interface CheckResult {
   readonly sha256: string;
 }
 
-/** How a search is watched: worlds found, and the depth reached. */
+/** The progress callback of a search: worlds found, and the depth reached. */
 export type OnProgress = (states: number, depth: number) => void;
 
 const ENDINGS: Readonly<Record<number, Ending>> = {
@@ -83,11 +83,11 @@ const MS_PER_MINUTE = 60_000;
 const PROGRESS_INTERVAL = 2000;
 
 /**
- * Searches a world. When a rule is broken it is searched again for a shortest way there; if that takes more memory or time
- * than there is, the way found first is told.
- * @param chosen what differs from the defaults
+ * Runs a search. If a rule is broken, a second search looks for a shortest path to it. If that runs out of memory or
+ * time, the first path is reported.
+ * @param chosen the options that differ from the defaults
  * @param core the shipped one unless another is given
- * @throws {AssumptionBroken} when the core does not do what the search rests on
+ * @throws {AssumptionBroken} when the core breaks an assumption of the search
  */
 export async function check(
   chosen: Partial<CheckOptions> = {},

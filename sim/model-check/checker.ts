@@ -1,7 +1,7 @@
 /**
- * The rules that concern several nodes at once, asked of every state (paper, figure 3): the simulator's, said of a state
- * instead of a run. What has been committed is part of a world's state: the longest log up to which a leader committed,
- * and that leader's term.
+ * The checker of the rules that concern several nodes (paper, figure 3). They are the simulator's rules, stated for a
+ * state in place of a run. A world's state includes the committed log: the longest log that a leader has committed, and
+ * that leader's term.
  */
 
 import { Role } from "../../host/core/abi.js";
@@ -14,7 +14,7 @@ import { PairMap } from "./tables/pair-map.js";
 import type { SharedTable } from "./tables/shared-table.js";
 import { RuleBroken, reportBroken } from "./violation.js";
 
-/** What the rules look at in a node's state. */
+/** The parts of a node's state that the rules read. */
 interface View {
   readonly node: number;
   /** The log in the arena, and the one on the disk. */
@@ -28,7 +28,7 @@ interface View {
   readonly led: number;
 }
 
-/** How many judged combinations are remembered. */
+/** The size of the cache of checked combinations. */
 const REMEMBERED = 1 << 16;
 
 export class StateChecker {
@@ -37,7 +37,7 @@ export class StateChecker {
   readonly #views: View[] = [];
   readonly #viewNumbers = new Map<string, number>();
   readonly #ofLocal = new PairMap();
-  /** Combinations found to be right, one in each place. */
+  /** Combinations that passed, one per slot. */
   readonly #right: Int32Array;
   readonly #width: number;
   readonly #row: Int32Array;
@@ -56,7 +56,7 @@ export class StateChecker {
   }
 
   /**
-   * Judges a world.
+   * Checks a world.
    * @param world the nodes' states are its first words
    * @param committed the log up to which a leader committed, EMPTY if none has
    * @param term that leader's term
@@ -89,21 +89,21 @@ export class StateChecker {
     return null;
   }
 
-  /** What the rules look at in the nodes of a world, as a line. */
+  /** The parts of a world's nodes that the rules read, as text. */
   describe(world: Int32Array): string {
     const views = Array.from(world.subarray(0, this.nodes), (local) => this.#views[this.#viewOf(local)] as View);
     const logs = (view: View) => [view.tip, view.diskTip, view.committed].map((tip) => this.paths.describe(tip)).join();
     return views.map((view) => `${view.node}:${logs(view)}:${view.leads}:${view.led}`).join(" ");
   }
 
-  /** Whether the commit of one leader goes together with what was committed before. */
+  /** Whether a leader's commit is consistent with the earlier committed log. */
   extends(committed: number, before: number): boolean {
     return this.paths.isPrefix(committed, before) || this.paths.isPrefix(before, committed);
   }
 
   #remembers(slot: number): boolean {
     for (let i = 0; i < this.#width; i++) if (this.#right[slot + i] !== this.#row[i]) return false;
-    // A row of zeroes is a free place: term 0 and views of 0 would look like it, and are judged anew.
+    // A row of zeroes is a free slot. Term 0 with views of 0 looks the same, so it is checked again.
     return this.#row[this.nodes + 1] !== 0 || this.#row[0] !== 0;
   }
 
@@ -166,8 +166,8 @@ export class StateChecker {
   }
 
   /**
-   * Nothing acknowledged is lost: what is committed is on the disks of a majority, of the configuration that was in force
-   * when it was committed. That one is at the end of what is committed, or after that in somebody's log.
+   * Nothing acknowledged is lost: the committed log is on the disks of a majority of the configuration that committed
+   * it. That configuration is the last one of the committed log, or a later one in some node's log.
    */
   #checkDurable(views: readonly View[], committed: number): void {
     if (committed === EMPTY) return;

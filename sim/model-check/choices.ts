@@ -1,4 +1,4 @@
-/** What can happen to a node in some state, within the bounds of a search. */
+/** The inputs that a node can take in a given state, within the bounds of a search. */
 
 import { MessageKind, Role } from "../../host/core/abi.js";
 import { initialRoles, targets } from "./configurations.js";
@@ -39,7 +39,10 @@ export class Choices {
     return inputs;
   }
 
-  /** The ways in which a message can arrive at a state: a request for a vote soon or long after a leader was heard. */
+  /**
+   * The possible deliveries of a message to a state. A vote request has two: soon or long after the last contact with a
+   * leader.
+   */
   arrivals(message: number): number[] {
     const inputs = [makeInput(InputKind.DELIVER, message)];
     if (this.messages.kind(message) === MessageKind.VOTE_REQUEST)

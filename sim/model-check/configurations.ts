@@ -1,6 +1,6 @@
 /**
- * Configurations within a search: as a number, three bits of MemberRole for each node, so that they can be part of an
- * input; and which of them leaders are asked for.
+ * Configurations in a search, and the changes that leaders are asked for. A configuration is a number with three bits
+ * of MemberRole per node, so that it fits into an input.
  */
 
 import { Configuration, ConfigurationFlag, Member, MemberRole } from "../../host/core/abi.js";
@@ -78,13 +78,16 @@ export function describeRoles(roles: number): string {
   return members.join(" ");
 }
 
-/** What a leader may be asked for, possible or not: the core refuses what must not follow the configuration in force. */
+/**
+ * The configurations that a leader may be asked for, valid or not: the core refuses those that must not follow the
+ * current one.
+ */
 export function targets(roles: number, { membership, nodes }: CheckOptions): number[] {
   if (membership === "none") return [];
   return membership === "single" ? singleTargets(roles, nodes) : jointTargets(roles, nodes);
 }
 
-/** One node voting, learning or out, unlike before. */
+/** The configurations in which one node has another role: voter, learner or none. */
 function singleTargets(roles: number, nodes: number): number[] {
   const found: number[] = [];
   for (let id = 1; id <= nodes; id++) {
@@ -95,7 +98,7 @@ function singleTargets(roles: number, nodes: number): number[] {
   return found.filter((target) => target !== 0);
 }
 
-/** Any other set of voters, by way of a joint configuration. Who does not go on voting is out then. */
+/** Any other set of voters, through a joint configuration. A node that stops voting is removed. */
 function jointTargets(roles: number, nodes: number): number[] {
   const found: number[] = [];
   for (let set = 1; set < 1 << nodes; set++) {

@@ -1,6 +1,6 @@
 /**
- * From a world to the worlds that follow it. Of the nodes' states and the sets of messages only their numbers are handled
- * here (world.ts); what a node does is looked up in Steps.
+ * The successor function: the worlds that follow from a world. It handles node states and message sets only by their
+ * numbers (world.ts), and looks up a node's transitions in Steps.
  */
 
 import { MessageKind, Role } from "../../host/core/abi.js";
@@ -59,7 +59,7 @@ export class Explorer {
     core: CoreModule,
     readonly options: CheckOptions,
     tables: SharedTables,
-    /** Whether steps are taken one by one, so that a way to a broken rule is counted right (local-model.ts). */
+    /** Whether steps are taken one by one, so that the length of a path to a broken rule is exact (local-model.ts). */
     readonly oneByOne: boolean,
   ) {
     const { nodes, selfCheck, symmetry } = options;
@@ -98,7 +98,7 @@ export class Explorer {
     return world;
   }
 
-  /** A world under the names that are chosen for it: `variants`, as many as answered. */
+  /** Puts the canonical forms of a world into `variants`, and returns their number. */
   chooseNames(world: Int32Array): number {
     return this.#symmetry.choose(world);
   }
@@ -132,14 +132,14 @@ export class Explorer {
   }
 
   /**
-   * Adds to a world all messages that nodes can send without changing their own state. While messages stay in flight, a
-   * world with more of them can do all that one with fewer can: only the former is kept.
-   * @param before a world that this was done to, from which `world` comes by one change
+   * Adds all messages that nodes can send without changing their own state. While messages stay in flight, a world with
+   * more of them can do everything that one with fewer can, so only the former is kept.
+   * @param before a closed world from which `world` follows by one change
    * @returns a rule that one of these messages breaks, or null
    */
   close(world: Int32Array, before: Int32Array | null = null): RuleBroken | null {
     if (!this.#keepsMessages) return null;
-    // Nodes that are as in a world where all is told have nothing more to tell.
+    // A node that is unchanged since a closed world has nothing more to send.
     let changed = 0;
     for (let position = 0; position < this.#nodes; position++) {
       const set = this.#nodes + 1 + position;
@@ -159,7 +159,7 @@ export class Explorer {
     return null;
   }
 
-  /** Does to a world one of the things that `close` does; answers it, or null if none is left. */
+  /** Applies one of the changes that `close` makes. Returns it, or null if none is left. */
   tell(world: Int32Array): Change | null {
     for (let position = 0; this.#keepsMessages && position < this.#nodes; position++) {
       const local = world[position] as number;
@@ -175,7 +175,7 @@ export class Explorer {
     return null;
   }
 
-  /** How far a world has come: its place in the order of the search. */
+  /** A world's progress, which is its priority in the search. */
   progress(world: Int32Array): number {
     let sum = 0;
     for (let position = 0; position < this.#nodes; position++) {
@@ -199,13 +199,16 @@ export class Explorer {
     this.#steps.audit(worker, this.options.jobs);
   }
 
-  /** Judges a world by the rules over several nodes. */
+  /** Checks a world against the rules over several nodes. */
   check(world: Int32Array): RuleBroken | null {
     const committed = world[this.#nodes] as number;
     return this.#checker.check(world, committedTip(committed), committedTerm(committed));
   }
 
-  /** What the rules over several nodes look at in a world, as a line; of two worlds the same exactly if they see the same. */
+  /**
+   * The parts of a world that the rules over several nodes read, as text. Two worlds have equal texts exactly if these
+   * parts are equal.
+   */
   describeChecked(world: Int32Array): string {
     const committed = world[this.#nodes] as number;
     const log = this.paths.describe(committedTip(committed));
@@ -218,7 +221,7 @@ export class Explorer {
     return !isCrash(input) || crashesLeft(budgets, position) > 0;
   }
 
-  /** Makes the next world of a change in `#next`; answers the rule that it breaks. */
+  /** Makes the next world of a change in `#next`; returns the rule that it breaks. */
   #apply(world: Int32Array, { input, isDuplicate, outcome, position, taken }: Change): RuleBroken | null {
     if (outcome.broken !== null) return outcome.broken;
     const next = this.#next;
@@ -249,7 +252,7 @@ export class Explorer {
     next[set] = this.sets.add(next[set] as number, message);
   }
 
-  /** Adds a set of messages to those in flight to a node; answers whether that changes anything. */
+  /** Adds a set of messages to those in flight to a node; returns whether that changes anything. */
   #unite(world: Int32Array, to: number, told: number): boolean {
     const set = this.#nodes + 1 + to;
     const before = world[set] as number;
@@ -267,7 +270,7 @@ export class Explorer {
     return null;
   }
 
-  /** What a node acknowledges to a leader is the leader's own log. */
+  /** An acknowledgement to a leader must match the leader's own log. */
   #acknowledge(next: Int32Array, position: number, sends: Int32Array): RuleBroken | null {
     const { format } = this.#model;
     const { words } = this.#locals;

@@ -1,4 +1,4 @@
-/** What can happen to a node: an input, as a number, so that what a state does with it can be looked up. */
+/** The inputs of a node, encoded as numbers, so that transitions can be cached by state and input. */
 
 import { describeRoles } from "./configurations.js";
 import type { Messages } from "./messages.js";

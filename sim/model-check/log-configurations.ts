@@ -1,10 +1,10 @@
-/** Which configurations logs hold, and what is a majority by the one in force at the end of a log. */
+/** The configurations in logs, and majorities by the last configuration of a log. */
 
 import { Configuration, Entry, EntryKind, Member, MemberRole } from "../../host/core/abi.js";
 import { idsWith, isJoint, withRole } from "./configurations.js";
 import { EMPTY, type Paths } from "./paths.js";
 
-/** Of the word with a member's roles, the byte that has them. */
+/** The byte of a member's word that holds its roles. */
 const ROLE_BYTE = 0xff;
 
 export class LogConfigurations {
@@ -13,7 +13,7 @@ export class LogConfigurations {
     readonly initial: number,
   ) {}
 
-  /** Changes in a log that somebody asked for: all configurations but those that leave a joint one. */
+  /** The requested changes in a log: all configurations except those that leave a joint one. */
   changes(tip: number): number {
     let count = 0;
     for (let at = tip; at !== EMPTY; at = this.paths.parent(at)) {

@@ -1,6 +1,6 @@
 /**
- * The messages of a search, each kept once: its bytes without the counters and times that are left out of the state. And
- * sets of messages: those that are in flight to one node.
+ * The interned messages of a search, without the counters and times that the state leaves out, and the sets of messages
+ * in flight to one node.
  */
 
 import { Append, AppendReply, Entry, EntryKind, Header, MessageFormat, MessageKind } from "../../host/core/abi.js";

@@ -1,6 +1,4 @@
-/**
- * What can happen at a node in a state with a set of messages in flight to it: one list for each such pair, made once.
- */
+/** The cached lists of moves: one for each pair of a node state and a set of messages in flight to it. */
 
 import { MessageKind } from "../../host/core/abi.js";
 import type { MessageSets, Messages } from "./messages.js";
@@ -23,14 +21,14 @@ export interface Change {
   readonly isDuplicate: boolean;
 }
 
-/** What can happen at a node, without what changes nothing. */
+/** The moves of a node, except those that change nothing. */
 export interface MoveList {
   readonly changes: readonly Change[];
-  /** What moves that leave the node as it is send: for each position, a set of messages. */
+  /** The messages of moves that leave the node unchanged: one set for each receiver's position. */
   readonly told: Int32Array;
   /** The acknowledgements among them. */
   readonly acknowledgements: Int32Array;
-  /** Moves there are, with those that change nothing. */
+  /** The number of all moves, including those that change nothing. */
   readonly all: number;
 }
 
@@ -76,9 +74,9 @@ export class MoveLists {
   #changesOf(position: number, local: number, { input, message, outcome }: Move): Change[] {
     if (outcome.next === 0 && outcome.broken === null) return [];
     const change = { position, input, outcome, taken: 0, isDuplicate: false };
-    // What only tells the others something is done when a world is closed.
+    // Moves that only send messages are applied when a world is closed.
     if (this.keepsMessages) return outcome.next === local ? [] : [change];
-    // Without an effect a message is only lost, and it may as well be late for ever.
+    // A delivery without effect is only a loss, which equals an endless delay.
     if (outcome.next === local && outcome.sends.length === 0) return [];
     if (message === 0) return [change];
     return [

@@ -1,4 +1,4 @@
-/** What a search is asked for: how large the world is, what may happen in it, and what the search may take. */
+/** The options of a search: the size of the cluster, the possible events, and the limits on time and memory. */
 
 /** Most nodes of a world: there are nodes! ways to name them. */
 export const MOST_NODES = 5;

@@ -1,4 +1,4 @@
-/** What a step of a node comes to. */
+/** The outcome of one step of a node. */
 
 import { EMPTY } from "./paths.js";
 import type { RuleBroken } from "./violation.js";

@@ -1,7 +1,7 @@
 /**
- * Logs as paths in a tree: an entry's record names the entry before it, so that a log is the number of its last entry and
- * two logs are equal exactly if their numbers are. The tree holds the logs of all worlds of a search, correct or not:
- * that logs match is asked of the logs of one world (judge.ts), not of the tree.
+ * Logs as paths in a tree. An entry's record names the entry before it, so a log is the number of its last entry, and
+ * two logs are equal exactly if their numbers are. The tree holds the logs of all worlds of a search, correct or not.
+ * So Log Matching is checked on the logs of one world (checker.ts), not on the tree.
  */
 
 import { Entry, EntryKind } from "../../host/core/abi.js";

@@ -1,10 +1,10 @@
 /**
- * The search, by any number of workers side by side: they take worlds from one agenda until nothing is left.
+ * The parallel search: any number of workers take worlds from one agenda until it is empty.
  *
- * In what order does not matter for what is found, and much for how long it takes. Worlds in which less has happened come
- * first (progress.ts): when it is a world's turn, all ways there have been gone, and only those are left to look at that no
- * other one covers. With `shortest`, worlds that are reached in fewer changes come first, by one worker: then the way told
- * is a shortest one, which takes many times as long.
+ * The order does not change the result, but it decides the running time. Worlds with less progress come first
+ * (progress.ts). So when a world is expanded, all paths to it have been taken, and only uncovered worlds remain. With
+ * `shortest`, one worker searches breadth first. Then the reported path is a shortest one, which takes many times as
+ * long.
  */
 
 import type { CoreModule } from "../../host/core/module.js";
@@ -23,7 +23,7 @@ export const Control = { STOP: 0, DEPTH: 1 } as const;
 export const Stop = { NONE: 0, VIOLATION: 1, MEMORY: 2, TIME: 3, ERROR: 4 } as const;
 export type Stop = (typeof Stop)[keyof typeof Stop];
 
-/** Worlds between two looks at the clock, and between two reports of progress. */
+/** Worlds between two reads of the clock, and between two reports of progress. */
 const PORTION = 64;
 const REPORT = 16_384;
 /** How long a worker waits for others to find something, in ms. */
@@ -36,7 +36,7 @@ export interface Finding {
   readonly detail: string;
 }
 
-/** What one worker has done. */
+/** The result of one worker. */
 export interface WorkerResult {
   readonly transitions: number;
   readonly finding: Finding | null;
@@ -56,7 +56,7 @@ export class SearchWorker {
     tables: SharedTables,
     /** When the time is up, as Date.now() counts. */
     deadline: number,
-    /** Whether a shortest way to a broken rule is looked for. */
+    /** Whether to search for a shortest path to a broken rule. */
     readonly shortest: boolean,
     /** Called now and then with the number of worlds and the depth. */
     readonly onProgress: (states: number, depth: number) => void = () => undefined,
@@ -95,7 +95,7 @@ export class SearchWorker {
       const index = this.#agenda.take();
       if (index < 0 || looked % PORTION === 0) {
         if (this.#isStopped()) return;
-        // Others are at worlds from which more may come.
+        // Other workers may still add worlds.
         if (index < 0) Atomics.wait(this.#control, Control.STOP, Stop.NONE, WAIT);
       }
       if (index < 0) continue;

@@ -1,4 +1,4 @@
-/** What nodes do, remembered: each state of a node is given each input once, and with `selfCheck` several times more. */
+/** The cache of node transitions. Each pair of state and input runs once, and with `selfCheck` several times more. */
 
 import type { Choices } from "./choices.js";
 import { interrupted } from "./input.js";
@@ -13,7 +13,7 @@ import type { SharedTable } from "./tables/shared-table.js";
 /** Most words of a record. */
 const RECORD_WORDS = 4096;
 
-/** A message arrives or something else happens: what it does, and which message it takes from the network. */
+/** A delivery or another input: its outcome, and the message that it takes from the network. */
 export interface Move {
   readonly input: number;
   readonly outcome: Outcome;
@@ -43,7 +43,7 @@ export class Steps {
     this.#selfCheck = selfCheck ? new SelfCheck(this, model, messages, renamings) : null;
   }
 
-  /** All that can happen to a node in a state with a set of messages in flight to it. */
+  /** All moves of a node in a state with a set of messages in flight to it. */
   moves(local: number, set: number): Move[] {
     const moves: Move[] = [];
     for (const input of this.#inputsOf(local)) this.#addMoves(moves, local, input, 0);
@@ -60,7 +60,7 @@ export class Steps {
     return outcome.next;
   }
 
-  /** What an input does to a state. */
+  /** The outcome of an input in a state. */
   outcome(local: number, input: number): Outcome {
     let ofLocal = this.#outcomes.get(local);
     if (ofLocal === undefined) {
@@ -106,7 +106,7 @@ export class Steps {
     return which === 0 ? tip : this.model.paths.rename(tip, this.renamings[which] as Renaming, which);
   }
 
-  /** What a state says about the messages that can have an effect on it (standing.ts). */
+  /** The standing of a state (standing.ts). */
   standing(local: number): number {
     if (!this.model.options.reductions) return UNKNOWN;
     let standing = this.#standings[local];

@@ -1,7 +1,7 @@
 /**
- * Worlds that differ only in the names of the nodes are the same: of all names those are chosen under which the nodes'
- * states come first, in an order of no meaning. Where nodes are in the same state several choices are as good; then all
- * of them are looked at.
+ * Symmetry reduction: worlds that differ only in their nodes' ids are the same. The canonical form is the renaming
+ * under which the node states sort first, in an arbitrary order. If nodes have equal states, several renamings tie, and
+ * all of them are considered.
  */
 
 import type { Renaming } from "./local/local-state.js";
@@ -39,7 +39,7 @@ export class Symmetry {
     this.variants = renamings.map(() => new Int32Array(this.#width));
   }
 
-  /** Puts a world under the chosen names into `variants`; answers how many there are. */
+  /** Puts a world under the chosen names into `variants`; returns how many there are. */
   choose(world: Int32Array): number {
     let best = 0;
     let count = 0;

@@ -1,7 +1,7 @@
 /**
- * The way to a broken rule, for people. The search keeps worlds under the names that make them canonical and adds at once
- * what nodes can tell each other without changing; here the way is gone once more under one set of names, message by
- * message, and what nobody on the way needs is left out.
+ * The counterexample: the path to a broken rule, for people. The search stores canonical worlds, and adds at once all
+ * messages that nodes can send without changing. Here the path is replayed under one set of ids, message by message,
+ * without the messages that no node on it needs.
  */
 
 import type { Explorer } from "./explorer.js";
@@ -10,7 +10,7 @@ import type { Change } from "./move-lists.js";
 import { NO_PARENT, type WorldTable } from "./tables/world-table.js";
 import type { RuleBroken } from "./violation.js";
 
-/** What led to a broken rule. */
+/** The steps that led to a broken rule. */
 export interface Trace {
   readonly rule: string;
   readonly detail: string;
@@ -77,7 +77,7 @@ class Walk {
     return first[1];
   }
 
-  /** What nodes can tell without changing themselves, one after the other. */
+  /** Sends, one by one, the messages that nodes can send without changing. */
   #tell(): void {
     for (let change = this.#explorer.tell(this.#world); change !== null; change = this.#explorer.tell(this.#world)) {
       this.#note(change);
@@ -96,7 +96,7 @@ class Walk {
   }
 }
 
-/** The events without those that only tell what nobody on the way takes. */
+/** The events without those that only send messages which no later event receives. */
 function needed(events: readonly Event[]): Event[] {
   const wanted = new Set<number>();
   const kept: Event[] = [];

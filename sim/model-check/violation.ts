@@ -12,7 +12,7 @@ export class RuleBroken extends Error {
   }
 }
 
-/** What the checker assumes of the core does not hold: the search proves nothing. */
+/** The core breaks an assumption of the checker, so the search proves nothing. */
 export class AssumptionBroken extends Error {
   override readonly name = "AssumptionBroken";
 }

@@ -6,7 +6,7 @@ import type { CheckOptions } from "./options.js";
 import { SearchWorker } from "./search.js";
 import type { SharedTables } from "./tables/tables.js";
 
-/** What a worker is started with. */
+/** The parameters of a worker. */
 export interface WorkerTask {
   readonly core: CoreModule;
   readonly options: CheckOptions;

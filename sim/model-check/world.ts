@@ -1,9 +1,9 @@
 /**
- * The words of a world: for each node the number of its state; what is committed; for each node the number of the set of
- * messages in flight to it; and what is left of the budgets.
+ * The layout of a world's words: the number of each node's state, the committed log, the number of each node's set of
+ * messages in flight, and the remaining budgets.
  */
 
-/** What is committed: the number of a log and above it, in the low bits, the term whose leader committed it. */
+/** The committed log: the log's number and, in the low bits, the term of the leader that committed it. */
 const TERM_BITS = 4;
 
 /** Budgets have four bits each: duplicates first, then the crashes of each node. */
@@ -39,11 +39,11 @@ export function duplicatesLeft(word: number): number {
 export function crashesLeft(word: number, position: number): number {
   return (word >> crashShift(position)) & BUDGET_MASK;
 }
-/** What a crash of the node at a position takes from the budgets. */
+/** The cost to the budgets of a crash of the node at a position. */
 export function crashCost(position: number): number {
   return 1 << crashShift(position);
 }
-/** What a duplicate takes from the budgets. */
+/** The cost to the budgets of a duplicate. */
 export const DUPLICATE_COST = 1;
 
 function crashShift(position: number): number {

@@ -1,6 +1,6 @@
 /**
- * The checks that hunt a mutant: the contract, the simulator and the model checker for a core, whole nodes in the simulator of
- * hosts and then its own tests for a host.
+ * The checks that test a mutant. For the core: the contract, the simulator and the model checker. For a host: the host
+ * simulator, then the host's own tests.
  */
 
 import { join } from "node:path";
@@ -18,7 +18,7 @@ export type HostCheck = (typeof HOST_CHECKS)[number];
 export const CHECKS = [...CORE_CHECKS, ...HOST_CHECKS] as const;
 export type CheckName = CoreCheck | HostCheck;
 
-/** Bounds in ms. They are against hanging: a mutant may loop for ever, and then the next check is asked. */
+/** Time limits in ms. A mutant may loop for ever; then the next check runs. */
 const LIMITS: Readonly<Record<CheckName, number>> = {
   contract: 240_000,
   simulator: 240_000,
@@ -27,15 +27,15 @@ const LIMITS: Readonly<Record<CheckName, number>> = {
   tests: 400_000,
 };
 
-/** Where the contract's scenarios find the core that they judge (tests/contract/support/cores.ts). */
+/** Where the contract's scenarios find the core that they test (tests/contract/support/cores.ts). */
 const MODULE_VARIABLE = "METALRAFT_MODULE";
-/** The hunter of a checkout. */
+/** The runner of a checkout. */
 const RUNNER = "dist/sim/mutants/runner.js";
 
 /** About as many worlds of servers as one core runs in a minute. */
 const SERVER_RUNS = 40;
 
-/** Runs that a hunt may take. */
+/** The number of runs that a check may take. */
 export interface CheckRuns {
   /** Of the simulator of cores. */
   readonly seeds: number;
@@ -44,8 +44,8 @@ export interface CheckRuns {
 }
 
 /**
- * Asks one check about a core.
- * @param origin the checkout that hunts
+ * Runs one check on a core.
+ * @param origin the checkout whose checks run
  * @param module the core's path
  * @param directory a directory for reports
  */
@@ -60,7 +60,7 @@ export async function checkCore(
 }
 
 /**
- * Asks one check about a host.
+ * Runs one check on a host.
  * @param directory a checkout made of it
  */
 export async function checkHost(
@@ -93,7 +93,7 @@ function findingOf({ ended, ms, output, status }: Ending, limit: number): Findin
   const lines = output.trimEnd().split("\n");
   const line = lines.at(-1) ?? "";
   if (status === 0 && line.startsWith("{")) return { ms, ...(JSON.parse(line) as Omit<Finding, "ms">) };
-  // Of what a runtime writes when it dies, the error says most.
+  // In the output of a dying runtime, the error says most.
   const error = lines.find((text) => /\bError\b/.test(text)) ?? line;
   return { ms, outcome: "undecided", by: `it failed: ${error}` };
 }

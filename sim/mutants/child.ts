@@ -1,4 +1,4 @@
-/** Runs a JavaScript file with this very Node, with a bound on its time. */
+/** Runs a JavaScript file in a child process of the same Node, with a time limit. */
 
 import { spawn } from "node:child_process";
 

@@ -1,7 +1,7 @@
-/** What a check says of a mutant. */
+/** The result of one check on a mutant. */
 export interface Finding {
   readonly ms: number;
-  /** Undecided: it came to no end, or could not judge. That does not count as caught. */
+  /** Undecided: the check timed out, or gave no verdict. That does not count as caught. */
   readonly outcome: "caught" | "nothing" | "undecided";
   /** The test, or the rule, that noticed; or why it is undecided. Empty for nothing. */
   readonly by: string;

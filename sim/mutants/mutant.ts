@@ -1,9 +1,9 @@
 /**
- * A mutant: the sources with one rule removed. It is pieces of text that stand in a file exactly once, and what is put in
- * their places; so it fails loudly, and not silently, when the sources move on.
+ * A mutant: the sources with one rule removed. It consists of pieces of text that occur in a file exactly once, and
+ * their replacements. So it fails loudly when the sources change.
  */
 
-/** One piece of text and what takes its place. */
+/** One piece of text and its replacement. */
 export interface Edit {
   /** Path from the root. */
   readonly file: string;
@@ -16,17 +16,17 @@ export interface Edit {
 export interface Mutant extends Edit {
   /** Lower case words with dashes between; no two mutants share one. */
   readonly name: string;
-  /** What holds while the rule is there, in one sentence. */
+  /** The property that the rule ensures, in one sentence. */
   readonly rule: string;
-  /** Further places that keep the rule, or what they need to be compiled. */
+  /** Further edits: other code that keeps the rule, or changes that are needed to compile. */
   readonly also?: readonly Edit[];
 }
 
 /** A rule of a host that is removed. */
 export interface HostMutant extends Mutant {
-  /** The test files that are to notice what no world does, paths from the root. */
+  /** The test files that must catch the mutant if no world does, as paths from the root. */
   readonly tests: readonly string[];
-  /** Hunted in worlds of whole servers, in place of worlds of nodes. */
+  /** Whether it is tested in worlds of whole servers, in place of worlds of nodes. */
   readonly servers?: boolean;
 }
 

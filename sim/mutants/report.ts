@@ -1,4 +1,4 @@
-/** What came of a hunt, as a table and as figures. */
+/** The report of a mutation run: a table and summary figures. */
 
 import { CHECKS, type CheckName } from "./checks.js";
 import type { Finding } from "./finding.js";
@@ -70,20 +70,20 @@ export function tableOf(outcomes: readonly Outcome[], checks: readonly CheckName
   return [head, head.map(() => "---"), ...rows].map((row) => `| ${row.join(" | ")} |`).join("\n");
 }
 
-/** What one check caught. */
+/** The figures of one check. */
 export interface CheckFigures {
   readonly check: CheckName;
   /** Mutants that it was asked about. */
   readonly asked: number;
   readonly caught: number;
-  /** Mutants about which it came to no end, or could not judge. */
+  /** Mutants on which it timed out, or gave no verdict. */
   readonly undecided: number;
-  /** Of what it caught, from its start on; 0 if that is nothing. */
+  /** The time to a catch; 0 if it caught nothing. */
   readonly medianMs: number;
   readonly longestMs: number;
 }
 
-/** Figures of a hunt. Times are those of the check that caught a mutant first. */
+/** Figures of a mutation run. Times are those of the check that caught a mutant first. */
 export interface Figures {
   readonly mutants: number;
   readonly caught: number;

@@ -1,4 +1,4 @@
-/** Where the sources lie: a mutant is made of them. */
+/** Finds the root of the sources, from which mutants are made. */
 
 import { existsSync } from "node:fs";
 import { join } from "node:path";

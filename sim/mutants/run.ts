@@ -1,6 +1,6 @@
 /**
- * The hunt: each mutant is made, and the checks are asked about it one after the other until one has caught it. First of all
- * they are asked about the sources as they are: what is not silent then proves nothing.
+ * The mutation run: it builds each mutant, and runs the checks on it until one catches it. The checks first run on the
+ * unchanged sources, because a check that fails there proves nothing.
  */
 
 import { parseArgs } from "node:util";
@@ -24,14 +24,14 @@ const USAGE = `usage: npm run mutants -- [options]
   --only TEXT     only mutants whose name has this text in it; may be given several times
   --core, --host  only mutants of the core, or of the hosts
   --checks LIST   ask these alone, with commas between: ${CORE_CHECKS.join(", ")} about cores,
-                  ${HOST_CHECKS.join(", ")} about hosts; what none of them is about is not hunted
+                  ${HOST_CHECKS.join(", ")} about hosts; a mutant that none of them applies to is left out
   --all           ask every check, also after the first catch
   --seeds N       runs of the simulator for a mutant of the core (${USUAL_RUNS.seeds})
   --worlds N      runs of the simulator of hosts for one of a host (${USUAL_RUNS.worlds})
   --jobs N        mutants at the same time (1)
   --no-baseline   do not ask the checks about the sources as they are
   --json          write one JSON document instead of a table
-  --list          list the mutants, with the rule that each removes, and hunt none
+  --list          list the mutants, with the rule that each removes, and test none
 
 Exit status 0: every mutant was caught. 1: one survived. 2: it could not be found out.
 `;
@@ -74,7 +74,7 @@ function parseOptions(args: readonly string[]): Options {
   const core = (values.host && !values.core) || !isAsked(CORE_CHECKS) ? [] : CORE_MUTANTS.filter(chosen);
   const hosts = (values.core && !values.host) || !isAsked(HOST_CHECKS) ? [] : HOST_MUTANTS.filter(chosen);
   if (core.length + hosts.length === 0) {
-    throw new UsageError(`no mutant that ${checks.join(" or ")} hunts has "${values.only.join('" or "')}" in its name`);
+    throw new UsageError(`no mutant that ${checks.join(" or ")} tests has "${values.only.join('" or "')}" in its name`);
   }
   return {
     ...{ core, hosts, checks, all: values.all, json: values.json, list: values.list },
@@ -101,7 +101,7 @@ function wholeNumber(flag: string, text: string): number {
   return number;
 }
 
-/** Asks those checks of some that are to be asked, until one has caught the mutant, or all. */
+/** Runs the selected checks until one has caught the mutant, or all of them. */
 async function runChecks<C extends CheckName>(
   { all, checks }: Options,
   known: readonly C[],
@@ -141,7 +141,7 @@ function testHost(
   });
 }
 
-/** Asks the checks about the sources as they are: answers what is not silent. */
+/** Runs the checks on the unchanged sources, and returns their findings. */
 async function checkBaseline(options: Options, origin: string): Promise<string[]> {
   const { core, hosts } = options;
   // Each of them, whatever the one before says.
@@ -156,7 +156,7 @@ async function checkBaseline(options: Options, origin: string): Promise<string[]
     .map(([check, { by, outcome }]) => `${check} on sources without a mutant: ${outcome}: ${by}`);
 }
 
-/** One that cannot be made is a survivor that says so: the others are hunted all the same. */
+/** A mutant that cannot be built is reported as a survivor, with the reason. The others are still tested. */
 async function outcomeOfRun(
   mutant: Mutant,
   kind: Outcome["kind"],
@@ -166,11 +166,11 @@ async function outcomeOfRun(
     return outcomeOf(mutant, kind, await pending);
   } catch (error) {
     const what = reasonOf(error);
-    return { ...outcomeOf(mutant, kind, new Map()), by: `it could not be hunted: ${what}` };
+    return { ...outcomeOf(mutant, kind, new Map()), by: `it could not be tested: ${what}` };
   }
 }
 
-/** Hunts them all, some at the same time; outcomes come in the order of the mutants. */
+/** Tests all mutants, several at a time. Outcomes are in the order of the mutants. */
 async function testAll(options: Options, origin: string, tell: (line: string) => void): Promise<Outcome[]> {
   const tasks = [
     ...options.core.map((mutant) => () => outcomeOfRun(mutant, "core", testCore(mutant, origin, options))),
@@ -229,11 +229,11 @@ async function pending(options: Options): Promise<number> {
   });
 }
 
-/** Signals that end the hunt, and with it the processes and directories that it has made. */
+/** Signals that end the mutation run, and with it the processes and directories that it has made. */
 const SIGNALS = { SIGINT: 130, SIGTERM: 143 } as const;
 
 /**
- * Runs the hunt that the arguments ask for.
+ * Starts the mutation run that the arguments describe.
  * @returns the exit status
  */
 export async function main(args: readonly string[]): Promise<number> {

@@ -1,7 +1,7 @@
 /**
- * A process of its own that hunts one mutant: node runner.js simulator|checker|world|servers <module> <runs>. It writes a line of JSON, a
- * finding without its time. A mutant may never return from a call, so whoever starts this bounds its time. One of a host is
- * hunted by the hunter of its own checkout.
+ * The child process that runs one check on one mutant: node runner.js simulator|checker|world|servers <module> <runs>.
+ * It writes a finding, without its time, as a line of JSON. A mutant may never return from a call, so the parent sets a
+ * time limit. A host mutant uses the runner of its own checkout.
  */
 
 import { readFileSync } from "node:fs";
@@ -18,10 +18,10 @@ type Verdict = Omit<Finding, "ms">;
 
 const NOTHING: Verdict = { outcome: "nothing", by: "" };
 
-/** The most timed runs of a hunt: each takes as long as several random ones. */
+/** The most timed runs for one mutant: each takes as long as several random ones. */
 const TIMED_RUNS = 120;
 
-/** Runs simulations, random and timed ones in turn, until a rule is broken. */
+/** Runs simulations, random and timed ones alternately, until a rule is broken. */
 function simulate(path: string, runs: number): Verdict {
   const core = new V8Core(compileCore(new Uint8Array(readFileSync(path))));
   let seed = 0;
@@ -85,7 +85,7 @@ async function search(path: string): Promise<Verdict> {
   return NOTHING;
 }
 
-/** Runs worlds of whole hosts until a rule is broken. An error that ends a run is none: nothing says what it breaks. */
+/** Runs host worlds until a rule is broken. Any other error that ends a run is no catch, because it names no rule. */
 async function runHosts(path: string, find: (core: CoreModule) => Promise<string | undefined>): Promise<Verdict> {
   try {
     const by = await find(compileCore(new Uint8Array(readFileSync(path))));
@@ -104,5 +104,5 @@ const SEARCHES: Readonly<Record<string, (path: string, runs: number) => Verdict 
 
 const [kind = "", path = "", runs = "0"] = process.argv.slice(2);
 const find = SEARCHES[kind];
-if (find === undefined) throw new Error(`"${kind}" is not a hunt: there are ${Object.keys(SEARCHES).join(", ")}`);
+if (find === undefined) throw new Error(`"${kind}" is not a check: there are ${Object.keys(SEARCHES).join(", ")}`);
 process.stdout.write(`${JSON.stringify(await find(path, Number(runs)))}\n`);

@@ -1,7 +1,6 @@
 /**
- * Directories in which mutants are made. Nothing in the checkout is changed, and what is changed there during a hunt
- * has no influence on it: everything is made from one copy of the checkout, the origin, which is taken when the hunt
- * begins.
+ * The temporary directories in which mutants are built. All come from one copy of the checkout, the origin, which is
+ * taken at the start of a mutation run. So the run does not change the checkout, and later edits do not affect the run.
  */
 
 import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
@@ -12,9 +11,9 @@ import { type Ending, runProgram } from "./child.js";
 import { applyMutant, type Mutant } from "./mutant.js";
 import { rootOfSources } from "./root.js";
 
-/** What a core is compiled from. */
+/** The inputs of the core's compilation. */
 const CORE_INPUTS = ["assembly", "asconfig.json"];
-/** What hosts consist of, and what hunts them; dist/ is the sources as they were built last (host/tools/mutants.mjs). */
+/** The hosts' sources and their tests. dist/ is the last build (host/tools/mutants.mjs). */
 const HOST_INPUTS = [
   "host",
   "sim",
@@ -25,12 +24,12 @@ const HOST_INPUTS = [
   "tsconfig.json",
   "package.json",
 ];
-/** What the hosts and their tests read besides. */
+/** Other files that the hosts and their tests read. */
 const OTHERS = ["build/metalraft.wasm", "build/packages", "docs", "firmware", "README.md"];
 /** Of no use to a program that runs. */
 const FOR_DEVELOPMENT = /\.(d\.ts|js\.map)$/;
 const PACKAGES = "node_modules";
-/** Tells assembly/out-of-line.mjs that a function may be gone, with the only place that called it. */
+/** Tells assembly/out-of-line.mjs that a function may be gone, with its only caller. */
 const WITHOUT_A_RULE = { METALRAFT_WITHOUT_A_RULE: "1" };
 /** Bound on a compilation, in ms: against hanging. */
 const COMPILE_LIMIT = 300_000;

@@ -1,6 +1,6 @@
 /**
- * The runs of the simulator of hosts that hunt a mutant. A swarm brings a bit of everything, and hardly ever what one rule of
- * a disk is about; so there are short runs before each swarm, in which few faults come, and these often.
+ * The host simulator's runs for a mutant. A swarm has a bit of everything, and rarely the case that one rule of the
+ * disk exists for. So each swarm follows short runs with few kinds of faults, which come often.
  */
 
 import { type CoreModule, shippedCore } from "../../host/core/module.js";
@@ -14,12 +14,12 @@ import {
 } from "../host-world/index.js";
 import { HOST_CAPACITY, type HostSettings } from "../host-world/settings.js";
 
-/** What short runs have in common: small segments, and things that happen often. */
+/** The common settings of short runs: small segments, and frequent events. */
 const SHORT = { nodes: 3, steps: 3000, chaos: 100, segmentBytes: 1024 } as const;
 /** Followers that were away need a snapshot soon. */
 const NOTHING_KEPT = { ...HOST_CAPACITY, keepEntries: 0 };
 
-/** Short runs, by what goes wrong in them. */
+/** Short runs, by their faults. */
 const MIXES: Readonly<Record<string, Partial<HostSettings>>> = {
   crashes: { faults: parseHostFaults("lost,reorder,torn-sector,power:5,kill,blackout") },
   alone: { faults: parseHostFaults("lost,reorder,torn-sector,power:5,slow:3"), nodes: 1 },
@@ -48,7 +48,7 @@ const MIXES: Readonly<Record<string, Partial<HostSettings>>> = {
     faults: parseHostFaults("slow:10,lost,power:10,blackout:3,partition:10,pause:5"),
     ...{ snapshotEntries: 10, capacity: NOTHING_KEPT, nodes: 5 },
   },
-  // What rots is mostly the newer one of two snapshots.
+  // Rot mostly hits the newer of two snapshots.
   fallback: {
     faults: parseHostFaults("bit-rot:20,kill:3"),
     ...{
@@ -78,7 +78,7 @@ const MIXES: Readonly<Record<string, Partial<HostSettings>>> = {
   },
 };
 
-/** A run, and the name under which it is told. */
+/** A run, and its name in the report. */
 export interface NamedWorld {
   readonly name: string;
   readonly settings: Partial<HostSettings>;

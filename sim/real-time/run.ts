@@ -113,6 +113,11 @@ interface Parts {
 type Settings = RealTimeRunOptions &
   Required<Pick<RealTimeRunOptions, "core" | "keepsSessions" | "seed" | "transport">>;
 
+/**
+ * Runs a cluster with clients and faults in real time, and checks it.
+ * @example
+ * const { violation, linearizable } = await runRealTime({ nodes: 3, seconds: 5 });
+ */
 export async function runRealTime(options: RealTimeRunOptions): Promise<RealTimeRunResult> {
   const { core = shippedCore(), seed = 1, transport = "memory" } = options;
   const { keepsSessions = transport !== "udp" } = options;

@@ -1,4 +1,4 @@
-/** Repeats the steps of a trace, and writes down what each does to its node. */
+/** Repeats the steps of a trace, and records the effect of each on its node. */
 
 import { Role, TimerKind } from "../../host/core/abi.js";
 import { toBytes } from "../base/bytes.js";

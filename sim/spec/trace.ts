@@ -29,7 +29,7 @@ export interface LogChange {
   readonly add: readonly SpecEntry[];
 }
 
-/** What happened to a node, in the words of RaftTrace.tla. */
+/** An event of a node, in the words of RaftTrace.tla. */
 export type SpecEvent =
   | "receive"
   | "election timeout"
@@ -45,7 +45,7 @@ export type SpecEvent =
   | "crash"
   | "restart";
 
-/** What a node has in memory. */
+/** A node's state in memory. */
 export interface SpecMemory {
   readonly role: "follower" | "pre-candidate" | "candidate" | "leader";
   readonly term: number;
@@ -63,9 +63,9 @@ export interface SpecLine {
   readonly step: number;
   readonly node: number;
   readonly event: SpecEvent;
-  /** What was received. */
+  /** The received message. */
   readonly message?: SpecMessage;
-  /** What was requested. */
+  /** The requested configuration. */
   readonly configuration?: SpecConfiguration;
   /** No flush followed. */
   readonly hold: boolean;
@@ -77,7 +77,7 @@ export interface SpecLine {
   readonly memory: SpecMemory | null;
   /** The log as written to the disk. */
   readonly log: LogChange;
-  /** What would remain after a crash. */
+  /** The state that would remain after a crash. */
   readonly disk: {
     readonly term: number;
     readonly vote: number;

@@ -29,7 +29,7 @@ const LANES: Readonly<Record<number, string>> = {
 const DOWN = " ";
 /** The lines of a recovery that are drawn at most, half from each end: one that never settles has thousands. */
 const MAX_RECOVERY_LINES = 400;
-/** What is done with a message that is not delivered normally. */
+/** The words for a message that is not delivered normally. */
 const WORDS = {
   DROP: "drop",
   DUPLICATE: "duplicate",
@@ -38,7 +38,7 @@ const WORDS = {
   CORRUPT: "deliver",
 } as const;
 
-/** What the diagram shows of a node. */
+/** The state of a node that the diagram shows. */
 interface Seen {
   readonly isUp: boolean;
   readonly role: number;

@@ -25,7 +25,7 @@ export interface Side {
 export interface Divergence {
   /** Its position in the traces, from 0 on; -1 if they differ before the first one. */
   readonly at: number;
-  /** What differs, in words. */
+  /** The differences, in words. */
   readonly differences: readonly string[];
 }
 

@@ -1,4 +1,7 @@
-/** What all traces share: they are files of JSON lines from anywhere, and each line is checked against a schema. */
+/**
+ * The file format of all traces: JSON lines. The files may come from anywhere, so each line is checked against a
+ * schema.
+ */
 
 import * as v from "#included/valibot";
 import type { TextLine } from "../../host/base/text.js";
@@ -52,13 +55,16 @@ export const capacitySchema = v.object({
   quiesceRounds: whole,
 });
 
-/** What a header begins with, and how `metalraft sim` reads such a trace. */
+/** The start of each kind of header, and the command that reads such a trace. */
 const READERS = {
   metalraftTrace: "a cluster of cores: leave out --host",
   metalraftHostTrace: "a cluster of hosts: add --host",
 } as const;
 
-/** Reads the first line, which determines the format of the others. @throws {TraceError} that names the file */
+/**
+ * Reads the first line, which determines the format of the others.
+ * @throws {TraceError} that names the file
+ */
 export function parseHeader<Schema extends v.GenericSchema>(
   schema: Schema,
   line: TextLine | undefined,
@@ -73,7 +79,10 @@ export function parseHeader<Schema extends v.GenericSchema>(
   return parseLine(schema, line.text, `${name}, line ${line.number} (the header)`);
 }
 
-/** Reads a line. @throws {TraceError} that names it as `where` */
+/**
+ * Reads a line.
+ * @throws {TraceError} that names it as `where`
+ */
 export function parseLine<Schema extends v.GenericSchema>(
   schema: Schema,
   line: string,

@@ -151,7 +151,7 @@ export class Replay {
     return node.isUp && (this.#input(node, step) || this.#operate(node, step));
   }
 
-  /** What happens to a node, whether it runs or not. Clocks stay within the bound unless the run has none. */
+  /** The faults of a node, whether it runs or not. Clocks stay within the bound unless the run has none. */
   #befall(node: SimNode, step: Of<"RATE" | "LOSE_DISK">): boolean {
     const { world } = this;
     if (step.do === "LOSE_DISK") {
@@ -171,7 +171,7 @@ export class Replay {
     return true;
   }
 
-  /** What happens to a running node. */
+  /** The inputs of a running node. */
   #input(node: SimNode, step: Step): boolean {
     const { world } = this;
     switch (step.do) {
@@ -216,7 +216,7 @@ export class Replay {
     }
   }
 
-  /** What an operator, a disk or a host does to a running node. */
+  /** The actions of an operator, a disk or a host on a running node. */
   #operate(node: SimNode, step: Step): boolean {
     const { world } = this;
     const { snapshots } = node;
@@ -286,8 +286,10 @@ export class Replay {
   }
 }
 
-/** The position of a step's message among those of its link: by its number, otherwise by its place among those of its
- * kind. */
+/**
+ * The position of a step's message among those of its link: by its number, otherwise by its position among those of its
+ * kind.
+ */
 function positionOf(messages: readonly Envelope[], { at, kind, nth }: MessageStep | Of<"LET_GO">): number {
   const exact = messages.findIndex((message) => message.nth === nth && kindOf(message) === kind);
   if (exact >= 0) return exact;

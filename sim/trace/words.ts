@@ -10,7 +10,7 @@ import type { Step } from "../core-world/step.js";
 
 const EFFECTS = Object.keys(FailingEffect);
 
-/** What a step is, in words. */
+/** A step in words. */
 export function describeStep(step: Step): string {
   switch (step.do) {
     case "DELIVER":

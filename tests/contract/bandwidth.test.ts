@@ -1,5 +1,5 @@
 /**
- * Slow lines. Where they carry few bytes, what is in flight must not keep heartbeats and their responses back for an
+ * Slow links. Where they carry few bytes, what is in flight must not keep heartbeats and their responses back for an
  * election timeout. Where they are long, acknowledgements are always about entries from before the latest heartbeat.
  */
 
@@ -12,7 +12,7 @@ import { CAPACITY, OK, Scenario } from "./support/scenario.js";
 
 /** Bytes in a ms: 6,400 in an election timeout. */
 const BANDWIDTH = 64;
-/** Far more than such a line carries in an election timeout. */
+/** Far more than such a link carries in an election timeout. */
 const LARGE = {
   windowEntries: 256,
   windowBytes: 1 << 17,

@@ -49,7 +49,10 @@ export const DAY_MS = 86_400_000;
 /** Clocks differ: it is valid from a little earlier on. */
 const SLACK_MS = 3_600_000;
 
-/** An authority that signs for itself. @param privateKey on an elliptic curve. What it signed before stays valid */
+/**
+ * An authority that signs for itself.
+ * @param privateKey on an elliptic curve. What it signed before stays valid
+ */
 export function makeAuthority(name: string, days: number, privateKey = newKeys().privateKey): Issued {
   const publicKey = createPublicKey(privateKey);
   const id = keyId(publicKey);
@@ -64,7 +67,10 @@ export function makeAuthority(name: string, days: number, privateKey = newKeys()
   return { certificate, key: pemOf(privateKey) };
 }
 
-/** A certificate for either side of a connection. @throws {UsageError} when the authority is not one made here */
+/**
+ * A certificate for either side of a connection.
+ * @throws {UsageError} when the authority is not one made here
+ */
 export function issue(authority: X509Certificate, authorityKey: KeyObject, subject: Subject): Issued {
   const { privateKey, publicKey } = newKeys();
   const issuer = /^CN=(.*)$/.exec(authority.subject)?.[1] ?? "";

@@ -38,7 +38,7 @@ export interface CertifiedNode {
   readonly hosts: readonly string[];
 }
 
-/** Whose certificates a directory has, or is to have. */
+/** The holders of a directory's certificates, present or future. */
 export interface Holders {
   readonly nodes: readonly CertifiedNode[];
   readonly clients: readonly string[];
@@ -66,15 +66,15 @@ export function holderOf(id: NodeId | "*"): string {
 }
 
 /**
- * The files of the first of these holders that has a certificate in a directory. @throws {UsageError} if none of them
- * has
+ * The files of the first of these holders that has a certificate in a directory.
+ * @throws {UsageError} if none of them has
  */
 export function firstFilesOf(directory: string, holders: readonly [string, ...string[]]) {
   const found = holders.map((holder) => filesOf(directory, holder)).find(({ cert }) => existsSync(cert));
   if (found !== undefined) return found;
   const [holder] = holders;
   const missing = filesOf(directory, holder);
-  // Without an authority this is no directory of certificates, and whoever reads its files says so.
+  // Without an authority this is no directory of certificates, and reading its files reports that.
   if (!existsSync(missing.ca)) return missing;
   const id = holder === holderOf("*") ? "*" : /^node-(\d+)$/.exec(holder)?.[1];
   const flag = id === undefined ? `--client ${holder}` : `--node ${shellWord(`${id}=HOST`)}`;
@@ -83,7 +83,7 @@ export function firstFilesOf(directory: string, holders: readonly [string, ...st
   );
 }
 
-/** Whose certificates are in a directory, as far as its authority has signed them. */
+/** The holders of the certificates in a directory that its authority has signed. */
 export function holdersIn(directory: string): Holders {
   const authorityFile = filesOf(directory, AUTHORITY).cert;
   if (!existsSync(authorityFile)) return { nodes: [], clients: [] };
@@ -145,7 +145,10 @@ export function makeCertificates(directory: string, { clients, days, nodes }: Wa
   return written;
 }
 
-/** A certificate is valid only while its authority is. @throws {UsageError} if the authority has expired */
+/**
+ * A certificate is valid only while its authority is.
+ * @throws {UsageError} if the authority has expired
+ */
 function checkAuthorityEnd(file: string, { validTo }: X509Certificate, days: number): void {
   const left = Date.parse(validTo) - Date.now();
   const hint = `move ${file} away and repeat this command, which renews the authority with the same key. Then give the new file to all nodes and clients`;
@@ -174,7 +177,10 @@ function write(directory: string, holder: string, { certificate, key }: Issued):
   return [files.cert, files.key];
 }
 
-/** All of it, or nothing. Whoever may read the file that is there may read the new one. @throws {UsageError} */
+/**
+ * Writes a file atomically. The new file keeps the permissions of the old one.
+ * @throws {UsageError}
+ */
 function writeWhole(file: string, text: string): void {
   const next = `${file}.new`;
   const before = statSync(file, { throwIfNoEntry: false });

@@ -105,7 +105,7 @@ interface PortRequest {
   readonly flag: string;
   /** The first of a row; undefined for any. */
   readonly asked: number | undefined;
-  /** Those of last time. */
+  /** The ports of the last run. */
   readonly last: readonly number[] | undefined;
   /** Where to search from. */
   readonly first: number;
@@ -116,7 +116,7 @@ interface PortRequest {
 
 interface SettledPorts {
   readonly now: readonly number[];
-  /** The ports to try first next time: whoever uses one of them now may be gone then. */
+  /** The ports to try first next time: a port that is taken now may be free then. */
   readonly kept: readonly number[];
 }
 

@@ -30,7 +30,7 @@ export class ClusterNode {
   readonly logFile: string;
   /** HTTP is served and the node has recovered. */
   serving = false;
-  /** Who leads, as far as this node knows; 0 for none. */
+  /** The leader, as far as this node knows; 0 for none. */
   leader = 0;
   term = 0;
   /** The ids of the members, as this node has them. */
@@ -85,9 +85,11 @@ export class ClusterNode {
     return this.end === undefined;
   }
 
-  /** Closes the channel to the process, which then stops, and kills it after `timeout` ms. All nodes stop at once, so
-   * there is no signal: that would make the leader look for a successor. @returns whether it stopped without being
-   * killed. */
+  /**
+   * Closes the channel to the process, which then stops, and kills it after `timeout` ms. All nodes stop at once, so
+   * there is no signal: that would make the leader look for a successor.
+   * @returns whether it stopped without being killed.
+   */
   async stop(timeout: number): Promise<boolean> {
     if (!this.running) return true;
     let timer: NodeJS.Timeout | undefined;

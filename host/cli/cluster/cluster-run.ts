@@ -65,7 +65,7 @@ export class ClusterRun {
       });
   }
 
-  /** Those that belong to the cluster still, according to one that follows its leader: others may have been removed. */
+  /** The nodes that are still members, according to one that follows its leader: others may have been removed. */
   get #members(): readonly ClusterNode[] {
     const { leader } = this.leader;
     const ids = leader === 0 ? undefined : this.nodes.find((node) => node.leader === leader)?.members;
@@ -73,8 +73,10 @@ export class ClusterRun {
     return members.length === 0 ? this.nodes : members;
   }
 
-  /** Resolves when all nodes serve, and the members know the leader. @throws {UsageError} with the reason that a node logged, if one
-   * ended. */
+  /**
+   * Resolves when all nodes serve, and the members know the leader.
+   * @throws {UsageError} with the reason that a node logged, if one ended.
+   */
   async ready(): Promise<void> {
     const deadline = performance.now() + START_TIMEOUT_MS;
     for (;;) {
@@ -98,7 +100,10 @@ export class ClusterRun {
     }
   }
 
-  /** Stops all processes. @returns whether none of them had to be killed. */
+  /**
+   * Stops all processes.
+   * @returns whether none of them had to be killed.
+   */
   async stop(): Promise<boolean> {
     this.#stopping = true;
     const stopped = await Promise.all(

@@ -7,7 +7,10 @@ const END_OF_TEXT = "\u0003";
 const END_OF_TRANSMISSION = "\u0004";
 const ERASE = ["\b", "\u007f"];
 
-/** @param hint what to do where there is no terminal @throws {UsageError} when there is none, or nothing was typed */
+/**
+ * @param hint what to do where there is no terminal
+ * @throws {UsageError} when there is none, or nothing was typed
+ */
 export async function askPassword(prompt: string, hint: string): Promise<string> {
   const { stdin } = process;
   if (!stdin.isTTY) throw new UsageError(`there is no terminal to ask for the password: ${hint}`);

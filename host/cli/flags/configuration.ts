@@ -10,7 +10,7 @@ import { UsageError } from "../process/output.js";
 /** The values of a flag, one for each time that it is given. */
 interface Setting {
   readonly values: readonly string[];
-  /** Where they stand, for errors. */
+  /** Their source, for errors. */
   readonly source: string;
 }
 

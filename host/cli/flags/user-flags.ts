@@ -1,6 +1,6 @@
 /**
- * As which user a command speaks to a cluster. Commands with `addAdminFlags` have these flags: `AdminClient` and `requestTo` send
- * the user with every request, and `userHeaders()` of admin/client.ts is for a `GrpcClient`.
+ * The flags for the user of a command. Commands with `addAdminFlags` have them: `AdminClient` and `requestTo` send the
+ * user with every request, and `userHeaders()` of admin-client.ts is for a `GrpcClient`.
  */
 
 import { type Command, Option } from "#included/commander";
@@ -32,7 +32,10 @@ export function addUserFlags(command: Command): Command {
     );
 }
 
-/** The user that the flags name; undefined if they name none. @throws {UsageError} when there is no password */
+/**
+ * The user that the flags name; undefined if they name none.
+ * @throws {UsageError} when there is no password
+ */
 export async function loginOf({ passwordFile, user }: UserFlags): Promise<Login | undefined> {
   // A password file alone may be there for other commands.
   if (user === undefined) return undefined;
@@ -42,8 +45,11 @@ export async function loginOf({ passwordFile, user }: UserFlags): Promise<Login 
   });
 }
 
-/** A user, whose password is asked for if it stands neither after the name nor in a file. @param flags that say so @throws {UsageError}
- * when there is no password */
+/**
+ * A user, whose password is asked for if it stands neither after the name nor in a file.
+ * @param flags that say so
+ * @throws {UsageError} when there is no password
+ */
 export async function readLogin(
   user: string,
   passwordFile: string | undefined,
@@ -70,7 +76,10 @@ function usualPasswordFile(name: string): string | undefined {
   return user === undefined || nameOf(user) === name ? file : undefined;
 }
 
-/** The first line of a file, which is a password. @throws {UsageError} when it has none */
+/**
+ * The first line of a file, which is a password.
+ * @throws {UsageError} when it has none
+ */
 export function firstLine(file: string): string {
   const text = readTextFile(file);
   const [line] = linesOf(text);

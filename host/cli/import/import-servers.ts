@@ -39,7 +39,10 @@ export function describeError(server: NamedServer, { message }: RpcError): strin
   return isPlain ? `${message}. If it speaks TLS, write https://` : meaningOf(message, server);
 }
 
-/** Does something with a server. @throws {UsageError} that names it */
+/**
+ * Does something with a server.
+ * @throws {UsageError} that names it
+ */
 export async function ask<T>(server: ImportServer, act: () => Promise<T>): Promise<T> {
   try {
     return await act();

@@ -26,8 +26,8 @@ export interface Change extends v.InferOutput<typeof changeSchema> {
  * @param query selects the keys
  * @param since the revision after which they begin; now if undefined
  * @param signal ends them
- * @throws {UsageError} if the history is no longer stored, the user may not read the keys any more, or no node answers for as long as
- * the client is patient
+ * @throws {UsageError} if the history is no longer stored, the user may not read the keys any more, or no node answers
+ *   within the client's time limit
  */
 export async function* changesOf(
   client: KeyClient,

@@ -17,7 +17,7 @@ export const entrySchema = v.object({
   lease: v.exactOptional(v.string()),
 }) satisfies v.GenericSchema<unknown, EntryJson>;
 
-/** What `GET /v1/keys` answers. */
+/** The response of `GET /v1/keys`. */
 export const listSchema = v.object({ revision, more: v.boolean(), keys: v.array(entrySchema) });
 export type Listing = v.InferOutput<typeof listSchema>;
 
@@ -43,7 +43,10 @@ export function rangeQuery(key: string, isPrefix: boolean | undefined): Record<s
   return isPrefix === true ? { prefix: key } : { key };
 }
 
-/** Writes results as they are, no faster than they are read. @returns whether anybody still reads them */
+/**
+ * Writes results as they are, no faster than they are read.
+ * @returns whether anybody still reads them
+ */
 export function write(bytes: Uint8Array | string): Promise<boolean> {
   return new Promise((resolve) => {
     process.stdout.write(bytes, (error) => resolve(error === null || error === undefined));

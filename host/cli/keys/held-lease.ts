@@ -12,7 +12,10 @@ const PART = 1 / 3;
 export class HeldLease {
   /** Resolves with the reason when the lease is lost, or may soon be. */
   readonly lost: Promise<string>;
-  /** It lives at least until then, by `performance.now()`: counted from the request, so the cluster ends it later. */
+  /**
+   * The lease lasts at least until then, by `performance.now()`: counted from the request, so the cluster ends it
+   * later.
+   */
   #until: number;
   readonly #released = new AbortController();
 
@@ -39,7 +42,10 @@ export class HeldLease {
     return Math.max(0, this.#until - performance.now());
   }
 
-  /** Ends the lease, and deletes its keys. @throws {UsageError} if that cannot be done; then it ends by itself */
+  /**
+   * Ends the lease, and deletes its keys.
+   * @throws {UsageError} if that cannot be done; then it ends by itself
+   */
   async release(): Promise<void> {
     this.#released.abort();
     await revokeLease(this.client, this.id, { within: this.ttl, isStubborn: true });

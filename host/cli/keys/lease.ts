@@ -20,7 +20,7 @@ The key is deleted 30 seconds after the last renewal, or by metalraft lease revo
 
 /** The most that the cluster accepts. */
 const MAX_TTL_S = 9_000_000_000;
-/** A lease is renewed so many times while it lives. */
+/** A lease is renewed so many times per TTL. */
 const RENEWALS = 3;
 
 interface KeepAliveFlags extends AdminFlags {

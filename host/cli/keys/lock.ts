@@ -49,7 +49,7 @@ async function runLock(
   flags: LockFlags,
   command: Command,
 ): Promise<void> {
-  // Whoever does not say how long waits for as long as it takes.
+  // Without --timeout, the wait has no limit.
   const waitsForever = command.getOptionValueSource("timeout") === "default";
   const begun = performance.now();
   const client = keyClientOf(flags);

@@ -64,7 +64,7 @@ async function runPut(key: string, value: string | undefined, flags: PutFlags): 
   ];
   const put = { key, base64: Buffer.from(bytes).toString("base64"), ...(lease === undefined ? {} : { lease }) };
   try {
-    // Who may only write the key is not asked to read it without need.
+    // A user may have only write permission, so the key is not read without need.
     const found = compare.length === 0 ? [] : [{ get: { key } }];
     const done = await transact(client, { compare, then: [{ put }], else: found });
     if (!done.succeeded) throw unmet(key, done, ifRevision);

@@ -1,4 +1,4 @@
-/** What `POST /v1/txn` answers to transactions that have an "else". */
+/** The response of `POST /v1/txn` to transactions that have an "else". */
 
 import * as v from "#included/valibot";
 import type { KeyClient } from "../../client/key-client.js";
@@ -19,7 +19,10 @@ export const EARLIER_RELEASE = "earlier release";
 /** How nodes of the first release refuse an "else". */
 const FIRST_RELEASE = /^else: Invalid key/;
 
-/** Compares, and does either all of `then` or all of `else`. @param isRepeatable repeating it does no harm */
+/**
+ * Compares, and does either all of `then` or all of `else`.
+ * @param isRepeatable repeating it does no harm
+ */
 export async function transact(
   client: KeyClient,
   transaction: {

@@ -1,4 +1,4 @@
-/** `metalraft txn`: compares keys, and then does one or the other, at once. */
+/** `metalraft txn`: compares keys, and then runs one of two branches atomically. */
 
 import { Command } from "#included/commander";
 import * as v from "#included/valibot";

@@ -1,6 +1,6 @@
 /**
- * A lock consists of keys below its name, one for each process that wants it, with the lease of that process. The oldest
- * key holds the lock. Clients of etcd do the same, so they share locks with these commands.
+ * The wait queue of a lock. It consists of keys below the lock's name, one for each waiting process, with the lease of
+ * that process. The oldest key holds the lock. Clients of etcd do the same, so they share locks with these commands.
  */
 
 import type { KeyClient } from "../../client/key-client.js";
@@ -19,7 +19,11 @@ export interface HeldLock {
   readonly revision: number;
 }
 
-/** Resolves when it is the turn of a lease. @param onWait is called with each key that comes before @param signal ends the waiting */
+/**
+ * Resolves when a lease holds the lock.
+ * @param onWait is called with each key that comes before
+ * @param signal ends the waiting
+ */
 export async function acquire(
   client: KeyClient,
   name: string,

@@ -1,4 +1,4 @@
-/** `metalraft watch`: tells of changes as they happen. */
+/** `metalraft watch`: prints changes as they happen. */
 
 import { Command } from "#included/commander";
 import { type AdminFlags, addAdminFlags } from "../admin/flags.js";

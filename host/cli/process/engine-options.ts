@@ -8,14 +8,14 @@
 
 const THREADS = "--v8-pool-size";
 
-/** What is needed of `process`. */
+/** The parts of `process` that are needed. */
 export interface ProcessToReplace {
   readonly argv: readonly string[];
   readonly execArgv: readonly string[];
   readonly execPath: string;
   readonly env: NodeJS.ProcessEnv;
   readonly platform: NodeJS.Platform;
-  /** Whether the process that started this one speaks with it: another program in its place could not. */
+  /** Whether the parent has an IPC channel to this process, which a replacement process would lose. */
   readonly connected?: boolean;
   /** Runs another program in this process. Node 20 cannot, and Windows cannot either. */
   readonly execve?: ((file: string, argv: readonly string[], env: NodeJS.ProcessEnv) => void) | undefined;

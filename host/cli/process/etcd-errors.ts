@@ -1,10 +1,13 @@
-/** What etcd's errors mean on the command line. Their texts are short and always the same, because clients tell them apart by these. */
+/**
+ * Translates etcd's errors for the command line. Their texts are short and always the same, because clients tell them
+ * apart by these.
+ */
 
-/** How to be let in. */
+/** The hints for logging in. */
 export interface WaysIn {
   /** The flag that names the user. */
   readonly user: string;
-  /** What the user has to be allowed. */
+  /** The permission that the user needs. */
   readonly needed: string;
 }
 

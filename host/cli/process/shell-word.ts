@@ -1,4 +1,4 @@
-/** Characters that mean nothing to a shell. */
+/** Quotes a word for a shell. */
 const PLAIN = /^[\w@%+=:,./-]+$/;
 
 /** A file's name as it has to stand in a command, so that printed commands can be copied. */

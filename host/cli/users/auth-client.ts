@@ -10,7 +10,11 @@ const PREFIX = "/v3/auth/";
 const WAYS_IN = { user: "--user", needed: "this takes the role root" };
 const NOT_LOGGED_IN = "user name is empty";
 
-/** @param path what follows /v3/auth/ @param changes whether it changes something @throws {UsageError} if it is refused, or no node answers */
+/**
+ * @param path what follows /v3/auth/
+ * @param changes whether it changes something
+ * @throws {UsageError} if it is refused, or no node answers
+ */
 export async function askAuth<Output>(
   flags: AdminFlags,
   path: string,

@@ -134,7 +134,7 @@ async function whyNotGranted(flags: AdminFlags, role: string, range: KeyBytes): 
   return `${problem}, but one for ${rangeText(meant)}: ${rangeFlag(meant)}`;
 }
 
-/** What names the same range. */
+/** The flag that names the same range. */
 function rangeFlag({ key, range_end: end }: KeyBytes): string {
   if (end.length === 0) return "give the key alone";
   if (Buffer.compare(end, NO_END) === 0)

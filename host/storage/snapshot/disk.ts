@@ -33,6 +33,11 @@ export interface DiskSnapshotStoreOptions {
 /** Directories that nodes of this process have reserved. */
 const reserved = new Map<string, DiskSnapshotStore>();
 
+/**
+ * Snapshots in a directory, one file each.
+ * @example
+ * const node = new RaftNode({ ...options, snapshots: new DiskSnapshotStore({ folder: "data/1" }) });
+ */
 export class DiskSnapshotStore implements SnapshotStore {
   readonly place: string;
   private readonly folder: string;

@@ -12,7 +12,11 @@ export interface SnapshotImage {
   readonly machine: Uint8Array;
 }
 
-/** Splits an image without copying it. @returns undefined if it does not begin with a complete configuration. */
+/**
+ * Splits an image without copying it. @returns undefined if it does not begin with a complete configuration.
+ * @example
+ * const members = splitImage(image)?.members;
+ */
 export function splitImage(image: Uint8Array): SnapshotImage | undefined {
   if (image.length < Configuration.size) return undefined;
   try {

@@ -7,6 +7,11 @@ import type { LoadedSnapshot, SnapshotInfo, SnapshotStore, SnapshotWriter } from
 /** Initial space for a snapshot. It doubles as bytes arrive. */
 const INITIAL_BYTES = 4096;
 
+/**
+ * Snapshots in memory.
+ * @example
+ * const node = new RaftNode({ ...options, snapshots: new MemorySnapshotStore() });
+ */
 export class MemorySnapshotStore implements SnapshotStore {
   readonly place = "memory";
   private readonly kept = new Map<number, LoadedSnapshot>();

@@ -51,7 +51,10 @@ export class Channel {
     return Math.min(maxMessageBytes, MAX_PACKET_BYTES) - PACKET_HEADER_BYTES;
   }
 
-  /** Takes bytes from the budget. @returns whether there was room */
+  /**
+   * Takes bytes from the budget.
+   * @returns whether there was room
+   */
   reserve(bytes: number): boolean {
     if (this.#buffered + bytes > MAX_BUFFERED_BYTES) return false;
     this.#buffered += bytes;

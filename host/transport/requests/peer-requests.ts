@@ -57,7 +57,10 @@ export class PeerRequests {
     this.#responder.handle(kind, handler);
   }
 
-  /** Takes a message of the transport. @returns false if it is not part of a peer request, but for the core */
+  /**
+   * Takes a message of the transport.
+   * @returns false if it is not part of a peer request, but for the core
+   */
   receive(message: Uint8Array): boolean {
     if (!isPacket(message)) return false;
     const packet = this.#isClosed ? undefined : decodePacket(this.#own, message);

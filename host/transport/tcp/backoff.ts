@@ -1,5 +1,5 @@
 /**
- * How long to wait before the next attempt: twice as long after every failure, up to a limit, with jitter, so that the
+ * Exponential backoff between attempts: twice as long after every failure, up to a limit, with jitter, so that the
  * nodes of a cluster do not all connect to a restarted peer in the same millisecond.
  */
 

@@ -33,7 +33,10 @@ export interface Ending {
 
 /** Manages a connection until both hellos have been exchanged. */
 export interface ConnectionGreeter {
-  /** The peer has said hello. @returns who manages the connection from now on, or why the peer is refused */
+  /**
+   * The peer has said hello.
+   * @returns who manages the connection from now on, or why the peer is refused
+   */
   greeted(hello: Hello): ConnectionOwner | string;
   /** The connection has ended; if `ending` is undefined, there is nothing to report. Called once, and not after
    * `close`. */
@@ -274,7 +277,7 @@ export class Connection implements Ranked {
       // When a socket is destroyed, it also reports the data that it had, as written or as failed, and may still hold
       // it.
       if (this.#state === "closed" || error) return;
-      // Before more is written: between one batch and the next, a response would never get its turn.
+      // Before more is written: between one batch and the next, a response would never be sent.
       this.#respondToPing();
       done?.();
     });

@@ -1,6 +1,4 @@
-/**
- * What all connections of one TCP transport share.
- */
+/** The context that all connections of one TCP transport share. */
 
 import type { Socket } from "node:net";
 import type { NodeId, TransportEvents } from "../../traits/transport.js";
@@ -26,7 +24,7 @@ export interface TcpStats {
   /** How often a peer became connected, in either direction, or a new process of it replaced an earlier
    * one. */
   connects: number;
-  /** Those of `connects` that were not the first with their peer. */
+  /** The `connects` that were not the first with their peer. */
   reconnects: number;
   /** Connections closed because of what was received: an invalid, damaged, overlong or unexpected frame. */
   badFrames: number;
@@ -80,7 +78,7 @@ export class SocketSet {
     socket.once("close", () => this.#open.delete(socket));
   }
 
-  /** Another socket, which closes it, has taken its place. */
+  /** Another socket, which closes it, has replaced it. */
   forget(socket: Socket): void {
     this.#open.delete(socket);
   }

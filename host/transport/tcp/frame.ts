@@ -14,12 +14,12 @@
 import { crc32c } from "../../base/crc32c.js";
 
 export const FRAME_HEADER_BYTES = 12;
-/** What a frame adds to its payload: header and kind. */
+/** The bytes that a frame adds to its payload: header and kind. */
 export const FRAME_OVERHEAD_BYTES = FRAME_HEADER_BYTES + 1;
 
-/** What a frame carries. */
+/** The kinds of frames. */
 export const FRAME_KIND = {
-  /** Who is speaking (hello.ts): the first frame in either direction. */
+  /** The sender's identity (hello.ts): the first frame in either direction. */
   hello: 1,
   /** One message of the core. */
   message: 2,
@@ -115,7 +115,10 @@ export class FrameDecoder {
     this.#stopped = true;
   }
 
-  /** Decodes the frame that starts at `at`, or begins to collect it. @returns the offset after the bytes used. */
+  /**
+   * Decodes the frame that starts at `at`, or begins to collect it.
+   * @returns the offset after the bytes used.
+   */
   #inPlace(chunk: Uint8Array, at: number): number {
     const available = chunk.length - at;
     if (available < FRAME_HEADER_BYTES) return this.#hold(chunk, at, available);

@@ -32,7 +32,7 @@ const IDENTIFIED_VERSION = 4;
 const HELLO_BYTES = 32;
 const IDENTIFIED_HELLO_BYTES = 40;
 
-/** What a node says about itself in every hello. */
+/** A node's identity, as every hello states it. */
 export interface Identity {
   readonly version: number;
   readonly sender: NodeId;
@@ -63,11 +63,13 @@ export function encodeHello(hello: Hello): Uint8Array {
   return bytes;
 }
 
-/** What a connection to the own address leads to: one of a member whose place this node takes, for example. */
+/** The error for a connection to this node's own address, such as that of a member which this node replaces. */
 export const ITSELF = "is this node itself";
 
-/** Parses a hello and compares it with this node's own. @returns the hello, or why nothing may be exchanged with its
- * sender. */
+/**
+ * Parses a hello and compares it with this node's own.
+ * @returns the hello, or why nothing may be exchanged with its sender.
+ */
 export function checkHello(own: Identity, payload: Uint8Array, ownIdentity = NO_IDENTITY): Hello | string {
   const view = new DataView(payload.buffer, payload.byteOffset, payload.byteLength);
   if (payload.length < 4) return `sent a hello of ${payload.length} bytes`;

@@ -20,7 +20,7 @@ export interface TcpLimits {
   readonly maxConnections: number;
   /** ms for an attempt to connect, including the peer's hello. Also for draining a connection that is given up. */
   readonly connectTimeoutMs: number;
-  /** ms in which an accepted connection must say hello, so that a stray one does not take up a place for long. */
+  /** ms in which an accepted connection must say hello, so that a stray one does not occupy a slot for long. */
   readonly helloTimeoutMs: number;
   /** ms between pings, which both sides of a connection send. If three pass without any byte from a peer, and it
    * accepts no data either, the connection is given up. The kernel alone would retry for a quarter of an hour, and wait
@@ -51,7 +51,10 @@ const DEFAULT_LIMITS: TcpLimits = {
 /** The largest value of any limit, because a timeout of the host cannot be longer. */
 const MAX_LIMIT = 0x7fffffff;
 
-/** The given limits, and the defaults of the others. @throws TransportError that names the limit and its range. */
+/**
+ * The given limits, and the defaults of the others.
+ * @throws TransportError that names the limit and its range.
+ */
 export function resolveLimits(asked: Partial<TcpLimits>): TcpLimits {
   const limits: { -readonly [Name in keyof TcpLimits]: number } = { ...DEFAULT_LIMITS };
   for (const name of Object.keys(limits) as (keyof TcpLimits)[]) {

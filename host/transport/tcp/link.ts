@@ -113,7 +113,7 @@ export class Link implements ConnectionGreeter, ConnectionOwner {
     this.#discard();
   }
 
-  /** Queues a message. All messages of a turn are written together at its end. */
+  /** Queues a message. All messages of a tick are written together at its end. */
   send(bytes: Uint8Array): void {
     const { maxMessageBytes } = this.#context.limits;
     if (bytes.length > maxMessageBytes) {
@@ -259,7 +259,7 @@ export class Link implements ConnectionGreeter, ConnectionOwner {
     this.#overflowing = false;
   }
 
-  /** Reports dropped messages: to the operator now, to the core when the turn ends, because it is the core that calls
+  /** Reports dropped messages: to the operator now, to the core when the tick ends, because it is the core that calls
    * `send`. */
   #report(kind: NoticeKind, reason: string): void {
     this.#hint = reason;

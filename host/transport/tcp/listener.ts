@@ -63,7 +63,10 @@ export class Listener {
     };
   }
 
-  /** Listens on `host`, port `port`. @returns the port, which the system chooses if `port` is 0. */
+  /**
+   * Listens on `host`, port `port`.
+   * @returns the port, which the system chooses if `port` is 0.
+   */
   listen(host: string, port: number): Promise<number> {
     return new Promise((resolve, reject) => {
       const failed = (error: NodeJS.ErrnoException): void => {
@@ -88,7 +91,7 @@ export class Listener {
   }
 }
 
-/** What OpenSSL says besides is not for people. */
+/** The rest of OpenSSL's message is not for people. */
 function reasonOf(error: Error): string {
   return "reason" in error ? String(error.reason) : error.message;
 }

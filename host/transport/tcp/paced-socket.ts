@@ -1,11 +1,11 @@
 /**
- * Reads and writes a socket, a part in each turn of the event loop. Otherwise Node reads up to 2 MiB in one turn, and a long write
+ * Reads and writes a socket, a part in each tick of the event loop. Otherwise Node reads up to 2 MiB in one tick, and a long write
  * blocks the event loop while the kernel allocates memory for it.
  */
 
 import type { Duplex } from "node:stream";
 
-/** After so many bytes in one direction, the rest waits for the next turn. */
+/** After so many bytes in one direction, the rest waits for the next tick. */
 export const TICK_BYTES = 256 << 10;
 
 type Done = (error?: Error | null) => void;

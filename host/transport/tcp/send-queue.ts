@@ -3,7 +3,7 @@
  * bytes. When it is full, the oldest message is dropped, whole, because in Raft the newest carries the most
  * information.
  *
- * Frames follow each other in slabs, and a slab is passed to the socket unchanged. So the messages of a turn are sent
+ * Frames follow each other in slabs, and a slab is passed to the socket unchanged. So the messages of a tick are sent
  * in one write, and their bytes are copied only once, from the core's memory into the slab.
  */
 
@@ -21,7 +21,7 @@ interface Slab {
   messages: number;
 }
 
-/** What one write carries. */
+/** The frames of one write. */
 export interface Batch {
   readonly bytes: Uint8Array;
   readonly messages: number;
@@ -84,7 +84,10 @@ export class SendQueue {
     this.#keepSpare(batch.bytes);
   }
 
-  /** Drops everything. @returns how many messages that were. */
+  /**
+   * Drops everything.
+   * @returns how many messages that were.
+   */
   clear(): number {
     const dropped = this.#messages;
     this.#slabs.length = 0;

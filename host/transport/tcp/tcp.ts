@@ -28,7 +28,7 @@ import { resolveLimits, type TcpLimits } from "./limits.js";
 import { Links } from "./links.js";
 import { Listener } from "./listener.js";
 
-/** What the transport must know, and any limits that differ from their defaults. */
+/** The transport's settings, and any limits that differ from their defaults. */
 export interface TcpTransportOptions extends Partial<TcpLimits> {
   /** This node's id, 1 to 4294967295. */
   readonly id: NodeId;
@@ -51,6 +51,11 @@ export interface TcpTransportOptions extends Partial<TcpLimits> {
 const MAX_NODE_ID = 0xffffffff;
 const MAX_PORT = 65535;
 
+/**
+ * A node's transport over TCP, with or without TLS.
+ * @example
+ * const transport = new TcpTransport({ cluster: 7n, id: 1, host: "127.0.0.1", port: 7001 });
+ */
 export class TcpTransport implements Transport {
   readonly #id: NodeId;
   readonly #host: string;

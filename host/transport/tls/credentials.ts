@@ -27,16 +27,16 @@ export interface CredentialsOptions extends CredentialFiles {
   readonly onNotice?: ((message: string, isRefused: boolean) => void) | undefined;
 }
 
-/** What is in the files. */
+/** The contents of the files. */
 export interface LoadedCredentials {
   readonly options: SecureContextOptions;
   /** For connecting to others. */
   readonly context: SecureContext;
 }
 
-/** Where credentials come from: {@link Credentials}, or another place than files. */
+/** A source of credentials: {@link Credentials}, or one without files. */
 export interface CredentialSource {
-  /** What to use for the next connection. */
+  /** The credentials for the next connection. */
   readonly current: LoadedCredentials;
   /** Has what comes later refused if this throws a TransportError. */
   readonly addCheck?: (check: CredentialCheck) => void;
@@ -51,6 +51,12 @@ const LOOK_INTERVAL_MS = 1000;
 /** Between nodes, and from the command line to nodes: both sides can. */
 const OWN_VERSION = "TLSv1.3";
 
+/**
+ * A certificate, its key and its authority, from files that may be replaced at any time.
+ * @example
+ * const tls = new Credentials({ ca: "ca.pem", cert: "node-1.pem", key: "node-1.key" });
+ * const transport = new TcpTransport({ cluster: 7n, id: 1, host: "0.0.0.0", port: 7001, tls });
+ */
 export class Credentials implements CredentialSource {
   readonly #options: CredentialsOptions;
   #loaded: LoadedCredentials;
@@ -83,7 +89,7 @@ export class Credentials implements CredentialSource {
     return this.#loaded;
   }
 
-  /** Looks at the files also while nothing connects, so that whoever replaces them soon hears what is wrong. */
+  /** Checks the files also while nothing connects, so that a bad replacement is reported soon. */
   start(): void {
     this.stop();
     this.#timer = setInterval(() => this.#look(), LOOK_INTERVAL_MS).unref();
@@ -201,7 +207,10 @@ function checkDates(file: string, { validFrom, validTo }: X509Certificate): stri
   return `the certificate in ${file} is valid from ${validFrom} on: is this machine's clock right?`;
 }
 
-/** OpenSSL alone would take a key of another type, or none, and fail in each handshake. @throws {TransportError} */
+/**
+ * OpenSSL alone would take a key of another type, or none, and fail in each handshake.
+ * @throws {TransportError}
+ */
 function expectKey(certFile: string, cert: string, keyFile: string, text: string): void {
   const key = keyIn(keyFile, text);
   const [first, ...others] = certificatesOf(certFile, cert);

@@ -9,7 +9,7 @@ import { type NodeId, TransportError } from "../../traits/transport.js";
 import { checkNodeName } from "./node-name.js";
 import { certificatesIn } from "./pem.js";
 
-/** What a node's certificate has to be good for, as extended key usages. Without any, it is good for everything. */
+/** The extended key usages that a node's certificate needs. A certificate without any is valid for all. */
 const PURPOSES = [
   ["1.3.6.1.5.5.7.3.1", "server"],
   ["1.3.6.1.5.5.7.3.2", "client"],

@@ -34,7 +34,10 @@ export function trustAnchors(text: string): string {
   });
 }
 
-/** The key in a file's text. @throws {TransportError} when there is none that can be used */
+/**
+ * The key in a file's text.
+ * @throws {TransportError} when there is none that can be used
+ */
 export function keyIn(file: string, text: string): KeyObject {
   try {
     return createPrivateKey(text);

@@ -20,8 +20,8 @@ export function verifyPeer(socket: TLSSocket): string | undefined {
 }
 
 /**
- * `authorized` alone does not tell: Node also sets it when a session of TLS 1.3 is resumed that never had a certificate, or one that has
- * expired since. Whoever connected twice would be trusted.
+ * `authorized` alone does not tell: Node also sets it when a session of TLS 1.3 is resumed that never had a
+ * certificate, or one that has expired since. A client that connected twice would be trusted.
  */
 function reasonFor(socket: TLSSocket): string {
   const certificate = socket.getPeerX509Certificate();

@@ -57,6 +57,11 @@ const MAX_STRANGERS = 16;
  * process is busy. */
 const RECEIVE_BUFFER_BYTES = 1 << 20;
 
+/**
+ * A node's transport over UDP, for clusters with boards.
+ * @example
+ * const transport = new UdpTransport({ cluster: 1n, id: 4, host: "127.0.0.1", port: 7400 });
+ */
 export class UdpTransport implements Transport {
   readonly #options: UdpLimits;
   readonly #gate: NoticeGate;

@@ -31,7 +31,7 @@ export interface Group {
   used: number;
 }
 
-/** What {@link Configuration.rewind} returns to. */
+/** A point that {@link Configuration.rewind} returns to. */
 export interface Mark {
   readonly trail: number;
   readonly state: number;

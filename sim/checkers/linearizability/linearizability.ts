@@ -2,7 +2,7 @@
  * The linearizability checker: can one order of the operations explain the responses that the clients got, so that each
  * operation takes effect at one moment between its invocation and its return?
  *
- * Operations on different keys are independent, so the history is judged key by key (P-compositionality: a history is
+ * Operations on different keys are independent, so the history is checked key by key (P-compositionality: a history is
  * linearizable if and only if its part for each key is). Multi-key transactions do not fit this and are not part of a
  * history. The search is limited by counts and not by a clock, so a verdict does not depend on the machine. A search
  * that reaches a limit ends with "unknown", which proves nothing: treat it as a failure.
@@ -32,7 +32,7 @@ export interface Undecided {
 }
 
 interface Effort {
-  /** Keys judged. */
+  /** Keys checked. */
   readonly keys: number;
   /** Operations on them. */
   readonly operations: number;
@@ -48,9 +48,11 @@ export type CheckResult = Effort &
   );
 
 /**
- * Judges a history. The first key that is not linearizable ends the search.
+ * Checks a history. The first key that is not linearizable ends the search.
  * @param history the operations, in any order; those that have not returned are "unknown"
  * @throws HistoryError when an operation contradicts itself
+ * @example
+ * const { verdict } = checkLinearizable(history.operations);
  */
 export function checkLinearizable(
   history: Iterable<Operation>,

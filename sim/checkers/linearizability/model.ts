@@ -1,7 +1,7 @@
 /**
- * What operations mean to the linearizability checker.
+ * The model of operations for the linearizability checker.
  *
- * Every operation is a conditional assignment: it takes place only in a state that fits (`requires`, `differs`), and
+ * Every operation is a conditional assignment: it takes effect only in a state that fits (`requires`, `differs`), and
  * may set the state. That is enough for any kind of register. The checker's reductions rely on it: they only compare
  * conditions with assignments.
  */
@@ -18,7 +18,7 @@ export interface Effect {
 export interface Model {
   /** The state of a key before the first operation. */
   readonly initial: Value;
-  /** What an operation does: with its result when the outcome is "ok", and otherwise what it does when it succeeds. */
+  /** The effect of an operation: with its result if the outcome is "ok", and otherwise its effect on success. */
   effect(operation: Operation): Effect;
 }
 

@@ -18,7 +18,7 @@ export interface Step {
   readonly sets: number;
 }
 
-/** What is to be searched. */
+/** The input of a search. */
 export interface Problem {
   readonly initial: number;
   /** Values are numbered from 0 to below this. */

@@ -55,13 +55,13 @@ function toProblem(operations: readonly Operation[], model: Model): Problem {
       sets: sets === requires ? NONE : number(sets),
     };
     if (operation.outcome === "ok") certain.push(step);
-    // Nothing shows whether a step that sets nothing took place.
+    // Nothing shows whether a step that sets nothing took effect.
     else if (step.sets !== NONE) possible.push(step);
   }
   return { initial: number(model.initial), values: numbers.size + 1, certain, possible };
 }
 
-/** Leaves out possible steps that cannot matter, and makes those certain that must have taken place. */
+/** Leaves out possible steps that cannot matter, and makes those certain that must have taken effect. */
 function settle(problem: Problem): Problem | null {
   let { certain, possible } = problem;
   // Every round but the last removes a possible step or makes it certain.
@@ -122,9 +122,9 @@ class Usage {
   }
 
   /**
-   * False for a possible step that can be left out of any linearization: it cannot take place, or nothing that can
-   * follow it depends on the state. A value that is overwritten before anyone asks for it might as well never have
-   * been set.
+   * False for a possible step that can be left out of any linearization: it cannot take effect, or nothing that can
+   * follow it depends on the state. A value that is overwritten before anyone asks for it might as well never have been
+   * set.
    */
   mayMatter({ requires, sets }: Step): boolean {
     if (requires !== NONE && !this.#obtainable(requires)) return false;

@@ -5,8 +5,8 @@
  * The following rules keep it short and do not change the verdict. Suppose that a linearization of the remaining
  * steps exists, and take one with the fewest possible steps:
  * - A step that fits and changes nothing may as well come first: it is linearized at once and for good.
- * - Of certain steps with the same effect that may come next, the one that must return first may as well come first.
- *   A possible step may as well change places with a certain one of the same effect.
+ * - Of certain steps with the same effect that may come next, the one that must return first may as well come first. A
+ *   possible step may as well swap with a certain one of the same effect.
  * - What follows a possible step depends on the state that it sets; otherwise it could be left out.
  * - A value is not overwritten while a certain step still requires it, unless a step that can set it again remains.
  * - What the step that must return first requires is set by a step that may come before it.
@@ -27,7 +27,7 @@ export type SearchResult =
   | { readonly verdict: "not linearizable"; readonly steps: number }
   | { readonly verdict: "unknown"; readonly steps: number; readonly limit: "steps" | "memory" };
 
-/** Looks for a linearization; `order` is one, without the steps that did not take place in it. */
+/** Looks for a linearization; `order` is one, without the steps that did not take effect in it. */
 export function search(problem: Problem, limits: SearchLimits): SearchResult {
   return new Search(problem, limits).run();
 }
@@ -96,8 +96,8 @@ class Search {
   }
 
   /**
-   * What may come next, the most promising first: steps that set what the most urgent step requires, then those that
-   * must return first, then those that may not have taken place at all.
+   * The steps that may come next, the most promising first: steps that set what the most urgent step requires, then
+   * those that must return first, then those that may not have taken effect at all.
    */
   #candidates(): number[] {
     const { certain, urgent, state } = this.#at;

@@ -191,7 +191,7 @@ function describe(result: CheckResult, verbose: boolean): string[] {
   ];
 }
 
-/** What could happen in the search. */
+/** The bounds of the search, in words. */
 function describeWorld(result: CheckResult): string[] {
   const { changes, crashes, drop, duplicates, maxLog, maxTerm, membership, nodes, voters } = result;
   const storage = result.storage === "sync" ? "sync" : `async (${result.underWay} flushes under way)`;

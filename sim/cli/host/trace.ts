@@ -53,7 +53,10 @@ async function replay(trace: HostTrace, { core: name, diagram, json, shrink }: T
   process.exitCode = 1;
 }
 
-/** Shrinks a trace that breaks a rule, and writes the result. @param name the value of `--core` */
+/**
+ * Shrinks a trace that breaks a rule, and writes the result.
+ * @param name the value of `--core`
+ */
 export async function writeShrunkHost(file: string, trace: HostTrace, core: CoreModule, name: string): Promise<void> {
   let told = performance.now();
   const onProgress = (faults: number) => {

@@ -1,7 +1,7 @@
 /**
- * What a node makes others keep stays within bounds that follow from its plan. This is checked after each flush. The
- * core has no allocator, so only what its host keeps for it could grow: messages that wait for writes, reads that
- * wait for a response, and entries that clients wait for.
+ * The check, after each flush, that a host's memory for a node stays within bounds that follow from its plan. The core
+ * has no allocator, so only what its host keeps for it could grow: messages that wait for writes, reads that wait for a
+ * response, and entries that clients wait for.
  *
  * The node does not decide how long a disk takes. So messages may wait as long as writes do, and each input during
  * that time may add one for each peer: a response, or what a timer sends. Beyond that, one in-flight window of
@@ -23,7 +23,7 @@ export function checkMemory(node: SimNode): void {
   if (pendingReads.count > MAX_READS) context.report(RULE, `${pendingReads.count} reads wait on node ${id}`);
   const { commit, last } = core.state;
   // Commands fill the window. A change of members, of which only one can be pending, makes room for itself there. It
-  // pushes out as many of the shortest entries as fit into its place.
+  // pushes out as many of the shortest entries as fit into its bytes.
   const room = plan.windowEntries + plan.maxMessage / EntryFrame.HEADER;
   if (!node.leads || last - commit <= room) return;
   const own = ownUncommitted(node);

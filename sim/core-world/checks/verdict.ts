@@ -14,7 +14,7 @@ const NO_TRAP = "the core never traps";
 export interface Verdict {
   /** The rule that was broken first; null if none was. */
   readonly rule: string | null;
-  /** What was violated, and the latest actions; null if nothing was. */
+  /** The violation, and the latest actions; null if there was none. */
   readonly violation: string | null;
   /**
    * Why the clients' responses are not linearizable: what cannot be explained, or what was not decided within the

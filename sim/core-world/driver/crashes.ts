@@ -1,4 +1,4 @@
-/** How random nodes stop and return: crashes between two inputs, deaths between two effects, restarts. */
+/** Random crashes and restarts: crashes between two inputs, and deaths between two effects. */
 
 import { Role } from "../../../host/core/abi.js";
 import type { Random } from "../../base/random.js";

@@ -1,4 +1,4 @@
-/** What random disks do: some writes at a time become durable, effects fail, reads are answered later. */
+/** Random disk actions: some writes at a time become durable, effects fail, reads are answered later. */
 
 import type { Random } from "../../base/random.js";
 import { FailingEffect } from "../sim-node.js";

@@ -30,7 +30,7 @@ const MAX_IN_FLIGHT = 256;
 /** After this many draws without a possible action, time passes. */
 const DRAWS = 8;
 
-/** What is done for each draw. */
+/** The action for each draw. */
 type Acts = Partial<Record<Draw, Act>>;
 
 export class RandomDriver {
@@ -93,7 +93,7 @@ export class RandomDriver {
     return taken;
   }
 
-  // What may be drawn.
+  // The possible draws.
 
   #onMessages(reorders: boolean) {
     const messages = new RandomMessages(this.random, this.#agenda, this.#actions, this.#nodes, reorders);

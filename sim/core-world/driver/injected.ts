@@ -1,8 +1,8 @@
 /**
- * How often each fault of a run had its effect, counted where the effect happens and not where it is drawn: a write
- * that became durable later, an effect that failed, a message that a link had no room for. Only faults that act as
- * soon as they are drawn, or not at all, are counted there. Reads are no faults: their outcomes are counted among the
- * rare paths.
+ * The counts of a run's faults that had their effect, counted where the effect happens and not where it is drawn: a
+ * write that became durable later, an effect that failed, a message that a link had no room for. Only faults that act
+ * as soon as they are drawn, or not at all, are counted there. Reads are no faults: their outcomes are counted among
+ * the rare paths.
  */
 
 import { FAULTS, type Fault } from "../faults/faults.js";

@@ -1,6 +1,5 @@
 /**
- * What a random network does to single messages: it delivers, loses, duplicates, delays or damages them, or keeps
- * them until they are old.
+ * Random actions on single messages: delivery, loss, duplication, delay, damage, and keeping them until they are old.
  */
 
 import type { Random } from "../../base/random.js";

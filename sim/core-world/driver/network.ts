@@ -1,7 +1,6 @@
 /**
- * What a random network does to links: it cuts the network into known shapes, and cuts or hinders single links for a
- * while. What is cut or hindered here heals when everything does, or by itself. Single messages are in
- * random-messages.ts.
+ * Random actions on links: partitions of known shapes, and single links that are cut or hindered for a while. They heal
+ * by themselves, or when everything does. Single messages are in messages.ts.
  */
 
 import { MessageKind } from "../../../host/core/abi.js";

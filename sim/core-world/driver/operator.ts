@@ -1,7 +1,4 @@
-/**
- * What an operator does to a random world: snapshots, changes of members, transfers. Also reads that do not go
- * through the log.
- */
+/** Random operator actions: snapshots, changes of members, transfers. Also reads that do not go through the log. */
 
 import { ConfigurationFlag, MemberRole, ReadKind } from "../../../host/core/abi.js";
 import { encodeConfiguration } from "../../../host/core/configuration.js";

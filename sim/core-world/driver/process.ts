@@ -1,5 +1,5 @@
 /**
- * What random processes, clocks and disks do apart from crashes: nodes that stand still or are slow, clocks that jump
+ * Random faults of processes, clocks and disks apart from crashes: nodes that stand still or are slow, clocks that jump
  * or run at other rates, nodes that are lost with their disks.
  */
 
@@ -14,7 +14,7 @@ const Hold = { NONE: 0, PAUSED: 1, SLOW: 2 } as const;
 /** For how many actions a node stands still or is slow, as a power of two: the minimum, and the random part. */
 const HOLD_BITS = 5;
 const MORE_HOLD_BITS = 6;
-/** A slow node runs once in this many turns. */
+/** A slow node runs once in this many draws. */
 const SLOWNESS = 16;
 /** The number of bits of a clock's jump in ms, exclusive. */
 const JUMP_BITS = 13;

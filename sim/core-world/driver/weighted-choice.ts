@@ -1,4 +1,4 @@
-/** What a run may draw, how often each is drawn, and how often a draw led to an action. */
+/** The weighted choice of a run's actions, with a count of the draws that led to an action. */
 
 import type { Random } from "../../base/random.js";
 import { type Draw, type Fault, neededFor, SESSION_DRAWS, WEIGHTS, type Weights } from "../faults/faults.js";
@@ -17,7 +17,7 @@ export interface Choice {
   taken: number;
 }
 
-/** What the run has. */
+/** The features of the run. */
 export interface ChoiceOptions {
   readonly faults: readonly Fault[];
   readonly weights: Weights;

@@ -21,12 +21,18 @@ const FINER = 1000;
 /**
  * Reads a list of faults: names separated by commas, each with an optional factor; or "all", "usual", "none".
  * @throws {FaultListError} that says what is wrong in the list
+ * @example
+ * const mix = parseFaultMix("usual,drop:10");
  */
 export function parseFaultMix(list: string): FaultMix<Fault> {
   return parseFaultList(list, WORDS);
 }
 
-/** The mix that `parseFaultMix` returns. */
+/**
+ * The mix that `parseFaultMix` returns.
+ * @example
+ * console.log(formatFaultMix(parseFaultMix("drop:10,crash")));
+ */
 export function formatFaultMix(mix: FaultMix<Fault>): string {
   return formatFaultList(mix, WORDS);
 }
@@ -34,6 +40,8 @@ export function formatFaultMix(mix: FaultMix<Fault>): string {
 /**
  * How often each action is drawn in a run with a mix.
  * @param weights how often without any factor
+ * @example
+ * const weights = weightsOf(parseFaultMix("usual,drop:10"), settle({ seed: 1, steps: 1000 }).settings.weights);
  */
 export function weightsOf(mix: FaultMix<Fault>, weights: Weights): Weights {
   const factorOf = (draw: string) => mix.get(draw as Fault) ?? 1;

@@ -1,4 +1,4 @@
-/** What a random driver may do: kinds of faults that can be left out, and how often each action is drawn. */
+/** The kinds of faults of a random driver, each of which can be left out, and the weights of its actions. */
 
 /** The default faults and freedoms of a run: leases are valid in spite of them, and no disk is lost. */
 export const USUAL_FAULTS = [
@@ -130,7 +130,7 @@ export const WEIGHTS = {
   /** Reads at nodes that believe they lead: for mixes that are about such reads (campaign/swarm.ts). */
   leaderQuery: 0,
 } as const;
-/** What a driver may draw. */
+/** The actions that a driver may draw. */
 export type Draw = keyof typeof WEIGHTS;
 /** How often each of them is drawn: integers. */
 export type Weights = Readonly<Record<Draw, number>>;

@@ -142,7 +142,7 @@ export class NodeChecker {
   }
 
   /**
-   * Those of the previous configuration, if the newest is new since the last check: a leader that commits a change
+   * The voters of the previous configuration, if the newest is new since the last check: a leader that commits a change
    * may append the next one by itself, within the same input.
    */
   #votersBefore(node: SimNode): readonly (readonly number[])[] | undefined {

@@ -34,7 +34,7 @@ export interface Write {
   tip: number;
 }
 
-/** What a disk contains at first, and the tree that its log belongs to. */
+/** The initial contents of a disk, and the tree that its log belongs to. */
 export class Disk {
   /** The log with all writes, durable or not. */
   readonly written = new LogPath();

@@ -43,7 +43,7 @@ const EffectIndex = {
   event: 12,
 } as const satisfies Record<EffectKind, number>;
 
-/** What a node's disk keeps when the node dies. */
+/** The writes that a node's disk keeps when the node dies. */
 export interface Death {
   /** The maximum number of writes in flight that survive; the oldest do. */
   readonly keep: number;
@@ -58,7 +58,7 @@ const NONE: Death = { keep: 0, torn: 0 };
 export class EffectGate implements CoreEffects {
   /** The kind of the last effect before the latest death, or before the planned one; null if there was none. */
   last: EffectKind | null = null;
-  /** What the disk keeps. */
+  /** The writes that the disk keeps. */
   death = NONE;
   /** Effects that may still go through; infinite unless a death is planned. */
   #left = Number.POSITIVE_INFINITY;

@@ -1,4 +1,4 @@
-/** What is checked of a message when it leaves its node: that what it says is durable there, and true. */
+/** The checks of an outgoing message: its claims must be true, and durable on its sender. */
 
 import { AppendReply, Header, MessageFlag, MessageKind, SnapshotReply } from "../../../host/core/abi.js";
 import type { SimulatedNode } from "../context.js";

@@ -8,7 +8,7 @@ import type { SimulatedNode } from "../context.js";
 /** A read that waits. */
 interface Waiting {
   readonly ticket: number;
-  /** What was committed at the time of the request: the response must reflect it, if that is checked. */
+  /** The commit index at the time of the request: the response must reflect it, if that is checked. */
   readonly committed: number;
   readonly done: ((answered: boolean) => void) | undefined;
 }

@@ -1,10 +1,10 @@
-/** What a simulated node starts with. */
+/** The initial state of a simulated node. */
 
 import type { Capacity } from "../../../host/core/plan.js";
 import { EMPTY_LOG } from "../../base/log-tree.js";
 import type { SimNode } from "../sim-node.js";
 
-/** What one node starts with; nothing by default. */
+/** The initial state of one node; empty by default. */
 export interface NodeSetup {
   readonly term?: number;
   readonly vote?: number;

@@ -79,7 +79,7 @@ export class NodeSnapshots {
     return this.#untold;
   }
 
-  /** What a restart finds on the disk. */
+  /** The snapshot that a restart finds on the disk. */
   found(): Base {
     const { snapshot } = this.node.disk;
     if (snapshot === null) return { index: 0, term: 0, configuration: this.node.bootstrap, state: new Uint8Array() };

@@ -1,4 +1,4 @@
-/** What the timed experiments share: how they open their world, and how they draw from their seed. */
+/** The common base of the timed experiments: opening a world, and drawing from a seed. */
 
 import { StatusCode } from "../../../host/core/abi.js";
 import type { Capacity } from "../../../host/core/plan.js";

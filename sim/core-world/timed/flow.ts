@@ -1,6 +1,6 @@
 /**
- * Floors on progress. Entries and snapshots must flow at 80 % or more of what bandwidth, window and round trip allow, for round
- * trips up to half the election timeout. And however thin a line is, heartbeats must get through.
+ * Floors on progress. Entries and snapshots must flow at 80 % or more of the rate that bandwidth, window and round trip
+ * allow, for round trips up to half the election timeout. Heartbeats must get through on any link, however slow.
  */
 
 import { EntryFrame } from "../../../host/core/abi.js";
@@ -18,14 +18,14 @@ const FLOOR = 0.8;
 /** Election timeouts in which the credit may adapt, and over which the rate is measured. */
 const WARM_UP = 20;
 const MEASURED = 24;
-/** What whole ms add to a round trip: one for each direction, and one for the disk. */
+/** The rounding error of a round trip in whole ms: one for each direction, and one for the disk. */
 const ROUNDING = 3;
 
 /** The way to a follower and back. */
 interface Path {
   /** In bytes per ms. */
   readonly bandwidth: number;
-  /** Of the line alone, in ms. */
+  /** Of the link alone, in ms. */
   readonly roundTrip: number;
   /** The duration of a sync on the follower, in ms. A write may wait for two. */
   readonly sync: number;
@@ -56,7 +56,7 @@ function drawWindow(random: Random): Pick<Capacity, "inflightBytes"> & Partial<C
   };
 }
 
-/** What bandwidth, window and round trip allow, in bytes per ms. */
+/** The rate that bandwidth, window and round trip allow, in bytes per ms. */
 function allowedRate({ bandwidth, roundTrip, sync }: Path, window: number): number {
   return Math.min(bandwidth, window / (roundTrip + 2 * sync + ROUNDING));
 }
@@ -97,7 +97,7 @@ export const entryFlow: Experiment = (context) => {
     note(injectLastingFault(timeline, node, random));
   }
   for (const node of [leader, ...healthy]) timeline.steady.add(node);
-  // Only wide lines can be filled with long entries.
+  // Only wide links can be filled with long entries.
   const isWide = capacity.inflightBytes <= 64 * KIB && random.oneIn(4);
   const paths = new Map(healthy.map((node) => [node, isWide ? drawWidePath(context) : drawPath(context, true)]));
   const size = Math.min(pick(random, isWide ? [KIB, 8 * KIB] : [256, KIB, 4 * KIB]), capacity.inflightBytes / 8);
@@ -177,13 +177,13 @@ export const snapshotFlow: Experiment = (context) => {
   timeline.until("the snapshot is installed", WARM_UP + MEASURED, () => far.counts.installs > 0);
 };
 
-/** Far more than a thin line carries in an election timeout. */
+/** Far more than a thin link carries in an election timeout. */
 const LARGE = { maxMessage: 64 * KIB, inflightBytes: 256 * KIB, uncommittedBytes: 256 * KIB, windowBytes: 512 * KIB };
 
-/** Election timeouts for which thin lines stay full. */
+/** Election timeouts for which thin links stay full. */
 const SATURATED = 60;
 
-/** Bursts of commands, each after the previous one has arrived, and then more than the lines carry. Some followers are behind thin lines, which they may share. */
+/** Bursts of commands, each after the previous one has arrived, and then more than the links carry. Some followers are behind thin links, which they may share. */
 export const thinLinks: Experiment = ({ note, open, random, timeout }) => {
   const timeline = open({ nodes: pick(random, [3, 3, 5]), capacity: LARGE });
   const { followers, leader } = timeline.elect();

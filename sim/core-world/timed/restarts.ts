@@ -61,8 +61,8 @@ function copyOf({ bytes, length }: Envelope): Uint8Array {
 }
 
 /**
- * A follower catches up with a log of more terms than it can remember, and restarts. Then a copy of an early Append arrives
- * together with a heartbeat. The follower cannot judge the copy and rejects it, but it has lost nothing.
+ * A follower catches up with a log of more terms than it can remember, and restarts. Then a copy of an early Append
+ * arrives together with a heartbeat. The follower cannot verify the copy and rejects it, but it has lost nothing.
  */
 export const longLog: Experiment = ({ open, random, timeout }) => {
   const term = 2 * PlanLimit.TERMS + random.below(PlanLimit.TERMS);

@@ -21,7 +21,7 @@ const EXPERIMENTS = {
 } as const satisfies Record<string, Experiment>;
 
 export type ExperimentName = keyof typeof EXPERIMENTS;
-/** Consecutive seeds take these in turn. */
+/** Consecutive seeds take these in rotation. */
 export const EXPERIMENT_NAMES = Object.keys(EXPERIMENTS) as readonly ExperimentName[];
 
 /** Election timeouts, in ms. */
@@ -31,7 +31,7 @@ const TIMEOUTS = [200, 500, 1000];
 export interface TimedResult {
   readonly seed: number;
   readonly experiment: ExperimentName;
-  /** What was drawn and what was measured, for people. */
+  /** The drawn parameters and the measurements, for people. */
   readonly notes: readonly string[];
   readonly actions: number;
   /** How often a leader noticed that a follower had lost entries. */

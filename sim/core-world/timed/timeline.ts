@@ -1,5 +1,5 @@
 /**
- * A world in virtual time. Lines have latency and bandwidth, disks take time, and timers fire when they are due. So a run can
+ * A world in virtual time. Links have latency and bandwidth, disks take time, and timers fire when they are due. So a run can
  * measure rates, which a random order of actions cannot. All rules of the world are checked as well.
  */
 
@@ -9,7 +9,7 @@ import { type Envelope, kindOf, type Link } from "../network.js";
 import { type SimNode, UNARMED } from "../sim-node.js";
 import { World, type WorldOptions } from "../world.js";
 
-/** The rule that a node keeps its role while its lines and its disk work, however slow they are. */
+/** The rule that a node keeps its role while its links and its disk work, however slow they are. */
 export const HEARTBEATS = "heartbeats get through";
 /** The rule that a leader reports lost entries only of a follower that has lost some. */
 export const REGRESSION = "only lost entries are reported";
@@ -20,7 +20,7 @@ export function isChunk(envelope: Envelope): boolean {
   return kindOf(envelope) === MessageKind.INSTALL_SNAPSHOT;
 }
 
-/** Transmits one message after the other. Several lines may share one. */
+/** Transmits one message after the other. Several links may share one. */
 export class Transmitter {
   /** When the last byte that it has accepted leaves, in ms. */
   busyUntil = 0;

@@ -1,5 +1,5 @@
 /**
- * The core on this process's own engine, with a tape of every call and answer in the format of the driven protocol. It
+ * The core on this process's own engine, with a tape of every call and answer in the format of the remote protocol. It
  * can replace the core in simulations.
  */
 
@@ -244,9 +244,9 @@ export class Recorder implements CoreUnderTest {
   readonly sha256: string;
   readonly tape = new Tape();
   readonly instance: CoreInstance;
-  /** What came back from the current call. */
+  /** The output of the current call. */
   readonly came = new FrameBuffer();
-  /** The watched call, once it has been made. */
+  /** The captured call, once it has been made. */
   captured: Captured | null = null;
 
   readonly #exports: ReadonlyMap<string, number>;

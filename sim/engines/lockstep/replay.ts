@@ -75,7 +75,7 @@ function bisect(player: Player, tape: Tape, good: number, bad: number): number {
 
 /**
  * Plays a tape to an engine.
- * @param again makes the same tape once more and watches one of its calls
+ * @param again makes the same tape once more and captures one of its calls
  * @returns where the engine diverges from the tape; null if it does not
  */
 export function compare(player: Player, tape: Tape, again: (capture: number) => Recorder): Difference | null {

@@ -35,7 +35,7 @@ export class Tape {
   digest(call: number): string {
     return this.#digests[call] ?? "";
   }
-  /** What a call was, in words. */
+  /** A call in words. */
   title(call: number): string {
     return this.#titles[call] ?? "";
   }

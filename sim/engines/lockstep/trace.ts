@@ -1,4 +1,4 @@
-/** What a call did on two engines, side by side, for people. */
+/** Shows the results of a call on two engines side by side. */
 
 import { Node as Layout, StatusCodeName } from "../../../host/core/abi.js";
 import { RemoteFault } from "../remote/conversation.js";
@@ -91,7 +91,7 @@ function arenaOf(core: RemoteCore, node: number, bytes: number): Uint8Array | un
 /**
  * Says what a call did here and there.
  * @param core the engine, with the tape played up to the call
- * @param capturing the recorder that watched the call
+ * @param capturing the recorder that captured the call
  */
 export function describeDifference(core: RemoteCore, tape: Tape, call: number, capturing: Recorder): string {
   const { captured } = capturing;

@@ -1,4 +1,4 @@
-/** The frames of the driven protocol: requests go out, effects come in and their responses go out, replies come in. */
+/** The frames of the remote protocol: requests go out, effects come in and their responses go out, replies come in. */
 
 import type { CoreEffects } from "../core-under-test.js";
 import type { ImportHandler } from "./effects.js";

@@ -1,4 +1,4 @@
-/** Effects from a driven core: reads each import's frame and passes it to the node's effects. */
+/** Effects from a remote core: reads each import's frame and passes it to the node's effects. */
 
 import type { CoreEffects } from "../core-under-test.js";
 import type { Frame } from "./frames.js";

@@ -1,4 +1,4 @@
-/** Frames of the driven protocol, written one after the other. */
+/** Frames of the remote protocol, written one after the other. */
 
 import type { Region } from "../core-under-test.js";
 import { FRAME_HEADER } from "./protocol.js";

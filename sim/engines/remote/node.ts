@@ -1,5 +1,5 @@
 /**
- * A node whose exports are called by name with words and bytes, which is what the driven protocol carries. Subclasses
+ * A node whose exports are called by name with words and bytes, which is what the remote protocol carries. Subclasses
  * decide what a call does: pass it to another process, or run it here and record it.
  */
 

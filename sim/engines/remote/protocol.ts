@@ -1,4 +1,4 @@
-/** The numbers of the driven protocol, as firmware/include/metalraft/remote.h describes it. */
+/** The numbers of the remote protocol, as firmware/include/metalraft/remote.h describes it. */
 
 export const PROTOCOL = 1;
 
@@ -21,7 +21,7 @@ export const FrameKind = {
 /** Flags of a CALL's kind. */
 export const FrameFlag = { CHECK: 0x1000, DIGEST: 0x2000 } as const;
 
-/** What a TAPE requests. */
+/** The requests of a TAPE frame. */
 export const TapeRequest = { END: 0, BEGIN: 1, MARK: 2 } as const;
 
 /** The kind of fault in a FAULT frame: metalraft_fault_kind of core.h. */

@@ -1,4 +1,4 @@
-/** The worlds that people steer: times that an eye can follow, and room for two more nodes than there are members. */
+/** The preset for clusters that people steer: times that an eye can follow, and two spare nodes. */
 
 import { expectWhole } from "../../../host/base/checks.js";
 import type { Capacity } from "../../../host/core/plan.js";
@@ -29,7 +29,7 @@ const CAPACITY: Capacity = {
 
 /** Nodes that belong to no cluster at first, and can be added. */
 export const SPARES = 2;
-/** Most nodes that a stage begins with. */
+/** The most nodes that a preset begins with. */
 export const MAX_PRESET_NODES = 7;
 /** Steps that a steered run is said to have; its trace has those that it has. */
 const STEPS = 1_000_000;
@@ -40,14 +40,14 @@ export interface Preset {
   readonly seed: number;
 }
 
-/** @throws {RangeError} for a number of nodes that the stage has no room for */
+/** @throws {RangeError} for a number of nodes that is out of range */
 export function settingsOf({ nodes, seed }: Preset): Settings {
   expectWhole("nodes", nodes, 1, MAX_PRESET_NODES);
   return {
     seed,
     nodes,
     steps: STEPS,
-    // What these allow: writes take time, and a disk may be lost, for which there are spare nodes.
+    // These let writes take time, and let a disk be lost, for which there are spare nodes.
     faults: ["durability", "disk"],
     weights: WEIGHTS,
     capacity: { ...CAPACITY, nodes: Math.max(CAPACITY.nodes, nodes + SPARES) },

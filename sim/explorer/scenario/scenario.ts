@@ -1,6 +1,6 @@
 /**
- * Stories: what a person did in a cluster, and when. All else follows from it, so that a story fits into a link. It is told
- * again by letting the same cluster go on and doing the same things at the same steps.
+ * A scenario: a person's actions on a cluster, with their times. Everything else follows from them, so a scenario fits
+ * into a link. A replay runs the same cluster, and takes the same actions at the same steps.
  */
 
 import * as v from "#included/valibot";
@@ -25,7 +25,7 @@ const actionSchema = v.variant("do", [
   v.object({ do: v.literal("members"), voters: ids, learners: ids }),
 ]);
 
-/** Something that was done: how many steps there were before and after it, and how late it was, in ms. */
+/** An action of a scenario: the number of steps before and after it, and its time in ms. */
 export interface ScenarioStep {
   readonly after: number;
   readonly upTo: number;
@@ -34,11 +34,11 @@ export interface ScenarioStep {
 }
 
 const scenarioSchema = v.object({
-  /** What the core's sha256 begins with. */
+  /** The start of the core's sha256. */
   core: v.string(),
   stage: v.object({ nodes: v.pipe(node, v.maxValue(MAX_PRESET_NODES)), seed: whole }),
   deeds: v.pipe(v.array(v.object({ after: whole, upTo: whole, at: whole, action: actionSchema })), v.maxLength(10_000)),
-  /** Steps that it has in all, and the digest that is known to come of them. */
+  /** Its total steps, and the digest that they must produce. */
   length: whole,
   digest: v.string(),
 });

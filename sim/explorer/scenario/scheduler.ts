@@ -1,6 +1,6 @@
 /**
- * Lets a world go on as a real one does: messages arrive after a while, writes become durable, timers fire when their time
- * has come. What comes next follows from the world and its history alone, so that the same run goes on in the same way.
+ * The scheduler, which runs a world like a real cluster: messages arrive after a latency, writes become durable, and
+ * timers fire when they are due. The next event depends only on the world and its history, so a run is repeatable.
  */
 
 import type { Envelope } from "../../core-world/network.js";
@@ -15,7 +15,7 @@ import { LATENCY, SPREAD, WRITE_TIME } from "./preset.js";
 /** Ms from one thing that the operator does to the next. */
 const OPERATOR_PAUSE = 500;
 
-/** Something that happens by itself, and when. */
+/** An event that happens by itself, and its time. */
 interface Due {
   readonly at: number;
   readonly step: Step;
@@ -35,8 +35,10 @@ export class Scheduler {
     return history.moment(history.length, Moment.ELAPSED);
   }
 
-  /** Lets everything happen that is due up to a time. Answers whether that time was reached: a broken rule ends a run, and
-   * so do more steps than may be taken at once. */
+  /**
+   * Runs all events that are due up to a time. Returns whether that time was reached: a broken rule or the limit on
+   * steps ends the run earlier.
+   */
   run(until: number, maxSteps: number): boolean {
     const { history } = this.branch;
     for (const end = history.length + maxSteps; history.length < end; ) {
@@ -74,7 +76,7 @@ export class Scheduler {
     if (ms > 0) this.branch.do({ do: "ADVANCE", node: 0, ms });
   }
 
-  /** What happens next. Of things at the same time the first named here comes first. */
+  /** The next event. Of simultaneous events, the one listed first here wins. */
   next(): Due | null {
     let first: Due | null = null;
     for (const due of this.#candidates()) if (first === null || due.at < first.at) first = due;

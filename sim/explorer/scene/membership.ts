@@ -1,4 +1,4 @@
-/** Who belongs to the cluster at a position, as whoever leads has it. */
+/** The members of the cluster at a position, by the leader's configuration. */
 
 import { MemberRole, Role } from "../../../host/core/abi.js";
 import { membersOf } from "../../base/messages.js";

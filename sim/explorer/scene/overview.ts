@@ -1,12 +1,12 @@
-/** What the time line shows: how each node fared, and what happened when. Made bit by bit, as a run grows. */
+/** The data of the timeline: each node's role over time, and marks for events. It grows with the run. */
 
 import { Role } from "../../../host/core/abi.js";
 import { type History, Moment, NodeBit, NodeColumn } from "../history.js";
 
-/** How a node fares. */
+/** A node's state in its lane. */
 export const Lane = { FOLLOWS: 0, CAMPAIGNS: 1, LEADS: 2, DOWN: 3, OUTSIDE: 4 } as const;
 
-/** What happened. */
+/** The kinds of events. */
 export const Mark = {
   COMMIT: 0,
   ELECTION: 1,
@@ -55,7 +55,7 @@ function laneOf(bits: number, role: number): number {
   return (bits & NodeBit.MEMBER) === 0 ? Lane.OUTSIDE : Lane.FOLLOWS;
 }
 
-/** What there is after a position; from the beginning if it is -1. */
+/** The overview after a position; from the beginning if that is -1. */
 export function overviewOf(history: History, since: number): Overview {
   const lanes: number[] = [];
   const marks: number[] = [];

@@ -1,4 +1,4 @@
-/** Draws up the scene of a position from a run's history. */
+/** Builds the scene of a position from a run's history. */
 
 import { EntryKind, MemberRole, MessageKind, StatusCodeName } from "../../../host/core/abi.js";
 import { EMPTY_LOG } from "../../base/log-tree.js";
@@ -65,7 +65,7 @@ export function sceneOf(branch: Branch, view: View): Scene {
   };
 }
 
-/** What all nodes' views have in common. */
+/** The values that all nodes' views share. */
 interface Frame {
   readonly window: readonly [number, number];
   readonly roles: ReadonlyMap<number, number>;
@@ -119,7 +119,7 @@ function timerOf(branch: Branch, id: number, position: number, tick: number): No
   const { electionJitter, electionTimeout, heartbeat: pause } = settings.capacity;
   if (heartbeat !== UNARMED) return { kind: "heartbeat", left: Math.max(0, heartbeat - now), of: pause };
   if (election === UNARMED) return null;
-  // The timer is not wound up with every message: when it fires, the node looks how long it has really waited.
+  // The timer is not reset by every message. When it fires, the node checks how long it has really waited.
   const deadline = Math.max(election, history.node(id, position, NodeColumn.HEARD) + electionTimeout);
   return { kind: "election", left: Math.max(0, deadline - now), of: electionTimeout + electionJitter };
 }

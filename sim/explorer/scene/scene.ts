@@ -1,8 +1,11 @@
-/** What the picture shows at one moment. It says nothing of where it comes from: a run here, a trace, or a running cluster. */
+/**
+ * A scene: the contents of the picture at one moment. It is the same for a simulated run, a trace and a running
+ * cluster.
+ */
 
 import type { MessageName } from "../text/message-fields.js";
 
-/** What a step of a run takes in which no time counts, in ms of the picture. */
+/** The duration of a step in a run without time, in ms of the picture. */
 export const STEP_TICKS = 100;
 
 export type RoleWord = "follower" | "pre-candidate" | "candidate" | "leader";
@@ -25,7 +28,7 @@ export interface NodeView {
   readonly up: boolean;
   readonly lost: boolean;
   readonly paused: boolean;
-  /** In the configuration of whoever leads. */
+  /** In the leader's configuration. */
   readonly member: boolean;
   readonly learner: boolean;
   readonly witness: boolean;
@@ -52,7 +55,7 @@ export interface NodeView {
   readonly timer: { readonly kind: "election" | "heartbeat"; readonly left: number; readonly of: number } | null;
   /** Its log within the window. */
   readonly entries: readonly EntryView[];
-  /** What its state machine holds, if that was asked for. */
+  /** The contents of its state machine, if they were requested. */
   readonly state: readonly (readonly [key: string, value: string])[];
 }
 
@@ -98,13 +101,13 @@ export interface Scene {
   readonly messages: readonly MessageView[];
   readonly links: readonly LinkView[];
   readonly committed: number;
-  /** Who votes, as whoever leads has it; in a joint configuration the new voters. */
+  /** The voters by the leader's configuration; in a joint configuration, the new ones. */
   readonly voters: readonly number[];
   /** Whether two majorities are needed: of the old voters and of the new ones. */
   readonly isJoint: boolean;
   /** The window of the logs: first and last index. */
   readonly window: readonly [first: number, last: number];
-  /** What happened last. */
+  /** The last event. */
   readonly step: string;
   /** Things worth telling that happened up to here, and in all. */
   readonly news: readonly [here: number, all: number];

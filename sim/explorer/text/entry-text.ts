@@ -1,4 +1,4 @@
-/** What an entry says, in a few characters. */
+/** Short labels for entries. */
 
 import { EntryKind } from "../../../host/core/abi.js";
 import { decodeEnvelope, isEnvelope } from "../../../host/session/envelope.js";
@@ -28,7 +28,7 @@ export function clientCommand(payload: Uint8Array): { key: string; value: number
   return { key: keyName(what & (KEYS - 1)), value: (what & WRITE) === 0 ? null : id };
 }
 
-/** What a command says. */
+/** A command in words. */
 export function describeCommand(payload: Uint8Array): string {
   const command = clientCommand(payload);
   if (command !== null) return command.value === null ? `${command.key}?` : `${command.key}=${command.value}`;
@@ -45,7 +45,7 @@ function describeEnvelope(payload: Uint8Array): string {
   return "command" in envelope ? describeCommand(envelope.command) : envelope.kind;
 }
 
-/** What an entry of a tree says. */
+/** An entry of a tree in words. */
 export function entryText(tree: LogTree, id: number, sessions: boolean): string {
   const kind = tree.kind(id);
   if (kind === EntryKind.CONFIGURATION) return "members";

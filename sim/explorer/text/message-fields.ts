@@ -10,7 +10,7 @@ function number(bytes: Uint8Array, offset: number): number {
   return Number(view(bytes).getBigUint64(offset, true));
 }
 
-/** What an Append carries: entries after `previous`, `count` of them. */
+/** The entries of an Append: `count` of them after `previous`. */
 export function readAppend(bytes: Uint8Array): { previous: number; count: number; commit: number } {
   return {
     previous: number(bytes, Header.size + Append.prevIndex),
@@ -24,7 +24,7 @@ export function readMatch(bytes: Uint8Array): number {
   return number(bytes, Header.size + AppendReply.match);
 }
 
-/** What the picture calls a message. */
+/** The name of a message in the picture. */
 export type MessageName =
   | "pre-vote request"
   | "pre-vote"

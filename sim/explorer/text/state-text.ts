@@ -1,4 +1,4 @@
-/** What a node's state machine holds, told from its log. */
+/** The contents of a node's state machine, derived from its log. */
 
 import { EntryKind } from "../../../host/core/abi.js";
 import { EMPTY_LOG } from "../../base/log-tree.js";

@@ -1,4 +1,4 @@
-/** Steps as sentences: what happened, to whom. */
+/** Steps as sentences. */
 
 import { MessageKind, TimerKind } from "../../../host/core/abi.js";
 import { toBytes } from "../../base/bytes.js";
@@ -9,7 +9,7 @@ import { Delivery, type History, MessageColumn, Moment } from "../history.js";
 import { describeCommand, keyName } from "./entry-text.js";
 import { nameOf, readAppend } from "./message-fields.js";
 
-/** What a message is, in words that follow "gets". */
+/** A message in words that follow "gets". */
 export function describeSent(history: History, serial: number): string {
   const kind = history.message(serial, MessageColumn.KIND);
   const from = history.message(serial, MessageColumn.FROM);
@@ -22,7 +22,7 @@ export function describeSent(history: History, serial: number): string {
   return `${first === last ? `entry ${first}` : `entries ${first} to ${last}`} from node ${from}`;
 }
 
-/** What happened in the step that led to a position. */
+/** The step that led to a position, in words. */
 export function describeMoment(history: History, position: number): string {
   const step = history.steps[position - 1]?.step;
   if (step === undefined) return "";

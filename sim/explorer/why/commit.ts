@@ -1,4 +1,4 @@
-/** Why an entry is committed: who asked for it, and who had it on disk when. */
+/** Explains a commit: the client's request, and when each node had the entry on disk. */
 
 import { EntryKind, MessageKind, Role } from "../../../host/core/abi.js";
 import { MessageColumn, NodeColumn } from "../history.js";

@@ -1,4 +1,4 @@
-/** Why a node leads, campaigns, gave its vote, or leads no more. */
+/** Explains why a node leads, campaigns, gave its vote, or stepped down. */
 
 import { MessageKind, Role } from "../../../host/core/abi.js";
 import { MessageColumn, Moment, NodeColumn } from "../history.js";
@@ -119,7 +119,7 @@ export function whyFollows(past: Past, node: number, position: number): Cause[] 
   ];
 }
 
-/** Who began a term, as far back as a position. */
+/** The node that began a term, searched back from a position. */
 function origin(past: Past, term: number, position: number): Cause[] {
   for (let id = 1; id < past.history.nodes.length; id++) {
     const isOwn = past.get(id, position, NodeColumn.TERM) === term && past.get(id, position, NodeColumn.VOTE) === id;

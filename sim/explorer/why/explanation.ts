@@ -1,6 +1,6 @@
-/** What a response to "why?" is made of. */
+/** The types of an explanation, which answers "why?". */
 
-/** What may be asked about a node, as things stand at a position. */
+/** The possible questions about a node at a position. */
 export type Topic =
   | "role"
   | "vote"
@@ -8,7 +8,7 @@ export type Topic =
   | "commit"
   | { readonly entry: number };
 
-/** One link of a chain: what happened, and where it can be looked at. */
+/** One link of a chain: an event and its position. */
 export interface Cause {
   readonly position: number;
   readonly text: string;

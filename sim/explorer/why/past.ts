@@ -1,4 +1,4 @@
-/** Looks back in a run: since when something is so, and which messages came in between. */
+/** Queries on a run's past: since when a value holds, and which messages arrived in between. */
 
 import { MessageFlag, MessageKind } from "../../../host/core/abi.js";
 import { membersOf } from "../../base/messages.js";
@@ -20,7 +20,7 @@ export class Past {
     this.history = branch.history;
   }
 
-  /** What a node's column held at a position. */
+  /** The value of a node's column at a position. */
   get(node: number, position: number, column: number): number {
     return this.history.node(node, position, column);
   }
@@ -50,7 +50,10 @@ export class Past {
     return step?.do === "DELIVER" ? this.history.moment(position, Moment.MESSAGE) : 0;
   }
 
-  /** What a node heard after one position, up to another: messages of a kind with all of some flags and none of others. */
+  /**
+   * The messages that a node got after one position, up to another: of one kind, with all of some flags and none of
+   * others.
+   */
   heard(node: number, [after, upTo]: readonly [number, number], kind: number, flags = 0, not = 0): Heard[] {
     const found: Heard[] = [];
     for (let at = after + 1; at <= upTo; at++) {

@@ -1,4 +1,4 @@
-/** Answers "why?": the chain of things that led to what a node is, whom it voted for, or what it holds to be committed. */
+/** Builds explanations: the chain of events that led to a node's role, its vote, or its commit index. */
 
 import { Role } from "../../../host/core/abi.js";
 import type { Branch } from "../branch.js";

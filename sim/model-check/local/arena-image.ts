@@ -1,6 +1,6 @@
 /**
- * One node's arena, and how a state gets into it and out of it: only the live words are copied. Everything else stays as
- * init made it, which is checked, or is dead, which can be tested by filling it with junk.
+ * One node's arena, and the loading and storing of its state. Only live words are copied. All others are either
+ * constant since init, which is checked, or dead, which filling them with junk can test.
  */
 
 import { Entry, Node as Layout, Peer, Role } from "../../../host/core/abi.js";
@@ -13,21 +13,21 @@ import { AssumptionBroken } from "../violation.js";
 import { NODE_WORDS, PEER_STRIDE, PEER_WORDS, type WordClasses } from "./layout.js";
 import { Local, type LocalFormat } from "./local-state.js";
 
-/** What dead words are filled with. As a vote it is one that was granted, which would do the most harm. */
+/** The filling of dead words. As a vote it means "granted", which would do the most harm. */
 const JUNK = 1;
 const MAX_ENTRIES = 32;
-/** A vote that was denied counts as one that is open: who is not told of the denial can do as much. */
+/** A denied vote counts as open: a candidate that misses the denial can do just as much. */
 const VOTE = PEER_WORDS.position("vote");
 const DENIED = 2;
 const ROUND_LAST = NODE_WORDS.position("roundLast");
 const ROUND_LAST_WORD = Layout.roundLast >> 2;
 
-/** What a node starts from besides its disk, and what of it is kept. */
+/** A node's initial state apart from its disk, and the fields that the search keeps. */
 export interface Beginnings {
   readonly paths: Paths;
   /** The configuration before the first entry, in wire form. */
   readonly configuration: Uint8Array;
-  /** Whether members may change: then how far the log had come at the latest heartbeat counts. */
+  /** Whether members may change. If so, the log's length at the latest heartbeat is part of the state. */
   readonly counts: boolean;
   /** Whether denied votes count as open ones. */
   readonly forgets: boolean;
@@ -88,7 +88,7 @@ export class ArenaImage {
     this.node.start(this.now);
   }
 
-  /** Puts the node into the state of a record. With `junk`, what is dead is filled with it. */
+  /** Loads a record into the node. With `junk`, dead words are filled with junk. */
   load(words: Int32Array, start: number, junk: boolean): void {
     const memory = this.node.instance.words;
     const running = this.#running;
@@ -129,7 +129,7 @@ export class ArenaImage {
     if (classes === NODE_WORDS && !this.beginnings.counts) memory[to + ROUND_LAST_WORD] = JUNK;
     for (const word of dead) memory[to + word] = JUNK;
     const id = classes === PEER_WORDS ? words[from + PEER_WORDS.position("id")] : undefined;
-    // Nobody resets the stranger's record before there is one.
+    // The non-member's record is not reset before its first use.
     if (id === 0) return;
     const own = id === this.plan.id;
     if (role !== Role.LEADER || own) for (const i of leaders) memory[to + (live[i] as number)] = JUNK;
@@ -184,7 +184,7 @@ export class ArenaImage {
     if (role !== Role.CANDIDATE && role !== Role.PRE_CANDIDATE) for (const i of candidates) record[to + i] = 0;
   }
 
-  /** All of the arena, to put back. */
+  /** A copy of the whole arena. */
   copy(): Int32Array {
     return this.node.instance.words.slice(this.base, this.#end);
   }
@@ -192,7 +192,7 @@ export class ArenaImage {
     this.node.instance.words.set(words, this.base);
   }
 
-  /** Says when a leader last heard each of the others. */
+  /** Sets the time of a leader's last contact with each other node. */
   setContact(time: number): void {
     for (let i = 0; i < this.plan.nodes; i++) {
       this.node.instance.words[this.#peers + i * PEER_STRIDE + (Peer.lastAck >> 2)] = time;
@@ -223,7 +223,7 @@ export class ArenaImage {
     return tip;
   }
 
-  /** Whatever is neither live nor dead nor left out is as it was. */
+  /** Checks that all words other than live, dead and abstracted ones are unchanged. */
   #checkConstants(memory: Int32Array): void {
     const expect = (word: number) => {
       if (memory[this.base + word] === this.#running[word]) return;
@@ -244,14 +244,16 @@ export class ArenaImage {
     }
   }
 
-  /** Whether a Peer record belongs neither to a member nor to the stranger: it is reset when it is taken into use. */
+  /** Whether a Peer record belongs to neither a member nor the non-member. It is reset when it is taken into use. */
   #isUnused(record: number): boolean {
     const members = this.node.instance.words[this.base + (Layout.members >> 2)] as number;
     return record >= members && record < this.format.peerRecords - 1;
   }
 
-  /** The role that decides which fields of a Peer record are read. The last record is a stranger's: whoever leads or campaigns
-   * does so among members. */
+  /**
+   * The role that decides which fields of a Peer record are read. The last record is the non-member's, and takes no
+   * part in leading or campaigning.
+   */
   #roleFor(record: number, role: number): number {
     return record === this.format.peerRecords - 1 ? Role.FOLLOWER : role;
   }

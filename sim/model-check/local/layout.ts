@@ -1,11 +1,11 @@
 /**
- * Which words of an arena make up a node's state. The layouts come from the generated ABI, and every field counts as live
- * unless it is named here; so a field that a new version of the core brings is live by itself.
+ * The words of an arena that make up a node's state. The layouts come from the generated ABI. Every field is live
+ * unless it is named here, so a new field of the core is live by default.
  *
- * What is not live is one of three. CONSTANT fields are as init left them, and that is checked after every step. DEAD
- * fields are written before they are read again, or are not read in the node's role; that is tested by filling them with
- * junk (local-model.ts). ABSTRACTED fields do have an influence, of which docs/internals/model-checking.md says why it does no
- * harm to leave it out: they are counters and times, and are 0 or set by the input.
+ * There are three other classes. CONSTANT fields keep their value from init, which is checked after every step. DEAD
+ * fields are written before their next read, or are not read in the node's role; filling them with junk tests that
+ * (local-model.ts). ABSTRACTED fields are counters and times that are 0 or set by the input. They do have an influence,
+ * and docs/internals/model-checking.md says why leaving it out is sound.
  */
 
 import { Node, Peer } from "../../../host/core/abi.js";
@@ -42,7 +42,7 @@ const PEER = {
   ids: ["id"],
 };
 
-/** The words of a struct by what becomes of them, as offsets in words. */
+/** The words of a struct by class, as offsets in words. */
 export interface WordClasses {
   /** First words of the fields that make up the state; the upper words of u64 fields are constant. */
   readonly live: Int32Array;

@@ -1,5 +1,5 @@
 /**
- * What a node's effects do to its disk and which messages leave, judged by the rules that look at one node.
+ * The effects of one node on its disk and its outgoing messages, checked against the rules for a single node.
  *
  * Fault model of the disk: writes become durable in order, those of one flush together, when the search says so; a crash
  * keeps any prefix of the writes in flight, and of an append any prefix of its entries. A message with a barrier leaves
@@ -26,7 +26,7 @@ export class LocalEffects implements Effects {
   written = EMPTY;
   /** Writes in flight, oldest first. */
   writes: Write[] = [];
-  /** What the disk held after each write of this step that was durable at once. */
+  /** The disk's contents after each write of this step that was durable at once. */
   stepWrites: Write[] = [];
   /** Messages that have left. */
   readonly sends: number[] = [];
@@ -83,7 +83,10 @@ export class LocalEffects implements Effects {
     if (last !== undefined) last.ends = true;
   }
 
-  /** Makes the oldest flush's writes durable and lets go what waited for them; answers the index that may be reported. */
+  /**
+   * Makes the oldest flush's writes durable, and releases the messages that waited for them. Returns the index that may
+   * be reported.
+   */
   persist(): number {
     for (let ended = false; !ended; ) {
       const write = this.writes.shift();
@@ -92,12 +95,12 @@ export class LocalEffects implements Effects {
       ended = write.ends;
       for (const message of write.held) this.#leave(message);
     }
-    // Not what a truncation in flight will reach.
+    // Entries that a pending truncation will remove do not count.
     const ends = [this.diskTip, ...this.writes.map((write) => write.tip)];
     return Math.min(...ends.map((tip) => this.paths.index(tip)));
   }
 
-  /** Loses the writes in flight but the oldest `kept`, and what waited for them. */
+  /** Loses all pending writes but the oldest `kept`, and the messages that waited for them. */
   crash(kept: number): void {
     for (const write of this.writes.slice(0, kept)) this.#end(write);
     this.writes = [];
@@ -106,7 +109,7 @@ export class LocalEffects implements Effects {
     this.leads = 0;
   }
 
-  /** Loses what this step has done but the oldest `kept` writes. */
+  /** Undoes this step, except for its oldest `kept` writes. */
   interrupt(kept: number): void {
     const last = this.stepWrites[kept - 1];
     if (last === undefined) throw new Error(`no crash after ${kept} of ${this.stepWrites.length} writes`);
@@ -214,9 +217,11 @@ export class LocalEffects implements Effects {
     return 0;
   }
 
-  // What the effects share.
+  // Helpers of the effects.
 
-  /** A retiring leader asks one of several members that are as fit, by their ids, to campaign: here it asks everybody. */
+  /**
+   * A leader that steps down picks one of several equally fit successors by id. Here it asks all of them to campaign.
+   */
   #alike(id: number): number[] {
     if (this.messages.kind(id) !== MessageKind.TIMEOUT_NOW) return [id];
     const others = Array.from({ length: this.nodes }, (_, i) => i + 1).filter((node) => node !== this.self);
@@ -251,7 +256,9 @@ export class LocalEffects implements Effects {
     this.diskTip = write.tip;
   }
 
-  /** A message leaves: what it tells is durable here. Pre-votes and their requests speak of nothing durable. */
+  /**
+   * Sends a message, and checks that its claims are durable here. Pre-votes and their requests claim nothing durable.
+   */
   #leave(message: number): void {
     const { messages, self } = this;
     this.sends.push(message);

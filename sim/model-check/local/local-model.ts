@@ -1,7 +1,7 @@
 /**
- * What one node does: from a state and an input to the next state, the messages that leave, and what the rules of the
- * whole cluster have to know. Each step runs the core itself: the state is put into an arena, the input is given, the
- * effects are let out by a flush, and the arena is taken back.
+ * The transition function of one node: from a state and an input to the next state, the outgoing messages, and the
+ * facts that the cluster's rules need. Each step runs the core itself: it loads the state into an arena, gives the
+ * input, flushes the effects, and stores the arena again.
  */
 
 import { Node as Layout, Role, StatusCode, TimerKind } from "../../../host/core/abi.js";
@@ -25,7 +25,7 @@ import { Local, LocalFormat } from "./local-state.js";
 /** Every node's clock, in ms, all the time: how much time passes between inputs is part of the inputs. */
 const NOW = 1 << 20;
 const ELECTION_TIMEOUT = 1000;
-/** When what is an election timeout ago was. */
+/** A time that is an election timeout in the past. */
 const LONG_AGO = NOW - ELECTION_TIMEOUT - 1;
 /** Most words of a record. */
 const RECORD_WORDS = 4096;
@@ -82,7 +82,7 @@ export class LocalModel {
     }
   }
 
-  /** What becomes of a node that starts on an empty disk. */
+  /** The first state of a node that starts on an empty disk. */
   initial(id: number): Outcome {
     const image = this.#imageOf(id);
     this.#effects.reset(id);
@@ -91,7 +91,7 @@ export class LocalModel {
     return this.#outcome(image, 0, 0);
   }
 
-  /** Takes a step. With `junk`, what is dead in the state is filled with it before. */
+  /** Takes a step. With `junk`, the state's dead words are filled with junk first. */
   step(local: number, input: number, junk = false): Outcome {
     const { words } = this.locals;
     const start = this.locals.start(local);
@@ -134,8 +134,9 @@ export class LocalModel {
   }
 
   /**
-   * Lets the election timer of a node that knows no leader fire at once: what such a node can do, one that asks for
-   * pre-votes can too, and the timer may fire at any time. Answers the state before that, 0 if nothing has been done.
+   * Fires the election timer of a node that knows no leader at once. That is sound because the timer may fire at any
+   * time, and a pre-candidate can do everything that such a node can. Returns the state before, or 0 if nothing was
+   * done.
    */
   #campaignEarly(image: ArenaImage, led: number): number {
     const { node } = image;
@@ -145,7 +146,8 @@ export class LocalModel {
     const kept = image.copy();
     image.setTime(Layout.electionBase, LONG_AGO);
     node.timer(NOW, TimerKind.ELECTION);
-    // One that may not campaign stays as it is; one whose own vote is a majority would do more than ask.
+    // A node that may not campaign stays as it is. So does one whose own vote is a majority, because it would do more
+    // than ask.
     if (asks(node)) {
       this.#flush(image);
       this.#checkNode(image, node.commit);
@@ -254,7 +256,7 @@ export class LocalModel {
     this.#effects.endFlush();
   }
 
-  /** Judges a node after a call; answers the commit index if it is a leader that has raised it, else 0. */
+  /** Checks a node after a call. Returns the commit index if it is a leader that has raised it, else 0. */
   #checkNode(image: ArenaImage, commitBefore: number): number {
     const { node } = image;
     if (node.failure !== 0) reportBroken("nodes go on", `node ${node.plan.id} stops: ${statusName(node.failure)}`);
@@ -288,7 +290,7 @@ export class LocalModel {
     return this.locals.intern(record, this.format.putWrites(record, writes));
   }
 
-  /** Whether a node has come to what the search has no room for, or does not allow. */
+  /** Whether a node has left the bounds of the search. */
   #isOutside(node: CoreNode): boolean {
     const { maxLog, maxTerm } = this.options;
     if (node.last > maxLog || node.term > maxTerm || this.#effects.flushesInFlight > this.#maxInFlight) return true;

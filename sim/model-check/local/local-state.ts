@@ -1,6 +1,7 @@
 /**
- * The state of one node as a record of words: the live part of its arena, what its disk holds durably, the writes under
- * way with the messages that wait for them, and what the rules have to remember. Renaming nodes maps records to records.
+ * The state of one node as a record of words: the live part of its arena, the durable contents of its disk, the pending
+ * writes with the messages that wait for them, and the history that the rules need. Renaming nodes maps records to
+ * records.
  */
 
 import { NODE_WORDS, PEER_WORDS } from "./layout.js";
@@ -27,7 +28,7 @@ const WRITE_WORDS = 4;
 /** In place of the count: this write and the next are of one flush. */
 const UNFINISHED = -1;
 
-/** A write in flight: what is durable once it is done. */
+/** A pending write, as the disk's contents after it. */
 export interface Write {
   term: number;
   vote: number;
@@ -41,7 +42,7 @@ export interface Write {
 /** Names for the nodes: the node `id` becomes `names[id]`; 0 stays 0. */
 export type Renaming = Int32Array;
 
-/** Where things lie in the records of a world with some number of peers in an arena. */
+/** The layout of records, for a given number of peers in an arena. */
 export class LocalFormat {
   /** Where the first Peer's live words begin. */
   readonly peers = Local.CORE + NODE_WORDS.live.length;
@@ -55,7 +56,7 @@ export class LocalFormat {
   readonly #peerId = PEER_WORDS.position("id");
 
   constructor(
-    /** Peer records in an arena, the stranger's included, which is the last one. */
+    /** Peer records in an arena, the non-member's included, which is the last one. */
     readonly peerRecords: number,
   ) {
     this.writes = this.peers + peerRecords * PEER_WORDS.live.length;
@@ -113,7 +114,7 @@ export class LocalFormat {
     return writes;
   }
 
-  /** Writes the writes in flight into a record; answers where it ends. */
+  /** Writes the writes in flight into a record; returns where it ends. */
   putWrites(record: Int32Array, writes: readonly Write[]): number {
     record[Local.WRITES] = writes.length;
     let at = this.writes;
@@ -162,7 +163,7 @@ export class LocalFormat {
     return this.putWrites(into, writes);
   }
 
-  /** Members stand in ascending order of ids; unused records and the stranger's keep their places. */
+  /** Members are sorted by id. Unused records and the non-member's keep their positions. */
   #renamePeers(words: Int32Array, start: number, named: (id: number) => number, into: Int32Array): void {
     const width = PEER_WORDS.live.length;
     const idOf = (record: number) => named(words[start + this.peers + record * width + this.#peerId] as number);

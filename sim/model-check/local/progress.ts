@@ -1,6 +1,6 @@
 /**
- * How far a node has come, as a number: the order in which worlds are looked at, and nothing else. Most of what a node
- * does raises it, so that a world's turn comes when the ways that lead to it have been gone.
+ * A node's progress as a number, which only orders the search. Most steps raise it, so a world is expanded after the
+ * paths that lead to it.
  */
 
 import { Role } from "../../../host/core/abi.js";
@@ -8,11 +8,11 @@ import type { Paths } from "../paths.js";
 import { NODE_WORDS, PEER_WORDS } from "./layout.js";
 import { Local, type LocalFormat } from "./local-state.js";
 
-/** More than all else of a term together mostly is. */
+/** Usually more than all other progress within a term. */
 const TERM_WEIGHT = 20;
-/** A crash throws away what is not durable: it comes after all that can be done without. */
+/** A crash discards what is not durable, so it comes after everything that is possible without one. */
 export const CRASH_WEIGHT = 64;
-/** A node that has led and steps down goes on from more than a leader has. */
+/** A former leader ranks above a leader. */
 const LED_WEIGHT = 8;
 const FOLLOWS_WEIGHT = 3;
 

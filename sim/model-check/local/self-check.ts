@@ -1,7 +1,7 @@
 /**
- * Tests what the search rests on, at every step of every node that it takes: that what is left out of a state as dead has no
- * influence, that the core treats ids as mere names, that a node which asks for pre-votes can do whatever it could before it
- * asked, and that messages dropped as spent have no effect. A search whose core fails one of them proves nothing.
+ * The self-check of the search's assumptions, at every step of every node: dead words have no influence, the core
+ * treats ids as mere names, a pre-candidate can do everything that it could before, and spent messages have no effect.
+ * A search proves nothing if the core fails one of these.
  */
 
 import { Role } from "../../../host/core/abi.js";
@@ -24,7 +24,7 @@ import type { LocalModel } from "./local-model.js";
 import { Local, type Renaming } from "./local-state.js";
 import { isDenial, isSpent, standingOf } from "./standing.js";
 
-/** The steps that the search has taken, as far as they are asked about here. */
+/** The known steps of the search, as far as the self-check needs them. */
 interface KnownSteps {
   readonly choices: Choices;
   /** The outcomes that are known of a state, by input. */
@@ -35,7 +35,7 @@ interface KnownSteps {
 }
 
 export class SelfCheck {
-  /** For a state that asks for pre-votes, those in which a node was right before. */
+  /** For each pre-candidate state, the states that directly preceded it. */
   readonly #before = new Map<number, Set<number>>();
 
   constructor(
@@ -45,7 +45,7 @@ export class SelfCheck {
     readonly renamings: readonly Renaming[],
   ) {}
 
-  /** Takes note of how a node starts. */
+  /** Records a node's first state. */
   begins({ before, next }: Outcome): void {
     if (before !== 0) this.#note(before, next);
   }
@@ -104,7 +104,7 @@ export class SelfCheck {
     return format.isSameButForRole(locals.words, was, is);
   }
 
-  /** What a node did before it asked for pre-votes, of two inputs of one kind. */
+  /** Records the state of a node before it asked for pre-votes. */
   #note(before: number, asking: number): void {
     let known = this.#before.get(asking);
     if (known === undefined) {
@@ -116,7 +116,7 @@ export class SelfCheck {
     for (const [input, outcome] of this.steps.known(asking)) this.#compareBefore(before, asking, input, outcome);
   }
 
-  /** The state before does what the asking one does, or comes to be that one, and sends nothing that it does not send. */
+  /** The earlier state must do the same as the pre-candidate, or become it, and must send no other messages. */
   #compareBefore(before: number, asking: number, input: number, outcome: Outcome): void {
     const earlier = this.model.step(before, input);
     const requests = this.steps.outcome(asking, makeInput(InputKind.ELECTION)).sends;

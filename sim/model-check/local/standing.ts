@@ -1,5 +1,5 @@
 /**
- * What a node's state says about the messages that can still have an effect on it, as one number: its durable term, and
+ * A node's standing: the number that decides which messages can still affect it. It consists of its durable term, and
  * the term in which it campaigns or leads. docs/internals/model-checking.md, "Spent messages", has the argument.
  */
 
@@ -11,7 +11,7 @@ const BITS = 4;
 const MASK = (1 << BITS) - 1;
 const GRANTED_PRE_VOTE = MessageFlag.PRE_VOTE | MessageFlag.GRANTED;
 
-/** What is asked of a message: its fields, by its number. */
+/** The fields of a message, by its number. */
 interface MessageFields {
   kind(message: number): number;
   flags(message: number): number;
@@ -29,7 +29,7 @@ export function standingOf(words: Int32Array, start: number, format: LocalFormat
   return (words[start + Local.DISK_TERM] as number) | (campaigns << BITS) | (leads << (2 * BITS));
 }
 
-/** Whether a denial: it is never of use to who asked in that term, and lets anybody else know of a later one. */
+/** Whether a message is a denial. It is of no use to the candidate of that term, and only shows others a later term. */
 export function isDenial(messages: MessageFields, message: number): boolean {
   return messages.kind(message) === MessageKind.VOTE_REPLY && (messages.flags(message) & MessageFlag.GRANTED) === 0;
 }
@@ -47,7 +47,7 @@ export function isSpent(messages: MessageFields, message: number, standing: numb
   // A granted pre-vote names the term after the one in which it was asked. In that one a node may ask again.
   if ((messages.flags(message) & GRANTED_PRE_VOTE) === GRANTED_PRE_VOTE) return term <= durable;
   if (term !== durable) return term < durable;
-  // Nobody campaigns for a term that it is in already, so nobody comes to lead in it.
+  // No node campaigns for a term that it is already in, so none becomes its leader.
   if (kind === MessageKind.APPEND_REPLY) return campaigns !== term && leads !== term;
   return isDenial(messages, message) || campaigns !== term;
 }

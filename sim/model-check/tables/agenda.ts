@@ -1,17 +1,17 @@
 /**
- * The worlds that are still to be looked at, in the order of a number that each has: the lowest come first. Shared by all
- * workers, without locks: for each number there is a stack, threaded through an array with one place a world. A world is
- * put on it once, so a stack's top never comes back after it was taken.
+ * The agenda: a priority queue of the worlds that are still to be expanded, lowest number first. All workers share it
+ * without locks. Each priority has a stack, threaded through an array with one slot per world. A world is pushed only
+ * once, so a stack's top never returns after it was taken.
  */
 
-/** What the workers share. */
+/** The buffers that the workers share. */
 export interface AgendaBuffers {
   readonly control: SharedArrayBuffer;
   readonly tops: SharedArrayBuffer;
   readonly below: SharedArrayBuffer;
 }
 
-/** Worlds that were put on the agenda and are not done, those that a worker is at included. */
+/** Worlds on the agenda that are not done, including those that a worker is expanding. */
 const OPEN = 0;
 /** Worlds whose number is not below this share the last stack. */
 const STACKS = 4096;
@@ -31,9 +31,9 @@ export class Agenda {
   readonly #control: Int32Array;
   /** The top of each stack, plus 1; 0 if it is empty. */
   readonly #tops: Int32Array;
-  /** What lies below each world, plus 1. */
+  /** The world below each one on its stack, plus 1. */
   readonly #below: Int32Array;
-  /** Stacks before this one are empty, but for what other workers have put there. */
+  /** Stacks before this one are empty, unless other workers have pushed onto them. */
   #lowest = 0;
 
   constructor(buffers: AgendaBuffers) {
@@ -72,7 +72,7 @@ export class Agenda {
     return -1;
   }
 
-  /** A world that was taken is done: what follows from it is on the agenda. */
+  /** Marks a taken world as done: its successors are on the agenda. */
   done(): void {
     Atomics.sub(this.#control, OPEN, 1);
   }

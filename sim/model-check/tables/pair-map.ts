@@ -1,4 +1,4 @@
-/** A map from pairs of numbers to a number: a worker's own memory of what it has found out before. Grows by doubling. */
+/** A hash map from pairs of numbers to a number, for a worker's own caches. It grows by doubling. */
 
 import { mix } from "./shared-table.js";
 

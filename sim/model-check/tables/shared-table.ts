@@ -1,6 +1,6 @@
 /**
- * Records of words that are kept once each and named by a number from 1 on: two records are equal exactly if their
- * numbers are. All workers share one table; a new record is rare and takes a lock, finding a known one takes none.
+ * An intern table for records of words, numbered from 1. Two records are equal exactly if their numbers are. All
+ * workers share one table. Adding a record is rare and takes a lock; finding a known one takes none.
  *
  * A record never moves or changes. Memory is reserved at the start and touched as it is used.
  */
@@ -12,7 +12,7 @@ const CONTROL_WORDS = 3;
 /** How long to sleep for the lock before looking again, in ms. */
 const LOCK_WAIT = 1;
 
-/** What the workers share of a table. */
+/** The buffers of a table that the workers share. */
 export interface TableBuffers {
   readonly control: SharedArrayBuffer;
   readonly words: SharedArrayBuffer;

@@ -1,4 +1,4 @@
-/** All that the workers of a search share, and how much memory each part of it gets. */
+/** The tables that the workers of a search share, and the division of memory among them. */
 
 import type { CheckOptions } from "../options.js";
 import { worldWidth } from "../world.js";

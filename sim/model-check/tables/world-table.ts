@@ -1,18 +1,18 @@
 /**
- * The worlds found so far, in the order in which they were found, shared by all workers. A world is a few words: first its
- * key, the numbers of the nodes' states and what is committed; then for each node the number of the set of messages under
- * way to it, and what is left of the budgets. Words are compared, not fingerprints of them.
+ * The table of all worlds found, in the order of their discovery, shared by all workers. A world is a few words. Its
+ * key comes first: the numbers of the node states, and the committed log. Then come the number of each node's set of
+ * messages in flight, and the remaining budgets. Words are compared in full, not by fingerprints.
  *
- * Only worlds are kept that no other one covers: one with the same key in which at least the same messages are in
- * flight and at least as much is left of the budgets can do whatever the other can. Worlds with one key hang in a
- * chain, which is changed under one of many locks.
+ * Only uncovered worlds are kept. A world covers another if it has the same key, at least the same messages in flight,
+ * and at least the same budgets: it can do everything that the other can. Worlds with one key form a chain, which is
+ * changed under one of many locks.
  */
 
 import type { MessageSets } from "../messages.js";
 import { coversBudget } from "../world.js";
 import { hashWords, MemoryExhausted, mix } from "./shared-table.js";
 
-/** What the workers share. */
+/** The buffers that the workers share. */
 export interface WorldBuffers {
   readonly control: SharedArrayBuffer;
   readonly worlds: SharedArrayBuffer;
@@ -32,7 +32,7 @@ const COUNT = 0;
 const COVERED = 1;
 /** Another world covers this one, but is reached in more steps. */
 const OVERTAKEN = 2;
-/** Depths are told up to here. */
+/** The highest depth that is recorded. */
 const MAX_DEPTH = 0xffff;
 /** A power of two. */
 const LOCKS = 1024;
@@ -65,7 +65,7 @@ export class WorldTable {
   readonly #parents: Int32Array;
   /** The next world with the same key, plus 1. */
   readonly #chains: Int32Array;
-  /** Changes on the way on which each world was found. */
+  /** The length of the path on which each world was found. */
   readonly #depths: Uint16Array;
   /** COVERED or OVERTAKEN for a world that another one covers. */
   readonly #covered: Uint8Array;
@@ -98,13 +98,15 @@ export class WorldTable {
   get capacity(): number {
     return this.#parents.length;
   }
-  /** Whether a world need not be looked at, as another one covers it. With `shortest`, one that is reached on as short a
-   * way. */
+  /**
+   * Whether another world covers this one, so that it need not be expanded. With `shortest`, only a world on an equally
+   * short path counts.
+   */
   isCovered(index: number, shortest: boolean): boolean {
     const covered = this.#covered[index] as number;
     return shortest ? covered === COVERED : covered !== 0;
   }
-  /** Changes on the way on which a world was found. */
+  /** The length of the path on which a world was found. */
   depth(index: number): number {
     return this.#depths[index] as number;
   }
@@ -120,7 +122,7 @@ export class WorldTable {
   }
 
   /**
-   * Adds a world unless a known one covers it; answers its place, or -1 if it is not new.
+   * Adds a world unless a known one covers it. Returns its index, or -1 if it is not new.
    * @param variants the world under several names, with one key
    * @param count how many there are; the first one is added
    */
@@ -186,7 +188,7 @@ export class WorldTable {
     return false;
   }
 
-  /** Takes the worlds that `world` covers out of a chain; answers its new head. */
+  /** Takes the worlds that `world` covers out of a chain; returns its new head. */
   #withoutCovered(head: number, world: Int32Array, depth: number): number {
     let first = head;
     let before = 0;

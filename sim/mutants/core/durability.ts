@@ -1,4 +1,4 @@
-/** Mutants of durability: what has to be on the disk before it is spoken of, counted or applied. */
+/** Mutants of durability: state must be on the disk before it is sent, counted or applied. */
 
 import type { Mutant } from "../mutant.js";
 

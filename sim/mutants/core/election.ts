@@ -1,4 +1,4 @@
-/** Mutants of elections: votes, pre-votes, loyalty, and what a term means. */
+/** Mutants of elections: votes, pre-votes, leader stickiness, and terms. */
 
 import type { Mutant } from "../mutant.js";
 

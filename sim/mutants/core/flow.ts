@@ -1,4 +1,4 @@
-/** Mutants of flow control: how much a leader keeps in flight, so that lines are full and heartbeats get through. */
+/** Mutants of flow control: how much a leader keeps in flight, so that links are full and heartbeats get through. */
 
 import type { Mutant } from "../mutant.js";
 
@@ -9,7 +9,7 @@ const SNAPSHOT = "assembly/raft/snapshot.ts";
 export const FLOW_MUTANTS: readonly Mutant[] = [
   {
     name: "full-window-on-a-slow-line",
-    rule: "No more is in flight to a follower than its line carries in time.",
+    rule: "No more is in flight to a follower than its link carries in time.",
     file: CREDIT,
     text: "(flight <= MIN_CREDIT) | (flight + bytes <= peer.credit)",
     instead: "true",
@@ -23,7 +23,7 @@ export const FLOW_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "latency-taken-for-lack-of-bandwidth",
-    rule: "The time within which a message must be acknowledged follows the line's round trip.",
+    rule: "The time within which a message must be acknowledged follows the link's round trip.",
     file: CREDIT,
     text: "const wanted = timeout / 4 + 2 * lone - latency;",
     instead: "const wanted = timeout / 4;",
@@ -37,14 +37,14 @@ export const FLOW_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "unused-credit-kept",
-    rule: "An empty line gets no more at once than fits its queue.",
+    rule: "An empty link gets no more at once than fits its queue.",
     file: CREDIT,
     text: "if (peer.credit > kept + peer.messageBytes) peer.credit = kept;",
     instead: "",
   },
   {
     name: "round-trip-never-measured-again",
-    rule: "A line whose messages are delayed drains now and then, so that a longer round trip is noticed.",
+    rule: "A link whose messages are delayed drains now and then, so that a longer round trip is noticed.",
     file: CREDIT,
     text: "inflightBytes) & (peer.untilDrain != 0);",
     instead: "inflightBytes);",
@@ -58,14 +58,14 @@ export const FLOW_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "long-chunk-on-a-slow-line",
-    rule: "A chunk is no longer than what the line carries in time.",
+    rule: "A chunk is no longer than what the link carries in time.",
     file: SNAPSHOT,
     text: "peer.chunkLost != 0 ? peer.credit : peer.messageBytes",
     instead: "u32.MAX_VALUE",
   },
   {
     name: "one-chunk-per-round-trip",
-    rule: "Several chunks are in flight on a long line.",
+    rule: "Several chunks are in flight on a long link.",
     file: SNAPSHOT,
     text: " | (peer.latency == 0));",
     instead: " | true);",

@@ -1,4 +1,4 @@
-/** Mutants of replication: what is appended, removed, acknowledged and committed. */
+/** Mutants of replication: appending, truncating, acknowledging and committing. */
 
 import type { Mutant } from "../mutant.js";
 

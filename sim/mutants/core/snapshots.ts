@@ -1,4 +1,4 @@
-/** Mutants of snapshots: what is compacted, installed and kept. */
+/** Mutants of snapshots: compaction, installation and retention. */
 
 import type { Mutant } from "../mutant.js";
 

@@ -27,10 +27,20 @@ const KEY = /^[0-9a-f]{64}$/i;
 const MAX_KEYS = 2;
 const LOOK_INTERVAL_MS = 1000;
 
+/**
+ * A cluster's key from its bytes.
+ * @example
+ * const keys = { current: [clusterKey(crypto.getRandomValues(new Uint8Array(32)))] };
+ */
 export function clusterKey(bytes: Uint8Array): ClusterKey {
   return { bytes, id: createHash("sha256").update("metalraft key").update(bytes).digest().readUInt32LE() };
 }
 
+/**
+ * The keys in a file, which is read again when it changes.
+ * @example
+ * const transport = new UdpTransport({ cluster: 1n, id: 4, host: "0.0.0.0", port: 7400, keys: new KeyFile("cluster.key") });
+ */
 export class KeyFile implements KeySource {
   readonly #file: string;
   readonly #onNotice: (message: string, isRefused: boolean) => void;
