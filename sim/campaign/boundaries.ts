@@ -90,8 +90,14 @@ export function tryBoundaries(options: BoundaryOptions): BoundaryReport {
   const { core = new V8Core(), every = 1, maxFailures = MAX_FAILURES, onProgress, ...run } = options;
   const { result, trace } = recordRun({ weights: DENSE_WEIGHTS, ...run, core, liveness: true });
   const report: BoundaryReport = {
-    ...{ seed: result.seed, core: core.sha256, steps: trace.steps.length },
-    ...{ flushes: 0, boundaries: 0, actions: result.steps, slowestRecovery: 0, failures: [] },
+    seed: result.seed,
+    core: core.sha256,
+    steps: trace.steps.length,
+    flushes: 0,
+    boundaries: 0,
+    actions: result.steps,
+    slowestRecovery: 0,
+    failures: [],
     behind: Object.fromEntries(["none", ...EFFECT_KINDS].map((kind) => [kind, 0])) as BoundaryReport["behind"],
   };
   if (result.rule !== null) {

@@ -46,7 +46,10 @@ export async function runCampaign(
   // A campaign that ended early could not reach everything.
   const missed = endedEarly ? [] : missedProbes(tally.probes);
   return {
-    ...{ seed, jobs, core: core.sha256, wallMs },
+    seed,
+    jobs,
+    core: core.sha256,
+    wallMs,
     ...tally,
     actionsPerSecond: perSecond(tally.actions),
     eventsPerSecond: perSecond(tally.events),

@@ -41,7 +41,9 @@ export async function brokenRun<Trace>(seed: number, broken: Broken, recorder: R
   const trace = (await attempt("shrinking it", () => recorder.shrink(whole))) ?? whole;
   const drawn = await attempt("drawing it", () => recorder.draw(trace));
   return {
-    ...{ seed, ...broken, troubles },
+    seed,
+    ...broken,
+    troubles,
     recorded: recorder.lengthOf(whole),
     left: recorder.lengthOf(trace),
     trace: recorder.format(trace),

@@ -15,9 +15,22 @@ import type { SimFlags } from "./sim-flags.js";
 const count = v.number();
 const counts = v.record(v.string(), count);
 const reportSchema = v.object({
-  ...{ seed: count, jobs: count, core: v.string(), wallMs: count },
-  ...{ runs: count, actions: count, inertRuns: count, inertActions: count, events: count, elections: count },
-  ...{ commits: count, answered: count, faults: counts, probes: counts, allowed: counts, slowestRecovery: count },
+  seed: count,
+  jobs: count,
+  core: v.string(),
+  wallMs: count,
+  runs: count,
+  actions: count,
+  inertRuns: count,
+  inertActions: count,
+  events: count,
+  elections: count,
+  commits: count,
+  answered: count,
+  faults: counts,
+  probes: counts,
+  allowed: counts,
+  slowestRecovery: count,
   failures: v.array(v.object({ seed: count, rule: v.string(), detail: v.string(), recorded: count, left: count })),
   troubles: v.array(v.string()),
 });
@@ -66,7 +79,9 @@ function sumOf(reports: readonly Report[]): CampaignResult {
   const missed = missedProbes(tally.probes);
   return {
     ...tally,
-    ...{ core, wallMs, seed: Math.min(...reports.map(({ seed }) => seed)) },
+    core,
+    wallMs,
+    seed: Math.min(...reports.map(({ seed }) => seed)),
     jobs: reports.reduce((sum, { jobs }) => sum + jobs, 0),
     actionsPerSecond: Math.round((tally.actions * 1000) / wallMs),
     eventsPerSecond: Math.round((tally.events * 1000) / wallMs),

@@ -77,7 +77,12 @@ function parseOptions(args: readonly string[]): Options {
     throw new UsageError(`no mutant that ${checks.join(" or ")} tests has "${values.only.join('" or "')}" in its name`);
   }
   return {
-    ...{ core, hosts, checks, all: values.all, json: values.json, list: values.list },
+    core,
+    hosts,
+    checks,
+    all: values.all,
+    json: values.json,
+    list: values.list,
     runs: { seeds: wholeNumber("--seeds", values.seeds), worlds: wholeNumber("--worlds", values.worlds) },
     jobs: wholeNumber("--jobs", values.jobs),
     baseline: !values["no-baseline"],

@@ -25,13 +25,18 @@ const MIXES: Readonly<Record<string, Partial<HostSettings>>> = {
   alone: { faults: parseHostFaults("lost,reorder,torn-sector,power:5,slow:3"), nodes: 1 },
   names: {
     faults: parseHostFaults("lost,names,reorder,power:5,partition:3,pause:3"),
-    ...{ segmentBytes: 256, snapshotEntries: 10, capacity: NOTHING_KEPT },
+    segmentBytes: 256,
+    snapshotEntries: 10,
+    capacity: NOTHING_KEPT,
   },
   tails: { faults: parseHostFaults("lost,reorder,torn-sector:2,torn-page,power:5"), segmentBytes: 4096, thinking: 5 },
   rot: { faults: parseHostFaults("bit-rot,kill:2"), steps: 6000, thinking: 10, snapshotEntries: 0 },
   "rotten snapshots": {
     faults: parseHostFaults("bit-rot:2,kill:2,partition,snapshot:5"),
-    ...{ nodes: 5, segmentBytes: 65536, snapshotEntries: 15, capacity: NOTHING_KEPT },
+    nodes: 5,
+    segmentBytes: 65536,
+    snapshotEntries: 15,
+    capacity: NOTHING_KEPT,
   },
   strays: { faults: parseHostFaults("misdirect:5,kill:2,power:2"), thinking: 10, snapshotEntries: 0 },
   lies: { faults: parseHostFaults("fsync-lie:16,lost,power:4,kill"), nodes: 5, steps: 6000 },
@@ -41,25 +46,26 @@ const MIXES: Readonly<Record<string, Partial<HostSettings>>> = {
   network: { faults: parseHostFaults("drop:10,duplicate:20,delay:10,partition:5,kill,transfer:5"), nodes: 5 },
   snapshots: {
     faults: parseHostFaults("drop:3,delay:5,partition:5,kill:3,power,lost,snapshot:10,pause:3"),
-    ...{ snapshotEntries: 15, capacity: NOTHING_KEPT },
+    snapshotEntries: 15,
+    capacity: NOTHING_KEPT,
   },
   // A vote, and then a snapshot of a later term that is durable while that term is not.
   "late terms": {
     faults: parseHostFaults("slow:10,lost,power:10,blackout:3,partition:10,pause:5"),
-    ...{ snapshotEntries: 10, capacity: NOTHING_KEPT, nodes: 5 },
+    snapshotEntries: 10,
+    capacity: NOTHING_KEPT,
+    nodes: 5,
   },
   // Rot mostly hits the newer of two snapshots.
   fallback: {
     faults: parseHostFaults("bit-rot:20,kill:3"),
-    ...{
-      nodes: 5,
-      steps: 10_000,
-      chaos: 60,
-      segmentBytes: 65536,
-      snapshotEntries: 25,
-      capacity: NOTHING_KEPT,
-      thinking: 10,
-    },
+    nodes: 5,
+    steps: 10_000,
+    chaos: 60,
+    segmentBytes: 65536,
+    snapshotEntries: 25,
+    capacity: NOTHING_KEPT,
+    thinking: 10,
   },
   // Entries that few members have, while others elect one leader after the other.
   "unheard leaders": { faults: parseHostFaults("unheard,slow:5"), nodes: 4, steps: 6000, clients: 8, thinking: 5 },
@@ -68,13 +74,15 @@ const MIXES: Readonly<Record<string, Partial<HostSettings>>> = {
   // Members change while snapshots are taken of what is not committed yet.
   "changing snapshots": {
     faults: parseHostFaults("membership:20,snapshot:20,slow:5,drop:5,partition:3,kill"),
-    ...{ snapshotEntries: 5, thinking: 5 },
+    snapshotEntries: 5,
+    thinking: 5,
   },
   members: { faults: parseHostFaults("membership:20,kill,power,lost,snapshot,transfer,partition") },
   // Followers are in the middle of a leader's snapshot when the others are lost.
   disasters: {
     faults: parseHostFaults("disaster:40,power:3,kill,lost,partition:5,slow:5,snapshot:5"),
-    ...{ snapshotEntries: 10, capacity: NOTHING_KEPT },
+    snapshotEntries: 10,
+    capacity: NOTHING_KEPT,
   },
 };
 

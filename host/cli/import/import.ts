@@ -65,11 +65,19 @@ async function runImport(url: string, flags: ImportFlags): Promise<void> {
   const range = prefix.length === 0 ? { key: NO_END, rangeEnd: NO_END } : { key: prefix, rangeEnd: prefixEnd(prefix) };
   const keys = prefix.length === 0 ? "all keys" : `all keys that begin with ${JSON.stringify(flags.prefix)}`;
   const source: ImportServer = {
-    ...{ url, client: from, ca: "--from-ca", cert: "--from-cert and --from-key", user: "--from-user" },
+    url,
+    client: from,
+    ca: "--from-ca",
+    cert: "--from-cert and --from-key",
+    user: "--from-user",
     needed: `its user has to be allowed to read ${keys}`,
   };
   const own: ImportServer = {
-    ...{ url: target, client: to, ca: "--certs or --ca", cert: "--certs, or --cert and --key", user: "--user" },
+    url: target,
+    client: to,
+    ca: "--certs or --ca",
+    cert: "--certs, or --cert and --key",
+    user: "--user",
     needed: `your user has to be allowed to read and write ${keys}`,
   };
   try {

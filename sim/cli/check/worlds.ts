@@ -27,10 +27,22 @@ export const WORLDS: readonly Partial<CheckOptions>[] = [
 
 const count = v.number();
 const reportSchema = v.object({
-  ...{ nodes: count, maxTerm: count, maxLog: count, crashes: count, sha256: v.string() },
-  ...{ storage: v.string(), underWay: v.union([count, v.string()]), membership: v.string() },
-  ...{ states: count, found: count, transitions: count, depth: count, cpuMs: count, wallMs: count },
-  ...{ complete: v.boolean(), violations: count },
+  nodes: count,
+  maxTerm: count,
+  maxLog: count,
+  crashes: count,
+  sha256: v.string(),
+  storage: v.string(),
+  underWay: v.union([count, v.string()]),
+  membership: v.string(),
+  states: count,
+  found: count,
+  transitions: count,
+  depth: count,
+  cpuMs: count,
+  wallMs: count,
+  complete: v.boolean(),
+  violations: count,
 });
 type Report = v.InferOutput<typeof reportSchema>;
 

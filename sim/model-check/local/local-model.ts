@@ -35,11 +35,23 @@ const FLUSHES = 16;
 /** The capacity of the nodes: enough for the bounds, so that neither window is ever full. */
 function planFor(id: number, nodes: number): Plan {
   return {
-    ...{ cluster: 1n, group: 0, id, nodes, addressBytes: 0 },
-    ...{ windowEntries: 16, windowBytes: 4096, maxMessage: 256 },
-    ...{ inflightMessages: 1024, inflightBytes: 4096, uncommittedBytes: 4096 },
-    ...{ electionTimeout: ELECTION_TIMEOUT, electionJitter: 1, heartbeat: 100 },
-    ...{ keepEntries: 0, leaseDrift: 0, quiesceRounds: 0 },
+    cluster: 1n,
+    group: 0,
+    id,
+    nodes,
+    addressBytes: 0,
+    windowEntries: 16,
+    windowBytes: 4096,
+    maxMessage: 256,
+    inflightMessages: 1024,
+    inflightBytes: 4096,
+    uncommittedBytes: 4096,
+    electionTimeout: ELECTION_TIMEOUT,
+    electionJitter: 1,
+    heartbeat: 100,
+    keepEntries: 0,
+    leaseDrift: 0,
+    quiesceRounds: 0,
   };
 }
 
@@ -307,7 +319,11 @@ export class LocalModel {
     const next = isOutside ? 0 : this.#store(image, led);
     const { sends } = this.#effects;
     return {
-      ...{ next, before, committed, committedTerm, writes },
+      next,
+      before,
+      committed,
+      committedTerm,
+      writes,
       sends: sends.length === 0 ? NOTHING : Int32Array.from(distinct(sends)),
       broken: null,
     };
