@@ -155,12 +155,12 @@ METALRAFT_ABI_ASSERT(metalraft_entry_size, offsetof(metalraft_entry, reserved16)
 #define METALRAFT_EVENT_KIND_SNAPSHOT UINT32_C(14)
 /* (target or 0, 0) A leadership transfer began; with 0, one was given up. */
 #define METALRAFT_EVENT_KIND_TRANSFER UINT32_C(15)
-/* (1 or 0, term) The group rests, or is awake again. */
+/* (1 or 0, term) The group is quiescent, or awake again. */
 #define METALRAFT_EVENT_KIND_QUIESCENCE UINT32_C(16)
 #define METALRAFT_EVENT_KIND_QUIET METALRAFT_EVENT_KIND_QUIESCENCE /* deprecated */
 /*
  * (follower, index) A follower has lost entries up to this index that it had acknowledged: its disk lost them, or its
- * folder was replaced with an older copy. The leader sends them again.
+ * directory was replaced with an older copy. The leader sends them again.
  */
 #define METALRAFT_EVENT_KIND_REGRESSED UINT32_C(17)
 /* Number of kinds. */
@@ -422,13 +422,13 @@ METALRAFT_ABI_ASSERT(metalraft_read_reply_size, offsetof(metalraft_read_reply, i
 #define METALRAFT_MESSAGE_FLAG_NO_REPLY UINT32_C(8)
 #define METALRAFT_MESSAGE_FLAG_QUIET METALRAFT_MESSAGE_FLAG_NO_REPLY /* deprecated */
 /*
- * Vote request: the leader requested the campaign, so loyalty to it is no reason to refuse. With PRE_VOTE: asks the
+ * Vote request: the leader requested the campaign, so leader stickiness is no reason to refuse. With PRE_VOTE: asks the
  * leader whether it still agrees.
  */
 #define METALRAFT_MESSAGE_FLAG_TRANSFER UINT32_C(16)
 /*
- * Append without entries: the leader rests and sends no more heartbeats. It needs no reply if the follower can rest
- * too.
+ * Append without entries: the leader quiesces and sends no more heartbeats. It needs no reply if the follower can
+ * quiesce too.
  */
 #define METALRAFT_MESSAGE_FLAG_QUIESCE UINT32_C(32)
 #define METALRAFT_MESSAGE_FLAG_REST METALRAFT_MESSAGE_FLAG_QUIESCE /* deprecated */
@@ -808,7 +808,7 @@ METALRAFT_ABI_ASSERT(metalraft_node_size, offsetof(metalraft_node, room) + sizeo
 /* Version of the ABI: exports, imports, struct layouts. */
 #define METALRAFT_NODE_FORMAT_ABI_VERSION 2
 
-/* Stage. Which calls a node accepts. */
+/* Stage. The stage of a node, which decides the calls that it accepts. */
 /* Initialized: accepts what was recovered from storage. */
 #define METALRAFT_STAGE_RESTORING UINT32_C(0)
 /* Started: accepts inputs. */
@@ -821,7 +821,7 @@ METALRAFT_ABI_ASSERT(metalraft_node_size, offsetof(metalraft_node, room) + sizeo
 #define METALRAFT_ROLE_CANDIDATE UINT32_C(2)
 #define METALRAFT_ROLE_LEADER UINT32_C(3)
 
-/* Quiescence. Whether the node rests because its group is idle. */
+/* Quiescence. The quiescence of a node whose group is idle. */
 /* The timers run. */
 #define METALRAFT_QUIESCENCE_AWAKE UINT32_C(0)
 #define METALRAFT_REST_AWAKE METALRAFT_QUIESCENCE_AWAKE /* deprecated */
@@ -930,15 +930,15 @@ typedef struct metalraft_peer {
   uint64_t chunk_sent;
   /* Sending a snapshot: 1 after a chunk was lost. The rest is sent one chunk at a time. */
   uint32_t chunk_lost;
-  /* Leader: the bytes that the line carries in time. `credit <= capacity`. */
+  /* Leader: the bytes that the link carries in time. `credit <= capacity`. */
   uint32_t capacity;
-  /* Leader: the bytes that an empty line carries in time if they are sent at once. */
+  /* Leader: the bytes that an empty link carries in time if they are sent at once. */
   uint32_t burst;
   /* Leader: most bytes of entries, or of a snapshot, in one message. */
   uint32_t message_bytes;
   /* Leader: 1 if nothing was in flight ahead of the timed message. */
   uint32_t timed_alone;
-  /* Leader: ms from sending entries or a chunk over an empty line to the acknowledgement. */
+  /* Leader: ms from sending entries or a chunk over an empty link to the acknowledgement. */
   uint32_t lone_round_trip;
   /* Leader: the part of `loneRoundTrip` that a heartbeat takes, too. */
   uint32_t latency;
@@ -1074,10 +1074,10 @@ typedef struct metalraft_plan {
   uint32_t window_bytes;
   /* Longest message: a multiple of 8, 256 to 2^24, and long enough for a configuration of `nodes` members. */
   uint32_t max_message;
-  /* Messages with entries that may be under way to one follower: 1 to 1024. */
+  /* Messages with entries that may be in flight to one follower: 1 to 1024. */
   uint32_t inflight_messages;
   /*
-   * Bytes of entries that may be under way to one follower, fewer if its line is slow: at least `maxMessage`, up to
+   * Bytes of entries that may be in flight to one follower, fewer if its link is slow: at least `maxMessage`, up to
    * 2^30. Above what the smallest follower's window takes, entries are sent in vain and again.
    */
   uint32_t inflight_bytes;
@@ -1086,8 +1086,8 @@ typedef struct metalraft_plan {
   /* Longest address of a member: a multiple of 8, 0 to 248. */
   uint32_t address_bytes;
   /*
-   * Minimum election timeout: 2 to 3,600,000. Also the time a follower stays loyal to a leader it heard from, and
-   * within which a leader must hear from a quorum.
+   * Minimum election timeout: 2 to 3,600,000. Also the time a follower sticks to a leader it heard from, and within
+   * which a leader must hear from a quorum.
    */
   uint32_t election_timeout;
   /* The host draws from [0, electionJitter] and adds it to each election timeout: 1 to 3,600,000. */
@@ -1100,14 +1100,14 @@ typedef struct metalraft_plan {
    */
   uint32_t keep_entries;
   /*
-   * Leader leases: 0 turns them off; else how far two clocks may drift apart, in thousandths, 1 to 500. A lease lasts
+   * Leader leases: 0 disables them; else how far two clocks may drift apart, in thousandths, 1 to 500. A lease lasts
    * for the election timeout less that share, so all nodes must have the same election timeout and keep to the bound.
    */
   uint32_t lease_drift;
-  /* Idle heartbeat rounds after which a group rests; 0: never. */
+  /* Idle heartbeat rounds after which a group quiesces; 0: never. */
   uint32_t quiesce_rounds;
   /*
-   * A random number up to 2^52, new at each start. Tickets of reads begin there, so that a late answer to a read before
+   * A random number up to 2^52, new at each start. Tickets of reads begin there, so that a late reply to a read before
    * a restart does not match a read after it.
    */
   uint64_t incarnation;
@@ -1162,7 +1162,7 @@ METALRAFT_ABI_ASSERT(metalraft_plan_size, offsetof(metalraft_plan, reserved1) + 
 /* PlanLimit. The limits of a plan's fields. */
 /* Most members of a configuration: quorums are counted by comparing all pairs. */
 #define METALRAFT_PLAN_LIMIT_NODES UINT32_C(64)
-/* Fewest entries in a window: so that some can be under way while others are written. */
+/* Fewest entries in a window: so that some can be in flight while others are written. */
 #define METALRAFT_PLAN_LIMIT_WINDOW_ENTRIES_MIN UINT32_C(16)
 /* Most entries in a window: bounds every loop over the window. */
 #define METALRAFT_PLAN_LIMIT_WINDOW_ENTRIES UINT32_C(4194304)
@@ -1172,7 +1172,7 @@ METALRAFT_ABI_ASSERT(metalraft_plan_size, offsetof(metalraft_plan, reserved1) + 
 #define METALRAFT_PLAN_LIMIT_MESSAGE_MIN UINT32_C(256)
 /* Longest `maxMessage`. */
 #define METALRAFT_PLAN_LIMIT_MESSAGE UINT32_C(16777216)
-/* Most messages under way to one follower. */
+/* Most messages in flight to one follower. */
 #define METALRAFT_PLAN_LIMIT_INFLIGHT UINT32_C(1024)
 /* Most bytes of an address: its length is one byte in a configuration. */
 #define METALRAFT_PLAN_LIMIT_ADDRESS UINT32_C(248)
@@ -1464,7 +1464,7 @@ METALRAFT_ABI_ASSERT(metalraft_term_start_size, offsetof(metalraft_term_start, t
  */
 /*
  * int32_t read(uint32_t node, uint32_t now_low, uint32_t now_high, uint32_t kind);
- * Input: a linearizable read. `machine.reads` reports the answer, by ticket.
+ * Input: a linearizable read. `machine.reads` reports the result, by ticket.
  */
 /*
  * int32_t reconfigure(uint32_t node, uint32_t configuration, uint32_t length);

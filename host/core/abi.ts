@@ -169,13 +169,13 @@ export const EventKind = {
   SNAPSHOT: 14,
   /** (target or 0, 0) A leadership transfer began; with 0, one was given up. */
   TRANSFER: 15,
-  /** (1 or 0, term) The group rests, or is awake again. */
+  /** (1 or 0, term) The group is quiescent, or awake again. */
   QUIESCENCE: 16,
   /** @deprecated Use `QUIESCENCE`. */
   QUIET: 16,
   /**
    * (follower, index) A follower has lost entries up to this index that it had acknowledged: its disk lost them, or its
-   * folder was replaced with an older copy. The leader sends them again.
+   * directory was replaced with an older copy. The leader sends them again.
    */
   REGRESSED: 17,
   /** Number of kinds. */
@@ -411,13 +411,13 @@ export const MessageFlag = {
   /** @deprecated Use `NO_REPLY`. */
   QUIET: 8,
   /**
-   * Vote request: the leader requested the campaign, so loyalty to it is no reason to refuse. With PRE_VOTE: asks the
-   * leader whether it still agrees.
+   * Vote request: the leader requested the campaign, so leader stickiness is no reason to refuse. With PRE_VOTE: asks
+   * the leader whether it still agrees.
    */
   TRANSFER: 16,
   /**
-   * Append without entries: the leader rests and sends no more heartbeats. It needs no reply if the follower can rest
-   * too.
+   * Append without entries: the leader quiesces and sends no more heartbeats. It needs no reply if the follower can
+   * quiesce too.
    */
   QUIESCE: 32,
   /** @deprecated Use `QUIESCE`. */
@@ -672,7 +672,7 @@ export const NodeFormatName: Readonly<Record<number, string>> = {
   2: "ABI_VERSION",
 };
 
-/** Which calls a node accepts. */
+/** The stage of a node, which decides the calls that it accepts. */
 export const Stage = {
   /** Initialized: accepts what was recovered from storage. */
   RESTORING: 0,
@@ -704,7 +704,7 @@ export const RoleName: Readonly<Record<number, string>> = {
   3: "LEADER",
 };
 
-/** Whether the node rests because its group is idle. */
+/** The quiescence of a node whose group is idle. */
 export const Quiescence = {
   /** The timers run. */
   AWAKE: 0,
@@ -862,15 +862,15 @@ export const Peer = {
   chunkSent: 208,
   /** u32. Sending a snapshot: 1 after a chunk was lost. The rest is sent one chunk at a time. */
   chunkLost: 216,
-  /** u32. Leader: the bytes that the line carries in time. `credit <= capacity`. */
+  /** u32. Leader: the bytes that the link carries in time. `credit <= capacity`. */
   capacity: 220,
-  /** u32. Leader: the bytes that an empty line carries in time if they are sent at once. */
+  /** u32. Leader: the bytes that an empty link carries in time if they are sent at once. */
   burst: 224,
   /** u32. Leader: most bytes of entries, or of a snapshot, in one message. */
   messageBytes: 228,
   /** u32. Leader: 1 if nothing was in flight ahead of the timed message. */
   timedAlone: 232,
-  /** u32. Leader: ms from sending entries or a chunk over an empty line to the acknowledgement. */
+  /** u32. Leader: ms from sending entries or a chunk over an empty link to the acknowledgement. */
   loneRoundTrip: 236,
   /** u32. Leader: the part of `loneRoundTrip` that a heartbeat takes, too. */
   latency: 240,
@@ -939,10 +939,10 @@ export const Plan = {
   windowBytes: 24,
   /** u32. Longest message: a multiple of 8, 256 to 2^24, and long enough for a configuration of `nodes` members. */
   maxMessage: 28,
-  /** u32. Messages with entries that may be under way to one follower: 1 to 1024. */
+  /** u32. Messages with entries that may be in flight to one follower: 1 to 1024. */
   inflightMessages: 32,
   /**
-   * u32. Bytes of entries that may be under way to one follower, fewer if its line is slow: at least `maxMessage`, up
+   * u32. Bytes of entries that may be in flight to one follower, fewer if its link is slow: at least `maxMessage`, up
    * to 2^30. Above what the smallest follower's window takes, entries are sent in vain and again.
    */
   inflightBytes: 36,
@@ -951,7 +951,7 @@ export const Plan = {
   /** u32. Longest address of a member: a multiple of 8, 0 to 248. */
   addressBytes: 44,
   /**
-   * u32. Minimum election timeout: 2 to 3,600,000. Also the time a follower stays loyal to a leader it heard from, and
+   * u32. Minimum election timeout: 2 to 3,600,000. Also the time a follower sticks to a leader it heard from, and
    * within which a leader must hear from a quorum.
    */
   electionTimeout: 48,
@@ -965,15 +965,15 @@ export const Plan = {
    */
   keepEntries: 60,
   /**
-   * u32. Leader leases: 0 turns them off; else how far two clocks may drift apart, in thousandths, 1 to 500. A lease
+   * u32. Leader leases: 0 disables them; else how far two clocks may drift apart, in thousandths, 1 to 500. A lease
    * lasts for the election timeout less that share, so all nodes must have the same election timeout and keep to the
    * bound.
    */
   leaseDrift: 64,
-  /** u32. Idle heartbeat rounds after which a group rests; 0: never. */
+  /** u32. Idle heartbeat rounds after which a group quiesces; 0: never. */
   quiesceRounds: 68,
   /**
-   * u64. A random number up to 2^52, new at each start. Tickets of reads begin there, so that a late answer to a read
+   * u64. A random number up to 2^52, new at each start. Tickets of reads begin there, so that a late reply to a read
    * before a restart does not match a read after it.
    */
   incarnation: 72,
@@ -987,7 +987,7 @@ export const Plan = {
 export const PlanLimit = {
   /** Most members of a configuration: quorums are counted by comparing all pairs. */
   NODES: 64,
-  /** Fewest entries in a window: so that some can be under way while others are written. */
+  /** Fewest entries in a window: so that some can be in flight while others are written. */
   WINDOW_ENTRIES_MIN: 16,
   /** Most entries in a window: bounds every loop over the window. */
   WINDOW_ENTRIES: 4194304,
@@ -997,7 +997,7 @@ export const PlanLimit = {
   MESSAGE_MIN: 256,
   /** Longest `maxMessage`. */
   MESSAGE: 16777216,
-  /** Most messages under way to one follower. */
+  /** Most messages in flight to one follower. */
   INFLIGHT: 1024,
   /** Most bytes of an address: its length is one byte in a configuration. */
   ADDRESS: 248,
@@ -1521,7 +1521,7 @@ export interface CoreExports {
    */
   propose(node: number, command: number, length: number): number;
   /**
-   * Input: a linearizable read. `machine.reads` reports the answer, by ticket.
+   * Input: a linearizable read. `machine.reads` reports the result, by ticket.
    * @param node the handle
    * @param nowLow low word of the time in ms
    * @param nowHigh high word of it

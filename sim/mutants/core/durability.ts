@@ -38,8 +38,8 @@ export const DURABILITY_MUTANTS: readonly Mutant[] = [
     name: "term-of-one-shown-before-it-is-durable",
     rule: "A leader that elected itself alone shows its term only once that is durable.",
     file: "assembly/raft/role.ts",
-    text: "n.officeIndex = votes > 1 ? 0 : n.last;",
-    instead: "n.officeIndex = 0;",
+    text: "n.soleVoteIndex = votes > 1 ? 0 : n.last;",
+    instead: "n.soleVoteIndex = 0;",
   },
   {
     name: "leader-counts-itself-before-it-is-durable",
@@ -52,7 +52,7 @@ export const DURABILITY_MUTANTS: readonly Mutant[] = [
     name: "written-counted-as-durable",
     rule: "What storage has only taken is not durable.",
     file: FLUSH,
-    text: "if (answer == StorageAnswer.DURABLE) markDurable(n, last);",
+    text: "if (result == StorageResult.DURABLE) markDurable(n, last);",
     instead: "markDurable(n, last);",
   },
   {
@@ -111,7 +111,7 @@ export const DURABILITY_MUTANTS: readonly Mutant[] = [
     name: "failed-append-ignored",
     rule: "A node whose storage refuses entries stops before it acknowledges them.",
     file: FLUSH,
-    text: "if (answer < 0) return StatusCode.STORAGE_FAILED;",
+    text: "if (result < 0) return StatusCode.STORAGE_FAILED;",
     instead: "",
   },
   {
@@ -125,7 +125,7 @@ export const DURABILITY_MUTANTS: readonly Mutant[] = [
     name: "machine-failure-ignored",
     rule: "A node whose state machine refuses an entry stops before it counts as applied.",
     file: FLUSH,
-    text: "if (answer != 0) return StatusCode.MACHINE_FAILED;",
+    text: "if (result != 0) return StatusCode.MACHINE_FAILED;",
     instead: "",
   },
 ];

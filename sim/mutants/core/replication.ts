@@ -27,8 +27,8 @@ export const REPLICATION_MUTANTS: readonly Mutant[] = [
     name: "majority-reaches-its-fastest-member",
     rule: "A majority has only what its slowest member has.",
     file: QUORUM,
-    text: "lowest = min(lowest, answer);",
-    instead: "lowest = lowest == u64.MAX_VALUE ? answer : max(lowest, answer);",
+    text: "lowest = min(lowest, value);",
+    instead: "lowest = lowest == u64.MAX_VALUE ? value : max(lowest, value);",
   },
   {
     name: "append-without-a-match",

@@ -79,8 +79,8 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     name: "chunk-counted-before-it-is-taken",
     rule: "A chunk that the host did not take is sent again.",
     file: SNAPSHOT,
-    text: "place, bytes, last) != 0) return;",
-    instead: "place, bytes, last) < -1000) return;",
+    text: "at, bytes, last) != 0) return;",
+    instead: "at, bytes, last) < -1000) return;",
   },
   {
     name: "chunk-reply-of-another-snapshot",

@@ -69,7 +69,7 @@ describe("a campaign", () => {
     expect(tally.actions).toBe(tally.inertActions + 2000);
   });
 
-  it("hunts with runs of each mix, and of the usual faults, each one another", () => {
+  it("tests a mutant with runs of each mix, and of the usual faults, each one another", () => {
     const times = 4;
     const count = times * (MIX_NAMES.length + 1);
     const runs = [...mutantRuns(count)];

@@ -67,7 +67,7 @@ describe("arguments", () => {
     return { status: await main(args), text };
   }
 
-  it("name checks, and those mutants are hunted that one of them is about", async () => {
+  it("name checks, and those mutants are tested that one of them is about", async () => {
     const names = async (checks: string) => (await runMutants("--list", "--checks", checks)).text;
     expect(await names("world")).toContain("wal-skips-fsync: ");
     expect(await names("world")).not.toContain("learner-counted: ");
@@ -80,7 +80,7 @@ describe("arguments", () => {
 
   it.each([
     [["--checks", "luck"], '"luck" is not a check: there are contract, simulator, checker, world, tests'],
-    [["--core", "--checks", "world"], 'no mutant that world hunts has "" in its name'],
+    [["--core", "--checks", "world"], 'no mutant that world tests has "" in its name'],
     [["--only", "nobody"], 'has "nobody" in its name'],
     [["--worlds", "0"], "--worlds is 0, and must be 1 or more"],
   ])("%j are refused", async (args, message) => {
