@@ -13,14 +13,14 @@ export function isBytes(value: unknown): value is Uint8Array {
 }
 
 /** The error for a value that is not a Uint8Array. */
-export function notBytesError(what: string, value: unknown): TypeError {
+export function bytesProblem(what: string, value: unknown): TypeError {
   const hint = typeof value === "string" ? "encode it with new TextEncoder().encode(...)" : "give its bytes";
   return new TypeError(`${what} must be a Uint8Array and is ${kindOf(value)}: ${hint}`);
 }
 
 /** @throws {TypeError} */
 export function expectBytes(what: string, value: unknown): asserts value is Uint8Array {
-  if (!isBytes(value)) throw notBytesError(what, value);
+  if (!isBytes(value)) throw bytesProblem(what, value);
 }
 
 /**

@@ -63,13 +63,6 @@ interface Placed<Result> {
 /** The header of a message has 32 bits for it. */
 const MAX_GROUP = 0xffffffff;
 
-/**
- * The nodes of many Raft groups in one process, on one transport and one log.
- * @example
- * const host = new GroupHost({ cluster: 7n, id: 1, transport, wal: new GroupWal({ folder: "data/1" }) });
- * await host.start();
- * const node = await host.add(17, { members, machine });
- */
 export class GroupHost<Result> {
   readonly #options: GroupHostOptions;
   readonly #instance: GroupInstance;

@@ -3,7 +3,7 @@
  * all inputs before it share one append, one message per peer and one sync.
  */
 
-import { isBytes, notBytesError } from "../base/checks.js";
+import { bytesProblem, isBytes } from "../base/checks.js";
 import { reasonOf } from "../base/fs-errors.js";
 import { TimeSlicer } from "../base/time-slicer.js";
 import { warn } from "../base/warning.js";
@@ -340,7 +340,7 @@ export class Engine<Result> implements NodeContext {
   }
 
   propose(command: Uint8Array): Promise<Result> {
-    if (!isBytes(command)) return Promise.reject(notBytesError("the command", command));
+    if (!isBytes(command)) return Promise.reject(bytesProblem("the command", command));
     const refused = this.append(command);
     if (refused !== undefined) return Promise.reject(refused);
     const { core } = this;

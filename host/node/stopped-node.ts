@@ -86,13 +86,7 @@ export interface WrittenConfiguration {
   readonly index: number;
 }
 
-/**
- * The directory of a stopped node, locked until `release`.
- * @example
- * const stopped = new StoppedNode({ id: 1, folder: "data/1" });
- * const { lastIndex, configuration } = await stopped.read();
- * stopped.release();
- */
+/** The directory of a stopped node, locked until `release`. */
 export class StoppedNode {
   readonly #id: NodeId;
   readonly #directory: string;

@@ -37,11 +37,6 @@ export interface GroupWalStats extends WalStats {
   readonly liveBytes: number;
 }
 
-/**
- * The write-ahead log that the groups of a host share.
- * @example
- * const host = new GroupHost({ cluster: 7n, id: 1, transport, wal: new GroupWal({ folder: "data/1" }) });
- */
 export class GroupWal implements GroupOwner {
   readonly #directory: string;
   readonly #wal: WalStorage;

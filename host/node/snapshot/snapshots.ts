@@ -7,7 +7,7 @@
 import { expectBytes, isBytes, kindOf } from "../../base/checks.js";
 import { reasonOf } from "../../base/fs-errors.js";
 import type { TimeSlicer } from "../../base/time-slicer.js";
-import { MemberRole, SnapshotResult, StatusCode } from "../../core/abi.js";
+import { MemberRole, SnapshotAnswer, StatusCode } from "../../core/abi.js";
 import { statusName } from "../../core/node.js";
 import type { KeptSnapshot } from "../../storage/snapshot/image.js";
 import type { SnapshotInfo, SnapshotStore } from "../../storage/snapshot/store.js";
@@ -201,7 +201,7 @@ export class Snapshots {
   readChunk(index: number, offset: number, into: Uint8Array, witness: boolean): number {
     const { store } = this.#options;
     const newest = this.#newest;
-    if (newest === undefined || store === undefined || newest.index !== index) return SnapshotResult.FAILED;
+    if (newest === undefined || store === undefined || newest.index !== index) return SnapshotAnswer.FAILED;
     if (!witness) return readFrom(store, index, offset, into, this.#options.onDamage);
     const piece = newest.configuration.subarray(offset, offset + into.length);
     into.set(piece);
@@ -440,7 +440,7 @@ function readFrom(
   try {
     return store.read(index, offset, into);
   } catch (error) {
-    if (error instanceof DamageError && onDamage(error, index)) return SnapshotResult.LATER;
+    if (error instanceof DamageError && onDamage(error, index)) return SnapshotAnswer.LATER;
     // If the system failed to read it, the error already says what to do.
     if (!(error instanceof StorageError) || error.cause !== undefined) throw error;
     throw new StorageError(`${error.message}. ${DAMAGE_HINT}.`, error.file, error.offset);

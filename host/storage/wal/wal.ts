@@ -74,11 +74,6 @@ interface Parts {
   isDamaged: boolean;
 }
 
-/**
- * A write-ahead log in a directory.
- * @example
- * const node = new RaftNode({ ...options, storage: new WalStorage({ folder: "data/1" }) });
- */
 export class WalStorage implements Storage {
   readonly repair: LogRepair = this.makeRepair();
   readonly owner: OwnerNote | undefined;
