@@ -1,2 +1,2 @@
-/** Tells editors what as-pect provides to a spec. */
+/** The types that as-pect provides to a spec, for editors. */
 /// <reference types="@as-pect/assembly/types/as-pect" />

@@ -127,7 +127,7 @@ export class LogModel {
     assert(entries == <u64>planOf(n).windowEntries || (entries > 0 && free < 2 * size));
   }
 
-  /** The table of terms forgets for good what is older than the newest PlanLimit.TERMS outside the window. */
+  /** The table of terms forgets for good terms older than the newest PlanLimit.TERMS outside the window. */
   private recordLowest(): void {
     let i = <i32>this.n.first - 1;
     for (let terms: u32 = 1; i > 0; i--) {

@@ -1,4 +1,6 @@
-/** The configuration in force (raft/membership.ts): who is in the table of peers, in which order, with which progress. */
+/**
+ * The configuration in force (raft/membership.ts): the members in the table of peers, their order and their progress.
+ */
 
 import { ConfigurationFlag, MemberRole } from "../abi/configuration";
 import { EntryKind } from "../abi/entry";

@@ -60,7 +60,7 @@ function flush(n: Node): void {
   assert(flushNode<RecordingEffects>(n) == StatusCode.OK);
 }
 
-/** Entries in the last message to the witness, each of which is what stands for one of the leader's; the last index. */
+/** Entries in the last message to the witness, each of which stands for one of the leader's; the last index. */
 function checked(n: Node): u64 {
   const header = changetype<Header>(Recorded.message);
   assert(header.length == Recorded.messageLength);

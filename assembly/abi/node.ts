@@ -208,7 +208,7 @@ export namespace NodeFormat {
 
 /** The stage of a node, which decides the calls that it accepts. */
 export namespace Stage {
-  /** Initialized: accepts what was recovered from storage. */
+  /** Initialized: accepts the state that was recovered from storage. */
   // @ts-ignore: decorator
   @inline export const RESTORING: u32 = 0;
   /** Started: accepts inputs. */

@@ -59,7 +59,7 @@ export namespace StatusCode {
   // @ts-ignore: decorator
   @inline export const CONTRADICTION: i32 = -20;
 
-  /** The node is not the leader; the field `leader` says who is, if known. */
+  /** The node is not the leader; the field `leader` names the leader, if known. */
   // @ts-ignore: decorator
   @inline export const NOT_LEADER: i32 = -32;
   /** The window is full, or the limit on uncommitted bytes is reached: try again when entries have been committed. */

@@ -93,8 +93,10 @@ function flushTimers<Sink extends Effects>(n: Node): void {
   }
 }
 
-/** Applies what is committed and durable here, in order. After a restart with a longer log, the first of these entries may have left
- * the window. They are read back into the outbox. */
+/**
+ * Applies the entries that are committed and durable here, in order. After a restart with a longer log, the first of
+ * these entries may have left the window. They are read back into the outbox.
+ */
 function flushApplies<Sink extends Effects>(n: Node): i32 {
   if (n.applied == n.commit) return StatusCode.OK;
   const due = min(n.commit, n.durable);

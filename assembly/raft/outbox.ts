@@ -1,6 +1,6 @@
 /**
- * Messages. A flush builds them from what is due to each member and from the state at that moment. Nothing is queued, so no
- * queue can overflow.
+ * The outgoing messages. A flush builds them from each member's due flags and from the state at that moment. Nothing is
+ * queued, so no queue can overflow.
  */
 
 import { EventKind } from "../abi/event";

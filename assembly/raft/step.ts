@@ -1,6 +1,6 @@
 /**
- * A message from another node: what its term means, and which function handles it (paper 5.1). A message that is refused here
- * changes nothing.
+ * The dispatch of a message from another node: the check of its term, and the choice of its handler (paper 5.1). A
+ * message that is refused here changes nothing.
  */
 
 import { EventKind } from "../abi/event";

@@ -210,7 +210,7 @@ export class FieldWriter {
     this.bytes(value);
   }
 
-  /** A copy of what has been written. */
+  /** A copy of the written bytes. */
   finish(): Uint8Array {
     const written = this.#bytes.slice(0, this.#length);
     // A copy that was returned before has no room left, and stays its receiver's.

@@ -27,7 +27,7 @@ const QUOTED = /^"((?:[^"]|"")*)"\s*$/;
 
 /**
  * The text that bytes are, with a line feed after each line.
- * @param name what they are called in errors
+ * @param name their name in errors
  * @throws {TextError} when they are none
  */
 export function decodeText(bytes: Uint8Array, name: string): string {

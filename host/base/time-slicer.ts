@@ -67,7 +67,7 @@ export class TimeSlicer {
     this.#serve();
   }
 
-  /** The first of those who wait goes on, and then the next one if there is still time. */
+  /** The first waiting task goes on, and then the next one if there is still time. */
   #serve(): void {
     this.#waiting.shift()?.();
     if (this.#waiting.length === 0) return;

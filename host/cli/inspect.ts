@@ -1,4 +1,4 @@
-/** `metalraft inspect`: what a compiled core contains, and whether it passes the gate. */
+/** `metalraft inspect`: the contents of a compiled core, and whether it passes the gate. */
 
 import { Command } from "#included/commander";
 import { reasonOf } from "../base/fs-errors.js";

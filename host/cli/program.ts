@@ -54,7 +54,7 @@ function settled(command: Command, name: string): Command {
     });
 }
 
-/** Where a command takes texts, what looks like an option may be one of them. */
+/** For a command that takes texts, an unknown option may be meant as one of them. */
 function withHint({ registeredArguments }: Command, message: string): string {
   if (registeredArguments.length === 0) return message;
   return message.replace(/^error: unknown option '.*'$/m, "$&. If it is not meant as one, write -- before it");
@@ -65,10 +65,10 @@ function withNestedHelp(args: readonly string[]): string[] {
   return args[0] === "help" && args.length > 2 ? [...args.slice(1), "--help"] : [...args];
 }
 
-/** Runs the command that the arguments call. Sets the process's exit status: 0 means that what was asked for held. */
+/** Runs the command that the arguments call. Sets the process's exit status: 0 means success. */
 export async function runCommand(args: readonly string[]): Promise<void> {
   forgetEmptyVariables();
-  // What stands after "--" is meant for others.
+  // Arguments after "--" belong to another program.
   const end = args.indexOf("--");
   const asJson = args.slice(0, end < 0 ? args.length : end).includes("--json");
   try {

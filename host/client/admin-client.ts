@@ -64,7 +64,7 @@ export type AdminReply =
 /** A node's error text for clients that do not log in. */
 const NOBODY = "this cluster has users: say who you are";
 
-/** As whom this process speaks to nodes; undefined: without TLS. */
+/** This process's credentials for nodes; undefined: without TLS. */
 let identity: CredentialSource | undefined;
 
 /** Has all requests of this process go over TLS; with undefined, without. */
@@ -241,7 +241,7 @@ export function failureOf(reply: Exclude<AdminReply, { kind: "done" }>): UsageEr
   return refusedWith(reply.refusal);
 }
 
-/** An error of a node, with what helps on the command line. */
+/** An error of a node, with a hint for the command line. */
 export function refusedWith({ error, message }: Pick<ErrorBody, "error" | "message">): UsageError {
   return new UsageError(message === NOBODY ? `${message} with --user NAME` : message, error);
 }

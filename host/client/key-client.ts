@@ -62,7 +62,7 @@ export interface RetryOptions {
 /** The result of a request to one node. */
 type Attempt<T> =
   | { readonly kind: "done"; readonly response: T }
-  /** `next`: who can be asked instead: nobody, another node, or any node a little later. */
+  /** `next`: the node to try instead: none, another node, or any node a little later. */
   | { readonly kind: "failed"; readonly error: UsageError; readonly next: "nobody" | "another" | "later" };
 
 export class KeyClient {

@@ -1,4 +1,4 @@
-/** Configurations in wire form (assembly/abi/configuration.ts): who the members are. */
+/** Encodes and decodes configurations, the lists of members, in wire form (assembly/abi/configuration.ts). */
 
 import { expectWhole, kindOf } from "../base/checks.js";
 import { Configuration, ConfigurationFlag, Member, MemberRole, PlanLimit } from "./abi.js";

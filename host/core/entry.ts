@@ -1,5 +1,5 @@
 /**
- * The framing of an encoded entry: what a host must know to find where one entry ends and the next begins.
+ * The framing of an encoded entry: the fields by which a host finds where one entry ends and the next begins.
  * assembly/abi/ declares the layout, and docs/reference/abi.md describes it.
  */
 

@@ -1,6 +1,6 @@
 /**
- * The gate on the binary: what a compiled core must not contain, and what it must export. These rules make sure that
- * all its state is in its arenas, its size never changes, it computes the same everywhere, and WAMR can shrink its
+ * The gate on the binary: the forbidden features and the required exports of a compiled core. These rules make sure
+ * that all its state is in its arenas, its size never changes, it computes the same everywhere, and WAMR can shrink its
  * linear memory below a page.
  */
 

@@ -1,6 +1,6 @@
 /**
- * Reads what a compiled core contains: its imports and exports, its memory, and how often it does what the gate on the
- * binary forbids (see gate.ts). It decodes every instruction; anything unknown is an error.
+ * Inspects a compiled core: its imports and exports, its memory, and its uses of features that the gate on the binary
+ * forbids (see gate.ts). It decodes every instruction; anything unknown is an error.
  */
 
 import { createHash } from "node:crypto";

@@ -43,7 +43,7 @@ export class Dialer {
     else socket.once(this.#credentials === undefined ? "connect" : "secureConnect", opened);
   }
 
-  /** Calls off what is being looked up. */
+  /** Cancels the pending look-ups. */
   close(): void {
     this.#names.close();
   }

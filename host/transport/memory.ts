@@ -95,7 +95,7 @@ export class MemoryNetwork {
     return this.#stations.get(id)?.met.has(other) ?? false;
   }
 
-  /** Called by a transport when it stops; drops what waits for it. */
+  /** Called by a transport when it stops; drops its waiting messages. */
   detach(id: NodeId): void {
     this.#stats.dropped += this.#stations.get(id)?.inbox.length ?? 0;
     this.#stations.delete(id);

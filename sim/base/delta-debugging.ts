@@ -38,7 +38,7 @@ export interface DeltaDebuggingOptions {
   readonly onProgress?: ((parts: number, replays: number) => void) | undefined;
 }
 
-/** The algorithm, without what depends on the kind of trace: what is tried in which order, and how to simplify. */
+/** The algorithm, without the parts that depend on the kind of trace: the order of attempts, and simplification. */
 export abstract class DeltaDebugging<Trace extends { readonly rule: string | null }, Part> {
   #trace: Trace;
   /** The trace from which removing any single part has failed. */

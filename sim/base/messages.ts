@@ -178,7 +178,7 @@ function getNumber(view: DataView, offset: number): number {
 }
 
 /**
- * One line that says what a message is: "1 -> 2 APPEND t2 prev=3/1 entries=4:2,5:2 commit=3".
+ * A message as one line: "1 -> 2 APPEND t2 prev=3/1 entries=4:2,5:2 commit=3".
  * @example
  * console.log(describeMessage(encodeVoteReply({ cluster: 1n, from: 2, to: 1, term: 3 }, true)));
  */

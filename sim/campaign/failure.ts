@@ -1,4 +1,4 @@
-/** A failed seed: what was broken, and how to repeat it. */
+/** A failed seed: the broken rule, and how to repeat the run. */
 
 import { inspect } from "node:util";
 import type { Broken, Recorder } from "./simulator.js";

@@ -34,7 +34,7 @@ const HASTY = { ...TINY_CAPACITY, heartbeat: 40 };
 /** The smallest possible windows: a node that misses a moment needs a snapshot, or entries that only the disk has. */
 const SNUG = { ...HASTY, windowEntries: 16, windowBytes: 512 };
 
-/** The mixes, by what they are about. */
+/** The mixes, by their subject. */
 const MIXES = {
   /** Leaders are cut off, notice it late, and get reads by round. */
   "stale reads": {

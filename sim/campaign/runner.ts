@@ -8,7 +8,7 @@ import type { Broken, Simulator, Sums } from "./simulator.js";
 /** ms between two reports of a worker; a failure is reported at once. */
 const REPORT_INTERVAL = 1000;
 
-/** A worker's report: what is new. */
+/** A worker's report: its new results. */
 export interface Report<Tally> {
   readonly tally: Tally;
   readonly failures: readonly Failure[];

@@ -32,7 +32,7 @@ export interface Simulator<Tally extends Sums, Trace> extends Recorder<Trace> {
   addTally(tally: Tally, other: Tally): void;
   /**
    * Does the run of a seed, and adds up its results.
-   * @returns what it broke; null if it broke nothing, or only allowed rules
+   * @returns the rule that it broke; null if it broke nothing, or only allowed rules
    */
   run(seed: number, tally: Tally): Broken | null | Promise<Broken | null>;
 }

@@ -1,4 +1,4 @@
-/** Reads what several machines wrote under `--json`, such as the logs of a Job's pods. */
+/** Reads the `--json` reports of several machines, such as the logs of a Job's pods. */
 
 import { buffer } from "node:stream/consumers";
 import * as v from "#included/valibot";

@@ -111,7 +111,7 @@ function describe(result: SimulationResult, verbose: boolean): string[] {
   ];
 }
 
-/** Reports what was broken. */
+/** Reports the broken rule. */
 export function tellBroken({ explanation, violation }: Pick<SimulationResult, "explanation" | "violation">): void {
   if (violation !== null) tell(violation);
   if (explanation !== null) tell(`the answers that clients got are not linearizable: ${explanation}`);

@@ -15,7 +15,7 @@ export class Agenda {
     this.due = Math.min(this.due, due);
   }
 
-  /** Does what is due, in the order in which it was planned. What that plans is done at a later call. */
+  /** Runs the due actions in the order in which they were planned. Actions that they plan run at a later call. */
   run(now: number): void {
     const items = this.#items;
     this.#items = [];

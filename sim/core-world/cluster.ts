@@ -1,5 +1,5 @@
 /**
- * The nodes of a world, and what they share: the network, the tree of all logs, the rules, the random generator, and
+ * The nodes of a world, and their shared parts: the network, the tree of all logs, the rules, the random generator, and
  * the digest of everything that happens. Nothing happens here by itself; the possible actions are in world.ts. Each
  * node is checked after each input and each flush.
  */

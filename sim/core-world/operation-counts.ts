@@ -1,5 +1,5 @@
 /**
- * Counts what leaders did about membership: joint configurations that they entered, changes that they made by
+ * The counts of leaders' membership operations: joint configurations that they entered, changes that they made by
  * themselves, and transfers that made the intended node leader. These counts do not influence a run.
  */
 

@@ -56,7 +56,7 @@ export interface SimulationResult extends Verdict {
   readonly faults: readonly Fault[];
   /** Whether there were clients with sessions, too. */
   readonly sessions: boolean;
-  /** Number of actions by what was drawn. */
+  /** Number of actions by draw. */
   readonly actions: DrawCounts;
   /** How often each fault had its effect, before faults stopped. */
   readonly injected: InjectedCounts;

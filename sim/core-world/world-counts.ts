@@ -1,4 +1,4 @@
-/** Counts of what the actions of a world led to, unless nodes and links count it themselves. */
+/** Counts of the results of a world's actions, unless nodes and links count them themselves. */
 
 export class WorldCounts {
   /** Messages of another version, and damaged ones, that were refused. */

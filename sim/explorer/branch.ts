@@ -104,7 +104,7 @@ export class Branch {
     }
   }
 
-  /** From here on time is what passes in the world. */
+  /** From here on, the history shows the world's time. */
   steer(): void {
     this.history.steeredFrom = Math.min(this.history.steeredFrom, this.history.length);
   }

@@ -18,7 +18,7 @@ export interface DesiredMembers {
   readonly learners: readonly number[];
 }
 
-/** The leader of the latest term, if somebody leads. */
+/** The leader of the latest term, if there is one. */
 function leaderOf({ nodes }: World): SimNode | undefined {
   return nodes.filter(({ leads }) => leads).sort((a, b) => b.core.state.term - a.core.state.term)[0];
 }

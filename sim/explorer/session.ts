@@ -21,7 +21,7 @@ const MAX_STEPS_PER_LOOK = 2000;
 /** Most steps of one run: some hundred bytes of memory each. */
 export const MAX_STEPS = 1_000_000;
 
-/** Ms of the world within which somebody is elected, or never is. */
+/** Ms of the world within which a leader is elected, if ever. */
 const LONGEST_ELECTION = 120_000;
 
 /** Whether a node knows a leader, and that its first entry is committed. */
@@ -123,7 +123,7 @@ export class Session {
     return new Scheduler(branch).run(tick - lag, MAX_STEPS_PER_LOOK);
   }
 
-  /** Lets the first branch go on until somebody leads, and all know of it. */
+  /** Lets the first branch go on until there is a leader that all nodes know. */
   lead(): void {
     const { branch } = this.entry(0);
     const scheduler = new Scheduler(branch);

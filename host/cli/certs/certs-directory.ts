@@ -157,7 +157,7 @@ function checkAuthorityEnd(file: string, { validTo }: X509Certificate, days: num
     tell(`these certificates end with their authority, on ${validTo}. Before that, ${hint}`);
 }
 
-/** With the key that is there, if there is one: what it has signed stays valid. */
+/** With the key that is there, if there is one: its certificates stay valid. */
 function newAuthority(cert: string, key: string): Issued {
   if (!existsSync(key)) return makeAuthority("metalraft", AUTHORITY_DAYS);
   const kept = keyIn(key, readTextFile(key));
@@ -165,7 +165,7 @@ function newAuthority(cert: string, key: string): Issued {
   throw new UsageError(`${cert} is missing, which belongs to ${key}: put it back`);
 }
 
-/** The certificate last: who looks for changes finds both new then. */
+/** The certificate last: a reader that polls for changes finds both new then. */
 function write(directory: string, holder: string, { certificate, key }: Issued): string[] {
   const files = filesOf(directory, holder);
   for (const [file, text] of [

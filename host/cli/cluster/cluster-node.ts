@@ -1,4 +1,4 @@
-/** One node of `metalraft cluster`: a `serve` process, and what is known about it. */
+/** One node of `metalraft cluster`: a `serve` process, and its last known state. */
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, fstatSync, openSync, readSync } from "node:fs";

@@ -45,9 +45,11 @@ export function credentialFiles(
   return cert === undefined ? firstFilesOf(certs, holders) : { ca: filesOf(certs, holders[0]).ca, cert, key };
 }
 
-/** As whom a command speaks to these nodes; undefined: without TLS. An address with https:// is enough for TLS, and then the
- * authorities that Node trusts vouch for the nodes.
- * @throws {UsageError} when something is missing */
+/**
+ * A command's credentials for these nodes; undefined: without TLS. An address with https:// is enough for TLS, and then
+ * the authorities that Node trusts vouch for the nodes.
+ * @throws {UsageError} when something is missing
+ */
 export function clientCredentials(
   flags: TlsFlags,
   nodes: readonly ServiceAddress[] = [],

@@ -1,4 +1,4 @@
-/** The two servers of an import, and what their errors mean on the command line. */
+/** The two servers of an import, and the translation of their errors for the command line. */
 
 import type { GrpcClient } from "../../server/api/etcd/grpc-client.js";
 import { RpcError } from "../../server/net/grpc/status.js";
@@ -16,7 +16,7 @@ export interface ImportServer extends NamedServer {
   readonly client: GrpcClient;
 }
 
-/** By what OpenSSL says, which is not for people. */
+/** Hints by OpenSSL's error text, which is not for people. */
 const TLS_PROBLEMS: readonly (readonly [RegExp, (server: NamedServer) => string])[] = [
   [
     /self.signed certificate|unable to (get|verify)/,

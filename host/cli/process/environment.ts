@@ -9,7 +9,7 @@ export function variable(name: string, environment: NodeJS.ProcessEnv = process.
   return text === "" ? undefined : text;
 }
 
-/** The variables that say who is speaking. All others of this program configure one node. */
+/** The variables that hold the client's credentials. All others of this program configure one node. */
 const CREDENTIALS = ["METALRAFT_CERTS", "METALRAFT_USER", "METALRAFT_PASSWORD_FILE"];
 
 /** The environment for nodes whose flags this process decides. */
@@ -19,7 +19,10 @@ export function withoutNodeSettings(): NodeJS.ProcessEnv {
   );
 }
 
-/** Removes the empty variables of this program, for what reads the environment itself, as the parser of the flags does. */
+/**
+ * Removes the empty variables of this program, for code that reads the environment itself, as the parser of the flags
+ * does.
+ */
 export function forgetEmptyVariables(environment: NodeJS.ProcessEnv = process.env): void {
   for (const name of Object.keys(environment)) {
     if (OWN.test(name) && variable(name, environment) === undefined) delete environment[name];

@@ -20,7 +20,7 @@ export function withFlags<Flags extends AdminFlags>(act: (flags: Flags, ...texts
   };
 }
 
-/** Says what was done. */
+/** Prints the result. */
 export function sayDone({ json }: AdminFlags, done: Readonly<Record<string, unknown>>, text: string): void {
   if (json === true) sayJson(done);
   else say(text);

@@ -28,7 +28,7 @@ const bytes = v.optional(
   ),
   "",
 );
-/** The gateway leaves out what is the first of its kind, or empty. */
+/** The gateway leaves out fields with their default value. */
 const rangeSchema = v.object({ key: bytes, range_end: bytes });
 type KeyBytes = v.InferOutput<typeof rangeSchema>;
 const permissionSchema = v.object({

@@ -35,7 +35,7 @@ export interface Ending {
 export interface ConnectionGreeter {
   /**
    * The peer has said hello.
-   * @returns who manages the connection from now on, or why the peer is refused
+   * @returns the owner of the connection from now on, or why the peer is refused
    */
   greeted(hello: Hello): ConnectionOwner | string;
   /** The connection has ended; if `ending` is undefined, there is nothing to report. Called once, and not after
@@ -210,7 +210,7 @@ export class Connection implements Ranked {
   #greeted(payload: Uint8Array): void {
     const { limits, stats } = this.#context;
     const hello = this.#checkHello(payload);
-    // Even if the peer is refused, it learns who is here, so that both logs show both values.
+    // Even if the peer is refused, it learns this node's identity, so that both logs show both values.
     if (!this.dialled) this.#sayHello();
     if (hello === ITSELF) {
       // One end tells of it.

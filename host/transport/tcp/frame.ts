@@ -155,7 +155,7 @@ export class FrameDecoder {
     return at + count;
   }
 
-  /** Moves what is held to another buffer. */
+  /** Moves the buffered bytes to another buffer. */
   #collectIn(buffer: Uint8Array<ArrayBuffer>): void {
     buffer.set(this.#partial.subarray(0, this.#held));
     this.#partial = buffer;

@@ -12,7 +12,7 @@ import type { TcpContext } from "./context.js";
 import type { Hello } from "./hello.js";
 import { Link } from "./link.js";
 
-/** Manages accepted connections until their peer has said who it is. */
+/** Manages accepted connections until their peer has sent its hello. */
 export class Links implements ConnectionGreeter {
   readonly #context: TcpContext;
   readonly #gate: NoticeGate;

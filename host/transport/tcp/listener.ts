@@ -27,7 +27,7 @@ export class Listener {
     });
   }
 
-  /** Takes only those in who show a certificate that is trusted; whose it is they are asked with their hello. */
+  /** Accepts only peers with a trusted certificate. Its name is checked against their hello. */
   #secured(
     context: TcpContext,
     accept: (socket: Socket) => void,

@@ -42,7 +42,7 @@ export interface TcpTransportOptions extends Partial<TcpLimits> {
   readonly port: number;
   /** Certificate, key and CA: all nodes have them, or none. */
   readonly tls?: CredentialSource | undefined;
-  /** Receives what an operator should know. May be called from inside `send` and must not throw. */
+  /** Receives the notices for an operator. May be called from inside `send` and must not throw. */
   readonly onNotice?: (notice: Notice) => void;
   /** Draws the jitter of reconnecting: a number in [0, 1). Default Math.random. */
   readonly random?: () => number;
@@ -145,8 +145,10 @@ export class TcpTransport implements Transport {
     return this.#links.connected;
   }
 
-  /** The ms that the last ping took to a peer and back, with what was on the line before it. There is one a second.
-   * Undefined before the first. */
+  /**
+   * The ms that the last ping took to a peer and back, including the queue before it. There is one a second. Undefined
+   * before the first.
+   */
   roundTripTo(peer: NodeId): number | undefined {
     return this.#links.roundTripTo(peer);
   }

@@ -38,7 +38,7 @@ export interface LoadedCredentials {
 export interface CredentialSource {
   /** The credentials for the next connection. */
   readonly current: LoadedCredentials;
-  /** Has what comes later refused if this throws a TransportError. */
+  /** Adds a check. Later credentials are refused if it throws a TransportError. */
   readonly addCheck?: (check: CredentialCheck) => void;
   /** Rejects with a TransportError if two nodes with these credentials would refuse each other. Later ones are tested likewise. */
   readonly selfTest?: () => Promise<void>;

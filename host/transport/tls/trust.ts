@@ -2,7 +2,10 @@
 
 import type { TLSSocket } from "node:tls";
 
-/** Why, or "" for who is trusted. Reading a certificate takes time, and requests ask again and again. */
+/**
+ * The reason for a rejection, or "" for a trusted peer. Reading a certificate takes time, and requests ask again and
+ * again.
+ */
 const known = new WeakMap<TLSSocket, string>();
 
 export function isTrustedPeer(socket: TLSSocket): boolean {

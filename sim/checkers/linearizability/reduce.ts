@@ -14,7 +14,7 @@ const UNOBSERVED = 0;
 const MAX_NARROWING_ROUNDS = 8;
 
 /**
- * Reduces the operations on one key to what the search has to decide.
+ * Reduces the operations on one key to the input of the search.
  * @returns null when the reduction itself shows that the operations are not linearizable
  */
 export function reduce(operations: readonly Operation[], model: Model): Problem | null {

@@ -32,7 +32,7 @@ export function describeCampaign(result: HostCampaignResult, verbose: boolean): 
   ];
 }
 
-/** Reports what was broken. */
+/** Reports the broken rule. */
 export function tellBroken({ detail, events, rule, seed }: HostRunResult): void {
   tell(`seed ${seed} breaks "${rule}": ${detail}`);
   for (const event of events) tell(`  ${event}`);

@@ -1,4 +1,4 @@
-/** The verdict on a run or a replay: the rules during it, then liveness, then what the clients observed. */
+/** The verdict on a run or a replay: the rules during it, then liveness, then the clients' history. */
 
 import { InvariantViolation } from "../../base/violation.js";
 import { type CheckResult, checkLinearizable } from "../../checkers/linearizability/linearizability.js";

@@ -16,7 +16,7 @@ export type InjectedCounts = Readonly<Record<InjectedFault, number>>;
 /** Faults that are counted. */
 export const INJECTED_FAULTS = FAULTS.filter((fault): fault is InjectedFault => fault !== "query");
 
-/** @param drawn number of actions by what was drawn */
+/** @param drawn number of actions by draw */
 export function injectedIn(world: World, drawn: DrawCounts): InjectedCounts {
   const { counts, network } = world;
   return {

@@ -3,7 +3,7 @@
 import type { Random } from "../../base/random.js";
 import { type Draw, type Fault, neededFor, SESSION_DRAWS, WEIGHTS, type Weights } from "../faults/faults.js";
 
-/** Number of actions, by what was drawn. */
+/** Number of actions, by draw. */
 export type DrawCounts = Record<Draw, number>;
 
 /** Carries out a draw; false if it does not apply now. */

@@ -1,5 +1,5 @@
 /**
- * A node's simulated disk, without time: a list of writes that are not durable yet, and what is durable.
+ * A node's simulated disk, without time: a list of writes that are not durable yet, and the durable state.
  *
  * Fault model. Writes become durable in their order, when the test says so and not before. A crash keeps some of the
  * oldest writes, as the test decides, and loses the rest. The first lost write may be torn: then the first few

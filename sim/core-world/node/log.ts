@@ -1,6 +1,6 @@
 /**
- * A simulated node's log as bytes: what it writes, reads back and restores. A witness stores commands without
- * payload.
+ * A simulated node's log as bytes: the entries that it writes, reads back and restores. A witness stores commands
+ * without payload.
  */
 
 import { Entry, EntryFrame, EntryKind } from "../../../host/core/abi.js";

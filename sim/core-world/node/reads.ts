@@ -1,5 +1,5 @@
 /**
- * Reads that wait on a simulated node, and what was committed when each was requested: the response must reflect it.
+ * The pending reads of a simulated node, with the commit index when each was requested: the response must reflect it.
  */
 
 import { ReadKind, StatusCode } from "../../../host/core/abi.js";

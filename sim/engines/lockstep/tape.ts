@@ -50,7 +50,7 @@ export class Tape {
   }
   /** The response to an effect of the request. */
   respond(node: number, response: number, bytes = NO_BYTES): void {
-    this.#add(FrameKind.ANSWER, node, [response, 0], bytes);
+    this.#add(FrameKind.RESPONSE, node, [response, 0], bytes);
   }
   /** The request ended with these frames. */
   end(title: string, came: FrameBuffer, isInput: boolean): void {

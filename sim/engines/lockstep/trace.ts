@@ -89,7 +89,7 @@ function arenaOf(core: RemoteCore, node: number, bytes: number): Uint8Array | un
 }
 
 /**
- * Says what a call did here and there.
+ * Describes a call on both engines.
  * @param core the engine, with the tape played up to the call
  * @param capturing the recorder that captured the call
  */

@@ -35,7 +35,7 @@ export class Conversation {
     this.#pipe = new RemotePipe(command);
   }
 
-  /** Sets what handles each import, by its number. */
+  /** Sets the handler of each import, by its number. */
   handleWith(handlers: readonly ImportHandler[]): void {
     this.#handlers = handlers;
   }
@@ -135,8 +135,8 @@ export class Conversation {
     }
     const response = handle(effects, frame);
     if (response === undefined) return;
-    if (typeof response === "number") this.#send(FrameKind.ANSWER, frame.node, [response, 0], NO_BYTES);
-    else this.#send(FrameKind.ANSWER, frame.node, [response.status, 0], response.bytes);
+    if (typeof response === "number") this.#send(FrameKind.RESPONSE, frame.node, [response, 0], NO_BYTES);
+    else this.#send(FrameKind.RESPONSE, frame.node, [response.status, 0], response.bytes);
   }
 }
 

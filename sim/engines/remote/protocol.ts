@@ -10,7 +10,7 @@ export const FrameKind = {
   PEEK: 5,
   RELEASE: 6,
   QUIT: 7,
-  ANSWER: 8,
+  RESPONSE: 8,
   TAPE: 9,
   REPLY: 16,
   FAULT: 17,
