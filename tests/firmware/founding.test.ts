@@ -4,8 +4,8 @@ import { rmSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { BOARD, Board, type BoardOptions, boardIsBuilt } from "../support/processes/board.js";
+import { ServeCluster } from "../support/processes/cluster.js";
 import { eventually, temporaryDirectory } from "../support/processes/harness.js";
-import { MixedCluster } from "../support/processes/mixed.js";
 import { freePorts } from "../support/processes/ports.js";
 
 const COUNTER = join(dirname(BOARD), "metalraft-node-counter");
@@ -128,7 +128,7 @@ describe.skipIf(!boardIsBuilt)("boards", { timeout: 60_000 }, () => {
   });
 
   it("forward to a server that leads, and join through it", async () => {
-    const cluster = await MixedCluster.plan("server", "board");
+    const cluster = await ServeCluster.mixed("server", "board");
     await cluster.start(1, { first: [1] });
     await cluster.leader([1]);
     await cluster.start(2);

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { checkLinearizable } from "../../../sim/checkers/linearizability/linearizability.js";
-import { GrowingCluster, type Members } from "../../support/processes/growing-cluster.js";
+import { type Members, ServeCluster } from "../../support/processes/cluster.js";
 import { readAll, Workload } from "../../support/processes/workload.js";
 
 const CLIENTS = 8;
@@ -22,7 +22,7 @@ interface Change {
 }
 
 /** The changes, in order. */
-async function administer(cluster: GrowingCluster, workload: Workload): Promise<Change[]> {
+async function administer(cluster: ServeCluster, workload: Workload): Promise<Change[]> {
   const story: Change[] = [];
   const note = async (what: string) => {
     story.push({ what, voters: await cluster.voters() });
@@ -38,13 +38,13 @@ async function administer(cluster: GrowingCluster, workload: Workload): Promise<
   await cluster.done("add", cluster.member(4), cluster.member(5));
   await note("grown to five");
 
-  const dead = (await cluster.leader()) === 3 ? 4 : 3;
+  const dead = (await cluster.membership()).leader === 3 ? 4 : 3;
   await cluster.end(dead, "SIGKILL");
   await cluster.start(6);
   await cluster.done("replace", String(dead), cluster.member(6));
   await note(`${dead} replaced by 6`);
 
-  const leader = await cluster.leader();
+  const leader = (await cluster.membership()).leader;
   const { leader: next } = await cluster.done<Members>("remove", String(leader));
   expect(next).not.toBe(leader);
   await note(`the leader ${leader} removed`);
@@ -61,7 +61,7 @@ async function administer(cluster: GrowingCluster, workload: Workload): Promise<
 test("grows from one node to five, replaces a dead one, loses its leader and shrinks to three under load", {
   timeout: TIMEOUT_MS,
 }, async () => {
-  const cluster = new GrowingCluster(SNAPSHOTS);
+  const cluster = await ServeCluster.growing(SNAPSHOTS);
   await cluster.start(1);
   expect(await cluster.voters()).toEqual([1]);
   const workload = new Workload(cluster, CLIENTS, KEYS_PER_CLIENT);
@@ -78,7 +78,7 @@ test("grows from one node to five, replaces a dead one, loses its leader and shr
   expect(verdict.verdict, why).toBe("linearizable");
 
   const voters = await cluster.voters();
-  expect(cluster.ids.toSorted()).toEqual(voters.toSorted());
+  expect(cluster.running.toSorted()).toEqual(voters.toSorted());
   for (const { id } of await cluster.settled(voters)) {
     const found = await readAll(cluster, id);
     const lost = [...workload.acknowledged].filter(([key, value]) => found.get(key) !== value);

@@ -3,7 +3,7 @@
 import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test, vi } from "vitest";
-import { GrowingCluster } from "../../support/processes/growing-cluster.js";
+import { ServeCluster } from "../../support/processes/cluster.js";
 import { runCli } from "../../support/processes/harness.js";
 import { HOST } from "../../support/processes/http-client.js";
 
@@ -14,13 +14,13 @@ vi.setConfig({ testTimeout: 120_000 });
 const LARGE = "x".repeat(300_000);
 const KEYS = 20;
 
-async function ask(cluster: GrowingCluster, method: string, key: string, body = "") {
+async function ask(cluster: ServeCluster, method: string, key: string, body = "") {
   const reply = await cluster.http.send(cluster.port(1), method, `/v1/kv/${key}`, body);
   return reply.kind === "reply" ? `${reply.status} ${reply.body.toString("utf8")}` : reply.kind;
 }
 
 test("a new cluster has what the old one had, and a file or a folder that cannot be used changes nothing", async () => {
-  const cluster = new GrowingCluster();
+  const cluster = await ServeCluster.growing();
   await cluster.start(1);
   await cluster.voters();
   for (let n = 0; n < KEYS; n++) expect(await ask(cluster, "PUT", `key-${n}`, `${n}${LARGE}`)).toMatch(/^200/);
@@ -81,7 +81,7 @@ test("a new cluster has what the old one had, and a file or a folder that cannot
 });
 
 test("a folder whose restoration was interrupted is not started", async () => {
-  const cluster = new GrowingCluster();
+  const cluster = await ServeCluster.growing();
   const data = cluster.directory;
   writeFileSync(join(data, "node.json"), '{"unfinished": "metalraft restore"}\n');
   const { code, stderr } = await runCli(["serve", "--data", data]);

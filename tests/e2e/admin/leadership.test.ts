@@ -1,7 +1,7 @@
 /** Leadership on real processes: handed over on purpose, and before a leader stops. */
 
 import { describe, expect, test, vi } from "vitest";
-import { GrowingCluster, type Members } from "../../support/processes/growing-cluster.js";
+import { type Members, ServeCluster } from "../../support/processes/cluster.js";
 import { eventually, runCli } from "../../support/processes/harness.js";
 import { HOST } from "../../support/processes/http-client.js";
 import { type Lifetime, sharedByTests } from "../../support/processes/lifetime.js";
@@ -13,8 +13,8 @@ vi.setConfig({ testTimeout: 120_000 });
 const PATIENT = ["--election-timeout", "3600000"];
 
 /** Node 1 leads, as the others have begun as learners. */
-async function three(flags: readonly string[] = [], lifetime?: Lifetime): Promise<GrowingCluster> {
-  const cluster = new GrowingCluster([], lifetime);
+async function three(flags: readonly string[] = [], lifetime?: Lifetime): Promise<ServeCluster> {
+  const cluster = await ServeCluster.growing([], lifetime);
   await cluster.start(1);
   for (const id of [2, 3]) await cluster.start(id, { flags });
   await cluster.done("add", cluster.member(2), cluster.member(3));
@@ -26,12 +26,12 @@ describe("three nodes", () => {
 
   test("leadership is handed to the node named, or to the one most fit", async () => {
     const cluster = nodes();
-    expect(await cluster.leader()).toBe(1);
+    expect((await cluster.membership()).leader).toBe(1);
     expect(await cluster.done("transfer", "3")).toMatchObject({ leader: 3, from: 1 });
     expect(await cluster.done("transfer", "3")).toMatchObject({ leader: 3, from: 3 });
     const { leader } = await cluster.done<Members>("transfer");
     expect([1, 2]).toContain(leader);
-    expect(await cluster.leader()).toBe(leader);
+    expect((await cluster.membership()).leader).toBe(leader);
     const { code, stderr } = await cluster.run("transfer", "9");
     expect(code).toBe(1);
     expect(stderr).toContain("no member has the id 9");
@@ -79,7 +79,7 @@ test("a leader that is asked to stop hands over first", async () => {
 });
 
 test("two nodes and a witness survive the loss of either node, and leases are asked of the leader", async () => {
-  const cluster = new GrowingCluster(["--lease-drift", "100"]);
+  const cluster = await ServeCluster.growing(["--lease-drift", "100"]);
   for (const id of [1, 2, 3]) await cluster.start(id);
   await cluster.done("add", cluster.member(2), "--priority", "5");
   const { members } = await cluster.done<Members>("add", cluster.member(3), "--witness");

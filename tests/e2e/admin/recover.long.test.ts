@@ -3,7 +3,7 @@
 import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test, vi } from "vitest";
-import { GrowingCluster, type Members } from "../../support/processes/growing-cluster.js";
+import { type Members, ServeCluster } from "../../support/processes/cluster.js";
 import { eventually, runCli } from "../../support/processes/harness.js";
 import { path } from "../../support/processes/workload.js";
 
@@ -14,19 +14,19 @@ const KEYS = 60;
 /** With them, node 1 has a snapshot and a log after it. */
 const SNAPSHOTS = ["--snapshot-entries", "25", "--keep-entries", "5"];
 
-async function put(cluster: GrowingCluster, id: number, key: string, value: string) {
+async function put(cluster: ServeCluster, id: number, key: string, value: string) {
   const reply = await cluster.http.send(cluster.port(id), "PUT", path(key), value);
   return reply.kind === "reply" ? reply.status : 0;
 }
 
-async function get(cluster: GrowingCluster, id: number, key: string) {
+async function get(cluster: ServeCluster, id: number, key: string) {
   const reply = await cluster.http.send(cluster.port(id), "GET", path(key));
   return reply.kind === "reply" && reply.status === 200 ? reply.body.toString("utf8") : undefined;
 }
 
 /** Three nodes with data, of which none runs any more. */
-async function lostCluster(flags: readonly string[]): Promise<GrowingCluster> {
-  const cluster = new GrowingCluster(flags);
+async function lostCluster(flags: readonly string[]): Promise<ServeCluster> {
+  const cluster = await ServeCluster.growing(flags);
   for (const id of [1, 2, 3]) await cluster.start(id);
   await cluster.done("add", cluster.member(2), cluster.member(3));
   for (let n = 0; n < KEYS; n++) expect(await put(cluster, 1 + (n % 3), `key/${n}`, `value ${n}`)).toBe(200);
@@ -35,7 +35,7 @@ async function lostCluster(flags: readonly string[]): Promise<GrowingCluster> {
   return cluster;
 }
 
-function recover(cluster: GrowingCluster, ...more: readonly string[]) {
+function recover(cluster: ServeCluster, ...more: readonly string[]) {
   return runCli(["recover", "--data", cluster.data(1), "--members", cluster.member(1), ...more]);
 }
 
@@ -121,7 +121,7 @@ test("goes on without a damaged entry, says so, and changes nothing before --yes
 
 describe("recovery is refused, and changes nothing", () => {
   test("while the node runs", async () => {
-    const cluster = new GrowingCluster();
+    const cluster = await ServeCluster.growing();
     await cluster.start(1);
     await cluster.voters();
     const { code, stderr } = await recover(cluster, "--yes");

@@ -8,11 +8,12 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { whyNoBoards } from "../../../host/cli/boards/emulated-board.js";
+import { ServeCluster } from "../../support/processes/cluster.js";
 import { CliProcess, eventually, temporaryDirectory } from "../../support/processes/harness.js";
 import { HOST } from "../../support/processes/http-client.js";
 import { Kept } from "../../support/processes/kept.js";
-import { MixedCluster, Registers } from "../../support/processes/mixed.js";
 import { freePort } from "../../support/processes/ports.js";
+import { Registers } from "../../support/processes/registers.js";
 
 /** A bound on hanging, in ms. */
 const TIMEOUT_MS = 600_000;
@@ -25,7 +26,7 @@ const canRun = whyNoBoards() === undefined;
 it.skipIf(!canRun)(
   "three boards keep what was acknowledged when each loses its power, and one its flash",
   async () => {
-    const cluster = await MixedCluster.plan("chip", "chip", "chip", "server", "chip");
+    const cluster = await ServeCluster.mixed("chip", "chip", "chip", "server", "chip");
     const kept = new Kept(cluster);
     await Promise.all([1, 2, 3].map((id) => cluster.start(id, { first: [1, 2, 3] })));
     await cluster.onConsole([1, 2, 3], "put from-the-boards kept");
@@ -50,7 +51,7 @@ it.skipIf(!canRun)(
     // A board whose flash is lost does not come back under its id.
     await cluster.kill(3);
     await cluster.start(5);
-    await cluster.run("replace", "3", cluster.member(5));
+    await cluster.done("replace", "3", cluster.member(5));
     await load.finish();
     await kept.expectOn([1, 2, 4, 5]);
     expect(await cluster.board(5).status()).toMatchObject({ installs: 1 });

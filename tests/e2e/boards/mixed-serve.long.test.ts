@@ -8,11 +8,12 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { boardIsBuilt } from "../../support/processes/board.js";
-import { eventually, runCli, type Status, temporaryDirectory } from "../../support/processes/harness.js";
+import { ServeCluster, type Status } from "../../support/processes/cluster.js";
+import { eventually, runCli, temporaryDirectory } from "../../support/processes/harness.js";
 import { HOST } from "../../support/processes/http-client.js";
 import { Kept } from "../../support/processes/kept.js";
-import { MixedCluster, Registers } from "../../support/processes/mixed.js";
 import { freePort, freePorts } from "../../support/processes/ports.js";
+import { Registers } from "../../support/processes/registers.js";
 import { path } from "../../support/processes/workload.js";
 
 /** A bound on hanging, in ms. */
@@ -30,18 +31,18 @@ describe.skipIf(!boardIsBuilt)("a server and two boards", () => {
   it(
     "keep what was acknowledged while each is killed in turn, whoever leads",
     async () => {
-      const cluster = await MixedCluster.plan("server", "board", "board", "server");
+      const cluster = await ServeCluster.mixed("server", "board", "board", "server");
       const kept = new Kept(cluster);
       await Promise.all([1, 2, 3].map((id) => cluster.start(id, { first: [1, 2, 3] })));
       await cluster.leader([1, 2, 3]);
       // A window into the cluster: a server that shows what the others have, and has no say.
       await cluster.start(4);
-      await cluster.run("add", cluster.member(4), "--learner");
+      await cluster.done("add", cluster.member(4), "--learner");
       const load = new Registers(cluster, CLIENTS);
 
       for (const victim of [1, 2, 3]) {
         const others = [1, 2, 3].filter((id) => id !== victim);
-        await cluster.run("transfer", String(victim));
+        await cluster.done("transfer", String(victim));
         await load.progress(SOME);
         await kept.write(`led-by-${victim}`, "yes");
         await cluster.kill(victim);
@@ -60,13 +61,13 @@ describe.skipIf(!boardIsBuilt)("a server and two boards", () => {
   it(
     "hand leadership from kind to kind, and tell of it over HTTP",
     async () => {
-      const cluster = await MixedCluster.plan("server", "board", "board", "server");
+      const cluster = await ServeCluster.mixed("server", "board", "board", "server");
       const kept = new Kept(cluster);
       await Promise.all([1, 2, 3].map((id) => cluster.start(id, { first: [1, 2, 3] })));
       await cluster.leader([1, 2, 3]);
       const load = new Registers(cluster, CLIENTS);
       for (const id of [1, 2, 1, 3, 2]) {
-        const { leader } = await cluster.run<{ leader: number }>("transfer", String(id));
+        const { leader } = await cluster.done<{ leader: number }>("transfer", String(id));
         expect(leader).toBe(id);
         await kept.write(`led-${id}`, `by-${id}`);
         await load.progress(SOME);
@@ -74,7 +75,7 @@ describe.skipIf(!boardIsBuilt)("a server and two boards", () => {
 
       // A board leads. It is asked for everything over UDP.
       await cluster.start(4);
-      const added = await cluster.run<Members>("add", cluster.member(4), "--learner");
+      const added = await cluster.done<Members>("add", cluster.member(4), "--learner");
       expect(added.members.map(({ id, role }) => [id, role])).toEqual([
         [1, "voter"],
         [2, "voter"],
@@ -90,14 +91,14 @@ describe.skipIf(!boardIsBuilt)("a server and two boards", () => {
       // How stale it may be, in ms.
       expect(headers["metalraft-staleness"]).toMatch(/^\d+$/);
 
-      const status = await cluster.run<{ leader: number; members: { id: number; status: Status }[] }>("status");
+      const status = await cluster.done<{ leader: number; members: { id: number; status: Status }[] }>("status");
       expect(status.leader).toBe(2);
       expect(status.members.map(({ id, status: found }) => [id, found.id, found.leader])).toEqual(
         [1, 2, 3, 4].map((id) => [id, id, 2]),
       );
-      const promoted = await cluster.run<Members>("promote", "4");
+      const promoted = await cluster.done<Members>("promote", "4");
       expect(promoted.members.map(({ role }) => role)).toEqual(["voter", "voter", "voter", "voter"]);
-      const left = await cluster.run<Members>("remove", "1");
+      const left = await cluster.done<Members>("remove", "1");
       expect(left.members.map(({ id }) => id)).toEqual([2, 3, 4]);
     },
     TIMEOUT_MS,
@@ -106,7 +107,7 @@ describe.skipIf(!boardIsBuilt)("a server and two boards", () => {
   it(
     "refuse what would not fit a board, whoever leads",
     async () => {
-      const cluster = await MixedCluster.plan("server", "board", "board");
+      const cluster = await ServeCluster.mixed("server", "board", "board");
       await Promise.all([1, 2, 3].map((id) => cluster.start(id, { first: [1, 2, 3] })));
       const ask = async (method: string, key: string, body = "", headers = {}) => {
         const reply = await fetch(`http://${HOST}:${cluster.port(1)}${path(key)}`, {
@@ -116,7 +117,7 @@ describe.skipIf(!boardIsBuilt)("a server and two boards", () => {
         return [reply.status, ((await reply.json()) as { error?: string }).error];
       };
       for (const leader of [1, 2]) {
-        await cluster.run("transfer", String(leader));
+        await cluster.done("transfer", String(leader));
         const large = "x".repeat(960);
         // All at once: each alone would fit.
         const puts = await Promise.all([1, 2, 3, 4, 5, 6].map((n) => ask("PUT", `big-${leader}-${n}`, large)));
@@ -137,7 +138,7 @@ describe.skipIf(!boardIsBuilt)("three boards", () => {
   it(
     "become three servers and boards again, one at a time, and keep the data",
     async () => {
-      const cluster = await MixedCluster.plan(
+      const cluster = await ServeCluster.mixed(
         ...(["board", "board", "board", "server", "server", "server", "board", "board", "board"] as const),
       );
       const kept = new Kept(cluster);
@@ -155,14 +156,14 @@ describe.skipIf(!boardIsBuilt)("three boards", () => {
       });
       const load = new Registers(cluster, CLIENTS);
       await kept.write("from-the-boards", "kept");
-      await cluster.run("remove", "1");
+      await cluster.done("remove", "1");
       await cluster.kill(1);
       for (const [old, next] of [
         [2, 5],
         [3, 6],
       ] as const) {
         await cluster.start(next);
-        await cluster.run("replace", String(old), cluster.member(next));
+        await cluster.done("replace", String(old), cluster.member(next));
         await cluster.kill(old);
         await load.progress(SOME);
       }
@@ -174,14 +175,14 @@ describe.skipIf(!boardIsBuilt)("three boards", () => {
         [5, 8],
       ] as const) {
         await cluster.start(next);
-        await cluster.run("replace", String(old), cluster.member(next));
+        await cluster.done("replace", String(old), cluster.member(next));
         expect((await cluster.end(old, "SIGTERM")).code).toBe(0);
         await load.progress(SOME);
       }
       await cluster.start(9);
-      await cluster.run("add", cluster.member(9));
+      await cluster.done("add", cluster.member(9));
       await load.finish();
-      await cluster.run("transfer", "7");
+      await cluster.done("transfer", "7");
       await cluster.onConsole([7, 8, 9], "remove 6");
       expect((await cluster.end(6, "SIGTERM")).code).toBe(0);
       await cluster.onConsole([7, 8, 9], "put at-the-end boards");
@@ -222,11 +223,11 @@ describe("serve --transport udp", () => {
   });
 
   it("starts on the data of its cluster, and not over TCP", async () => {
-    const cluster = await MixedCluster.plan("server");
+    const cluster = await ServeCluster.mixed("server");
     await cluster.start(1, { first: [1] });
     await cluster.leader([1]);
     await cluster.end(1, "SIGTERM");
-    const args = ["serve", "--id", "1", "--cluster", "0x4d", "--data", join(cluster.directory, "server-1")];
+    const args = ["serve", "--id", "1", "--cluster", "0x4d", "--data", cluster.data(1)];
     const { code, stderr } = await runCli([...args, "--transport", "tcp", "--member", cluster.member(1)]);
     expect([code, stderr]).toEqual([
       1,
@@ -239,15 +240,15 @@ describe.skipIf(!boardIsBuilt)("a server whose datagrams are too small for the b
   it(
     "says so in its log",
     async () => {
-      const cluster = await MixedCluster.plan("server", "board", "board");
+      const cluster = await ServeCluster.mixed("server", "board", "board");
       const first = [1, 2, 3];
       await cluster.start(1, { first, flags: ["--max-datagram", "520"] });
       await Promise.all([2, 3].map((id) => cluster.start(id, { first })));
       await cluster.leader([1, 2, 3]);
-      await cluster.run("transfer", "2");
+      await cluster.done("transfer", "2");
       await cluster.onConsole([2, 3], `put k ${"x".repeat(450)}`);
       await eventually("a word about it", () => {
-        const log = readFileSync(join(cluster.directory, "1.log"), "utf8");
+        const log = readFileSync(cluster.logFile(1), "utf8");
         return /its message has \d+ bytes, but the limit is 504: set the same maxMessage/.test(log) ? true : undefined;
       });
     },

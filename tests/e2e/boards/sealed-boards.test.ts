@@ -5,9 +5,9 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { Board, boardIsBuilt } from "../../support/processes/board.js";
+import { ServeCluster } from "../../support/processes/cluster.js";
 import { eventually, temporaryDirectory } from "../../support/processes/harness.js";
 import { Kept } from "../../support/processes/kept.js";
-import { MixedCluster } from "../../support/processes/mixed.js";
 import { freePorts } from "../../support/processes/ports.js";
 
 /** A bound on hanging, in ms. */
@@ -21,7 +21,7 @@ describe.skipIf(!boardIsBuilt)("with a key for datagrams", () => {
       const datagramKey = join(temporaryDirectory(), "datagrams.key");
       const [old, next] = [newKey(), newKey()];
       writeFileSync(datagramKey, `${old}\n`);
-      const cluster = await MixedCluster.plan("server", "board", "board");
+      const cluster = await ServeCluster.mixed("server", "board", "board");
       const kept = new Kept(cluster);
       await Promise.all([1, 2, 3].map((id) => cluster.start(id, { first: [1, 2, 3], datagramKey })));
       await kept.write("old-key", "yes");

@@ -5,7 +5,8 @@ import { randomBytes } from "node:crypto";
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test, vi } from "vitest";
-import { CliProcess, eventually, jsonOf, MAIN, runCli, ServeCluster } from "../../support/processes/harness.js";
+import { ServeCluster } from "../../support/processes/cluster.js";
+import { CliProcess, eventually, jsonOf, MAIN, runCli } from "../../support/processes/harness.js";
 import { HOST } from "../../support/processes/http-client.js";
 import { sharedByTests } from "../../support/processes/lifetime.js";
 

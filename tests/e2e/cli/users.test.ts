@@ -4,7 +4,8 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test, vi } from "vitest";
 import { TestAuthority } from "../../host/transport/certificates.js";
-import { CliProcess, eventually, runCli, ServeCluster } from "../../support/processes/harness.js";
+import { ServeCluster } from "../../support/processes/cluster.js";
+import { CliProcess, eventually, runCli } from "../../support/processes/harness.js";
 import { HOST } from "../../support/processes/http-client.js";
 import { freePort } from "../../support/processes/ports.js";
 

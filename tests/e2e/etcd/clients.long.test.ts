@@ -2,7 +2,8 @@
 
 import { join } from "node:path";
 import { beforeAll, expect, test } from "vitest";
-import { eventually, ServeCluster, temporaryDirectory } from "../../support/processes/harness.js";
+import { ServeCluster } from "../../support/processes/cluster.js";
+import { eventually, temporaryDirectory } from "../../support/processes/harness.js";
 import { runProgram } from "./programs.js";
 
 /** Compiling the client of etcd for the first time. */

@@ -1,7 +1,8 @@
 /** Patroni keeps its lock in a cluster of three: PostgreSQL goes on when a node of the store is killed, and fails over. */
 
 import { beforeAll, expect, test } from "vitest";
-import { eventually, ServeCluster } from "../../support/processes/harness.js";
+import { ServeCluster } from "../../support/processes/cluster.js";
+import { eventually } from "../../support/processes/harness.js";
 import { HOST } from "../../support/processes/http-client.js";
 import { PatroniNode } from "./patroni.js";
 import { runProgram } from "./programs.js";

@@ -4,7 +4,8 @@ import { spawnSync } from "node:child_process";
 import { expect, test } from "vitest";
 import { makeCertificates } from "../../../host/cli/certs/certs-directory.js";
 import { TestAuthority } from "../../host/transport/certificates.js";
-import { eventually, ServeCluster } from "../../support/processes/harness.js";
+import { ServeCluster } from "../../support/processes/cluster.js";
+import { eventually } from "../../support/processes/harness.js";
 import { HOST } from "../../support/processes/http-client.js";
 import { runProgram } from "./programs.js";
 

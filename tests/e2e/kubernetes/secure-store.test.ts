@@ -2,7 +2,8 @@
 
 import { expect, test } from "vitest";
 import { TestAuthority } from "../../host/transport/certificates.js";
-import { eventually, ServeCluster } from "../../support/processes/harness.js";
+import { ServeCluster } from "../../support/processes/cluster.js";
+import { eventually } from "../../support/processes/harness.js";
 import { HOST } from "../../support/processes/http-client.js";
 import { ControlPlane } from "./control-plane.js";
 

@@ -3,7 +3,8 @@
 import { expect, test } from "vitest";
 import { checkLinearizable } from "../../../sim/checkers/linearizability/linearizability.js";
 import { byExtent } from "../../support/extent.js";
-import { eventually, ServeCluster } from "../../support/processes/harness.js";
+import { ServeCluster } from "../../support/processes/cluster.js";
+import { eventually } from "../../support/processes/harness.js";
 import { readAll, Workload } from "../../support/processes/workload.js";
 
 const CLIENTS = 16;

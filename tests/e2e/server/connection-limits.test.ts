@@ -2,7 +2,8 @@
 
 import { connect } from "node:net";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { eventually, ServeCluster } from "../../support/processes/harness.js";
+import { ServeCluster } from "../../support/processes/cluster.js";
+import { eventually } from "../../support/processes/harness.js";
 import { HOST, HttpClient } from "../../support/processes/http-client.js";
 
 /** A bound on hanging, in ms. */

@@ -2,7 +2,8 @@
 
 import { Etcd3, EtcdLeaseInvalidError } from "etcd3";
 import { expect, onTestFinished, test } from "vitest";
-import { eventually, ServeCluster } from "../../support/processes/harness.js";
+import { ServeCluster } from "../../support/processes/cluster.js";
+import { eventually } from "../../support/processes/harness.js";
 
 test("npm etcd3 does all that it can, through any node", async () => {
   const cluster = await ServeCluster.start(3);

@@ -1,7 +1,8 @@
 /** Real processes whose leader is killed while clients send the same writes again and again under their keys. */
 
 import { expect, test } from "vitest";
-import { eventually, ServeCluster } from "../../support/processes/harness.js";
+import { ServeCluster } from "../../support/processes/cluster.js";
+import { eventually } from "../../support/processes/harness.js";
 import { HOST } from "../../support/processes/http-client.js";
 import { sharedByTests } from "../../support/processes/lifetime.js";
 

@@ -3,8 +3,9 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import { ServeCluster } from "../../support/processes/cluster.js";
 import { TestCollector } from "../../support/processes/collector.js";
-import { eventually, ServeCluster } from "../../support/processes/harness.js";
+import { eventually } from "../../support/processes/harness.js";
 
 const TRACE = "4bf92f3577b34da6a3ce929d0e0e4736";
 const HEADERS = { traceparent: `00-${TRACE}-00f067aa0ba902b7-01` };

@@ -4,7 +4,8 @@ import { connect } from "node:tls";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { keyFileOf } from "../../../host/cli/certs/certs-directory.js";
 import { TestAuthority } from "../../host/transport/certificates.js";
-import { clientOf, eventually, runCli, ServeCluster } from "../../support/processes/harness.js";
+import { clientOf, ServeCluster } from "../../support/processes/cluster.js";
+import { eventually, runCli } from "../../support/processes/harness.js";
 import { HOST, HttpClient } from "../../support/processes/http-client.js";
 
 /** A bound on hanging, in ms. */

@@ -6,8 +6,9 @@ import { expect, onTestFinished, test } from "vitest";
 import { GrpcClient } from "../../../host/server/api/etcd/grpc-client.js";
 import { KVService } from "../../../host/server/api/etcd/messages.js";
 import { loadedWith } from "../../repo/import-graph.js";
+import { ServeCluster } from "../../support/processes/cluster.js";
 import { type TakenSpan, TestCollector, treeOf } from "../../support/processes/collector.js";
-import { CliProcess, eventually, runCli, ServeCluster, temporaryDirectory } from "../../support/processes/harness.js";
+import { CliProcess, eventually, runCli, temporaryDirectory } from "../../support/processes/harness.js";
 import { HOST } from "../../support/processes/http-client.js";
 import { freePort } from "../../support/processes/ports.js";
 

@@ -1,23 +1,21 @@
-/**
- * Hosts of many groups in one process, for tests: disks and network in memory, and time that passes by a millisecond a turn
- * of the event loop, so that a machine that is busy elsewhere delays a test and changes nothing in it.
- */
+/** Hosts of many groups in the test's process, with simulated disks and a network in memory. */
 
 import {
   type EntryPosition,
   GroupHost,
   GroupWal,
-  ManualTimers,
+  type ManualTimers,
   MemoryNetwork,
   MemorySnapshotStore,
   MemoryTransport,
-  type NodeFailedError,
   NotLeaderError,
   type RaftNode,
   type SnapshotThresholds,
   type TransportEvents,
 } from "../../../host/index.js";
-import { QUICK, Recorder, text, until } from "../../support/memory-cluster.js";
+import { TickClock } from "../../support/clocks.js";
+import { InProcessCluster } from "../../support/in-process-cluster.js";
+import { QUICK, Recorder, text } from "../../support/memory-cluster.js";
 import { drawFrom, FaultyDisk } from "../storage/faulty-disk.js";
 
 const HOSTS = [1, 2, 3];
@@ -43,17 +41,15 @@ export interface HostPart {
   readonly machines: Map<number, Recorder>;
 }
 
-export class GroupCluster {
+export class GroupCluster extends InProcessCluster<HostPart, TickClock> {
   readonly network = new MemoryNetwork();
-  readonly failures: NodeFailedError[] = [];
-  readonly parts = new Map<number, HostPart>();
   readonly #disks = new Map(HOSTS.map((id) => [id, new FaultyDisk()]));
   readonly #snapshots = new Map<string, MemorySnapshotStore>();
   readonly #groups: readonly number[];
   readonly #thresholds: SnapshotThresholds;
-  #ticking = false;
 
   constructor(groups: number, thresholds: SnapshotThresholds = {}) {
+    super(HOSTS.length, new TickClock());
     this.#groups = Array.from({ length: groups }, (_, i) => i + 1);
     this.#thresholds = thresholds;
   }
@@ -66,7 +62,7 @@ export class GroupCluster {
   async start(id: number): Promise<HostPart> {
     const wal = new GroupWal({ folder: "/groups", fileSystem: this.disk(id).mount(), segmentBytes: 32 * 1024 });
     const transport = new BreakableTransport(this.network, id);
-    const clock = new ManualTimers({ seed: id });
+    const clock = this.clock.timers(id);
     const host = new GroupHost<EntryPosition>({
       cluster: 5n,
       id,
@@ -80,8 +76,7 @@ export class GroupCluster {
     });
     const part = { id, host, wal, transport, clock, machines: new Map<number, Recorder>() };
     await host.start();
-    this.parts.set(id, part);
-    if (!this.#ticking) this.#tick();
+    this.started(id, part);
     for (const group of this.#groups) await this.add(part, group);
     return part;
   }
@@ -97,16 +92,11 @@ export class GroupCluster {
 
   /** Power fails: the host is gone, and its disk has what was durable and parts of the rest. */
   async crash(id: number): Promise<void> {
-    const { transport } = this.part(id);
-    this.parts.delete(id);
+    const { transport } = this.member(id);
+    this.running.delete(id);
+    this.clock.release(id);
     await transport.stop();
     this.disk(id).crash(drawFrom(id));
-  }
-
-  part(id: number): HostPart {
-    const part = this.parts.get(id);
-    if (part === undefined) throw new RangeError(`host ${id} is not running`);
-    return part;
   }
 
   disk(id: number): FaultyDisk {
@@ -117,12 +107,12 @@ export class GroupCluster {
 
   /** The nodes of a group. */
   nodes(group: number): RaftNode<EntryPosition>[] {
-    return [...this.parts.values()].map(({ host }) => host.node(group)).filter((node) => node !== undefined);
+    return [...this.running.values()].map(({ host }) => host.node(group)).filter((node) => node !== undefined);
   }
 
   /** The commands that each node of a group has applied. */
   applied(group: number): string[][] {
-    return [...this.parts.values()].map(({ machines }) => machines.get(group)?.applied ?? []);
+    return [...this.running.values()].map(({ machines }) => machines.get(group)?.applied ?? []);
   }
 
   leader(group: number): RaftNode<EntryPosition> | undefined {
@@ -130,11 +120,11 @@ export class GroupCluster {
   }
 
   allHaveLeaders(): Promise<boolean> {
-    return until(() => this.#groups.every((group) => this.leader(group) !== undefined));
+    return this.until(() => this.#groups.every((group) => this.leader(group) !== undefined));
   }
 
   allRest(): Promise<boolean> {
-    return until(() => this.#groups.every((group) => this.nodes(group).every((node) => node.status.quiet)));
+    return this.until(() => this.#groups.every((group) => this.nodes(group).every((node) => node.status.quiet)));
   }
 
   /** Proposes at a host, as a client does: goes to the leader that it names, and tries again while there is none. */
@@ -142,25 +132,19 @@ export class GroupCluster {
     let id = at;
     for (;;) {
       try {
-        await this.parts.get(id)?.host.node(group)?.propose(text(command));
+        await this.running.get(id)?.host.node(group)?.propose(text(command));
         return;
       } catch (error) {
         if (!(error instanceof NotLeaderError)) throw error;
-        id = error.leader === 0 || !this.parts.has(error.leader) ? at : error.leader;
+        id = error.leader === 0 || !this.running.has(error.leader) ? at : error.leader;
       }
       await new Promise((resolve) => setImmediate(resolve));
     }
   }
 
-  async stopAll(): Promise<void> {
-    await Promise.all([...this.parts.values()].map(({ host }) => host.stop()));
-    this.parts.clear();
-  }
-
-  #tick(): void {
-    for (const { clock } of this.parts.values()) clock.advance(1);
-    this.#ticking = this.parts.size > 0;
-    if (this.#ticking) setImmediate(() => this.#tick());
+  protected async stopMember({ host }: HostPart, id: number): Promise<void> {
+    await host.stop();
+    this.clock.release(id);
   }
 }
 

@@ -32,7 +32,7 @@ describe("many groups", () => {
       expect(cluster.applied(group)).toEqual(Array.from({ length: 3 }, () => [`first of ${group}`]));
     }
     await cluster.allRest();
-    await until(() => [...cluster.parts.values()].every(({ clock }) => clock.armed().length === 0));
+    await until(() => [...cluster.running.values()].every(({ clock }) => clock.armed().length === 0));
   });
 
   test("a write at any host wakes a resting group, and no other one", async () => {
@@ -54,11 +54,11 @@ describe("many groups", () => {
 
   test("commits of many groups share their syncs", async () => {
     await resting();
-    const before = cluster.part(1).wal.stats.syncs;
+    const before = cluster.member(1).wal.stats.syncs;
     await Promise.all(ALL.map((group) => cluster.write(1, group, "x")));
     await cluster.allRest();
     // Each commit is on every host's disk; alone, each would take a sync there.
-    expect(cluster.part(1).wal.stats.syncs - before).toBeLessThan(GROUPS / 2);
+    expect(cluster.member(1).wal.stats.syncs - before).toBeLessThan(GROUPS / 2);
   });
 
   test("after a crash of a host its groups go on, and on its return it has all it acknowledged", async () => {
@@ -69,7 +69,7 @@ describe("many groups", () => {
     await cluster.allRest();
 
     await cluster.crash(2);
-    for (const id of [1, 3]) cluster.part(id).transport.events?.unreachable(2, "the test cut the connection");
+    for (const id of [1, 3]) cluster.member(id).transport.events?.unreachable(2, "the test cut the connection");
     await Promise.all(ALL.map((group) => cluster.write(1, group, "meanwhile")));
 
     const { host } = await cluster.start(2);
@@ -84,9 +84,9 @@ describe("many groups", () => {
     await resting(20);
     const led = ALL.slice(0, 20).filter((group) => cluster.leader(group)?.status.id === 2);
     expect(led.length).toBeGreaterThan(0);
-    await cluster.part(2).host.close({ handOver: true });
+    await cluster.member(2).host.close({ handOver: true });
     for (const group of led) expect(cluster.leader(group)).toBeDefined();
-    await expect(cluster.add(cluster.part(2), 99)).rejects.toThrow("the host is not running");
+    await expect(cluster.add(cluster.member(2), 99)).rejects.toThrow("the host is not running");
   });
 
   test("all hosts crash, and every acknowledged write is there", async () => {
@@ -123,7 +123,7 @@ describe("many groups", () => {
     await resting(4);
     await cluster.write(1, 2, "kept");
     await cluster.allRest();
-    const part = cluster.part(3);
+    const part = cluster.member(3);
     const { arenaBytes, memoryPages } = part.host.stats;
     for (let i = 0; i < 20; i++) {
       await part.host.close(2);
@@ -137,12 +137,12 @@ describe("many groups", () => {
 
   test("messages for groups that are not here, and those that name none, are counted and dropped", async () => {
     await resting(2);
-    const { events } = cluster.part(1).transport;
-    const before = cluster.part(1).host.stats.dropped;
+    const { events } = cluster.member(1).transport;
+    const before = cluster.member(1).host.stats.dropped;
     const message = new Uint8Array(abi.Header.size);
     new DataView(message.buffer).setUint32(abi.Header.group, 999, true);
     events?.message(message);
     events?.message(message.subarray(0, 10));
-    expect(cluster.part(1).host.stats.dropped - before).toBe(2);
+    expect(cluster.member(1).host.stats.dropped - before).toBe(2);
   });
 });

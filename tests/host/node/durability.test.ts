@@ -81,7 +81,7 @@ describe("nodes whose disks stand still", () => {
     const { id } = old.node.status;
     disks.get(id)?.hold();
     const lost = old.node.propose(text("held")).catch(() => undefined);
-    const others = [...three.parts.values()].filter((part) => part !== old);
+    const others = [...three.running.values()].filter((part) => part !== old);
     await until(() => others.some(({ node }) => node.isLeader) && !old.node.isLeader);
     expect(old.node.status.diskHangs).toBe(true);
     const next = others.find(({ node }) => node.isLeader);
@@ -119,7 +119,7 @@ describe("nodes whose disks stand still", () => {
     const { id, term } = first.node.status;
     for (const [other, disk] of disks) if (other !== id) disk.hold();
     await three.stop(id);
-    const others = [...three.parts.values()].filter(({ node }) => node.status.id !== id);
+    const others = [...three.running.values()].filter(({ node }) => node.status.id !== id);
     await until(() => others.some(({ node }) => node.status.term > term));
     await turns(MANY_TURNS);
     expect(others.map(({ node }) => node.isLeader)).toEqual([false, false]);

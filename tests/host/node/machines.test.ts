@@ -49,7 +49,7 @@ it("an asynchronous restoration in pieces is told of, too", async () => {
   });
   const { notices, one } = await started(machine);
   await (await one.leader()).node.propose(text("a"));
-  await one.part(1).node.snapshot();
+  await one.member(1).node.snapshot();
   await one.stop(1);
   await one.start(1);
   expect(notices.map(({ message }) => message)).toEqual([expect.stringContaining("restoring().end() of the state")]);

@@ -35,7 +35,7 @@ describe("a cluster of running nodes", () => {
     const commands = Array.from({ length: 200 }, (_, i) => `command ${i}`);
     const places = await Promise.all(commands.map((command) => node.propose(text(command))));
     expect(places.map(({ index }) => index)).toEqual(places.map((_, i) => (places[0]?.index ?? 0) + i));
-    for (const { machine } of three.parts.values()) {
+    for (const { machine } of three.running.values()) {
       await until(() => machine.applied.length === commands.length);
       expect(machine.applied).toEqual(commands);
     }
@@ -46,7 +46,7 @@ describe("a cluster of running nodes", () => {
     const three = await started(3);
     const leader = await three.leader();
     const follower = await until(() =>
-      [...three.parts.values()].find(({ node }) => !node.isLeader && node.status.leader === leader.node.status.id),
+      [...three.running.values()].find(({ node }) => !node.isLeader && node.status.leader === leader.node.status.id),
     );
     const error = await follower.node.propose(text("x")).catch((error: unknown) => error);
     expect(error).toBeInstanceOf(NotLeaderError);
@@ -142,7 +142,7 @@ describe("what a proposal can run into", () => {
   it("without a quorum the outcome is unknown, in bounded time", async () => {
     const three = await started(3, { proposalTimeout: 80 });
     const { node } = await three.leader();
-    for (const [id, part] of three.parts) if (id !== node.status.id) await part.node.stop();
+    for (const [id, part] of three.running) if (id !== node.status.id) await part.node.stop();
     const outcome = await node.propose(text("x")).catch((error: unknown) => error);
     expect(outcome).toBeInstanceOf(OutcomeUnknownError);
     expect(outcome).toMatchObject({ definite: false });
@@ -151,7 +151,7 @@ describe("what a proposal can run into", () => {
   it("a node that stops leaves what is pending unknown and refuses what comes after", async () => {
     const three = await started(3);
     const { node } = await three.leader();
-    for (const [id, part] of three.parts) if (id !== node.status.id) await part.node.stop();
+    for (const [id, part] of three.running) if (id !== node.status.id) await part.node.stop();
     const pending = node.propose(text("x")).catch((error: unknown) => error);
     await node.stop();
     expect(await pending).toBeInstanceOf(OutcomeUnknownError);
@@ -207,6 +207,6 @@ describe("failures", () => {
 
   it("a node starts only once", async () => {
     const one = await started(1);
-    await expect(one.part(1).node.start()).rejects.toBeInstanceOf(StoppedError);
+    await expect(one.member(1).node.start()).rejects.toBeInstanceOf(StoppedError);
   });
 });

@@ -42,7 +42,7 @@ test("members that are added to the list later do not outvote what was acknowled
   const { commands, directory, it } = await alone();
   const grown = { members: members(1, 2, 3) };
   for (const id of [2, 3]) await it.start(id, grown);
-  await until(() => [2, 3].some((id) => it.part(id).node.isLeader));
+  await until(() => [2, 3].some((id) => it.member(id).node.isLeader));
   const refused = it.start(1, { ...grown, ...inDirectory(directory) });
   await expect(refused).rejects.toThrow(
     "first started with member 1 alone, not with the members 1, 2, 3: give that again",

@@ -21,7 +21,7 @@ describe("commands", () => {
   it("wait for the first leader", async () => {
     const cluster = new VirtualCluster(3);
     const added = (await cluster.start(journal, 1)).commands.add("early");
-    await cluster.pass(3000);
+    await cluster.sleep(3000);
     await cluster.start(journal, 2);
     expect(await cluster.settle(added)).toBe(1);
   });
@@ -128,7 +128,7 @@ describe("commands", () => {
     await cluster.until(() => follower.leader === 0);
     const controller = new AbortController();
     const unsent = Array.from({ length: 20 }, () => follower.commands.add("unsent", { signal: controller.signal }));
-    await cluster.pass(100);
+    await cluster.sleep(100);
     controller.abort("enough");
     for (const one of unsent)
       await expect(one).rejects.toMatchObject({ name: "NotAppliedError", definite: true, cause: "enough" });
@@ -146,7 +146,7 @@ describe("commands", () => {
     await cluster.settle(follower.commands.add("first"));
     cluster.drops = (_, to, bytes) => to === follower.id && !isPacket(bytes);
     const outcomes = Promise.allSettled([follower.commands.add("second"), follower.commands.refuse()]);
-    await cluster.pass(8000);
+    await cluster.sleep(8000);
     for (let count = 0; count < 100; count++) await cluster.settle(leader.commands.add("filler"));
     const applied: unknown[] = [];
     follower.on("change", ({ command }) => applied.push(command));

@@ -64,7 +64,7 @@ describe("a member that lost its data", () => {
     const empty = await cluster.start(journal, 3);
     const other = await cluster.start(journal, 2);
     await cluster.settle(empty.stopped);
-    await cluster.pass(2000);
+    await cluster.sleep(2000);
     expect(cluster.failures).toMatchObject([{ name: "LostDataError" }]);
     expect([empty.node.term, other.leader]).toEqual([0, 0]);
   });
@@ -74,7 +74,7 @@ describe("a member that lost its data", () => {
     for (const founder of [1, 2]) {
       cluster.disks.delete(5);
       const pair = await cluster.settle(Promise.all([cluster.open(journal, founder), cluster.open(journal, 5)]));
-      await cluster.pass(500);
+      await cluster.sleep(500);
       await cluster.settle(Promise.all(pair.map((replica) => replica.stop())));
     }
     const [one] = await cluster.settle(
@@ -130,7 +130,7 @@ describe("leadership", () => {
     const events: LeaderEvent[] = [];
     const off = follower.on("leader", (event) => events.push(event));
     await cluster.settle(leader.node.transfer(follower.id));
-    await cluster.pass(10);
+    await cluster.sleep(10);
     off();
     await cluster.settle(follower.stop());
     expect([events[0], events.at(-1)]).toMatchObject([
@@ -157,7 +157,7 @@ it("every member is told of each change", async () => {
 it("all members learn one identity", async () => {
   const cluster = new VirtualCluster(3);
   await cluster.startAll(journal);
-  await cluster.pass(1000);
+  await cluster.sleep(1000);
   const identities = new Set([...cluster.disks.values()].map(({ record = "" }) => JSON.parse(record).facts.identity));
   expect([...identities]).toEqual([expect.stringMatching(/^[1-9]/)]);
 });

@@ -108,7 +108,7 @@ it("a store that hangs holds back its member's log, and catches up afterwards", 
   });
   const megabyte = new Uint8Array(1_000_000);
   for (let count = 0; count < 50; count++) await cluster.settle(Promise.resolve(leader.commands["wait"]?.(megabyte)));
-  await cluster.pass(1000);
+  await cluster.sleep(1000);
   expect(follower.node.status.lastIndex).toBeLessThan(leader.node.status.lastIndex - 10);
   expect(follower.leader).toBe(leader.id);
   release();

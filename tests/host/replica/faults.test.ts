@@ -48,12 +48,12 @@ it.each(runs)("a %s machine under faults, seed %i", async (kind, seed) => {
       await cluster.settle(replica.stop());
       replicas[at] = await cluster.start(machine, replica.id, parts);
     }
-    await cluster.pass(random.below(80));
+    await cluster.sleep(random.below(80));
   }
   cluster.isolated.clear();
   await cluster.settle(Promise.all(calls));
   cluster.faults = 0;
-  await cluster.pass(2000);
+  await cluster.sleep(2000);
   const [lines = [], ...others] = await cluster.settle(Promise.all(replicas.map((replica) => replica.queries.lines())));
   expect([...cluster.failures, ...unexplained]).toEqual([]);
   expect(others).toEqual([lines, lines]);

@@ -41,7 +41,7 @@ it.each([
   let tip: Promise<void> | undefined;
   for (const [at, old] of [...replicas].entries()) {
     await cluster.settle(Promise.all(replicas.map((replica) => replica.commands.pay(1))));
-    await cluster.pass(1000);
+    await cluster.sleep(1000);
     expect(await total()).toEqual([1, 2, 3].map(() => 300 * (at + 1)));
     expect(replicas.map(({ version }) => version)).toEqual([1, 1, 1]);
     await cluster.settle(old.stop());
@@ -66,7 +66,7 @@ it("a member with an older program stops at the newer version, and cannot join",
   await cluster.settle(leader.commands.pay(1));
   await cluster.settle(follower.stop());
   await cluster.settle((await cluster.start(v1, follower.id)).stopped);
-  await cluster.pass(1);
+  await cluster.sleep(1);
   expect(cluster.failures).toMatchObject([{ message: expect.stringContaining("runs version 2") }]);
   await expect(cluster.start(v1, 4, { contact: leader.id })).rejects.toThrow("upgrade its program");
   expect(await cluster.settle((await cluster.start(v2, follower.id)).queries.cents())).toBe(99);

@@ -1,6 +1,6 @@
 /** Replicas in one process and in virtual time, on a network that loses, repeats and delays messages. A seed decides everything. */
 
-import { onTestFinished, vi } from "vitest";
+import { vi } from "vitest";
 import { TimeSlicer } from "../../../host/base/time-slicer.js";
 import {
   type Machine,
@@ -17,9 +17,10 @@ import { fullNameOf, type ReplicaParts } from "../../../host/replica/parts.js";
 import { openReplica } from "../../../host/replica/replica.js";
 import type { ReplicaRuntime } from "../../../host/replica/runtime.js";
 import { Random } from "../../../sim/base/random.js";
+import { VirtualClock } from "../../support/clocks.js";
+import { InProcessCluster } from "../../support/in-process-cluster.js";
 
 const CAPACITY = { electionTimeout: 200, electionJitter: 200, heartbeat: 40, keepEntries: 0, windowBytes: 2 << 20 };
-const PATIENCE_MS = 120_000;
 
 interface Disk {
   readonly storage: MemoryStorage;
@@ -27,42 +28,28 @@ interface Disk {
   record: string | undefined;
 }
 
-export class VirtualCluster {
+export class VirtualCluster extends InProcessCluster<Replica, VirtualClock> {
   readonly disks = new Map<number, Disk>();
   readonly isolated = new Set<number>();
   readonly notices: string[] = [];
-  readonly failures: Error[] = [];
   readonly random: Random;
   /** Of 100 messages, how many are lost; as many are repeated, and as many are late. */
   faults = 0;
   /** Drops the messages for which it returns true. */
   drops: (from: number, to: number, bytes: Uint8Array) => boolean = () => false;
   readonly #stations = new Map<number, TransportEvents>();
-  readonly #replicas: Replica[] = [];
   readonly #runtime: ReplicaRuntime;
 
-  constructor(
-    readonly size: number,
-    seed = 1,
-  ) {
-    vi.useFakeTimers({ now: Date.UTC(2030, 0), toFake: ["setTimeout", "clearTimeout", "Date", "performance"] });
+  constructor(size: number, seed = 1) {
+    super(size, new VirtualClock(5));
     this.random = new Random(seed);
-    const nextTurn = (task: () => void) => void setTimeout(task, 1);
     this.#runtime = {
-      nextTurn,
-      after: (ms, task) => {
-        const timer = setTimeout(task, ms);
-        return () => clearTimeout(timer);
-      },
+      ...this.clock.runtime,
       random: () => this.random.below(2 ** 30) / 2 ** 30,
       now: () => performance.now(),
       timeOfDay: () => Date.now(),
-      turns: new TimeSlicer(nextTurn),
+      turns: new TimeSlicer(this.clock.runtime.nextTurn),
     };
-    onTestFinished(async () => {
-      await this.settle(Promise.all(this.#replicas.map((replica) => replica.stop())));
-      vi.useRealTimers();
-    });
   }
 
   /** Starts a member, on the disk that it had before. With `contact`, it joins. */
@@ -85,7 +72,7 @@ export class VirtualCluster {
     const member = (each: number) => ({ id: each, address: `virtual:${each}` });
     const replica = await openReplica(machine as Machine, {
       id,
-      members: Array.from({ length: this.size }, (_, at) => member(at + 1)),
+      members: this.ids.map(member),
       ...(contact === undefined ? {} : { join: { address: member(id).address, contact: async () => member(contact) } }),
       storage: disk.storage,
       snapshots: disk.snapshots,
@@ -97,7 +84,7 @@ export class VirtualCluster {
       ...rest,
       capacity: { ...CAPACITY, ...more.capacity },
     });
-    this.#replicas.push(replica);
+    this.started(id, replica);
     return replica as unknown as Replica<Machine<State, C, Q>>;
   }
 
@@ -107,38 +94,18 @@ export class VirtualCluster {
 
   /** Starts all members. @returns them, the leader first */
   async startAll<State, C, Q>(machine: Machine<State, C, Q>, more: (id: number) => Partial<ReplicaParts> = () => ({})) {
-    const replicas = await this.settle(
-      Promise.all(Array.from({ length: this.size }, (_, at) => this.open(machine, at + 1, more(at + 1)))),
-    );
+    const replicas = await this.settle(Promise.all(this.ids.map((id) => this.open(machine, id, more(id)))));
     await this.until(() => replicas.every(({ version }) => version > 0) && replicas.some(({ isLeader }) => isLeader));
     type One = (typeof replicas)[number];
     return replicas.sort((one, other) => Number(other.isLeader) - Number(one.isLeader)) as [One, One, One];
   }
 
-  /** Lets time pass until the promise settles. */
-  async settle<T>(promise: Promise<T>): Promise<T> {
-    let isSettled = false;
-    const mark = () => {
-      isSettled = true;
-    };
-    promise.then(mark, mark);
-    await this.until(() => isSettled);
-    return promise;
-  }
-
-  async until(condition: () => boolean): Promise<void> {
-    for (let waited = 0; !condition(); waited += 5) {
-      if (waited > PATIENCE_MS) throw new Error(`this never came true: ${condition}`);
-      await this.pass(5);
-    }
-  }
-
-  async pass(ms: number): Promise<void> {
-    await vi.advanceTimersByTimeAsync(ms);
-  }
-
   setTimeOfDay(ms: number): void {
     vi.setSystemTime(ms);
+  }
+
+  protected stopMember(replica: Replica): Promise<void> {
+    return replica.stop();
   }
 
   #transport(id: number): Transport {

@@ -1,4 +1,4 @@
-/** Real processes for tests: `metalraft serve` nodes on loopback with data in a temporary directory. */
+/** Runs the `metalraft` command for tests. cluster.ts builds clusters of its processes. */
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, existsSync, mkdtempSync, openSync, readFileSync, rmSync } from "node:fs";
@@ -6,11 +6,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect } from "vitest";
-import { CLIENT, filesOf } from "../../../host/cli/certs/certs-directory.js";
 import { readReport } from "../../../host/cli/serve/serve-report.js";
-import { HOST, HttpClient } from "./http-client.js";
 import { type Lifetime, untilTestEnds } from "./lifetime.js";
-import { freePort } from "./ports.js";
 
 export const MAIN = fileURLToPath(new URL("../../../dist/host/cli/main.js", import.meta.url));
 const PROGRAM = new URL("../../../dist/host/cli/program.js", import.meta.url).href;
@@ -240,155 +237,5 @@ export async function eventually<T>(
     if (response !== undefined) return response;
     if (performance.now() > deadline) throw new Error(`waited ${patience} ms in vain for ${what}`);
     await new Promise((resolve) => setTimeout(resolve, pause));
-  }
-}
-
-/** What the tests read of a status. */
-export interface Status {
-  readonly id: number;
-  readonly leader: number;
-  readonly role: string;
-  readonly term: number;
-  readonly commit: number;
-  readonly applied: number;
-  readonly lastIndex: number;
-  readonly keys: number;
-}
-
-/** A node's status over HTTP, undefined while it does not answer. */
-export async function askStatus(http: HttpClient, port: number): Promise<Status | undefined> {
-  const reply = await http.send(port, "GET", "/v1/status");
-  return reply.kind === "reply" && reply.status === 200 ? JSON.parse(reply.body.toString("utf8")) : undefined;
-}
-
-/** Waits until these nodes have applied the same, all there is. */
-export function nodesSettle(
-  ids: readonly number[],
-  statusOf: (id: number) => Promise<Status | undefined>,
-): Promise<Status[]> {
-  return eventually("all nodes to apply everything", async () => {
-    const found = await Promise.all(ids.map(statusOf));
-    const statuses = found.filter((status) => status !== undefined);
-    const last = Math.max(...statuses.map(({ lastIndex }) => lastIndex));
-    return statuses.length === ids.length && statuses.every(({ applied }) => applied === last) ? statuses : undefined;
-  });
-}
-
-export interface ServeMember {
-  readonly id: number;
-  readonly raft: number;
-  readonly http: number;
-}
-
-/** What the client of a directory of certificates trusts and shows. */
-export function clientOf(certs: string): { readonly ca: Buffer; readonly cert: Buffer; readonly key: Buffer } {
-  const { ca, cert, key } = filesOf(certs, CLIENT);
-  return { ca: readFileSync(ca), cert: readFileSync(cert), key: readFileSync(key) };
-}
-
-/** Nodes of one cluster, each a process. */
-export class ServeCluster {
-  readonly #processes = new Map<number, CliProcess>();
-
-  private constructor(
-    readonly directory: string,
-    readonly members: readonly ServeMember[],
-    readonly http: HttpClient,
-    private readonly flags: readonly string[],
-    private readonly lifetime: Lifetime,
-  ) {}
-
-  /**
-   * Plans a cluster; nothing runs yet. With `--certs` among the flags, requests to it are those of the client in that
-   * directory.
-   */
-  static async plan(size: number, flags: readonly string[] = [], lifetime = untilTestEnds): Promise<ServeCluster> {
-    const directory = temporaryDirectory(lifetime);
-    const members: ServeMember[] = [];
-    for (let id = 1; id <= size; id++) members.push({ id, raft: await freePort(), http: await freePort() });
-    const certs = flags[flags.indexOf("--certs") + 1];
-    const http = new HttpClient(flags.includes("--certs") && certs !== undefined ? clientOf(certs) : undefined);
-    lifetime(() => http.close());
-    return new ServeCluster(directory, members, http, [...QUICK, ...flags], lifetime);
-  }
-
-  /** Plans a cluster and starts it. Every node answers by then. */
-  static async start(size: number, flags: readonly string[] = [], lifetime = untilTestEnds): Promise<ServeCluster> {
-    const cluster = await ServeCluster.plan(size, flags, lifetime);
-    const nodes = cluster.members.map(({ id }) => cluster.startNode(id));
-    await cluster.leader();
-    await eventually("all nodes to serve", async () => !nodes.some(({ isStarting }) => isStarting) || undefined);
-    return cluster;
-  }
-
-  get ids(): number[] {
-    return this.members.map(({ id }) => id);
-  }
-
-  arguments(id: number): string[] {
-    const members = this.members.flatMap(({ id: other, raft, http }) => [
-      "--member",
-      `${other}=${HOST}:${raft},http=${HOST}:${http}`,
-    ]);
-    const data = join(this.directory, `node-${id}`);
-    return ["serve", "--id", String(id), "--cluster", "integration", "--data", data, ...members, ...this.flags];
-  }
-
-  startNode(id: number, options: CliOptions = {}): CliProcess {
-    const log = join(this.directory, `node-${id}.log`);
-    const started = new CliProcess(this.arguments(id), { log, lifetime: this.lifetime, ...options });
-    this.#processes.set(id, started);
-    return started;
-  }
-
-  process(id: number): CliProcess {
-    const found = this.#processes.get(id);
-    if (found === undefined) throw new RangeError(`node ${id} was never started`);
-    return found;
-  }
-
-  /** Ends a node's process with a signal and waits until it is gone. */
-  async end(id: number, signal: NodeJS.Signals): Promise<Ended> {
-    const ending = this.process(id);
-    ending.kill(signal);
-    return await ending.ended;
-  }
-
-  port(id: number): number {
-    const member = this.members.find((other) => other.id === id);
-    if (member === undefined) throw new RangeError(`there is no node ${id}`);
-    return member.http;
-  }
-
-  /** A node's status, undefined while it does not answer. */
-  async status(id: number): Promise<Status | undefined> {
-    return this.#processes.get(id)?.isStarting === true ? undefined : await askStatus(this.http, this.port(id));
-  }
-
-  /** The leader, as soon as a majority agrees on one. */
-  leader(): Promise<number> {
-    return eventually("a leader", async () => {
-      const statuses = await Promise.all(this.ids.map((id) => this.status(id)));
-      for (const id of this.ids) {
-        const followers = statuses.filter((status) => status?.leader === id);
-        const itself = statuses.find((status) => status?.id === id);
-        if (followers.length * 2 > this.ids.length && itself?.role === "LEADER") return id;
-      }
-      return undefined;
-    });
-  }
-
-  /** Waits until all nodes have applied the same, all there is. */
-  settled(): Promise<Status[]> {
-    return eventually("all nodes to apply everything", async () => {
-      const statuses = (await Promise.all(this.ids.map((id) => this.status(id)))).filter(
-        (status) => status !== undefined,
-      );
-      const [first] = statuses;
-      const same = statuses.every(
-        (status) => status.applied === first?.lastIndex && status.lastIndex === first.lastIndex,
-      );
-      return statuses.length === this.ids.length && same ? statuses : undefined;
-    });
   }
 }

@@ -1,22 +1,22 @@
 /** Writes that were acknowledged, and that every member has to have. */
 
 import { expect } from "vitest";
+import type { ServeCluster } from "./cluster.js";
 import { eventually } from "./harness.js";
-import type { MixedCluster } from "./mixed.js";
 import { path } from "./workload.js";
 
 /** Keys that are written once, and looked for on every member at the end. */
 export class Kept {
   readonly #values = new Map<string, string>();
 
-  constructor(private readonly cluster: MixedCluster) {}
+  constructor(private readonly cluster: ServeCluster) {}
 
   /** Writes until it is acknowledged, through the servers in turn. */
   async write(key: string, value: string): Promise<void> {
     const { http } = this.cluster;
     let attempt = 0;
     await eventually(`${key} to be acknowledged`, async () => {
-      const ids = this.cluster.ids;
+      const ids = this.cluster.running;
       const reply = await http.send(this.cluster.port(ids[attempt++ % ids.length] ?? 0), "PUT", path(key), value);
       return reply.kind === "reply" && reply.status === 200 ? true : undefined;
     });

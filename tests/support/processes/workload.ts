@@ -4,7 +4,8 @@
  */
 
 import { History, type Value } from "../../../sim/checkers/history.js";
-import type { HttpClient, Reply } from "./http-client.js";
+import type { ServeCluster } from "./cluster.js";
+import type { Reply } from "./http-client.js";
 
 /** Keys that all clients fight for. */
 const HOT_KEYS = ["hot/0", "hot/1", "hot/2", "hot/3"];
@@ -20,14 +21,6 @@ type Outcome =
   | { readonly kind: "ok"; readonly reply: Reply & { kind: "reply" } }
   | { readonly kind: "failed" | "unknown" };
 
-/** What the clients need of a cluster. */
-export interface LoadedCluster {
-  readonly http: HttpClient;
-  /** The nodes that may be asked, at the moment. */
-  readonly ids: readonly number[];
-  port(id: number): number;
-}
-
 export class Workload {
   readonly history = new History();
   /** Keys whose write was acknowledged, with their value. */
@@ -40,7 +33,7 @@ export class Workload {
   readonly #waiting: { readonly count: number; readonly resolve: () => void }[] = [];
 
   constructor(
-    private readonly cluster: LoadedCluster,
+    private readonly cluster: ServeCluster,
     private readonly clients: number,
     private readonly keysAClient: number,
   ) {}
@@ -123,7 +116,7 @@ export class Workload {
 
   /** Sends to one of the nodes, whichever: all of them take everything. */
   async #request(choice: number, method: string, target: string, body?: string): Promise<Outcome> {
-    const { ids, http } = this.cluster;
+    const { running: ids, http } = this.cluster;
     const reply = await http.send(this.cluster.port(ids[choice % ids.length] ?? 0), method, target, body);
     if (reply.kind === "refused") return { kind: "failed" };
     if (reply.kind === "lost") return { kind: "unknown" };
@@ -153,7 +146,7 @@ export function path(key: string): string {
 }
 
 /** All that a node has, by local reads. */
-export async function readAll(cluster: LoadedCluster, id: number): Promise<Map<string, string>> {
+export async function readAll(cluster: ServeCluster, id: number): Promise<Map<string, string>> {
   const found = new Map<string, string>();
   for (let after = ""; ; ) {
     const reply = await cluster.http.send(cluster.port(id), "GET", `/v1/keys?consistency=local&limit=10000${after}`);

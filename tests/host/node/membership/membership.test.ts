@@ -61,7 +61,7 @@ afterEach(async () => {
 describe("changes", () => {
   it("a cluster grows from one node to three, each with the whole log", async () => {
     const it = await started(1);
-    const { node } = it.part(1);
+    const { node } = it.member(1);
     for (const id of [2, 3]) {
       const { machine } = await it.join(id);
       await node.addMember({ id, address: `memory:${id}` }, { promote: true });
@@ -72,12 +72,12 @@ describe("changes", () => {
     // Two of three are enough now.
     await it.stop(2);
     await propose(it, "second");
-    await until(() => it.part(3).machine.applied.includes("second"));
+    await until(() => it.member(3).machine.applied.includes("second"));
   });
 
   it("a learner has the log and no vote, until it is promoted", async () => {
     const it = await started(1);
-    const { node } = it.part(1);
+    const { node } = it.member(1);
     const { machine } = await it.join(2);
     const learner = { id: 2, priority: 7, address: "memory:2" };
     await node.addMember(learner);
@@ -95,7 +95,7 @@ describe("changes", () => {
 
   it("promotes a learner at once, or when it is ready", async () => {
     const it = await started(1);
-    const { node } = it.part(1);
+    const { node } = it.member(1);
     await node.addMember({ id: 2, address: "memory:2" });
     // Nobody is there yet.
     expect(await errorOf(node.promoteMember(2))).toBeInstanceOf(NotCaughtUpError);
@@ -139,20 +139,20 @@ describe("changes", () => {
     const { node } = await it.leader();
     const target = [3, 4, 5].map((id) => ({ id, address: `memory:${id}` }));
     await node.reconfigure(target, { catchUp: 1e6 });
-    const all = [...it.parts.values()];
+    const all = [...it.running.values()];
     const successor = await until(() =>
       all.map(({ node: each }) => each).find((each) => each.isLeader && each.status.id >= 3),
     );
     expect(successor.configuration()).toMatchObject({ joint: false, members: target });
     for (const id of [1, 2]) await it.stop(id);
     await propose(it, "last");
-    await until(() => it.part(5).machine.applied.includes("last"));
+    await until(() => it.member(5).machine.applied.includes("last"));
   });
 
   it("a joint configuration may be asked for where none is needed", async () => {
     const seen: boolean[] = [];
     const it = await started(1, { onConfiguration: ({ joint }) => seen.push(joint) });
-    const { node } = it.part(1);
+    const { node } = it.member(1);
     await node.reconfigure(node.members(), { joint: "always" });
     expect(node.configuration()).toMatchObject({ joint: false, pending: false });
     await until(() => seen.length === 3);
@@ -164,7 +164,7 @@ describe("changes", () => {
     const { node } = await it.leader();
     const { id } = node.status;
     await node.removeMember(id);
-    const next = await until(() => [...it.parts.values()].find((part) => part.node.isLeader && part.node !== node));
+    const next = await until(() => [...it.running.values()].find((part) => part.node.isLeader && part.node !== node));
     expect(voters(next.node.configuration())).toEqual([1, 2, 3].filter((each) => each !== id));
     await propose(it, "without it");
     expect(node.isLeader).toBe(false);
@@ -186,7 +186,7 @@ describe("changes", () => {
   it("survives a restart, from the log and from a snapshot", async () => {
     const it = await started(1);
     await it.join(2);
-    await it.part(1).node.addMember({ id: 2, address: "memory:2" }, { promote: true });
+    await it.member(1).node.addMember({ id: 2, address: "memory:2" }, { promote: true });
     const leader = await it.leader();
     const members = leader.node.members();
     await leader.node.snapshot();
@@ -194,7 +194,7 @@ describe("changes", () => {
     await it.start(1);
     await it.join(2);
     await propose(it, "again");
-    for (const id of [1, 2]) expect(it.part(id).node.members()).toEqual(members);
+    for (const id of [1, 2]) expect(it.member(id).node.members()).toEqual(members);
   });
 
   it("changes an address, which the others then dial", async () => {
@@ -226,7 +226,7 @@ describe("refusals", () => {
 
   it("members that are not there, or are there already", async () => {
     const it = await started(1);
-    const { node } = it.part(1);
+    const { node } = it.member(1);
     expect(await errorOf(node.removeMember(9))).toBeInstanceOf(UnknownNodeError);
     expect(await errorOf(node.promoteMember(9))).toBeInstanceOf(UnknownNodeError);
     expect(await errorOf(node.updateMember(9, { priority: 1 }))).toBeInstanceOf(UnknownNodeError);
@@ -237,7 +237,7 @@ describe("refusals", () => {
 
   it("what would leave nobody to lead, or makes no sense", async () => {
     const it = await started(1);
-    const { node } = it.part(1);
+    const { node } = it.member(1);
     expect(await errorOf(node.removeMember(1))).toBeInstanceOf(BadConfigurationError);
     const witness = MemberRole.VOTER | MemberRole.WITNESS;
     expect(await errorOf(node.reconfigure([{ id: 1, roles: witness }]))).toBeInstanceOf(BadChangeError);
@@ -267,7 +267,7 @@ describe("refusals", () => {
       "the roles of a member do not go together",
     ],
   ])("a configuration with %s, and the reason is told", async (_, members, reason) => {
-    const { node } = (await started(1)).part(1);
+    const { node } = (await started(1)).member(1);
     const refused = await errorOf(node.reconfigure(members));
     expect(refused).toBeInstanceOf(BadConfigurationError);
     expect((refused as Error).message).toContain(reason);
@@ -275,7 +275,7 @@ describe("refusals", () => {
 
   it("new voters that are given no time to catch up", async () => {
     const it = await started(1);
-    const { node } = it.part(1);
+    const { node } = it.member(1);
     const target = [{ id: 1 }, { id: 2 }];
     expect(await errorOf(node.reconfigure(target))).toBeInstanceOf(NotCaughtUpError);
     // Nobody starts it, so it never does.
@@ -291,7 +291,7 @@ describe("outcomes", () => {
     const { id } = node.status;
     it.network.filter = (from, to) => from !== id && to !== id;
     const outcome = errorOf(node.addMember({ id: 9 }));
-    await until(() => [...it.parts.values()].find((part) => part.node.isLeader && part.node !== node));
+    await until(() => [...it.running.values()].find((part) => part.node.isLeader && part.node !== node));
     it.network.filter = undefined;
     await propose(it, "elsewhere");
     const error = await outcome;

@@ -35,7 +35,7 @@ describe("a transfer", () => {
     const { node, other, three } = await led(PATIENT);
     expect(await node.transfer(other)).toBe(other);
     expect(node.isLeader).toBe(false);
-    await until(() => three.part(other).node.isLeader);
+    await until(() => three.member(other).node.isLeader);
   });
 
   it("finds the one most fit by itself, and takes no proposals meanwhile", async () => {
@@ -48,7 +48,7 @@ describe("a transfer", () => {
 
   it("is for the leader to make, and to a member that can lead", async () => {
     const { node, one, other, three } = await led(PATIENT);
-    await expect(three.part(one).node.transfer(other)).rejects.toBeInstanceOf(NotLeaderError);
+    await expect(three.member(one).node.transfer(other)).rejects.toBeInstanceOf(NotLeaderError);
     await expect(node.transfer(9)).rejects.toBeInstanceOf(UnknownNodeError);
     await three.stopAll();
     await expect(node.transfer(one)).rejects.toBeInstanceOf(StoppedError);
@@ -81,20 +81,20 @@ describe("closing", () => {
   it("hands over first where that was asked for", async () => {
     const { node, one, other, three } = await led(PATIENT);
     await node.close({ handOver: true });
-    const followers = [one, other].map((id) => three.part(id).node);
+    const followers = [one, other].map((id) => three.member(id).node);
     const next = await until(() => followers.find((each) => each.isLeader));
     await next.propose(text("goes on"));
   });
 
   it("works where there is nobody to hand over to, and on a follower", async () => {
     const { node, one } = await led(PATIENT);
-    await cluster?.part(one).node.close({ handOver: true });
+    await cluster?.member(one).node.close({ handOver: true });
     expect(node.isLeader).toBe(true);
     await cluster?.stopAll();
     cluster = new MemoryCluster(1);
     await cluster.startAll();
     await cluster.leader();
-    await cluster.part(1).node.close({ handOver: true });
+    await cluster.member(1).node.close({ handOver: true });
   });
 
   /** Far more than a test may take. */
@@ -104,7 +104,7 @@ describe("closing", () => {
     cluster = new MemoryCluster(3, { transferTimeout });
     await cluster.startAll();
     await (await cluster.leader()).node.propose(text("first"));
-    await Promise.all([...cluster.parts.values()].map(({ node }) => node.close({ handOver: true })));
+    await Promise.all([...cluster.running.values()].map(({ node }) => node.close({ handOver: true })));
   });
 
   it("does not wait for a successor that is gone before it was elected", async () => {

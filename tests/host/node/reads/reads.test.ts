@@ -28,7 +28,7 @@ describe("reads", () => {
     await three.follower();
     for (let i = 0; i < 20; i++) {
       await leader.node.propose(text(`command ${i}`));
-      for (const { machine, node } of three.parts.values()) {
+      for (const { machine, node } of three.running.values()) {
         if (node.status.leader === 0) continue;
         await node.read(kind);
         expect(machine.applied.at(-1)).toBe(`command ${i}`);
@@ -38,7 +38,7 @@ describe("reads", () => {
 
   it("of one turn share a promise, and those of the next do not", async () => {
     const one = await started(1);
-    const { node } = one.part(1);
+    const { node } = one.member(1);
     const first = node.read("index");
     expect(node.read("index")).toBe(first);
     await first;
@@ -50,7 +50,7 @@ describe("reads", () => {
   it("are refused where no leader is known, and when the node stops", async () => {
     const three = await started(3);
     const { node } = await three.leader();
-    for (const [id, part] of three.parts) if (part.node !== node) await three.stop(id);
+    for (const [id, part] of three.running) if (part.node !== node) await three.stop(id);
     const waiting = node.read("index").catch((error: unknown) => error);
     expect(await waiting).toBeInstanceOf(ReadRefusedError);
     await until(() => node.status.leader === 0);
@@ -64,7 +64,7 @@ describe("reads", () => {
   it("that wait when the node stops are refused", async () => {
     const three = await started(3, { capacity: { ...QUICK, electionTimeout: 3000 } });
     const { node } = await three.leader();
-    for (const [id, part] of three.parts) if (part.node !== node) await three.stop(id);
+    for (const [id, part] of three.running) if (part.node !== node) await three.stop(id);
     const waiting = node.read("index").catch((error: unknown) => error);
     await node.stop();
     expect(await waiting).toBeInstanceOf(StoppedError);
@@ -79,7 +79,7 @@ describe("leases", () => {
     // Whether a round of heartbeats is acknowledged cannot be known without one.
     expect(node.tryRead("index")).toBe(false);
     expect((await three.follower()).node.tryRead("lease")).toBe(false);
-    for (const [id, part] of three.parts) if (part.node !== node) await three.stop(id);
+    for (const [id, part] of three.running) if (part.node !== node) await three.stop(id);
     await until(() => !node.tryRead("lease"));
     await node.stop();
     expect(node.tryRead("lease")).toBe(false);
@@ -87,7 +87,7 @@ describe("leases", () => {
 
   it("are off unless the plan has them", async () => {
     const one = await started(1);
-    const { node } = one.part(1);
+    const { node } = one.member(1);
     expect(node.tryRead("lease")).toBe(false);
     await node.read("lease");
   });
@@ -110,6 +110,6 @@ describe("staleness", () => {
     expect(node.staleness()).toBe(Number.POSITIVE_INFINITY);
     await cluster.stopAll();
     const one = await started(1);
-    expect(one.part(1).node.staleness()).toBe(0);
+    expect(one.member(1).node.staleness()).toBe(0);
   });
 });

@@ -1,6 +1,5 @@
 /** Nodes on simulated disks in virtual time, and damage to their files. */
 
-import { onTestFinished, vi } from "vitest";
 import { MemberRole } from "../../../../host/core/abi.js";
 import {
   DiskSnapshotStore,
@@ -13,6 +12,8 @@ import {
   RealTimers,
   WalStorage,
 } from "../../../../host/index.js";
+import { VirtualClock } from "../../../support/clocks.js";
+import { InProcessCluster } from "../../../support/in-process-cluster.js";
 import { Recorder, SMALL, text } from "../../../support/memory-cluster.js";
 import { drawFrom, FaultyDisk } from "../../storage/faulty-disk.js";
 
@@ -41,24 +42,16 @@ export function command(number: number): string {
   return `<${String(number).padStart(4, "0")}>`.padEnd(54, "x");
 }
 
-export class DiskCluster {
-  readonly ids: number[];
+export class DiskCluster extends InProcessCluster<Member, VirtualClock> {
   readonly disks = new Map<number, FaultyDisk>();
-  readonly members = new Map<number, Member>();
-  readonly failures: Error[] = [];
   readonly network = new MemoryNetwork({ schedule: (task) => void setTimeout(task, 1) });
   /** The commands that were acknowledged. */
   readonly written: string[] = [];
   readonly #draw = drawFrom(7);
 
   constructor(readonly options: DiskClusterOptions = {}) {
-    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] });
-    this.ids = Array.from({ length: options.size ?? 3 }, (_, i) => i + 1);
+    super(options.size ?? 3, new VirtualClock(10));
     for (const id of this.ids) this.disks.set(id, new FaultyDisk(SECTOR));
-    onTestFinished(async () => {
-      await this.stop(...this.members.keys());
-      vi.useRealTimers();
-    });
   }
 
   /** A cluster that runs, with so many commands. */
@@ -72,10 +65,6 @@ export class DiskCluster {
 
   disk(id: number): FaultyDisk {
     return this.disks.get(id) as FaultyDisk;
-  }
-
-  member(id: number): Member {
-    return this.members.get(id) as Member;
   }
 
   /** The messages of a node's notices of one kind. */
@@ -104,26 +93,14 @@ export class DiskCluster {
         timers: new RealTimers({ random }),
         machine,
         capacity: { ...CAPACITY, keepEntries },
-        runtime: {
-          nextTurn: (task) => void setTimeout(task, 1),
-          after: (ms, task) => {
-            const timer = setTimeout(task, ms);
-            return () => clearTimeout(timer);
-          },
-          random,
-        },
+        runtime: { ...this.clock.runtime, random },
         onNotice: (notice) => notices.push(notice),
         onFailure: (error) => this.failures.push(error),
         ...more?.(machine),
       });
-      this.members.set(id, { node, machine, notices });
+      this.started(id, { node, machine, notices });
       await this.settle(node.start());
     }
-  }
-
-  async stop(...ids: readonly number[]): Promise<void> {
-    await this.settle(Promise.all(ids.map((id) => this.member(id).node.stop())));
-    for (const id of ids) this.members.delete(id);
   }
 
   /** Ends the nodes with their files as they are now: without a last checkpoint. */
@@ -134,7 +111,7 @@ export class DiskCluster {
   }
 
   get leaderNow(): number | undefined {
-    return [...this.members].find(([, { node }]) => node.isLeader)?.[0];
+    return [...this.running].find(([, { node }]) => node.isLeader)?.[0];
   }
 
   /** The leader, and then the others. */
@@ -161,11 +138,11 @@ export class DiskCluster {
   }
 
   /** Waits until every node that was started runs, and has exactly the acknowledged commands. */
-  converged(): Promise<void> {
+  async converged(): Promise<void> {
     const expected = this.written.join();
     const hasAll = ([id, { machine, node }]: [number, Member]) =>
       node.status.running && (id === this.options.witness || machine.applied.join() === expected);
-    return this.until(() => [...this.members].every(hasAll));
+    await this.until(() => [...this.running].every(hasAll));
   }
 
   /** The files of a node that match, in the order of their names. */
@@ -203,25 +180,12 @@ export class DiskCluster {
     for (const file of this.files(id, pattern)) this.disk(id).volume.changeName({ remove: file });
   }
 
-  async sleep(ms: number): Promise<void> {
-    await vi.advanceTimersByTimeAsync(ms);
+  protected stopMember({ node }: Member): Promise<void> {
+    return node.stop();
   }
 
-  async settle<T>(promise: Promise<T>): Promise<T> {
-    let isSettled = false;
-    const mark = () => {
-      isSettled = true;
-    };
-    promise.then(mark, mark);
-    await this.until(() => isSettled);
-    return promise;
-  }
-
-  async until(condition: () => boolean): Promise<void> {
-    for (let waited = 0; !condition(); waited += 10) {
-      const told = [...this.members].flatMap(([id, { notices }]) => notices.map(({ message }) => `${id}: ${message}`));
-      if (waited > 60_000) throw new Error(`it does not happen: ${[...told, ...this.failures].join("\n")}`);
-      await this.sleep(10);
-    }
+  protected override diagnostics(): readonly unknown[] {
+    const notices = [...this.running].flatMap(([id, { notices }]) => notices.map(({ message }) => `${id}: ${message}`));
+    return [...notices, ...this.failures];
   }
 }

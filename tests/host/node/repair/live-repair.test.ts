@@ -5,7 +5,7 @@ import { DiskCluster, LOG, SNAPSHOT } from "./disk-cluster.js";
 
 /** Restarts a node without its peers: its files must be intact. */
 async function expectIntact(cluster: DiskCluster, id: number): Promise<void> {
-  await cluster.stop(...cluster.members.keys());
+  await cluster.stop(...cluster.running.keys());
   await cluster.start(id);
   expect([cluster.member(id).node.status.running, cluster.member(id).notices]).toEqual([true, []]);
   await cluster.start(...cluster.ids.filter((other) => other !== id));
@@ -13,7 +13,7 @@ async function expectIntact(cluster: DiskCluster, id: number): Promise<void> {
   expect(cluster.failures).toEqual([]);
 }
 
-function repaired(cluster: DiskCluster, id: number): Promise<void> {
+function repaired(cluster: DiskCluster, id: number): Promise<unknown> {
   return cluster.until(() => cluster.member(id).node.health.repairs > 0);
 }
 

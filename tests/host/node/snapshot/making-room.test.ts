@@ -100,14 +100,14 @@ async function started() {
 async function lead(id: number): Promise<void> {
   const { node } = await cluster.leader();
   if (node.status.id !== id) await node.transfer(id);
-  await until(() => cluster.part(id).node.isLeader);
+  await until(() => cluster.member(id).node.isLeader);
 }
 
 /** Node 3 misses commands. Then node 1 takes a snapshot of them, while node 2 keeps its log. @returns the snapshot's index */
 async function leaveBehind(): Promise<number> {
-  const leader = cluster.part(1);
+  const leader = cluster.member(1);
   cluster.network.filter = (from, to) => from !== 3 && to !== 3;
-  await until(() => cluster.part(3).node.status.leader === 0);
+  await until(() => cluster.member(3).node.status.leader === 0);
   await write(MISSED, "missed", Promise.resolve(leader));
   return healAfterSnapshot(leader);
 }
@@ -200,7 +200,7 @@ test("if the log catches up during the load, reads and snapshots wait, and each 
   await until(() => machine.isVacant);
   await lead(2);
   await write(3, "later");
-  await until(() => node.status.commit >= cluster.part(2).node.status.commit);
+  await until(() => node.status.commit >= cluster.member(2).node.status.commit);
   const read = node.read("index").then(() => machine.applied.length);
   const snapshot = node.snapshot();
   await write(20, "meanwhile");
@@ -224,7 +224,7 @@ test("a command that the snapshot has is not called lost, although the log bring
   await until(() => machine.isVacant);
   await lead(2);
   await write(3, "later");
-  await until(() => node.status.commit >= cluster.part(2).node.status.commit);
+  await until(() => node.status.commit >= cluster.member(2).node.status.commit);
   store.holdsReads = () => false;
   await expectAll(machine);
   expect(machine.applied).toContain("in doubt");
@@ -241,7 +241,7 @@ test("a second snapshot waits until the first one is loaded", async () => {
   await lead(2);
   cluster.network.filter = (from, to) => from !== 3 && to !== 3;
   await write(MISSED, "later");
-  const index = await healAfterSnapshot(cluster.part(2));
+  const index = await healAfterSnapshot(cluster.member(2));
   await expect.poll(() => store.open(), { timeout: 20_000 }).toContain(index);
   await write(20, "meanwhile");
   store.holdsReads = () => false;

@@ -60,7 +60,7 @@ describe("taking snapshots", () => {
   it("takes one by itself whenever so many entries were applied, keeps two, and the log back to the older", async () => {
     const one = await started(1, { snapshot: { entries: 50 } });
     await propose(one, 400, "command");
-    const { node, snapshots, storage } = one.part(1);
+    const { node, snapshots, storage } = one.member(1);
     await until(() => node.status.applied - node.status.snapshotIndex <= 50);
     // The log is compacted with the next turn.
     await propose(one, 1, "last");
@@ -95,7 +95,7 @@ describe("taking snapshots", () => {
     const machine = stateless as unknown as StateMachine<EntryPosition>;
     const one = await started(1, { capacity: keeping, snapshot: { entries: 0, bytes: 4000 }, machine });
     const { node } = await one.leader();
-    const { storage } = one.part(1);
+    const { storage } = one.member(1);
     // 1,000 bytes each, with an entry's header.
     for (let i = 0; i < 60; i++) await node.propose(new Uint8Array(984).fill(97));
     await until(() => node.status.applied - node.status.snapshotIndex < 8);
@@ -111,7 +111,7 @@ describe("taking snapshots", () => {
     const leader = await three.leader();
     const { node } = leader;
     await propose(three, 5, "command");
-    const outsiders = [...three.parts.values()].filter((part) => part !== leader);
+    const outsiders = [...three.running.values()].filter((part) => part !== leader);
     three.network.filter = (from) => !outsiders.some((part) => part.node.status.id === from);
     const change = node.addMember({ id: 9 });
     const { index: changed } = node.configuration();
@@ -130,7 +130,7 @@ describe("taking snapshots", () => {
   it("takes one by itself whenever so many bytes were appended", async () => {
     const one = await started(1, { snapshot: { entries: 0, bytes: 4000 } });
     await propose(one, 10, "short");
-    const { node } = one.part(1);
+    const { node } = one.member(1);
     expect(node.status.snapshotIndex).toBe(0);
     for (let i = 0; i < 4; i++) await node.propose(new Uint8Array(1000).fill(97));
     await until(() => node.status.snapshotIndex > 0);
@@ -148,15 +148,15 @@ describe("taking snapshots", () => {
   it("takes none by itself where both thresholds are off", async () => {
     const one = await started(1, { snapshot: { entries: 0, bytes: 0 } });
     await propose(one, 300, "command");
-    expect(one.part(1).node.status.snapshotIndex).toBe(0);
+    expect(one.member(1).node.status.snapshotIndex).toBe(0);
   });
 
   it("refuses where there is nothing to take one of, or no way to", async () => {
     const one = made(1);
     await one.start(1, { capacity: { ...SMALL, electionTimeout: 3_000_000 } });
-    await expect(one.part(1).node.snapshot()).rejects.toThrow("nothing has been applied yet");
+    await expect(one.member(1).node.snapshot()).rejects.toThrow("nothing has been applied yet");
     await one.stop(1);
-    await expect(one.part(1).node.snapshot()).rejects.toBeInstanceOf(SnapshotError);
+    await expect(one.member(1).node.snapshot()).rejects.toBeInstanceOf(SnapshotError);
     const { node } = await one.start(1, { machine: { apply: (_command, position) => position } });
     await expect(node.snapshot()).rejects.toThrow("the state machine does not support it");
   });
@@ -181,7 +181,7 @@ describe("taking snapshots", () => {
   it("goes on when a snapshot cannot be taken, tells why, and tries again later", async () => {
     const notices: NodeNotice[] = [];
     const one = await started(1, { snapshot: { entries: 50 }, onNotice: (notice) => notices.push(notice) });
-    const { machine, node } = one.part(1);
+    const { machine, node } = one.member(1);
     const { snapshot } = machine;
     machine.snapshot = () => {
       throw new Error("out of paper");
@@ -199,7 +199,7 @@ describe("taking snapshots", () => {
   it("the state is that of the call, whatever is applied while the pieces are written", async () => {
     const one = await started(1);
     const before = await propose(one, 30, "before");
-    const { node, snapshots } = one.part(1);
+    const { node, snapshots } = one.member(1);
     const taking = node.snapshot();
     // Each piece takes a turn, and so does a commit on one node.
     const meanwhile = propose(one, 30, "meanwhile");
@@ -303,7 +303,7 @@ describe("a state machine", () => {
     const { apply, snapshot } = new Register();
     const one = await started(1, { machine: { apply, snapshot, value: "" } as StateMachine<EntryPosition> });
     await propose(one, 1, "command");
-    await expect(one.part(1).node.snapshot()).rejects.toThrow("the state machine has no method restore()");
+    await expect(one.member(1).node.snapshot()).rejects.toThrow("the state machine has no method restore()");
   });
 
   it.each([
@@ -314,7 +314,7 @@ describe("a state machine", () => {
   ])("whose snapshot() returns %s loses nothing, and is told what to return", async (_, snapshot, message) => {
     const one = await started(1);
     await propose(one, 3, "command");
-    const { machine, node } = one.part(1);
+    const { machine, node } = one.member(1);
     machine.snapshot = snapshot as unknown as typeof machine.snapshot;
     await expect(node.snapshot()).rejects.toThrow(message);
     await one.stop(1);
@@ -380,7 +380,7 @@ describe("a follower that needs what is compacted", () => {
     const released = new Promise<void>((resolve) => {
       release = resolve;
     });
-    const { snapshots } = three.part(away);
+    const { snapshots } = three.member(away);
     const { begin } = snapshots;
     snapshots.begin = (position) => {
       const writer = begin.call(snapshots, position);
@@ -480,7 +480,7 @@ describe("recovery", () => {
   async function withTwoSnapshots(options: MemoryCluster["options"] = {}) {
     const one = await started(1, options);
     const commands = await propose(one, 30, "first");
-    const { node } = one.part(1);
+    const { node } = one.member(1);
     const older = await node.snapshot();
     commands.push(...(await propose(one, 30, "second")));
     const newer = await node.snapshot();
@@ -491,7 +491,7 @@ describe("recovery", () => {
 
   it("falls back to the snapshot before, with its log, when the newest is damaged", async () => {
     const { commands, newer, older, one } = await withTwoSnapshots();
-    const { snapshots } = one.part(1);
+    const { snapshots } = one.member(1);
     const { load } = snapshots;
     snapshots.load = (index) =>
       index === newer.index ? Promise.reject(new StorageError("it is damaged")) : load.call(snapshots, index);
@@ -511,7 +511,7 @@ describe("recovery", () => {
 
   it("refuses to start where the log does not reach back to a sound snapshot, and changes nothing", async () => {
     const { newer, older, one } = await withTwoSnapshots();
-    const { snapshots, storage } = one.part(1);
+    const { snapshots, storage } = one.member(1);
     const damaged = new StorageError("it is damaged");
     snapshots.load = () => Promise.reject(damaged);
     // The log still reaches back to its beginning, as no third snapshot was taken: make it begin after the first.
@@ -530,7 +530,7 @@ describe("recovery", () => {
 
   it("a log that ends before the newest snapshot is given up for it", async () => {
     const { newer, one } = await withTwoSnapshots();
-    const { storage } = one.part(1);
+    const { storage } = one.member(1);
     await storage.open({ durable: () => undefined, failed: () => undefined });
     storage.truncate(newer.index - 5);
     await storage.close();
@@ -547,7 +547,7 @@ describe("recovery", () => {
 
   it("a log that holds another entry where the newest snapshot ends is given up for it", async () => {
     const { newer, one } = await withTwoSnapshots();
-    const { snapshots } = one.part(1);
+    const { snapshots } = one.member(1);
     // The same image, as a leader of a later term would have sent it.
     const { image } = await snapshots.load(newer.index);
     const writer = snapshots.begin({ index: newer.index, term: newer.term + 7 });

@@ -5,7 +5,9 @@ import { pino } from "#included/pino";
 import { firstFilesOf, holderOf } from "../../../../host/cli/certs/certs-directory.js";
 import { identifyAs } from "../../../../host/client/admin-client.js";
 import { Server } from "../../../../host/server/server.js";
-import { eventually, temporaryDirectory } from "../../../support/processes/harness.js";
+import { Clock } from "../../../support/clocks.js";
+import { InProcessCluster } from "../../../support/in-process-cluster.js";
+import { temporaryDirectory } from "../../../support/processes/harness.js";
 import { freePort } from "../../../support/processes/ports.js";
 
 const HOST = "127.0.0.1";
@@ -33,16 +35,17 @@ export interface NodesOptions {
   readonly requestTimeout?: number;
 }
 
-export class Nodes {
+export class Nodes extends InProcessCluster<Server> {
   readonly directory = temporaryDirectory();
-  readonly running = new Map<number, Server>();
 
   constructor(
     readonly members: readonly NodePlace[],
     private readonly options: NodesOptions = {},
   ) {
+    super(members.length, new Clock(20));
+    // This runs before the directory is removed.
     onTestFinished(async () => {
-      for (const node of this.running.values()) await node.stop({ handOver: false });
+      await this.stopAll();
       // A node with certificates has this process speak TLS, and other tests run in it.
       identifyAs(undefined);
     });
@@ -74,30 +77,29 @@ export class Nodes {
           ? undefined
           : { ...firstFilesOf(certs, [holderOf(id), holderOf("*")]), anonymousClients: false },
       log: pino({ level: "silent" }),
-      ...{ electionTimeout: 300, electionJitter: 300, heartbeat: 50, requestTimeout },
-      ...{
-        snapshotEntries: 1000,
-        snapshotBytes: 1 << 20,
-        keepEntries: 100,
-        leaseDrift: 0,
-        quiesceRounds: 0,
-        historyBytes: 1 << 20,
-        quotaBytes: 1 << 30,
-      },
+      electionTimeout: 300,
+      electionJitter: 300,
+      heartbeat: 50,
+      requestTimeout,
+      snapshotEntries: 1000,
+      snapshotBytes: 1 << 20,
+      keepEntries: 100,
+      leaseDrift: 0,
+      quiesceRounds: 0,
+      historyBytes: 1 << 20,
+      quotaBytes: 1 << 30,
     });
     if (node.credentials !== undefined) identifyAs(node.credentials);
     await node.start();
-    this.running.set(id, node);
-    return node;
-  }
-
-  async stop(id: number): Promise<void> {
-    await this.running.get(id)?.stop({ handOver: false });
-    this.running.delete(id);
+    return this.started(id, node);
   }
 
   /** The id of the leader, as soon as there is one. */
   leader(): Promise<number> {
-    return eventually("a leader", () => [...this.running].find(([id, node]) => node.status.leader === id)?.[0]);
+    return this.until(() => [...this.running].find(([id, node]) => node.status.leader === id)?.[0]);
+  }
+
+  protected stopMember(node: Server): Promise<unknown> {
+    return node.stop({ handOver: false });
   }
 }

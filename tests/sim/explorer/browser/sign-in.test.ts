@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { TestAuthority } from "../../../host/transport/certificates.js";
-import { ServeCluster } from "../../../support/processes/harness.js";
+import { ServeCluster } from "../../../support/processes/cluster.js";
 import { HOST } from "../../../support/processes/http-client.js";
 import { useExplorer } from "./browser.js";
 import { forgetRefusals, signInForm } from "./sign-in-form.js";

@@ -1,0 +1,105 @@
+/** The clocks of clusters that run in the test's process. */
+
+import { vi } from "vitest";
+import { ManualTimers } from "../../host/index.js";
+import type { Runtime } from "../../host/node/runtime.js";
+
+/** A bound on hanging, in ms of the clock. */
+const PATIENCE_MS = 120_000;
+
+type Probe<T> = () => T | undefined | false;
+
+/** Real time. The other clocks replace parts of it. */
+export class Clock {
+  /** @param pollMs the pause between two probes */
+  constructor(private readonly pollMs = 2) {}
+
+  sleep(ms: number): Promise<void> {
+    return new Promise((resolve) => setTimeout(resolve, ms));
+  }
+
+  /** Waits until the probe returns something. @param explain returns further lines for the error */
+  async until<T>(probe: Probe<T>, explain: () => readonly unknown[] = () => []): Promise<T> {
+    for (let waited = 0; waited <= PATIENCE_MS; waited += this.pollMs) {
+      const found = probe();
+      if (found !== undefined && found !== false) return found;
+      await this.sleep(this.pollMs);
+    }
+    throw new Error([`this never came true: ${probe}`, ...explain()].join("\n"));
+  }
+
+  /** Lets time pass until the promise settles. */
+  settle<T>(promise: Promise<T>, _explain?: () => readonly unknown[]): Promise<T> {
+    return promise;
+  }
+
+  close(): void {}
+}
+
+/** Raft's timers advance by 1 ms per tick of the event loop, so a busy machine delays a test without changing it. */
+export class TickClock extends Clock {
+  readonly #timers = new Map<number, ManualTimers>();
+  #isTicking = false;
+
+  /** New timers for a member. They advance until they are released. */
+  timers(id: number): ManualTimers {
+    const timers = new ManualTimers({ seed: id });
+    this.#timers.set(id, timers);
+    if (!this.#isTicking) this.#tick();
+    return timers;
+  }
+
+  release(id: number): void {
+    this.#timers.delete(id);
+  }
+
+  override close(): void {
+    this.#timers.clear();
+  }
+
+  #tick(): void {
+    for (const timers of this.#timers.values()) timers.advance(1);
+    this.#isTicking = this.#timers.size > 0;
+    if (this.#isTicking) setImmediate(() => this.#tick());
+  }
+}
+
+/** Virtual time for the whole process, from 2030 on. It passes only in `sleep`, `until` and `settle`. */
+export class VirtualClock extends Clock {
+  /** A tick takes 1 ms. */
+  readonly runtime: Pick<Runtime, "nextTurn" | "after"> = {
+    nextTurn: (task) => void setTimeout(task, 1),
+    after: (ms, task) => {
+      const timer = setTimeout(task, ms);
+      return () => clearTimeout(timer);
+    },
+  };
+
+  constructor(pollMs: number) {
+    super(pollMs);
+    vi.useFakeTimers({ now: Date.UTC(2030, 0), toFake: ["setTimeout", "clearTimeout", "Date", "performance"] });
+  }
+
+  override async sleep(ms: number): Promise<void> {
+    await vi.advanceTimersByTimeAsync(ms);
+  }
+
+  override async settle<T>(promise: Promise<T>, explain?: () => readonly unknown[]): Promise<T> {
+    let isSettled = false;
+    const mark = () => {
+      isSettled = true;
+    };
+    promise.then(mark, mark);
+    await this.until(() => isSettled, explain);
+    return promise;
+  }
+
+  override close(): void {
+    vi.useRealTimers();
+  }
+}
+
+/** Waits in real time until the probe returns something. */
+export function until<T>(probe: Probe<T>): Promise<T> {
+  return new Clock().until(probe);
+}
