@@ -108,7 +108,7 @@ describe("replicas over TCP", () => {
   });
 
   it.each([
-    [{ directory: "x" }, "no field folder"],
+    [{ folder: "x" }, "no field folder"],
     [{ members: { 1: "a:1" } }, "id is missing"],
     [{ id: 2, members: { 1: "a:1" } }, "member 2 is not in members"],
     [{ id: 1, members: [{ id: 1 }] }, "give the addresses by id"],
