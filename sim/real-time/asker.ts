@@ -5,7 +5,7 @@ import type { KvResult } from "../../host/kv/machine.js";
 import { NotLeaderError, RaftError } from "../../host/node/errors.js";
 import type { NodeId } from "../../host/traits/transport.js";
 import type { Random } from "../base/random.js";
-import type { Insisted, Outcome, SessionCounts } from "../clients/session-client.js";
+import type { Insisted, Outcome, SessionCounts } from "../clients/session-driver.js";
 import type { CheckedKvMachine } from "../host-world/kv/checked-kv-machine.js";
 import type { Life, RealTimeCluster } from "./cluster.js";
 import { pause, within } from "./waiting.js";

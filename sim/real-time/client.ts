@@ -11,7 +11,7 @@ import type { KvStoreResult } from "../../host/kv/store.js";
 import type { ReadConsistency } from "../../host/node/raft-node.js";
 import type { Random } from "../base/random.js";
 import type { Call, History, Result, Value } from "../checkers/history.js";
-import { type Outcome, SessionClient } from "../clients/session-client.js";
+import { type Outcome, SessionDriver } from "../clients/session-driver.js";
 import type { CheckedKvMachine, KvAppliedLog } from "../host-world/kv/checked-kv-machine.js";
 import { textOf } from "../host-world/kv/values.js";
 import type { Violate } from "../host-world/nodes/applied-log.js";
@@ -47,7 +47,7 @@ export class KvClient {
   readonly #crowd: Crowd;
   readonly #id: number;
   readonly #asker: Asker;
-  readonly #session: SessionClient;
+  readonly #session: SessionDriver;
   #writes = 0;
 
   constructor(crowd: Crowd, id: number) {
@@ -55,7 +55,7 @@ export class KvClient {
     this.#crowd = crowd;
     this.#id = id;
     this.#asker = new Asker(cluster, random, counts);
-    this.#session = new SessionClient({
+    this.#session = new SessionDriver({
       id,
       asker: this.#asker,
       violate: judge,

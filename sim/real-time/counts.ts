@@ -1,8 +1,8 @@
 /** Results of the clients in a run in real time, and what every run must reach to show anything about sessions. */
 
-import type { SessionCounts } from "../clients/session-client.js";
+import type { SessionCounts } from "../clients/session-driver.js";
 
-export { noSessionCounts, type SessionCounts } from "../clients/session-client.js";
+export { noSessionCounts, type SessionCounts } from "../clients/session-driver.js";
 
 export interface ClientCounts {
   /** Operations that were answered. */

@@ -45,11 +45,10 @@ export class CheckedActions {
   /** A client with a session sends a node the request in the step; false if the step does not apply now. */
   session(node: SimNode, step: SessionStep): boolean {
     const { sessions } = this.clients;
-    const asked = sessions?.ask(node, step) ?? null;
-    if (sessions === null || asked === null) return false;
-    const { attempt, envelope } = asked;
-    this.world.propose(node, envelope, step, ({ core, id }, status) => {
-      if (status === StatusCode.OK) sessions.taken(id, core.state.last, core.state.term, attempt);
+    const request = sessions?.ask(node, step) ?? null;
+    if (sessions === null || request === null) return false;
+    this.world.propose(node, request.envelope, step, ({ core, id }, status) => {
+      if (status === StatusCode.OK) sessions.taken(id, core.state.last, core.state.term, step.client, request);
     });
     return true;
   }

@@ -4,16 +4,13 @@
  */
 
 import { LogClock } from "../../../host/session/log-clock.js";
+import type { SessionRequest } from "../../clients/session-client.js";
 import type { SimMachine } from "../machine.js";
 import type { SimNode } from "../sim-node.js";
 
-/** An envelope that a node accepted. */
-export interface Attempt {
+/** A request that a node accepted. */
+export interface Attempt extends SessionRequest {
   readonly client: number;
-  /** 0 for a registration. */
-  readonly session: number;
-  /** 0 if it contains no command. */
-  readonly sequence: number;
   readonly term: number;
 }
 

@@ -1,21 +1,19 @@
 /**
- * Clients with sessions (thesis 6.3). Each opens a session, numbers its commands, and repeats a request, on any node,
- * until it has a response. So the log contains a command several times, one after the other and under several leaders,
- * and it must be applied once. A session is lost when it expires by log time, or when other sessions replace it. Then
- * the client does not know the outcome of its open commands, and opens another session.
+ * Drives session clients step by step. Each has several commands pending, and repeats a request on any node until it
+ * has a response. So the log contains a command several times, also under several leaders, and it must be applied once.
+ * A session is lost when it expires by log time, or when other sessions replace it. Then the client does not know the
+ * outcome of its pending commands, and opens another session.
  */
 
-import { ClientSession } from "../../../host/session/client.js";
-import { encodeEnvelope } from "../../../host/session/envelope.js";
-import type { SessionAnswer } from "../../../host/session/responses.js";
 import type { Random } from "../../base/random.js";
 import type { Report } from "../../base/violation.js";
 import { ExactlyOnce } from "../../checkers/exactly-once.js";
 import type { Operation } from "../../checkers/history.js";
+import { SessionClient, type SessionRequest, type SessionResponse } from "../../clients/session-client.js";
 import type { SimNode } from "../sim-node.js";
 import type { Step } from "../step.js";
-import { COMMAND_BYTES, KEYS, WRITE } from "./register-command.js";
-import { type Attempt, SessionAttempts } from "./session-attempts.js";
+import { KEYS } from "./register-command.js";
+import { SessionAttempts } from "./session-attempts.js";
 import { type Command, SessionCommands } from "./session-commands.js";
 
 /** Number of clients in a run: more than the maximum number of sessions. */
@@ -29,17 +27,11 @@ const MAX_RECENT = 4;
 export type SessionStep = Extract<Step, { do: "REGISTER" | "BEGIN" | "RETRY" | "KEEP_ALIVE" | "CLOSE" | "ECHO" }>;
 
 interface Client {
-  session: ClientSession | null;
-  /** By sequence number. */
+  readonly session: SessionClient;
+  /** The pending commands in the history, by sequence number. */
   readonly open: Map<number, Command>;
-  /** What it sent to nodes last, newest first. */
-  readonly recent: Asked[];
-}
-
-/** What a client sends to a node. */
-interface Asked {
-  readonly envelope: Uint8Array;
-  readonly attempt: Attempt;
+  /** Its latest requests, newest first. */
+  readonly recent: SessionRequest[];
 }
 
 export class SessionClients {
@@ -64,15 +56,17 @@ export class SessionClients {
   readonly #commands: SessionCommands;
   readonly #attempts: SessionAttempts;
   readonly #random: Random;
-  readonly #report: Report;
 
   /** @param tick numbers the events that clients notice */
   constructor(nodes: number, random: Random, tick: () => number, report: Report) {
-    this.#clients = Array.from({ length: CLIENTS }, () => ({ session: null, open: new Map(), recent: [] }));
+    this.#clients = Array.from({ length: CLIENTS }, (_, id) => ({
+      session: new SessionClient({ id, isKept: true, allowed: ["too far ahead", "answer not kept"], violate: report }),
+      open: new Map(),
+      recent: [],
+    }));
     this.#commands = new SessionCommands(tick);
     this.#attempts = new SessionAttempts(nodes);
     this.#random = random;
-    this.#report = report;
     this.once = new ExactlyOnce(report);
   }
 
@@ -82,7 +76,7 @@ export class SessionClients {
     const client = random.below(CLIENTS);
     const { open, recent, session } = this.#client(client);
     if (random.oneIn(6) && recent.length > 0) return { do: "ECHO", node, client, back: random.below(recent.length) };
-    if (session === null) return { do: "REGISTER", node, client };
+    if (!session.isOpen) return { do: "REGISTER", node, client };
     const asked = random.below(open.size + 1);
     const sequence = [...open.keys()][asked];
     if (sequence !== undefined && (open.size === MAX_OPEN || random.oneIn(2))) {
@@ -101,10 +95,10 @@ export class SessionClients {
   }
 
   /**
-   * The envelope that a client sends to a node; null if the step does not apply now. Whether the node accepts it
+   * The request that a client sends to a node; null if the step does not apply now. Whether the node accepts it
    * makes no difference to the client, which may repeat the request.
    */
-  ask(node: SimNode, step: SessionStep): Asked | null {
+  ask(node: SimNode, step: SessionStep): SessionRequest | null {
     const client = this.#clients[step.client];
     if (client === undefined) return null;
     if (step.do === "ECHO") {
@@ -118,46 +112,55 @@ export class SessionClients {
     return asked;
   }
 
-  #ask(known: Client, step: Exclude<SessionStep, { do: "ECHO" }>, time: number): Asked | null {
-    const { client } = step;
-    const { open, session } = known;
-    const attempt = { client, session: session?.id ?? 0, sequence: 0, term: 0 };
-    if (step.do === "REGISTER") {
-      return session === null ? { envelope: encodeEnvelope({ kind: "register", time }), attempt } : null;
-    }
-    if (session === null) return null;
+  #ask(client: Client, step: Exclude<SessionStep, { do: "ECHO" }>, time: number): SessionRequest | null {
+    const { open, session } = client;
+    if (step.do === "REGISTER") return session.isOpen ? null : session.register(time);
+    if (!session.isOpen) return null;
     switch (step.do) {
       case "BEGIN":
-        return open.size < MAX_OPEN ? this.#again(this.#begin(known, session, step), session, time) : null;
-      case "RETRY": {
-        const command = open.get(step.sequence);
-        return command === undefined ? null : this.#again(command, session, time);
-      }
+        return open.size < MAX_OPEN ? this.#command(session, this.#begin(client, step), time) : null;
+      case "RETRY":
+        return open.has(step.sequence) ? this.#command(session, step.sequence, time) : null;
       case "KEEP_ALIVE":
-        return { envelope: session.keepAlive(time), attempt };
+        return session.keepAlive(time);
       case "CLOSE":
         if (open.size > 0) return null;
-        // It does not wait for the response, because a client that closes its session does not need it.
-        known.session = null;
         this.counts.closed++;
-        return { envelope: session.close(time), attempt };
+        return session.close(time);
     }
   }
 
-  /** A node accepted an envelope, at (index, term). */
-  taken(node: number, index: number, term: number, attempt: Attempt): void {
-    this.#attempts.taken(node, index, { ...attempt, term });
+  /** A node accepted a client's request, at (index, term). */
+  taken(node: number, index: number, term: number, client: number, request: SessionRequest): void {
+    this.#attempts.taken(node, index, { ...request, client, term });
   }
 
-  /** A node applied the entry (index, term), and answers. */
-  applied(
-    node: number,
-    index: number,
-    term: number,
-    response: Exclude<SessionAnswer<number>, { kind: "plain" }>,
-  ): void {
+  /** A node applied the entry (index, term), and responds. */
+  applied(node: number, index: number, term: number, response: SessionResponse<number>): void {
     const attempt = this.#attempts.applied(node, index, term);
-    if (attempt !== null) this.#hears(attempt, response);
+    if (attempt === null) return;
+    const { sequence, session } = attempt;
+    if (response.kind === "applied") {
+      if (response.replayed) this.counts.replayed++;
+      this.once.acknowledged({ session, sequence }, response.result);
+    }
+    const client = this.#client(attempt.client);
+    const reception = client.session.receive(attempt, index, response);
+    const command = client.open.get(sequence);
+    if (reception === "opened") this.counts.opened++;
+    else if (reception === "lost") {
+      for (const pending of [...client.open.values()]) this.#end(client, pending, null);
+      this.counts.lost++;
+    } else if (command === undefined) return;
+    else if (reception === "applied" && response.kind === "applied") {
+      this.#end(client, command, response.result);
+      this.counts.answered++;
+    } else if (reception === "refused" && client.session.isPending(sequence)) this.counts.tooFarAhead++;
+    else if (reception === "refused") {
+      // The response was not kept, but all writes have the same result.
+      this.#end(client, command, command.isWrite ? command.id : null);
+      this.counts.notKept++;
+    }
   }
 
   /** A node crashed: its clients get no response. */
@@ -203,74 +206,23 @@ export class SessionClients {
     return this.#commands.history();
   }
 
-  #begin(
-    client: Client,
-    session: ClientSession,
-    { client: number, key, write }: Extract<Step, { do: "BEGIN" }>,
-  ): Command {
-    const call = { client: number, sequence: session.begin(), key, isWrite: write };
-    const command = this.#commands.begin(call);
-    client.open.set(command.sequence, command);
+  /** @returns the new command's sequence number */
+  #begin({ open, session }: Client, { client, key, write }: Extract<Step, { do: "BEGIN" }>): number {
+    const command = this.#commands.begin({ client, key, isWrite: write }, (bytes) => session.begin(bytes));
+    open.set(command.sequence, command);
     this.counts.begun++;
-    return command;
+    return command.sequence;
   }
 
-  #again({ client, id, isWrite, key, sequence }: Command, session: ClientSession, time: number): Asked {
+  #command(session: SessionClient, sequence: number, time: number): SessionRequest {
     this.counts.asked++;
-    const bytes = new Uint8Array(COMMAND_BYTES);
-    const view = new DataView(bytes.buffer);
-    view.setUint32(0, id, true);
-    view.setUint32(4, key | (isWrite ? WRITE : 0), true);
-    const attempt: Attempt = { client, session: session.id, sequence, term: 0 };
-    return { envelope: session.encode(sequence, bytes, time), attempt };
-  }
-
-  #hears({ client, sequence, session }: Attempt, response: Exclude<SessionAnswer<number>, { kind: "plain" }>): void {
-    const known = this.#client(client);
-    if (response.kind === "registered") {
-      // If a registration was sent twice, one of its two sessions remains unused.
-      if (known.session !== null) return;
-      known.session = new ClientSession(response.session);
-      this.counts.opened++;
-      return;
-    }
-    if (response.kind === "applied") {
-      if (response.replayed) this.counts.replayed++;
-      this.once.acknowledged({ session, sequence }, response.result);
-    }
-    if (known.session?.id !== session) return;
-    if (response.kind === "refused" && response.refusal === "unknown session") this.#loses(known);
-    const command = known.open.get(sequence);
-    if (command === undefined) return;
-    if (response.kind === "applied") {
-      this.#end(known, command, response.result);
-      this.counts.answered++;
-    } else if (response.kind === "refused") {
-      this.#isRefused(known, command, response.refusal);
-    }
-  }
-
-  #isRefused(client: Client, command: Command, error: string): void {
-    if (error === "too far ahead") this.counts.tooFarAhead++;
-    else if (error === "answer not kept") {
-      // All writes have the same result.
-      this.#end(client, command, command.isWrite ? command.id : null);
-      this.counts.notKept++;
-    } else {
-      this.#report("sessions", `client ${command.client} waits for ${command.sequence}, and is refused: ${error}`);
-    }
-  }
-
-  #loses(client: Client): void {
-    for (const command of [...client.open.values()]) this.#end(client, command, null);
-    client.session = null;
-    this.counts.lost++;
+    return session.command(sequence, time);
   }
 
   #end(client: Client, command: Command, result: number | null): void {
     this.#commands.end(command, result);
     client.open.delete(command.sequence);
-    client.session?.end(command.sequence);
+    client.session.end(command.sequence);
   }
 
   #client(client: number): Client {

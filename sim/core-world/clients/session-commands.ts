@@ -4,6 +4,7 @@
  */
 
 import type { Operation } from "../../checkers/history.js";
+import { COMMAND_BYTES, WRITE } from "./register-command.js";
 
 /** The lowest number of a command: far above those of clients without sessions. */
 const FIRST_ID = 0x40000000;
@@ -30,9 +31,15 @@ export class SessionCommands {
   /** @param tick numbers the events that clients notice */
   constructor(readonly tick: () => number) {}
 
-  begin(call: Pick<Command, "client" | "sequence" | "key" | "isWrite">): Command {
+  /** @param enqueue takes the encoded command, and returns its sequence number */
+  begin(call: Pick<Command, "client" | "key" | "isWrite">, enqueue: (bytes: Uint8Array) => number): Command {
     const id = FIRST_ID + this.#commands.length;
-    const command: Command = { id, ...call, invoked: this.tick(), returned: null, result: null };
+    const bytes = new Uint8Array(COMMAND_BYTES);
+    const view = new DataView(bytes.buffer);
+    view.setUint32(0, id, true);
+    view.setUint32(4, call.key | (call.isWrite ? WRITE : 0), true);
+    const sequence = enqueue(bytes);
+    const command: Command = { id, ...call, sequence, invoked: this.tick(), returned: null, result: null };
     this.#commands.push(command);
     return command;
   }

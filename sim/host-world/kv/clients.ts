@@ -9,7 +9,7 @@ import type { KvResult } from "../../../host/kv/machine.js";
 import type { KvStoreResult } from "../../../host/kv/store.js";
 import { NotLeaderError, RaftError } from "../../../host/node/errors.js";
 import type { Result, Value } from "../../checkers/history.js";
-import { type Insisted, noSessionCounts, type Outcome, SessionClient } from "../../clients/session-client.js";
+import { type Insisted, noSessionCounts, type Outcome, SessionDriver } from "../../clients/session-driver.js";
 import type { Rng } from "../kernel/rng.js";
 import type { NodeContext, SimulatedHost } from "../nodes/context.js";
 import { checkLoss } from "../nodes/definite-responses.js";
@@ -39,7 +39,7 @@ export class Client {
   doing: string | undefined;
   private readonly world: NodeContext;
   readonly #random: Rng;
-  readonly #session: SessionClient;
+  readonly #session: SessionDriver;
   /** The node that was named as the leader. */
   #hint = 0;
   #values = 0;
@@ -51,7 +51,7 @@ export class Client {
   ) {
     this.world = kv.world;
     this.#random = kv.world.fork();
-    this.#session = new SessionClient({
+    this.#session = new SessionDriver({
       id,
       asker: { insist: (envelope) => this.#propose(envelope, true, ATTEMPTS) },
       now: () => kv.world.milliseconds,

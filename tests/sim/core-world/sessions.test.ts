@@ -173,7 +173,7 @@ describe("a client with a session", () => {
     expect(sessions.ask(node, { do: "ECHO", node: 1, client, back: 0 })).toBeNull();
     const registration = sessions.ask(node, { do: "REGISTER", node: 1, client });
     if (registration === null) throw new Error("the client does not register");
-    sessions.taken(1, 8, 1, registration.attempt);
+    sessions.taken(1, 8, 1, client, registration);
     sessions.applied(1, 8, 1, { kind: "registered", session: 8 });
     const begun = sessions.ask(node, { do: "BEGIN", node: 1, client, key: 3, write: true });
     const again = sessions.ask(node, { do: "RETRY", node: 1, client, sequence: 1 });
@@ -182,7 +182,7 @@ describe("a client with a session", () => {
     expect(decodeEnvelope(again.envelope)).toMatchObject({ kind: "command", session: 8, sequence: 1, lowest: 1 });
     expect(sessions.open).toBe(1);
     // An entry of another term stands at its place: no response.
-    sessions.taken(1, 9, 1, again.attempt);
+    sessions.taken(1, 9, 1, client, again);
     sessions.applied(1, 9, 2, { kind: "applied", result: 5, replayed: false });
     expect(sessions.open).toBe(1);
     sessions.abandon(client, 1);

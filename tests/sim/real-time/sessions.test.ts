@@ -5,7 +5,7 @@ import { KvMachine, type KvResult } from "../../../host/kv/machine.js";
 import { decodeEnvelope, encodePlain } from "../../../host/session/envelope.js";
 import { NO_SESSIONS } from "../../../host/session/limits.js";
 import type { SessionRefusal } from "../../../host/session/responses.js";
-import { SessionClient } from "../../../sim/clients/session-client.js";
+import { SessionDriver } from "../../../sim/clients/session-driver.js";
 import type { HostMachine } from "../../../sim/host-world/kv/checked-kv-machine.js";
 import { missedBy, noSessionCounts } from "../../../sim/real-time/counts.js";
 import { runRealTime } from "../../../sim/real-time/index.js";
@@ -119,7 +119,7 @@ function scripted(isKept: boolean, ...script: readonly (InEnvelope["response"] |
   const judge = (rule: string) => broken.push(rule);
   return {
     broken,
-    client: new SessionClient({ id: 1, asker: { insist }, violate: judge, counts, isKept, now: () => 0 }),
+    client: new SessionDriver({ id: 1, asker: { insist }, violate: judge, counts, isKept, now: () => 0 }),
     counts,
   };
 }
