@@ -2,13 +2,13 @@
 
 import { join } from "node:path";
 import { pino } from "#included/pino";
-import { TimeSlicer } from "../../host/base/time-slicer.js";
-import { findFreePorts } from "../../host/cli/process/ports.js";
-import type { PutRequest, TxnOperation } from "../../host/kv/types.js";
-import { DEFAULT_SNAPSHOT_BYTES, DEFAULT_SNAPSHOT_ENTRIES } from "../../host/node/options.js";
-import { Server } from "../../host/server/server.js";
-import { DEFAULT_HISTORY_BYTES, DEFAULT_QUOTA_BYTES } from "../../host/server/service/limits.js";
-import type { StoreService } from "../../host/server/service/store-service.js";
+import { TimeSlicer } from "../../../host/base/time-slicer.js";
+import { findFreePorts } from "../../../host/cli/process/ports.js";
+import type { PutRequest, TxnOperation } from "../../../host/kv/types.js";
+import { DEFAULT_SNAPSHOT_BYTES, DEFAULT_SNAPSHOT_ENTRIES } from "../../../host/node/options.js";
+import { Server } from "../../../host/server/server.js";
+import { DEFAULT_HISTORY_BYTES, DEFAULT_QUOTA_BYTES } from "../../../host/server/service/limits.js";
+import type { StoreService } from "../../../host/server/service/store-service.js";
 
 export const HOST = "127.0.0.1";
 export const MS_PER_S = 1000;

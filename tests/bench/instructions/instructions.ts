@@ -4,10 +4,10 @@
  */
 
 import { readFileSync } from "node:fs";
-import { InProcessCluster } from "../../host/cli/bench/in-process.js";
-import { compileCore } from "../../host/core/module.js";
-import { wasmFile } from "../../host/core/wasm-file.js";
-import { commitOnAll } from "./commit-on-all.js";
+import { InProcessCluster } from "../../../host/cli/bench/in-process.js";
+import { compileCore } from "../../../host/core/module.js";
+import { wasmFile } from "../../../host/core/wasm-file.js";
+import { commitOnAll } from "../commit-on-all.js";
 import { counterName, withCounters } from "./counting-module.js";
 
 /** Commands proposed before each flush. */

@@ -6,8 +6,8 @@
  * Structure that costs an engine nothing (block, loop, else, end) is not counted.
  */
 
-import { type InstructionCounts, instruction } from "../../host/core/wasm-instructions.js";
-import { WasmReader } from "../../host/core/wasm-reader.js";
+import { type InstructionCounts, instruction } from "../../../host/core/wasm-instructions.js";
+import { WasmReader } from "../../../host/core/wasm-reader.js";
 
 const PREAMBLE = 8;
 const SECTION = { GLOBAL: 6, EXPORT: 7, CODE: 10 } as const;

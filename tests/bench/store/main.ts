@@ -3,7 +3,7 @@
 import { fork } from "node:child_process";
 import { once } from "node:events";
 import { fileURLToPath } from "node:url";
-import { serverOptions } from "../../host/cli/process/engine-options.js";
+import { serverOptions } from "../../../host/cli/process/engine-options.js";
 
 const missing = serverOptions();
 if (missing.length > 0) {

@@ -13,7 +13,7 @@ import { join } from "node:path";
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
-import type { StoreService } from "../../host/server/service/store-service.js";
+import type { StoreService } from "../../../host/server/service/store-service.js";
 import type { Way } from "./range-reader.js";
 import {
   answering,
@@ -28,9 +28,9 @@ import {
   PREFIX,
   print,
 } from "./store-node.js";
-import { TurnWatch, turnText } from "./turn-watch.js";
+import { TurnWatch, turnText } from "./tick-monitor.js";
 
-const MAIN = fileURLToPath(new URL("./large-store.js", import.meta.url));
+const MAIN = fileURLToPath(new URL("./main.js", import.meta.url));
 /** The first keys belong to a lease, and as many after them are deleted at once. */
 const LEASED = 0.1;
 const LEASE_CLIENTS = 32;

@@ -1,9 +1,9 @@
 /** `npm run bench` with `--instructions`, `--peers` or `--tls`. */
 
 import { tableOf } from "./instructions.js";
-import { comparePeers } from "./peers/compare.js";
-import { BenchError } from "./programs.js";
-import { compareTls } from "./tls/compare.js";
+import { comparePeers } from "../peers/main.js";
+import { BenchError } from "../programs.js";
+import { compareTls } from "../tls/main.js";
 
 function measure(flag: string | undefined): string | Promise<string> {
   if (flag === "--peers") return comparePeers();

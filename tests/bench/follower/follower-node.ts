@@ -1,8 +1,8 @@
 /** A node of `npm run bench -- --follower`, in a process of its own. It answers each order with a text, when that is carried out. */
 
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Place } from "./store-node.js";
-import { TurnWatch, turnText } from "./turn-watch.js";
+import type { Place } from "../store/store-node.js";
+import { TurnWatch, turnText } from "../store/tick-monitor.js";
 
 export type Order =
   | { readonly kind: "start"; readonly own: Place; readonly members: readonly Place[] }
@@ -20,8 +20,8 @@ export type Order =
   | { readonly kind: "report" };
 
 // Before the server's modules are loaded, as in the bundled command.
-const { answering, fill, keyOf, makeNode, memoryText, PREFIX } = await import("./store-node.js");
-const { SLAB_BYTES, SLABS } = await import("../../host/kv/mvcc/slabs.js");
+const { answering, fill, keyOf, makeNode, memoryText, PREFIX } = await import("../store/store-node.js");
+const { SLAB_BYTES, SLABS } = await import("../../../host/kv/mvcc/slabs.js");
 
 /** With its key and what the store adds, a million of them are 1 GiB. */
 const VALUE = new Uint8Array(1016).fill(118);
