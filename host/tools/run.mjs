@@ -13,11 +13,7 @@ const USAGE = `usage: node host/tools/run.mjs <task> [arguments]
 
   start [arguments]     build, then run a three-node durable cluster on loopback (metalraft cluster)
   cli [arguments]       build, then run the metalraft command
-  bench [arguments]     build, then run its benchmarks; with --instructions, count the core's instructions by function;
-                        with --peers, compare a commit with raft-rs and etcd/raft; with --tls, clusters with and without TLS;
-                        with --store [--keys n] [--changes n] [--bytes n] [--watchers n], fill a large store and measure it;
-                        with --follower [--keys n], let a follower catch up with a large store;
-                        with --replicas [--seconds n] [--without-peers], compare replicas with hashicorp/raft and dragonboat
+  bench [arguments]     build, then run benchmarks; --help lists them
   test [part ...]       build, then run the tests that need only Node, or the named parts; with --all, install the programs that
                         the other parts need and run everything: every engine, whole searches, more random runs
   fuzz [target ...]     build, then feed damaged inputs to the project's own parsers; takes --seed n, --inputs n and --from n
@@ -30,19 +26,6 @@ const USAGE = `usage: node host/tools/run.mjs <task> [arguments]
   reference             write the pages of the library's reference to build/reference/
   package-smoke         pack the npm package, install it in a temporary folder and use it
 `;
-
-/**
- * Flags of `bench` that the command does not have, with their programs in tests/bench/.
- * @type {Readonly<Record<string, string>>}
- */
-const BENCHMARKS = {
-  "--follower": "follower",
-  "--instructions": "main",
-  "--peers": "main",
-  "--replicas": "replicas/main",
-  "--store": "large-store",
-  "--tls": "main",
-};
 
 /** How often to look whether npm is still there, in ms. */
 const NPM_CHECK_INTERVAL = 500;
@@ -93,15 +76,19 @@ const TASKS = {
     await becomeCli(args);
   },
   async bench(args) {
-    const own = args.find((argument) => Object.hasOwn(BENCHMARKS, argument));
-    if (own === undefined) return becomeCli(["bench", ...args]);
-    const rest = args.filter((argument) => argument !== own);
-    const program = BENCHMARKS[own];
-    if (program === "main" && rest.length > 0) throw new Error(`${own} takes no other arguments`);
     const { buildOrThrow } = await import("./build.mjs");
     await buildOrThrow();
+    /** @type {{ CHECKOUT_BENCHMARKS: readonly { name: string, flags: string }[] }} */
+    const { CHECKOUT_BENCHMARKS } = await import(
+      new URL("../../dist/host/cli/bench/registry.js", import.meta.url).href
+    );
+    const own = CHECKOUT_BENCHMARKS.find(({ name }) => args.includes(`--${name}`));
+    if (own === undefined) return becomeCli(["bench", ...args]);
+    const rest = args.filter((argument) => argument !== `--${own.name}`);
+    if (rest.includes("--help")) return becomeCli(["bench", "--help"]);
+    if (own.flags === "" && rest.length > 0) throw new Error(`--${own.name} takes no other arguments`);
     const { runNode } = await import("./process.mjs");
-    process.exitCode = (await runNode(`dist/tests/bench/${program}.js`, program === "main" ? [own] : rest)).status;
+    process.exitCode = (await runNode(`dist/tests/bench/${own.name}/main.js`, rest)).status;
   },
   async fuzz(args) {
     const { buildOrThrow } = await import("./build.mjs");

@@ -39,3 +39,15 @@ export function build(directory: string, tool: Tool, args: readonly string[]): v
   const { status } = spawnSync(tool, args, { cwd: ROOT + sources, stdio: ["ignore", "inherit", "inherit"] });
   if (status !== 0) throw new BenchError(`${tool} could not build ${sources}: see its messages above`);
 }
+
+/** Runs a benchmark, and prints the table that it returns. A BenchError ends the process with its message alone. */
+export async function runBenchmark(measure: () => string | Promise<string | undefined>): Promise<void> {
+  try {
+    const table = await measure();
+    if (table !== undefined) process.stdout.write(`${table}\n`);
+  } catch (error) {
+    if (!(error instanceof BenchError)) throw error;
+    process.stderr.write(`metalraft: ${error.message}\n`);
+    process.exitCode = 1;
+  }
+}

@@ -2,7 +2,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Place } from "../store/store-node.js";
-import { TurnWatch, turnText } from "../store/tick-monitor.js";
+import { TickMonitor, tickText } from "../store/tick-monitor.js";
 
 export type Order =
   | { readonly kind: "start"; readonly own: Place; readonly members: readonly Place[] }
@@ -29,7 +29,7 @@ const VALUE = new Uint8Array(1016).fill(118);
 const FEW_SLABS = 3;
 
 let node: ReturnType<typeof makeNode> | undefined;
-let turns: TurnWatch | undefined;
+let turns: TickMonitor | undefined;
 
 async function carryOut(order: Order): Promise<string> {
   if (order.kind === "start") {
@@ -58,11 +58,11 @@ async function carryOut(order: Order): Promise<string> {
       while (SLABS.bytes > FEW_SLABS * SLAB_BYTES) await sleep(100);
       return "";
     case "watch":
-      turns = new TurnWatch();
+      turns = new TickMonitor();
       return "";
     case "report":
       turns?.stop();
-      return `${turns === undefined ? "" : turnText(turns.take())}, memory ${memoryText()}`;
+      return `${turns === undefined ? "" : tickText(turns.take())}, memory ${memoryText()}`;
   }
 }
 

@@ -11,8 +11,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { serverOptions } from "../../../host/cli/process/engine-options.js";
-import type { Order } from "./follower-node.js";
 import { findPlaces, HOST, KEPT_ENTRIES, MIB, MS_PER_S, type Place, print } from "../store/store-node.js";
+import type { Order } from "./follower-node.js";
 
 /** The part of the keys that is written again while the follower is away. */
 const MISSED = 0.15;

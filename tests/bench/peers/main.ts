@@ -7,7 +7,7 @@
 import { spawnSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { median } from "../../../sim/mutants/report.js";
-import { BenchError, BUILT, build, expectTools } from "../programs.js";
+import { BenchError, BUILT, build, expectTools, runBenchmark } from "../programs.js";
 
 const METALRAFT = fileURLToPath(new URL("metalraft.js", import.meta.url));
 
@@ -40,7 +40,7 @@ const ROWS: readonly Row[] = [
 ];
 
 /** Builds the others' programs, measures all, and returns a table. @throws {BenchError} */
-export function comparePeers(): string {
+function comparePeers(): string {
   expectTools("cargo", "protoc", "go");
   build("peers/raft-rs", "cargo", ["build", "--release", "--locked", "--quiet", "--target-dir", BUILT]);
   build("peers/etcd-raft", "go", ["build", "-o", ETCD_RAFT, "."]);
@@ -83,3 +83,5 @@ function tableOf(medians: readonly (readonly number[])[]): string {
     ...ROWS.map(({ name }, i) => line(name, medians[i]?.map((time, j) => cell(time, first[j])) ?? [])),
   ].join("\n");
 }
+
+await runBenchmark(comparePeers);

@@ -12,7 +12,7 @@ import { setTimeout } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { freePorts } from "../../support/processes/ports.js";
-import { BenchError, BUILT, build, expectTools } from "../programs.js";
+import { BenchError, BUILT, build, expectTools, runBenchmark } from "../programs.js";
 
 const IN_FLIGHT = [1, 64, 1024] as const;
 const STATE_MB = 100;
@@ -104,7 +104,7 @@ function printLine(name: string, cells: readonly string[]): void {
   process.stdout.write(`${name.padEnd(46)}${cells.map((cell) => cell.padStart(16)).join("")}\n`);
 }
 
-try {
+await runBenchmark(async () => {
   const { values } = parseArgs({
     options: { seconds: { type: "string", default: "4" }, "without-peers": { type: "boolean" } },
   });
@@ -122,8 +122,5 @@ try {
     IN_FLIGHT.map((count) => `${count} in flight`),
   );
   for (const system of [...OWN, ...others]) await measure(system, ms);
-} catch (error) {
-  if (!(error instanceof BenchError)) throw error;
-  process.stderr.write(`metalraft: ${error.message}\n`);
-  process.exitCode = 1;
-}
+  return undefined;
+});

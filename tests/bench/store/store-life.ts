@@ -28,7 +28,7 @@ import {
   PREFIX,
   print,
 } from "./store-node.js";
-import { TurnWatch, turnText } from "./tick-monitor.js";
+import { TickMonitor, tickText } from "./tick-monitor.js";
 
 const MAIN = fileURLToPath(new URL("./main.js", import.meta.url));
 /** The first keys belong to a lease, and as many after them are deleted at once. */
@@ -57,7 +57,7 @@ const [keys, changes] = [Number(values.keys), Number(values.changes)];
 const value = new Uint8Array(Number(values.bytes)).fill(118);
 
 const leased = keys * LEASED;
-const turns = new TurnWatch();
+const turns = new TickMonitor();
 
 async function measure<Result>(what: string, work: () => Promise<Result>): Promise<Result> {
   await endOfTurn();
@@ -67,7 +67,7 @@ async function measure<Result>(what: string, work: () => Promise<Result>): Promi
   const seconds = ((performance.now() - begun) / MS_PER_S).toFixed(1);
   await endOfTurn();
   const report = turns.take();
-  print(what, `${seconds.padStart(7)} s, ${(report.total / MS_PER_S).toFixed(1)} of CPU   ${turnText(report)}`);
+  print(what, `${seconds.padStart(7)} s, ${(report.total / MS_PER_S).toFixed(1)} of CPU   ${tickText(report)}`);
   return result;
 }
 

@@ -70,7 +70,7 @@ function stolenTime(): number {
 }
 
 /** Times are in ms. */
-export interface TurnReport {
+export interface TickReport {
   readonly turns: number;
   /** How many of them took longer than the limit. */
   readonly late: number;
@@ -85,7 +85,7 @@ export interface TurnReport {
   readonly stolen: number;
 }
 
-export function turnText({ collector, cpu, late, longest, stolen, turns }: TurnReport): string {
+export function tickText({ collector, cpu, late, longest, stolen, turns }: TickReport): string {
   const parts = `${cpu.toFixed(1)} of CPU, the collector ${collector.toFixed(1)}`;
   return `longest turn ${longest.toFixed(1)} ms (${parts}), ${late} of ${turns} above ${LIMIT_MS} ms, steal ${stolen} ms`;
 }
@@ -99,7 +99,7 @@ interface Turn {
 
 const NO_TURN: Turn = { begun: 0, ended: 0, cpu: 0, length: 0 };
 
-export class TurnWatch {
+export class TickMonitor {
   readonly #clock = new ThreadClock();
   #isOver = false;
   #at = performance.now();
@@ -120,7 +120,7 @@ export class TurnWatch {
   }
 
   /** What has happened since the last call. The collector's pauses are known a turn later. */
-  take(): TurnReport {
+  take(): TickReport {
     const { begun, cpu, ended, length } = this.#longest;
     const within = this.#pauses.filter(({ at }) => at >= begun && at < ended);
     const stolen = stolenTime();

@@ -13,7 +13,7 @@ import { LOOPBACK, settlePlan } from "../../../host/cli/cluster/cluster-director
 import { ClusterRun } from "../../../host/cli/cluster/cluster-run.js";
 import { makeTemporaryDirectory, removeTemporary } from "../../../host/cli/process/temporary-directory.js";
 import { median } from "../../../sim/mutants/report.js";
-import { BenchError, BUILT, build, expectTools } from "../programs.js";
+import { BenchError, BUILT, build, expectTools, runBenchmark } from "../programs.js";
 
 const LOAD = `${BUILT}/tls-load`;
 const PROTOCOLS = ["gRPC", "HTTP/2", "HTTP/1.1"];
@@ -28,7 +28,7 @@ const pairSchema = v.object({ name: v.string(), plain: v.number(), secure: v.num
 type Pair = v.InferOutput<typeof pairSchema>;
 
 /** Builds the clients, measures, and returns a table. @throws {BenchError} */
-export async function compareTls(): Promise<string> {
+async function compareTls(): Promise<string> {
   expectTools("go");
   build("tls/load", "go", ["build", "-o", LOAD, "."]);
   const starts: Pair[][] = [];
@@ -99,3 +99,5 @@ function tableOf(starts: readonly (readonly Pair[])[]): string {
     "\n",
   );
 }
+
+await runBenchmark(compareTls);

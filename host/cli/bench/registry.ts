@@ -1,0 +1,69 @@
+/** The registry of all benchmarks. `metalraft bench`, its help and `npm run bench` read it. */
+
+import { runAdministration } from "./admin.js";
+import { runDurable } from "./durable.js";
+import { runGroups } from "./groups.js";
+import { benchCatchUp, benchCommits, benchMemory, benchReads, benchSimulation } from "./measurements.js";
+import type { BenchResult } from "./result.js";
+import { runSoak } from "./soak.js";
+
+/** The sizes that the command's flags give. */
+export interface BenchSizes {
+  readonly writes: number;
+  readonly groups: number;
+}
+
+/** A part of the package: `metalraft bench --only NAME`. */
+export interface ShippedBenchmark {
+  readonly name: string;
+  readonly summary: string;
+  readonly run: (sizes: BenchSizes) => BenchResult[] | Promise<BenchResult[]>;
+  /** It takes minutes, so it runs only if it is named. */
+  readonly isLong?: true;
+}
+
+/** A program that only a checkout has, in `tests/bench/NAME/main.ts`: `npm run bench -- --NAME`. */
+export interface CheckoutBenchmark {
+  readonly name: string;
+  readonly summary: string;
+  /** Its own flags, for the help; empty if it takes none. */
+  readonly flags: string;
+}
+
+const BENCHMARKS: readonly (ShippedBenchmark | CheckoutBenchmark)[] = [
+  { name: "commit", summary: "a commit on three cores in one thread", run: benchCommits },
+  { name: "reads", summary: "reads by a round of messages, and by a lease", run: benchReads },
+  { name: "catch-up", summary: "a follower catches up by the log, and by a snapshot", run: benchCatchUp },
+  { name: "memory", summary: "the core's memory before and after 10 million commits", run: benchMemory },
+  { name: "sim", summary: "actions of the simulator", run: benchSimulation },
+  {
+    name: "durable",
+    summary: "writes to a cluster on disk",
+    run: async ({ writes }) => [await runDurable({ clients: 64, payload: 256, writes })],
+  },
+  { name: "admin", summary: "administration of a running cluster", run: runAdministration },
+  { name: "groups", summary: "many Raft groups on three hosts", run: ({ groups }) => runGroups(groups) },
+  {
+    name: "soak",
+    summary: "memory and disk space early and late in a long load",
+    run: async ({ writes }) => [await runSoak(writes, 64)],
+    isLong: true,
+  },
+  { name: "instructions", summary: "the core's instructions for a commit, by function", flags: "" },
+  { name: "peers", summary: "a commit beside raft-rs and etcd/raft", flags: "" },
+  { name: "tls", summary: "clusters with and without TLS", flags: "" },
+  {
+    name: "store",
+    summary: "the longest ticks of a node with a large store",
+    flags: "[--keys n] [--changes n] [--bytes n] [--watchers n] [--leases n]",
+  },
+  { name: "follower", summary: "a follower catches up with a large store", flags: "[--keys n]" },
+  {
+    name: "replicas",
+    summary: "replicas beside hashicorp/raft and dragonboat",
+    flags: "[--seconds n] [--without-peers]",
+  },
+];
+
+export const SHIPPED_BENCHMARKS = BENCHMARKS.filter((benchmark) => "run" in benchmark);
+export const CHECKOUT_BENCHMARKS = BENCHMARKS.filter((benchmark) => "flags" in benchmark);
