@@ -50,6 +50,10 @@ export interface StatusBody extends NodeStatus {
   readonly members: readonly MemberBody[];
   /** Number of keys in this node's state machine. */
   readonly keys: number;
+  /** Whether this node's files have damage that is not repaired yet. */
+  readonly diskDamaged: boolean;
+  /** Whether this node's state differs from a majority's. */
+  readonly corrupt: boolean;
   readonly transport: TransportStats;
   readonly storage: WalStats;
 }
@@ -120,6 +124,8 @@ export function statusBody({
     identity: identity() === NO_IDENTITY ? undefined : formatCluster(identity()),
     members: membersBody(node).members,
     keys: keys(),
+    diskDamaged: node.health.isDamaged,
+    corrupt: node.isCorrupt,
     transport: transport(),
     storage: storage(),
   };

@@ -2,19 +2,20 @@
 
 import { useEffect, useState } from "preact/hooks";
 import { withLineEndsOf } from "../../line-ends.js";
-import { askUntilAnswered, problemOf } from "./node.js";
+import { askUntilAnswered, problemOf, Refused } from "./node.js";
 import { change, type Entry, type Lease, readKey, readLease, sizeOf } from "./store.js";
 
 const CHANGED = "It has changed meanwhile. Look at it again first.";
 const EDITED = "It has changed since you opened it. Copy what you need, close the key, and open it again.";
 const MIXED = "Not saved: its lines end in different ways, and this form would make them alike. Use metalraft put.";
 
-/** Does something with the store; answers what is to be said of it. */
+/** Changes the store. @returns the message for the user; null after a success */
 async function attempt(act: () => Promise<boolean>, refused: string): Promise<string | null> {
   try {
     return (await act()) ? null : refused;
   } catch (error) {
-    return `Not done: ${problemOf(error)}.`;
+    const outcome = error instanceof Refused && error.isDefinite ? "Not done" : "It may or may not have been done";
+    return `${outcome}: ${problemOf(error)}.`;
   }
 }
 

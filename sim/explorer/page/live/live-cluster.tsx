@@ -2,7 +2,7 @@
 
 import { useState } from "preact/hooks";
 import type { ClusterBody } from "../../../../host/server/cluster/cluster-body.js";
-import { healthOf } from "../../health.js";
+import { type Health, healthOf } from "../../health.js";
 import { Cluster } from "../cluster/cluster.js";
 import { Header } from "../header.js";
 import { Places } from "../places.js";
@@ -12,7 +12,7 @@ import { Leaders } from "./leaders.js";
 import { Members } from "./members.js";
 import { type Login, speakAs } from "./node.js";
 import { pictureOf } from "./picture.js";
-import { commitRates, committed } from "./rates.js";
+import { commitRates, committed, leaderlessTime } from "./rates.js";
 import { SignIn } from "./sign-in.js";
 import { Trend } from "./trend.js";
 import { type Look, NOBODY, useCluster } from "./watching.js";
@@ -34,7 +34,7 @@ export function LiveCluster() {
           <button type="button" onClick={() => signIn(null)}>{`Sign out ${user.name}`}</button>
         )}
       </Header>
-      {problem !== null && (
+      {problem !== null && cluster === undefined && (
         <p class="problem" role="alert">
           {problem}
         </p>
@@ -45,7 +45,9 @@ export function LiveCluster() {
           Asking the cluster…
         </p>
       )}
-      {cluster !== undefined && <Shown key={user.turn} looks={looks} cluster={cluster} onSignIn={signIn} />}
+      {cluster !== undefined && (
+        <Shown key={user.turn} looks={looks} cluster={cluster} problem={problem} onSignIn={signIn} />
+      )}
     </>
   );
 }
@@ -54,16 +56,25 @@ interface ShownProps {
   readonly looks: readonly Look[];
   /** The latest of them. */
   readonly cluster: ClusterBody;
+  /** Why there is no later one. */
+  readonly problem: string | null;
   readonly onSignIn: (login: Login) => void;
 }
 
-function Shown({ cluster, looks, onSignIn }: ShownProps) {
+function Shown({ cluster, looks, onSignIn, problem }: ShownProps) {
   const [selection, setSelection] = useState<Selection>(null);
   const own = cluster.members.find(({ id }) => id === cluster.node)?.status ?? null;
   const selected = nodeIn(selection);
-  const { detail, headline, level } = healthOf(cluster);
+  const { detail, headline, level }: Health =
+    problem === null
+      ? healthOf(cluster, leaderlessTime(looks))
+      : {
+          level: "alarm",
+          headline: problem,
+          detail: "The cluster's health is unknown, and this page is out of date. Try the address of another member.",
+        };
   return (
-    <main class="live">
+    <main class={problem === null ? "live" : "live stale"}>
       <div class={`health ${level}`} role={level === "alarm" ? "alert" : "status"}>
         <p class="summary">{headline}</p>
         <p>{detail}</p>

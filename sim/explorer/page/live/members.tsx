@@ -1,6 +1,7 @@
 /** The members: each one's address and role, how far its log lags, and what it does in a second. */
 
 import type { ClusterBody } from "../../../../host/server/cluster/cluster-body.js";
+import { faultLabelOf } from "../../health.js";
 import { rateOf } from "./rates.js";
 import type { Look } from "./watching.js";
 
@@ -16,7 +17,7 @@ const number = (value: number) => Math.round(value).toLocaleString("en");
 
 export function Members({ looks, onSelect, selected }: Props) {
   const members = looks.at(-1)?.cluster.members ?? [];
-  const newest = Math.max(0, ...members.map(({ status }) => status?.lastIndex ?? 0));
+  const newest = Math.max(0, ...members.map(({ status }) => status?.commit ?? 0));
   return (
     <table class="members">
       <caption>Members</caption>
@@ -39,10 +40,12 @@ export function Members({ looks, onSelect, selected }: Props) {
             </th>
             <td class="address">{member.http ?? "a board"}</td>
             {member.status === null ? (
-              <td colSpan={3} class="trouble">{`unreachable: ${member.problem ?? "it does not answer"}`}</td>
+              <td colSpan={3} class="trouble">
+                {member.problem ?? "it does not answer"}
+              </td>
             ) : (
               <>
-                <Lag status={member.status} newest={newest} />
+                <Lag status={member.status} newest={newest} fault={faultLabelOf(member)} />
                 <Rate value={rateOf(looks, member.id, ({ transport }) => transport?.messagesOut ?? 0)} />
                 <Rate value={rateOf(looks, member.id, ({ storage }) => storage?.syncs ?? 0)} />
               </>
@@ -63,11 +66,18 @@ function Rate({ value }: { readonly value: number | null }) {
   return <td class="rate">{value === null ? "" : number(value)}</td>;
 }
 
-/** The entries of the longest log that a member has not applied. */
-function Lag({ newest, status }: { readonly status: NonNullable<Member["status"]>; readonly newest: number }) {
-  const { applied, diskHangs, lastIndex } = status;
-  if (diskHangs) return <td class="trouble">its disk hangs</td>;
-  const lag = newest - applied;
+interface LagProps {
+  readonly status: NonNullable<Member["status"]>;
+  /** The highest commit index of all members. */
+  readonly newest: number;
+  readonly fault: string | undefined;
+}
+
+/** The committed entries that a member has not applied, or its fault. */
+function Lag({ fault, newest, status }: LagProps) {
+  const { applied, lastIndex } = status;
+  if (fault !== undefined) return <td class="trouble">{fault}</td>;
+  const lag = Math.max(0, newest - applied);
   return (
     <td title={`${number(applied)} applied, ${number(lastIndex)} in the log`}>
       {lag === 0 ? "none" : `${number(lag)} ${lag === 1 ? "entry" : "entries"}`}

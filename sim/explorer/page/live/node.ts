@@ -7,7 +7,11 @@ import { toText } from "../../../base/bytes.js";
 /** ms after which a response is no longer waited for. */
 const PATIENCE = 10_000;
 
-const errorSchema = v.object({ error: v.optional(v.string(), ""), message: v.string() });
+const errorSchema = v.object({
+  error: v.optional(v.string(), ""),
+  message: v.string(),
+  definite: v.optional(v.boolean(), false),
+});
 
 /** The node does not do it; its message says why. */
 export class Refused extends Error {
@@ -16,6 +20,8 @@ export class Refused extends Error {
     /** What the node calls the reason. */
     readonly reason: string,
     message: string,
+    /** Whether the node promises that the request changed nothing. */
+    readonly isDefinite = false,
   ) {
     super(message);
   }
@@ -57,9 +63,10 @@ export async function ask(path: string, request: RequestInit = {}): Promise<unkn
   const response = await fetch(path, { ...request, signal, headers: headers() });
   const body: unknown = await response.json().catch(() => undefined);
   if (response.ok) return body;
-  const error = v.safeParse(errorSchema, body);
-  if (error.success) throw new Refused(response.status, error.output.error, error.output.message);
-  throw new Refused(response.status, "", `it answers ${response.status}`);
+  const parsed = v.safeParse(errorSchema, body);
+  if (!parsed.success) throw new Refused(response.status, "", `it answers ${response.status}`);
+  const { definite, error, message } = parsed.output;
+  throw new Refused(response.status, error, message, definite);
 }
 
 /** ms until a question is asked again. */

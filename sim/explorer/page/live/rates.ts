@@ -1,6 +1,7 @@
 /** What a cluster does in a second, from two looks at it. */
 
 import type { ClusterBody, MemberStatus } from "../../../../host/server/cluster/cluster-body.js";
+import { leaderOf } from "../../health.js";
 import type { Look } from "./watching.js";
 
 export function committed({ members }: ClusterBody): number {
@@ -21,6 +22,12 @@ export function rateOf(looks: readonly Look[], id: number, count: (status: Membe
   if (before === undefined || now === undefined) return null;
   const [first, last] = [statusOf(before, id), statusOf(now, id)];
   return first === null || last === null ? null : perSecond(count(first), count(last), now.at - before.at);
+}
+
+/** The time since the first of the latest looks that all found no leader, in ms. */
+export function leaderlessTime(looks: readonly Look[]): number {
+  const first = looks[looks.findLastIndex(({ cluster }) => leaderOf(cluster).leader !== 0) + 1];
+  return first === undefined ? 0 : (looks.at(-1) ?? first).at - first.at;
 }
 
 function statusOf({ cluster }: Look, id: number): MemberStatus | null {

@@ -56,7 +56,7 @@ export function useCluster({ turn }: User): Watched {
           setWatched({ ...NOTHING, refusal: error.message });
           return;
         }
-        const problem = `The node that serves this page is unreachable: ${problemOf(error)}. What you see may be out of date.`;
+        const problem = `The node that serves this page is unreachable: ${problemOf(error)}.`;
         setWatched(({ looks }) => ({ ...NOTHING, looks, problem }));
       }
       timer = window.setTimeout(() => void go(), INTERVAL);
