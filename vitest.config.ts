@@ -39,6 +39,7 @@ const common = {
   pool: "forks" as const,
   testTimeout: TIMEOUT,
   hookTimeout: TIMEOUT,
+  setupFiles: ["tests/support/held-output.ts"],
   // What is built is loaded as Node loads it.
   server: { deps: { external: [/\/(dist|build)\//] } },
 };
@@ -61,6 +62,8 @@ export default defineConfig({
     experimental: { fsModuleCache: true },
     // Some tests wait for sockets and disks: one more than there are cores uses the time.
     maxWorkers: availableParallelism() + 1,
+    // A line for each file, and none for a test that passes.
+    slowTestThreshold: TIMEOUT,
     sequence: { sequencer: Sequencer },
     projects: [
       { test: { ...common, name: "apart", include: APART, exclude } },
