@@ -254,6 +254,8 @@ describe("what a node tells of itself", () => {
     await fetch(`${url}/v1/kv/a`, { method: "PUT", body: "1" });
     expect(await (await fetch(`${url}/v1/status`)).json()).toEqual({
       ...node.status,
+      diskDamaged: false,
+      corrupt: false,
       cluster: "0x0000000000000abc",
       members: [
         {
