@@ -17,6 +17,10 @@ const APART = [
   "tests/host/transport/tcp/tcp.test.ts",
   "tests/sim/host-world/checksum.test.ts",
   "tests/sim/host-world/memory.test.ts",
+  // They collect garbage hundreds of times, which is slow in the large heap of a shared process.
+  "tests/host/kv/memory.test.ts",
+  "tests/host/kv/mvcc/slabs.test.ts",
+  "tests/host/kv/reused-memory.test.ts",
 ];
 
 /** Files that wait for the processes that they start. */

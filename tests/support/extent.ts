@@ -3,6 +3,8 @@
  * test:all` takes all of it, and the files whose names end in `.long.test.ts` too.
  */
 
+import { type TestAPI, test } from "vitest";
+
 /** Whether this run takes all. */
 export const TAKES_ALL = process.env["METALRAFT_TESTS"] === "all";
 
@@ -10,3 +12,6 @@ export const TAKES_ALL = process.env["METALRAFT_TESTS"] === "all";
 export function byExtent<T>(choice: { readonly quick: T; readonly all: T }): T {
   return TAKES_ALL ? choice.all : choice.quick;
 }
+
+/** A test that takes many seconds, in a file whose other tests cover its area: `npm test` skips it. */
+export const longTest: TestAPI = test.runIf(TAKES_ALL) as TestAPI;

@@ -4,7 +4,7 @@
  * what fails again has failed.
  */
 
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, statfsSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, relative, sep } from "node:path";
 import { progress, ROOT, runNode } from "../process.mjs";
@@ -19,6 +19,9 @@ export const EXTENT_VARIABLE = "METALRAFT_TESTS";
 const REAL_TIME = ["tests/e2e/", "tests/firmware/", "tests/sim/explorer/browser/"];
 /** If more files fail than this, the machine is not the reason. */
 const MAX_REPEATED = 3;
+
+const SHARED_MEMORY = "/dev/shm";
+const MIN_TEMPORARY_BYTES = 2 * 2 ** 30;
 
 /**
  * Reads vitest's JSON report. A file that cannot be loaded fails without a failing test, and so does an error outside
@@ -85,13 +88,28 @@ export async function runVitest(extent, ...args) {
   return { ...tally, passed: tally.passed + tally.failed - failed, failed };
 }
 
+/**
+ * The parent of the tests' temporary files: Linux's file system in memory, if it has room and may hold programs. One sync
+ * of a busy disk can outlast the tests' election timeouts.
+ */
+function temporaryRoot() {
+  const mount = readIfThere("/proc/mounts")
+    ?.split("\n")
+    .findLast((line) => line.includes(` ${SHARED_MEMORY} tmpfs rw`));
+  if (mount === undefined || mount.includes("noexec") || process.env["TMPDIR"] !== undefined) return tmpdir();
+  const { bavail, bsize } = statfsSync(SHARED_MEMORY);
+  return bavail * bsize >= MIN_TEMPORARY_BYTES ? SHARED_MEMORY : tmpdir();
+}
+
 /** @param {Extent} extent @param {readonly string[]} args @returns {Promise<{ report: string | undefined, status: number }>} */
 async function attempt(extent, args) {
-  const directory = mkdtempSync(join(tmpdir(), "metalraft-test-"));
+  // The suites with a configuration of their own run other programs, which may need much room.
+  const root = args.includes("--config") ? tmpdir() : temporaryRoot();
+  const directory = mkdtempSync(join(root, "metalraft-test-"));
   const file = join(directory, "vitest.json");
   try {
     const reporters = ["--reporter=default", "--reporter=json", `--outputFile.json=${file}`];
-    const env = { [EXTENT_VARIABLE]: extent, [BUILT_VARIABLE]: "yes" };
+    const env = { [EXTENT_VARIABLE]: extent, [BUILT_VARIABLE]: "yes", TMPDIR: root };
     const { status } = await runNode("node_modules/vitest/vitest.mjs", ["run", ...args, ...reporters], { env });
     const report = readIfThere(file);
     if (report === undefined)

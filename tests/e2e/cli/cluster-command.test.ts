@@ -6,6 +6,7 @@ import { createServer } from "node:net";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { filesOf } from "../../../host/cli/certs/certs-directory.js";
+import { longTest } from "../../support/extent.js";
 import { CliProcess, eventually, QUICK, runCli, temporaryDirectory } from "../../support/processes/harness.js";
 import { HOST, HttpClient } from "../../support/processes/http-client.js";
 import { sharedByTests, untilTestEnds } from "../../support/processes/lifetime.js";
@@ -117,7 +118,7 @@ test("starts, serves, survives a node, stops, and goes on later", async () => {
   expect(again.nodes.filter(({ pid }) => isRunning(pid))).toEqual([]);
 });
 
-test("goes on without a node that was removed", async () => {
+longTest("goes on without a node that was removed", async () => {
   const data = join(temporaryDirectory(), "data");
   const { command, nodes } = await startCluster(["--data", data, ...(await portFlags())]);
   expect(await request(nodes[0], "PUT", "/v1/kv/a", "1")).toMatchObject({ status: 200 });
@@ -132,7 +133,7 @@ test("goes on without a node that was removed", async () => {
   expect(again.command.stderr).not.toContain("nodes are still running");
 });
 
-test("goes on on other ports, also after a snapshot, and returns to its own once they are free", async () => {
+longTest("goes on on other ports, also after a snapshot, and returns to its own once they are free", async () => {
   const data = join(temporaryDirectory(), "data");
   const [http, raft] = [await freePort(3), await freePort(3)];
   const ports = ["--http-port", String(http), "--raft-port", String(raft)];
@@ -221,7 +222,7 @@ describe("a cluster with --tls", () => {
     expect(plain.stderr).toContain("this port speaks TLS only: use https, and with metalraft --certs or --ca");
   });
 
-  test("the nodes stop when the command is killed, and speak TLS again without the flag", async () => {
+  longTest("the nodes stop when the command is killed, and speak TLS again without the flag", async () => {
     const { command, data, nodes } = cluster();
     command.kill("SIGKILL");
     await eventually("the nodes to stop", () => (nodes.some(({ pid }) => isRunning(pid)) ? undefined : true));

@@ -5,6 +5,7 @@ import { randomBytes } from "node:crypto";
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test, vi } from "vitest";
+import { longTest } from "../../support/extent.js";
 import { ServeCluster } from "../../support/processes/cluster.js";
 import { CliProcess, eventually, jsonOf, MAIN, runCli } from "../../support/processes/harness.js";
 import { HOST } from "../../support/processes/http-client.js";
@@ -154,7 +155,7 @@ describe("one node", () => {
   });
 });
 
-test("a node that was removed leads to the others", async () => {
+longTest("a node that was removed leads to the others", async () => {
   const cluster = await ServeCluster.start(3, ["--request-timeout", "500"]);
   const leader = await cluster.leader();
   const [removed = 0] = cluster.ids.filter((id) => id !== leader);
@@ -172,7 +173,7 @@ test("a node that was removed leads to the others", async () => {
   expect(await run("get", "a")).toMatchObject({ code: 0, stdout: "1" });
 });
 
-test("a watch goes on at another node, and neither misses nor repeats a change", async () => {
+longTest("a watch goes on at another node, and neither misses nor repeats a change", async () => {
   const cluster = await ServeCluster.start(3);
   const leader = await cluster.leader();
   const { start } = commands(cluster, [leader]);

@@ -4,6 +4,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test, vi } from "vitest";
 import { TestAuthority } from "../../host/transport/certificates.js";
+import { longTest } from "../../support/extent.js";
 import { ServeCluster } from "../../support/processes/cluster.js";
 import { CliProcess, eventually, runCli } from "../../support/processes/harness.js";
 import { HOST } from "../../support/processes/http-client.js";
@@ -108,7 +109,7 @@ test("users are made, log in, and are still there in a restored cluster; metrics
   await secured.ended;
 });
 
-test.each(["with", "without"])("a node joins a cluster with users %s a user, if root adds it", async (kind) => {
+longTest.each(["with", "without"])("a node joins a cluster with users %s a user, if root adds it", async (kind) => {
   const cluster = await ServeCluster.start(1);
   const node = `${HOST}:${cluster.port(1)}`;
   const password = join(cluster.directory, "root.txt");

@@ -6,6 +6,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { GrpcClient } from "../../../host/server/api/etcd/grpc-client.js";
 import { KVService } from "../../../host/server/api/etcd/messages.js";
 import { loadedWith } from "../../repo/import-graph.js";
+import { longTest } from "../../support/extent.js";
 import { ServeCluster } from "../../support/processes/cluster.js";
 import { type TakenSpan, TestCollector, treeOf } from "../../support/processes/collector.js";
 import { CliProcess, eventually, runCli, temporaryDirectory } from "../../support/processes/harness.js";
@@ -116,34 +117,37 @@ test("a call by gRPC is followed in the same way", async () => {
   });
 });
 
-test("a node serves while its collector is down, says so once, and remembers the collector until told otherwise", async () => {
-  const url = `http://${HOST}:${await freePort()}`;
-  const cluster = await ServeCluster.start(1, ["--otlp", url]);
-  const log = () => readFileSync(join(cluster.directory, "node-1.log"), "utf8");
-  const troubles = () => log().split("the collector does not take all traces").length - 1;
-  const metric = async () => {
-    const reply = await cluster.http.send(cluster.port(1), "GET", "/metrics");
-    return reply.kind === "reply" && /^metalraft_trace_spans_dropped_total/m.test(reply.body.toString());
-  };
-  for (let i = 0; i < 3; i++) expect(await send(cluster, 1, "/v1/kv/a")).toBe(200);
-  await eventually("a word about the collector", () => (troubles() > 0 ? true : undefined));
-  expect(log()).toContain(`${url}/v1/traces`);
-  expect(await metric()).toBe(true);
-  expect(await cluster.end(1, "SIGTERM")).toEqual({ code: 0, signal: null });
-  expect(troubles()).toBe(1);
+longTest(
+  "a node serves while its collector is down, says so once, and remembers the collector until told otherwise",
+  async () => {
+    const url = `http://${HOST}:${await freePort()}`;
+    const cluster = await ServeCluster.start(1, ["--otlp", url]);
+    const log = () => readFileSync(join(cluster.directory, "node-1.log"), "utf8");
+    const troubles = () => log().split("the collector does not take all traces").length - 1;
+    const metric = async () => {
+      const reply = await cluster.http.send(cluster.port(1), "GET", "/metrics");
+      return reply.kind === "reply" && /^metalraft_trace_spans_dropped_total/m.test(reply.body.toString());
+    };
+    for (let i = 0; i < 3; i++) expect(await send(cluster, 1, "/v1/kv/a")).toBe(200);
+    await eventually("a word about the collector", () => (troubles() > 0 ? true : undefined));
+    expect(log()).toContain(`${url}/v1/traces`);
+    expect(await metric()).toBe(true);
+    expect(await cluster.end(1, "SIGTERM")).toEqual({ code: 0, signal: null });
+    expect(troubles()).toBe(1);
 
-  const again = async (...flags: string[]) => {
-    const node = new CliProcess(["serve", "--data", join(cluster.directory, "node-1"), ...flags]);
-    await cluster.leader();
-    const isTracing = await metric();
-    node.kill("SIGTERM");
-    await node.ended;
-    return isTracing;
-  };
-  expect(await again()).toBe(true);
-  expect(await again("--no-otlp")).toBe(false);
-  expect(await again()).toBe(false);
-});
+    const again = async (...flags: string[]) => {
+      const node = new CliProcess(["serve", "--data", join(cluster.directory, "node-1"), ...flags]);
+      await cluster.leader();
+      const isTracing = await metric();
+      node.kill("SIGTERM");
+      await node.ended;
+      return isTracing;
+    };
+    expect(await again()).toBe(true);
+    expect(await again("--no-otlp")).toBe(false);
+    expect(await again()).toBe(false);
+  },
+);
 
 test.each([
   [["--otlp", "127.0.0.1:4318"], "Write the URL of a collector"],

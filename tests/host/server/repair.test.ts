@@ -10,6 +10,7 @@ import {
   SEGMENT_HEADER_BYTES,
   sealRecord,
 } from "../../../host/storage/wal/format.js";
+import { longTest } from "../../support/extent.js";
 import { eventually } from "../../support/processes/harness.js";
 import { Nodes, places } from "./service/nodes.js";
 
@@ -56,7 +57,7 @@ test("servers heal their logs and node.json, and count it", async () => {
   }
 });
 
-test("a wrong value under a right checksum raises CORRUPT, and is never served", async () => {
+longTest("a wrong value under a right checksum raises CORRUPT, and is never served", async () => {
   const nodes = await stoppedCluster();
   const file = `${nodes.directory}/3/wal-0000000001.log`;
   const bytes = change(file, "value-2", "wrong-2");

@@ -12,6 +12,7 @@ import {
   writeHostTrace,
 } from "../../../sim/host-world/index.js";
 import { HOST_CAPACITY } from "../../../sim/host-world/settings.js";
+import { longTest } from "../../support/extent.js";
 import { runCli, temporaryDirectory } from "../../support/processes/harness.js";
 
 describe("metalraft sim --host", () => {
@@ -33,7 +34,7 @@ describe("metalraft sim --host", () => {
     expect(result).toMatchObject({ seed: 2, nodes: 3, faultList: "all", digest, faults, rule: null });
   });
 
-  it("tells in a campaign what was injected, reached and missed", async () => {
+  longTest("tells in a campaign what was injected, reached and missed", async () => {
     const { code, stderr, stdout } = await runCli(["sim", "--host", "--campaign", "--runs", "1", "--verbose"]);
     expect(stdout).toContain("seeds 1 to 1: 1 runs");
     expect(stdout).toMatch(/faults injected:\n {2}bit-rot +\d+\n/);
@@ -43,7 +44,7 @@ describe("metalraft sim --host", () => {
     expect(code).toBe(0);
   });
 
-  it("comes in a campaign to the same with any number of workers", async () => {
+  longTest("comes in a campaign to the same with any number of workers", async () => {
     const common = ["sim", "--host", "--campaign", "--seed", "108", "--runs", "2", "--minutes", "10", "--json"];
     const report = async (jobs: number) => {
       const { code, stderr, stdout } = await runCli([...common, "--jobs", `${jobs}`]);
