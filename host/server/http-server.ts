@@ -4,7 +4,6 @@
  * trusted networks.
  */
 
-import { MemoryBudget } from "../base/memory-budget.js";
 import type { KvResult } from "../kv/machine.js";
 import type { SocketAddress } from "../transport/address.js";
 import { type ClusterIds, NO_IDENTITY } from "../transport/cluster-identity.js";
@@ -53,8 +52,7 @@ export interface HttpServerOptions extends Omit<NodeSources, "status"> {
   readonly kind?: ClusterKind;
   /** Shared with the other protocols; by default, one of its own. */
   readonly administration?: Administration;
-  /** The store's features beyond single keys; without it, their routes do not exist. */
-  readonly store?: StoreService | undefined;
+  readonly store: StoreService;
   /** Further routes. */
   readonly routes?: readonly Route[];
   /** The time limit for answering a request, in ms; 5,000 by default. */
@@ -92,10 +90,9 @@ export class HttpServer {
   readonly #history = new LeaderHistory(() => this.#runtime.timeOfDay());
   readonly #node: ServedNode<KvResult>;
   readonly #metrics: Metrics;
-  readonly #store: StoreService | undefined;
+  readonly #store: StoreService;
   readonly #cluster: () => ClusterIds;
   readonly #hosts: HostCheckOptions | undefined;
-  readonly #budget: MemoryBudget;
   readonly #runtime: ServerRuntime;
   readonly #routes: readonly Route[];
   readonly #listener: ClientListener;
@@ -121,7 +118,6 @@ export class HttpServer {
       transport,
     } = options;
     const { maxCommandBytes } = node;
-    this.#budget = store?.budget ?? new MemoryBudget();
     this.#runtime = options.runtime ?? SYSTEM_RUNTIME;
     this.#hosts = options.hosts;
     this.#store = store;
@@ -157,7 +153,8 @@ export class HttpServer {
     };
     this.#routes = [
       ...keyRoutes({ node, machine, router, kind, local, store }),
-      ...(store === undefined ? [] : [...listRoutes(store, local), ...leaseRoutes({ store, maxCommandBytes })]),
+      ...listRoutes(store, local),
+      ...leaseRoutes({ store, maxCommandBytes }),
       ...adminRoutes({
         node,
         router,
@@ -189,7 +186,7 @@ export class HttpServer {
     });
     this.#listener = new ClientListener({
       onRequest: this.#onRequest,
-      budget: this.#budget,
+      budget: store.budget,
       rates: options.rates,
       onRefused: (reason) => this.refused(reason),
       onCall: options.onCall,
@@ -274,7 +271,7 @@ export class HttpServer {
 
   async #serve(request: HttpRequest, response: HttpResponse, routes: readonly Route[]): Promise<void> {
     const context = new RequestContext(request, response, {
-      budget: this.#budget,
+      budget: this.#store.budget,
       runtime: this.#runtime,
       timeout: this.#requestTimeout,
     });
@@ -295,7 +292,7 @@ export class HttpServer {
 
   /** @throws {HttpError} when the cluster has users, and this one may not use the resource */
   async #admit({ caller, deadline, method }: RequestContext, access: RouteAccess | undefined): Promise<void> {
-    if (this.#store === undefined || access === "everybody") return;
+    if (access === "everybody") return;
     const need = access === "users" && method === "GET" ? LOGIN : ROOT_ROLE;
     await permit(this.#store.access, () => [need], { caller, deadline });
   }

@@ -5,8 +5,6 @@ import { describe, expect, it } from "vitest";
 import { circles, type ImportGraph, importGraph } from "./import-graph.js";
 
 const MAX_FILES = 22;
-/** Keeps a path that earlier releases had, and only exports what is elsewhere now. */
-const FORMER_PATHS = ["host/kv/service.ts"];
 
 /**
  * The imports between directories. Each import counts for the two directories at which its paths part: an import of
@@ -16,7 +14,7 @@ const FORMER_PATHS = ["host/kv/service.ts"];
 function directoryGraph(files: ImportGraph): ImportGraph {
   const graph = new Map<string, string[]>();
   for (const [file, imports] of files) {
-    for (const imported of FORMER_PATHS.includes(file) ? [] : imports) {
+    for (const imported of imports) {
       const [from, to] = [file.split("/").slice(0, -1), imported.split("/").slice(0, -1)];
       const depth = Math.max(2, from.findIndex((name, i) => name !== to[i]) + 1);
       const [one, other] = [from.slice(0, depth).join("/"), to.slice(0, depth).join("/")];

@@ -7,36 +7,28 @@ import type { RequiredPermission } from "../../kv/auth/authorize.js";
 import { encodeCommand, encodeLimited, isLater, type KvCommand } from "../../kv/command.js";
 import { StoreError } from "../../kv/errors.js";
 import { guarded } from "../../kv/guard.js";
-import type { KvMachine, KvResult } from "../../kv/machine.js";
+import type { KvResult } from "../../kv/machine.js";
 import { encodeEnvelope } from "../../session/envelope.js";
-import { LogClock } from "../../session/log-clock.js";
 import type { Permit } from "../auth/access-control.js";
 import type { ClusterKind, Feature } from "../cluster/cluster-kind.js";
 import type { ForwardedRequest } from "../cluster/forwarder.js";
 import type { LeaderRouter, Origin, Outcome } from "../cluster/leader-router.js";
 import { keepsState, type ServedNode } from "../cluster/served-node.js";
-import { SYSTEM_RUNTIME } from "../environment/runtime.js";
 import { KEYED_HINT, outcomeUnknown, tooLarge, WRITE_HINT } from "../net/http/http-error.js";
-import { Submitter, type Write } from "./submitter.js";
+import type { Submitter, Write } from "./submitter.js";
 
 const CONDITION_HINT = "name one entity tag, or If-None-Match: *";
 const MEMBERS_LACK_CONDITION = `not all members understand this condition yet: upgrade those that lag, or ${CONDITION_HINT}`;
 
 export interface CommandWriterOptions {
   readonly node: ServedNode<KvResult>;
-  readonly machine: Pick<KvMachine, "logTime" | "space">;
   readonly router: LeaderRouter;
   readonly kind: ClusterKind;
-  /** Undefined for a server of single keys alone, which has neither users nor a quota. */
-  readonly store: { readonly submitter: Submitter } | undefined;
+  readonly submitter: Submitter;
 }
 
 export class CommandWriter {
-  readonly #submitter: Submitter;
-
-  constructor(private readonly options: CommandWriterOptions) {
-    this.#submitter = options.store?.submitter ?? openSubmitter(options);
-  }
+  constructor(private readonly options: CommandWriterOptions) {}
 
   /**
    * @param request the same write, as another node takes it
@@ -56,7 +48,11 @@ export class CommandWriter {
       permissions: () => permissionsOf(command),
       attempt: (authorize) => this.#attempt(command, request, origin, authorize),
     };
-    return this.#submitter.submit(write, { caller: origin.caller, deadline: origin.deadline, signal: undefined });
+    return this.options.submitter.submit(write, {
+      caller: origin.caller,
+      deadline: origin.deadline,
+      signal: undefined,
+    });
   }
 
   /** The length of a command's entry. @throws like {@link write} */
@@ -82,7 +78,7 @@ export class CommandWriter {
         try {
           const permit = authorize();
           const { revision } = permit instanceof Promise ? await permit : permit;
-          const entry = key === undefined ? bytes : keyed(bytes, key, this.#submitter.stamp());
+          const entry = key === undefined ? bytes : keyed(bytes, key, this.options.submitter.stamp());
           return node.propose(guarded(entry, revision));
         } catch (error) {
           if (!(error instanceof StoreError)) throw error;
@@ -137,24 +133,4 @@ function permissionsOf(command: KvCommand): RequiredPermission[] {
 
 function grows(command: KvCommand): boolean {
   return command.kind === "put" || (command.kind === "txn" && command.then.some(({ kind }) => kind === "put"));
-}
-
-function openSubmitter({ machine, node }: CommandWriterOptions): Submitter {
-  const now = () => SYSTEM_RUNTIME.now();
-  const clock = new LogClock(
-    () => machine.logTime,
-    now,
-    () => node.status.term,
-  );
-  return new Submitter({
-    checkVersion: (version) => {
-      if (machine.space.clusterVersion >= version) return undefined;
-      throw new StoreError("ErrNotCapable", "not all members understand this request yet");
-    },
-    checkSpace: () => undefined,
-    access: { allow: () => ({ revision: 0, identity: { kind: "node" } }) },
-    catchUp: () => Promise.resolve(),
-    now,
-    stamp: () => clock.now(),
-  });
 }

@@ -20,6 +20,7 @@ import { LeaderRouter } from "../../../host/server/cluster/leader-router.js";
 import { HttpServer } from "../../../host/server/http-server.js";
 import { emptyStats } from "../../../host/transport/tcp/context.js";
 import { UdpTransport } from "../../../host/transport/udp/udp.js";
+import { storeOn } from "../../host/server/api/v1/http-fixture.js";
 import { Board, type BoardStatus, boardIsBuilt } from "../../support/processes/board.js";
 import { temporaryDirectory } from "../../support/processes/harness.js";
 import { freePorts } from "../../support/processes/ports.js";
@@ -289,9 +290,13 @@ describe.skipIf(!boardIsBuilt)("a Node process and two firmware nodes", () => {
     await learner.start();
     await cluster.change(`add 4 ${cluster.row(4).address}`);
     const node = found(learner.node);
+    const router = new LeaderRouter({ node, forwarder: new Forwarder(4, 65_536) });
     const service = new HttpServer({
-      ...{ node, machine: learner.machine, cluster: CLUSTER },
-      router: new LeaderRouter({ node, forwarder: new Forwarder(4, 65_536) }),
+      node,
+      machine: learner.machine,
+      cluster: CLUSTER,
+      router,
+      store: storeOn(node, learner.machine, router),
       transport: emptyStats,
       storage: () => ({ syncs: 0, bytes: 0 }),
     });

@@ -117,9 +117,8 @@ class KeyReads {
   }
 
   /** At once, if possible. @throws {HttpError} when the client may not read the key */
-  #admitReader({ caller, deadline }: RequestContext, key: string): Permit | Promise<Permit> | undefined {
+  #admitReader({ caller, deadline }: RequestContext, key: string): Permit | Promise<Permit> {
     const { store } = this.options;
-    if (store === undefined) return undefined;
     return permit(store.access, () => [{ kind: "read", key: Buffer.from(key) }], { caller, deadline });
   }
 

@@ -28,16 +28,15 @@ export const TRANSACTION_PATH = "/v1/txn";
 const JSON_BYTES_PER_COMMAND_BYTE = 2;
 const NO_BYTES = new Uint8Array(0);
 
-export interface KeyWritesOptions extends CommandWriterOptions {
-  /** For transactions that do more than put and delete; undefined if only those are possible. */
-  readonly store: StoreService | undefined;
+export interface KeyWritesOptions extends Omit<CommandWriterOptions, "submitter"> {
+  readonly store: StoreService;
 }
 
 export class KeyWrites {
   readonly #writer: CommandWriter;
 
   constructor(private readonly options: KeyWritesOptions) {
-    this.#writer = new CommandWriter(options);
+    this.#writer = new CommandWriter({ ...options, submitter: options.store.submitter });
   }
 
   async put(context: RequestContext): Promise<BufferedResponse> {
@@ -61,10 +60,10 @@ export class KeyWrites {
     const maxBytes = this.options.node.maxCommandBytes * JSON_BYTES_PER_COMMAND_BYTE;
     const body = await context.readBody({ what: "the transaction's JSON", maxBytes });
     const { kind, store } = this.options;
-    const rich = store === undefined ? undefined : richTransaction(body);
-    if (store !== undefined && rich !== undefined) return transactRichly(store, rich, context);
+    const rich = richTransaction(body);
+    if (rich !== undefined) return transactRichly(store, rich, context);
     const asked = parseTransaction(body);
-    if (store !== undefined && kind.checkFeature("revisions") === undefined && hasLongKey(asked)) {
+    if (kind.checkFeature("revisions") === undefined && hasLongKey(asked)) {
       return transactRichly(store, requestIn(JSON.parse(body.toString())), context);
     }
     return this.#run(context, { kind: "txn", ...asked }, requestOf(context, body));

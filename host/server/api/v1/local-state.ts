@@ -8,7 +8,7 @@ import type { StoreService } from "../../service/store-service.js";
 interface LocalStateOptions {
   readonly node: Pick<ServedNode<KvResult>, "staleness" | "status">;
   readonly kind: ClusterKind;
-  readonly store: StoreService | undefined;
+  readonly store: StoreService;
 }
 
 export class LocalState {
@@ -17,7 +17,7 @@ export class LocalState {
   /** Whether keys may be missing that were there before: since its start, the node has not caught up with a leader. */
   get isPartial(): boolean {
     const { kind, store } = this.options;
-    return kind.checkFeature("revisions") === undefined && store?.isReady === false;
+    return kind.checkFeature("revisions") === undefined && !store.isReady;
   }
 
   /** How far the node has applied, and how long ago it heard from a leader. Ask before you read. */

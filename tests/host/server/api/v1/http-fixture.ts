@@ -1,7 +1,7 @@
 /** The HTTP service around a node that does as a test says. */
 
 import { connect } from "node:net";
-import { onTestFinished } from "vitest";
+import { onTestFinished, vi } from "vitest";
 import { MemberRole } from "../../../../../host/core/abi.js";
 import type { MemberInfo } from "../../../../../host/core/configuration.js";
 import { KvMachine, type KvResult } from "../../../../../host/kv/machine.js";
@@ -12,6 +12,8 @@ import { LeaderRouter } from "../../../../../host/server/cluster/leader-router.j
 import { formatMemberAddress, type MemberAddress } from "../../../../../host/server/cluster/member-address.js";
 import type { AdministeredNode, ServedNode } from "../../../../../host/server/cluster/served-node.js";
 import { HttpServer, type HttpServerOptions } from "../../../../../host/server/http-server.js";
+import { type BackendNode, NodeBackend } from "../../../../../host/server/service/node-backend.js";
+import { StoreService } from "../../../../../host/server/service/store-service.js";
 import { emptyStats } from "../../../../../host/transport/tcp/context.js";
 
 export const HOST = "127.0.0.1";
@@ -56,6 +58,8 @@ export class FakeNode implements ServedNode<KvResult>, AdministeredNode {
       address: formatMemberAddress(member),
     }));
   }
+
+  readonly term = 3;
 
   get isLeader(): boolean {
     return this.leader === this.id;
@@ -155,15 +159,34 @@ type Options = Partial<HttpServerOptions> & {
   readonly members?: readonly Member[];
 };
 
+/** The store's service on a node that counts as caught up. */
+export function storeOn(node: BackendNode, machine: KvMachine, router: LeaderRouter): StoreService {
+  const backend = new NodeBackend({
+    node,
+    machine,
+    router,
+    isRemoved: () => false,
+    checkVersion: (version) =>
+      machine.space.clusterVersion >= version ? undefined : "a member is of an older release",
+    isVersionPending: () => false,
+  });
+  const store = new StoreService({ machine, backend });
+  vi.spyOn(store, "isReady", "get").mockReturnValue(true);
+  onTestFinished(() => store.close());
+  return store;
+}
+
 /** A service that does not listen yet. */
 export function newService(options: Options = {}) {
   const { id = 1, members = [{ id, raft: `${HOST}:1`, http: `${HOST}:2` }], ...others } = options;
   const node = new FakeNode(id, members);
   const forwarder = new Forwarder(id, node.maxCommandBytes + 65_536, { credentials: others.security?.credentials });
   onTestFinished(() => forwarder.close());
+  const router = new LeaderRouter({ node, forwarder });
   const service = new HttpServer({
     node,
-    router: new LeaderRouter({ node, forwarder }),
+    router,
+    store: others.store ?? storeOn(node, node.machine, router),
     machine: node.machine,
     cluster: 0xabcn,
     transport: emptyStats,

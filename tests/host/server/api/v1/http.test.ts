@@ -209,7 +209,7 @@ describe("transactions", () => {
     ["{", "not JSON"],
     ["[]", "then"],
     ["{}", "then"],
-    ['{"then":[], "else":[]}', "else"],
+    ['{"then":[], "otherwise":[]}', "otherwise"],
     ['{"then":[{"put":{"key":"a"}}]}', "then.0"],
     ['{"then":[{"put":{"key":"a","value":"1","base64":""}}]}', "then.0"],
     ['{"then":[{"put":{"key":"a","base64":"x"}}]}', "base64"],
