@@ -7,6 +7,7 @@
 import type { KeySpace } from "../../../kv/key-space.js";
 import type { Position } from "../../../kv/mvcc/key-history.js";
 import type { Address } from "../../../kv/mvcc/record-log.js";
+import { RangeIndex } from "./range-index.js";
 import { type Group, goTo, type Watch } from "./watch.js";
 import type { Batch, EventSource } from "./watch-batch.js";
 import { Queue } from "./watch-queue.js";
@@ -34,6 +35,9 @@ export class WatchHub implements EventSource {
   /** Watches of single keys, and of ranges, by what they watch. */
   readonly #single = new Map<string, Group>();
   readonly #ranges = new Map<string, Group>();
+  readonly #index = new RangeIndex<Group>();
+  /** How many more checks the present step may make. */
+  #checks = 0;
   readonly #events = new Map<string, WatchEvent>();
   /** The last ones that were read. */
   readonly #batches: Batch[] = [];
@@ -67,6 +71,7 @@ export class WatchHub implements EventSource {
     const groups = this.#groupsOf(watch);
     const name = nameOf(watch);
     const group = groups.get(name) ?? newGroup(watch);
+    if (group.watches.size === 0 && groups === this.#ranges) this.#index.add(group);
     group.watches.add(watch);
     groups.set(name, group);
     watch.join(group);
@@ -79,7 +84,10 @@ export class WatchHub implements EventSource {
     watch.group = undefined;
     watch.isUnsynced = true;
     watch.inGroup.leave();
-    if (group.watches.size === 0) this.#groupsOf(watch).delete(nameOf(watch));
+    if (group.watches.size === 0) {
+      this.#groupsOf(watch).delete(nameOf(watch));
+      this.#index.delete(group);
+    }
     this.#size--;
     if (this.#size === 0) this.#reset();
   }
@@ -202,16 +210,15 @@ export class WatchHub implements EventSource {
     this.#releaseCompacted(space);
     this.#position ??= history.position(space.change(this.#seen) + 1);
     if (this.#position === undefined) return;
-    let checks = CHECKS_PER_STEP;
+    this.#checks = CHECKS_PER_STEP;
     let seen = history.revision;
     this.#position = history.follow(this.#position, (address, position) => {
       const change = history.log.revision(address);
       if (change !== this.#change) this.#revisionAt = position;
       this.#change = change;
-      if (checks > 0) watches = this.#notify(space, address, this.#revisionAt ?? position, watches);
-      if (checks > 0 && watches > 0) {
-        checks -= 1 + this.#ranges.size;
-        return true;
+      if (this.#checks > 0) {
+        watches = this.#notify(space, address, this.#revisionAt ?? position, watches);
+        if (watches > 0) return true;
       }
       // The next step begins with this change again.
       seen = change - 1;
@@ -263,12 +270,12 @@ export class WatchHub implements EventSource {
   #notify(space: KeySpace, address: Address, begin: Position, max: number): number {
     const { log } = space.history;
     const revision = space.shown(log.revision(address));
-    let left = max;
-    if (this.#single.size > 0) {
-      const group = this.#single.get(Buffer.from(log.peekKey(address)).toString("latin1"));
-      if (group !== undefined) left = wake(group, begin, revision, left);
-    }
-    for (const group of this.#ranges.values()) {
+    const key = Buffer.from(log.peekKey(address)).toString("latin1");
+    const single = this.#single.get(key);
+    let left = single === undefined ? max : wake(single, begin, revision, max);
+    this.#checks -= 1 + this.#index.probes;
+    for (const group of this.#index.candidates(key)) {
+      this.#checks--;
       if (!hasWatchFor(group, revision) || log.compareKey(group.key, address) > 0) continue;
       if (group.end === undefined || log.compareKey(group.end, address) > 0) left = wake(group, begin, revision, left);
     }

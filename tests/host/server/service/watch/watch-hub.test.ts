@@ -100,3 +100,27 @@ test("watches of the same range share its bytes, and keep their own filters", ()
     expect(Buffer.from(other.request.key).toString()).toBe("aa");
   }
 });
+
+test("watches of other prefixes do not delay an event", () => {
+  const space = new KeySpace();
+  space.raise(1);
+  const later: (() => void)[] = [];
+  const push = (action: () => void) => void later.push(action);
+  const hub = new WatchHub({ space: () => space, later: push, next: push });
+  const woken: number[] = [];
+  for (let id = 0; id < 2000; id++) {
+    const range = { key: Buffer.from(`p/${id}/`), end: Buffer.from(`p/${id}0`) };
+    const watch = new Watch(id, range, space.revision + 1, () => void woken.push(id));
+    hub.add(watch);
+    hub.markSynced(watch);
+  }
+  for (const name of [...Array.from({ length: 1000 }, (_, at) => `q/${at}`), "p/7/x"]) {
+    space.put({ key: Buffer.from(name), value: Buffer.of(), revision: 1, index: 1, lease: 0n });
+  }
+  space.history.complete();
+  hub.changed();
+  let steps = 0;
+  for (; later.length > 0; steps++) later.shift()?.();
+  expect(woken).toEqual([7]);
+  expect(steps).toBeLessThan(10);
+});
