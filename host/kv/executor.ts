@@ -339,7 +339,7 @@ export function mayPause(asked: StoreRequest): boolean {
 }
 
 /** How many comparisons and operations a transaction has, including those of nested transactions. */
-function partsOf({ compare, failure, success }: TxnRequest): number {
+export function partsOf({ compare, failure, success }: TxnRequest): number {
   let count = compare.length + success.length + failure.length;
   for (const one of success) if (one.kind === "txn") count += partsOf(one.request);
   for (const one of failure) if (one.kind === "txn") count += partsOf(one.request);

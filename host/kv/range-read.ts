@@ -159,7 +159,7 @@ export class RangeRead {
 }
 
 /** Whether the limit applies after everything has been read. */
-function needsAll(request: RangeRequest): boolean {
+export function needsAll(request: RangeRequest): boolean {
   const { maxCreateRevision, maxModRevision, minCreateRevision, minModRevision, sort } = request;
   const isBounded = [maxCreateRevision, maxModRevision, minCreateRevision, minModRevision].some(
     (bound = 0) => bound > 0,

@@ -100,12 +100,12 @@ function refuseWritten({ deletions, puts }: Writes, name: string, key: Uint8Arra
   }
 }
 
-function isIn(key: Uint8Array, { end, key: from }: DeleteRangeRequest): boolean {
+export function isIn(key: Uint8Array, { end, key: from }: DeleteRangeRequest): boolean {
   if (end === undefined) return compareBytes(key, from) === 0;
   const isBelowEnd = (end.length === 1 && end[0] === 0) || compareBytes(key, end) < 0;
   return compareBytes(key, from) >= 0 && isBelowEnd;
 }
 
-function nameOf(key: Uint8Array): string {
+export function nameOf(key: Uint8Array): string {
   return Buffer.from(key.buffer, key.byteOffset, key.length).toString("latin1");
 }

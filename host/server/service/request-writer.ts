@@ -35,7 +35,7 @@ export class RequestWriter {
         const permit = authorize();
         const { revision } = permit instanceof Promise ? await permit : permit;
         // After the permission: the estimate takes time, and its error tells how many keys there are.
-        if (request.kind === "txn") await turns.finish(checkCost(request.request, machine.space.whole().history));
+        if (request.kind === "txn") await turns.finish(checkCost(request.request, machine.space.whole()));
         return this.#ask(request, revision, limits);
       },
     };

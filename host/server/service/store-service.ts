@@ -8,7 +8,7 @@ import type { TimeSlicer } from "../../base/time-slicer.js";
 import type { Rules } from "../../kv/auth/auth-store.js";
 import type { RequiredPermission } from "../../kv/auth/authorize.js";
 import { StoreError } from "../../kv/errors.js";
-import { checkRevision, type StoreOutcome } from "../../kv/executor.js";
+import { checkRevision, partsOf, type StoreOutcome } from "../../kv/executor.js";
 import { guarded, guardOf } from "../../kv/guard.js";
 import type { KeySpace } from "../../kv/key-space.js";
 import { ENDED } from "../../kv/leases.js";
@@ -34,7 +34,7 @@ import { Users } from "../auth/users.js";
 import { type ServerRuntime, SYSTEM_RUNTIME, sleep } from "../environment/runtime.js";
 import { THIS_NODE } from "../net/caller.js";
 import type { CallLimits, StoreBackend } from "./backend.js";
-import { checkKey, checkPut, checkTxn, MAX_TTL } from "./checks.js";
+import { checkKey, checkPut, checkTxn, MAX_TTL, MAX_TXN_OPERATIONS } from "./checks.js";
 import { Compactor } from "./compactor.js";
 import { hashOf } from "./hash.js";
 import { LEASE_TICK_MS, Lessor } from "./lease/lessor.js";
@@ -66,6 +66,8 @@ const MIN_TTL = 2;
 const CLEANING_STEPS = 100;
 /** Bytes of memory for an id or a key in a list. */
 const LIST_ITEM_BYTES = 128;
+/** Bytes of memory for a comparison or an operation of a transaction in flight: a hundred times its encoding. */
+const TXN_PART_BYTES = 512;
 
 export interface StoreServiceOptions {
   readonly machine: KvMachine;
@@ -117,7 +119,8 @@ export class StoreService {
   readonly users: Users;
   /** The users and roles under which all watches were allowed. */
   #rules: Rules;
-  #isCleaning = false;
+  /** Resolves when the memory of compacted history is free; undefined while there is none. */
+  #cleaning: Promise<void> | undefined;
 
   constructor(options: StoreServiceOptions) {
     const { backend, machine, runtime = SYSTEM_RUNTIME, timeout = DEFAULT_TIMEOUT_MS } = options;
@@ -303,10 +306,17 @@ export class StoreService {
   }
 
   async txn(request: TxnRequest, options: CallOptions = {}): Promise<TxnResult & { readonly header: Header }> {
-    for (const _ of checkTxn(request)) if (!this.#turns.hasTime()) await this.#turns.next();
-    const applied = await this.#submit({ kind: "txn", request }, options);
-    const header = this.#header(applied.revision);
-    return { ...(await this.#reader.complete(expect(applied.outcome, "txn").result, applied.pin)), header };
+    const memory = new Reservation(this.budget);
+    const parts = partsOf(request);
+    if (parts > MAX_TXN_OPERATIONS && !memory.resize(parts * TXN_PART_BYTES)) throw memoryBusy();
+    try {
+      for (const _ of checkTxn(request)) if (!this.#turns.hasTime()) await this.#turns.next();
+      const applied = await this.#submit({ kind: "txn", request }, options);
+      const header = this.#header(applied.revision);
+      return { ...(await this.#reader.complete(expect(applied.outcome, "txn").result, applied.pin)), header };
+    } finally {
+      memory.release();
+    }
   }
 
   /**
@@ -514,13 +524,16 @@ export class StoreService {
   }
 
   /** Frees the memory of compacted history, in turns. */
-  async #clean(): Promise<void> {
-    if (this.#isCleaning) return;
-    this.#isCleaning = true;
-    while (this.#machine.space.history.clean(CLEANING_STEPS)) {
-      if (!this.#turns.hasTime()) await this.#turns.next();
-    }
-    this.#isCleaning = false;
+  #clean(): Promise<void> {
+    const steps = async () => {
+      while (this.#machine.space.history.clean(CLEANING_STEPS)) {
+        if (!this.#turns.hasTime()) await this.#turns.next();
+      }
+    };
+    this.#cleaning ??= steps().finally(() => {
+      this.#cleaning = undefined;
+    });
+    return this.#cleaning;
   }
 }
 

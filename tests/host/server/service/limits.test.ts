@@ -4,7 +4,7 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { MemoryBudget } from "../../../../host/base/memory-budget.js";
 import { TimeSlicer } from "../../../../host/base/time-slicer.js";
 import { KeySpace } from "../../../../host/kv/key-space.js";
-import type { Compare, TxnOperation, TxnRequest } from "../../../../host/kv/types.js";
+import type { Compare, RangeRequest, TxnOperation, TxnRequest } from "../../../../host/kv/types.js";
 import { tuningOf } from "../../../../host/server/config.js";
 import { SYSTEM_RUNTIME } from "../../../../host/server/environment/runtime.js";
 import { checkTxn } from "../../../../host/server/service/checks.js";
@@ -44,15 +44,51 @@ test("a nested transaction has the operations that the ones around it leave", ()
 
 test("a transaction is refused by the keys that it would visit or return, tombstones included", () => {
   const space = spaceOf(20_000);
-  const check = (txn: TxnRequest) => () => [...checkCost(txn, space.history)];
+  const check = (txn: TxnRequest) => () => [...checkCost(txn, space)];
   expect(check(comparisons(1, 127))).not.toThrow();
   expect(check(comparisons(64, 64))).toThrow("would visit more than");
   expect(check(txnOf(Array(128).fill({ kind: "range", request: ALL })))).toThrow("would return more than");
   expect(check(txnOf(Array(128).fill({ kind: "range", request: { ...ALL, limit: 10 } })))).not.toThrow();
   for (let at = 0; at < 20_000; at++) space.delete({ key: keyAt(at), index: 2, revision: 2 });
-  expect(() => [...checkCost(comparisons(4, 4), space.history, 100_000)]).toThrow("with deleted ones");
+  expect(() => [...checkCost(comparisons(4, 4), space, 100_000)]).toThrow("with deleted ones");
   const elsewhere = { ...EXISTS, key: Buffer.from("m"), end: Buffer.from("n") };
   expect(check(nested(64, txnOf([], Array(64).fill(elsewhere))))).not.toThrow();
+});
+
+test("a transaction is refused by the bytes that it would return, sort or compare", () => {
+  const space = spaceOf(0);
+  space.raise(1);
+  const [key, value] = [keyAt(0), new Uint8Array(MIB)];
+  const check = (txn: TxnRequest) => () => [...checkCost(txn, space)];
+  const reads = (request: RangeRequest) => nested(30, txnOf(Array(30).fill({ kind: "range", request })));
+  const putFirst = ({ success }: TxnRequest) => txnOf([{ kind: "put", request: { key, value } }, ...success]);
+  for (const read of [{ key }, ALL]) expect(check(putFirst(reads(read)))).toThrow(/return more than \d+ bytes/);
+  expect(check(putFirst(reads({ key: keyAt(1) })))).not.toThrow();
+  for (let at = 0; at < 8; at++) space.put({ key: keyAt(at), value, lease: 0n, index: 1, revision: 1 });
+  space.history.complete();
+  const sorted = { ...ALL, keysOnly: true, limit: 1, sort: { target: "value", descending: false } } as const;
+  for (const read of [{ key }, { ...ALL, limit: 1 }, sorted]) expect(check(reads(read))).toThrow("bytes");
+  for (const read of [{ key: keyAt(9) }, { ...ALL, keysOnly: true }, { ...ALL, countOnly: true }]) {
+    expect(check(reads(read))).not.toThrow();
+  }
+  const equal: Compare = { ...ALL, target: "value", result: "equal", operand: value };
+  expect(check(nested(30, txnOf([], Array(30).fill(equal))))).toThrow("would compare more than");
+  const { revision } = space;
+  space.delete({ key, index: 2, revision: 2 });
+  space.history.complete();
+  expect(check(reads({ key }))).not.toThrow();
+  expect(check(reads({ key, revision }))).toThrow("bytes");
+});
+
+test("long transactions in flight share the memory budget, and give it back", async () => {
+  const budget = new MemoryBudget(4 * MIB);
+  const store = memoryStore({ budget });
+  onTestFinished(() => store.close());
+  const txn = nested(40, txnOf(Array(50).fill({ kind: "range", request: { key: ALL.key } })));
+  const results = await Promise.allSettled(Array.from({ length: 8 }, () => store.txn(txn)));
+  const outcomes = results.map((one) => (one.status === "fulfilled" ? "done" : one.reason.code));
+  expect(new Set(outcomes)).toEqual(new Set(["done", "ErrTooManyRequests"]));
+  expect(budget.held).toBe(0);
 });
 
 test("a transaction whose client has timed out pins no history", async () => {
