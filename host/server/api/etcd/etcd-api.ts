@@ -3,6 +3,7 @@
 import { StoreError } from "../../../kv/errors.js";
 import type { ServerRuntime } from "../../environment/runtime.js";
 import { GrpcServer } from "../../net/grpc/grpc-server.js";
+import type { Method } from "../../net/grpc/method.js";
 import { HTTP_STATUS } from "../../net/grpc/status.js";
 import type { HttpErrorName } from "../../net/http/http-error.js";
 import type { Route } from "../../net/http/route.js";
@@ -24,6 +25,7 @@ import { LeaderGuard } from "./services/leader-guard.js";
 import { leaseMethods } from "./services/lease.js";
 import { lockMethods } from "./services/lock.js";
 import { type MaintenanceOptions, maintenanceMethods } from "./services/maintenance.js";
+import { guardMemory } from "./services/memory-guard.js";
 import { watchMethods } from "./services/watch.js";
 import { systemRoutes } from "./system-routes.js";
 
@@ -57,6 +59,7 @@ export class EtcdApi {
     const { administration, onCall, onError, onRefused, rates, store, tracer } = options;
     const context = new Context(options);
     const guard = new LeaderGuard(store);
+    const charged = (method: Method) => guardMemory(method, store.budget);
     const methods = [
       ...kvMethods(context),
       ...watchMethods(context),
@@ -66,14 +69,14 @@ export class EtcdApi {
       ...lockMethods(context),
       ...electionMethods(context),
       ...authMethods(context),
-    ].map((method) => guardReadiness(guard.guard(guardAccess(method, context)), context));
+    ].map((method) => charged(guardReadiness(guard.guard(guardAccess(method, context)), context)));
     const errorOf = (error: unknown) => {
       if (error instanceof StoreError && error.code !== "ErrInternal") onRefused?.(toHttpError(error).error);
       return toRpcError(context.reasonOf(error), onError);
     };
     const maxMessageBytes = options.maxCommandBytes + OVERHEAD_BYTES;
     this.#grpc = new GrpcServer({
-      methods: [...methods, ...healthMethods(store)],
+      methods: [...methods, ...healthMethods(store).map(charged)],
       maxMessageBytes,
       errorOf,
       rates,

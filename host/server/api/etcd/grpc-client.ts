@@ -104,7 +104,11 @@ export class GrpcClient {
     stream.once("close", () => {
       this.#calls -= 1;
     });
-    const responses = responsesOf(stream, type.response, () => this.#loss);
+    // They may arrive before the caller begins to read.
+    const status: IncomingHttpHeaders = {};
+    const collect = (fields: IncomingHttpHeaders) => Object.assign(status, fields);
+    stream.on("response", collect).on("trailers", collect);
+    const responses = responsesOf(stream, type.response, status, () => this.#loss);
     return {
       send: (request) => void stream.write(frameOf(type.request, request as Fields)),
       end: () => void stream.end(),
@@ -118,19 +122,16 @@ export class GrpcClient {
   }
 }
 
-/** @param lossOf says why the connection was lost */
+/**
+ * @param status the headers and trailers, as they arrive
+ * @param lossOf says why the connection was lost
+ */
 async function* responsesOf(
   stream: ClientHttp2Stream,
   type: DescMessage,
+  status: IncomingHttpHeaders,
   lossOf: () => string | undefined,
 ): AsyncGenerator<unknown> {
-  let status: IncomingHttpHeaders = {};
-  stream.on("response", (headers) => {
-    status = headers;
-  });
-  stream.on("trailers", (trailers) => {
-    status = trailers;
-  });
   const reader = new FrameReader(Number.MAX_SAFE_INTEGER);
   let problem = CLOSED;
   try {

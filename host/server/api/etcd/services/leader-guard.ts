@@ -14,7 +14,8 @@ const LOOK_MS = 1000;
 const LOOKS = 3;
 /** The same for calls that do not ask for that. Some clients open no other by themselves. */
 const PATIENT_LOOKS = 10;
-const WAITING = new Set([
+/** The methods whose calls wait for other clients. */
+export const WAITING = new Set([
   "/etcdserverpb.Watch/Watch",
   "/v3lockpb.Lock/Lock",
   "/v3electionpb.Election/Campaign",

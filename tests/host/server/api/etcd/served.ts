@@ -9,7 +9,7 @@ import { memoryStore } from "../../../../../host/server/service/memory-store.js"
 export const CLUSTER = 0xc1054e2n;
 
 export async function serveEtcd(options: Partial<EtcdApiOptions> = {}) {
-  const store = memoryStore();
+  const { store = memoryStore() } = options;
   const errors: unknown[] = [];
   const api = new EtcdApi({
     store,
