@@ -54,6 +54,8 @@ function endOf(rangeEnd: Uint8Array): Uint8Array | undefined {
 
 /** @throws {StoreError} */
 export function toRange(range: EtcdRange): RangeRequest {
+  // No key is below a negative maximum. The store has no negative bounds, so it gets a minimum that no key reaches.
+  const isEmpty = range.maxModRevision < 0n || range.maxCreateRevision < 0n;
   return {
     key: range.key,
     end: endOf(range.rangeEnd),
@@ -62,7 +64,7 @@ export function toRange(range: EtcdRange): RangeRequest {
     limit: nonNegative(range.limit),
     countOnly: range.countOnly,
     keysOnly: range.keysOnly,
-    minModRevision: nonNegative(range.minModRevision),
+    minModRevision: isEmpty ? Number.MAX_SAFE_INTEGER : nonNegative(range.minModRevision),
     maxModRevision: nonNegative(range.maxModRevision),
     minCreateRevision: nonNegative(range.minCreateRevision),
     maxCreateRevision: nonNegative(range.maxCreateRevision),
@@ -98,7 +100,7 @@ function toOperation({ request }: RequestOp): TxnOperation {
   if (request.case === "requestDeleteRange") return { kind: "deleteRange", request: toDeleteRange(request.value) };
   if (request.case === "requestTxn") return { kind: "txn", request: toTxn(request.value) };
   // As etcd says it of an operation that is none.
-  throw new StoreError("ErrEmptyKey", "an operation of the transaction is empty");
+  throw new StoreError("ErrKeyNotFound", "an operation of the transaction is empty");
 }
 
 const RESULTS: Readonly<Record<number, Compare["result"]>> = {

@@ -46,6 +46,15 @@ describe("keys", () => {
     expect(counted).toMatchObject({ count: 3n, kvs: [] });
   });
 
+  test.each(["maxModRevision", "maxCreateRevision"])("are all above a negative %s", async (bound) => {
+    const { client } = await serveEtcd();
+    await client.call(KVService, "Put", { key: bytes("a") });
+    const range = { ...ALL, [bound]: -1 };
+    expect(await client.call(KVService, "Range", range)).toMatchObject({ count: 1n, kvs: [] });
+    const { responses } = await client.call(KVService, "Txn", { success: [{ requestRange: range }] });
+    expect(responses).toMatchObject([{ response: { value: { count: 1n, kvs: [] } } }]);
+  });
+
   test("come in pieces, of which the last says how many there are", async () => {
     const { client, store } = await serveEtcd();
     const value = Buffer.alloc(10_000);
@@ -131,6 +140,7 @@ describe("keys", () => {
 
 describe("what is refused", () => {
   test.each([
+    ["Txn", { success: [{}] }, Code.INVALID_ARGUMENT, "etcdserver: key not found"],
     ["Range", {}, Code.INVALID_ARGUMENT, "etcdserver: key is not provided"],
     [
       "Range",
