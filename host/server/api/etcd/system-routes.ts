@@ -10,7 +10,7 @@ import { ETCD_CLUSTER_VERSION, ETCD_VERSION } from "./version.js";
 export function systemRoutes(store: StoreService): Route[] {
   const version = { etcdserver: ETCD_VERSION, etcdcluster: ETCD_CLUSTER_VERSION, storage: ETCD_CLUSTER_VERSION };
   const health = async ({ deadline, target: { query } }: RequestContext) => {
-    const reason = await authorize(store, query, deadline);
+    const reason = await checkHealth(store, query, deadline);
     return jsonResponse(reason === "" ? 200 : 503, { health: String(reason === ""), reason });
   };
   return [
@@ -20,7 +20,7 @@ export function systemRoutes(store: StoreService): Route[] {
 }
 
 /** @returns "" if there is none. "serializable" asks for this node alone, "exclude" passes over an alarm. */
-async function authorize(store: StoreService, query: URLSearchParams, deadline: number): Promise<string> {
+async function checkHealth(store: StoreService, query: URLSearchParams, deadline: number): Promise<string> {
   const isFull = store.checkSpace() !== undefined;
   if (isFull && !query.getAll("exclude").includes("NOSPACE")) return "ALARM NOSPACE";
   // The other members go on serving.
