@@ -34,7 +34,6 @@ import { Users } from "../auth/users.js";
 import { type ServerRuntime, SYSTEM_RUNTIME, sleep } from "../environment/runtime.js";
 import { THIS_NODE } from "../net/caller.js";
 import type { CallLimits, StoreBackend } from "./backend.js";
-import { checkKey, checkPut, checkTxn, MAX_TTL, MAX_TXN_OPERATIONS } from "./checks.js";
 import { Compactor } from "./compactor.js";
 import { hashOf } from "./hash.js";
 import { LEASE_TICK_MS, Lessor } from "./lease/lessor.js";
@@ -46,15 +45,16 @@ import {
   DEFAULT_WATCH_PROGRESS_MS,
   memoryBusy,
 } from "./limits.js";
-import { type Applied, PendingRequests } from "./pending-requests.js";
 import { checkSpace } from "./quota.js";
 import { pinRanges, RangeReader, RESULT_KEY_BYTES } from "./range-reader.js";
 import { Readiness } from "./readiness.js";
-import { RequestWriter } from "./request-writer.js";
 import type { LeaseGrantRequest, RangeOptions, StoreStatus } from "./service-types.js";
-import { Submitter } from "./submitter.js";
 import type { WatchStream } from "./watch/watch-types.js";
 import { Watches } from "./watch/watches.js";
+import { checkKey, checkPut, checkTxn, MAX_TTL, MAX_TXN_OPERATIONS } from "./write/checks.js";
+import { type Applied, PendingRequests } from "./write/pending-requests.js";
+import { RequestWriter } from "./write/request-writer.js";
+import { Submitter } from "./write/submitter.js";
 
 /** The default time limit for a call, in ms. */
 const DEFAULT_TIMEOUT_MS = 5000;

@@ -18,7 +18,6 @@ import { authMethods } from "./services/auth.js";
 import { clusterMethods } from "./services/cluster.js";
 import { Context, type ContextOptions } from "./services/context.js";
 import { electionMethods } from "./services/election.js";
-import { guardReadiness } from "./services/gate-guard.js";
 import { healthMethods } from "./services/health.js";
 import { kvMethods } from "./services/kv.js";
 import { LeaderGuard } from "./services/leader-guard.js";
@@ -26,6 +25,7 @@ import { leaseMethods } from "./services/lease.js";
 import { lockMethods } from "./services/lock.js";
 import { type MaintenanceOptions, maintenanceMethods } from "./services/maintenance.js";
 import { guardMemory } from "./services/memory-guard.js";
+import { guardReadiness } from "./services/readiness-guard.js";
 import { watchMethods } from "./services/watch.js";
 import { systemRoutes } from "./system-routes.js";
 

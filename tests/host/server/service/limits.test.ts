@@ -7,10 +7,10 @@ import { KeySpace } from "../../../../host/kv/key-space.js";
 import type { Compare, RangeRequest, TxnOperation, TxnRequest } from "../../../../host/kv/types.js";
 import { tuningOf } from "../../../../host/server/config.js";
 import { SYSTEM_RUNTIME } from "../../../../host/server/environment/runtime.js";
-import { checkTxn } from "../../../../host/server/service/checks.js";
 import { checkQuota, defaultQuota } from "../../../../host/server/service/limits.js";
-import { memoryStore } from "../../../../host/server/service/memory-store.js";
-import { checkCost } from "../../../../host/server/service/txn-cost.js";
+import { checkTxn } from "../../../../host/server/service/write/checks.js";
+import { checkCost } from "../../../../host/server/service/write/txn-cost.js";
+import { memoryStore } from "./memory-store.js";
 import { startingStore } from "./starting-store.js";
 
 const [MIB, GIB] = [2 ** 20, 2 ** 30];

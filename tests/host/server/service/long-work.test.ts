@@ -4,8 +4,8 @@ import { afterEach, beforeEach, expect, test } from "vitest";
 import { TimeSlicer } from "../../../../host/base/time-slicer.js";
 import { prefixEnd } from "../../../../host/kv/key-range.js";
 import { SYSTEM_RUNTIME } from "../../../../host/server/environment/runtime.js";
-import { memoryStore } from "../../../../host/server/service/memory-store.js";
 import type { StoreService } from "../../../../host/server/service/store-service.js";
+import { memoryStore } from "./memory-store.js";
 
 const KEYS = 5000;
 const ALL = { key: Buffer.from("key/"), end: prefixEnd(Buffer.from("key/")) };

@@ -4,9 +4,9 @@ import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } fro
 import type { StoreError } from "../../../../host/kv/errors.js";
 import { NO_END, prefixEnd } from "../../../../host/kv/key-range.js";
 import type { Compare, KeyValue, TxnOperation } from "../../../../host/kv/types.js";
-import { memoryStore } from "../../../../host/server/service/memory-store.js";
 import type { StoreService } from "../../../../host/server/service/store-service.js";
 import type { WatchMessage, WatchRequest, WatchStream } from "../../../../host/server/service/watch/watch-types.js";
+import { memoryStore } from "./memory-store.js";
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 const text = (bytes: Uint8Array) => new TextDecoder().decode(bytes);

@@ -3,8 +3,8 @@
 import { expect, test } from "vitest";
 import { TimeSlicer } from "../../../../host/base/time-slicer.js";
 import { SYSTEM_RUNTIME } from "../../../../host/server/environment/runtime.js";
-import { memoryStore } from "../../../../host/server/service/memory-store.js";
 import { bufferBytes } from "../../../support/garbage.js";
+import { memoryStore } from "./memory-store.js";
 
 test("does not keep compacted changes in memory", async () => {
   const store = memoryStore();

@@ -13,7 +13,7 @@ import {
   WatchService,
 } from "../../../../../host/server/api/etcd/messages.js";
 import { Code } from "../../../../../host/server/net/grpc/status.js";
-import { memoryStore } from "../../../../../host/server/service/memory-store.js";
+import { memoryStore } from "../../service/memory-store.js";
 import { bytes, CLUSTER, serveEtcd, text } from "./served.js";
 
 const ALL = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };

@@ -7,7 +7,7 @@ import { FilterType, WatchService } from "../../../../../host/server/api/etcd/me
 import { FrameReader, framesOf } from "../../../../../host/server/net/grpc/frames.js";
 import { FanOut } from "../../../../../host/server/net/grpc/method.js";
 import { type DraftOf, decode, encode, type Fields } from "../../../../../host/server/net/protobuf/codec.js";
-import { memoryStore } from "../../../../../host/server/service/memory-store.js";
+import { memoryStore } from "../../service/memory-store.js";
 import { bytes, serveEtcd, text } from "./served.js";
 
 test("copies of a message read like the messages one by one, and come in short pieces", () => {

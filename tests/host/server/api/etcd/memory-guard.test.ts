@@ -5,7 +5,7 @@ import { MemoryBudget } from "../../../../../host/base/memory-budget.js";
 import { KVService, LeaseService, LockService, WatchService } from "../../../../../host/server/api/etcd/messages.js";
 import { CALL_BYTES } from "../../../../../host/server/api/etcd/services/memory-guard.js";
 import { Code } from "../../../../../host/server/net/grpc/status.js";
-import { memoryStore } from "../../../../../host/server/service/memory-store.js";
+import { memoryStore } from "../../service/memory-store.js";
 import { bytes, serveEtcd } from "./served.js";
 
 test("open calls beyond the total are refused, while writes and renewals go on, and closed ones give their memory back", async () => {

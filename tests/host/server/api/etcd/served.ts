@@ -4,7 +4,7 @@ import { onTestFinished } from "vitest";
 import { EtcdApi, type EtcdApiOptions } from "../../../../../host/server/api/etcd/etcd-api.js";
 import { GrpcClient } from "../../../../../host/server/api/etcd/grpc-client.js";
 import { ClientListener } from "../../../../../host/server/net/listener.js";
-import { memoryStore } from "../../../../../host/server/service/memory-store.js";
+import { memoryStore } from "../../service/memory-store.js";
 
 export const CLUSTER = 0xc1054e2n;
 

@@ -2,7 +2,7 @@
 
 import { expect, onTestFinished, test, vi } from "vitest";
 import { MemberRole } from "../../../../../host/core/abi.js";
-import { memoryStore } from "../../../../../host/server/service/memory-store.js";
+import { memoryStore } from "../../service/memory-store.js";
 import { startingStore } from "../../service/starting-store.js";
 import { startService } from "../v1/http-fixture.js";
 

@@ -9,8 +9,8 @@ import { backupRoute } from "../../../../../host/server/api/v1/backup-routes.js"
 import { pageRoutes } from "../../../../../host/server/api/v1/page-routes.js";
 import { BackupSource } from "../../../../../host/server/cluster/backup-source.js";
 import { ClientListener } from "../../../../../host/server/net/listener.js";
-import { memoryStore } from "../../../../../host/server/service/memory-store.js";
 import { FakeNode, HOST, MAX_COMMAND_BYTES, startService } from "../../api/v1/http-fixture.js";
+import { memoryStore } from "../../service/memory-store.js";
 import { startListener } from "../listeners.js";
 
 interface Asked {

@@ -3,8 +3,8 @@
 import { expect, onTestFinished, test, vi } from "vitest";
 import { MemoryBudget } from "../../../../../host/base/memory-budget.js";
 import { prefixEnd } from "../../../../../host/kv/key-range.js";
-import { memoryStore } from "../../../../../host/server/service/memory-store.js";
 import type { WatchStream } from "../../../../../host/server/service/watch/watch-types.js";
+import { memoryStore } from "../memory-store.js";
 
 const VALUE = Buffer.from("v");
 

@@ -3,18 +3,18 @@
  * The client's request is forwarded as it is. The leader authorizes and encodes it, so a witness and a leader of any release can take part.
  */
 
-import type { RequiredPermission } from "../../kv/auth/authorize.js";
-import { encodeCommand, encodeLimited, isLater, type KvCommand } from "../../kv/command.js";
-import { StoreError } from "../../kv/errors.js";
-import { guarded } from "../../kv/guard.js";
-import type { KvResult } from "../../kv/machine.js";
-import { encodeEnvelope } from "../../session/envelope.js";
-import type { Permit } from "../auth/access-control.js";
-import type { ClusterKind, Feature } from "../cluster/cluster-kind.js";
-import type { ForwardedRequest } from "../cluster/forwarder.js";
-import type { LeaderRouter, Origin, Outcome } from "../cluster/leader-router.js";
-import { keepsState, type ServedNode } from "../cluster/served-node.js";
-import { KEYED_HINT, outcomeUnknown, tooLarge, WRITE_HINT } from "../net/http/http-error.js";
+import type { RequiredPermission } from "../../../kv/auth/authorize.js";
+import { encodeCommand, encodeLimited, isLater, type KvCommand } from "../../../kv/command.js";
+import { StoreError } from "../../../kv/errors.js";
+import { guarded } from "../../../kv/guard.js";
+import type { KvResult } from "../../../kv/machine.js";
+import { encodeEnvelope } from "../../../session/envelope.js";
+import type { Permit } from "../../auth/access-control.js";
+import type { ClusterKind, Feature } from "../../cluster/cluster-kind.js";
+import type { ForwardedRequest } from "../../cluster/forwarder.js";
+import type { LeaderRouter, Origin, Outcome } from "../../cluster/leader-router.js";
+import { keepsState, type ServedNode } from "../../cluster/served-node.js";
+import { KEYED_HINT, outcomeUnknown, tooLarge, WRITE_HINT } from "../../net/http/http-error.js";
 import type { Submitter, Write } from "./submitter.js";
 
 const CONDITION_HINT = "name one entity tag, or If-None-Match: *";

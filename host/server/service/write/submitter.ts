@@ -4,10 +4,10 @@
  * one attempt reaches the log: request-writer.ts, command-writer.ts.
  */
 
-import type { RequiredPermission } from "../../kv/auth/authorize.js";
-import { StoreError } from "../../kv/errors.js";
-import type { AccessControl, CallOptions, Permit } from "../auth/access-control.js";
-import type { CallLimits } from "./backend.js";
+import type { RequiredPermission } from "../../../kv/auth/authorize.js";
+import { StoreError } from "../../../kv/errors.js";
+import type { AccessControl, CallOptions, Permit } from "../../auth/access-control.js";
+import type { CallLimits } from "../backend.js";
 
 export interface Write<Result> {
   /** The cluster version that all members must have; 0 for any. */

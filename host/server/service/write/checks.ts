@@ -1,8 +1,8 @@
 /** Checks of a request that do not depend on the keys in the store. The limits are etcd's. */
 
-import { StoreError } from "../../kv/errors.js";
-import { compareBytes } from "../../kv/mvcc/key-order.js";
-import type { DeleteRangeRequest, PutRequest, TxnOperation, TxnRequest } from "../../kv/types.js";
+import { StoreError } from "../../../kv/errors.js";
+import { compareBytes } from "../../../kv/mvcc/key-order.js";
+import type { DeleteRangeRequest, PutRequest, TxnOperation, TxnRequest } from "../../../kv/types.js";
 
 /** The maximum number of comparisons, and of operations in a branch. A nested transaction has what the ones around it leave. */
 export const MAX_TXN_OPERATIONS = 128;

@@ -1,10 +1,10 @@
-/** The store in memory, without a cluster: for tests, and for programs that need nothing else. */
+/** The store's service on a machine in memory, without a cluster. */
 
-import { KvMachine } from "../../kv/machine.js";
-import { CLUSTER_VERSION, encodeRequest, NOBODY } from "../../kv/request.js";
-import { encodeEnvelope } from "../../session/envelope.js";
-import { SYSTEM_RUNTIME } from "../environment/runtime.js";
-import { StoreService, type StoreServiceOptions } from "./store-service.js";
+import { KvMachine } from "../../../../host/kv/machine.js";
+import { CLUSTER_VERSION, encodeRequest, NOBODY } from "../../../../host/kv/request.js";
+import { SYSTEM_RUNTIME } from "../../../../host/server/environment/runtime.js";
+import { StoreService, type StoreServiceOptions } from "../../../../host/server/service/store-service.js";
+import { encodeEnvelope } from "../../../../host/session/envelope.js";
 
 const MEMBER = 1;
 const TERM = 1;

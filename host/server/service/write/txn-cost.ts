@@ -3,14 +3,14 @@
  * entries wait for it. So its cost is estimated from the present keys before it is proposed.
  */
 
-import { StoreError } from "../../kv/errors.js";
-import { endOf } from "../../kv/key-range.js";
-import type { KeySpace } from "../../kv/key-space.js";
-import type { KeyHistory } from "../../kv/mvcc/key-history.js";
-import { type Address, HEADER_BYTES } from "../../kv/mvcc/record-log.js";
-import { type ScanStep, scanStep } from "../../kv/mvcc/scan-step.js";
-import { needsAll } from "../../kv/range-read.js";
-import type { Compare, KeyRange, PutRequest, RangeRequest, TxnOperation, TxnRequest } from "../../kv/types.js";
+import { StoreError } from "../../../kv/errors.js";
+import { endOf } from "../../../kv/key-range.js";
+import type { KeySpace } from "../../../kv/key-space.js";
+import type { KeyHistory } from "../../../kv/mvcc/key-history.js";
+import { type Address, HEADER_BYTES } from "../../../kv/mvcc/record-log.js";
+import { type ScanStep, scanStep } from "../../../kv/mvcc/scan-step.js";
+import { needsAll } from "../../../kv/range-read.js";
+import type { Compare, KeyRange, PutRequest, RangeRequest, TxnOperation, TxnRequest } from "../../../kv/types.js";
 import { isIn, nameOf } from "./checks.js";
 
 /** How many keys a transaction may visit, besides each key of the store twice. */

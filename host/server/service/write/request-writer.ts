@@ -1,14 +1,14 @@
 /** Writes in the request format (kv/request.ts): this node encodes the entry, and answers once it has applied it. */
 
-import type { TimeSlicer } from "../../base/time-slicer.js";
-import { StoreError } from "../../kv/errors.js";
-import { guarded } from "../../kv/guard.js";
-import type { KvMachine } from "../../kv/machine.js";
-import { encodeRequest, type RequestId, type StoreRequest, StoreRequestError, versionOf } from "../../kv/request.js";
-import type { TxnRequest } from "../../kv/types.js";
-import type { CallOptions } from "../auth/access-control.js";
-import { requiredPermissions } from "../auth/required-permissions.js";
-import type { CallLimits, StoreBackend } from "./backend.js";
+import type { TimeSlicer } from "../../../base/time-slicer.js";
+import { StoreError } from "../../../kv/errors.js";
+import { guarded } from "../../../kv/guard.js";
+import type { KvMachine } from "../../../kv/machine.js";
+import { encodeRequest, type RequestId, type StoreRequest, StoreRequestError, versionOf } from "../../../kv/request.js";
+import type { TxnRequest } from "../../../kv/types.js";
+import type { CallOptions } from "../../auth/access-control.js";
+import { requiredPermissions } from "../../auth/required-permissions.js";
+import type { CallLimits, StoreBackend } from "../backend.js";
 import type { Applied, PendingRequests } from "./pending-requests.js";
 import type { Submitter, Write } from "./submitter.js";
 import { checkCost } from "./txn-cost.js";

@@ -1,11 +1,11 @@
 /** The pending requests of this node's clients: each waits until its log entry is applied here. */
 
-import { StoreError } from "../../kv/errors.js";
-import type { StoreOutcome } from "../../kv/executor.js";
-import type { Pin } from "../../kv/mvcc/key-history.js";
-import type { RequestId } from "../../kv/request.js";
-import type { ServerRuntime } from "../environment/runtime.js";
-import type { CallLimits } from "./backend.js";
+import { StoreError } from "../../../kv/errors.js";
+import type { StoreOutcome } from "../../../kv/executor.js";
+import type { Pin } from "../../../kv/mvcc/key-history.js";
+import type { RequestId } from "../../../kv/request.js";
+import type { ServerRuntime } from "../../environment/runtime.js";
+import type { CallLimits } from "../backend.js";
 
 export interface Applied {
   readonly outcome: Exclude<StoreOutcome, { readonly kind: "error" }>;
