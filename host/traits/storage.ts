@@ -142,5 +142,5 @@ export class StorageError extends Error {
   }
 }
 
-/** Stored bytes are wrong or missing, although the disk reports no error. */
+/** Stored bytes are wrong, missing, or in a sector that the disk cannot read. */
 export class DamageError extends StorageError {}

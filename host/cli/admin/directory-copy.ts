@@ -1,6 +1,7 @@
 /** A copy of the data directory of a stopped node, made before anything in it is changed. */
 
 import {
+  appendFileSync,
   closeSync,
   constants,
   cpSync,
@@ -10,16 +11,20 @@ import {
   readdirSync,
   realpathSync,
   rmSync,
+  statSync,
+  writeFileSync,
 } from "node:fs";
 import { dirname, join } from "node:path";
 import { reasonOf } from "../../base/fs-errors.js";
 import type { StoppedState } from "../../node/stopped-node.js";
-import { makeDirectories } from "../../storage/fs/node-file-system.js";
+import { isIoError, readSectors } from "../../storage/fs/bad-sectors.js";
+import { makeDirectories, NodeFileSystem } from "../../storage/fs/node-file-system.js";
 import { UsageError } from "../process/output.js";
 
 const LOCK_PREFIX = "lock.";
+const CHUNK_BYTES = 1 << 20;
 
-/** Copies a directory unchanged and durably. @returns the copy's path. */
+/** Copies a directory durably, and unchanged except for sectors that the disk cannot read. @returns the copy's path. */
 export function copyDirectory(directory: string, { lastIndex, term }: StoppedState): string {
   const target = `${directory.replace(/\/+$/, "")}.backup-${term}-${lastIndex}`;
   if (existsSync(target)) throw new UsageError(`${target} already exists from an earlier time: move it away`);
@@ -27,10 +32,16 @@ export function copyDirectory(directory: string, { lastIndex, term }: StoppedSta
     const mode = constants.COPYFILE_FICLONE;
     // A link would be copied as a link, to the very directory that is about to change.
     const real = realpathSync(directory);
-    const filter = (source: string) => !source.startsWith(join(real, LOCK_PREFIX));
     makeDirectories(target);
-    cpSync(real, target, { recursive: true, mode, preserveTimestamps: true, filter });
-    for (const name of readdirSync(target)) sync(join(target, name));
+    for (const name of readdirSync(real).filter((entry) => !entry.startsWith(LOCK_PREFIX))) {
+      try {
+        cpSync(join(real, name), join(target, name), { recursive: true, mode, preserveTimestamps: true });
+      } catch (error) {
+        if (!isIoError(error)) throw error;
+        copyReadable(join(real, name), join(target, name));
+      }
+      sync(join(target, name));
+    }
     sync(target);
     sync(dirname(target));
   } catch (error) {
@@ -41,6 +52,20 @@ export function copyDirectory(directory: string, { lastIndex, term }: StoppedSta
     );
   }
   return target;
+}
+
+/** Copies a file with bad sectors. Their places in the copy fail their checksums. */
+function copyReadable(from: string, to: string): void {
+  const source = new NodeFileSystem().open(from, "read");
+  try {
+    const chunk = new Uint8Array(CHUNK_BYTES);
+    writeFileSync(to, "", { mode: statSync(from).mode });
+    for (let at = 0; at < source.size(); at += CHUNK_BYTES) {
+      appendFileSync(to, chunk.subarray(0, readSectors(source, chunk, at).length));
+    }
+  } finally {
+    source.close();
+  }
 }
 
 function sync(file: string): void {

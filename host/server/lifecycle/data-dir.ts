@@ -84,11 +84,11 @@ const isEmptied = (bytes: Uint8Array) => bytes.every((byte) => byte === 0);
 /** Undefined if the directory does not exist or does not say. @throws {UsageError} if the file cannot be read. */
 export function readIdentity(directory: string, fileSystem = SYSTEM_FILES): NodeIdentity | undefined {
   const file = join(directory, FILE);
-  const bytes = readIfThere(file, fileSystem);
   const { isFromCopy, text = "" } = readCopies(file, fileSystem);
-  if (bytes === undefined || (isEmptied(bytes) && !isFromCopy)) return undefined;
+  const bytes = isFromCopy ? new TextEncoder().encode(text) : readIfThere(file, fileSystem);
+  if (bytes === undefined || isEmptied(bytes)) return undefined;
   try {
-    const found: unknown = JSON.parse(isFromCopy ? text : decodeText(bytes, file));
+    const found: unknown = JSON.parse(decodeText(bytes, file));
     const unfinished = v.safeParse(unfinishedSchema, found);
     if (unfinished.success) return refuseUnfinished(directory, unfinished.output.unfinished);
     return v.parse(identitySchema, found);
@@ -132,8 +132,8 @@ export async function markUnfinished(directory: string, command: string, fileSys
 
 /** Whether a power failure or damage took what node.json said. */
 export function isIdentityLost(directory: string, fileSystem = SYSTEM_FILES): boolean {
-  const bytes = readIfThere(join(directory, FILE), fileSystem);
-  return bytes !== undefined && readIdentity(directory, fileSystem) === undefined;
+  const { text } = readCopies(join(directory, FILE), fileSystem);
+  return text !== undefined && readIdentity(directory, fileSystem) === undefined;
 }
 
 /** Durable when it resolves. If the file already has these contents, nothing is written, so a full disk does not

@@ -35,7 +35,7 @@ export interface FolderLock {
 }
 
 export interface FileSystem {
-  /** The unit in which a crash tears a write, in bytes. Default: 512. */
+  /** The unit in which a crash tears a write (default: 512 bytes), and in which reads fail (default: a page of 4096 bytes). */
   readonly sectorBytes?: number | undefined;
   /** Creates the directory and its parents if necessary, durably. */
   makeFolder(directory: string): Promise<void>;

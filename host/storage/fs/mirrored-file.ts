@@ -4,6 +4,7 @@
  */
 
 import { crc32c } from "../../base/crc32c.js";
+import { isIoError } from "./bad-sectors.js";
 import type { FileSystem } from "./file-system.js";
 import { replaceFile } from "./replace-file.js";
 
@@ -19,12 +20,19 @@ export interface MirroredText {
   readonly isIntact: boolean;
 }
 
-/** @param read returns the text of a file; undefined if there is none */
+/** @param read returns the text of a file; undefined if there is none. Its I/O errors are thrown only if neither file can be used */
 export function readMirrored(file: string, read: (file: string) => string | undefined): MirroredText {
-  const found = read(file);
+  let found: string | undefined;
+  try {
+    found = read(file);
+  } catch (error) {
+    const text = isIoError(error) ? unseal(readCopy(file, read)) : undefined;
+    if (text === undefined) throw error;
+    return { text, isFromCopy: true, isIntact: false };
+  }
   if (found === undefined) return { text: undefined, isFromCopy: false, isIntact: false };
   const own = unseal(found);
-  const sealedCopy = read(file + COPY) ?? "";
+  const sealedCopy = readCopy(file, read);
   const copy = unseal(sealedCopy);
   if (own !== undefined) return { text: own, isFromCopy: false, isIntact: own === copy };
   // Rot keeps the length of a file; most edits do not.
@@ -38,6 +46,16 @@ export async function writeMirrored(file: string, text: string, fileSystem?: Fil
   const sealed = text.replace(/^\{(\s*)(?=")/, (start, space) => `${start}"crc32c": "${checksumOf(text)}",${space}`);
   await replaceFile(file + COPY, sealed, fileSystem);
   await replaceFile(file, sealed, fileSystem);
+}
+
+/** Empty if the copy is missing or unreadable. */
+function readCopy(file: string, read: (file: string) => string | undefined): string {
+  try {
+    return read(file + COPY) ?? "";
+  } catch (error) {
+    if (isIoError(error)) return "";
+    throw error;
+  }
 }
 
 /** The text without its checksum; undefined if that is missing or wrong. */

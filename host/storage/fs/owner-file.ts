@@ -1,6 +1,7 @@
 /** `owner.json` in the directory of a log: whose log it is. Under another name, any other note in that directory. */
 
 import type { OwnerNote } from "../../traits/storage.js";
+import { readSectors } from "./bad-sectors.js";
 import { CheckedFileSystem } from "./checked-file-system.js";
 import type { FileSystem } from "./file-system.js";
 import { readMirrored, writeMirrored } from "./mirrored-file.js";
@@ -46,7 +47,7 @@ export class OwnerFile implements OwnerNote {
     const file = fs.open(name, "read");
     try {
       const bytes = new Uint8Array(file.size());
-      file.read(bytes, 0);
+      readSectors(file, bytes, 0);
       return new TextDecoder().decode(bytes);
     } finally {
       file.close();

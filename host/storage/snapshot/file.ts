@@ -1,5 +1,6 @@
 /** One snapshot's file, open for reading. Whatever is read was checked. */
 
+import { describeBadSector, readSectors } from "../fs/bad-sectors.js";
 import type { FileSystem, WalFile } from "../fs/file-system.js";
 import {
   BLOCK_BYTES,
@@ -30,7 +31,7 @@ export class SnapshotFile {
     const file = fs.open(name, "read");
     try {
       const header = new Uint8Array(SNAPSHOT_HEADER_BYTES);
-      const length = file.read(header, 0);
+      const length = readAll(file, name, header, 0);
       return new SnapshotFile(name, decodeHeader(header.subarray(0, length), file.size(), index, name), file);
     } catch (error) {
       file.close();
@@ -72,7 +73,7 @@ export class SnapshotFile {
     const last = Math.min(Math.floor((offset + into.length - 1) / BLOCK_BYTES), first + BLOCKS_PER_READ - 1);
     const end = Math.min(blockOffset(last + 1), blockOffset(last) + CHECKSUM_BYTES + info.bytes - last * BLOCK_BYTES);
     const bytes = this.#scratch.subarray(0, end - blockOffset(first));
-    if (file.read(bytes, blockOffset(first)) < bytes.length)
+    if (readAll(file, name, bytes, blockOffset(first)) < bytes.length)
       throw damage(name, blockOffset(first), "it ends too early");
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
     let copied = 0;
@@ -89,4 +90,11 @@ export class SnapshotFile {
     }
     return copied;
   }
+}
+
+/** Like {@link WalFile.read}. @throws {DamageError} if a sector is unreadable */
+function readAll(file: WalFile, name: string, into: Uint8Array, at: number): number {
+  const { badSectors, length } = readSectors(file, into, at);
+  if (badSectors[0] !== undefined) throw damage(name, badSectors[0], describeBadSector(badSectors[0]));
+  return length;
 }

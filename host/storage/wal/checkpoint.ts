@@ -11,13 +11,14 @@
  */
 
 import { crc32c } from "../../base/crc32c.js";
+import { PAGE_BYTES, readSectors } from "../fs/bad-sectors.js";
 import type { FileSystem } from "../fs/file-system.js";
 import { decodeSegmentHeader, encodeSegmentHeader, getInteger, putInteger, SEGMENT_HEADER_BYTES } from "./format.js";
 import type { LogState } from "./log-state.js";
 
 export const CHECKPOINT_NAME = "checkpoint";
 /** In different pages. */
-const SLOTS = [0, 4096] as const;
+const SLOTS = [0, PAGE_BYTES] as const;
 const LAST_TERM = SEGMENT_HEADER_BYTES;
 const CRC = LAST_TERM + 8;
 const SLOT_BYTES = CRC + 4;
@@ -35,7 +36,8 @@ export interface Checkpoint {
 
 export async function writeCheckpoint(fs: FileSystem, directory: string, checkpoint: Checkpoint): Promise<void> {
   const { lastTerm, number, offset, salt, state } = checkpoint;
-  const bytes = new Uint8Array(SLOTS[1] + SLOT_BYTES);
+  // Whole pages: to write a part of a bad one, the system would have to read it.
+  const bytes = new Uint8Array(SLOTS.length * PAGE_BYTES);
   const view = new DataView(bytes.buffer);
   bytes.set(encodeSegmentHeader({ number, salt, previousLength: offset, state }));
   putInteger(view, LAST_TERM, lastTerm);
@@ -62,7 +64,8 @@ export function readCheckpoint(fs: FileSystem, directory: string): { checkpoint?
     for (const at of SLOTS) {
       const slot = new Uint8Array(SLOT_BYTES);
       const view = new DataView(slot.buffer);
-      if (file.read(slot, at) < SLOT_BYTES || view.getUint32(CRC, true) !== crc32c(slot.subarray(0, CRC))) continue;
+      const { length } = readSectors(file, slot, at, fs.sectorBytes);
+      if (length < SLOT_BYTES || view.getUint32(CRC, true) !== crc32c(slot.subarray(0, CRC))) continue;
       const { number, previousLength: offset, salt, state } = decodeSegmentHeader(slot, name);
       found.push({ number, salt, offset, state, lastTerm: getInteger(view, LAST_TERM) });
     }

@@ -3,6 +3,7 @@
  * a file of any size needs only as much memory as its largest record.
  */
 
+import { describeBadSector, PAGE_BYTES, readSectors } from "../fs/bad-sectors.js";
 import type { WalFile } from "../fs/file-system.js";
 
 /** Bytes read at a time. */
@@ -16,12 +17,29 @@ export class FileWindow {
   /** The window holds the bytes [from, to) of the file. */
   private from = 0;
   private to = 0;
+  /** The offsets of the file's unreadable sectors, as far as it was read. */
+  private readonly badSectors = new Set<number>();
+
+  constructor(private readonly sectorBytes = PAGE_BYTES) {}
 
   /** Switches to another file, or to none. */
   use(file: WalFile | undefined): void {
     this.file = file;
     this.from = 0;
     this.to = 0;
+    this.badSectors.clear();
+  }
+
+  /** The offset of an unreadable sector among the bytes [from, to) that were read so far. */
+  findBadSector(from: number, to = Number.POSITIVE_INFINITY): number | undefined {
+    for (const sector of this.badSectors) if (sector < to && sector + this.sectorBytes > from) return sector;
+    return undefined;
+  }
+
+  /** Adds the next unreadable sector, if there is one, to the description of the damage at `offset`. */
+  explain(offset: number, what: string): string {
+    const sector = this.findBadSector(offset);
+    return sector === undefined ? what : `${what}; ${describeBadSector(sector)}`;
   }
 
   /**
@@ -51,6 +69,9 @@ export class FileWindow {
     this.from = offset;
     this.to = offset;
     if (this.file === undefined) return;
-    this.to = offset + this.file.read(this.bytes.subarray(0, Math.min(size, limit - offset)), offset);
+    const into = this.bytes.subarray(0, Math.min(size, limit - offset));
+    const read = readSectors(this.file, into, offset, this.sectorBytes);
+    this.to = offset + read.length;
+    for (const sector of read.badSectors) this.badSectors.add(sector);
   }
 }

@@ -25,7 +25,7 @@ interface Entries {
 }
 
 export class LogReader {
-  private readonly window = new FileWindow();
+  private readonly window: FileWindow;
   /** The segment of `file` and `window`. Only one is open at a time, because reads are mostly sequential. */
   private segment: Segment | undefined;
   private file: WalFile | undefined;
@@ -33,7 +33,9 @@ export class LogReader {
   constructor(
     private readonly fs: FileSystem,
     private readonly log: Log,
-  ) {}
+  ) {
+    this.window = new FileWindow(fs.sectorBytes);
+  }
 
   /** Copies up to `count` entries, starting with `index`, which is in the log, as many as fit. Throws a StorageError if
    * they cannot be read. @returns the bytes copied. */
@@ -118,8 +120,9 @@ export class LogReader {
       this.window.use(this.file);
     }
     const at = placeRecord(this.window, offset, segment.durable, segment.salt);
-    if (at < 0) throw damage(segment.file, offset, "the checksum of a record, which was right before, is wrong");
-    return at;
+    if (at >= 0) return at;
+    const reason = this.window.explain(offset, "the checksum of a record, which was right before, is wrong");
+    throw damage(segment.file, offset, reason);
   }
 }
 

@@ -5,6 +5,7 @@
  */
 
 import { DamageError, StorageError } from "../../traits/storage.js";
+import { describeBadSector, readSectors } from "../fs/bad-sectors.js";
 import type { FileSystem, WalFile } from "../fs/file-system.js";
 import { readCheckpoint } from "./checkpoint.js";
 import { DAMAGE_HINT, damage, describeDamage } from "./errors.js";
@@ -43,7 +44,7 @@ export async function recover(fs: FileSystem, directory: string): Promise<Recove
   const { checkpoint } = readCheckpoint(fs, directory);
   const headers = await readHeaders(fs, directory, checkpoint?.number ?? 0);
   const replay = new Replay();
-  const window = new FileWindow();
+  const window = new FileWindow(fs.sectorBytes);
   let recovered: RecoveredLog | undefined;
   for (const [i, header] of headers.entries()) {
     const segment = new Segment(directory, header.number, header.salt);
@@ -58,7 +59,7 @@ export async function recover(fs: FileSystem, directory: string): Promise<Recove
       segment.end = end;
       segment.durable = end;
       if (next !== undefined) {
-        checkWhole(segment, limit);
+        checkWhole(window, segment, limit);
       } else {
         const { number, salt } = header;
         const durable = checkpoint?.number === number && checkpoint.salt === salt ? checkpoint.offset : 0;
@@ -127,7 +128,9 @@ export async function readHeader(fs: FileSystem, directory: string, number: numb
   const file = fs.open(name, "read");
   try {
     const bytes = new Uint8Array(SEGMENT_HEADER_BYTES);
-    const header = decodeSegmentHeader(bytes.subarray(0, file.read(bytes, 0)), name);
+    const { badSectors, length } = readSectors(file, bytes, 0, fs.sectorBytes);
+    if (badSectors[0] !== undefined) throw damage(name, 0, describeBadSector(badSectors[0]));
+    const header = decodeSegmentHeader(bytes.subarray(0, length), name);
     if (header.number === number) return header;
     const what = describeDamage(name, 0, `it is segment ${header.number} under a wrong name`);
     throw new StorageError(`${what}. Move it out of the folder.`, name, 0);
@@ -137,14 +140,15 @@ export async function readHeader(fs: FileSystem, directory: string, number: numb
 }
 
 /** A segment that another one follows was durable up to `length`, and what lies after that was never of use. */
-function checkWhole({ end, file }: Segment, length: number): void {
-  if (end < length) throw damage(file, end, `a bad record, and the file was durable up to byte ${length}`);
+function checkWhole(window: FileWindow, { end, file }: Segment, length: number): void {
+  const reason = `a bad record, and the file was durable up to byte ${length}`;
+  if (end < length) throw damage(file, end, window.explain(end, reason));
 }
 
 /** The bytes after the valid records of the last segment. */
 function tornTail(tail: Tail, { end, file }: Segment): TornTail | undefined {
   const reason = checkTail(tail, end);
-  if (reason !== undefined) throw damage(file, end, reason);
+  if (reason !== undefined) throw damage(file, end, tail.window.explain(end, reason));
   return end === tail.size ? undefined : { file, offset: end, bytes: tail.size - end };
 }
 

@@ -10,7 +10,7 @@ import type { Segment } from "./segment.js";
 import { placeRecord } from "./tail.js";
 
 export class Scrubber {
-  readonly #window = new FileWindow();
+  readonly #window: FileWindow;
   /** The segment and the offset at which the pass continues. */
   #number = 0;
   #offset = 0;
@@ -20,7 +20,9 @@ export class Scrubber {
     private readonly fs: FileSystem,
     private readonly log: Log,
     private readonly found: (error: DamageError, index?: number) => void,
-  ) {}
+  ) {
+    this.#window = new FileWindow(fs.sectorBytes);
+  }
 
   /** @returns whether the pass is complete; the next call begins another one */
   async scrub(bytes: number): Promise<boolean> {
@@ -70,7 +72,8 @@ export class Scrubber {
     if (at >= 0) return offset + recordSize(this.#window.view, at);
     const slot = index.findOffset(offset);
     const hasEntries = slot < index.count && index.offset(slot) === offset;
-    this.found(damage(file, offset, "a record is bad or cannot be read"), hasEntries ? index.first(slot) : undefined);
+    const reason = this.#window.explain(offset, "a record is bad or cannot be read");
+    this.found(damage(file, offset, reason), hasEntries ? index.first(slot) : undefined);
     const next = slot + Number(hasEntries);
     return next < index.count ? index.offset(next) : durable;
   }
@@ -82,7 +85,7 @@ function reachOf({ durable, index }: Segment, offset: number): number {
   return Math.min(durable, (slot < index.count ? index.offset(slot) : durable) + WINDOW_BYTES);
 }
 
-/** A sector that the system cannot read is as lost as one with wrong bytes. */
+/** A file that cannot be opened or read is as lost as one with wrong bytes. */
 function attempt<T>(read: () => T): T | undefined {
   try {
     return read();

@@ -249,13 +249,15 @@ interface SegmentFacts {
 
 /** Divides one file into sound records, suspect records and gaps. */
 class SegmentSurvey {
-  readonly #window = new FileWindow();
+  readonly #window: FileWindow;
 
   constructor(
     private readonly fs: FileSystem,
     private readonly survey: Survey,
     private readonly file: string,
-  ) {}
+  ) {
+    this.#window = new FileWindow(fs.sectorBytes);
+  }
 
   async read(facts: SegmentFacts): Promise<void> {
     const file = this.fs.open(this.file, "read");
@@ -274,8 +276,9 @@ class SegmentSurvey {
     const limit = Math.min(size, length ?? size);
     const isHeaderBad = header instanceof DamageError;
     const salt = (isHeaderBad ? this.#commonSalt(limit) : header.salt) ?? named?.salt ?? 0;
-    if (isHeaderBad) survey.damage.push(describeDamage(file, header.offset ?? 0, "the segment header is bad"));
-    else survey.reached(header.state);
+    if (isHeaderBad) {
+      survey.damage.push(describeDamage(file, header.offset ?? 0, window.explain(0, "the segment header is bad")));
+    } else survey.reached(header.state);
     // Without an earlier segment, the header was the only record of the vote.
     if (isHeaderBad && survey.term === 0) survey.gap(Number.POSITIVE_INFINITY);
     const checkpoint = named?.salt === salt ? named : undefined;
@@ -300,7 +303,7 @@ class SegmentSurvey {
       // Zeros that continue a gap are part of it.
       const reason: string | undefined = isLast && !isInGap ? checkTail(tail, offset) : "a bad record";
       if (reason === undefined) break;
-      if (!isInGap) survey.damage.push(describeDamage(file, offset, reason));
+      if (!isInGap) survey.damage.push(describeDamage(file, offset, window.explain(offset, reason)));
       const end = nextRecord(window, offset, offset < durable ? Math.min(durable, limit) : limit, salt);
       isInGap = this.#badRecord({ file, offset, size: end - offset }, salt, limit);
       offset = end;

@@ -6,6 +6,7 @@
 import { concat } from "../../base/bytes.js";
 import { entriesIn, entrySizeAt } from "../../core/entry.js";
 import type { SuspectRecord } from "../../traits/repair.js";
+import { PAGE_BYTES, readSectors } from "../fs/bad-sectors.js";
 import type { FileSystem } from "../fs/file-system.js";
 import { isRecordSound, RECORD_HEADER_BYTES } from "./format.js";
 
@@ -25,7 +26,7 @@ export function readPlace(fs: FileSystem, { file, offset, size }: RecordPlace): 
   const opened = fs.open(file, "read");
   try {
     const bytes = new Uint8Array(size);
-    opened.read(bytes, offset);
+    readSectors(opened, bytes, offset, fs.sectorBytes);
     return bytes;
   } finally {
     opened.close();
@@ -56,11 +57,13 @@ export class Suspect implements SuspectRecord {
     const mended = combine(damaged, entries);
     if (mended === undefined) return false;
     // A power failure during this write must not take the intact entries.
-    const from = Math.max(
-      0,
-      mended.findIndex((byte, i) => byte !== damaged[i]),
-    );
-    const to = mended.findLastIndex((byte, i) => byte !== damaged[i]) + 1;
+    const first = mended.findIndex((byte, i) => byte !== damaged[i]);
+    const last = mended.findLastIndex((byte, i) => byte !== damaged[i]);
+    // To write a part of a sector, the system would have to read the rest.
+    const { sectorBytes = PAGE_BYTES } = this.fs;
+    const sectorStart = (at: number) => at - ((this.place.offset + at) % sectorBytes);
+    const from = Math.max(0, sectorStart(first));
+    const to = sectorStart(last) + sectorBytes;
     const file = this.fs.open(this.place.file, "update");
     try {
       await file.write(mended.subarray(from, to), this.place.offset + from);

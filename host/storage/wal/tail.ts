@@ -41,6 +41,8 @@ export function checkTail(tail: Tail, bad: number): string | undefined {
   const proof = proofOfDurability(tail, bad);
   if (proof !== undefined) return `a bad record, which the record at byte ${proof} says was durable`;
   if (bad < tail.durable) return `a bad or missing record, and the file was durable up to byte ${tail.durable}`;
+  // A torn write leaves sectors missing or zero, not unreadable.
+  if (tail.window.findBadSector(bad) !== undefined && tail.size - bad > RECORD_HEADER_BYTES) return "a bad record";
   return isTorn(tail, bad) ? undefined : "a record that was written completely has a wrong checksum";
 }
 
@@ -58,8 +60,10 @@ export function nextRecord(window: FileWindow, offset: number, limit: number, sa
 export function placeRecord(window: FileWindow, offset: number, limit: number, salt: number): number {
   const header = window.place(offset, RECORD_HEADER_BYTES, limit);
   if (header < 0 || !isRecordHeader(window.view, header, salt, offset)) return -1;
-  const at = window.place(offset, recordSize(window.view, header), limit);
-  return at >= 0 && isRecordSound(window.bytes, window.view, at) ? at : -1;
+  const size = recordSize(window.view, header);
+  const at = window.place(offset, size, limit);
+  const isRead = at >= 0 && window.findBadSector(offset, offset + size) === undefined;
+  return isRead && isRecordSound(window.bytes, window.view, at) ? at : -1;
 }
 
 /** The offset of a record that proves that the bad one was durable. */

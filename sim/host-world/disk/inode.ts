@@ -22,11 +22,13 @@ export interface Write {
   readonly stray: { readonly inode: Inode; readonly at: number } | undefined;
 }
 
-/** Bytes that change at rest: one flipped bit, or a sector of zeros or garbage. */
+/** Bytes that change at rest: one flipped bit, or a sector that is zeros, garbage or unreadable. */
 export interface Rot {
   readonly at: number;
   readonly bytes: Uint8Array;
   readonly before: Uint8Array;
+  /** Reads of the sector fail with EIO until it is written again. */
+  readonly isUnreadable?: boolean;
 }
 
 type Change = (Write | { readonly size: number }) & {
@@ -54,6 +56,8 @@ export class Inode {
   rots: Rot[] = [];
   /** A sector of the last synced changes was destroyed, which may look like a torn write. */
   endDamaged = false;
+  /** The offsets of the unreadable sectors. */
+  #badSectors: number[] = [];
   /** Where the last synced changes begin. */
   #last = 0;
   #pending: Change[] = [];
@@ -77,6 +81,11 @@ export class Inode {
     return this.#pending.some(isLong) || [...this.#started].some(isLong);
   }
 
+  /** Whether the disk can read these bytes. */
+  isReadable(at: number, length: number): boolean {
+    return length === 0 || !this.#badSectors.some((sector) => overlaps(sector, at, length));
+  }
+
   /** Begins a write, which takes effect when it ends. If it never does, part of it may take effect. */
   start(write: Write): Write {
     this.#started.add(write);
@@ -88,6 +97,7 @@ export class Inode {
     this.#started.delete(write);
     const done = { ...write, bytes: write.bytes.subarray(0, length) };
     this.cached.write(done.at, done.bytes);
+    if (length > 0) this.#badSectors = this.#badSectors.filter((sector) => !overlaps(sector, done.at, length));
     this.#pending.push({ ...done, serial: ++this.#serial, lied: false });
   }
 
@@ -173,7 +183,8 @@ export class Inode {
     const at = hit - (hit % SECTOR);
     const before = durable.slice(at, at + SECTOR);
     const isGarbage = random.oneIn(2);
-    return { at, before, bytes: before.map(() => (isGarbage ? random.below(256) : 0)) };
+    const bytes = before.map(() => (isGarbage ? random.below(256) : 0));
+    return { at, before, bytes, isUnreadable: isGarbage && hit % 2 === 0 };
   }
 
   /** Rot that may take the only copy of something. */
@@ -191,7 +202,8 @@ export class Inode {
     this.rots.push(rot);
   }
 
-  #spoil({ at, bytes }: Rot): void {
+  #spoil({ at, bytes, isUnreadable }: Rot): void {
+    if (isUnreadable === true) this.#badSectors.push(at);
     this.durable.write(at, bytes);
     if (at + bytes.length <= this.cached.length) this.cached.write(at, bytes);
   }
@@ -252,6 +264,10 @@ export class Inode {
     const fault = kept === 0 ? "lost" : unit === PAGE ? "torn-page" : "torn-sector";
     faults.count(fault, () => `of ${describe(change)} ${kept} of ${parts.length} parts are kept`);
   }
+}
+
+function overlaps(sector: number, at: number, length: number): boolean {
+  return sector < at + length && at < sector + SECTOR;
 }
 
 /** The unit in which a lost change may survive partly; 0 if it cannot. */

@@ -103,14 +103,14 @@ export class Mount implements FileSystem {
     }
   }
 
-  /** Records a call, which may be made to fail. */
-  call(name: string, file?: string): void {
+  /** Records a call, which may be made to fail. @param isSpared from a random error */
+  call(name: string, file?: string, isSpared = false): void {
     this.process.onCall(name, file);
     if (!this.process.alive) throw new DiskError("EBADF");
     const { place, options } = this.volume;
     const { faults, random } = options;
     this.volume.calls++;
-    if (!faults.draws("eio", random, place)) return;
+    if (isSpared || !faults.draws("eio", random, place)) return;
     faults.count("eio", () => "a call of the disk fails with EIO");
     throw new DiskError("EIO");
   }
@@ -157,6 +157,8 @@ export class Mount implements FileSystem {
 
 class SimFile implements WalFile {
   private open = true;
+  /** A read that fails again would be a bad sector. That is rot, which must leave a copy; so a random error comes once. */
+  private hasFailedRead = false;
   private inFlight = 0;
 
   constructor(
@@ -175,9 +177,15 @@ class SimFile implements WalFile {
 
   read(into: Uint8Array, at: number): number {
     return readWhole(into.length, (from) => {
-      this.call("read");
+      try {
+        this.call("read", this.hasFailedRead);
+      } catch (error) {
+        this.hasFailedRead = true;
+        throw error;
+      }
       const bytes = this.inode.cached.bytes.subarray(at + from, at + into.length);
       const length = this.shorten(bytes.length);
+      if (!this.inode.isReadable(at + from, length)) throw new DiskError("EIO");
       into.set(bytes.subarray(0, length), from);
       return length;
     });
@@ -271,8 +279,8 @@ class SimFile implements WalFile {
     return done;
   }
 
-  private call(name: string): void {
+  private call(name: string, isSpared = false): void {
     if (!this.open && this.mount.alive) throw new DiskError("EBADF");
-    this.mount.call(name);
+    this.mount.call(name, undefined, isSpared);
   }
 }

@@ -16,7 +16,7 @@ export const DISK_FAULTS = [
   "fsync-lie",
   /** A sync fails, and its data counts as clean although it is not durable. */
   "fsync-fail",
-  /** A bit flips at rest, or a sector turns to zeros or garbage: anywhere, on a minority of the voters. */
+  /** A bit flips at rest, or a sector turns to zeros or garbage, or becomes unreadable: anywhere, on a minority of the voters. */
   "bit-rot",
   /** The same on any number of nodes, while one copy of everything remains. */
   "scattered-rot",

@@ -47,6 +47,7 @@ export function scatterRot(world: NodeContext, host: SimulatedHost): string | un
   inode.rots.pop();
   if (!hasCopy) return;
   inode.scatter(rot);
+  if (rot.isUnreadable === true) world.probe("unreadable sectors");
   return `${rot.bytes.length === 1 ? "a bit" : "a sector"} at byte ${rot.at} of ${basename(name)}`;
 }
 

@@ -176,6 +176,14 @@ export class DiskCluster extends InProcessCluster<Member, VirtualClock> {
       bytes.fill(0, from, from + SECTOR);
   }
 
+  /** Makes reads of the sector around a place fail with EIO. */
+  makeUnreadable(id: number, { at, file }: { file: string; at: number }): void {
+    const inode = this.disk(id).names.get(file);
+    const from = at - (at % SECTOR);
+    const before = inode?.durable.bytes.slice(from, from + SECTOR) ?? new Uint8Array(0);
+    inode?.rot({ at: from, before, bytes: before, isUnreadable: true });
+  }
+
   remove(id: number, pattern: RegExp): void {
     for (const file of this.files(id, pattern)) this.disk(id).volume.changeName({ remove: file });
   }

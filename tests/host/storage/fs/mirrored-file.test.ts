@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { readMirrored, writeMirrored } from "../../../../host/storage/fs/mirrored-file.js";
-import { FaultyDisk } from "../faulty-disk.js";
+import { DiskError, FaultyDisk } from "../faulty-disk.js";
 
 const FILE = "/node/note.json";
 const TEXT = `${JSON.stringify({ id: 7, cluster: "0x1f" }, undefined, 2)}\n`;
@@ -32,4 +32,16 @@ test("JSON without a checksum counts, whatever the copy says", async () => {
   const { files, read } = await written();
   files.set(FILE, new TextEncoder().encode('{"id": 8}'));
   expect(read()).toEqual({ text: '{"id": 8}', isFromCopy: false, isIntact: false });
+});
+
+test("an I/O error is thrown only if neither file can be read", async () => {
+  const { files } = await written();
+  const readWithout = (...unreadable: string[]) =>
+    readMirrored(FILE, (name) => {
+      if (unreadable.includes(name)) throw new DiskError("EIO");
+      return new TextDecoder().decode(files.get(name));
+    });
+  expect(readWithout(FILE)).toEqual({ text: TEXT, isFromCopy: true, isIntact: false });
+  expect(readWithout(`${FILE}.copy`)).toEqual({ text: TEXT, isFromCopy: false, isIntact: false });
+  expect(() => readWithout(FILE, `${FILE}.copy`)).toThrow("EIO");
 });

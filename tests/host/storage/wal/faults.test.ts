@@ -98,9 +98,12 @@ describe.each(["EIO", "ENOSPC"])("%s", (code) => {
       disk.fault = () => (disk.calls.length === failing + 1 ? code : undefined);
       const { history, durable, error } = await live(disk);
       const call = `call ${failing}, ${disk.calls[failing]}`;
-      expect(error, call).toBeInstanceOf(StorageError);
-      expect(error?.message, call).toContain(code);
-      expect(error?.message, call).toContain(DIRECTORY);
+      // Such a read is repeated.
+      if (error !== undefined || code !== "EIO" || disk.calls[failing] !== "read") {
+        expect(error, call).toBeInstanceOf(StorageError);
+        expect(error?.message, call).toContain(code);
+        expect(error?.message, call).toContain(DIRECTORY);
+      }
       expect(disk.openFiles, call).toBe(0);
 
       disk.crash(drawFrom(failing + 1));
@@ -227,7 +230,7 @@ describe("a read", () => {
     expect(storage.read(1, 1, new Uint8Array(100))).toBe(READ_FAILED);
     expect(storage.read(1, 1, new Uint8Array(100))).toBe(READ_FAILED);
     expect(reports.failures).toHaveLength(1);
-    expect(reports.failures[0]?.message).toContain(`of ${FIRST_SEGMENT}: `);
+    expect(reports.failures[0]?.message).toMatch(/wal-0000000001\.log is damaged .* \(EIO\)/);
     await storage.close();
   });
 
