@@ -88,10 +88,17 @@ export class CoreNode {
     this.#flush = instance.exports.flush;
     this.size = planBytes(instance, plan);
     this.handle = instance.allocate(this.size);
-    writePlan(instance.view, this.handle, plan);
-    this.#expectOk("init", instance.exports.init(this.handle, this.size, this.handle));
+    this.reset(plan.incarnation);
     this.inbox = this.handle + instance.u32(this.handle + Layout.inboxOffset);
     this.maxPayload = instance.u32(this.handle + Layout.maxPayload);
+  }
+
+  /** Empties the arena: the node must be restored and started again. @param incarnation replaces that of the plan */
+  reset(incarnation: number): void {
+    const { handle, instance } = this;
+    this.#heardBefore = undefined;
+    writePlan(instance.view, handle, { ...this.plan, incarnation });
+    this.#expectOk("init", instance.exports.init(handle, this.size, handle));
   }
 
   /** Releases the arena. The node must not be used afterwards. */

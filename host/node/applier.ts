@@ -112,6 +112,11 @@ export class Applier<Result> {
     this.#waiting = reads;
   }
 
+  /** The core restarts, and emits the commands up to this index again. The machine has them. */
+  skip(index: number): void {
+    this.#covered = index;
+  }
+
   /** The machine has the state of the snapshot. */
   resume(): void {
     this.#vacatedAt = undefined;

@@ -44,6 +44,12 @@ export class Barrier {
     }
   }
 
+  /** The storage was closed: its sequence numbers begin again, and held messages are dropped. */
+  clear(): void {
+    this.#held.length = 0;
+    this.#marks.length = 0;
+  }
+
   /** All writes up to `sequence` are durable: calls back with the last entry that is durable, and with each message
    * that may be sent now. */
   durable(

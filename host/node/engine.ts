@@ -23,7 +23,7 @@ import { Barrier } from "./barrier.js";
 import { checkOptions } from "./check-options.js";
 import type { NodeContext } from "./context.js";
 import { makeEffects } from "./effects.js";
-import { NodeFailedError, OutcomeUnknownError, type RaftError, StoppedError, TooLargeError } from "./errors.js";
+import { NodeFailedError, OutcomeUnknownError, type RaftError, ReadRefusedError, StoppedError, TooLargeError } from "./errors.js";
 import { Changes } from "./membership/changes.js";
 import { PeerSync } from "./membership/peer-sync.js";
 import { Transfers } from "./membership/transfers.js";
@@ -86,6 +86,8 @@ export class Engine<Result> implements NodeContext {
   readonly stopped: Promise<void>;
   /** Whether the node has ever heard of a leader. */
   hadLeader = false;
+  /** Whether the node has left Raft to repair its disk. The core's role and leader are outdated then. */
+  isRestarting = false;
   readonly #options: RaftNodeOptions<Result>;
   readonly #applier: Applier<Result>;
   readonly #barrier = new Barrier();
@@ -170,6 +172,7 @@ export class Engine<Result> implements NodeContext {
       keeper: this.snapshots,
       isSettled: () => this.#applier.isAt(this.core.applied),
       handOver: () => this.transfers.handOver(),
+      restart: (cause) => this.#restart(cause),
       dial: (peers) => this.#peerSync.meet(peers),
     });
     this.stopped = new Promise((resolve) => {
@@ -224,8 +227,7 @@ export class Engine<Result> implements NodeContext {
       this.#started ??= started;
       started.then(resolve, (error: unknown) => {
         if (!isWaiting) reject(error);
-        else if (!(this.#calledOff instanceof StoppedError))
-          this.#report(this.#failure("the node could not start", error));
+        else this.#reportLate("the node could not start", error);
       });
     });
   }
@@ -238,7 +240,7 @@ export class Engine<Result> implements NodeContext {
 
   async #start(onWaiting: () => void): Promise<void> {
     if (this.#stage !== "new") throw new StoppedError("a node can start only once: create a new one");
-    const { observer, snapshots, storage, timers, transport } = this.#options;
+    const { snapshots, storage, timers } = this.#options;
     if (inUse.has(timers)) {
       throw new TypeError("the timers already serve another node that runs: give each node timers of its own");
     }
@@ -249,16 +251,55 @@ export class Engine<Result> implements NodeContext {
     }
     snapshots?.reserve?.();
     inUse.add(timers).add(storage);
-    this.#stage = "starting";
-    let opened = 0;
-    try {
+    await this.#launch(async () => {
       const found = await this.#openRepaired(onWaiting);
-      opened = found.opened;
       await this.#recover(found);
       this.#expectWanted();
       timers.start((kind) => void this.input(() => this.core.timer(timers.now(), kind)));
       this.#peerSync.begin();
       await this.#connect();
+      return found.opened;
+    });
+  }
+
+  /**
+   * The core cannot go on without lost entries. The node leaves Raft, repairs its disk as at a start, and restores the core from it. The
+   * state machine keeps its state, unless the repair brings a later snapshot.
+   * @returns false if the machine or a snapshot is busy: try again later
+   */
+  #restart(cause: DamageError): boolean {
+    if (!this.running || this.isBehind || !this.snapshots.isIdle) return false;
+    const { applied, core } = this;
+    const { onLeader, storage, timers } = this.#options;
+    this.isRestarting = true;
+    this.#started = this.#launch(async () => {
+      for (const kind of [TimerKind.ELECTION, TimerKind.HEARTBEAT]) timers.cancel(kind);
+      this.#abandon("the node repairs its disk", new ReadRefusedError());
+      this.#barrier.clear();
+      this.#applier.skip(applied);
+      this.snapshots.reset();
+      if (core.leader !== 0) queueMicrotask(() => onLeader?.(0, core.term));
+      // With the checkpoint at the end of the log, no damage can pass for a torn write.
+      storage.repair?.committed(core.last);
+      await this.#repair(cause, () => undefined);
+      const found = await this.#openRepaired(() => undefined);
+      core.reset(drawIncarnation(() => this.runtime.random()));
+      this.isRestarting = false;
+      await this.#recover(found);
+      this.#peerSync.configurationChanged();
+      return found.opened;
+    });
+    this.#started.catch((error: unknown) => this.#reportLate("storage failed", error));
+    return true;
+  }
+
+  /** Runs the node, or closes it if it cannot run. @param prepare restores the core, and resolves with the time when the storage was open */
+  async #launch(prepare: () => Promise<number>): Promise<void> {
+    const { observer, snapshots, storage, transport } = this.#options;
+    this.#stage = "starting";
+    let opened = 0;
+    try {
+      opened = await prepare();
       this.#expectWanted();
     } catch (error) {
       this.#stage = "stopping";
@@ -294,18 +335,23 @@ export class Engine<Result> implements NodeContext {
         const opened = timers.now();
         this.#expectWanted();
         const notice = (what: NodeNotice) => this.notice(what);
-        const found = await findSnapshot(snapshots, recovered, notice, (index) => this.snapshots.prepare(index));
+        const found = await findSnapshot(snapshots, recovered, notice, (index) => this.snapshots.prepare(index, this.applied));
         return { ...found, recovered, opened };
       } catch (error) {
         if (!(error instanceof DamageError) || storage.repair === undefined || repairs === MAX_REPAIRS) throw error;
-        this.#isStorageOpen = false;
-        await storage.close();
-        await this.#settleOwner(false);
-        await this.#connect();
-        await this.healer.repair(error, onWaiting);
-        this.#expectWanted();
+        await this.#repair(error, onWaiting);
       }
     }
+  }
+
+  /** Closes the storage, and has it repaired. */
+  async #repair(cause: DamageError, onWaiting: () => void): Promise<void> {
+    this.#isStorageOpen = false;
+    await this.#options.storage.close();
+    await this.#settleOwner(false);
+    await this.#connect();
+    await this.healer.repair(cause, onWaiting);
+    this.#expectWanted();
   }
 
   async #connect(): Promise<void> {
@@ -421,6 +467,11 @@ export class Engine<Result> implements NodeContext {
     return new NodeFailedError(cause === undefined ? message : `${message}: ${reasonOf(cause)}`, { cause });
   }
 
+  /** Reports a failed start for which no caller waits, unless the node was stopped. */
+  #reportLate(message: string, cause: unknown): void {
+    if (!(this.#calledOff instanceof StoppedError)) this.#report(this.#failure(message, cause));
+  }
+
   #report(error: NodeFailedError): void {
     if (this.#options.onFailure === undefined) throw error;
     this.#options.onFailure(error);
@@ -444,16 +495,21 @@ export class Engine<Result> implements NodeContext {
     const { storage, transport } = this.#options;
     this.#stopTimers();
     storage.repair?.committed(this.core.commit);
-    this.#pending.abandon(reason);
     const stopped = new StoppedError();
-    this.reads.abandon(stopped);
-    this.changes.abandon(new OutcomeUnknownError("the node was stopped: the change may or may not complete"));
-    this.transfers.abandon(new StoppedError("the node was stopped: another one may or may not take over", false));
+    this.#abandon("the node was stopped", stopped, reason);
     try {
       await closeAll([() => transport.stop(), () => this.snapshots.close(stopped), () => storage.close()]);
     } finally {
       this.#end();
     }
+  }
+
+  /** Rejects all calls in flight. @param outcome the message for proposals */
+  #abandon(why: string, readError: RaftError, outcome = `${why}: the command may or may not take effect`): void {
+    this.#pending.abandon(outcome);
+    this.reads.abandon(readError);
+    this.changes.abandon(new OutcomeUnknownError(`${why}: the change may or may not complete`));
+    this.transfers.abandon(new StoppedError(`${why}: another one may or may not take over`, false));
   }
 
   #end(): void {

@@ -190,11 +190,12 @@ export class RaftNode<Result> {
 
   get status(): NodeStatus {
     const { applied, core, disk, module, pendingProposals, running } = this.#engine;
-    return statusOf(core, module.sha256, { applied, running, pendingProposals, diskHangs: disk.hangs });
+    const status = statusOf(core, module.sha256, { applied, running, pendingProposals, diskHangs: disk.hangs });
+    return this.#engine.isRestarting ? { ...status, role: "follower", leader: 0 } : status;
   }
 
   /**
-   * Resolves when a start that waits for a repair is over: with true if the node runs, with false if it was stopped or has failed.
+   * Resolves when the node no longer waits for a repair: with true if the node runs, with false if it was stopped or has failed.
    * @example
    * await node.start();
    * if (await node.repaired()) await node.read("index");

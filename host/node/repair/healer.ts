@@ -3,6 +3,7 @@
 import { allowManyListeners } from "../../base/system.js";
 import type { TimeSlicer } from "../../base/time-slicer.js";
 import type { MemberInfo } from "../../core/configuration.js";
+import type { LogRepair } from "../../traits/repair.js";
 import type { DamageError, StorageError } from "../../traits/storage.js";
 import type { NodeId } from "../../traits/transport.js";
 import { type PeerRequests, RequestKind } from "../../transport/requests/peer-requests.js";
@@ -43,6 +44,8 @@ export interface HealerOptions
   /** Whether the machine's state is exactly that after the core's last applied entry. */
   readonly isSettled: () => boolean;
   readonly handOver: () => Promise<void>;
+  /** Has the node leave Raft and call {@link Healer.repair}. @returns false if that must wait */
+  readonly restart: (cause: DamageError) => boolean;
   /** Gives the transport these members' addresses. */
   readonly dial: (members: readonly MemberInfo[]) => void;
 }
@@ -52,7 +55,7 @@ export class Healer {
   readonly #options: HealerOptions;
   readonly #stopping = new AbortController();
   readonly #client: RepairClient;
-  readonly #live: LiveRepair | undefined;
+  #live: LiveRepair | undefined;
   #startup: { readonly repair: StartupRepair; readonly peers: Set<NodeId> } | undefined;
   readonly #sleepers = new Set<() => void>();
   #cancelStep: () => void = () => undefined;
@@ -82,19 +85,7 @@ export class Healer {
       });
     }
     if (storage.repair === undefined) return;
-    this.#live = new LiveRepair({
-      context,
-      storage,
-      log: storage.repair,
-      store: options.snapshots,
-      snapshots: keeper,
-      client: this.#client,
-      isCorrupt: () => this.comparison?.isOutlier === true,
-      handOver,
-      sleep: (timeouts) => this.#sleep(timeouts),
-      notice: (kind, message) => this.#notice(kind, message),
-      onDamage: () => this.#schedule(0),
-    });
+    this.#live = this.#createLiveRepair(storage.repair);
     requests.handle(RequestKind.REPAIR, (bytes, from) => {
       const holdings = context.running ? this.#live : this.#startup?.repair.salvaged;
       if (holdings === undefined) throw new Error("the node is starting");
@@ -105,7 +96,7 @@ export class Healer {
   get health(): NodeHealth {
     const result = this.comparison?.result;
     return {
-      isDamaged: this.#startup !== undefined || this.#live?.isDamaged === true,
+      isDamaged: this.#startup !== undefined || this.#options.context.isRestarting || this.#live?.isDamaged === true,
       hasLostEntries: this.#hasLostEntries,
       damageFound: this.#damageFound,
       repairs: this.#repairs,
@@ -176,6 +167,25 @@ export class Healer {
     this.#cancelStep();
     for (const wake of this.#sleepers) wake();
     this.comparison?.stop();
+  }
+
+  #createLiveRepair(log: LogRepair): LiveRepair {
+    const { context, keeper, restart, snapshots, storage } = this.#options;
+    return new LiveRepair({
+      context,
+      storage,
+      log,
+      store: snapshots,
+      snapshots: keeper,
+      client: this.#client,
+      isCorrupt: () => this.comparison?.isOutlier === true,
+      restart: (cause) => {
+        if (restart(cause)) this.#live = this.#createLiveRepair(log);
+      },
+      sleep: (timeouts) => this.#sleep(timeouts),
+      notice: (kind, message) => this.#notice(kind, message),
+      onDamage: () => this.#schedule(0),
+    });
   }
 
   #schedule(ms: number): void {

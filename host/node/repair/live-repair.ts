@@ -1,6 +1,7 @@
 /**
  * Finds and repairs damage while a node runs. The node goes on meanwhile, even as leader: its memory knows the term of every entry, and holds
  * the state. Lost entries come from peers. If they do not, or a snapshot is damaged, a new snapshot replaces the damaged files.
+ * No snapshot replaces entries that the node has not applied: for these, it leaves Raft and repairs its disk as at a start.
  */
 
 import { reasonOf } from "../../base/fs-errors.js";
@@ -27,8 +28,8 @@ const REST_STEPS = 5;
 const REST_PER_STEP = 4;
 /** The longest pause after a failed repair, in steps. */
 const MAX_BACKOFF = 30;
-/** Attempts without progress after which a node that cannot go on without its lost entries gives up. */
-const MAX_ATTEMPTS = 5;
+/** Attempts without progress after which a node that cannot go on without its lost entries leaves Raft. */
+const MAX_ATTEMPTS = 3;
 /** How often, and how many election timeouts apart, an inventory waits for the log to be durable. */
 const DURABLE_POLLS = 100;
 const DURABLE_PAUSE = 0.01;
@@ -42,7 +43,8 @@ export interface LiveRepairOptions {
   readonly client: RepairClient;
   /** Whether the node's state is suspected of being wrong. */
   readonly isCorrupt: () => boolean;
-  readonly handOver: () => Promise<void>;
+  /** Has the node leave Raft for the repair of a start, if it can do so now. */
+  readonly restart: (cause: DamageError) => void;
   /** Waits for so many election timeouts. Rejects when the node is stopped. */
   readonly sleep: (timeouts: number) => Promise<void>;
   readonly notice: (kind: NodeNotice["kind"], message: string) => void;
@@ -208,7 +210,7 @@ export class LiveRepair implements Holdings {
       if (!snapshots.kept.includes(index)) this.#damagedSnapshots.delete(index);
     if (this.#damagedSnapshots.size > 0 || this.#lost().some(({ first }) => first <= context.core.applied))
       await this.#renew();
-    if (this.#lost().length > 0) return this.#cannotRepair(inventories.size > 0);
+    if (this.#lost().length > 0) return this.#restartIfBlocked();
     if (log.isDamaged) await log.rewrite();
     if (this.#damagedSnapshots.size > 0) return;
     const how = this.#sources.length === 0 ? "from this node's intact data" : `with ${this.#sources.join(", ")}`;
@@ -301,19 +303,14 @@ export class LiveRepair implements Holdings {
       if (!snapshots.kept.includes(index)) this.#damagedSnapshots.delete(index);
   }
 
-  /** Entries that are neither applied nor in the core's window block the node. The repair at a start can also take a peer's snapshot. */
-  async #cannotRepair(hasPeers: boolean): Promise<void> {
-    const { context, handOver } = this.#options;
+  /** Lost entries block the node if they are neither applied nor in the core's window. */
+  #restartIfBlocked(): void {
+    const { context, restart } = this.#options;
     const { applied, first } = context.core;
     const blocking = this.#lost().filter((span) => span.last > applied && span.first < first);
     this.#attempts = applied === this.#applied ? this.#attempts + 1 : 0;
     this.#applied = applied;
-    if (blocking.length === 0 || this.#attempts < MAX_ATTEMPTS || (!hasPeers && context.core.members > 1)) return;
-    if (context.core.role === Role.LEADER) await handOver();
-    const what = `no peer's log has a copy of ${describeRanges(blocking)}, which this node has lost and not applied yet`;
-    context.fail(
-      "storage failed",
-      new DamageError(`${what}. Start the node again: that repair can also use a peer's snapshot.`),
-    );
+    if (blocking.length === 0 || this.#attempts < MAX_ATTEMPTS) return;
+    restart(new DamageError(`This node has lost ${describeRanges(blocking)} before it could apply that.`));
   }
 }

@@ -85,7 +85,7 @@ function lowestBound({ endsAtSnapshot, id, inventories }: Situation, term: numbe
   return bounds.reduce((a, b) => (compare(a, b) <= 0 ? a : b));
 }
 
-/** A later entry would be on a quorum if it were committed. So it is not, if a quorum of intact nodes has nothing later. */
+/** A later entry would be on a quorum if it were committed. So it is not, if every quorum has an intact node with nothing later. */
 function isNothingCommittedAfter(
   head: EntryPosition,
   inventories: Situation["inventories"],
@@ -98,7 +98,7 @@ function isNothingCommittedAfter(
     const inventory = inventories.get(voter);
     return inventory?.isRunning === true && !isLater(inventory);
   };
-  return quorums.every((voters) => 2 * voters.filter(lacks).length > voters.length);
+  return quorums.every((voters) => 2 * voters.filter(lacks).length >= voters.length);
 }
 
 /** The sets of voters of all configurations that may be in effect: the newest committed one, and all later ones. */

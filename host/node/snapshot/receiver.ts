@@ -40,6 +40,8 @@ export class SnapshotReceiver {
   #transfer: Transfer | undefined;
   /** The core expects chunks that this side cannot accept; it is told after the flush. */
   #isLost = false;
+  /** Complete snapshots that are not handed over yet. */
+  #finishing = 0;
   /** Settles when the latest durable snapshot has been handed over, or has failed. */
   #handing: Promise<unknown> | undefined;
 
@@ -47,6 +49,10 @@ export class SnapshotReceiver {
     this.#context = context;
     this.#store = store;
     this.#keeper = keeper;
+  }
+
+  get isIdle(): boolean {
+    return this.#transfer === undefined && this.#finishing === 0;
   }
 
   /** Effect: a chunk. */
@@ -94,12 +100,17 @@ export class SnapshotReceiver {
   }
 
   async #finish(transfer: Transfer): Promise<void> {
+    this.#finishing++;
+    try {
     const { bytes } = await transfer.writer.commit();
     // One after the other: a state machine may have room for only one of them.
     const handOver = () => this.#handOver(transfer, bytes);
     const handing = this.#handing?.then(handOver, handOver) ?? handOver();
     this.#handing = handing;
     await handing;
+    } finally {
+      this.#finishing--;
+    }
   }
 
   async #handOver(transfer: Transfer, bytes: number): Promise<void> {

@@ -104,17 +104,36 @@ export class Snapshots {
     return [...new Set([this.#untold?.index ?? 0, this.#newest?.index ?? 0, this.#older])].filter((index) => index > 0);
   }
 
+  /** Whether no snapshot is being taken or received. */
+  get isIdle(): boolean {
+    return this.#taking === undefined && this.#receiver?.isIdle !== false;
+  }
+
   /** Like {@link demand}, but the snapshot is always written anew, and no older snapshot or entry is kept: they may be damaged. */
   renew(): Promise<SnapshotInfo> {
     this.#wantsRenewal = this.#checkTake() === undefined;
     return this.demand();
   }
 
-  /** Reads a stored snapshot back, so that the state machine can load it. */
-  prepare(index: number): Promise<PreparedSnapshot> {
+  /** Reads a stored snapshot back, so that the state machine can load it. A machine that has applied its last entry keeps its state. */
+  async prepare(index: number, applied: number): Promise<PreparedSnapshot> {
     const { store } = this.#options;
-    if (store === undefined) return Promise.reject(new SnapshotError("the node has no snapshot store"));
-    return this.#preparation(store).prepare(index);
+    if (store === undefined) throw new SnapshotError("the node has no snapshot store");
+    const preparation = this.#preparation(store);
+    if (index > applied) return preparation.prepare(index);
+    const { bytes, term } = (await store.info?.(index)) ?? (await store.load(index));
+    return { ...(await preparation.check({ index, term, bytes })), adopt: () => undefined };
+  }
+
+  /** The core restarts, and a repair may replace the stored snapshots. Call this only while {@link isIdle}. */
+  reset(): void {
+    const error = new SnapshotError("no snapshot can be taken: the node repairs its disk");
+    for (const { reject } of this.#demands.splice(0)) reject(error);
+    this.#newest = undefined;
+    this.#untold = undefined;
+    this.#older = 0;
+    this.#installed = 0;
+    this.#wantsRenewal = false;
   }
 
   /** Records what recovery found; `grown` bytes of entries follow it. */

@@ -51,7 +51,7 @@ export class Host implements SimulatedHost {
   /** The state of the disk when the process began, because recovery may replace a damaged file. */
   #wasDamaged = false;
   #wasEndDamaged = false;
-  /** The process has started, and waits for its peers to repair it. */
+  /** The process has started or has left Raft, and waits for its peers to repair it. */
   #awaitsRepair = false;
 
   constructor(
@@ -196,6 +196,13 @@ export class Host implements SimulatedHost {
 
   #salvages(): void {
     const { world } = this;
+    if (this.#running?.isUp === true) {
+      world.probe("repairs of entries that no peer's log has");
+      this.#running.isUp = false;
+      this.#awaitsRepair = true;
+      this.#wasDamaged ||= this.volume.isDamaged;
+      this.#wasEndDamaged ||= this.volume.isEndDamaged;
+    }
     if (!this.#isDamaged) world.violate("torn tails", `node ${this.id} takes a crash for damage, and needs its peers`);
     if (this.#couldFallBack()) world.violate("fallback", `node ${this.id} has an older snapshot, and needs its peers`);
     const damaged = world.hosts.filter(({ id, volume }) => world.members.includes(id) && volume.isDamaged);
@@ -310,8 +317,6 @@ export class Host implements SimulatedHost {
     if (isSimulated(cause)) {
       this.world.probe("nodes stopped by an error of the disk");
       this.#checkMessage(cause);
-    } else if (cause instanceof DamageError && cause.file === undefined && this.#isDamaged) {
-      this.world.probe("restarts for entries that no peer's log has");
     } else this.world.violate("node failure", `node ${this.id}: ${describeError(error)}`);
     this.end("kill");
   }

@@ -28,9 +28,9 @@ export const REPAIR_MUTANTS: readonly HostMutant[] = [
   },
   {
     name: "repair-drops-what-a-quorum-may-have-had",
-    rule: "Lost entries are dropped only if a quorum of intact nodes lacks them.",
+    rule: "Lost entries are dropped only if every quorum has an intact node that lacks them.",
     file: PLAN,
-    text: "2 * voters.filter(lacks).length > voters.length",
+    text: "2 * voters.filter(lacks).length >= voters.length",
     instead: "voters.some(lacks)",
     tests: PLANS,
   },
