@@ -526,6 +526,7 @@ export class Engine<Result> implements NodeContext {
     const isNew = newest === undefined && recovered.lastIndex === 0 && recovered.compacted === 0;
     if (isNew && !joins) this.#checkFounder(this.#founders);
     const first = await this.#settleOwner(isNew);
+    this.healer.comparison?.load();
     const bootstrap = joins ? new Uint8Array(0) : encodeConfiguration(members);
     const pause = () => new Promise<void>((resolve) => this.runtime.nextTurn(resolve));
     const restored = restoreCore(this.core, storage, recovered, newest, bootstrap, notice, pause);

@@ -83,6 +83,10 @@ export interface LogRepair {
 
   // The rest needs an open log.
 
+  /** Whether the node's state was last found to differ from the other members'. A restart does not change that. */
+  readonly isOutlier: boolean;
+  /** Sets {@link isOutlier} durably. */
+  setOutlier(isOutlier: boolean): Promise<void>;
   /** Whether damage was found since the log was opened or rewritten. */
   readonly isDamaged: boolean;
   /** All entries, in order. */

@@ -79,6 +79,7 @@ export class Healer {
         runtime,
         turns,
         state,
+        note: storage.repair,
         isSettled,
         stateBytes,
         handOver,

@@ -2,13 +2,16 @@
  * Compares the members' states. Checksums cannot find a state that went wrong before it was written: by a bug, or in memory.
  *
  * The leader names an index that no member can have passed: the end of its log. Each member hashes its state as of that index. The leader
- * sends the result to all. A member that differs from a majority is an outlier, and serves no reads until a later round clears it.
+ * sends the result to all. A member that differs from a majority is an outlier, and serves no reads until it agrees in a later round.
+ * It notes that on its disk, because its state usually survives a restart, and the leader may not know.
  */
 
 import { createSha256 } from "../../base/system.js";
 import type { TimeSlicer } from "../../base/time-slicer.js";
 import { MemberRole, Role } from "../../core/abi.js";
 import { decodeConfiguration } from "../../core/configuration.js";
+import type { LogRepair } from "../../traits/repair.js";
+import { StorageError } from "../../traits/storage.js";
 import type { NodeId } from "../../traits/transport.js";
 import { PeerRequestError, type PeerRequests, RequestKind } from "../../transport/requests/peer-requests.js";
 import type { NodeContext } from "../context.js";
@@ -46,7 +49,8 @@ type Request =
   | { readonly get: "digest"; readonly index: number; readonly timeout: number }
   /** From a member that has just started. */
   | { readonly get: "result" }
-  | { readonly get: "nothing"; readonly result: Corruption };
+  /** `compared` are the members that took part. */
+  | { readonly get: "nothing"; readonly result: Corruption; readonly compared?: readonly NodeId[] };
 
 export interface StateComparisonOptions {
   readonly context: NodeContext;
@@ -54,6 +58,8 @@ export interface StateComparisonOptions {
   readonly runtime: Runtime;
   readonly turns: TimeSlicer;
   readonly state: () => State;
+  /** Without it, a restart forgets that the node is an outlier. */
+  readonly note: Pick<LogRepair, "isOutlier" | "setOutlier"> | undefined;
   /** Whether the machine's state is exactly that after the core's last applied entry. */
   readonly isSettled: () => boolean;
   /** The size of the newest snapshot. */
@@ -70,6 +76,9 @@ export class StateComparison {
   #wanted: { readonly index: number; settle(state?: State): void } | undefined;
   #isHashing = false;
   #isBusy = false;
+  /** Whether the disk says that this node is an outlier, and whether that is being changed. */
+  #isNoted = false;
+  #isNoting = false;
   /** Whether this node has had a result since it started. */
   #hasResult = false;
   #isRoundWanted = true;
@@ -85,6 +94,16 @@ export class StateComparison {
 
   get isOutlier(): boolean {
     return this.result.outliers.includes(this.#options.context.id);
+  }
+
+  /** The storage is open. */
+  load(): void {
+    const { context, note } = this.#options;
+    this.#isNoted = note?.isOutlier === true;
+    if (!this.#isNoted || this.isOutlier) return;
+    this.result = { index: 0, outliers: [context.id], disputed: [] };
+    const message = `the state of node ${context.id} differed from the others' before its start, so it serves no reads until it agrees`;
+    context.notice({ kind: "corrupt", message });
   }
 
   /** The machine is about to apply this command. */
@@ -113,7 +132,8 @@ export class StateComparison {
   /** Call this about once a second. */
   async step(): Promise<void> {
     const { core } = this.#options.context;
-    if (this.#isBusy || core.leader === 0) return;
+    await this.#save();
+    if (this.#isBusy || core.leader === 0 || !this.#options.context.running) return;
     this.#isBusy = true;
     try {
       if (core.role === Role.LEADER) await this.#lead();
@@ -143,9 +163,13 @@ export class StateComparison {
       const digests = await Promise.all(holders.map(ask));
       this.#lastRound = context.now();
       const responses = holders.flatMap((member, i) => (digests[i] ? [[member, digests[i]] as const] : []));
-      const result = judge(this.result, request.index, new Map(responses), holders);
-      this.#adopt(result);
-      for (const member of members) if (member.id !== id) void this.#ask(member.id, { get: "nothing", result });
+      // The only state is the right one.
+      const before = holders.length > 1 ? this.result : NO_CORRUPTION;
+      const result = judge(before, request.index, new Map(responses), holders);
+      const compared = responses.length >= Math.min(2, holders.length) ? responses.map(([member]) => member) : [];
+      this.#adopt(result, compared);
+      for (const member of members)
+        if (member.id !== id) void this.#ask(member.id, { get: "nothing", result, compared });
     }
     // Its responses to writes and its snapshots come from the wrong state.
     if (this.isOutlier && core.role === Role.LEADER) await handOver();
@@ -160,7 +184,7 @@ export class StateComparison {
     }
     if (from !== core.leader) throw new Error(`node ${from} is not the leader`);
     if (request.get === "digest") return encodeJson((await this.#digest(request)) ?? "");
-    this.#adopt(request.result);
+    this.#adopt(request.result, request.compared);
     return encodeJson(null);
   }
 
@@ -214,15 +238,36 @@ export class StateComparison {
     }
   }
 
-  #adopt(result: Corruption | undefined): void {
+  /** Brings the note on the disk up to date. If the disk fails, the next step tries again. */
+  async #save(): Promise<void> {
+    const { isOutlier } = this;
+    if (this.#isNoted === isOutlier || this.#isNoting) return;
+    this.#isNoting = true;
+    try {
+      await this.#options.note?.setOutlier(isOutlier);
+      this.#isNoted = isOutlier;
+    } catch (error) {
+      if (!(error instanceof StorageError)) throw error;
+    } finally {
+      this.#isNoting = false;
+    }
+  }
+
+  /** @param compared the members that took part in the round, if it has just ended */
+  #adopt(result: Corruption | undefined, compared: readonly NodeId[] = []): void {
     const { context } = this.#options;
     if (result === undefined || !context.running) return;
-    const { disputed, index, outliers } = result;
+    const { id } = context;
+    const { disputed, index } = result;
+    // A leader that has restarted knows no outliers.
+    const remains = this.isOutlier && (!compared.includes(id) || disputed.includes(id));
+    const outliers = [...new Set([...result.outliers, ...(remains ? [id] : [])])].sort((a, b) => a - b);
     const isNews = `${outliers}/${disputed}` !== `${this.result.outliers}/${this.result.disputed}`;
     const isCorrupt = outliers.length + disputed.length > 0;
     this.#hasResult = true;
     this.result = isCorrupt ? { index, outliers, disputed } : NO_CORRUPTION;
     if (!isNews) return;
+    this.#save().catch((error: unknown) => context.fail(`node ${id} stopped while it checked its data`, error));
     const message =
       outliers.length > 0
         ? `the state of node ${outliers.join(", ")} differs from the others' at index ${index}, so it serves no reads: replace it`

@@ -40,6 +40,8 @@ export const DEFAULT_SEGMENT_BYTES = 64 * 1024 * 1024;
 export const MIN_SEGMENT_BYTES = 256;
 /** Offsets in a segment have 32 bits, and a batch may be added to a full segment. */
 export const MAX_SEGMENT_BYTES = 1024 * 1024 * 1024;
+/** An empty file that exists while the node is an outlier. */
+const OUTLIER_NAME = "corrupt";
 
 export interface WalOptions {
   /** The log's directory; created if it does not exist. */
@@ -249,7 +251,17 @@ export class WalStorage implements Storage {
 
   private makeRepair(): LogRepair {
     const isDamaged = () => this.parts?.isDamaged === true;
+    const isOutlier = () => this.fs.list(this.directory).includes(OUTLIER_NAME);
     return {
+      get isOutlier() {
+        return isOutlier();
+      },
+      setOutlier: async (wanted) => {
+        const { directory, fs } = this;
+        if (wanted) fs.open(`${directory}/${OUTLIER_NAME}`, "create").close();
+        else if (isOutlier()) await fs.remove(`${directory}/${OUTLIER_NAME}`);
+        await fs.syncFolder(directory);
+      },
       get isDamaged() {
         return isDamaged();
       },

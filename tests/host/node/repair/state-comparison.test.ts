@@ -37,6 +37,33 @@ test.each([0, 1])(
   },
 );
 
+test("the odd one out serves no reads after a restart of all members, until it agrees in a round", async () => {
+  let isHashing = true;
+  const cluster = await DiskCluster.with(5, {
+    more: (machine) => ({
+      comparedState: () => {
+        if (isHashing || machine !== cluster.member(3).machine) return machine.snapshot();
+        throw new Error("it abstains");
+      },
+    }),
+  });
+  cluster.member(3).machine.applied[2] = "wrong";
+  await cluster.until(() => cluster.member(3).node.isCorrupt);
+  await cluster.kill(1, 2, 3);
+  isHashing = false;
+  await cluster.start(3);
+  const { node } = cluster.member(3);
+  await expect(node.read("index")).rejects.toThrow(CorruptError);
+  await cluster.start(1, 2);
+  await cluster.sleep(10_000);
+  expect(node.isCorrupt).toBe(true);
+  isHashing = true;
+  await cluster.until(() => !node.isCorrupt);
+  await cluster.stop(3);
+  await cluster.start(3);
+  expect(cluster.member(3).node.isCorrupt).toBe(false);
+});
+
 test("a round judges only the members that took part", () => {
   const none = { index: 0, outliers: [], disputed: [] };
   const round = (before: Parameters<typeof judge>[0], digests: string, members = [1, 2, 3]) => {
