@@ -20,6 +20,7 @@ import { GROUP_CAPACITY } from "./capacity.js";
 import { type Arena, GroupInstance } from "./instance.js";
 import { GroupTimers, type GroupTimersOptions } from "./timers.js";
 import { GroupTransport, type GroupTransportStats } from "./transport.js";
+import { withGroupHint } from "./wal/errors.js";
 import type { GroupWal } from "./wal/wal.js";
 
 /** Options that all nodes of a host share. */
@@ -134,7 +135,7 @@ export class GroupHost<Result> {
       await node.start();
     } catch (error) {
       this.#release(group, placed);
-      throw error;
+      throw withGroupHint(error);
     }
     return node;
   }

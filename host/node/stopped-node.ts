@@ -7,7 +7,7 @@
  */
 
 import { expectNodeId, expectText } from "../base/checks.js";
-import { Entry, EntryKind, MemberRole } from "../core/abi.js";
+import { Entry, EntryKind, EntryKindName, MemberRole } from "../core/abi.js";
 import {
   type ConfigurationInfo,
   decodeConfiguration,
@@ -143,6 +143,8 @@ export class StoppedNode {
     const store = new DiskSnapshotStore(options);
     try {
       const salvaged = await Salvaged.read(salvage, store, this.#snapshots(), []);
+      const [span] = salvaged.own.spans;
+      if (span !== undefined) this.#checkOwnLog(salvaged.read(span).next().value);
       return await use(salvaged, new LossyLog(salvaged), salvage);
     } finally {
       await store.close();
@@ -176,6 +178,7 @@ export class StoppedNode {
     const { index, state } = recovered.replay;
     const reader = new LogReader(this.#fs, new Log(state, index));
     try {
+      this.#checkOwnLog(reader.entries().next().value);
       const entries = { [Symbol.iterator]: () => reader.runs() };
       const log = { compacted: state.compacted, entries, hardState: state.hardState, lastIndex: state.last };
       let damagedSnapshots: string | undefined;
@@ -245,6 +248,16 @@ export class StoppedNode {
       await storage.close();
     }
     return { term, index };
+  }
+
+  /** A configuration entry would destroy the log of a host of groups, whose entries have a kind of their own. */
+  #checkOwnLog(entries: Uint8Array | undefined): void {
+    const kind = entries?.[Entry.kind];
+    if (kind === undefined || kind in EntryKindName) return;
+    throw new StorageError(
+      `${this.#directory} holds the shared log of a host of groups, which cannot be recovered. Nothing was changed.`,
+      this.#directory,
+    );
   }
 
   #check(members: readonly MemberInfo[]): void {

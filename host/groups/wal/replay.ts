@@ -4,9 +4,9 @@
  */
 
 import { entrySizeAt } from "../../core/entry.js";
-import { DAMAGE_HINT } from "../../storage/wal/errors.js";
 import { LogState } from "../../storage/wal/log-state.js";
 import { type EntryRun, StorageError } from "../../traits/storage.js";
+import { GROUP_DAMAGE_HINT } from "./errors.js";
 import {
   countEntries,
   decodeCheckpoint,
@@ -49,7 +49,7 @@ export class Replay {
       const objection = record === undefined ? "is not a record of a group" : this.#take(record, carrier, bytes, view);
       if (objection !== undefined) {
         const what = `entry ${carrier} of the log in ${this.#directory} ${objection}`;
-        throw new StorageError(`${what}: this is not the log of a group host. ${DAMAGE_HINT}.`, this.#directory);
+        throw new StorageError(`${what}: this is not the log of a group host. Give the host a folder of its own.`, this.#directory);
       }
       const size = entrySizeAt(view, at);
       this.position += size;
@@ -62,7 +62,7 @@ export class Replay {
     const [group] = this.#headless;
     if (group === undefined) return;
     const what = `the log in ${this.#directory} lacks the beginning of group ${group}`;
-    throw new StorageError(`${what}. ${DAMAGE_HINT}.`, this.#directory);
+    throw new StorageError(`${what}. ${GROUP_DAMAGE_HINT}.`, this.#directory);
   }
 
   /** @returns what is wrong with the record, or undefined if nothing is. */

@@ -13,6 +13,7 @@
 
 import { type WalOptions, type WalStats, WalStorage } from "../../storage/wal/wal.js";
 import { type Storage, StorageError, type StorageEvents } from "../../traits/storage.js";
+import { withGroupHint } from "./errors.js";
 import { RecoveredRuns } from "./recovered-runs.js";
 import { Replay } from "./replay.js";
 import { SharedLog } from "./shared-log.js";
@@ -87,9 +88,11 @@ export class GroupWal implements GroupOwner {
     this.#failure = undefined;
     const events: StorageEvents = {
       durable: (sequence) => this.#durable(sequence),
-      failed: (error) => this.#failed(error),
+      failed: (error) => this.#failed(withGroupHint(error)),
     };
-    const recovered = await this.#wal.open(events);
+    const recovered = await this.#wal.open(events).catch((error: unknown) => {
+      throw withGroupHint(error);
+    });
     try {
       const replay = new Replay(this.#directory);
       const runs = new RecoveredRuns();
@@ -102,7 +105,7 @@ export class GroupWal implements GroupOwner {
       this.#log = new SharedLog(this.#wal, replay, next, runs);
     } catch (error) {
       await this.#wal.close();
-      throw error;
+      throw withGroupHint(error);
     }
   }
 
@@ -136,6 +139,8 @@ export class GroupWal implements GroupOwner {
     if (this.#log === undefined) return;
     await Promise.all([...this.#storages.values()].map((storage) => storage.close()));
     this.#log = undefined;
+    // All records are durable. Their loss must not pass for a torn write.
+    this.#wal.repair.committed(Number.POSITIVE_INFINITY);
     await this.#wal.close();
   }
 

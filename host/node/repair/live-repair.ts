@@ -9,7 +9,7 @@ import { Role, StatusCode } from "../../core/abi.js";
 import { decodeConfiguration } from "../../core/configuration.js";
 import { entriesIn } from "../../core/entry.js";
 import type { SnapshotStore } from "../../storage/snapshot/store.js";
-import { DAMAGE_HINT } from "../../storage/wal/errors.js";
+import { withoutHint } from "../../storage/wal/errors.js";
 import type { LogRepair, Span } from "../../traits/repair.js";
 import { DamageError, type Storage, StorageError } from "../../traits/storage.js";
 import type { NodeId } from "../../traits/transport.js";
@@ -87,7 +87,7 @@ export class LiveRepair implements Holdings {
     this.#rest = 0;
     this.#options.notice(
       "damage-found",
-      `${error.message.replace(`. ${DAMAGE_HINT}.`, "")}. The node goes on, and repairs it`,
+      `${withoutHint(error)}. The node goes on, and repairs it`,
     );
     this.#options.onDamage();
   }

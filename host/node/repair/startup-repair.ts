@@ -6,7 +6,7 @@
 
 import type { MemberInfo } from "../../core/configuration.js";
 import type { SnapshotStore } from "../../storage/snapshot/store.js";
-import { DAMAGE_HINT } from "../../storage/wal/errors.js";
+import { withoutHint } from "../../storage/wal/errors.js";
 import type { Salvage } from "../../traits/repair.js";
 import { DamageError, type HardState } from "../../traits/storage.js";
 import type { NodeId } from "../../traits/transport.js";
@@ -59,7 +59,7 @@ export class StartupRepair {
     const { cause, notice, sleep } = this.#options;
     let salvaged = await this.#survey();
     const damage =
-      salvaged.damage.length > 0 ? salvaged.damage.join("; ") : cause.message.replace(`. ${DAMAGE_HINT}.`, "");
+      salvaged.damage.length > 0 ? salvaged.damage.join("; ") : withoutHint(cause);
     notice("damage-found", `${damage}. This node takes no part until that is repaired`);
     for (let round = 0; ; round++) {
       const { inventories, verdict } = await this.#decide(salvaged, round);

@@ -8,6 +8,11 @@ export const DAMAGE_HINT =
   "id; otherwise use metalraft recover. Never start it under its old id with any other folder: it would have " +
   "forgotten its vote";
 
+/** The message of an error about damage, without the hint and the full stop. */
+export function withoutHint({ message }: Error): string {
+  return message.replace(`. ${DAMAGE_HINT}.`, "");
+}
+
 export function describeDamage(file: string, offset: number, what: string): string {
   return `${file} is damaged at byte ${offset}: ${what}`;
 }
