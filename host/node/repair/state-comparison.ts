@@ -108,7 +108,7 @@ export class StateComparison {
 
   /** The machine is about to apply this command. */
   applying(index: number): void {
-    if (this.#wanted !== undefined && index > this.#wanted.index) this.#wanted.settle(this.#options.state());
+    if (this.#wanted !== undefined && index > this.#wanted.index) this.#wanted.settle(this.#readState());
     this.#begun = index;
   }
 
@@ -120,9 +120,9 @@ export class StateComparison {
 
   /** Call this after each flush. */
   settle(): void {
-    const { context, isSettled, state } = this.#options;
+    const { context, isSettled } = this.#options;
     if (this.#wanted !== undefined && context.core.applied >= this.#wanted.index && isSettled())
-      this.#wanted.settle(state());
+      this.#wanted.settle(this.#readState());
   }
 
   stop(): void {
@@ -235,6 +235,14 @@ export class StateComparison {
       return undefined;
     } finally {
       this.#isHashing = false;
+    }
+  }
+
+  #readState(): State | undefined {
+    try {
+      return this.#options.state();
+    } catch {
+      return undefined;
     }
   }
 
