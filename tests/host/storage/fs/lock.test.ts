@@ -15,7 +15,7 @@ import { lockFile, writeLock } from "../../../../host/storage/fs/lock/lock-file.
 import { identify, type ProcessIdentity } from "../../../../host/storage/fs/lock/process.js";
 import { WalStorage } from "../../../../host/storage/wal/wal.js";
 import { StorageError } from "../../../../host/traits/storage.js";
-import { Reports } from "../../../../sim/conformance/log-model.js";
+import { entry, Reports } from "../../../../sim/conformance/log-model.js";
 
 const HAS_PROC = existsSync("/proc/self/stat");
 
@@ -179,12 +179,16 @@ describe("an owner in another container or on another host", () => {
     const storage = new WalStorage({ folder: directory });
     const reports = new Reports();
     await storage.open(reports);
-    for (const name of readdirSync(directory)) if (name.startsWith("lock.")) rmSync(join(directory, name));
+    // A vote is checked once more, before its checkpoint. Entries are not.
     storage.writeHardState({ term: 1, vote: 1 });
+    storage.sync();
+    await reports.settled(storage);
+    for (const name of readdirSync(directory)) if (name.startsWith("lock.")) rmSync(join(directory, name));
+    storage.append(1, entry(1, 8, 1));
     storage.sync();
     await expect.poll(() => reports.failures.length).toBe(1);
     expect(String(reports.failures[0])).toContain(`may no longer be the only user of the folder ${directory}`);
-    expect(storage.durable).toBe(0);
+    expect(storage.durable).toBe(1);
     await storage.close();
   });
 
