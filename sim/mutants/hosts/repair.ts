@@ -7,6 +7,8 @@ const SURVEY = "host/storage/wal/survey.ts";
 const WRITER = "host/storage/wal/writer.ts";
 const PLANS = ["tests/host/node/repair/plan.test.ts"];
 const STARTS = ["tests/host/node/repair/startup-repair.test.ts"];
+const BAD_SECTORS = ["tests/host/node/repair/bad-sectors.test.ts"];
+const UNAPPLIED = ["tests/host/node/repair/unapplied-entries.test.ts"];
 const COMPARISONS = ["tests/host/node/repair/state-comparison.test.ts"];
 
 export const REPAIR_MUTANTS: readonly HostMutant[] = [
@@ -136,6 +138,38 @@ export const REPAIR_MUTANTS: readonly HostMutant[] = [
     file: "host/node/repair/state-comparison.ts",
     text: "context.core.applied >= this.#wanted.index && isSettled()",
     instead: "isSettled()",
+    tests: COMPARISONS,
+  },
+  {
+    name: "bad-sector-stops-the-node",
+    rule: "A sector that cannot be read is damage, and is repaired.",
+    file: "host/storage/fs/bad-sectors.ts",
+    text: "    if (isIoError(error)) return undefined;\n",
+    instead: "",
+    tests: BAD_SECTORS,
+  },
+  {
+    name: "bad-sector-taken-for-torn",
+    rule: "A log whose last record cannot be read is damaged.",
+    file: "host/storage/wal/tail.ts",
+    text: "tail.window.findBadSector(bad) !== undefined",
+    instead: "bad < 0",
+    tests: BAD_SECTORS,
+  },
+  {
+    name: "commands-applied-again-after-a-repair",
+    rule: "A machine that keeps its state through a repair skips the commands that it has applied.",
+    file: "host/node/engine.ts",
+    text: "this.#applier.skip(applied);",
+    instead: "",
+    tests: UNAPPLIED,
+  },
+  {
+    name: "outlier-forgotten-at-a-restart",
+    rule: "An outlier remains one after a restart.",
+    file: "host/node/engine.ts",
+    text: "this.healer.comparison?.load();",
+    instead: "",
     tests: COMPARISONS,
   },
   {
