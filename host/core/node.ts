@@ -88,16 +88,16 @@ export class CoreNode {
     this.#flush = instance.exports.flush;
     this.size = planBytes(instance, plan);
     this.handle = instance.allocate(this.size);
-    this.reset(plan.incarnation);
+    this.reset(plan);
     this.inbox = this.handle + instance.u32(this.handle + Layout.inboxOffset);
     this.maxPayload = instance.u32(this.handle + Layout.maxPayload);
   }
 
-  /** Empties the arena: the node must be restored and started again. @param incarnation replaces that of the plan */
-  reset(incarnation: number): void {
+  /** Empties the arena: the node must be restored and started again. @param plan this node's, with another incarnation */
+  reset(plan: Plan): void {
     const { handle, instance } = this;
     this.#heardBefore = undefined;
-    writePlan(instance.view, handle, { ...this.plan, incarnation });
+    writePlan(instance.view, handle, plan);
     this.#expectOk("init", instance.exports.init(handle, this.size, handle));
   }
 

@@ -9,8 +9,6 @@ export interface NodeContext {
   readonly core: CoreNode;
   /** Whether the node accepts inputs. */
   readonly running: boolean;
-  /** Whether the node has left Raft to repair its disk. */
-  readonly isRestarting: boolean;
   /** Whether the state machine has yet to apply what the core counts as applied. */
   readonly isBehind: boolean;
   /** The time in ms that goes with an input. */

@@ -23,7 +23,14 @@ import { Barrier } from "./barrier.js";
 import { checkOptions } from "./check-options.js";
 import type { NodeContext } from "./context.js";
 import { makeEffects } from "./effects.js";
-import { NodeFailedError, OutcomeUnknownError, type RaftError, ReadRefusedError, StoppedError, TooLargeError } from "./errors.js";
+import {
+  NodeFailedError,
+  OutcomeUnknownError,
+  type RaftError,
+  ReadRefusedError,
+  StoppedError,
+  TooLargeError,
+} from "./errors.js";
 import { Changes } from "./membership/changes.js";
 import { PeerSync } from "./membership/peer-sync.js";
 import { Transfers } from "./membership/transfers.js";
@@ -283,7 +290,7 @@ export class Engine<Result> implements NodeContext {
       storage.repair?.committed(core.last);
       await this.#repair(cause, () => undefined);
       const found = await this.#openRepaired(() => undefined);
-      core.reset(drawIncarnation(() => this.runtime.random()));
+      core.reset({ ...core.plan, incarnation: drawIncarnation(() => this.runtime.random()) });
       this.isRestarting = false;
       await this.#recover(found);
       this.#peerSync.configurationChanged();
@@ -335,7 +342,9 @@ export class Engine<Result> implements NodeContext {
         const opened = timers.now();
         this.#expectWanted();
         const notice = (what: NodeNotice) => this.notice(what);
-        const found = await findSnapshot(snapshots, recovered, notice, (index) => this.snapshots.prepare(index, this.applied));
+        const found = await findSnapshot(snapshots, recovered, notice, (index) =>
+          this.snapshots.prepare(index, this.applied),
+        );
         return { ...found, recovered, opened };
       } catch (error) {
         if (!(error instanceof DamageError) || storage.repair === undefined || repairs === MAX_REPAIRS) throw error;

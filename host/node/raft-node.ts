@@ -191,7 +191,7 @@ export class RaftNode<Result> {
   get status(): NodeStatus {
     const { applied, core, disk, module, pendingProposals, running } = this.#engine;
     const status = statusOf(core, module.sha256, { applied, running, pendingProposals, diskHangs: disk.hangs });
-    return this.#engine.isRestarting ? { ...status, role: "follower", leader: 0 } : status;
+    return this.#engine.isRestarting ? { ...status, role: "FOLLOWER", leader: 0 } : status;
   }
 
   /**

@@ -49,7 +49,10 @@ export class Replay {
       const objection = record === undefined ? "is not a record of a group" : this.#take(record, carrier, bytes, view);
       if (objection !== undefined) {
         const what = `entry ${carrier} of the log in ${this.#directory} ${objection}`;
-        throw new StorageError(`${what}: this is not the log of a group host. Give the host a folder of its own.`, this.#directory);
+        throw new StorageError(
+          `${what}: this is not the log of a group host. Give the host a folder of its own.`,
+          this.#directory,
+        );
       }
       const size = entrySizeAt(view, at);
       this.position += size;

@@ -36,7 +36,7 @@ export interface NodeHealth {
 
 export interface HealerOptions
   extends Pick<RaftNodeOptions<unknown>, "comparedState" | "joins" | "members" | "snapshots" | "storage"> {
-  readonly context: NodeContext;
+  readonly context: NodeContext & { readonly isRestarting: boolean };
   readonly requests: PeerRequests;
   readonly runtime: Runtime;
   readonly turns: TimeSlicer;

@@ -85,10 +85,7 @@ export class LiveRepair implements Holdings {
     if (this.#reported.has(file)) return;
     this.#reported.add(file);
     this.#rest = 0;
-    this.#options.notice(
-      "damage-found",
-      `${withoutHint(error)}. The node goes on, and repairs it`,
-    );
+    this.#options.notice("damage-found", `${withoutHint(error)}. The node goes on, and repairs it`);
     this.#options.onDamage();
   }
 

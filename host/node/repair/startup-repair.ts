@@ -58,8 +58,7 @@ export class StartupRepair {
   async run(): Promise<void> {
     const { cause, notice, sleep } = this.#options;
     let salvaged = await this.#survey();
-    const damage =
-      salvaged.damage.length > 0 ? salvaged.damage.join("; ") : withoutHint(cause);
+    const damage = salvaged.damage.length > 0 ? salvaged.damage.join("; ") : withoutHint(cause);
     notice("damage-found", `${damage}. This node takes no part until that is repaired`);
     for (let round = 0; ; round++) {
       const { inventories, verdict } = await this.#decide(salvaged, round);

@@ -102,12 +102,12 @@ export class SnapshotReceiver {
   async #finish(transfer: Transfer): Promise<void> {
     this.#finishing++;
     try {
-    const { bytes } = await transfer.writer.commit();
-    // One after the other: a state machine may have room for only one of them.
-    const handOver = () => this.#handOver(transfer, bytes);
-    const handing = this.#handing?.then(handOver, handOver) ?? handOver();
-    this.#handing = handing;
-    await handing;
+      const { bytes } = await transfer.writer.commit();
+      // One after the other: a state machine may have room for only one of them.
+      const handOver = () => this.#handOver(transfer, bytes);
+      const handing = this.#handing?.then(handOver, handOver) ?? handOver();
+      this.#handing = handing;
+      await handing;
     } finally {
       this.#finishing--;
     }

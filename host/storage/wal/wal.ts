@@ -251,13 +251,13 @@ export class WalStorage implements Storage {
 
   private makeRepair(): LogRepair {
     const isDamaged = () => this.parts?.isDamaged === true;
-    const isOutlier = () => this.fs.list(this.directory).includes(OUTLIER_NAME);
+    const isOutlier = () => this.fs.list(this.folder).includes(OUTLIER_NAME);
     return {
       get isOutlier() {
         return isOutlier();
       },
       setOutlier: async (wanted) => {
-        const { directory, fs } = this;
+        const { folder: directory, fs } = this;
         if (wanted) fs.open(`${directory}/${OUTLIER_NAME}`, "create").close();
         else if (isOutlier()) await fs.remove(`${directory}/${OUTLIER_NAME}`);
         await fs.syncFolder(directory);

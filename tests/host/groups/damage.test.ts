@@ -7,12 +7,12 @@ import { READ_FAILED } from "../../../host/traits/storage.js";
 import { entry, Reports } from "../../../sim/conformance/log-model.js";
 import { FaultyDisk } from "../storage/faulty-disk.js";
 
-const FOLDER = "/groups";
-const SEGMENT = `${FOLDER}/wal-0000000001.log`;
+const DIRECTORY = "/groups";
+const SEGMENT = `${DIRECTORY}/wal-0000000001.log`;
 const REFUSAL = /wal-0000000001\.log is damaged at byte \d+: .*\. A host of groups is not repaired .* new id/;
 
 function createWal(disk: FaultyDisk): GroupWal {
-  return new GroupWal({ folder: FOLDER, fileSystem: disk.mount(), schedule: queueMicrotask });
+  return new GroupWal({ folder: DIRECTORY, fileSystem: disk.mount(), schedule: queueMicrotask });
 }
 
 /** An open log in which one group has three entries. */
@@ -59,7 +59,7 @@ test.each([false, true])("the recovery of a single node refuses the folder; dama
   await wal.close();
   if (isDamaged) bytes().fill(0xa5, 400, 401);
   const before = disk.contents();
-  const stopped = new StoppedNode({ id: 1, folder: FOLDER, fileSystem: disk.mount(), acceptsLoss: true });
+  const stopped = new StoppedNode({ id: 1, folder: DIRECTORY, fileSystem: disk.mount(), acceptsLoss: true });
   await expect(stopped.write([{ id: 1 }])).rejects.toThrow("the shared log of a host of groups");
   stopped.release();
   expect(disk.contents()).toEqual(before);

@@ -66,7 +66,9 @@ test("a shorter log does not do while the lost entries may be committed", () => 
 });
 
 test("of an even number of voters, half show that an entry was not committed", () => {
-  const of = (size: number) => ({ configuration: { index: 0, members: [1, 2, 3, 4].slice(0, size).map((id) => ({ id })) } });
+  const of = (size: number) => ({
+    configuration: { index: 0, members: [1, 2, 3, 4].slice(0, size).map((id) => ({ id })) },
+  });
   expect(plan([log("111?", of(2)), log("111", of(2))])).toBe("1-3/1@1, term 1 vote 2");
   const [damaged, intact] = [log("111?", of(4)), log("111", of(4))];
   expect(plan([damaged, damaged, intact, intact])).toBe("1-3/1@1, term 1 vote 2");

@@ -40,7 +40,7 @@ test("nodes leave Raft until they have them, and then apply each command once", 
   await cluster.until(() => cluster.ids.every((id) => hasLeft(cluster, id)));
   for (const { machine, node } of cluster.running.values()) {
     expect(machine.applied.length).toBeGreaterThan(0);
-    expect(node.status).toMatchObject({ role: "follower", leader: 0 });
+    expect(node.status).toMatchObject({ role: "FOLLOWER", leader: 0 });
   }
   await expectHealed(cluster);
 });
