@@ -22,7 +22,7 @@ import type { Simulation } from "./options.js";
 import { type Outside, withOutside } from "./outside-reads.js";
 import type { Call } from "./plan.js";
 
-export type Envelope = readonly [id: number, input: unknown];
+export type Envelope = readonly [id: number, input: unknown, padding?: Uint8Array];
 
 /** What a process has done, for the explorer. */
 export interface Observation {

@@ -20,15 +20,21 @@ export class Clients {
   readonly #latestResponses = new Map<Call, Completion>();
   /** Commands whose caller was told that they did not happen. */
   readonly #refused: Call[] = [];
+  readonly #padding: Uint8Array;
   #open = 0;
   /** The latest position that a client has seen. */
   #seen = 0;
 
+  /** @param padding see `Plan.padding` */
   constructor(
     private readonly world: ReplicaWorld,
     private readonly history: History,
     private readonly report: (finding: Finding) => void,
-  ) {}
+    padding: number,
+  ) {
+    // Not zeros: a sector that a power failure has zeroed must differ.
+    this.#padding = new Uint8Array(padding).fill(0xa5);
+  }
 
   /** What the clients still wait for. */
   pending(): string | undefined {
@@ -50,7 +56,8 @@ export class Clients {
     if (host !== undefined && caller !== undefined) {
       const floor = this.#seen;
       this.members.set(call, host.id);
-      const responded = caller([call.id, call.input] satisfies Envelope).then(
+      const envelope: Envelope = call.kind === "command" ? [call.id, call.input, this.#padding] : [call.id, call.input];
+      const responded = caller(envelope).then(
         (result) => ({ result }),
         (error: unknown) => ({ error }),
       );

@@ -29,7 +29,7 @@ export interface SimulateOptions<State = unknown, C = AnyHandlers, Q = AnyHandle
   readonly view?: (state: State) => unknown;
   /** Decides all runs. Default 1. */
   readonly seed?: number;
-  /** The number of runs. Default 20, or as many as fit `seconds`. */
+  /** The number of runs. Default: as many as fit `seconds`; without that 20, and more until every kind of fault has occurred. */
   readonly runs?: number;
   /** A budget of real time: no run starts after it. */
   readonly seconds?: number;
@@ -46,10 +46,13 @@ type AnyHandlers = Readonly<Record<string, (state: never, input: never) => unkno
 /** These destroy data that a quorum has acknowledged, which no machine survives. */
 const BEYOND_MODEL: readonly HostFault[] = ["fsync-lie", "misdirect", "disaster"];
 
+/** Only the world of nodes knows which copies of an entry remain. To a machine, the repair is that of `bit-rot`. */
+const NODES_ONLY: readonly HostFault[] = ["scattered-rot"];
+
 /** `clock`: the time of day jumps, on one member or on all. */
 export type MachineFault = HostFault | "clock";
 export const MACHINE_FAULTS: readonly MachineFault[] = [
-  ...HOST_FAULTS.filter((fault) => !BEYOND_MODEL.includes(fault)),
+  ...HOST_FAULTS.filter((fault) => !BEYOND_MODEL.includes(fault) && !NODES_ONLY.includes(fault)),
   "clock",
 ];
 

@@ -3,10 +3,10 @@
 import type { Capacity } from "../../host/core/plan.js";
 import { encodeData } from "../../host/replica/machine/codec.js";
 import { Random } from "../base/random.js";
-import type { HostFault } from "../host-world/kernel/fault-kinds.js";
 import type { Injection } from "../host-world/kernel/script.js";
 import type { ReplicaWorldSettings } from "../host-world/replicas/context.js";
 import { HOST_CAPACITY } from "../host-world/settings.js";
+import { drawFaultMix, focusOf, needsLongWrites } from "./focus.js";
 import { drawInput } from "./inputs.js";
 import type { Simulation } from "./options.js";
 
@@ -34,6 +34,8 @@ export interface Plan {
   readonly settings: ReplicaWorldSettings;
   /** When faults stop, in ms. */
   readonly duration: number;
+  /** Bytes that each command carries besides its input. They make the log's writes long enough to tear. */
+  readonly padding: number;
   /** By time. */
   readonly steps: readonly Step[];
   /** The faults to inject; undefined if the world draws them. */
@@ -50,13 +52,17 @@ const CALLS = [30, 100, 100, 400];
 /** Calls that clients make at the same moment. */
 const BURSTS = [1, 4, 12];
 const CHAOS_INTERVALS = [200, 500, 1000];
+const PADDINGS = [0, 0, 0, 600];
 const SNAPSHOT_ENTRIES = [0, 5, 20, 50];
 const KEPT_ENTRIES = [0, 0, 10];
 const WEIGHTS = [1, 1, 1, 3, 10];
 /** From a second to a month, so that the machine's own deadlines pass. */
 const CLOCK_JUMPS = [1e3, 1e4, 6e4, 6e5, 36e5, 864e5, 2592e6];
 const MAX_CLOCK_JUMPS = 8;
-/** The bytes of a message besides an input. */
+/** A run with a focus has the most frequent chaos. If it needs long writes, every other one crosses the end of a page. */
+const FOCUSED_CHAOS_INTERVAL = 200;
+const LONG_PADDING = 2000;
+/** The bytes of a message besides an input and its padding. */
 const ENVELOPE_BYTES = 1024;
 
 export function isCall(step: Step): step is Call {
@@ -85,17 +91,20 @@ export function drawPlan(simulation: Simulation, seed: number): Plan {
       return { kind: "upgrade", at: random.between(FIRST_CALL, Math.floor((duration * 2) / 3)) } as const;
     }),
   ];
-  // A run without some kinds of faults has more of the others.
-  const kinds = [...simulation.faults].filter((entry): entry is [HostFault, number] => entry[0] !== "clock");
+  const focus = focusOf(seed);
+  const faults = new Map(drawFaultMix(simulation.faults, focus, random));
+  // The plan has the jumps of the clocks.
+  faults.delete("clock");
+  const padding = needsLongWrites(focus) ? LONG_PADDING : random.pick(PADDINGS);
   const settings = {
     seed,
     members,
-    faults: new Map(random.oneIn(2) ? kinds : kinds.filter(() => !random.oneIn(3))),
-    chaos: random.pick(CHAOS_INTERVALS),
+    faults,
+    chaos: focus === undefined ? random.pick(CHAOS_INTERVALS) : FOCUSED_CHAOS_INTERVAL,
     snapshotEntries: simulation.faults.has("snapshot") ? random.pick(SNAPSHOT_ENTRIES) : 0,
-    capacity: { ...capacityFor(calls), keepEntries: random.pick(KEPT_ENTRIES) },
+    capacity: { ...capacityFor(calls, padding), keepEntries: random.pick(KEPT_ENTRIES) },
   };
-  return { settings, duration, steps: steps.sort((one, other) => one.at - other.at) };
+  return { settings, duration, padding, steps: steps.sort((one, other) => one.at - other.at) };
 }
 
 function drawCalls({ generate, machine }: Simulation, random: Random, moment: () => number): Call[] {
@@ -128,8 +137,8 @@ function drawCalls({ generate, machine }: Simulation, random: Random, moment: ()
 }
 
 /** Small limits, so that windows fill and snapshots travel in chunks, but large enough for every input. */
-function capacityFor(calls: readonly Call[]): Capacity {
-  const longest = Math.max(...calls.map(({ input }) => encodeData(input).length));
+function capacityFor(calls: readonly Call[], padding: number): Capacity {
+  const longest = padding + Math.max(...calls.map(({ input }) => encodeData(input).length));
   const scale = 2 ** Math.max(0, Math.ceil(Math.log2((longest + ENVELOPE_BYTES) / HOST_CAPACITY.maxMessage)));
   const { inflightBytes, maxMessage, uncommittedBytes, windowBytes } = HOST_CAPACITY;
   return {

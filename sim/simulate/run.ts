@@ -68,7 +68,7 @@ class Run {
     const history = new History(report);
     this.#script = new Script(injections && { injections, end: { steps: 0, at: duration * MICROSECONDS } });
     this.#world = new ReplicaWorld(settings, (process) => this.#programOf(process), this.#script);
-    this.#clients = new Clients(this.#world, history, report);
+    this.#clients = new Clients(this.#world, history, report, plan.padding);
     this.#calls = new Map(steps.filter(isCall).map((call) => [call.id, call]));
     this.#context = {
       simulation,

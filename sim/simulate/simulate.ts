@@ -6,8 +6,8 @@ import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { shellWord } from "../../host/cli/process/shell-word.js";
 import type { Machine } from "../../host/replica/machine/machine.js";
-import { Random } from "../base/random.js";
 import type { FailureFile } from "./failure-file.js";
+import { seedOfRun } from "./focus.js";
 import type { Finding } from "./history.js";
 import { checkSimulation, type SimulateOptions, type Simulation } from "./options.js";
 import { drawPlan } from "./plan.js";
@@ -16,6 +16,12 @@ import { type RunResult, runPlan } from "./run.js";
 import { shrinkRun } from "./shrink.js";
 
 const DEFAULT_RUNS = 20;
+/** Later runs focus on the kinds of faults that have not occurred yet. */
+const UNDIRECTED_RUNS = 10;
+/** A smaller cluster cannot have every kind of fault. */
+const MIN_MEMBERS_FOR_ALL_FAULTS = 3;
+/** A bound on the default, far above what any seed needs. */
+const MAX_DEFAULT_RUNS = 200;
 
 /** What the runs of a simulation have done. */
 export interface SimulationSummary {
@@ -73,25 +79,29 @@ export async function simulate<State, C, Q>(
 ): Promise<SimulationSummary> {
   const simulation = checkSimulation(machine as Machine, options as SimulateOptions);
   const { seconds = Number.POSITIVE_INFINITY, seed = 1 } = options;
-  const runs = options.runs ?? (options.seconds === undefined ? DEFAULT_RUNS : Number.POSITIVE_INFINITY);
   const deadline = performance.now() + seconds * 1000;
   const summary = emptySummary();
+  let missing = [...simulation.faults.keys()];
   do {
-    const failure = await runSeed(simulation, seedOfRun(seed, summary.runs), summary);
+    const { runs } = summary;
+    const isDirected = runs >= UNDIRECTED_RUNS && runs < MAX_DEFAULT_RUNS && missing.length > 0;
+    const focus = isDirected ? missing[runs % missing.length] : undefined;
+    const failure = await runSeed(simulation, seedOfRun(seed, runs, focus), summary);
     if (failure !== undefined) throw new MachineFailure(failure, messageOf(failure));
-  } while (summary.runs < runs && performance.now() < deadline);
+    missing = missing.filter((fault) => summary.counts[fault] === undefined);
+  } while (summary.runs < runLimit(options as SimulateOptions, missing.length > 0) && performance.now() < deadline);
   return summary;
+}
+
+/** By default, a simulation goes on until every kind of fault has occurred. A list of faults may name one that cannot occur. */
+function runLimit({ faults, members, runs, seconds }: SimulateOptions, lacksFaults: boolean): number {
+  if (runs !== undefined || seconds !== undefined) return runs ?? Number.POSITIVE_INFINITY;
+  const canHaveAll = (faults ?? "all") === "all" && (members === undefined || members >= MIN_MEMBERS_FOR_ALL_FAULTS);
+  return lacksFaults && canHaveAll ? MAX_DEFAULT_RUNS : DEFAULT_RUNS;
 }
 
 export function emptySummary(): SimulationSummary {
   return { runs: 0, commands: 0, errors: 0, queries: 0, virtualSeconds: 0, counts: {}, digest: "" };
-}
-
-/** The first run has the seed itself. The later runs of neighbouring seeds have nothing in common. */
-export function seedOfRun(seed: number, run: number): number {
-  if (run === 0) return seed;
-  const random = new Random(new Random(seed).next() + run * 2 ** 32);
-  return random.below(2 ** 16) * 2 ** 32 + random.next();
 }
 
 /** Does the run of a seed, and adds it to a summary. */

@@ -1,0 +1,49 @@
+/**
+ * The faults of a run. Some kinds need a coincidence: a page tears only if power fails during a write that crosses its end. So a seed
+ * may have a focus: one kind of fault that its run makes likely. A simulation picks such seeds for the kinds that it has not met yet.
+ */
+
+import type { FaultMix } from "../base/fault-list.js";
+import { Random } from "../base/random.js";
+import { MACHINE_FAULTS, type MachineFault } from "./options.js";
+
+/** One seed in this many has a focus. */
+const FOCUSED_SEEDS = 3;
+/** The focus is this many times as frequent as usual. */
+const FOCUS_FACTOR = 10;
+/** These decide what a power failure does to unsynced writes. */
+const POWER_EFFECTS: readonly MachineFault[] = ["lost", "torn-sector", "torn-page", "reorder", "names"];
+
+export function focusOf(seed: number): MachineFault | undefined {
+  const random = new Random(seed).fork().fork();
+  return random.oneIn(FOCUSED_SEEDS) ? random.pick(MACHINE_FAULTS) : undefined;
+}
+
+/**
+ * The first run has the seed itself. The later runs of neighbouring seeds have nothing in common.
+ * @param focus the focus that the seed of a later run must have
+ */
+export function seedOfRun(seed: number, run: number, focus?: MachineFault): number {
+  if (run === 0) return seed;
+  const random = new Random(new Random(seed).next() + run * 2 ** 32);
+  for (;;) {
+    const drawn = random.below(2 ** 16) * 2 ** 32 + random.next();
+    if (focus === undefined || focusOf(drawn) === focus) return drawn;
+  }
+}
+
+/** Half of the runs lack some kinds of faults, and so have more of the others. */
+export function drawFaultMix(
+  allowed: FaultMix<MachineFault>,
+  focus: MachineFault | undefined,
+  random: Random,
+): FaultMix<MachineFault> {
+  if (focus === undefined) return random.oneIn(2) ? allowed : new Map([...allowed].filter(() => !random.oneIn(3)));
+  const frequent = POWER_EFFECTS.includes(focus) ? [focus, "power"] : [focus];
+  return new Map([...allowed].map(([fault, factor]) => [fault, frequent.includes(fault) ? factor * FOCUS_FACTOR : factor]));
+}
+
+/** Whether a run with this focus needs writes that span sectors and pages. */
+export function needsLongWrites(focus: MachineFault | undefined): boolean {
+  return focus !== undefined && POWER_EFFECTS.includes(focus);
+}
