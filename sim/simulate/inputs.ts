@@ -4,20 +4,34 @@ import { reasonOf } from "../../host/base/fs-errors.js";
 import { copyData } from "../../host/replica/machine/codec.js";
 import type { Random } from "../base/random.js";
 import type { Generator } from "./options.js";
+import { type Outside, withOutside } from "./outside-reads.js";
 
 /** An arbitrary prefers its edge cases in one draw of so many. */
 const BIAS = 3;
 
-/** @returns a copy, so that a generator may return the same object twice */
+/**
+ * Call it within `watchOutside`.
+ * @returns a copy, so that a generator may return the same object twice
+ * @throws {TypeError} if the generator reads a clock, or any randomness but its own
+ */
 export function drawInput(name: string, generator: Generator<unknown>, random: Random): unknown {
+  // With varying numbers, a generator that draws until it likes one comes to its end.
+  const outside: Outside = { now: 0, random: () => random.float() };
   let input: unknown;
   try {
-    input =
+    input = withOutside(outside, () =>
       typeof generator === "function"
         ? generator(random)
-        : generator.generate(new ArbitraryRandom(random) as never, BIAS).value;
+        : generator.generate(new ArbitraryRandom(random) as never, BIAS).value,
+    );
   } catch (error) {
     throw new Error(`generate.${name} threw: ${reasonOf(error)}`, { cause: error });
+  }
+  if (outside.read !== undefined) {
+    throw new TypeError(
+      `generate.${name} reads ${outside.read}, so the same seed would give another run: draw from its argument, as in ` +
+        "(random) => random.below(10). The time of day in a run starts at Date.UTC(2030, 0)",
+    );
   }
   return copyData(input, `generate.${name}`, "input");
 }

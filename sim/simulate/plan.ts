@@ -9,6 +9,7 @@ import { HOST_CAPACITY } from "../host-world/settings.js";
 import { drawFaultMix, focusOf, needsLongWrites } from "./focus.js";
 import { drawInput } from "./inputs.js";
 import type { Simulation } from "./options.js";
+import { watchOutside } from "./outside-reads.js";
 
 /** A client calls a member. */
 export interface Call {
@@ -121,19 +122,17 @@ function drawCalls({ generate, machine }: Simulation, random: Random, moment: ()
   for (const count = random.pick(CALLS); times.length < count; )
     times.push(...Array<number>(random.between(1, burst)).fill(moment()));
   // Inputs are drawn in the order of their calls, for generators that count.
-  return times
-    .sort((one, other) => one - other)
-    .map((at, id) => {
+  times.sort((one, other) => one - other);
+  const stopWatching = watchOutside();
+  try {
+    return times.map((at, id) => {
       const { generator, kind, name } = random.pick(choices);
-      return {
-        kind,
-        at,
-        id,
-        member: random.below(MEMBERS.length * 3),
-        name,
-        input: drawInput(name, generator, random),
-      };
+      const member = random.below(MEMBERS.length * 3);
+      return { kind, at, id, member, name, input: drawInput(name, generator, random) };
     });
+  } finally {
+    stopWatching();
+  }
 }
 
 /** Small limits, so that windows fill and snapshots travel in chunks, but large enough for every input. */
