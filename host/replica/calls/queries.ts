@@ -119,7 +119,12 @@ export class QueryRunner {
       const waiting = [...this.#waiting];
       this.#waiting.clear();
       this.#cancelRetry = undefined;
-      for (const each of waiting) this.#attempt(each);
+      // Without a leader, each attempt would only create an error.
+      const hasLeader = this.#options.node.status.leader !== 0;
+      for (const each of waiting) {
+        if (hasLeader || each.isLocal) this.#attempt(each);
+        else this.#retry(each);
+      }
     });
   }
 

@@ -42,8 +42,10 @@ export class ReplicaWorld extends World implements ReplicaContext {
   }
 
   override async step(): Promise<boolean> {
-    await this.#finishRealWork();
-    return (await super.step()) && (await this.#finishRealWork());
+    if (this.realWork.isPending) await this.#finishRealWork();
+    if (!(await super.step())) return false;
+    if (this.realWork.isPending) await this.#finishRealWork();
+    return this.violation === undefined;
   }
 
   /** Stops the faults, and waits until all members have applied everything. @param pending what the clients still wait for */
@@ -99,11 +101,9 @@ export class ReplicaWorld extends World implements ReplicaContext {
   /** The workload checks each command as it runs. */
   protected check(): void {}
 
-  async #finishRealWork(): Promise<boolean> {
-    if (this.realWork.isPending && !(await this.realWork.finish())) {
-      this.violate("machines answer", "a function of the machine returned a promise that never settles");
-    }
-    return this.violation === undefined;
+  async #finishRealWork(): Promise<void> {
+    if (await this.realWork.finish()) return;
+    this.violate("machines respond", "a function of the machine returned a promise that never settles");
   }
 
   /** Why the cluster has not recovered yet. */
