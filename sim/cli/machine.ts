@@ -9,6 +9,7 @@ import { readTextFile } from "../../host/base/text-file.js";
 import { say, sayJson, tell, UsageError } from "../../host/cli/process/output.js";
 import { shellWord } from "../../host/cli/process/shell-word.js";
 import { type FailureFile, failureSchema } from "../simulate/failure-file.js";
+import { plural } from "../simulate/report.js";
 import { addSummary, emptySummary, type Failure, type SimulationSummary, writeFailure } from "../simulate/simulate.js";
 import type { WorkerReport, WorkerTask } from "../simulate/worker.js";
 import { counterTables } from "./counters.js";
@@ -28,7 +29,8 @@ export const machineReportSchema = v.object({
   queries: v.number(),
   virtualSeconds: v.number(),
   counts: v.record(v.string(), v.number()),
-  failures: v.array(v.object({ seed: v.number(), rule: v.string(), explanation: v.string() })),
+  /** `repeat` is the command line that repeats the failure. */
+  failures: v.array(v.object({ seed: v.number(), rule: v.string(), explanation: v.string(), repeat: v.string() })),
 });
 export type MachineReport = v.InferOutput<typeof machineReportSchema>;
 
@@ -64,23 +66,22 @@ export async function simulateMachine(
       addSummary(summary, more);
       progress.update(
         Math.max(summary.runs / runs, progress.elapsed / budget),
-        `${summary.runs} runs, ${summary.commands} commands`,
+        `${plural(summary.runs, "run")}, ${plural(summary.commands, "command")}`,
       );
     },
   ).finally(() => progress.clear());
   const { digest: _, ...totals } = summary;
-  const failures =
-    failure === undefined ? [] : [{ seed: failure.seed, rule: failure.rule, explanation: failure.explanation }];
-  sayMachineReport({ ...totals, failures }, flags);
-  if (failure === undefined) return;
-  const path = saveFailure(failure, flags.out);
-  if (path !== undefined && !flags.explore) tell(`to see it in a browser: metalraft sim --failure ${shellWord(path)}`);
+  if (failure === undefined) return sayMachineReport({ ...totals, failures: [] }, flags);
+  const { explanation, rule, seed } = failure;
   const same = `${isGiven("nodes") ? ` --nodes ${flags.nodes}` : ""}${isGiven("faults") ? ` --faults ${shellWord(flags.faults)}` : ""}`;
-  tell(`to repeat it: metalraft sim --machine ${shellWord(file)} --seed ${failure.seed} --runs 1${same}`);
+  const repeat = `metalraft sim --machine ${shellWord(file)} --seed ${seed} --runs 1${same}`;
+  const path = saveFailure(failure, flags.out);
+  sayMachineReport({ ...totals, failures: [{ seed, rule, explanation, repeat }] }, flags);
+  if (path !== undefined && !flags.explore) tell(`to see it in a browser: metalraft sim --failure ${shellWord(path)}`);
   if (flags.explore) await exploreFailure(failure.file);
 }
 
-/** Prints a report, the verdict last, and sets the exit status. */
+/** Prints a report with the verdict last, and sets the exit status. */
 export function sayMachineReport(report: MachineReport, { json, verbose }: Pick<HostFlags, "json" | "verbose">): void {
   const { commands, counts, errors, failures, queries, runs, virtualSeconds } = report;
   if (failures.length > 0) process.exitCode = 1;
@@ -89,10 +90,10 @@ export function sayMachineReport(report: MachineReport, { json, verbose }: Pick<
     return;
   }
   const lines = [
-    `${commands} commands (${errors} threw) and ${queries} queries in ${Math.round(virtualSeconds)} s of virtual time`,
+    `${plural(commands, "command")} (${errors} threw) and ${plural(queries, "query", "queries")} in ${Math.round(virtualSeconds)} s of virtual time`,
     ...counterTables(verbose, { "faults injected, and rare paths reached": counts }),
-    ...failures.flatMap(({ explanation, rule, seed }) => ["", explanation, "", `FAILED: seed ${seed} breaks ${rule}`]),
-    ...(failures.length === 0 ? [`no rule is broken in ${runs} runs`] : []),
+    ...failures.flatMap(({ explanation, repeat, rule, seed }) => ["", explanation, "", `to repeat it: ${repeat}`, `FAILED: seed ${seed} breaks ${rule}`]),
+    ...(failures.length === 0 ? [`no rule is broken in ${plural(runs, "run")}`] : []),
   ];
   for (const line of lines) say(line);
 }

@@ -29,8 +29,8 @@ export interface Observation {
   /** The number of commands in the state. */
   readonly position: number;
   readonly text: string;
-  /** A copy; undefined if the machine's states cannot be compared. */
-  readonly state: unknown;
+  /** The state as a failure shows it; undefined if the machine's states cannot be compared. */
+  shown(): unknown;
 }
 
 /** The run in which a machine is checked. */
@@ -200,7 +200,7 @@ export class CheckedMachine {
           const difference = known && findDifference(known.state, view, isOrdered);
           if (difference === undefined) return;
           const text = `${what} changes the state, which only a command may do.\n  state${difference.path}: ${difference.one} before, ${difference.other} after`;
-          this.run.observed(this.process.id, { position, text: `answers ${call.name}`, state: copy(view) });
+          this.#record(position, `runs the query ${call.name}`, copy(view));
           report({ rule: "queries change nothing", text });
         });
       },
@@ -252,7 +252,7 @@ export class CheckedMachine {
     where: string,
     compare: (view: unknown) => void,
   ): MaybePromise<unknown> {
-    const { history, observed, report } = this.run;
+    const { history, report } = this.run;
     const [position, runner] = [this.#position, this.#runner];
     return andThen(this.#viewOf(state), (view) => {
       compare(view);
@@ -266,15 +266,27 @@ export class CheckedMachine {
         }
       });
       const differs = !isFirst && this.run.isBroken();
-      observed(this.process.id, {
-        position,
-        text,
-        state: differs ? copy(view) : history.checkpoint(position, version)?.state,
-      });
+      this.#record(position, text, differs ? copy(view) : history.checkpoint(position, version)?.state);
       // Without a view, nothing shows that the other members have the same state.
       const isChecked = (isFirst || view === undefined) && version === this.run.simulation.machine.version;
       return isChecked ? this.#checkInvariants(this.#isPlain ? copy(view) : state, where) : undefined;
     });
+  }
+
+  /** @param state a copy that nothing changes */
+  #record(position: number, text: string, state: unknown): void {
+    this.run.observed(this.process.id, { position, text, shown: () => this.#shown(state) });
+  }
+
+  /** A state in memory is compared whole, and its view only shows it. */
+  #shown(state: unknown): unknown {
+    const { view } = this.run.simulation;
+    if (!this.#isPlain || view === undefined || state === undefined) return state;
+    try {
+      return view(copy(state));
+    } catch (error) {
+      return `view() throws: ${reasonOf(error)}`;
+    }
   }
 
   #checkInvariants(state: unknown, where: string): MaybePromise<unknown> {
@@ -283,7 +295,7 @@ export class CheckedMachine {
         if ("result" in outcome && (outcome.result === undefined || outcome.result)) return;
         const who =
           this.#runner.origin === undefined || this.#isPlain ? "" : `: ${causeOf(this.#runner, this.#runner)}`;
-        const reason = "error" in outcome ? reasonOf(outcome.error) : this.#isPlain ? `state: ${show(state)}` : "";
+        const reason = "error" in outcome ? reasonOf(outcome.error) : this.#isPlain ? `state: ${show(this.#shown(state))}` : "";
         const text = `the invariant "${name}" does not hold ${where}${who}.${reason === "" ? "" : `\n  ${reason}`}`;
         this.run.report({ rule: `invariant "${name}"`, text });
       };

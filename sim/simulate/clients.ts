@@ -17,7 +17,8 @@ export class Clients {
   readonly answers: Completion[] = [];
   /** The member that each call went to. */
   readonly members = new Map<Call, number>();
-  readonly #latestResponses = new Map<Call, Completion>();
+  /** The last time that each query ran. */
+  readonly latestResponses = new Map<Call, Completion>();
   /** Commands whose caller was told that they did not happen. */
   readonly #refused: Call[] = [];
   readonly #padding: Uint8Array;
@@ -43,7 +44,7 @@ export class Clients {
 
   queried(response: Completion): void {
     this.answers.push(response);
-    this.#latestResponses.set(response.call, response);
+    this.latestResponses.set(response.call, response);
   }
 
   async call(call: Call): Promise<void> {
@@ -78,7 +79,7 @@ export class Clients {
       if (call.kind === "command" && outcome.error.definite) this.#refused.push(call);
       return;
     }
-    const response = this.#latestResponses.get(call);
+    const response = this.latestResponses.get(call);
     const position = call.kind === "command" ? this.history.positionOf(call) : response?.position;
     const expected = call.kind === "command" ? this.history.commands[(position ?? 0) - 1]?.outcome : response?.outcome;
     if (position === undefined || expected === undefined) {

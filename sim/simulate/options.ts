@@ -25,7 +25,10 @@ export interface SimulateOptions<State = unknown, C = AnyHandlers, Q = AnyHandle
   readonly generate: Generators<C> & Generators<Q>;
   /** Conditions on the state, by name. Each must hold at first and after every command. It fails by returning false or by throwing. */
   readonly invariants?: Readonly<Record<string, (state: State) => unknown>>;
-  /** Returns the state of a durable machine as plain data, so that members can be compared. Without it, only their results are. */
+  /**
+   * Returns the state as plain data, which is how a failure shows it. Members of a durable machine are compared by it; without it, only
+   * their results are. A state in memory is always compared whole.
+   */
   readonly view?: (state: State) => unknown;
   /** Decides all runs. Default 1. */
   readonly seed?: number;

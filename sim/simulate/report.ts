@@ -15,6 +15,8 @@ type Listed = FailureFile["steps"][number];
 const MAX_LISTED = 40;
 /** The disk's faults that have no description of their own. */
 const DISK_FAULT = "a fault of the disk";
+/** One value a line, so that the explorer can mark the lines that differ. */
+const STATE_FORMAT = { depth: null, compact: false, maxArrayLength: 1000 };
 const UNITS = [
   ["days", 864e5],
   ["h", 36e5],
@@ -53,11 +55,12 @@ export function explain(machine: string, finding: Finding, result: RunResult): s
 
 export function failureFileOf(machine: string, finding: Finding, result: RunResult): FailureFile {
   const states = new Map<string, number>();
-  const changes = result.moments.map(({ at, member, position, state, text }): Listed => {
+  const changes = result.moments.map(({ at, member, position, shown, text }): Listed => {
+    const state = shown();
     if (state === undefined) return { at, kind: "state", member, text };
-    const shown = inspect(state, { depth: null, compact: false, maxArrayLength: 1000 });
-    if (!states.has(shown)) states.set(shown, states.size);
-    return { at, kind: "state", member, position, text, state: states.get(shown) };
+    const lines = typeof state === "string" ? state : inspect(state, STATE_FORMAT);
+    if (!states.has(lines)) states.set(lines, states.size);
+    return { at, kind: "state", member, position, text, state: states.get(lines) };
   });
   const steps = [...listSteps(result), ...changes].sort((one, other) => one.at - other.at);
   return { machine, seed: result.plan.settings.seed, text: finding.text, states: [...states.keys()], steps };
@@ -71,7 +74,7 @@ function listSteps(result: RunResult): Listed[] {
   );
 }
 
-function listStep(step: Step, { history, members }: RunResult): Listed {
+function listStep(step: Step, { history, members, responses }: RunResult): Listed {
   const { at } = step;
   if (step.kind === "upgrade")
     return { at, kind: "fault", member: null, text: "a member restarts with the new version" };
@@ -80,7 +83,7 @@ function listStep(step: Step, { history, members }: RunResult): Listed {
     const text = `the time of day jumps ${step.ms < 0 ? "back" : "ahead"} by ${Math.round(Math.abs(step.ms) / size)} ${unit}`;
     return { at, kind: "fault", member: step.member === 0 ? null : step.member, text };
   }
-  const outcome = history.commands[(history.positionOf(step) ?? 0) - 1]?.outcome;
+  const outcome = (responses.get(step) ?? history.commands[(history.positionOf(step) ?? 0) - 1])?.outcome;
   const call = `${step.name}(${step.input === undefined ? "" : show(step.input)})`;
   return {
     at,
@@ -95,6 +98,7 @@ function listFault(injection: Injection): Listed {
   return { at: msOf(injection), kind: "fault", member: node === 0 ? null : node, text: `${what} [${fault}]` };
 }
 
-function plural(count: number, one: string, many = `${one}s`): string {
+/** "no run", "1 run", "2 runs". */
+export function plural(count: number, one: string, many = `${one}s`): string {
   return `${count === 0 ? "no" : count} ${count === 1 || count === 0 ? one : many}`;
 }

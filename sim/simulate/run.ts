@@ -7,7 +7,7 @@ import type { MemberProcess, Program } from "../host-world/replicas/context.js";
 import { ReplicaWorld } from "../host-world/replicas/replica-world.js";
 import { type CheckContext, CheckedMachine, type Observation } from "./checked-machine.js";
 import { Clients } from "./clients.js";
-import { type Finding, History } from "./history.js";
+import { type Completion, type Finding, History } from "./history.js";
 import { runModels } from "./model.js";
 import type { Simulation } from "./options.js";
 import { watchOutside } from "./outside-reads.js";
@@ -27,6 +27,7 @@ export interface RunResult {
   readonly history: History;
   /** The member that each call went to. */
   readonly members: ReadonlyMap<Call, number>;
+  readonly responses: ReadonlyMap<Call, Completion>;
   readonly moments: readonly Moment[];
   readonly queries: number;
   readonly events: number;
@@ -159,6 +160,7 @@ class Run {
       finding: violation && { rule: violation.rule, text: violation.detail },
       history: this.#context.history,
       members: this.#clients.members,
+      responses: this.#clients.latestResponses,
       moments: this.#moments,
       queries: this.#clients.answers.length,
       events: steps,
