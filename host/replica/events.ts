@@ -23,7 +23,7 @@ export interface ChangeEvent {
 }
 
 export interface ReplicaNotice {
-  /** The kind of a notice of the node or of the transport, or "record-damaged". */
+  /** The kind of a notice of the node or of the transport, "record-damaged", or "digest-failed". */
   readonly kind: string;
   readonly message: string;
 }

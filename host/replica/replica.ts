@@ -99,7 +99,12 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     const interpreter = new Interpreter({ machine, store, storedIndex, observer: parts.stateObserver, onChange });
     const onFailure = (cause: unknown) =>
       this.#fail(new NodeFailedError(`member ${id} stopped: ${reasonOf(cause)}`, { cause }));
-    const queue = new QueuedMachine({ interpreter, store, turns, onFailure });
+    const onDigestError = (error: unknown) =>
+      this.#events.notice({
+        kind: "digest-failed",
+        message: `member ${id} is not compared with the others, because its digest failed: ${reasonOf(error)}`,
+      });
+    const queue = new QueuedMachine({ interpreter, store, turns, onFailure, onDigestError });
     const transport = new GatedTransport(parts.transport);
     const options = this.#nodeOptions(queue, transport);
     const node = new RaftNode(parts.wrapNodeOptions?.(options) ?? options);

@@ -1,6 +1,7 @@
 /** Machines that keep their state in a store of their own, such as a database. */
 
-import { expectWhole } from "../../base/checks.js";
+import { expectWhole, isBytes } from "../../base/checks.js";
+import { checkData, encodeData } from "./codec.js";
 import {
   type BaseDefinition,
   type Commands,
@@ -44,6 +45,12 @@ export interface DurableDefinition<Store, C, Q> extends BaseDefinition<C, Q> {
    * @returns the store to use from now on, if that is another one
    */
   restore(store: Store, snapshot: AsyncIterable<Uint8Array>): MaybePromise<NoInfer<Store> | undefined> | Promise<void>;
+  /**
+   * The store's contents, or a hash of them, in a form that is equal on all members at one index. Members compare it from time to time;
+   * without it, they are not compared. Commands wait until it has been read, or until `resume` is called.
+   * @returns plain data, or an iterable of it, such as all rows in a fixed order. It may be asynchronous
+   */
+  digest?(store: Store, resume: () => void): unknown;
   close?(store: Store): unknown;
   /** Fills the store of a new cluster, inside a transaction. */
   initial?(store: Store): unknown;
@@ -62,6 +69,7 @@ const FUNCTIONS = {
   transaction: true,
   snapshot: true,
   restore: true,
+  digest: false,
   close: false,
   initial: false,
   migrate: false,
@@ -120,7 +128,25 @@ function storeOf<Store>(definition: DurableDefinition<Store, unknown, unknown>, 
     },
     close: async () => void (await definition.close?.(store.state)),
   };
+  if (definition.digest !== undefined) store.comparedState = (resume) => digestOf(definition, store.state, resume);
   return store;
+}
+
+/** A snapshot cannot take the digest's place: equal databases differ in their bytes. */
+async function* digestOf<Store>(
+  definition: DurableDefinition<Store, unknown, unknown>,
+  store: Store,
+  resume: () => void,
+): AsyncGenerator<Uint8Array> {
+  const subject = `digest() of machine "${definition.name}"`;
+  const digest = await definition.digest?.(store, resume);
+  if (digest === undefined) throw new TypeError(`${subject} returned nothing: return the store's contents, or a hash of them`);
+  const isIterable = typeof digest === "object" && !isBytes(digest) && [Symbol.iterator, Symbol.asyncIterator].some((key) => key in Object(digest));
+  for await (const item of isIterable ? (digest as AsyncIterable<unknown>) : [digest]) {
+    checkData(item, subject, "item");
+    // Members may cut a stream of bytes at different places.
+    yield isBytes(item) ? item : encodeData(item);
+  }
 }
 
 export function isStoreFailure(error: unknown): boolean {

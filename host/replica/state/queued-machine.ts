@@ -31,6 +31,8 @@ export interface QueuedMachineOptions {
   readonly turns: TimeSlicer;
   /** The machine cannot continue. */
   readonly onFailure: (error: unknown) => void;
+  /** The digest of a durable store has failed. */
+  readonly onDigestError: (error: unknown) => void;
 }
 
 class Abandoned extends Error {
@@ -106,13 +108,26 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
 
   /** See `RaftNodeOptions.comparedState`. */
   comparedState(): AsyncIterableIterator<Uint8Array> {
-    const { interpreter, store } = this.#options;
-    return this.#stream((resume) => {
-      const { machine, version } = interpreter.versions;
-      if (machine.version !== version)
-        throw new Error("the state of a version that stands in for another is not compared");
-      return store.comparedState?.(resume) ?? [];
-    });
+    return this.#stream((resume) => this.#readComparedState(resume));
+  }
+
+  /** With an error, the member takes no part in this comparison. */
+  async *#readComparedState(resume: () => void): AsyncGenerator<Uint8Array> {
+    const { interpreter, onDigestError, store } = this.#options;
+    const { machine, version } = interpreter.versions;
+    const isDurable = store.durability !== undefined;
+    if (machine.version !== version) throw new Abandoned("this version stands in for another");
+    if (interpreter.index < interpreter.storedIndex) throw new Abandoned("the store is still ahead of the log");
+    // A database may not allow a query beside the statements of a snapshot.
+    if (isDurable && this.#streams.size > 1) throw new Abandoned("a snapshot is in progress");
+    const restoration = this.#restoration;
+    try {
+      yield* store.comparedState?.(resume) ?? [];
+    } catch (error) {
+      // After `resume`, a restoration may close the store that is being read.
+      if (isDurable && !this.#isClosed && restoration === this.#restoration) onDigestError(error);
+      throw error;
+    }
   }
 
   /** Reads the state as of the call. Later work waits until `read` resumes it. */

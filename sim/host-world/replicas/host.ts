@@ -27,6 +27,10 @@ const CALL_TIMEOUT = 5000;
 /** Separates the hosts' sequences of random numbers. */
 const SEED_STRIDE = 0x9e37_79b1;
 
+const DIGESTS_DIFFER =
+  "digest() differs between members at one index, which raises the alarm CORRUPT. Either their stores differ, which a view would " +
+  "show, or it depends on more than their contents.";
+
 interface Process {
   readonly incarnation: Incarnation;
   readonly ended: Promise<void>;
@@ -151,7 +155,13 @@ export class ReplicaHost implements MemberHost, ChaosTarget {
       random: () => Math.floor(incarnation.random() * 2 ** 32),
     });
     const events = new Events();
-    events.on("notice", ({ kind }) => world.probe(`notice: ${kind}`));
+    events.on("notice", ({ kind, message }) => {
+      world.probe(`notice: ${kind}`);
+      // A state in memory is compared by value after each command.
+      if (process.store === undefined || !incarnation.alive) return;
+      if (kind === "digest-failed") world.violate("digests", `${message}.`);
+      if (kind === "corrupt") world.violate("digests", DIGESTS_DIFFER);
+    });
     events.on("error", (error) => this.#failed(process, error, "stops"));
     const memberOf = (member: number) => ({ id: member, address: addressOf(member) });
     const contact = async () =>

@@ -15,6 +15,7 @@ const NEVER = new Promise<never>(() => undefined);
 
 export class SimulatedStore implements StateStore {
   readonly durability: Durability;
+  readonly comparedState?: (resume: () => void) => AsyncGenerator<Uint8Array>;
   /** The latest call. */
   #last: unknown;
   #isClosed = false;
@@ -25,6 +26,8 @@ export class SimulatedStore implements StateStore {
     private readonly process: StoreSurroundings,
   ) {
     const { crashPoint } = process;
+    const comparedState = inner.comparedState?.bind(inner);
+    if (comparedState !== undefined) this.comparedState = (resume) => this.#read(comparedState(resume));
     this.durability = {
       appliedIndex: () => this.#call(() => durability.appliedIndex()),
       transaction: (index, apply) =>
@@ -47,8 +50,12 @@ export class SimulatedStore implements StateStore {
     this.inner.state = state;
   }
 
-  async *snapshot(resume: () => void): AsyncGenerator<Uint8Array> {
-    const pieces = this.inner.snapshot(resume)[Symbol.asyncIterator]();
+  snapshot(resume: () => void): AsyncGenerator<Uint8Array> {
+    return this.#read(this.inner.snapshot(resume));
+  }
+
+  async *#read(stream: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+    const pieces = stream[Symbol.asyncIterator]();
     try {
       for (
         let next = await this.#call(() => pieces.next());
