@@ -1,10 +1,11 @@
 /**
- * Notices when a machine's code reads a clock or a source of randomness. While the code runs, clocks and `Math.random` give each
+ * Notices when a machine's code reads a clock, a source of randomness, or the identity of its process. While the code runs, clocks and `Math.random` give each
  * member other values, so that the read shows as a difference with a path. All other code in the process gets the real ones.
  */
 
 import crypto from "node:crypto";
 import { syncBuiltinESMExports } from "node:module";
+import os from "node:os";
 
 /** The values that one call of a machine's code gets, and the first source that it has read. */
 export interface Outside {
@@ -21,6 +22,7 @@ const SOURCES: readonly Source[] = [
   ["process.hrtime.bigint()", process.hrtime, "bigint", ({ now }) => BigInt(now) * 1_000_000n],
   ["process.hrtime()", process, "hrtime"],
   ["process.uptime()", process, "uptime"],
+  ["os.hostname()", os, "hostname"],
   ...["getRandomValues", "randomUUID"].map((method): Source => [`crypto.${method}()`, globalThis.crypto, method]),
   ...["randomBytes", "randomFillSync", "randomInt", "randomUUID"].map(
     (method): Source => [`crypto.${method}()`, crypto, method],
@@ -34,7 +36,7 @@ let restorers: (() => void)[] = [];
 /** Replaces the sources until the returned function is called. Calls may overlap. */
 export function watchOutside(): () => void {
   if (watchers++ === 0) {
-    restorers = SOURCES.map(replace);
+    restorers = [...SOURCES.map(replace), replacePid()];
     syncBuiltinESMExports();
   }
   return () => {
@@ -77,6 +79,19 @@ function replace([name, owner, method, fake]: Source): () => void {
   });
   return () =>
     void (own === undefined ? Reflect.deleteProperty(owner, method) : Object.defineProperty(owner, method, own));
+}
+
+/** All simulated members have the same one, and no two real ones do. */
+function replacePid(): () => void {
+  const { pid } = process;
+  const own = Object.getOwnPropertyDescriptor(process, "pid");
+  if (own?.configurable !== true) return () => undefined;
+  const get = () => {
+    if (current !== undefined) current.read ??= "process.pid";
+    return pid;
+  };
+  Object.defineProperty(process, "pid", { get, configurable: true });
+  return () => void Object.defineProperty(process, "pid", own);
 }
 
 function readClock(name: string): number {
