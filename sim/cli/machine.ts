@@ -92,7 +92,13 @@ export function sayMachineReport(report: MachineReport, { json, verbose }: Pick<
   const lines = [
     `${plural(commands, "command")} (${errors} threw) and ${plural(queries, "query", "queries")} in ${Math.round(virtualSeconds)} s of virtual time`,
     ...counterTables(verbose, { "faults injected, and rare paths reached": counts }),
-    ...failures.flatMap(({ explanation, repeat, rule, seed }) => ["", explanation, "", `to repeat it: ${repeat}`, `FAILED: seed ${seed} breaks ${rule}`]),
+    ...failures.flatMap(({ explanation, repeat, rule, seed }) => [
+      "",
+      explanation,
+      "",
+      `to repeat it: ${repeat}`,
+      `FAILED: seed ${seed} breaks ${rule}`,
+    ]),
     ...(failures.length === 0 ? [`no rule is broken in ${plural(runs, "run")}`] : []),
   ];
   for (const line of lines) say(line);

@@ -295,7 +295,8 @@ export class CheckedMachine {
         if ("result" in outcome && (outcome.result === undefined || outcome.result)) return;
         const who =
           this.#runner.origin === undefined || this.#isPlain ? "" : `: ${causeOf(this.#runner, this.#runner)}`;
-        const reason = "error" in outcome ? reasonOf(outcome.error) : this.#isPlain ? `state: ${show(this.#shown(state))}` : "";
+        const reason =
+          "error" in outcome ? reasonOf(outcome.error) : this.#isPlain ? `state: ${show(this.#shown(state))}` : "";
         const text = `the invariant "${name}" does not hold ${where}${who}.${reason === "" ? "" : `\n  ${reason}`}`;
         this.run.report({ rule: `invariant "${name}"`, text });
       };

@@ -40,7 +40,9 @@ export function drawFaultMix(
 ): FaultMix<MachineFault> {
   if (focus === undefined) return random.oneIn(2) ? allowed : new Map([...allowed].filter(() => !random.oneIn(3)));
   const frequent = POWER_EFFECTS.includes(focus) ? [focus, "power"] : [focus];
-  return new Map([...allowed].map(([fault, factor]) => [fault, frequent.includes(fault) ? factor * FOCUS_FACTOR : factor]));
+  return new Map(
+    [...allowed].map(([fault, factor]) => [fault, frequent.includes(fault) ? factor * FOCUS_FACTOR : factor]),
+  );
 }
 
 /** Whether a run with this focus needs writes that span sectors and pages. */

@@ -44,7 +44,7 @@ export interface SimulateOptions<State = unknown, C = AnyHandlers, Q = AnyHandle
   readonly upgradeFrom?: Pick<Machine, "name" | "version">;
 }
 
-type AnyHandlers = Readonly<Record<string, (state: never, input: never) => unknown>>;
+type AnyHandlers = Readonly<Record<string, (state: never, input: unknown) => unknown>>;
 
 /** These destroy data that a quorum has acknowledged, which no machine survives. */
 const BEYOND_MODEL: readonly HostFault[] = ["fsync-lie", "misdirect", "disaster"];

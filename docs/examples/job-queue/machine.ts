@@ -16,6 +16,7 @@ export const jobQueue = defineDurableMachine({
     db.exec(
       "CREATE TABLE jobs (id INTEGER PRIMARY KEY AUTOINCREMENT, body TEXT NOT NULL, due INTEGER NOT NULL DEFAULT 0)",
     ),
+  digest: (db) => db.prepare("SELECT * FROM jobs ORDER BY id").iterate(),
   commands: {
     push: (db, body: string) => Number(db.prepare("INSERT INTO jobs (body) VALUES (?)").run(body).lastInsertRowid),
     take(db, _, { now }) {

@@ -140,8 +140,12 @@ async function* digestOf<Store>(
 ): AsyncGenerator<Uint8Array> {
   const subject = `digest() of machine "${definition.name}"`;
   const digest = await definition.digest?.(store, resume);
-  if (digest === undefined) throw new TypeError(`${subject} returned nothing: return the store's contents, or a hash of them`);
-  const isIterable = typeof digest === "object" && !isBytes(digest) && [Symbol.iterator, Symbol.asyncIterator].some((key) => key in Object(digest));
+  if (digest === undefined)
+    throw new TypeError(`${subject} returned nothing: return the store's contents, or a hash of them`);
+  const isIterable =
+    typeof digest === "object" &&
+    !isBytes(digest) &&
+    [Symbol.iterator, Symbol.asyncIterator].some((key) => key in Object(digest));
   for await (const item of isIterable ? (digest as AsyncIterable<unknown>) : [digest]) {
     checkData(item, subject, "item");
     // Members may cut a stream of bytes at different places.

@@ -34,12 +34,23 @@ export interface Ledger {
   lines: string[];
 }
 
+interface JournalStore {
+  readonly id: number;
+  readonly file: Ledger;
+  /** The lines of the present transaction. */
+  added: string[];
+}
+
 /** A journal whose store is asynchronous. `calls` tells what the replica asked of it. */
-export function durableJournal(ledgerOf: (id: number) => Ledger, calls: string[] = []) {
+export function durableJournal(
+  ledgerOf: (id: number) => Ledger,
+  calls: string[] = [],
+  digest?: (file: Ledger, id: number) => unknown,
+) {
   const tick = () => new Promise((resolve) => setTimeout(resolve, 1));
   return defineDurableMachine({
     name: "journal",
-    open: ({ id }) => ({ id, file: ledgerOf(id), added: [] as string[] }),
+    open: ({ id }): JournalStore => ({ id, file: ledgerOf(id), added: [] }),
     appliedIndex: ({ file }) => file.index,
     async transaction(store, index, apply) {
       store.added = [];
@@ -55,6 +66,7 @@ export function durableJournal(ledgerOf: (id: number) => Ledger, calls: string[]
       for await (const piece of snapshot) pieces.push(piece);
       Object.assign(file, JSON.parse(Buffer.concat(pieces).toString()));
     },
+    ...(digest && { digest: ({ file, id }: JournalStore) => digest(file, id) }),
     commands: {
       async add({ added, file, id }, line: string) {
         calls.push(`${id} adds ${line}`);

@@ -2,7 +2,10 @@
 
 import { expect, test } from "vitest";
 import { CorruptError, DiskSnapshotStore, defineMachine, WalStorage } from "../../../host/index.js";
+import { compileMachine } from "../../../host/machine/compile.js";
+import { type WasmState, wasmMachine } from "../../../host/machine/wasm-machine.js";
 import { FaultyDisk } from "../storage/faulty-disk.js";
+import { durableJournal, type Ledger, ledgers } from "./machines.js";
 import { VirtualCluster } from "./virtual-cluster.js";
 
 const IDS = [1, 2, 3];
@@ -51,4 +54,74 @@ test("a replica whose state differs from the others' refuses queries", async () 
   await cluster.until(() => odd.node.isCorrupt);
   await expect(odd.queries.all(undefined, { consistency: "local" })).rejects.toThrow(CorruptError);
   expect(await cluster.settle(sound.queries.all())).toEqual(["note"]);
+});
+
+test("a .wasm machine whose memory differs in one bit refuses queries", async () => {
+  const thermostat = wasmMachine(await compileMachine("firmware/examples/thermostat.ts"));
+  const cluster = new VirtualCluster(3);
+  const states = new Map<number, WasmState>();
+  const [sound, odd] = await cluster.startAll(thermostat, (id) => ({
+    stateObserver: { replaced: (_, state) => states.set(id, state as WasmState) },
+  }));
+  await cluster.settle(odd.commands.apply("up"));
+  const { memory } = states.get(odd.id) as WasmState;
+  memory[0] = (memory[0] ?? 0) ^ 1;
+  await cluster.until(() => odd.node.isCorrupt);
+  await expect(odd.queries.query()).rejects.toThrow(CorruptError);
+  expect(await cluster.settle(sound.queries.query())).toContain("set 20.5");
+});
+
+/** Longer than the time between two comparisons, in ms. */
+const ROUND = 35_000;
+
+test.each<[string, (file: Ledger, id: number) => unknown]>([
+  ["rows", ({ lines }) => lines.map((line) => ({ line }))],
+  ["a text", async ({ lines }) => lines.join()],
+  [
+    "bytes that each member cuts elsewhere",
+    async function* ({ lines }, id) {
+      const bytes = Buffer.from(lines.join());
+      yield* [bytes.subarray(0, id), bytes.subarray(id)];
+    },
+  ],
+])("durable machines compare a digest of %s", async (_, digest) => {
+  const cluster = new VirtualCluster(3);
+  const files = ledgers();
+  const [sound, odd] = await cluster.startAll(durableJournal(files, [], digest));
+  await cluster.settle(odd.commands.add("first"));
+  await cluster.pass(ROUND);
+  expect(cluster.notices).toEqual([]);
+  files(odd.id).lines[0] = "fiRst";
+  await cluster.until(() => odd.node.isCorrupt);
+  await expect(odd.queries.lines()).rejects.toThrow(CorruptError);
+  expect(await cluster.settle(sound.queries.lines())).toEqual(["first"]);
+});
+
+test.each<[unknown, string]>([
+  [undefined, 'digest() of machine "journal" returned nothing'],
+  [[{ row: () => 1 }], "item.row is a function"],
+])("a digest that fails is reported, and raises no alarm: %#", async (digest, message) => {
+  const cluster = new VirtualCluster(3);
+  const machine = durableJournal(ledgers(), [], (file, id) => (id === 3 ? digest : file.lines));
+  const replicas = await cluster.startAll(machine);
+  await cluster.pass(ROUND);
+  expect([...new Set(cluster.notices)]).toEqual([expect.stringMatching(/^member 3 is not compared/)]);
+  expect(cluster.notices[0]).toContain(message);
+  for (const replica of replicas) await cluster.settle(replica.commands.add("line"));
+});
+
+test("a store that is ahead of the log takes no part in a comparison", async () => {
+  const cluster = new VirtualCluster(3);
+  const files = ledgers();
+  const machine = durableJournal(files, [], ({ lines }) => lines);
+  const [leader, follower] = await cluster.startAll(machine);
+  await cluster.settle(follower.commands.add("first"));
+  await cluster.settle(follower.stop());
+  // As if the leader's request for an index had come late, after further commands and a restart.
+  files(follower.id).index += 10;
+  files(follower.id).lines.push("later");
+  await cluster.start(machine, follower.id);
+  await cluster.pass(ROUND);
+  expect(leader.isLeader).toBe(true);
+  expect(cluster.notices).toEqual([]);
 });

@@ -28,6 +28,11 @@ it("the guide's bug is found, and its fix holds", { timeout: 300_000 }, () => {
   const failed = run([...SIM, "--machine", "bank.mjs", "--jobs", "1"]);
   expect(failed.status).toBe(1);
   expect(failed.stdout).toMatch(/and no fault.*\nFAILED: seed \d+ breaks invariant "money is conserved"\n$/s);
+  const report = run([...SIM, "--machine", "bank.mjs", "--runs", "1", "--nodes", "3", "--json"]).stdout;
+  expect(run([...SIM, "--sum", "-"], report)).toMatchObject({
+    status: 1,
+    stdout: expect.stringContaining("to repeat it: metalraft sim --machine bank.mjs --seed 1 --runs 1 --nodes 3\n"),
+  });
   const file = JSON.parse(readFileSync(join(cwd, /--failure (\S+)/.exec(failed.stderr)?.[1] ?? ""), "utf8"));
   expect(file.states[0]).toContain("'treasury' => 1000");
 
@@ -44,6 +49,7 @@ it("the guide's bug is found, and its fix holds", { timeout: 300_000 }, () => {
     status: 0,
     stdout: expect.stringMatching(/no rule is broken in 4 runs\n$/),
   });
+  expect(run([...SIM, "--machine", "bank.mjs", "--runs", "1"]).stdout).toMatch(/no rule is broken in 1 run\n$/);
   expect(run([...SIM, "--machine", "bank.test.js"]).stderr).toContain("there is no file bank.test.js");
 
   writeFileSync(join(cwd, "typo.mjs"), bank.replace("const invariants", "const invariant"));

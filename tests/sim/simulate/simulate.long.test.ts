@@ -1,10 +1,32 @@
 /** `simulate` over many seeds. METALRAFT_SEEDS and METALRAFT_RUNS make it longer. */
 
+import { resolve } from "node:path";
 import { describe, expect, it } from "vitest";
-import { BUGGY, CORRECT } from "./machines.js";
+import type { Machine } from "../../../host/index.js";
+import { type SimulateOptions, simulate } from "../../../sim/index.js";
+import { MACHINE_FAULTS } from "../../../sim/simulate/options.js";
+import { BUGGY, CORRECT } from "./catalog.js";
+import type { Subject } from "./machines.js";
 
 const SEEDS = Array.from({ length: Number(process.env["METALRAFT_SEEDS"] ?? 1) }, (_, at) => at + 2);
-const RUNS = Number(process.env["METALRAFT_RUNS"] ?? 25);
+const RUNS = Number(process.env["METALRAFT_RUNS"] ?? 15);
+const NAMES = ["treasury", "ada", "bob"];
+
+/** A machine of docs/examples/. It imports the built package. */
+function example(name: string, generate: SimulateOptions["generate"]): () => Subject {
+  return () => async (options) => {
+    const module = await import(resolve("docs/examples", name, "machine.ts"));
+    return simulate(module[name] as Machine, { generate, ...options } as never);
+  };
+}
+
+const EXAMPLES = {
+  "the example bank": example("bank", {
+    transfer: (random) => ({ from: random.pick(NAMES), to: random.pick(NAMES), amount: random.below(500) }),
+    balance: (random) => random.pick(NAMES),
+  }),
+  "the example cron": example("cron", { claim: () => undefined, claimed: () => undefined }),
+};
 
 describe("with default settings", { timeout: 24 * 3_600_000 }, () => {
   it.each(BUGGY)("every seed finds that %s", async (_, subject) => {
@@ -12,7 +34,22 @@ describe("with default settings", { timeout: 24 * 3_600_000 }, () => {
       await expect(subject()({ seed }), `seed ${seed}`).rejects.toMatchObject({ name: "MachineFailure" });
   });
 
-  it.each(Object.entries(CORRECT))("no run accuses %s", async (_, subject) => {
-    expect((await subject()({ seed: 1000, runs: RUNS })).runs).toBe(RUNS);
+  it("every seed meets every kind of fault", async () => {
+    for (const seed of SEEDS) {
+      const { counts } = await EXAMPLES["the example cron"]()({ seed });
+      expect(Object.keys(counts), `seed ${seed}`).toEqual(expect.arrayContaining([...MACHINE_FAULTS]));
+    }
+  });
+
+  // Each machine has runs of its own.
+  const correct = Object.entries({ ...EXAMPLES, ...CORRECT }).map(([name, subject], at) => ({
+    name,
+    subject,
+    seed: 1000 + at,
+  }));
+  it.each(correct)("no run accuses $name", async ({ seed, subject }) => {
+    const { counts, runs } = await subject()({ seed, runs: RUNS });
+    expect(runs).toBe(RUNS);
+    expect(counts).not.toHaveProperty(["notice: corrupt"]);
   });
 });

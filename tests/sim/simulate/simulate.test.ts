@@ -4,7 +4,9 @@ import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { defineMachine } from "../../../host/index.js";
 import { MachineFailure, simulate } from "../../../sim/index.js";
-import { BUGGY, bank, CORRECT, queue } from "./machines.js";
+import { MACHINE_FAULTS } from "../../../sim/simulate/options.js";
+import { BUGGY, CORRECT } from "./catalog.js";
+import { bank, queue } from "./machines.js";
 
 const TIMEOUT = { timeout: 180_000 };
 
@@ -36,6 +38,19 @@ describe("a bug", TIMEOUT, () => {
     expect((await failureOf(bank("throws halfway")({ seed, runs: 1 }))).message).toBe(message);
   });
 
+  it("is listed with the results of its queries", async () => {
+    const { message } = await failureOf(bank("query inserts")());
+    expect(message).toMatch(/ms {2}member \d: balance\('\w+'\) → 0\n/);
+  });
+
+  it("in memory is found beyond the view, and a view that throws does not hide it", async () => {
+    const invariants = { "it is small": ({ count }: { count: number }) => count < 1 };
+    const failure = (view: () => unknown) =>
+      failureOf(simulate(counter, { generate: { add: () => 1 }, invariants, view }));
+    expect((await failure(() => "a constant")).message).toContain("state: 'a constant'");
+    expect((await failure(() => expect.unreachable("oops"))).message).toMatch(/state: .view\(\) throws: .*oops/);
+  });
+
   it("in an invariant that is async is not blamed on a command", async () => {
     const invariants = { later: async () => true };
     const { message } = await failureOf(simulate(counter, { generate: { add: () => 1 }, invariants, runs: 1 }));
@@ -56,7 +71,14 @@ describe("a bug", TIMEOUT, () => {
   });
 
   it("leaves the process's clocks and randomness as they were", async () => {
-    const sources = () => [Date, Math.random, performance.now, process.hrtime, crypto.randomUUID];
+    const sources = () => [
+      Date,
+      Math.random,
+      performance.now,
+      process.hrtime,
+      crypto.randomUUID,
+      Object.getOwnPropertyDescriptor(process, "pid"),
+    ];
     const before = sources();
     await failureOf(queue("random token")());
     expect(sources()).toEqual(before);
@@ -69,20 +91,14 @@ describe("a correct machine", TIMEOUT, () => {
   });
 
   it("meets every kind of fault by default", async () => {
-    const { counts } = await bank()();
-    const faults = [
-      "partition",
-      "drop",
-      "delay",
-      "power",
-      "kill",
-      "lost",
-      "bit-rot",
-      "clock",
-      "snapshot",
-      "members replaced",
-    ];
-    expect(Object.keys(counts)).toEqual(expect.arrayContaining(faults));
+    const { counts } = await simulate(counter, { generate: { add: () => 1 } });
+    const rare = ["torn-sector", "torn-page", "reorder", "members replaced"];
+    expect(Object.keys(counts)).toEqual(expect.arrayContaining([...MACHINE_FAULTS, ...rare]));
+  });
+
+  it("does not wait for a fault that cannot occur", async () => {
+    const summary = await simulate(counter, { generate: { add: () => 1 }, members: 1, faults: "torn-page,drop" });
+    expect(summary).toMatchObject({ runs: 20, counts: {} });
   });
 
   it.each(["bank", "ledger"] as const)("has the same run for the same seed: %s", async (name) => {
@@ -111,7 +127,10 @@ describe("a correct machine", TIMEOUT, () => {
   });
 
   it("takes inputs from fast-check's arbitraries", async () => {
-    const generate = { add: fc.integer({ min: 1, max: 9 }), note: fc.record({ text: fc.string(), big: fc.bigInt() }) };
+    const generate = {
+      add: fc.integer({ min: 1, max: 9 }),
+      note: fc.record({ text: fc.string(), big: fc.bigInt(), id: fc.uuid(), at: fc.date({ noInvalidDate: true }) }),
+    };
     await simulate(counter, { generate, invariants: { "it only rises": ({ count }) => count >= 0 }, runs: 1 });
     const small = simulate(counter, {
       generate,
@@ -126,6 +145,12 @@ it.each<[object, string]>([
   [{ generate: {} }, "generate names no command"],
   [{ generate: { add: 1 } }, "generate.add is 1"],
   [{ generate: { add: () => () => 1 } }, "generate.add: input is a function"],
+  [
+    { generate: { add: () => Math.random() } },
+    "generate.add reads Math.random(), so the same seed would give another run",
+  ],
+  [{ generate: { add: fc.nat().map((ms) => Date.now() + ms) } }, "generate.add reads Date.now()"],
+  [{ generate: { note: () => crypto.randomUUID() } }, "generate.note reads crypto.randomUUID()"],
   [{ generate: { add: () => 1 }, invariant: {} }, "has no field invariant"],
   [{ generate: { add: () => 1 }, faults: ["crash"] }, 'there is no fault "crash": choose among'],
   [{ generate: { add: () => 1 }, upgradeFrom: counter }, "in a version below 1"],

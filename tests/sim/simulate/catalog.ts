@@ -1,0 +1,109 @@
+/** The subjects of `simulate`'s tests: the correct machines, and the bugs with their explanations. */
+
+import { bank, ledger, locks, queue, type Subject, tally, upgrade } from "./machines.js";
+import { chat, lru, tickets } from "./subtle-machines.js";
+import { thermostat } from "./thermostat.js";
+
+export const CORRECT = { bank, queue, locks, tally, ledger, upgrade, thermostat, lru, chat, tickets };
+
+/** Each with what its error must say. */
+export const BUGGY: readonly (readonly [name: string, subject: () => Subject, message: RegExp])[] = [
+  [
+    "a transfer to oneself makes money",
+    () => bank("self-transfer"),
+    /"money is conserved" does not hold after command "transfer"/,
+  ],
+  [
+    "an error leaves half a transfer",
+    () => bank("throws halfway"),
+    /"money is conserved" does not hold.*throws RangeError/s,
+  ],
+  [
+    "initial returns one map to all",
+    () => bank("shared initial"),
+    /initial\(\) returns the same object each time at state\.accounts/,
+  ],
+  [
+    "a result has the date",
+    () => bank("date in result"),
+    /"transfer" reads new Date\(\).*result\.at: .* on member \d, .* on member \d/s,
+  ],
+  [
+    "a query inserts a default",
+    () => bank("query inserts"),
+    /query "balance" changes the state.*state\.accounts\.get\('\w+'\): nothing before, 0 after/s,
+  ],
+  [
+    "a token is random",
+    () => queue("random token"),
+    /"claim" reads Math\.random\(\).*state\.jobs\[0\]\.token: 0\.\d+ on member \d, 0\.\d+ on member \d/s,
+  ],
+  [
+    "ids come from a variable of the module",
+    () => queue("module counter"),
+    /"push" leaves different states: it depends on something outside.*state\.jobs\[0\]\.id/s,
+  ],
+  ["ids are UUIDs", () => queue("uuid"), /"push" reads crypto\.randomUUID\(\)/],
+  [
+    "a constant is compared by identity",
+    () => queue("identity"),
+    /"claim" .* which restored a snapshot, does not go on like/,
+  ],
+  ["a query sorts in place", () => queue("query sorts"), /query "newest" changes the state/],
+  [
+    "the state has an instance of a class",
+    () => queue("class instance"),
+    /after command "claim", a snapshot cannot hold the state: state\.jobs\[0\]\.status is an instance of Claimed/,
+  ],
+  ["expiry is judged by the wall clock", () => locks("wall clock"), /"acquire" reads Date\.now\(\)/],
+  [
+    "an expired lock is counted twice",
+    () => locks("expiry forgets"),
+    /"the count is right" does not hold.*time of day jumps ahead/s,
+  ],
+  ["a rare path adds jitter", () => locks("rare jitter"), /"acquire" reads Math\.random\(\)/],
+  ["a query reads the clock", () => locks("query reads clock"), /query "owner" reads Date\.now\(\)/],
+  [
+    "a cache is not rebuilt after a snapshot",
+    () => tally("cache is not rebuilt"),
+    /"add" gives different results: .*, which restored a snapshot/,
+  ],
+  ["a store forgets its index", () => ledger("index is not stored"), /"balance" gives different results/],
+  [
+    "a store writes outside its transaction",
+    () => ledger("writes before its index"),
+    /"balance" gives different results/,
+  ],
+  ["a restoration keeps the old data", () => ledger("restore keeps old data"), /"balance" gives different results/],
+  [
+    "a migration forgets a field",
+    () => upgrade("migration forgets a field"),
+    /"the total is the sum" does not hold after the migration to version 2/,
+  ],
+  [
+    "a new version changes an old command",
+    () => upgrade("changed without previous"),
+    /"sell" gives different results: the two versions/,
+  ],
+  [
+    "a .wasm machine switches by the old set point",
+    () => thermostat("switches by the old set point"),
+    /"it heats only below the set point" does not hold.*state: 'set [\d.]+, measured [\d.]+, heating'/s,
+  ],
+  ["a copy of the defaults shares their array", () => chat("shallow defaults"), /"enter" leaves different states/],
+  ["a regular expression keeps its position", () => chat("global regexp"), /"post" gives different results/],
+  ["a command sets a variable of the module", () => chat("setting in the module"), /"post" leaves different states/],
+  ["a name has the process id", () => chat("process id"), /"enter" reads process\.pid/],
+  ["a counter wraps after 64 commands", () => chat("counter wraps"), /It takes 64 commands and no fault/],
+  [
+    "a restoration keeps a cache",
+    () => tickets("restore keeps a cache"),
+    /"last" gives different results|digest\(\) differs/,
+  ],
+  [
+    "a digest depends on the batches",
+    () => tickets("digest counts transactions"),
+    /digest\(\) differs between members/,
+  ],
+  ["a digest throws", () => tickets("digest throws"), /its digest failed: no such table/],
+];
