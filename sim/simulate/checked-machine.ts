@@ -21,6 +21,7 @@ import { andThen, settle } from "./maybe-async.js";
 import type { Simulation } from "./options.js";
 import { type Outside, withOutside } from "./outside-reads.js";
 import type { Call } from "./plan.js";
+import { checkSharing } from "./shared-objects.js";
 
 export type Envelope = readonly [id: number, input: unknown, padding?: Uint8Array];
 
@@ -31,6 +32,8 @@ export interface Observation {
   readonly text: string;
   /** The state as a failure shows it; undefined if the machine's states cannot be compared. */
   shown(): unknown;
+  /** The state in memory itself, which later commands change. */
+  readonly live: unknown;
 }
 
 /** The run in which a machine is checked. */
@@ -255,6 +258,9 @@ export class CheckedMachine {
     const { history, report } = this.run;
     const [position, runner] = [this.#position, this.#runner];
     return andThen(this.#viewOf(state), (view) => {
+      const { sharedObject } = this.run.simulation;
+      const sharing = sharedObject && checkSharing(view, sharedObject, where);
+      if (sharing !== undefined) report(sharing);
       compare(view);
       const isFirst = history.keep(position, version, () => {
         try {
@@ -275,7 +281,8 @@ export class CheckedMachine {
 
   /** @param state a copy that nothing changes */
   #record(position: number, text: string, state: unknown): void {
-    this.run.observed(this.process.id, { position, text, shown: () => this.#shown(state) });
+    const live = this.#isPlain ? this.#store?.state : undefined;
+    this.run.observed(this.process.id, { position, text, live, shown: () => this.#shown(state) });
   }
 
   /** A state in memory is compared whole, and its view only shows it. */

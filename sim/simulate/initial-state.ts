@@ -1,10 +1,10 @@
 /** Checks that `initial` gives every member the same state, and each one a state of its own. */
 
 import type { Machine } from "../../host/replica/machine/machine.js";
-import { dataKindOf } from "../../host/replica/machine/plain-data.js";
-import { findDifference, isObject, propertyStep, show } from "./difference.js";
+import { findDifference } from "./difference.js";
 import type { Finding } from "./history.js";
 import { type Outside, withOutside } from "./outside-reads.js";
+import { isConstant, pathsOf } from "./shared-objects.js";
 
 /** @param machine one whose state is plain data */
 export function checkInitial(machine: Machine): Finding | undefined {
@@ -25,27 +25,4 @@ export function checkInitial(machine: Machine): Finding | undefined {
     rule: "initial shares nothing",
     text: `initial() returns the same object each time at ${shared}: make a new one, or freeze it.`,
   };
-}
-
-/** Every object of a state, with a path to it. */
-function pathsOf(state: unknown): Map<object, string> {
-  const paths = new Map<object, string>(isObject(state) ? [[state, "state"]] : []);
-  for (const [object, path] of paths) {
-    for (const [step, child] of childrenOf(object))
-      if (isObject(child) && !paths.has(child)) paths.set(child, path + step);
-  }
-  return paths;
-}
-
-function childrenOf(object: object): (readonly [step: string, child: unknown])[] {
-  const kind = dataKindOf(object);
-  if (kind === "Object") return Object.entries(object).map(([key, child]) => [propertyStep(key), child]);
-  if (kind === "Map")
-    return [...(object as Map<unknown, unknown>)].map(([key, child]) => [`.get(${show(key)})`, child]);
-  return kind === "Array" || kind === "Set" ? [...(object as unknown[])].map((child, at) => [`[${at}]`, child]) : [];
-}
-
-/** Freezing does not protect the contents of a Map, a Set or a Date. */
-function isConstant(object: object): boolean {
-  return Object.isFrozen(object) && ["Object", "Array"].includes(dataKindOf(object) ?? "");
 }

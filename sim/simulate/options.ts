@@ -68,6 +68,8 @@ export interface Simulation {
   readonly view: ((state: unknown) => unknown) | undefined;
   readonly members: number | undefined;
   readonly faults: FaultMix<MachineFault>;
+  /** In replays: an object that no state may hold; see shared-objects.ts. */
+  readonly sharedObject?: object;
 }
 
 const MAX_MEMBERS = 7;

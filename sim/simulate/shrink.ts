@@ -5,9 +5,10 @@ import type { Injection } from "../host-world/kernel/script.js";
 import type { Simulation } from "./options.js";
 import { FIRST_CALL, isCall, type Plan, type Step } from "./plan.js";
 import { type RunResult, runPlan } from "./run.js";
+import { findSharedObject, SHARING_RULE } from "./shared-objects.js";
 
 /** Events of all replays together: some seconds. */
-const MAX_EVENTS = 600_000;
+const MAX_EVENTS = 300_000;
 /** The cost of a replay besides its events, in events. */
 const REPLAY_COST = 100;
 const MAX_PAIRED = 8;
@@ -24,6 +25,15 @@ interface Candidate {
 type Part = Step | Injection;
 
 export async function shrinkRun(simulation: Simulation, failed: RunResult): Promise<RunResult> {
+  const states = new Map(failed.moments.map(({ live, member }) => [member, live]));
+  const sharedObject = failed.finding && findSharedObject(failed.finding, [...states.values()]);
+  if (sharedObject === undefined) return shrink(simulation, failed);
+  const stricter = { ...simulation, sharedObject };
+  const again = await runPlan(stricter, failed.plan);
+  return again.finding?.rule === SHARING_RULE ? shrink(stricter, again) : shrink(simulation, failed);
+}
+
+async function shrink(simulation: Simulation, failed: RunResult): Promise<RunResult> {
   const shrinker = new Shrinker(candidateOf(failed), { maxCost: MAX_EVENTS, maxPaired: MAX_PAIRED });
   await runSearchAsync(shrinker.search(), async ({ plan }) => {
     const result = await runPlan(simulation, plan);
@@ -59,7 +69,8 @@ class Shrinker extends DeltaDebugging<Candidate, Part> {
     const injections = parts.filter((part): part is Injection => "fault" in part);
     // A fault in a message or a disk call comes when that does, which may be later than it did.
     const duration = injections.length > 0 ? this.trace.plan.duration : (steps.at(-1)?.at ?? 0);
-    return { plan: { ...this.trace.plan, steps, injections, duration }, rule: null };
+    const padding = injections.length > 0 ? this.trace.plan.padding : 0;
+    return { plan: { ...this.trace.plan, steps, injections, duration, padding }, rule: null };
   }
 
   /** Tries the commands one after the other in the order of the log, with their times of day, and then the queries too. */
@@ -83,7 +94,10 @@ class Shrinker extends DeltaDebugging<Candidate, Part> {
       return [{ kind: "clock", at: step.at - 1, member: 0, ms }, step];
     });
     if (plan.injections.length === 0) return;
-    if (!(yield* this.accepts(this.withParts(plan.steps)))) yield* this.accepts(this.withParts(timed), timed.length);
+    if (yield* this.accepts(this.withParts(plan.steps))) return;
+    if (yield* this.accepts(this.withParts(timed), timed.length)) return;
+    // In one batch, the leader is ahead of the others, which shows a variable that they share.
+    yield* this.accepts(this.withParts(spaced.map((step) => ({ ...step, at: FIRST_CALL }))));
   }
 
   *#withSnapshots(snapshotEntries: number): Search<Candidate, boolean> {

@@ -89,7 +89,7 @@ test.each<[string, (file: Ledger, id: number) => unknown]>([
   const files = ledgers();
   const [sound, odd] = await cluster.startAll(durableJournal(files, [], digest));
   await cluster.settle(odd.commands.add("first"));
-  await cluster.pass(ROUND);
+  await cluster.sleep(ROUND);
   expect(cluster.notices).toEqual([]);
   files(odd.id).lines[0] = "fiRst";
   await cluster.until(() => odd.node.isCorrupt);
@@ -104,7 +104,7 @@ test.each<[unknown, string]>([
   const cluster = new VirtualCluster(3);
   const machine = durableJournal(ledgers(), [], (file, id) => (id === 3 ? digest : file.lines));
   const replicas = await cluster.startAll(machine);
-  await cluster.pass(ROUND);
+  await cluster.sleep(ROUND);
   expect([...new Set(cluster.notices)]).toEqual([expect.stringMatching(/^member 3 is not compared/)]);
   expect(cluster.notices[0]).toContain(message);
   for (const replica of replicas) await cluster.settle(replica.commands.add("line"));
@@ -121,7 +121,7 @@ test("a store that is ahead of the log takes no part in a comparison", async () 
   files(follower.id).index += 10;
   files(follower.id).lines.push("later");
   await cluster.start(machine, follower.id);
-  await cluster.pass(ROUND);
+  await cluster.sleep(ROUND);
   expect(leader.isLeader).toBe(true);
   expect(cluster.notices).toEqual([]);
 });

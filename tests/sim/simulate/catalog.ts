@@ -90,15 +90,23 @@ export const BUGGY: readonly (readonly [name: string, subject: () => Subject, me
     () => thermostat("switches by the old set point"),
     /"it heats only below the set point" does not hold.*state: 'set [\d.]+, measured [\d.]+, heating'/s,
   ],
-  ["a copy of the defaults shares their array", () => chat("shallow defaults"), /"enter" leaves different states/],
+  [
+    "a copy of the defaults shares their array",
+    () => chat("shallow defaults"),
+    /after command "enter", state\.rooms\.get\('\w+'\)\.guests is an object from outside.*1 command and no fault/s,
+  ],
   ["a regular expression keeps its position", () => chat("global regexp"), /"post" gives different results/],
-  ["a command sets a variable of the module", () => chat("setting in the module"), /"post" leaves different states/],
+  [
+    "a command sets a variable of the module",
+    () => chat("setting in the module"),
+    /"post" leaves different states: it depends on something outside.*and no fault/s,
+  ],
   ["a name has the process id", () => chat("process id"), /"enter" reads process\.pid/],
-  ["a counter wraps after 64 commands", () => chat("counter wraps"), /It takes 64 commands and no fault/],
+  ["a counter wraps after 32 commands", () => chat("counter wraps"), /It takes 32 commands and no fault/],
   [
     "a restoration keeps a cache",
     () => tickets("restore keeps a cache"),
-    /"last" gives different results|digest\(\) differs/,
+    /"last" gives different results: .* restored a snapshot/,
   ],
   [
     "a digest depends on the batches",

@@ -102,8 +102,8 @@ export function chat(
       },
       post(state, text: string) {
         if (text.length > (bug === "setting in the module" ? settings : state.settings).maxLength) return "too long";
-        state.posts += 4;
-        state.unread[0] = (state.unread[0] ?? 0) + 4;
+        state.posts += 8;
+        state.unread[0] = (state.unread[0] ?? 0) + 8;
         return MENTION.test(text) ? "mentions" : "plain";
       },
     },

@@ -1,0 +1,57 @@
+/**
+ * Objects that the states of several members hold, because they belong to the machine's module. That is harmless until a command changes
+ * one. The difference then shows at any later command, and a replay starts with the changed object. So the object is identified first, and
+ * replays fail at the command that puts it into the state.
+ */
+
+import { dataKindOf } from "../../host/replica/machine/plain-data.js";
+import { isObject, propertyStep, show } from "./difference.js";
+import type { Finding } from "./history.js";
+
+export const SHARING_RULE = "members share nothing";
+
+/**
+ * The object that contains a finding's difference, if it is the same one in all states that have its path.
+ * @param states the members' states themselves, not copies
+ */
+export function findSharedObject({ text }: Finding, states: readonly unknown[]): object | undefined {
+  const containsDifference = (path: string) => [".", "["].some((step) => text.includes(`\n  ${path}${step}`));
+  const candidates = states.flatMap((state) => [...pathsOf(state)].filter(([, path]) => containsDifference(path)));
+  return candidates.find(([object, path]) => {
+    const atPath = candidates.filter(([, other]) => other === path);
+    return atPath.length > 1 && atPath.every(([other]) => other === object) && !isConstant(object);
+  })?.[0];
+}
+
+/** @param where such as `after command "push"` */
+export function checkSharing(state: unknown, shared: object, where: string): Finding | undefined {
+  const path = pathsOf(state).get(shared);
+  if (path === undefined) return undefined;
+  return {
+    rule: SHARING_RULE,
+    text: `${where}, ${path} is an object from outside the state, which commands then change: put a deep copy into the state.`,
+  };
+}
+
+/** Every object of a state, with a path to it. */
+export function pathsOf(state: unknown): Map<object, string> {
+  const paths = new Map<object, string>(isObject(state) ? [[state, "state"]] : []);
+  for (const [object, path] of paths) {
+    for (const [step, child] of childrenOf(object))
+      if (isObject(child) && !paths.has(child)) paths.set(child, path + step);
+  }
+  return paths;
+}
+
+function childrenOf(object: object): (readonly [step: string, child: unknown])[] {
+  const kind = dataKindOf(object);
+  if (kind === "Object") return Object.entries(object).map(([key, child]) => [propertyStep(key), child]);
+  if (kind === "Map")
+    return [...(object as Map<unknown, unknown>)].map(([key, child]) => [`.get(${show(key)})`, child]);
+  return kind === "Array" || kind === "Set" ? [...(object as unknown[])].map((child, at) => [`[${at}]`, child]) : [];
+}
+
+/** Freezing does not protect the contents of a Map, a Set or a Date. */
+export function isConstant(object: object): boolean {
+  return Object.isFrozen(object) && ["Object", "Array"].includes(dataKindOf(object) ?? "");
+}
