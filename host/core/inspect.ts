@@ -5,7 +5,7 @@
 
 import { createHash } from "node:crypto";
 import { constantExpression, countInstructions, type InstructionCounts } from "./wasm-instructions.js";
-import { WasmReader } from "./wasm-reader.js";
+import { Section, WasmReader } from "./wasm-reader.js";
 
 export type ExternalKind = "function" | "table" | "memory" | "global";
 
@@ -62,18 +62,6 @@ const HAS_MAXIMUM = 0x01;
 const LIMITS_FLAGS = 0x01;
 const FUNCTION_NAMES = 1;
 
-const SECTION = {
-  CUSTOM: 0,
-  IMPORT: 2,
-  TABLE: 4,
-  MEMORY: 5,
-  GLOBAL: 6,
-  EXPORT: 7,
-  START: 8,
-  ELEMENT: 9,
-  CODE: 10,
-  DATA: 11,
-} as const;
 /** Sections that are not needed here: types, the functions' types, the count of data segments. */
 const UNUSED_SECTIONS = new Set([1, 3, 12]);
 
@@ -169,37 +157,37 @@ function readCustom(reader: WasmReader, contents: Contents): void {
 
 function readSection(id: number, section: WasmReader, contents: Contents): void {
   switch (id) {
-    case SECTION.CUSTOM:
+    case Section.CUSTOM:
       readCustom(section, contents);
       break;
-    case SECTION.IMPORT:
+    case Section.IMPORT:
       section.vector(() => readImport(section, contents));
       break;
-    case SECTION.TABLE:
+    case Section.TABLE:
       contents.tables += section.vector(() => readTable(section)).length;
       break;
-    case SECTION.MEMORY:
+    case Section.MEMORY:
       contents.memories.push(...section.vector(() => readLimits(section)));
       break;
-    case SECTION.GLOBAL:
+    case Section.GLOBAL:
       section.vector(() => readGlobal(section, contents));
       break;
-    case SECTION.EXPORT:
+    case Section.EXPORT:
       contents.exports.push(
         ...section.vector(() => ({ name: section.text(), kind: kindOf(section), index: section.u32() })),
       );
       break;
-    case SECTION.START:
+    case Section.START:
       section.u32();
       contents.start = true;
       break;
-    case SECTION.ELEMENT:
+    case Section.ELEMENT:
       contents.elementSegments = section.u32();
       return;
-    case SECTION.CODE:
+    case Section.CODE:
       section.vector(() => readBody(section, contents));
       break;
-    case SECTION.DATA:
+    case Section.DATA:
       contents.dataSegments = section.u32();
       return;
     default:

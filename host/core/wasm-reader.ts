@@ -15,6 +15,22 @@ export class WasmFormatError extends Error {
   }
 }
 
+/** The ids of a module's sections. */
+export const Section = {
+  CUSTOM: 0,
+  TYPE: 1,
+  IMPORT: 2,
+  FUNCTION: 3,
+  TABLE: 4,
+  MEMORY: 5,
+  GLOBAL: 6,
+  EXPORT: 7,
+  START: 8,
+  ELEMENT: 9,
+  CODE: 10,
+  DATA: 11,
+} as const;
+
 const CONTINUES = 0x80;
 const PAYLOAD = 0x7f;
 const SIGN = 0x40;

@@ -3,22 +3,8 @@
  * its cause in the source. The input has been validated by the engine.
  */
 
+import { Section } from "../core/wasm-reader.js";
 import { MachineFileError } from "./layout.js";
-
-export const Section = {
-  CUSTOM: 0,
-  TYPE: 1,
-  IMPORT: 2,
-  FUNCTION: 3,
-  TABLE: 4,
-  MEMORY: 5,
-  GLOBAL: 6,
-  EXPORT: 7,
-  START: 8,
-  ELEMENT: 9,
-  CODE: 10,
-  DATA: 11,
-} as const;
 
 export const ValueType = { I32: 0x7f, I64: 0x7e, NONE: 0x40, FUNCTION: 0x60 } as const;
 export const ExportKind = { FUNCTION: 0, MEMORY: 2, GLOBAL: 3 } as const;

@@ -3,6 +3,7 @@
  * are inserted (guards.ts). The file states its size of memory, in the way in which WAMR allocates no more than that.
  */
 
+import { Section } from "../core/wasm-reader.js";
 import {
   bytesOf,
   constant,
@@ -15,7 +16,6 @@ import {
   opensBlock,
   type ParsedModule,
   parseModule,
-  Section,
   sized,
   unsigned,
   ValueType,

@@ -1,15 +1,7 @@
 /** Checks that a file is a machine: one that has the same outcome on every engine, within the limits of a board. */
 
-import {
-  bytesOf,
-  ExportKind,
-  type Instruction,
-  Op,
-  opensBlock,
-  type ParsedModule,
-  parseModule,
-  Section,
-} from "./binary.js";
+import { Section } from "../core/wasm-reader.js";
+import { bytesOf, ExportKind, type Instruction, Op, opensBlock, type ParsedModule, parseModule } from "./binary.js";
 import { entry, guardOf, meter, SCRATCH_TYPES } from "./guards.js";
 import {
   At,

@@ -216,3 +216,10 @@ export function harvest(instance: CoreInstance, seed: number): Harvest {
 export const SITUATIONS = Object.values(Role).flatMap((role) =>
   Object.values(MessageKind).map((kind) => `${role}/${kind}`),
 );
+
+/** The item that a drawn number stands for. */
+export function pick<Item>(items: readonly Item[], i: number): Item {
+  const item = items[i % items.length];
+  if (item === undefined) throw new RangeError("nothing to pick from");
+  return item;
+}

@@ -1,18 +1,5 @@
 /** How vitest runs the tests that need other runtimes, or SQLite: `npm run test:all -- runtimes`. */
 
-import { fileURLToPath } from "node:url";
-import { defineConfig } from "vitest/config";
+import { serialConfig } from "../support/serial-config.js";
 
-/** For one test, in ms: a bound on hanging. */
-const TIMEOUT = 300_000;
-
-export default defineConfig({
-  test: {
-    root: fileURLToPath(new URL(".", import.meta.url)),
-    include: ["*.test.ts"],
-    pool: "forks",
-    fileParallelism: false,
-    testTimeout: TIMEOUT,
-    hookTimeout: TIMEOUT,
-  },
-});
+export default serialConfig(new URL(".", import.meta.url), 300_000);

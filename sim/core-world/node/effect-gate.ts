@@ -121,30 +121,11 @@ export class EffectGate implements CoreEffects {
   apply(index: number, term: number, memory: Region, offset: number, length: number): number {
     return this.#passes(EffectIndex.apply) ? this.to.apply(index, term, memory, offset, length) : NOT_APPLIED;
   }
-  readSnapshot(
-    index: number,
-    position: number,
-    memory: Region,
-    offset: number,
-    capacity: number,
-    witness: boolean,
-  ): number {
-    return this.#passes(EffectIndex.readSnapshot)
-      ? this.to.readSnapshot(index, position, memory, offset, capacity, witness)
-      : SnapshotResult.FAILED;
+  readSnapshot(...chunk: Parameters<CoreEffects["readSnapshot"]>): number {
+    return this.#passes(EffectIndex.readSnapshot) ? this.to.readSnapshot(...chunk) : SnapshotResult.FAILED;
   }
-  writeSnapshot(
-    index: number,
-    term: number,
-    position: number,
-    memory: Region,
-    offset: number,
-    length: number,
-    last: boolean,
-  ): number {
-    return this.#passes(EffectIndex.writeSnapshot)
-      ? this.to.writeSnapshot(index, term, position, memory, offset, length, last)
-      : SnapshotResult.FAILED;
+  writeSnapshot(...chunk: Parameters<CoreEffects["writeSnapshot"]>): number {
+    return this.#passes(EffectIndex.writeSnapshot) ? this.to.writeSnapshot(...chunk) : SnapshotResult.FAILED;
   }
   reads(ticket: number, index: number, answered: boolean): void {
     if (this.#passes(EffectIndex.reads)) this.to.reads(ticket, index, answered);

@@ -13,7 +13,7 @@ import { statusName } from "../../../host/core/node.js";
 import { snapshotOf } from "../disk.js";
 import { Fork } from "../fork.js";
 import { newInstance } from "../node-kit.js";
-import { harvest, SHAPES, type State } from "../states.js";
+import { harvest, pick, SHAPES, type State } from "../states.js";
 
 const SEED = 4;
 const RUNS = 25_000;
@@ -135,12 +135,6 @@ const ONE = encodeConfiguration([{ id: 2 }, { id: 3 }, { id: 5 }]);
 const instance = newInstance();
 const { states, messages } = harvest(instance, SEED);
 const forks = SHAPES.map((_, shape) => new Fork(instance, shape));
-
-function pick<Item>(items: readonly Item[], i: number): Item {
-  const item = items[i % items.length];
-  if (item === undefined) throw new RangeError("nothing to pick from");
-  return item;
-}
 
 function numberOf(node: CoreNode, numeral: Numeral): number {
   return typeof numeral === "number" ? numeral : Math.max(node[numeral.of] + numeral.plus, 0);

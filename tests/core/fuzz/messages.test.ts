@@ -14,7 +14,7 @@ import { statusName } from "../../../host/core/node.js";
 import { byExtent } from "../../support/extent.js";
 import { Fork } from "../fork.js";
 import { kindOf } from "../messages.js";
-import { harvest, SHAPES, SITUATIONS, type State } from "../states.js";
+import { harvest, pick, SHAPES, SITUATIONS, type State } from "../states.js";
 import { type Mutation, mutate, mutationArbitrary, type Repair, repairArbitrary, repaired } from "./mutations.js";
 
 const SEED = 20261123;
@@ -59,12 +59,6 @@ const caseArbitrary: fc.Arbitrary<Case> = fc.record({
 const instance = new CoreInstance(shippedCore());
 const { states, messages } = harvest(instance, SEED);
 const forks = SHAPES.map((_, shape) => new Fork(instance, shape));
-
-function pick<Item>(items: readonly Item[], i: number): Item {
-  const item = items[i % items.length];
-  if (item === undefined) throw new RangeError("nothing to pick from");
-  return item;
-}
 
 /** What came of the deliveries. */
 class Tally {

@@ -16,6 +16,7 @@ import { KvMachine } from "../../../host/kv/machine.js";
 import { type Envelope, encodeEnvelope } from "../../../host/session/envelope.js";
 import { NO_SESSIONS } from "../../../host/session/limits.js";
 import { byExtent } from "../../support/extent.js";
+import { arbitraryParts } from "./arbitrary-commands.js";
 
 const FIRMWARE = fileURLToPath(new URL("../../../firmware/", import.meta.url));
 
@@ -68,15 +69,7 @@ const key = fc.oneof(
   fc.string({ minLength: 1, maxLength: 3, unit: "binary" }),
 );
 const value = fc.uint8Array({ maxLength: 12 });
-const operation = fc.oneof(
-  fc.record({ kind: fc.constant("put" as const), key, value }),
-  fc.record({ kind: fc.constant("delete" as const), key }),
-);
-const compare = fc.oneof(
-  fc.record({ kind: fc.constant("value" as const), key, value }),
-  fc.record({ kind: fc.constant("absent" as const), key }),
-  fc.record({ kind: fc.constant("modIndex" as const), key, modIndex: fc.nat(30) }),
-);
+const { compare, operation } = arbitraryParts(key, value, fc.nat(30));
 const command: fc.Arbitrary<KvCommand> = fc.oneof(
   { weight: 4, arbitrary: operation },
   fc.record({ kind: fc.constant("get" as const), key }),

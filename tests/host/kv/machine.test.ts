@@ -10,20 +10,13 @@ import {
   MAX_KEY_BYTES,
 } from "../../../host/kv/command.js";
 import { KvMachine } from "../../../host/kv/machine.js";
+import { arbitraryParts } from "./arbitrary-commands.js";
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 
 const key = fc.string({ unit: "grapheme", minLength: 1, maxLength: 40 });
 const value = fc.uint8Array({ maxLength: 60 }).map((array) => Uint8Array.from(array));
-const operation = fc.oneof(
-  fc.record({ kind: fc.constant("put" as const), key, value }),
-  fc.record({ kind: fc.constant("delete" as const), key }),
-);
-const compare = fc.oneof(
-  fc.record({ kind: fc.constant("value" as const), key, value }),
-  fc.record({ kind: fc.constant("absent" as const), key }),
-  fc.record({ kind: fc.constant("modIndex" as const), key, modIndex: fc.maxSafeNat() }),
-);
+const { compare, operation } = arbitraryParts(key, value, fc.maxSafeNat());
 const command: fc.Arbitrary<KvCommand> = fc.oneof(
   operation,
   fc.record({ kind: fc.constant("get" as const), key }),

@@ -1,0 +1,18 @@
+/** The configuration of vitest for a directory whose tests start other programs. Its files run one after the other. */
+
+import { fileURLToPath } from "node:url";
+import { defineConfig } from "vitest/config";
+
+/** @param directory has the tests @param timeout for one test or hook, in ms: a bound on hanging */
+export function serialConfig(directory: URL, timeout: number) {
+  return defineConfig({
+    test: {
+      root: fileURLToPath(directory),
+      include: ["**/*.test.ts"],
+      pool: "forks",
+      fileParallelism: false,
+      testTimeout: timeout,
+      hookTimeout: timeout,
+    },
+  });
+}
