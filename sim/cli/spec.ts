@@ -4,7 +4,8 @@ import { writeFileSync } from "node:fs";
 import { tell } from "../../host/cli/process/output.js";
 import { shellWord } from "../../host/cli/process/shell-word.js";
 import type { CoreUnderTest } from "../index.js";
-import { formatSpecTrace, recordSpecTrace } from "../spec/index.js";
+import { recordSpecTrace } from "../spec/record.js";
+import { formatSpecTrace } from "../spec/trace.js";
 import type { Trace } from "../trace/index.js";
 
 export function writeSpecTrace(file: string, trace: Trace, core: CoreUnderTest): void {

@@ -8,11 +8,10 @@ import { Help } from "./help.js";
 import { useKeys } from "./keys.js";
 import { openAddress, openFile } from "./opening.js";
 import { isLive, Places } from "./places.js";
-import type { Player } from "./player.js";
+import type { Player, PlayerState } from "./player.js";
 import { Runs } from "./runs.js";
 import { Stage } from "./stage.js";
 import { beginLesson } from "./tour/tour.js";
-import { usePlayer } from "./use-player.js";
 
 interface Props {
   readonly player: Player;
@@ -117,4 +116,11 @@ function useDrops(onDo: (what: () => Promise<void>) => void, player: Player): vo
       window.removeEventListener("drop", drop);
     };
   }, [onDo, player]);
+}
+
+/** The player's state in a view. */
+function usePlayer(player: Player): PlayerState {
+  const [state, setState] = useState(player.state);
+  useEffect(() => player.subscribe(() => setState(player.state)), [player]);
+  return state;
 }

@@ -11,7 +11,6 @@ import type { Process } from "../kernel/process.js";
 import type { Rng } from "../kernel/rng.js";
 import type { Place } from "../kernel/script.js";
 import { type Inode, type Rot, SECTOR } from "./inode.js";
-import { applyName, type NameChange } from "./names.js";
 
 /** How long a drive that lied may keep unwritten data in its cache, in microseconds. */
 const MAX_OWED = 3_000_000;
@@ -246,4 +245,18 @@ export class Volume {
 function describeName(change: NameChange<Inode>): string {
   if ("remove" in change) return `the removal of ${change.remove}`;
   return change.from === undefined ? `the creation of ${change.name}` : `the renaming to ${change.name}`;
+}
+
+/** A change of the file names on a disk. `File` is the type that a name refers to. */
+export type NameChange<File> =
+  | { readonly remove: string }
+  | { readonly name: string; readonly inode: File; readonly from?: string };
+
+function applyName<File>(names: Map<string, File>, change: NameChange<File>): void {
+  if ("remove" in change) {
+    names.delete(change.remove);
+    return;
+  }
+  if (change.from !== undefined) names.delete(change.from);
+  names.set(change.name, change.inode);
 }

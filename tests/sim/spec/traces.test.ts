@@ -10,7 +10,8 @@ import { canRun } from "../../../host/tools/tlc/setup.mjs";
 import { checkTrace } from "../../../host/tools/tlc/trace.mjs";
 import { V8Core } from "../../../sim/engines/v8-core.js";
 import type { SimulationOptions } from "../../../sim/index.js";
-import { formatSpecTrace, recordSpecTrace, type SpecLine, type SpecTrace } from "../../../sim/spec/index.js";
+import { recordSpecTrace } from "../../../sim/spec/record.js";
+import { formatSpecTrace, type SpecLine, type SpecTrace } from "../../../sim/spec/trace.js";
 import { recordRun } from "../../../sim/trace/index.js";
 import { runCli, temporaryDirectory } from "../../support/processes/harness.js";
 
