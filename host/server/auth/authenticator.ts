@@ -27,7 +27,7 @@ export class Authenticator {
     this.#tokens = new TokenCache(runtime);
   }
 
-  /** At once, except for a password that is seen for the first time. A password or a token takes precedence over a certificate. */
+  /** At once, except for the first password from an address. A password or a token takes precedence over a certificate. */
   identify(caller: Caller, rules: Rules): Identity | Promise<Identity> {
     const { authorization, certified } = caller;
     if (authorization !== undefined) {
@@ -42,7 +42,7 @@ export class Authenticator {
   logIn(login: Login, caller: Caller, rules: Rules): Identity | Promise<Identity> {
     const { name, password } = login;
     const user = rules.users.get(name);
-    if (user !== undefined && this.passwords.isKnown(password, user.password)) {
+    if (user !== undefined && this.#throttle.admits(caller, [name, password, user.password])) {
       return { kind: "user", name, since: user.since };
     }
     return this.#check(login, caller, rules);
@@ -60,6 +60,7 @@ export class Authenticator {
       // A name that does not exist takes as long as one that does.
       const fits = !attempt.isKnownWrong && (await this.passwords.fits(password, hash, attempt));
       if (!fits || user === undefined) return stranger("ErrAuthFailed", "the name or the password is wrong");
+      attempt.succeed();
       return { kind: "user", name, since: user.since };
     } catch (error) {
       if (error instanceof StoreError) return { kind: "stranger", problem: error };

@@ -6,6 +6,9 @@
  * the connection has a larger allowance of its own. One address cannot use that up, and so cannot lock out its neighbours.
  *
  * Only a new guess counts. A program that repeats an old password delays nobody, and neither does a right one.
+ *
+ * A throttled address must not learn whether a password is right. One exception keeps programs at work that share an address with a
+ * guesser: a user who has logged in from there before stays admitted, until the guesses are for that user's own password.
  */
 
 import { StoreError } from "../../kv/errors.js";
@@ -24,6 +27,21 @@ const MAX_DELAY_MS = 60_000;
 const FORGET_MS = 30_000;
 /** The number of wrong passwords that are recognized when they come again. */
 const MAX_RECOGNIZED = 10_000;
+const UNKNOWN_ADDRESS = "unknown";
+
+/** All that decides whether a password is right: when the user's hash changes, it is another attempt. */
+export type Login = readonly [name: string, ...secrets: string[]];
+
+type Origin = Pick<Caller, "address" | "via">;
+
+/** A user who has logged in from an address. */
+interface KnownLogin {
+  readonly digest: string;
+  /** The other passwords that have come from there for this user, checked or not: their number, and the last one with its time. */
+  guesses: number;
+  lastGuess: string;
+  guessedAt: number;
+}
 
 /** One login with a password. */
 export interface Attempt {
@@ -35,25 +53,45 @@ export interface Attempt {
   expectTime(): void;
   /** The password was checked, and is wrong. */
   fail(): void;
+  /** The password was checked, and is right. */
+  succeed(): void;
 }
 
 export class LoginThrottle {
   readonly #addresses: FailureCounts;
   readonly #subnets: FailureCounts;
   readonly #wrong = new Digests(MAX_RECOGNIZED);
+  readonly #known = new RecentAddresses<KnownLogin>();
 
   /** @param now ms of a monotonic clock */
-  constructor(now = SYSTEM_RUNTIME.now) {
+  constructor(private readonly now = SYSTEM_RUNTIME.now) {
     this.#addresses = new FailureCounts(FREE_PER_ADDRESS, now);
     this.#subnets = new FailureCounts(FREE_PER_SUBNET, now);
   }
 
-  /** @param shown all that decides whether the password is right: when the user changes, it is another attempt */
-  of({ address = "unknown", via }: Pick<Caller, "address" | "via">, shown: readonly string[]): Attempt {
-    const subnet = subnetOf(via ?? address);
-    // A claimed address counts apart from the real one, which its claimant could otherwise lock out.
-    const source = via === undefined ? address : `${address} via ${subnet}`;
-    const guess = JSON.stringify([source, ...shown]);
+  /** Whether this login has succeeded from this address, and needs no check. Any other password counts as a guess at once. */
+  admits(origin: Origin, login: Login): boolean {
+    const key = `${sourceOf(origin)}\n${login[0]}`;
+    const known = this.#known.get(key);
+    if (known === undefined) return false;
+    const digest = this.#wrong.digestOf(JSON.stringify(login));
+    const guesses = Math.max(0, known.guesses - Math.floor((this.now() - known.guessedAt) / FORGET_MS));
+    if (digest === known.digest) {
+      this.#known.set(key, known);
+      return guesses < FREE_PER_ADDRESS;
+    }
+    if (digest !== known.lastGuess) {
+      known.guesses = Math.min(guesses + 1, FREE_PER_ADDRESS);
+      known.lastGuess = digest;
+      known.guessedAt = this.now();
+    }
+    return false;
+  }
+
+  of(origin: Origin, login: Login): Attempt {
+    const subnet = subnetOf(origin.via ?? origin.address ?? UNKNOWN_ADDRESS);
+    const source = sourceOf(origin);
+    const guess = JSON.stringify([source, ...login]);
     return {
       subnet,
       isKnownWrong: this.#wrong.has(guess),
@@ -68,8 +106,18 @@ export class LoginThrottle {
         this.#wrong.add(guess);
         if (this.#addresses.add(source) <= FREE_PER_ADDRESS) this.#subnets.add(subnet);
       },
+      succeed: () => {
+        const key = `${source}\n${login[0]}`;
+        const known = this.#known.get(key) ?? { guesses: 0, lastGuess: "", guessedAt: 0 };
+        this.#known.set(key, { ...known, digest: this.#wrong.digestOf(JSON.stringify(login)) });
+      },
     };
   }
+}
+
+/** A claimed address counts apart from the real one, which its claimant could otherwise lock out. */
+function sourceOf({ address = UNKNOWN_ADDRESS, via }: Origin): string {
+  return via === undefined ? address : `${address} via ${subnetOf(via)}`;
 }
 
 /** The wrong passwords of each source that are not forgotten yet. */

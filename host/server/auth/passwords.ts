@@ -18,6 +18,8 @@ interface Cost {
   readonly p: number;
 }
 
+type CheckedAttempt = Pick<Attempt, "expectTime" | "fail" | "subnet">;
+
 export interface PasswordOptions {
   /** The source of salts. */
   readonly randomBytes?: (length: number) => Uint8Array;
@@ -34,7 +36,7 @@ const HASH = /^\$scrypt\$ln=(\d{1,2}),r=(\d{1,2}),p=(\d{1,2})\$([\w+/=]+)\$([\w+
 export const MAX_WAITING = 1024;
 /** Those of them from one subnet. */
 export const MAX_WAITING_PER_SUBNET = 512;
-/** Passwords that are known to be right, so that clients which send them with each request are checked once. */
+/** Passwords that are known to be right, so that many clients with one password cost one hash. */
 const MAX_KNOWN = 2 * MAX_WAITING;
 
 export class Passwords {
@@ -60,38 +62,48 @@ export class Passwords {
     return `$scrypt$ln=${ln},r=${r},p=${p}$${salt.toString("base64")}$${key.toString("base64")}`;
   }
 
-  /** Whether the password was found to fit the hash before. */
-  isKnown(password: string, hash: string): boolean {
-    return this.#known.has(`${hash} ${password}`);
-  }
-
   /**
    * @param hash "" takes as long as any other, and no password fits it
    * @param attempt is told of a failure before the next password is checked
    * @throws {StoreError} when it is too early, or too many wait already
    */
-  async fits(password: string, hash: string, attempt?: Omit<Attempt, "isKnownWrong">): Promise<boolean> {
+  async fits(password: string, hash: string, attempt?: CheckedAttempt): Promise<boolean> {
     const pair = `${hash} ${password}`;
-    // A shared check may end with the throttling of its own caller. Then another caller takes over.
     for (;;) {
-      if (this.#known.has(pair)) return true;
       // At once, so that a throttled caller takes no room in the queue.
       attempt?.expectTime();
-      const shared = this.#checks.get(pair);
-      if (shared === undefined) break;
-      if ((await shared.catch(() => undefined)) !== false) continue;
-      attempt?.fail();
-      return false;
+      const isKnown = this.#known.has(pair);
+      // A known password waits behind the others from its subnet. Otherwise it would stand out from a burst of guesses.
+      if (isKnown && !this.#waiting.includes(attempt?.subnet)) return true;
+      const key = isKnown ? `${attempt?.subnet} ${pair}` : pair;
+      const shared = this.#checks.get(key);
+      if (shared === undefined) {
+        const check = this.#check(password, hash, attempt).finally(() => this.#checks.delete(key));
+        this.#checks.set(key, check);
+        return await check;
+      }
+      // A shared check may end with the throttling of its own caller. Then another caller takes over.
+      const isRight = await shared.catch(() => undefined);
+      if (isRight === false) {
+        attempt?.fail();
+        return false;
+      }
+      if (isRight === true && isKnown) {
+        attempt?.expectTime();
+        return true;
+      }
     }
-    const check = this.#enqueue(async () => {
+  }
+
+  #check(password: string, hash: string, attempt: CheckedAttempt | undefined): Promise<boolean> {
+    const pair = `${hash} ${password}`;
+    return this.#enqueue(async () => {
       attempt?.expectTime();
-      const isRight = await this.#compare(password, hash);
+      const isRight = this.#known.has(pair) || (await this.#compare(password, hash));
       if (isRight) this.#known.add(pair);
       else attempt?.fail();
       return isRight;
-    }, attempt?.subnet).finally(() => this.#checks.delete(pair));
-    this.#checks.set(pair, check);
-    return await check;
+    }, attempt?.subnet);
   }
 
   async #compare(password: string, hash: string): Promise<boolean> {

@@ -38,7 +38,11 @@ const USER = "user:";
 const certifiedBy = new WeakMap<object, Certified | "nobody">();
 
 /** @param socket of the connection over which the headers came */
-export function callerOf(socket: Socket | undefined, headers: IncomingHttpHeaders): Caller {
+export function callerOf(
+  socket: Socket | undefined,
+  headers: IncomingHttpHeaders,
+  address = socket?.remoteAddress,
+): Caller {
   const { authorization, token } = headers;
   const certified = certifiedOf(socket);
   const client = headers[CLIENT_HEADER];
@@ -50,8 +54,8 @@ export function callerOf(socket: Socket | undefined, headers: IncomingHttpHeader
       certified?.kind === "node" && headers[FORWARDED_HEADER] !== undefined
         ? parseCertified(headers[CALLER_HEADER])
         : certified,
-    address: isRelayed ? client : socket?.remoteAddress,
-    via: isRelayed && certified === undefined ? socket?.remoteAddress : undefined,
+    address: isRelayed ? client : address,
+    via: isRelayed && certified === undefined ? address : undefined,
   };
 }
 

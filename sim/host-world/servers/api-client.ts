@@ -59,7 +59,7 @@ export class ApiClient {
     const headers = { ...(login && { authorization: authorization(login) }), ...options.headers };
     const request = { timeout: CLIENT_TIMEOUT_MS, ...rest, method, target, headers, body: Buffer.from(body) };
     const outcome = await sendRequest(world, world.outside, host, request);
-    if (login !== undefined && outcome.kind === "answer" && [401, 403].includes(outcome.response.status)) {
+    if (login !== undefined && outcome.kind === "answer" && isRefusal(outcome.response)) {
       world.violate("users", `node ${host?.id} refuses ${target} to ${login.name}: ${outcome.response.body}`);
     }
     return outcome;
@@ -87,6 +87,10 @@ export class ApiClient {
   backOff(): Promise<void> {
     return this.world.sleep(1 + this.random.below(MAX_BACKOFF_MS));
   }
+}
+
+function isRefusal({ body, status }: { readonly body: Buffer; readonly status: number }): boolean {
+  return status === 401 || status === 403 || (status >= 400 && body.includes("too many wrong passwords"));
 }
 
 export function base64(text: string): string {

@@ -10,6 +10,7 @@ import { ALL_KEYS, APP, ApiClient, fromBase64, ROOT, revisionOf } from "./api-cl
 import { type Backup, takeBackup } from "./backup.js";
 import { Intruder } from "./clients/intruder.js";
 import { LeaseClient, LockClient } from "./clients/lease-clients.js";
+import { PasswordGuesser } from "./clients/password-guesser.js";
 import { RegisterClient, registerKeys } from "./clients/register-client.js";
 import { WatchClient } from "./clients/watch-client.js";
 import type { Workload, WorkloadParts } from "./clients/workload.js";
@@ -249,7 +250,9 @@ export abstract class SimCluster {
       ...some(plan.watchers, WatchClient),
       ...some(plan.lessees, LeaseClient),
       ...some(plan.lockers, LockClient),
-      ...(plan.users ? [new Intruder(parts(undefined), targets, applied)] : []),
+      ...(plan.users
+        ? [new Intruder(parts(undefined), targets, applied), new PasswordGuesser(parts(undefined), targets)]
+        : []),
     ];
     for (const workload of this.#workloads) world.spawn(workload.run());
     if (plan.watchers > 0) world.spawn(this.#compact(seen));

@@ -12,6 +12,8 @@ import type { Addressee, Endpoint, Resolver, ServerContext } from "./context.js"
 const REFUSAL_TIME = 200;
 
 export interface SimRequest extends Omit<MemberRequest, "maxResponseBytes"> {
+  /** The client's address; by default that of its process. */
+  readonly address?: string | undefined;
   /** Receives each chunk of the response. */
   readonly onChunk?: ((chunk: Uint8Array) => void) | undefined;
   /** The server does not learn that the client has given up, as behind a proxy. */
@@ -73,7 +75,7 @@ class Connection {
 
   #serve(endpoint: Endpoint): void {
     if (this.to?.endpoint !== endpoint) return;
-    const { body, headers, method, onChunk, target } = this.request;
+    const { address = `10.0.0.${this.from.id}`, body, headers, method, onChunk, target } = this.request;
     const respond = (deliver: () => void) => {
       if (endpoint.incarnation.alive) this.#toClient(deliver);
     };
@@ -83,6 +85,7 @@ class Connection {
       .handle({
         method,
         url: target,
+        address,
         headers: Object.fromEntries(Object.entries(headers).map(([name, value]) => [name, String(value)])),
         body,
         signal: this.#disconnect.signal,

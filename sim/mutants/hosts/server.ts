@@ -46,6 +46,14 @@ export const SERVER_MUTANTS: readonly HostMutant[] = [
     ...FOUND_BY_SERVERS,
   },
   {
+    name: "server-known-password-skips-the-throttle",
+    rule: "A throttled caller waits, also with a password that the node knows to be right.",
+    file: "host/server/auth/passwords.ts",
+    text: "      // At once, so that a throttled caller takes no room in the queue.\n",
+    instead: "      if (this.#known.has(pair)) return true;\n",
+    ...FOUND_BY_SERVERS,
+  },
+  {
     name: "server-writes-into-another-cluster",
     rule: "A member refuses a forwarded request of another cluster.",
     file: "host/server/http-server.ts",

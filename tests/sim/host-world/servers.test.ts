@@ -37,7 +37,7 @@ describe("no rule is broken in runs that reach", () => {
   it.each<[string[], string, Partial<ServerScenario>]>([
     [["leases renewed", "leases expired", "locks acquired"], "kill,partition,clock", { lessees: 4, lockers: 2 }],
     [["revisions watched", "watches overtaken by a compaction"], "power,lost,drop,pause", { watchers: 4, large: true }],
-    [["witnesses added", "intruders refused"], "membership:10,kill", { users: true }],
+    [["witnesses added", "intruders refused", "guessers throttled"], "membership:10,kill", { users: true }],
     [["connections to another cluster refused"], "misroute:3,kill", { neighbours: 1 }],
     [["backups restored"], "disaster:5,kill", { users: true }],
     [["pods scaled down", "clusters founded by mistake"], "membership:10,kill", { deployment: "pods" }],

@@ -10,6 +10,8 @@ export interface LocalRequest {
   readonly url: string;
   readonly headers?: Readonly<Record<string, string>> | undefined;
   readonly body?: Uint8Array | string | undefined;
+  /** The client's address, against which its wrong passwords count. */
+  readonly address?: string | undefined;
   /** Aborting it disconnects the client. */
   readonly signal?: AbortSignal | undefined;
   /** Gets each chunk of the response at once, as a watch needs it. */
@@ -28,7 +30,7 @@ export function requestInProcess(
   request: LocalRequest,
   slicer: TimeSlicer,
 ): Promise<LocalResponse> {
-  const { body = "", method, signal, url } = request;
+  const { address, body = "", method, signal, url } = request;
   const named = Object.entries(request.headers ?? {}).map(([name, value]) => [name.toLowerCase(), value]);
   return new Promise((resolve, reject) => {
     signal?.throwIfAborted();
@@ -40,7 +42,10 @@ export function requestInProcess(
       if (whole === undefined) reject(signal?.reason ?? new Error("the response was broken off"));
       else resolve(whole);
     });
-    handler({ method, url, headers: Object.fromEntries(named), socket: undefined, body: readerOf(body) }, response);
+    handler(
+      { method, url, headers: Object.fromEntries(named), socket: undefined, address, body: readerOf(body) },
+      response,
+    );
   });
 }
 

@@ -12,6 +12,8 @@ export interface HttpRequest {
   readonly headers: IncomingHttpHeaders;
   /** Undefined for a request from this process. */
   readonly socket: Socket | undefined;
+  /** The client's address, for a request without a socket. */
+  readonly address?: string | undefined;
   /** Undefined if there is none. */
   readonly body: BodyReader | undefined;
 }

@@ -45,7 +45,7 @@ export class RequestContext {
     this.target = splitTarget(url);
     this.forwardedBy = this.header(FORWARDED_HEADER);
     this.deadline = this.started + Math.min(timeout, statedTimeout(this.header(TIMEOUT_HEADER)));
-    this.caller = callerOf(request.socket, request.headers);
+    this.caller = callerOf(request.socket, request.headers, request.address);
     this.#body = new RequestBody(request, budget);
   }
 

@@ -1,6 +1,6 @@
 /** What keeps strangers from guessing passwords, and one client from taking everything. */
 
-import { expect, test, vi } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { NO_RULES, type Rules, type User } from "../../../../host/kv/auth/auth-store.js";
 import { KVService } from "../../../../host/server/api/etcd/messages.js";
 import { Authenticator } from "../../../../host/server/auth/authenticator.js";
@@ -90,6 +90,56 @@ test("a right password keeps nobody waiting, however many come at a time, and af
   ]);
 });
 
+describe("a password that the node has accepted before", () => {
+  const THROTTLED = { problem: { code: "ErrTooManyRequests" } };
+  const [HOME, OTHER] = ["10.0.0.1", "10.0.0.2"];
+
+  /** Ann and Bob have logged in from HOME. */
+  async function setUp() {
+    const clock = { now: 0 };
+    const passwords = new Passwords(CHEAP);
+    const authenticator = new Authenticator(passwords, { now: () => clock.now, timeOfDay: Date.now });
+    const rules = await rulesOf(passwords, "ann", "bob");
+    const logIn = async (address: string, name: string, password = name) =>
+      authenticator.logIn({ name, password }, { address }, rules);
+    const guess = async (address: string, name: string, count: number) => {
+      for (let i = 0; i < count; i++) await logIn(address, name, `guess-${i}`);
+    };
+    await logIn(HOME, "ann");
+    await logIn(HOME, "bob");
+    return { clock, guess, logIn };
+  }
+
+  test("waits like a wrong one at a throttled address, and not at the user's own", async () => {
+    const { clock, guess, logIn } = await setUp();
+    await guess(OTHER, "ann", 100);
+    expect(await logIn(OTHER, "ann")).toEqual(await logIn(OTHER, "ann", "wrong"));
+    expect(await logIn(OTHER, "ann")).toMatchObject(THROTTLED);
+    expect(await logIn(HOME, "ann")).toMatchObject({ name: "ann" });
+    expect(await logIn("10.0.0.3", "ann")).toMatchObject({ name: "ann" });
+    clock.now += 1000;
+    expect(await logIn(OTHER, "ann")).toMatchObject({ name: "ann" });
+  });
+
+  test.each([HOME, OTHER])("does not stand out from a burst of guesses from %s", async (address) => {
+    const { logIn } = await setUp();
+    const guesses = Array.from({ length: 100 }, (_, i) => logIn(address, "ann", `guess-${i}`));
+    expect(await logIn(address, "ann")).toMatchObject(THROTTLED);
+    await Promise.all(guesses);
+  });
+
+  test("stays admitted at a guesser's address, unless the guesses are for its user", async () => {
+    const { clock, guess, logIn } = await setUp();
+    await guess(HOME, "bob", 100);
+    expect(await logIn(HOME, "bob")).toMatchObject(THROTTLED);
+    // An old password that a program repeats is one guess.
+    for (let i = 0; i < 100; i++) await logIn(HOME, "ann", "old");
+    expect(await logIn(HOME, "ann")).toMatchObject({ name: "ann" });
+    clock.now += 1000;
+    expect(await logIn(HOME, "bob")).toMatchObject({ name: "bob" });
+  });
+});
+
 test("thousands of clients with one password, and a hundred users at one address, log in at once", async () => {
   const passwords = new Passwords(CHEAP);
   const names = Array.from({ length: 100 }, (_, i) => `user-${i}`);
@@ -173,10 +223,11 @@ test("a password fits its own hash alone, and is not hashed twice", async () => 
   expect(hash).toMatch(/^\$scrypt\$ln=14,r=8,p=5\$/);
   expect(await passwords.fits("secret", hash)).toBe(false);
   expect(await passwords.fits("anything", "")).toBe(false);
-  expect(passwords.isKnown("s\u00e9cret", hash)).toBe(false);
   // However it is typed.
   expect(await passwords.fits("se\u0301cret", hash)).toBe(true);
-  expect(passwords.isKnown("se\u0301cret", hash)).toBe(true);
+  // Only a known password is accepted before the event loop's next tick.
+  const nextTick = new Promise((resolve) => process.nextTick(resolve, "hashing"));
+  expect(await Promise.race([passwords.fits("se\u0301cret", hash), nextTick])).toBe(true);
 });
 
 test("while a password is hashed, everything else goes on", async () => {
