@@ -3,7 +3,7 @@
  * one that was removed. The members that know the rules decide for it.
  *
  * If none of them responds, the node refuses. The exception is a request that names no key, in a cluster that had no users when this
- * node last knew: operators need the status of a node without a quorum.
+ * node last knew: operators need the status of a node without a quorum. A witness knows only what it has been told since its start.
  */
 
 import { MemberRole } from "../../core/abi.js";
@@ -129,12 +129,12 @@ export class RemoteAuthorizer {
     );
   }
 
-  /** A voter from before this start would have heard of users, and a node with an empty log has nothing to show. */
+  /** A voter from before this start has applied the users, unless it is a witness. A node with an empty log has nothing to show. */
   #assumesNoUsers(): boolean {
     const { memory, node, rules } = this.options;
     if (memory.hasUsers || rules().isEnabled) return false;
-    const wasVoter = !this.#isNew && (node.roles() & MemberRole.VOTER) !== 0;
-    return this.#wasToldOpen || wasVoter || node.status.lastIndex === 0;
+    const hadState = !this.#isNew && (node.roles() & MemberRole.VOTER) !== 0 && !isWitness(node);
+    return this.#wasToldOpen || hadState || node.status.lastIndex === 0;
   }
 
   #catchUpUntil(deadline: number): Promise<void> {

@@ -33,8 +33,6 @@ export interface Endpoint {
   readonly server: Server;
   readonly incarnation: Incarnation;
   readonly raft: RaftEndpoint;
-  /** Whether no process has run on its machine before. */
-  readonly isFirstStart: boolean;
   /** Resets the open HTTP connections when the server ends. */
   readonly connections: Set<() => void>;
 }

@@ -26,8 +26,6 @@ export class ServerHost implements ChaosTarget, Addressee {
   /** The error of its time of day, in ms. */
   skew = 0;
   process: ServerProcess | undefined;
-  /** How often a process was started. */
-  starts = 0;
   /** How often its process has ended without being done. */
   crashes = 0;
   readonly #rate: number;
@@ -109,7 +107,6 @@ export class ServerHost implements ChaosTarget, Addressee {
   #boot(): void {
     if (this.process !== undefined || this.state !== "member") return;
     const { id, names, volume, world } = this;
-    this.starts++;
     const incarnation = new Incarnation({
       id,
       queue: world.queue,

@@ -51,7 +51,7 @@ export class ServerProcess {
 
   constructor(
     private readonly world: ServerContext,
-    private readonly host: Addressee & { readonly name: string; readonly starts: number },
+    private readonly host: Addressee & { readonly name: string },
     readonly incarnation: Incarnation,
     readonly fileSystem: FileSystem,
     private readonly resolve: Resolver,
@@ -122,7 +122,7 @@ export class ServerProcess {
     };
     const server = new Server({ ...this.#commonConfig(), ...config }, environment);
     if (raft === undefined) throw new Error("the server has opened no network");
-    this.endpoint = { server, incarnation, raft, isFirstStart: host.starts === 1, connections: new Set() };
+    this.endpoint = { server, incarnation, raft, connections: new Set() };
     return server;
   }
 

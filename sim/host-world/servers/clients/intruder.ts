@@ -1,6 +1,5 @@
 /** A client without a login, in a cluster that has users. Members must refuse it, also those that have just joined. */
 
-import { isWitness } from "../../../../host/server/cluster/served-node.js";
 import { base64 } from "../api-client.js";
 import type { Addressee, Endpoint } from "../context.js";
 import { Workload, type WorkloadParts } from "./workload.js";
@@ -40,11 +39,10 @@ export class Intruder extends Workload {
     const isLocal = this.random.oneIn(2);
     const requests = isLocal ? LOCAL : AGREED;
     const [method, target, body = ""] = requests[this.random.below(requests.length)] as (typeof requests)[number];
-    // A member that lags may not have heard of the users. Nor may a witness that was restarted before anyone told it.
+    // A member that lags may not have heard of the users.
     const { applied, lastIndex } = endpoint.server.status;
     const isUpToDate = lastIndex > 0 && applied >= this.enabledAt;
-    const isExcused = isWitness(endpoint.server.node) && !endpoint.isFirstStart;
-    const mustKnow = !isLocal || this.#informed.has(endpoint) || (isUpToDate && !isExcused);
+    const mustKnow = !isLocal || this.#informed.has(endpoint) || isUpToDate;
     const outcome = await this.api.request(method, target, { host, body });
     if (outcome.kind !== "answer") return;
     const { status } = outcome.response;

@@ -170,8 +170,11 @@ test("a learner that has not caught up lets the leader decide, and decides itsel
   await expect(unknown.allow([{ kind: "login" }], {})).rejects.toThrow("log in");
 });
 
-test("a witness that has just joined shows nothing until a member has said that there are no users", async () => {
-  let roles = 0;
+test.each([
+  ["has just joined", 0],
+  ["was restarted", MemberRole.VOTER | MemberRole.WITNESS],
+])("a witness that %s shows nothing until a member has said that there are no users", async (_, rolesAtStart) => {
+  let roles: number = rolesAtStart;
   let isReachable = false;
   const address = formatMemberAddress({ raft: "127.0.0.1:1", http: "127.0.0.1:2" });
   const members = [1, 2].map((id) => ({ id, roles: MemberRole.VOTER, priority: 0, address }));
