@@ -22,6 +22,7 @@ const id = v.pipe(
 );
 /** Earlier releases have no identity, and do not say whether the node runs: it may still be reading its log. */
 const statusSchema = v.object({
+  id: v.optional(v.number()),
   cluster: id,
   identity: v.optional(id, "0x0000000000000000"),
   running: v.optional(v.boolean(), false),

@@ -34,6 +34,8 @@ const STOP_MS = 30_000;
 const LINGER_MS = 10_000;
 /** How often Kubernetes is asked before a stop. Without a response, a pod cannot know that it is scaled away. */
 const STOP_QUESTIONS = 3;
+/** ms without a leader after which a pod asks for the surplus pods back, and between two such lines of its log. */
+const LEADERLESS_MS = 20_000;
 
 export type PodServer = Pick<Server, "identity" | "node" | "nodeLogin" | "status" | "store">;
 
@@ -61,9 +63,12 @@ export class PodMembership {
   /** The last number of pods that Kubernetes gave. */
   #replicas: number | undefined;
   #foreignPods = "";
+  /** When this node last had a leader, or last reported that the surplus pods are needed. */
+  #leaderSeenAt: number;
 
   constructor(options: PodMembershipOptions) {
     this.#options = options;
+    this.#leaderSeenAt = options.runtime.now();
     // A member proves itself with the cluster's secret, which a changed password does not affect.
     this.#discovery = new Discovery({ ...options, login: () => options.server.nodeLogin() ?? options.login() });
     this.failed = new Promise((resolve) => {
@@ -118,7 +123,7 @@ export class PodMembership {
       const problem = await this.#removeSurplus().then(() => undefined, reasonOf);
       if (problem === undefined) break;
       if (runtime.now() >= deadline) {
-        if (!wasLeaving || this.#hasMajorityWithoutSurplus()) {
+        if (!wasLeaving || (await this.#hasMajorityWithoutSurplus())) {
           log.warn({ reason: problem }, "could not leave the cluster: the leader removes this node later");
           return;
         }
@@ -141,6 +146,7 @@ export class PodMembership {
       log.error({ event: "other-cluster" }, rivalError(rival).message);
       return this.#endNode();
     }
+    this.#reportMissingSurplus(statuses);
     const isMember = (found: MembersBody) => found.members.some((member) => member.id === id);
     // A node with entries has been a member: its id is never added again.
     const mayJoin = lastIndex === 0 && !set.isSurplus(set.ordinal, this.#replicas ?? 0);
@@ -152,6 +158,24 @@ export class PodMembership {
     if (!server.node.isLeader || surplus.length === 0) return;
     log.info({ surplus, replicas: this.#replicas }, "removing the members whose pods are no longer wanted");
     await this.#pursue(statuses, absent(surplus), ROUND_S, this.#end.signal);
+  }
+
+  /** Surplus pods that were killed before their removal still count towards the majority, and may have the only copies of entries. */
+  #reportMissingSurplus(statuses: readonly PodStatus[]): void {
+    const { log, runtime, server, set } = this.#options;
+    if (server.status.leader !== 0) this.#leaderSeenAt = runtime.now();
+    if (runtime.now() - this.#leaderSeenAt < LEADERLESS_MS) return;
+    const running = this.#runningIds(statuses);
+    const missing = this.#surplus().filter(({ id }) => !running.includes(id));
+    if (missing.length === 0) return;
+    this.#leaderSeenAt = runtime.now();
+    const replicas =
+      1 + Math.max(...missing.map(({ address }) => set.ordinalOf(parseMemberAddress(address).raft) ?? 0));
+    log.error(
+      { event: "surplus-pods-needed", members: missing.map(({ id }) => id), replicas },
+      "there is no leader, and pods that were scaled away are still members: " +
+        `scale up to ${replicas} pods, wait until all are ready, and scale down again`,
+    );
   }
 
   async #removed(identity: bigint): Promise<void> {
@@ -256,11 +280,20 @@ export class PodMembership {
       .filter(({ address }) => set.hasSurplus(parseMemberAddress(address).raft, this.#replicas ?? 0));
   }
 
-  #hasMajorityWithoutSurplus(): boolean {
+  /** Whether the voters that stay, and are up, are a majority of the present ones. */
+  async #hasMajorityWithoutSurplus(): Promise<boolean> {
     const { node } = this.#options.server;
+    const running = this.#runningIds(await this.#survey());
+    const surplus = this.#surplus().map(({ id }) => id);
     const { joint, members, pending } = node.configuration();
-    const voters = (some: typeof members) => some.filter(({ id }) => (node.roles(id) & MemberRole.VOTER) !== 0).length;
-    return !joint && !pending && 2 * voters(this.#surplus()) < voters(members);
+    const voters = members.filter(({ id }) => (node.roles(id) & MemberRole.VOTER) !== 0);
+    const remaining = voters.filter(({ id }) => running.includes(id) && !surplus.includes(id));
+    return !joint && !pending && 2 * remaining.length > voters.length;
+  }
+
+  /** The ids of the nodes of this cluster among the pods that have responded. */
+  #runningIds(statuses: readonly PodStatus[]): number[] {
+    return this.#discovery.ownPods(this.#ownView(), statuses).flatMap(({ id }) => id ?? []);
   }
 
   #ownView(): OwnView {

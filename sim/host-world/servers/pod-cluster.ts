@@ -21,6 +21,8 @@ const MAX_REPLICAS = 5;
 const API_FAILS_ONE_IN = 20;
 /** ms for which a cluster that was founded by mistake runs beside the real one, at most. */
 const MAX_RIVALRY_MS = 15_000;
+/** ms after which Kubernetes kills a pod that it has asked to stop. */
+const GRACE_MS = 40_000;
 
 export class PodCluster extends SimCluster {
   #replicas = 0;
@@ -28,6 +30,8 @@ export class PodCluster extends SimCluster {
   #backup: Backup | undefined;
   /** The pod that runs an empty cluster of its own, which clients are kept away from. */
   #impostor: ServerHost | undefined;
+  /** Whether pod 0 cannot be scheduled at present. */
+  #isFirstPodDown = false;
   /** The last server of each node, by the node's id. */
   readonly #servers = new Map<number, Server>();
 
@@ -39,11 +43,12 @@ export class PodCluster extends SimCluster {
   protected async change(): Promise<void> {
     const { random } = this.root;
     // A lost volume is survived only by a majority that does not need it.
-    const choice = random.below(this.#replicas >= 3 ? 5 : 2);
+    const choice = random.below(this.#replicas >= 3 ? 6 : 2);
     if (choice === 0) await this.#rescale(1 + random.below(MAX_REPLICAS));
     else if (choice === 1) await (this.#replicas >= 3 ? this.#rollingRestart() : this.#rescale(3));
     else if (choice === 2) await this.#rescaleAndReturn();
     else if (choice === 3) await this.#loseVolume(random.oneIn(2) ? 0 : random.below(this.#replicas));
+    else if (choice === 4) await this.#scaleDownWithoutFirstPod();
     else await this.#foundByMistake();
   }
 
@@ -58,23 +63,51 @@ export class PodCluster extends SimCluster {
       this.addHost(pod, (process) => this.#runPod(process, pod));
     }
     for (const [ordinal, host] of this.hosts.entries()) {
-      if (ordinal < replicas) host.start();
+      if (ordinal < replicas && !(ordinal === 0 && this.#isFirstPodDown)) host.start();
       else host.retire();
     }
   }
 
-  /** A surplus pod that crashes is not started again, and the others may need its vote. Then the operator scales back. */
   async #rescale(replicas: number): Promise<void> {
     const before = this.#replicas;
-    const surplus = this.hosts.slice(replicas, before);
-    const crashes = () => surplus.reduce((sum, host) => sum + host.crashes, 0);
-    const known = surplus.some(({ up }) => up === undefined) ? -1 : crashes();
     this.#scale(replicas);
+    await this.#finishScaling(before);
+  }
+
+  /** A surplus pod that crashes is not started again, and the others may need its vote. The operator scales back when a pod says so. */
+  async #finishScaling(before: number): Promise<void> {
+    const surplus = this.hosts.slice(this.#replicas, before);
+    for (const { process } of this.hosts) process?.events.clear();
     const isDone = () =>
       this.membershipProblem() === undefined && surplus.every(({ process }) => process === undefined);
-    await this.until(() => isDone() || crashes() !== known);
-    if (isDone()) this.world.probe(replicas < before ? "pods scaled down" : "pods scaled up");
-    else this.#scale(before);
+    await this.until(() => isDone() || this.hosts.some(({ process }) => process?.events.has("surplus-pods-needed")));
+    if (isDone()) {
+      this.world.probe(this.#replicas < before ? "pods scaled down" : "pods scaled up");
+      return;
+    }
+    this.world.probe("scale-downs taken back");
+    this.#scale(before);
+  }
+
+  /** One or two pods remain, which have no majority without pod 0. So the surplus pods must stay until it is back, or they are killed. */
+  async #scaleDownWithoutFirstPod(): Promise<void> {
+    const { random } = this.root;
+    const before = this.#replicas;
+    const replicas = 1 + random.below(2);
+    const surplus = this.hosts.slice(replicas, before).filter(({ up }) => up !== undefined);
+    const crashes = surplus.map((host) => host.crashes);
+    const outlastsGrace = random.oneIn(2);
+    this.#isFirstPodDown = true;
+    this.hosts[0]?.end("kill");
+    this.#scale(replicas);
+    await this.world.sleep(outlastsGrace ? GRACE_MS : random.below(GRACE_MS));
+    const gone = surplus.find((host, at) => host.process === undefined && host.crashes === crashes[at]);
+    if (gone !== undefined) this.world.violate("scale-down", `node ${gone.id} stops, and leaves no majority behind`);
+    if (outlastsGrace) for (const host of surplus) host.end("kill");
+    this.world.probe(outlastsGrace ? "surplus pods killed" : "surplus pods that waited for pod 0");
+    this.#isFirstPodDown = false;
+    this.#scale(replicas);
+    await this.#finishScaling(before);
   }
 
   /** The pods that return find the volumes of removed nodes. */
@@ -150,7 +183,9 @@ export class PodCluster extends SimCluster {
       volume: new PodVolume({ path: VOLUME_PATH, fileSystem, deleteTree: remove }),
       self: { host: name, port: HTTP_PORT },
       replicas: async () =>
-        this.world.faults.on && runtime.random() * API_FAILS_ONE_IN < 1 ? undefined : this.#replicas,
+        this.world.faults.on && !this.#isFirstPodDown && runtime.random() * API_FAILS_ONE_IN < 1
+          ? undefined
+          : this.#replicas,
       restore: backup && ((data, member) => restoreBackup(process, backup, data, member)),
       runtime,
       log,

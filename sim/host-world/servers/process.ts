@@ -44,6 +44,8 @@ export class ServerProcess {
   machine: KvMachine | undefined;
   /** Whether its server has started, and is not stopping. */
   isUp = false;
+  /** The events that it has logged. */
+  readonly events = new Set<string>();
   readonly #stop = new AbortController();
   readonly #stopRequested = new Promise<"stop">((resolve) => {
     this.#stop.signal.addEventListener("abort", () => resolve("stop"));
@@ -59,7 +61,10 @@ export class ServerProcess {
     this.runtime = simulatedRuntime(incarnation, world.fork());
     this.memberClient = simulatedMemberClient(world, incarnation, resolve);
     const write = (line: string) => {
-      if (incarnation.alive) world.logged(`node ${host.id} logs ${line.trimEnd()}`);
+      if (!incarnation.alive) return;
+      world.logged(`node ${host.id} logs ${line.trimEnd()}`);
+      const [, event] = /"event":"([^"]+)"/.exec(line) ?? [];
+      if (event !== undefined) this.events.add(event);
     };
     // Stacks hold the paths of this installation, and a run must be the same everywhere.
     this.log = pino({ base: null, timestamp: false, serializers: { err: String } }, { write });

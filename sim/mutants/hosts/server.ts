@@ -62,6 +62,14 @@ export const SERVER_MUTANTS: readonly HostMutant[] = [
     ...FOUND_BY_SERVERS,
   },
   {
+    name: "server-surplus-pod-leaves-no-majority",
+    rule: "A surplus pod counts only on the remaining pods that are up.",
+    file: "host/server/pod/membership.ts",
+    text: "running.includes(id) && !surplus.includes(id)",
+    instead: "running.length >= 0 && !surplus.includes(id)",
+    ...FOUND_BY_SERVERS,
+  },
+  {
     name: "server-pod-deletes-good-copies",
     rule: "A pod believes only its own cluster that it was removed, and deletes only what that cluster has removed.",
     file: "host/server/pod/discovery.ts",

@@ -41,6 +41,7 @@ describe("no rule is broken in runs that reach", () => {
     [["connections to another cluster refused"], "misroute:3,kill", { neighbours: 1 }],
     [["backups restored"], "disaster:5,kill", { users: true }],
     [["pods scaled down", "clusters founded by mistake"], "membership:10,kill", { deployment: "pods" }],
+    [["surplus pods killed", "scale-downs taken back"], "membership:10", { deployment: "pods" }],
     [["backups restored"], "disaster:5,power,lost", { deployment: "pods" }],
   ])("%j, with %s", async (probes, faults, servers) => {
     const missed = new Set(probes);

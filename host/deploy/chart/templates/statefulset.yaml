@@ -136,6 +136,8 @@ spec:
             initialDelaySeconds: 10
             periodSeconds: 10
             failureThreshold: 6
+            # A process that hangs does not react to SIGTERM, and must not get the long grace of a scale-down.
+            terminationGracePeriodSeconds: 30
           readinessProbe:
             httpGet: { path: /readyz, port: metrics }
             periodSeconds: 2
