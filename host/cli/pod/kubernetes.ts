@@ -1,18 +1,26 @@
-/** The client that reads a StatefulSet's number of replicas, as the pod's service account. */
+/** The client of Kubernetes' API, as the pod's service account. It reads the number of replicas, and keeps the cluster marker. */
 
 import { readFile } from "node:fs/promises";
-import { request as plainRequest } from "node:http";
+import { type IncomingMessage, request as plainRequest } from "node:http";
 import { request as tlsRequest } from "node:https";
 import { join } from "node:path";
+import type { Logger } from "#included/pino";
 import * as v from "#included/valibot";
+import { reasonOf } from "../../base/fs-errors.js";
+import type { MarkerStore } from "../../server/pod/cluster-marker.js";
 import { variable } from "../process/environment.js";
 
 /** Where a pod finds its service account. */
-export const SERVICE_ACCOUNT = "/var/run/secrets/kubernetes.io/serviceaccount";
-const PATIENCE_MS = 5000;
+const SERVICE_ACCOUNT = "/var/run/secrets/kubernetes.io/serviceaccount";
+const TIMEOUT_MS = 5000;
 const MAX_RESPONSE_BYTES = 1 << 20;
+/** The annotation of the ConfigMap that holds the cluster marker. */
+const MARKER = "metalraft/cluster";
 
 const statefulSetSchema = v.object({ spec: v.object({ replicas: v.optional(v.number(), 1) }) });
+const configMapSchema = v.object({
+  metadata: v.object({ annotations: v.optional(v.record(v.string(), v.string()), {}) }),
+});
 
 export interface KubernetesAccess {
   /** The API server, as https://host:port. Over http: no token is sent. */
@@ -22,35 +30,86 @@ export interface KubernetesAccess {
   readonly account: string;
 }
 
-/** Undefined outside of Kubernetes, and in a pod without a service account. */
-export async function findKubernetes(
-  environment: NodeJS.ProcessEnv = process.env,
-  account = SERVICE_ACCOUNT,
-): Promise<KubernetesAccess | undefined> {
-  const host = variable("KUBERNETES_SERVICE_HOST", environment);
-  const port = variable("KUBERNETES_SERVICE_PORT", environment) ?? "443";
-  if (host === undefined) return undefined;
-  const namespace = await readFile(join(account, "namespace"), "utf8").catch(() => undefined);
-  if (namespace === undefined) return undefined;
-  return { url: `https://${host.includes(":") ? `[${host}]` : host}:${port}`, namespace: namespace.trim(), account };
+interface ApiRequest {
+  readonly kind: "StatefulSet" | "ConfigMap";
+  readonly name: string;
+  /** A JSON merge patch; without one, the object is read. */
+  readonly patch?: object;
+  /** In ms. */
+  readonly timeout?: number | undefined;
 }
 
-/** `spec.replicas` as it is now. Rejects with a message for operators, after `patience` ms at the latest. */
-export async function askReplicas(
-  { account, namespace, url }: KubernetesAccess,
-  name: string,
-  patience = PATIENCE_MS,
-): Promise<number> {
-  const path = `/apis/apps/v1/namespaces/${encodeURIComponent(namespace)}/statefulsets/${encodeURIComponent(name)}`;
+/** Undefined outside of Kubernetes, and in a pod without a service account. */
+export async function findKubernetes(): Promise<KubernetesAccess | undefined> {
+  const host = variable("KUBERNETES_SERVICE_HOST");
+  const port = variable("KUBERNETES_SERVICE_PORT") ?? "443";
+  if (host === undefined) return undefined;
+  const namespace = await readFile(join(SERVICE_ACCOUNT, "namespace"), "utf8").catch(() => undefined);
+  if (namespace === undefined) return undefined;
+  const url = `https://${host.includes(":") ? `[${host}]` : host}:${port}`;
+  return { url, namespace: namespace.trim(), account: SERVICE_ACCOUNT };
+}
+
+/** A function that reads a StatefulSet's `spec.replicas`, or gives undefined if Kubernetes does not say. */
+export function replicasReader(access: KubernetesAccess, name: string, log: Logger) {
+  const attempt = warningOnce(log, "cannot ask Kubernetes how many pods there should be");
+  return (timeout?: number): Promise<number | undefined> =>
+    attempt(
+      async () => v.parse(statefulSetSchema, await send(access, { kind: "StatefulSet", name, timeout })).spec.replicas,
+    );
+}
+
+/** The cluster marker as an annotation of a ConfigMap, which must exist. */
+export function configMapMarker(access: KubernetesAccess, name: string, log: Logger): MarkerStore {
+  const target = { kind: "ConfigMap", name } as const;
+  const reading = warningOnce(log, "cannot ask Kubernetes whether this StatefulSet has had a cluster");
+  const writing = warningOnce(log, "cannot record in Kubernetes that this StatefulSet has a cluster");
+  return {
+    read: () =>
+      reading(async () => v.parse(configMapSchema, await send(access, target)).metadata.annotations[MARKER] ?? ""),
+    write: async (text) => {
+      await writing(() => send(access, { ...target, patch: { metadata: { annotations: { [MARKER]: text } } } }));
+    },
+    clearCommand: `kubectl --namespace ${access.namespace} annotate configmap ${name} ${MARKER}-`,
+  };
+}
+
+/** A function that runs an action, and turns its failure into undefined. The same reason is logged only once in a row. */
+function warningOnce(log: Logger, message: string) {
+  let lastReason = "";
+  return async <Result>(action: () => Promise<Result>): Promise<Result | undefined> => {
+    try {
+      const result = await action();
+      lastReason = "";
+      return result;
+    } catch (error) {
+      const reason = reasonOf(error);
+      if (reason !== lastReason) log.warn({ reason }, message);
+      lastReason = reason;
+      return undefined;
+    }
+  };
+}
+
+/** @returns the object. Rejects with a message for operators. */
+async function send({ account, namespace, url }: KubernetesAccess, request: ApiRequest): Promise<unknown> {
+  const { kind, name, patch, timeout = TIMEOUT_MS } = request;
+  const [group, resource] = kind === "ConfigMap" ? ["api/v1", "configmaps"] : ["apis/apps/v1", "statefulsets"];
+  const path = `/${group}/namespaces/${encodeURIComponent(namespace)}/${resource}/${encodeURIComponent(name)}`;
   const target = new URL(path, url);
-  const isSafe = target.protocol === "https:";
+  const isSecure = target.protocol === "https:";
   // Read each time: Kubernetes renews the token.
-  const token = isSafe ? (await readFile(join(account, "token"), "utf8")).trim() : undefined;
-  const ca = isSafe ? await readFile(join(account, "ca.crt")) : undefined;
-  const headers = { accept: "application/json", ...(token === undefined ? {} : { authorization: `Bearer ${token}` }) };
-  const signal = AbortSignal.timeout(patience);
+  const token = isSecure ? (await readFile(join(account, "token"), "utf8")).trim() : undefined;
+  const ca = isSecure ? await readFile(join(account, "ca.crt")) : undefined;
+  const method = patch === undefined ? "GET" : "PATCH";
+  const headers = {
+    accept: "application/json",
+    ...(token !== undefined && { authorization: `Bearer ${token}` }),
+    ...(patch !== undefined && { "content-type": "application/merge-patch+json" }),
+  };
+  const options = { method, headers, signal: AbortSignal.timeout(timeout), ...(ca !== undefined && { ca }) };
   const text = await new Promise<string>((resolve, reject) => {
-    const take = (response: import("node:http").IncomingMessage) => {
+    const onResponse = (response: IncomingMessage) => {
       let body = "";
       response.setEncoding("utf8").on("data", (part: string) => {
         body += part;
@@ -58,20 +117,20 @@ export async function askReplicas(
       });
       response.once("error", reject).once("end", () => {
         if (response.statusCode === 200) resolve(body);
-        else reject(new Error(errorText(response.statusCode, namespace, name)));
+        else reject(new Error(errorText(response.statusCode, namespace, request)));
       });
     };
-    const options = { headers, signal, ...(ca === undefined ? {} : { ca }) };
-    const asked = isSafe ? tlsRequest(target, options, take) : plainRequest(target, options, take);
-    asked.once("error", reject).end();
+    const sent = isSecure ? tlsRequest(target, options, onResponse) : plainRequest(target, options, onResponse);
+    sent.once("error", reject).end(patch && JSON.stringify(patch));
   });
-  return v.parse(statefulSetSchema, JSON.parse(text)).spec.replicas;
+  return JSON.parse(text);
 }
 
-function errorText(status: number | undefined, namespace: string, name: string): string {
+function errorText(status: number | undefined, namespace: string, { kind, name, patch }: ApiRequest): string {
   if (status === 401 || status === 403) {
-    return `the pod's service account may not get the StatefulSet ${name} in ${namespace}: allow it with a Role`;
+    const verb = patch === undefined ? "get" : "patch";
+    return `the pod's service account may not ${verb} the ${kind} ${name} in ${namespace}: allow it with a Role`;
   }
-  if (status === 404) return `there is no StatefulSet ${name} in ${namespace}`;
+  if (status === 404) return `there is no ${kind} ${name} in ${namespace}`;
   return `the API server answers with status ${status}`;
 }

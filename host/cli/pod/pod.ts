@@ -5,12 +5,12 @@ import { rm } from "node:fs/promises";
 import { hostname } from "node:os";
 import { Command, Option } from "#included/commander";
 import type { Logger } from "#included/pino";
-import { reasonOf } from "../../base/fs-errors.js";
 import { logInAs, userHeaders } from "../../client/admin-client.js";
 import { SERVER_CAPACITY } from "../../core/plan.js";
 import { HttpMemberClient } from "../../server/environment/member-client.js";
 import { SYSTEM_RUNTIME } from "../../server/environment/runtime.js";
 import type { MemberSpec } from "../../server/lifecycle/cluster-spec.js";
+import { ClusterMarker } from "../../server/pod/cluster-marker.js";
 import type { PodMembership } from "../../server/pod/membership.js";
 import { Pod } from "../../server/pod/pod.js";
 import { NUMBER, StatefulSet } from "../../server/pod/stateful-set.js";
@@ -30,7 +30,7 @@ import { UsageError } from "../process/output.js";
 import { allInterfaces, checkPorts } from "../process/ports.js";
 import { liveAsProcess, type ProcessLife, serveUntilStopped } from "../serve/run-node.js";
 import { serveProbes } from "./early-probes.js";
-import { askReplicas, findKubernetes, type KubernetesAccess } from "./kubernetes.js";
+import { configMapMarker, findKubernetes, type KubernetesAccess, replicasReader } from "./kubernetes.js";
 
 const EXAMPLES = `
 The chart in host/deploy/chart runs this command; docs/guide/kubernetes.md describes it. The first pod creates the cluster once all others
@@ -54,6 +54,7 @@ interface PodFlags extends NodeFlags, TlsFlags, UserFlags {
   readonly metricsPort?: number;
   readonly listen?: string;
   readonly kubernetes?: string;
+  readonly configMap?: string;
   readonly restore?: string;
   readonly anonymousClients?: boolean;
 }
@@ -80,6 +81,12 @@ export function podCommand(): Command {
     .option(
       "--restore <file>",
       "create the cluster with the state of this backup; has no effect once there is a cluster",
+    )
+    .addOption(
+      new Option(
+        "--config-map <name>",
+        "record in this ConfigMap that there is a cluster, so that a lost volume never starts an empty one",
+      ).env("METALRAFT_CONFIG_MAP"),
     )
     .option(
       "--kubernetes <url>",
@@ -111,13 +118,17 @@ async function runPod(flags: PodFlags): Promise<void> {
 
 /** Serves until the process is asked to stop. If its cluster removes the node, the pod continues as a new one. */
 async function live(flags: PodFlags, set: StatefulSet, client: HttpMemberClient, life: ProcessLife): Promise<void> {
-  const { httpPort, metricsPort, raftPort, restore } = flags;
+  const { configMap, httpPort, metricsPort, raftPort, restore } = flags;
   const { log } = life;
   const host = flags.listen ?? (await allInterfaces());
   const kubernetes = await kubernetesOf(flags);
   if (flags.replicas === undefined && kubernetes === undefined) {
     throw new UsageError("this is not a pod of Kubernetes: give the number of pods with --replicas");
   }
+  if (configMap !== undefined && kubernetes === undefined) {
+    throw new UsageError("this is not a pod of Kubernetes: leave --config-map out, or give --kubernetes");
+  }
+  const markerStore = kubernetes && configMap ? configMapMarker(kubernetes, configMap, log) : undefined;
   const http = { host, port: httpPort };
   const metrics = metricsPort === undefined ? undefined : { host, port: metricsPort };
   const pod = new Pod({
@@ -132,7 +143,8 @@ async function live(flags: PodFlags, set: StatefulSet, client: HttpMemberClient,
       createdAt: (directory) => statSync(directory).birthtimeMs,
     }),
     self: { host: ALL_INTERFACES.includes(host) ? LOOPBACK : host, port: httpPort },
-    replicas: replicasFrom(kubernetes, set.name, log),
+    replicas: kubernetes === undefined ? async () => undefined : replicasReader(kubernetes, set.name, log),
+    marker: markerStore && new ClusterMarker(markerStore, restore),
     defaultReplicas: flags.replicas,
     restore: restore === undefined ? undefined : (data, own) => restoreBackup(restore, flags.cluster, data, own, log),
     runtime: SYSTEM_RUNTIME,
@@ -168,24 +180,6 @@ async function keepLoggedIn(flags: UserFlags): Promise<void> {
 async function kubernetesOf({ kubernetes: url }: PodFlags): Promise<KubernetesAccess | undefined> {
   if (url === undefined) return await findKubernetes();
   return { url, namespace: variable("POD_NAMESPACE") ?? "default", account: "" };
-}
-
-/** Asks for the number of pods. The reason for a failure is logged once. */
-function replicasFrom(kubernetes: KubernetesAccess | undefined, name: string, log: Logger) {
-  let lastReason = "";
-  return async (timeout?: number): Promise<number | undefined> => {
-    if (kubernetes === undefined) return undefined;
-    try {
-      const replicas = await askReplicas(kubernetes, name, timeout);
-      lastReason = "";
-      return replicas;
-    } catch (error) {
-      const reason = reasonOf(error);
-      if (reason !== lastReason) log.warn({ reason }, "cannot ask Kubernetes how many pods there should be");
-      lastReason = reason;
-      return undefined;
-    }
-  };
 }
 
 async function restoreBackup(file: string, cluster: bigint, data: string, own: MemberSpec, log: Logger): Promise<void> {

@@ -17,6 +17,7 @@ import { absent, present, replaced } from "../desired-state/goals.js";
 import { Attempts, type Goal, pursue } from "../desired-state/pursue.js";
 import { type ServerRuntime, sleep } from "../environment/runtime.js";
 import type { Server } from "../server.js";
+import type { ClusterMarker } from "./cluster-marker.js";
 import { Discovery, type DiscoveryOptions, nameOf, type OwnView, type PodStatus } from "./discovery.js";
 import type { PodVolume } from "./volume.js";
 
@@ -42,6 +43,7 @@ export type PodServer = Pick<Server, "identity" | "node" | "nodeLogin" | "status
 export interface PodMembershipOptions extends DiscoveryOptions {
   readonly server: PodServer;
   readonly volume: PodVolume;
+  readonly marker?: ClusterMarker | undefined;
   /** The address of this pod's API, and those of the other pods at its start. */
   readonly self: SocketAddress;
   readonly join: readonly SocketAddress[];
@@ -153,6 +155,7 @@ export class PodMembership {
     const goal: Goal = (found) => (isMember(found) || mayJoin ? joined(this.#ownMember())(found) : { kind: "done" });
     const { identity, members } = await this.#pursue(statuses, goal, ROUND_S, this.#end.signal);
     if (!isMember(members)) return lastIndex === 0 ? undefined : await this.#removed(identity);
+    await this.#options.marker?.keep(identity);
     await this.#settle();
     const surplus = this.#surplus().map((member) => member.id);
     if (!server.node.isLeader || surplus.length === 0) return;

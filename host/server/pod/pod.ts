@@ -1,7 +1,8 @@
 /**
  * A pod of a StatefulSet: the decision which node it is. It continues as the node on its volume, joins as a new node, or founds the cluster.
  *
- * Only the first pod founds, and only once every other pod has said that it knows no cluster. An empty volume may also be a lost one.
+ * An empty volume may also be a lost one. So only the first pod founds, once every other pod has said that it knows no cluster, and
+ * only if the cluster marker names none.
  */
 
 import type { Logger } from "#included/pino";
@@ -12,6 +13,7 @@ import { NO_IDENTITY } from "../../transport/cluster-identity.js";
 import type { ServerConfig } from "../config.js";
 import { type ServerRuntime, sleep } from "../environment/runtime.js";
 import type { MemberSpec } from "../lifecycle/cluster-spec.js";
+import type { ClusterMarker } from "./cluster-marker.js";
 import { Discovery, type DiscoveryOptions, nameOf } from "./discovery.js";
 import { PodMembership, type PodServer, rivalError } from "./membership.js";
 import type { PodVolume, StoredNode } from "./volume.js";
@@ -29,6 +31,7 @@ export interface PodOptions extends DiscoveryOptions {
   readonly replicas: (timeout?: number) => Promise<number | undefined>;
   /** The number of pods to start with if Kubernetes does not say. */
   readonly defaultReplicas?: number | undefined;
+  readonly marker?: ClusterMarker | undefined;
   /** Fills the directory of a new cluster's first node from a backup. */
   readonly restore?: ((data: string, member: MemberSpec) => Promise<void>) | undefined;
   readonly runtime: ServerRuntime;
@@ -93,7 +96,7 @@ export class Pod {
   }
 
   async #newNode(signal: AbortSignal): Promise<PodNode | undefined> {
-    const { defaultReplicas, log, replicas, restore, runtime, set, volume } = this.options;
+    const { defaultReplicas, log, marker, replicas, restore, runtime, set, volume } = this.options;
     // A pod that has been a member returns to that cluster, and to no other.
     const former = volume.formerCluster();
     let waitingFor = "";
@@ -118,10 +121,21 @@ export class Pod {
         waitingFor = plan.silent.join();
         continue;
       }
+      const obstacle = "found" in plan ? await marker?.checkBootstrap() : undefined;
+      if (obstacle !== undefined) {
+        if (waitingFor !== obstacle) log.error({ event: "bootstrap-refused" }, `creating no cluster: ${obstacle}`);
+        waitingFor = obstacle;
+        continue;
+      }
       const { data, id } = volume.draw(runtime.randomBytes);
       const origin = "join" in plan ? "joined" : "first";
       if (origin === "first") {
         expectNoDamagedNode(volume);
+        if (marker === undefined && others.length === 0) {
+          log.warn(
+            "there is no other pod to ask, and no --config-map: if this volume was lost, the new cluster hides that",
+          );
+        }
         await restore?.(data, set.member(id));
       }
       log.info({ node: id }, origin === "first" ? "creating a cluster" : "joining the cluster as a new node");

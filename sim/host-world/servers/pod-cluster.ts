@@ -4,12 +4,13 @@
  */
 
 import { UsageError } from "../../../host/base/usage-error.js";
+import { ClusterMarker, type MarkerStore } from "../../../host/server/pod/cluster-marker.js";
 import type { PodMembership } from "../../../host/server/pod/membership.js";
 import { Pod } from "../../../host/server/pod/pod.js";
 import { StatefulSet } from "../../../host/server/pod/stateful-set.js";
 import { PodVolume } from "../../../host/server/pod/volume.js";
 import type { Server } from "../../../host/server/server.js";
-import { NO_IDENTITY } from "../../../host/transport/cluster-identity.js";
+import { formatCluster, NO_IDENTITY } from "../../../host/transport/cluster-identity.js";
 import { type Backup, deleteTree, restoreBackup } from "./backup.js";
 import { SimCluster } from "./cluster.js";
 import type { ServerHost } from "./host.js";
@@ -30,6 +31,10 @@ export class PodCluster extends SimCluster {
   #backup: Backup | undefined;
   /** The pod that runs an empty cluster of its own, which clients are kept away from. */
   #impostor: ServerHost | undefined;
+  /** The text of the cluster marker. */
+  #marker = "";
+  /** The name of the backup in the StatefulSet's settings. */
+  #backupName: string | undefined;
   /** Whether pod 0 cannot be scheduled at present. */
   #isFirstPodDown = false;
   /** The last server of each node, by the node's id. */
@@ -37,6 +42,7 @@ export class PodCluster extends SimCluster {
 
   protected deploy(size: number, backup: Backup | undefined): void {
     this.#backup = backup;
+    this.#backupName = backup && `backup-${this.world.milliseconds}`;
     this.#scale(size);
   }
 
@@ -132,17 +138,24 @@ export class PodCluster extends SimCluster {
   }
 
   /**
-   * Pod 0 loses its volume while the others are scaled away, and founds an empty cluster of the same name. The others
-   * return, and must keep their data. Then the operator deletes the volume of pod 0, as its error says.
+   * Pod 0 loses its volume while the others are scaled away. It must not found a cluster while the marker is there. The operator
+   * scales up, or deletes the marker by mistake, so that pod 0 founds a cluster of the same name. Then the others return, and must
+   * keep their data, and the operator deletes the volume of pod 0, as its error says.
    */
   async #foundByMistake(): Promise<void> {
     const replicas = this.#replicas;
     const first = this.hosts[0] as ServerHost;
+    await this.until(() => this.#marker.startsWith(formatCluster(first.identity)));
     this.#scale(0);
     await this.until(() => this.hosts.every(({ process }) => process === undefined));
     first.loseVolume();
-    this.#impostor = first;
     this.#scale(1);
+    await this.until(() => first.endpoint !== undefined || first.process?.events.has("bootstrap-refused") === true);
+    if (first.endpoint !== undefined) this.world.violate("bootstrap", "pod 0 founds a cluster in place of a lost one");
+    this.world.probe("bootstraps refused");
+    if (this.root.random.oneIn(4)) return this.#scale(replicas);
+    this.#impostor = first;
+    this.#marker = "";
     await this.until(() => first.up?.node.isLeader === true && first.identity !== NO_IDENTITY);
     this.#scale(replicas);
     this.world.probe("clusters founded by mistake");
@@ -175,6 +188,14 @@ export class PodCluster extends SimCluster {
       this.#checkDeletion(process, path);
       await deleteTree(fileSystem, path);
     };
+    const responds = () => !this.world.faults.on || this.#isFirstPodDown || runtime.random() * API_FAILS_ONE_IN >= 1;
+    const markerStore: MarkerStore = {
+      read: async () => (responds() ? this.#marker : undefined),
+      write: async (text) => {
+        if (process.incarnation.alive && responds()) this.#marker = text;
+      },
+      clearCommand: "clear the marker",
+    };
     return new Pod({
       set: new StatefulSet({ pod: name, host: "pod-{n}", raftPort: RAFT_PORT, httpPort: HTTP_PORT }),
       cluster: CLUSTER_NAME,
@@ -182,10 +203,8 @@ export class PodCluster extends SimCluster {
       login: this.loginHeaders,
       volume: new PodVolume({ path: VOLUME_PATH, fileSystem, deleteTree: remove }),
       self: { host: name, port: HTTP_PORT },
-      replicas: async () =>
-        this.world.faults.on && !this.#isFirstPodDown && runtime.random() * API_FAILS_ONE_IN < 1
-          ? undefined
-          : this.#replicas,
+      replicas: async () => (responds() ? this.#replicas : undefined),
+      marker: new ClusterMarker(markerStore, this.#backupName),
       restore: backup && ((data, member) => restoreBackup(process, backup, data, member)),
       runtime,
       log,

@@ -40,7 +40,11 @@ describe("no rule is broken in runs that reach", () => {
     [["witnesses added", "intruders refused", "guessers throttled"], "membership:10,kill", { users: true }],
     [["connections to another cluster refused"], "misroute:3,kill", { neighbours: 1 }],
     [["backups restored"], "disaster:5,kill", { users: true }],
-    [["pods scaled down", "clusters founded by mistake"], "membership:10,kill", { deployment: "pods" }],
+    [
+      ["pods scaled down", "bootstraps refused", "clusters founded by mistake"],
+      "membership:10,kill",
+      { deployment: "pods" },
+    ],
     [["surplus pods killed", "scale-downs taken back"], "membership:10", { deployment: "pods" }],
     [["backups restored"], "disaster:5,power,lost", { deployment: "pods" }],
   ])("%j, with %s", async (probes, faults, servers) => {

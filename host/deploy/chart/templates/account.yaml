@@ -1,4 +1,4 @@
-# A pod asks how many pods there are to be, and nothing else.
+# A pod asks how many pods there are to be, and keeps the marker of its cluster.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -18,6 +18,10 @@ rules:
     resources: [statefulsets]
     resourceNames: [{{ include "metalraft.name" . }}]
     verbs: [get]
+  - apiGroups: [""]
+    resources: [configmaps]
+    resourceNames: [{{ include "metalraft.name" . }}-cluster]
+    verbs: [get, patch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

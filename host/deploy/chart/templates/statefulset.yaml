@@ -120,9 +120,12 @@ spec:
             {{- range .Values.extraArgs }}
             - {{ . | quote }}
             {{- end }}
-          {{- with concat (include "metalraft.userEnv" . | fromYamlArray) (.Values.env | default list) }}
-          env: {{- toYaml . | nindent 12 }}
-          {{- end }}
+          env:
+            # A variable, because the image of an older release would refuse the flag.
+            - { name: METALRAFT_CONFIG_MAP, value: {{ include "metalraft.name" . }}-cluster }
+            {{- with concat (include "metalraft.userEnv" . | fromYamlArray) (.Values.env | default list) }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
           {{- with .Values.envFrom }}
           envFrom: {{- toYaml . | nindent 12 }}
           {{- end }}
