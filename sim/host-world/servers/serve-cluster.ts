@@ -19,6 +19,9 @@ import { HTTP_PORT, RAFT_PORT, VOLUME_PATH } from "./settings.js";
 const COMMAND_TIMEOUT_S = 30;
 /** ms for which a removed member keeps running, at most. */
 const MAX_LEFT_RUNNING_MS = 3000;
+/** In one new cluster of this many, the last initial member starts late, by at most so many ms. */
+const LATE_ONE_IN = 4;
+const MAX_LATE_MS = 8000;
 
 type Member = MemberSpec & { readonly http: string };
 
@@ -28,7 +31,11 @@ export class ServeCluster extends SimCluster {
 
   protected deploy(size: number, backup: Backup | undefined): void {
     const members = Array.from({ length: backup === undefined ? size : 1 }, () => this.#newMember(false));
-    for (const member of members) this.#start(member, { origin: "first", members }, backup);
+    const hosts = members.map((member) => this.#addMachine(member, { origin: "first", members }, backup));
+    const { random } = this.root;
+    const late = hosts.length >= 3 && random.oneIn(LATE_ONE_IN) ? hosts.pop() : undefined;
+    for (const host of hosts) host.start();
+    if (late !== undefined) this.world.spawn(this.world.sleep(random.below(MAX_LATE_MS)).then(() => late.start()));
     const joiners = Array.from({ length: size - members.length }, () => this.#join(false));
     if (joiners.length > 0) this.world.spawn(this.#pursue(() => present(joiners)));
   }
@@ -61,11 +68,15 @@ export class ServeCluster extends SimCluster {
   /** Starts a node that waits to be added. */
   #join(witness: boolean): NewMember {
     const member = this.#newMember(witness);
-    this.#start(member, { origin: "joined", members: [], join: this.#addresses() }, undefined);
+    this.#addMachine(member, { origin: "joined", members: [], join: this.#addresses() }, undefined).start();
     return { ...member, role: "voter" };
   }
 
-  #start(member: Member, config: Pick<NodeConfig, "origin" | "members" | "join">, backup: Backup | undefined): void {
+  #addMachine(
+    member: Member,
+    config: Pick<NodeConfig, "origin" | "members" | "join">,
+    backup: Backup | undefined,
+  ): ServerHost {
     let unrestored = backup;
     const host = this.addHost(`node-${member.id}`, async (process) => {
       if (unrestored !== undefined) {
@@ -77,7 +88,7 @@ export class ServeCluster extends SimCluster {
       await process.serve({ ...config, id: member.id, data: VOLUME_PATH, loginHeaders: this.loginHeaders });
     });
     this.#members.set(host, member);
-    host.start();
+    return host;
   }
 
   #addresses() {

@@ -1,6 +1,6 @@
 /** Worlds of whole servers: they are deterministic, reach what they are for, and their checks can fail. */
 
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import {
   drawServerSwarm,
   formatHostTrace,
@@ -11,9 +11,10 @@ import {
   replayHostTrace,
   runHostWorld,
 } from "../../../sim/host-world/index.js";
+import type { ServerHost } from "../../../sim/host-world/servers/host.js";
 import { Observations } from "../../../sim/host-world/servers/observations.js";
 import { ServerWorld } from "../../../sim/host-world/servers/server-world.js";
-import type { ServerScenario } from "../../../sim/host-world/servers/settings.js";
+import type { ServerScenario, ServerWorldSettings } from "../../../sim/host-world/servers/settings.js";
 import { SERVER_WORLD_CAPACITY } from "../../../sim/host-world/servers/swarm.js";
 
 const MAX_SEEDS = 12;
@@ -65,6 +66,28 @@ it.each(["serve", "pods"] as const)("a run of %s is the same when its trace is r
   expect(result.detail).toBeNull();
   expect(again.result.digest).toBe(result.digest);
   expect(again.result.probes).toEqual(result.probes);
+});
+
+it("a new cluster that waits for a silent member sends little more than its heartbeats", async () => {
+  const world = new ServerWorld({
+    ...drawServerSwarm(1),
+    ...settingsOf("none", { watchers: 0 }),
+    clients: 0,
+  } as ServerWorldSettings);
+  const sent = vi.spyOn(world.network, "carry");
+  await Promise.resolve();
+  world.begin();
+  const [first, second, third] = world.hosts;
+  vi.spyOn(third as ServerHost, "start").mockReturnValue();
+  third?.retire();
+  third?.end("kill");
+  const isReady = () => [first, second].every((host) => host?.up?.store.isReady);
+  await world.stepUntil(() => (isReady() ? undefined : "not ready"), 10_000_000, String);
+  expect(world.violation).toBeUndefined();
+  const heartbeats = world.milliseconds / SERVER_WORLD_CAPACITY.heartbeat;
+  expect(heartbeats, "the members have waited").toBeGreaterThan(10);
+  // A round is a message to each of the two others, and one response. The election and the first entries add some.
+  expect(sent.mock.calls.length).toBeLessThan(3 * heartbeats + 60);
 });
 
 describe("the observations of clients", () => {
