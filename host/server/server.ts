@@ -26,7 +26,7 @@ import { warnOfExposure } from "./lifecycle/exposure.js";
 import { Joining } from "./lifecycle/joining.js";
 import { createMonitors, type Monitor } from "./lifecycle/monitors.js";
 import { MovedMembers } from "./lifecycle/moved.js";
-import { successor } from "./lifecycle/successor.js";
+import { hasSuccessor, successor } from "./lifecycle/successor.js";
 import { SYSTEM_ENVIRONMENT } from "./lifecycle/system-environment.js";
 import { callerHeaders } from "./net/caller.js";
 import type { LocalRequest, LocalResponse } from "./net/http/in-process.js";
@@ -37,6 +37,9 @@ import { longestMessage, MAX_MESSAGE_BYTES } from "./service/message-length.js";
 import { usedBytesOf } from "./service/quota.js";
 import type { StoreService } from "./service/store-service.js";
 import type { ServerTuning } from "./tuning.js";
+
+/** ms between two checks of a stopping leader whether a successor is still connected. */
+const SUCCESSOR_CHECK_MS = 50;
 
 export class Server {
   /** Resolves with the reason when the node cannot continue. The reason has been logged. */
@@ -375,13 +378,22 @@ export class Server {
     const { runtime } = this.#environment;
     const begun = runtime.now();
     // Over UDP there are no connections: then the core chooses.
-    const connected = this.#network.connected?.() ?? this.node.members().map(({ id }) => id);
+    const connected = () => this.#network.connected?.() ?? this.node.members().map(({ id }) => id);
+    let stopChecks: () => void = () => undefined;
+    // When all nodes stop at once, the others may leave during the transfer.
+    const abandoned = new Promise<never>((_, reject) => {
+      stopChecks = runtime.every(SUCCESSOR_CHECK_MS, () => {
+        if (!hasSuccessor(this.node.report(), connected())) reject(new Error("no member that could lead is connected"));
+      });
+    });
     try {
-      const leader = await this.node.transfer(successor(this.node.report(), connected));
+      const leader = await Promise.race([this.node.transfer(successor(this.node.report(), connected())), abandoned]);
       this.#events.transferred(leader, runtime.now() - begun);
     } catch (error) {
       const reason = reasonOf(error);
       this.#config.log.warn({ reason }, "could not transfer leadership: the others will elect a leader");
+    } finally {
+      stopChecks();
     }
   }
 }

@@ -7,10 +7,9 @@ import { MemberRole } from "../../core/abi.js";
 import type { NodeReport } from "../../node/raft-node.js";
 
 /** @param connected the members with a connection. @returns 0 if the core may choose from all of them */
-export function successor({ commit, id: own, members }: NodeReport, connected: readonly number[]): number {
-  const others = members.filter(({ id, roles }) => {
-    return id !== own && (roles & MemberRole.VOTER) !== 0 && (roles & MemberRole.WITNESS) === 0;
-  });
+export function successor(report: NodeReport, connected: readonly number[]): number {
+  const { commit } = report;
+  const others = candidatesOf(report);
   const there = others.filter(({ id }) => connected.includes(id));
   if (there.length === others.length) return 0;
   const rank = ({ priority, progress }: (typeof there)[number]) => {
@@ -19,6 +18,17 @@ export function successor({ commit, id: own, members }: NodeReport, connected: r
   };
   const [best] = there.sort((one, other) => compare(rank(other), rank(one)));
   return best?.id ?? 0;
+}
+
+/** Whether a member that could lead is connected. */
+export function hasSuccessor(report: NodeReport, connected: readonly number[]): boolean {
+  return candidatesOf(report).some(({ id }) => connected.includes(id));
+}
+
+function candidatesOf({ id: own, members }: NodeReport) {
+  return members.filter(
+    ({ id, roles }) => id !== own && (roles & MemberRole.VOTER) !== 0 && (roles & MemberRole.WITNESS) === 0,
+  );
 }
 
 function compare(one: readonly number[], other: readonly number[]): number {

@@ -68,22 +68,38 @@ it.each(["serve", "pods"] as const)("a run of %s is the same when its trace is r
   expect(again.result.probes).toEqual(result.probes);
 });
 
-it("a new cluster that waits for a silent member sends little more than its heartbeats", async () => {
-  const world = new ServerWorld({
-    ...drawServerSwarm(1),
-    ...settingsOf("none", { watchers: 0 }),
-    clients: 0,
-  } as ServerWorldSettings);
-  const sent = vi.spyOn(world.network, "carry");
+/** Three servers that have just been started, without faults or clients. */
+async function quietWorld(): Promise<ServerWorld> {
+  const settings = { ...drawServerSwarm(1), ...settingsOf("none", { watchers: 0 }), clients: 0 };
+  const world = new ServerWorld(settings as ServerWorldSettings);
+  // A world steps only from a microtask.
   await Promise.resolve();
   world.begin();
+  return world;
+}
+
+async function until(world: ServerWorld, condition: () => boolean): Promise<void> {
+  await world.stepUntil(() => (condition() ? undefined : `${condition}`), world.queue.now + 30_000_000, String);
+  expect(world.violation).toBeUndefined();
+}
+
+it("a leader waits for no successor when all nodes stop at once", async () => {
+  const world = await quietWorld();
+  await until(world, () => world.hosts.every(({ up }) => up?.store.isReady));
+  const begun = world.milliseconds;
+  for (const host of world.hosts) host.retire();
+  await until(world, () => world.hosts.every(({ process }) => process === undefined));
+  expect(world.milliseconds - begun).toBeLessThan(SERVER_WORLD_CAPACITY.electionTimeout / 2);
+});
+
+it("a new cluster that waits for a silent member sends little more than its heartbeats", async () => {
+  const world = await quietWorld();
+  const sent = vi.spyOn(world.network, "carry");
   const [first, second, third] = world.hosts;
   vi.spyOn(third as ServerHost, "start").mockReturnValue();
   third?.retire();
   third?.end("kill");
-  const isReady = () => [first, second].every((host) => host?.up?.store.isReady);
-  await world.stepUntil(() => (isReady() ? undefined : "not ready"), 10_000_000, String);
-  expect(world.violation).toBeUndefined();
+  await until(world, () => [first, second].every((host) => host?.up?.store.isReady));
   const heartbeats = world.milliseconds / SERVER_WORLD_CAPACITY.heartbeat;
   expect(heartbeats, "the members have waited").toBeGreaterThan(10);
   // A round is a message to each of the two others, and one response. The election and the first entries add some.
