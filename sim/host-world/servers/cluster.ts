@@ -263,7 +263,7 @@ export abstract class SimCluster {
     for (;;) {
       await world.sleep(root.random.below(2 * COMPACTION_MS));
       if (seen.isOver || !world.isServing) return;
-      const revision = seen.revision - root.random.below(KEPT_REVISIONS);
+      const revision = seen.revision - (root.random.oneIn(2) ? 0 : root.random.below(KEPT_REVISIONS));
       if (revision > 1) await root.etcd("kv/compaction", { revision });
     }
   }

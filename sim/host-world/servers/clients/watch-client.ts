@@ -10,7 +10,7 @@ import { Workload } from "./workload.js";
 /** ms for which it stays at one member, at most. */
 const MAX_STAY_MS = 3000;
 /** One time in this many, it stays away so long that a compaction may overtake it. */
-const ABSENT_ONE_IN = 15;
+const ABSENT_ONE_IN = 8;
 const MAX_ABSENCE_MS = 5000;
 
 export class WatchClient extends Workload {
