@@ -3,6 +3,8 @@
  * machines that run them.
  */
 
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { expect, test } from "vitest";
 import { eventually } from "../../support/processes/harness.js";
 import { Load } from "./load.js";
@@ -56,4 +58,25 @@ test("members follow the StatefulSet through scaling, an upgrade, a lost volume 
   const { lost, written } = await load.stop();
   expect(written).toBeGreaterThan(100);
   expect(lost).toEqual([]);
+});
+
+test("the only pod creates no cluster on a lost volume until the operator says so, also after an upgrade", async () => {
+  const release = await Release.install("replicas=1");
+  const { plane, pods } = release;
+  const before = await release.voters(1);
+  await eventually("the marker", async () => {
+    const { stdout } = await plane.kubectl("get", "configmap", `${NAME}-cluster`, "--output=yaml");
+    return stdout.includes("metalraft/cluster: ") || undefined;
+  });
+  await release.set("upgrade", "replicas=0");
+  await eventually("no pods", async () => ((await release.podIds()).size === 0 ? true : undefined));
+  await plane.kubectl("delete", "pvc", `data-${NAME}-0`);
+  await release.set("upgrade", "replicas=1");
+  const command = await eventually("the pod to refuse", () => {
+    const log = readFileSync(join(plane.directory, `${NAME}-0.log`), "utf8");
+    return /"bootstrap-refused".* run: kubectl ([^"]+)"/.exec(log)?.[1];
+  });
+  expect(pods.ready).toEqual([]);
+  await plane.kubectl(...command.split(" "));
+  expect(await release.voters(1)).not.toEqual(before);
 });

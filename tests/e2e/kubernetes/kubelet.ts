@@ -124,7 +124,9 @@ export class Kubelet {
     const network = ["--host", "127.0.1.1{n}", "--listen", this.#host(ordinal)];
     const ports = ["--raft-port", `${this.ports.raft}`, "--http-port", `${this.ports.http}`];
     const args = [...asked, ...place, ...network, ...ports, ...QUICK];
-    const started = new CliProcess(args, { log: join(this.plane.directory, `${name}.log`) });
+    const literals = (container?.env ?? []).flatMap(({ name, value }) => (value === undefined ? [] : [[name, value]]));
+    const env = Object.fromEntries(literals);
+    const started = new CliProcess(args, { env, log: join(this.plane.directory, `${name}.log`) });
     const running: Running = { process: started, ordinal, isReady: false, isEnding: false, hasEnded: false };
     void started.ended.then(() => {
       running.hasEnded = true;

@@ -41,6 +41,8 @@ export interface CliOptions {
   /** File for standard error; gathered here unless stated. */
   readonly log?: string;
   readonly cwd?: string;
+  /** Variables beside those of this process. */
+  readonly env?: Readonly<Record<string, string>>;
   /** Whether something will be typed. */
   readonly input?: boolean;
   /** The longest file the process may write, in blocks of 512 bytes. Not on Windows. */
@@ -74,6 +76,7 @@ export class CliProcess {
     // With a channel: should this process be killed, its nodes notice and stop.
     this.#child = spawn(program, rest, {
       stdio: [input ? "pipe" : "ignore", "pipe", stderr, "ipc"],
+      env: { ...process.env, ...options.env },
       ...(cwd === undefined ? {} : { cwd }),
     });
     if (typeof stderr === "number") closeSync(stderr);
