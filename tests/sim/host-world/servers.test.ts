@@ -16,6 +16,7 @@ import { Observations } from "../../../sim/host-world/servers/observations.js";
 import { ServerWorld } from "../../../sim/host-world/servers/server-world.js";
 import type { ServerScenario, ServerWorldSettings } from "../../../sim/host-world/servers/settings.js";
 import { SERVER_WORLD_CAPACITY } from "../../../sim/host-world/servers/swarm.js";
+import { byExtent, longTest } from "../../support/extent.js";
 
 const MAX_SEEDS = 12;
 const PLAIN: ServerScenario = {
@@ -34,11 +35,27 @@ function settingsOf(faults: string, servers: Partial<ServerScenario>, seed = 1):
   return { ...common, seed, faults: parseHostFaults(faults), servers: { ...PLAIN, ...servers } };
 }
 
+type Reach = [probes: string[], faults: string, servers: Partial<ServerScenario>];
+
+async function expectToReach(...[probes, faults, servers]: Reach): Promise<void> {
+  const missed = new Set(probes);
+  for (let seed = 1; seed <= MAX_SEEDS && missed.size > 0; seed++) {
+    const result = await runHostWorld(settingsOf(faults, servers, seed));
+    expect(result.detail, `seed ${seed}`).toBeNull();
+    for (const probe of Object.keys(result.probes)) missed.delete(probe);
+  }
+  expect([...missed]).toEqual([]);
+}
+
 describe("no rule is broken in runs that reach", () => {
-  it.each<[string[], string, Partial<ServerScenario>]>([
+  it.each<Reach>([
     [["leases renewed", "leases expired", "locks acquired"], "kill,partition,clock", { lessees: 4, lockers: 2 }],
-    [["revisions watched", "watches overtaken by a compaction"], "power,lost,drop,pause", { watchers: 4, large: true }],
     [["witnesses added", "intruders refused", "guessers throttled"], "membership:10,kill", { users: true }],
+    [["backups restored"], "disaster:5,power,lost", { deployment: "pods" }],
+  ])("%j, with %s", expectToReach);
+
+  longTest.each<Reach>([
+    [["revisions watched", "watches overtaken by a compaction"], "power,lost,drop,pause", { watchers: 4, large: true }],
     [["connections to another cluster refused"], "misroute:3,kill", { neighbours: 1 }],
     [["backups restored"], "disaster:5,kill", { users: true }],
     [
@@ -47,26 +64,20 @@ describe("no rule is broken in runs that reach", () => {
       { deployment: "pods" },
     ],
     [["surplus pods killed", "scale-downs taken back"], "membership:10", { deployment: "pods" }],
-    [["backups restored"], "disaster:5,power,lost", { deployment: "pods" }],
-  ])("%j, with %s", async (probes, faults, servers) => {
-    const missed = new Set(probes);
-    for (let seed = 1; seed <= MAX_SEEDS && missed.size > 0; seed++) {
-      const result = await runHostWorld(settingsOf(faults, servers, seed));
-      expect(result.detail, `seed ${seed}`).toBeNull();
-      for (const probe of Object.keys(result.probes)) missed.delete(probe);
-    }
-    expect([...missed]).toEqual([]);
-  });
+  ])("%j, with %s", expectToReach);
 });
 
-it.each(["serve", "pods"] as const)("a run of %s is the same when its trace is replayed", async (deployment) => {
-  const servers = { deployment, neighbours: 1, users: true, lessees: 2, lockers: 2 };
-  const { result, trace } = await recordHostRun(settingsOf("all,misroute,clock", servers));
-  const again = await replayHostTrace(parseHostTrace(formatHostTrace(trace), "trace"));
-  expect(result.detail).toBeNull();
-  expect(again.result.digest).toBe(result.digest);
-  expect(again.result.probes).toEqual(result.probes);
-});
+it.each(byExtent<ServerScenario["deployment"][]>({ quick: ["pods"], all: ["serve", "pods"] }))(
+  "a run of %s is the same when its trace is replayed",
+  async (deployment) => {
+    const servers = { deployment, neighbours: 1, users: true, lessees: 2, lockers: 2 };
+    const { result, trace } = await recordHostRun(settingsOf("all,misroute,clock", servers));
+    const again = await replayHostTrace(parseHostTrace(formatHostTrace(trace), "trace"));
+    expect(result.detail).toBeNull();
+    expect(again.result.digest).toBe(result.digest);
+    expect(again.result.probes).toEqual(result.probes);
+  },
+);
 
 /** Three servers that have just been started, without faults or clients. */
 async function quietWorld(): Promise<ServerWorld> {
