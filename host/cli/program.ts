@@ -44,7 +44,7 @@ export async function program(args: readonly string[]): Promise<Command> {
 /** A command, and those below it, whose flags take units and whose errors are printed here. */
 function settled(command: Command, name: string): Command {
   for (const below of command.commands) settled(below, `${name} ${below.name()}`);
-  for (const option of command.options) acceptUnits(option);
+  for (const option of [...command.options, ...command.registeredArguments]) acceptUnits(option);
   return command
     .showHelpAfterError(`(metalraft ${name} --help shows every flag, with examples)`)
     .configureOutput({ outputError: (text, write) => write(withHint(command, text)) })

@@ -15,6 +15,7 @@ export function runTimedOnce(flags: Pick<SimFlags, "core" | "json" | "seed">): v
       say(`seed ${seed}: ${experiment}, ${actions} actions, digest ${digest}`);
       for (const note of notes) say(`  ${note}`);
       say(`core ${core.sha256}`);
+      if (violation === null) say("no rule is broken");
     }
     if (violation === null) return;
     tell(violation);

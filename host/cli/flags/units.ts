@@ -1,6 +1,6 @@
 /** Units in the values of flags, such as `5s` and `2GiB`. A flag's placeholder or name gives the unit of a bare number. */
 
-import { InvalidArgumentError, type Option } from "#included/commander";
+import { type Argument, InvalidArgumentError, type Option } from "#included/commander";
 
 /** The units of one quantity, in lower case, as multiples of the smallest. */
 interface Quantity {
@@ -35,17 +35,22 @@ const BARE_UNITS: readonly (readonly [flag: RegExp, quantity: Quantity, unit: st
   [/<MiB>$/, SIZE, "MiB"],
 ];
 
+/** Of a bare number: a second is no short fraction of a minute. */
+const MAX_DECIMALS = 6;
+
 const TERM = /(\d{1,16}(?:\.\d{1,16})?) ?([a-z]+)/gi;
 const TERMS = new RegExp(`^(?:${TERM.source})+$`, "i");
 
-/** Lets a flag for a duration or a size take a unit. Its own parser then gets the bare number. Other flags stay as they are. */
-export function acceptUnits(option: Option): void {
-  const [, quantity, unit] = BARE_UNITS.find(([flag]) => flag.test(option.flags)) ?? [];
+/** Lets a flag or an argument for a duration or a size take a unit. Its own parser then gets the bare number. Others stay as they are. */
+export function acceptUnits(option: Option | Argument): void {
+  const usage = "flags" in option ? option.flags : `<${option.name()}>`;
+  const [, quantity, unit] = BARE_UNITS.find(([flag]) => flag.test(usage)) ?? [];
   const parse = option.parseArg?.bind(option);
   if (quantity === undefined || unit === undefined || parse === undefined) return;
   option.argParser((text: string, earlier: unknown) => {
     if (!TERMS.test(text)) return parse(text, earlier);
-    const bare = String(amountOf(text, quantity) / amountOf(`1${unit}`, quantity));
+    const amount = amountOf(text, quantity) / amountOf(`1${unit}`, quantity);
+    const bare = String(Number(amount.toFixed(MAX_DECIMALS)));
     try {
       return parse(bare, earlier);
     } catch (error) {

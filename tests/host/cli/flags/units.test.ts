@@ -1,8 +1,8 @@
 /** Durations and sizes with units. */
 
 import { expect, test } from "vitest";
-import { Option } from "#included/commander";
-import { wholeNumber } from "../../../../host/cli/flags/flags.js";
+import { Argument, Option } from "#included/commander";
+import { positiveNumber, wholeNumber } from "../../../../host/cli/flags/flags.js";
 import { acceptUnits } from "../../../../host/cli/flags/units.js";
 
 function parse(flag: string, text: string): unknown {
@@ -22,6 +22,18 @@ test.each([
   ["--memory <MiB>", "8GiB", 8192],
 ])("%s reads %s", (flag, text, expected) => {
   expect(parse(flag, text)).toBe(expected);
+});
+
+test("an argument takes units too", () => {
+  const argument = new Argument("<seconds>").argParser(wholeNumber(1, 1000));
+  acceptUnits(argument);
+  expect(argument.parseArg?.("2m", undefined)).toBe(120);
+});
+
+test("a flag that takes fractions takes every number of a smaller unit", () => {
+  const option = new Option("--minutes <n>").argParser(positiveNumber(60));
+  acceptUnits(option);
+  for (const seconds of [1, 2, 5, 70]) expect(option.parseArg?.<number>(`${seconds}s`, 0)).toBeCloseTo(seconds / 60, 5);
 });
 
 test.each([
