@@ -1,6 +1,6 @@
 /** The picture, what is known of what is selected, the logs, and time. */
 
-import { useCallback } from "preact/hooks";
+import { useCallback, useState } from "preact/hooks";
 import type { Action } from "../actions.js";
 import type { Scene } from "../scene/scene.js";
 import { Branches } from "./branches.js";
@@ -32,6 +32,7 @@ interface StageProps extends Props {
 
 export function Stage({ lesson, onLesson, player, scene, state }: StageProps) {
   const { branch, isPlaying, notice, selection, speed } = state;
+  const [task, setTask] = useState<string | null>(null);
   const select = useCallback((selected: Selection) => player.select(selected), [player]);
   const setRoom = useCallback(
     (entries: number) => {
@@ -49,9 +50,12 @@ export function Stage({ lesson, onLesson, player, scene, state }: StageProps) {
   );
   return (
     <main>
-      <Pictures player={player} scene={scene} state={state} />
+      {/* The panel of a selection may push the tour's card out of sight. */}
+      <Pictures player={player} scene={scene} state={state} task={selection === null ? null : task} />
       <aside>
-        {lesson !== null && <Tour key={scene.run} player={player} at={lesson} scene={scene} onGo={onLesson} />}
+        {lesson !== null && (
+          <Tour key={scene.run} player={player} at={lesson} scene={scene} onGo={onLesson} onTask={setTask} />
+        )}
         <Panels player={player} scene={scene} state={state} />
         {lesson === null && (
           <Steps
@@ -86,8 +90,13 @@ export function Stage({ lesson, onLesson, player, scene, state }: StageProps) {
   );
 }
 
+interface PicturesProps extends Props {
+  /** The tour's task, which replaces the caption. */
+  readonly task: string | null;
+}
+
 /** The cluster, and beside it the same moment of another branch. */
-function Pictures({ player, scene, state: { branches, isPlaying, other, selection } }: Props) {
+function Pictures({ player, scene, state: { branches, isPlaying, other, selection }, task }: PicturesProps) {
   const beside = other?.scene ?? null;
   const differing =
     beside === null ? [] : scene.nodes.filter((node, i) => differs(node, beside.nodes[i])).map(({ id }) => id);
@@ -103,7 +112,11 @@ function Pictures({ player, scene, state: { branches, isPlaying, other, selectio
           onSelect={(selected) => player.select(selected)}
           onToggleLink={toggle}
         />
-        <figcaption aria-live={isPlaying ? "off" : "polite"}>{scene.step}</figcaption>
+        {task === null ? (
+          <figcaption aria-live={isPlaying ? "off" : "polite"}>{scene.step}</figcaption>
+        ) : (
+          <figcaption class="task" aria-hidden="true" data-task={task} />
+        )}
       </figure>
       {beside !== null && (
         <figure class="other">

@@ -19,7 +19,7 @@ export function wordFor(node: NodeView): string {
   if (node.failure !== null) return "stopped";
   if (node.paused) return "paused";
   if (!node.member) return node.last > 0 ? "removed" : "spare";
-  if (node.role === "pre-candidate") return "asks around";
+  if (node.role === "pre-candidate") return "pre-candidate";
   if (node.role === "follower" && node.learner) return "learner";
   return node.role;
 }
@@ -83,7 +83,12 @@ export function Node({ differs, isSelected, node, onSelect, place }: Props) {
           ≠
         </text>
       )}
-      <Name word={word} term={node.member ? term : null} isUp={place.isUp} from={isSmall ? SPARE : HALO} />
+      <Name
+        word={word}
+        term={node.member && (node.up || term > 0) ? term : null}
+        isUp={place.isUp}
+        from={isSmall ? SPARE : HALO}
+      />
     </g>
   );
 }

@@ -14,7 +14,7 @@ async function attempt(act: () => Promise<boolean>, refused: string): Promise<st
   try {
     return (await act()) ? null : refused;
   } catch (error) {
-    const outcome = error instanceof Refused && error.isDefinite ? "Not done" : "It may or may not have been done";
+    const outcome = error instanceof Refused && error.isDefinite ? "Not done" : "Outcome unknown";
     return `${outcome}: ${problemOf(error)}.`;
   }
 }

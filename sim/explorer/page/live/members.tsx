@@ -41,7 +41,7 @@ export function Members({ looks, onSelect, selected }: Props) {
             <td class="address">{member.http ?? "a board"}</td>
             {member.status === null ? (
               <td colSpan={3} class="trouble">
-                {member.problem ?? "it does not answer"}
+                {member.problem ?? "unreachable"}
               </td>
             ) : (
               <>

@@ -56,7 +56,7 @@ export function useCluster({ turn }: User): Watched {
           setWatched({ ...NOTHING, refusal: error.message });
           return;
         }
-        const problem = `The node that serves this page is unreachable: ${problemOf(error)}.`;
+        const problem = `This page has lost its node: ${problemOf(error)}.`;
         setWatched(({ looks }) => ({ ...NOTHING, looks, problem }));
       }
       timer = window.setTimeout(() => void go(), INTERVAL);

@@ -11,6 +11,8 @@ interface Props {
   /** The place of the lesson, from 0 on. */
   readonly at: number;
   readonly onGo: (lesson: number | null) => void;
+  /** Gets the text of the task that is due; null if there is none. */
+  readonly onTask: (task: string | null) => void;
 }
 
 /** Sets up a lesson's cluster. */
@@ -40,7 +42,7 @@ function useProgress(player: Player, scene: Scene, at: number): number {
   return done;
 }
 
-export function Tour({ at, onGo, player, scene }: Props) {
+export function Tour({ at, onGo, onTask, player, scene }: Props) {
   const done = useProgress(player, scene, at);
   const card = useRef<HTMLElement>(null);
   const lesson = LESSONS[at];
@@ -49,6 +51,11 @@ export function Tour({ at, onGo, player, scene }: Props) {
     // On a phone it may be out of sight: when a scene begins, and when it is done.
     card.current?.scrollIntoView({ block: isDone ? "nearest" : "start" });
   }, [isDone]);
+  const task = lesson?.tasks[done]?.say ?? null;
+  useEffect(() => {
+    onTask(task);
+    return () => onTask(null);
+  }, [onTask, task]);
   if (lesson === undefined) return null;
   return (
     <section class={isDone ? "card tour done" : "card tour"} aria-label="Tour" ref={card}>

@@ -69,8 +69,10 @@ test("a cluster shows its members, its logs and its keys, which can be changed",
     await page.getByText("Node 2 is unreachable").waitFor();
     process.kill(pidOf(3), "SIGSTOP");
     await page.getByRole("alert").getByText("Nodes 2 and 3 are unreachable: no quorum").waitFor();
+    process.kill(pidOf(1), "SIGSTOP");
+    await page.getByRole("alert").getByText("This page has lost its node").waitFor();
   } finally {
-    for (const node of [2, 3]) process.kill(pidOf(node), "SIGCONT");
+    for (const node of [1, 2, 3]) process.kill(pidOf(node), "SIGCONT");
   }
   await page.getByRole("link", { name: "Simulator" }).click();
   await page

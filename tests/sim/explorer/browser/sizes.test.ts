@@ -47,6 +47,8 @@ test("on a phone, a node's actions come into sight when it is selected", async (
   const footer = (await page.locator("footer").boundingBox())?.y ?? 0;
   const button = page.getByRole("button", { name: "Cut off" });
   await expect.poll(async () => ((await button.boundingBox())?.y ?? footer) + 30).toBeLessThan(footer);
+  // The tour's card is out of sight now, so the picture has its task.
+  expect(await page.locator("figcaption.task").getAttribute("data-task")).toContain("cut it off");
   await page.context().close();
 });
 

@@ -94,7 +94,7 @@ test("a timer fires when somebody says so, and a snapshot takes the place of ent
   const follower = (leader % 3) + 1;
   await node(page, follower).click();
   await act(page, "Fire its timer");
-  await node(page, follower, "asks around").waitFor();
+  await node(page, follower, "pre-candidate").waitFor();
   await node(page, leader).click();
   await act(page, "Snapshot");
   await act(page, "Play");

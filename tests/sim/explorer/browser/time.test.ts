@@ -45,7 +45,7 @@ test("why a node leads is told as a chain, each link a moment to go to", async (
   const why = page.getByRole("region", { name: "Why?" });
   await why.getByText("of 5 votes, a majority: it leads.").waitFor();
   await why.getByRole("button", { name: "lost patience" }).click();
-  await page.getByRole("button", { name: `Node ${leader}: asks around` }).waitFor();
+  await page.getByRole("button", { name: `Node ${leader}: pre-candidate` }).waitFor();
   await page.context().close();
 });
 
