@@ -29,6 +29,8 @@ const ESP_IDF = {
   COMPILER_OPTIMIZATION_PERF: "../Kconfig",
   FREERTOS_HZ: "freertos/Kconfig",
   LWIP_UDP_RECVMBOX_SIZE: "lwip/Kconfig",
+  ESP_WIFI_IRAM_OPT: "esp_wifi/Kconfig",
+  ESP_WIFI_RX_IRAM_OPT: "esp_wifi/Kconfig",
   NEWLIB_NANO_FORMAT: "newlib/Kconfig, up to 5.4",
   LIBC_NEWLIB_NANO_FORMAT: "newlib/Kconfig, from 5.5 on",
   ESP_DEFAULT_CPU_FREQ_MHZ_160: "esp_system/port/soc/<target>/Kconfig.cpu",
