@@ -9,9 +9,9 @@
 #define HEADER_MAGIC UINT32_C(0x5346524d)
 #define HEADER_VERSION 1u
 
-const uint8_t flash_mark[FLASH_MARK_BYTES] = {'M', 'e', 't', 'a', 'l', 'R', 'a', 'f',
+const uint8_t mr_flash_mark[FLASH_MARK_BYTES] = {'M', 'e', 't', 'a', 'l', 'R', 'a', 'f',
                                               't', ' ', 'e', 'r', 'a', 's', 'e', 'd'};
-const uint8_t flash_encrypted_mark[FLASH_MARK_BYTES] = {'M', 'e', 't', 'a', 'l', 'R', 'a', 'f',
+const uint8_t mr_flash_encrypted_mark[FLASH_MARK_BYTES] = {'M', 'e', 't', 'a', 'l', 'R', 'a', 'f',
                                                         't', ' ', 'c', 'i', 'p', 'h', 'e', 'r'};
 
 static void encode_state(uint8_t *at, const mr_flash_state *state) {
@@ -40,7 +40,7 @@ static void decode_state(const uint8_t *at, mr_flash_state *state) {
 
 /* offset 0 crc, 4 magic, 8 version, 12 sector size, 16 sectors, 20 node, 24 cluster, 32 number, 36 tail, 40 sequence,
  * 48 state (56 bytes), 104 bytes of a piece, 108 origin */
-void flash_encode_header(uint8_t bytes[FLASH_HEADER_BYTES], const mr_flash_log *log, const flash_header *header) {
+void mr_flash_encode_header(uint8_t bytes[FLASH_HEADER_BYTES], const mr_flash_log *log, const flash_header *header) {
   memset(bytes, 0, FLASH_HEADER_BYTES);
   mr_put_u32(bytes + 4, HEADER_MAGIC);
   mr_put_u32(bytes + 8, HEADER_VERSION);
@@ -57,8 +57,8 @@ void flash_encode_header(uint8_t bytes[FLASH_HEADER_BYTES], const mr_flash_log *
   mr_put_u32(bytes, mr_crc32c(0, bytes + 4, FLASH_HEADER_BYTES - 4));
 }
 
-enum flash_header_result flash_decode_header(const uint8_t bytes[FLASH_HEADER_BYTES], const mr_flash_log *log,
-                                             flash_header *header) {
+enum flash_header_result mr_flash_decode_header(const uint8_t bytes[FLASH_HEADER_BYTES], const mr_flash_log *log,
+                                                flash_header *header) {
   if (mr_get_u32(bytes + 4) != HEADER_MAGIC) return FLASH_HEADER_NONE;
   if (mr_get_u32(bytes) != mr_crc32c(0, bytes + 4, FLASH_HEADER_BYTES - 4)) return FLASH_HEADER_NONE;
   if (mr_get_u32(bytes + 8) != HEADER_VERSION || mr_get_u32(bytes + 12) != log->device->sector_size ||
@@ -76,7 +76,7 @@ enum flash_header_result flash_decode_header(const uint8_t bytes[FLASH_HEADER_BY
   return FLASH_HEADER_SOUND;
 }
 
-void flash_encode_record(uint8_t bytes[FLASH_RECORD_HEADER], const flash_record *record) {
+void mr_flash_encode_record(uint8_t bytes[FLASH_RECORD_HEADER], const flash_record *record) {
   mr_put_u32(bytes, 0);
   mr_put_u16(bytes + 4, (uint16_t)record->length);
   bytes[6] = (uint8_t)record->kind;
@@ -84,7 +84,7 @@ void flash_encode_record(uint8_t bytes[FLASH_RECORD_HEADER], const flash_record 
   mr_put_u64(bytes + 8, record->index);
 }
 
-void flash_decode_record(const uint8_t bytes[FLASH_RECORD_HEADER], flash_record *record) {
+void mr_flash_decode_record(const uint8_t bytes[FLASH_RECORD_HEADER], flash_record *record) {
   record->crc = mr_get_u32(bytes);
   record->length = mr_get_u16(bytes + 4);
   record->kind = bytes[6];
@@ -92,7 +92,7 @@ void flash_decode_record(const uint8_t bytes[FLASH_RECORD_HEADER], flash_record 
   record->index = mr_get_u64(bytes + 8);
 }
 
-uint32_t flash_record_crc(const uint8_t bytes[FLASH_RECORD_HEADER], uint64_t sequence) {
+uint32_t mr_flash_record_crc(const uint8_t bytes[FLASH_RECORD_HEADER], uint64_t sequence) {
   uint8_t seed[8];
   mr_put_u64(seed, sequence);
   return mr_crc32c(mr_crc32c(0, seed, sizeof seed), bytes + 4, FLASH_RECORD_HEADER - 4);

@@ -79,8 +79,8 @@ typedef struct flash_record {
 /* Whether a header's bytes are sound. */
 enum flash_header_result { FLASH_HEADER_NONE, FLASH_HEADER_SOUND, FLASH_HEADER_OTHER_NODE, FLASH_HEADER_OTHER_FORMAT };
 
-extern const uint8_t flash_mark[FLASH_MARK_BYTES];
-extern const uint8_t flash_encrypted_mark[FLASH_MARK_BYTES];
+extern const uint8_t mr_flash_mark[FLASH_MARK_BYTES];
+extern const uint8_t mr_flash_encrypted_mark[FLASH_MARK_BYTES];
 
 static inline uint32_t flash_round_up(uint32_t length, uint32_t unit) { return (length + unit - 1) / unit * unit; }
 
@@ -93,15 +93,15 @@ static inline uint32_t flash_record_size(uint32_t length) {
   return flash_round_up(FLASH_RECORD_HEADER + length, FLASH_UNIT);
 }
 
-void flash_encode_header(uint8_t bytes[FLASH_HEADER_BYTES], const mr_flash_log *log, const flash_header *header);
-enum flash_header_result flash_decode_header(const uint8_t bytes[FLASH_HEADER_BYTES], const mr_flash_log *log,
-                                             flash_header *header);
+void mr_flash_encode_header(uint8_t bytes[FLASH_HEADER_BYTES], const mr_flash_log *log, const flash_header *header);
+enum flash_header_result mr_flash_decode_header(const uint8_t bytes[FLASH_HEADER_BYTES], const mr_flash_log *log,
+                                                flash_header *header);
 
 /* Writes a record's header, with the CRC field left out. */
-void flash_encode_record(uint8_t bytes[FLASH_RECORD_HEADER], const flash_record *record);
-void flash_decode_record(const uint8_t bytes[FLASH_RECORD_HEADER], flash_record *record);
+void mr_flash_encode_record(uint8_t bytes[FLASH_RECORD_HEADER], const flash_record *record);
+void mr_flash_decode_record(const uint8_t bytes[FLASH_RECORD_HEADER], flash_record *record);
 
 /* The checksum of a record's header; to be gone on with over its body. */
-uint32_t flash_record_crc(const uint8_t bytes[FLASH_RECORD_HEADER], uint64_t sequence);
+uint32_t mr_flash_record_crc(const uint8_t bytes[FLASH_RECORD_HEADER], uint64_t sequence);
 
 #endif

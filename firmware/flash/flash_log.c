@@ -21,14 +21,14 @@ static int settle(mr_flash_log *log, int result) {
 
 static int put_small(mr_flash_log *log, uint32_t kind, uint64_t index, const uint8_t *body, uint32_t length) {
   const flash_body source = {body, 0, length};
-  return flash_ring_put(log, kind, index, &source, NULL);
+  return mr_flash_ring_put(log, kind, index, &source, NULL);
 }
 
 int mr_flash_log_set_origin(mr_flash_log *log, uint32_t origin) {
   if (log->failure != MR_FLASH_OK) return log->failure;
   if (log->origin == origin) return MR_FLASH_OK;
   log->origin = origin;
-  return log->current == 0 ? MR_FLASH_OK : settle(log, flash_ring_open_sector(log));
+  return log->current == 0 ? MR_FLASH_OK : settle(log, mr_flash_ring_open_sector(log));
 }
 
 int mr_flash_log_hard_state(mr_flash_log *log, uint64_t term, uint32_t vote) {
@@ -37,7 +37,7 @@ int mr_flash_log_hard_state(mr_flash_log *log, uint64_t term, uint32_t vote) {
   uint8_t body[FLASH_HARD_STATE_BODY];
   mr_put_u32(body, vote);
   const int result = put_small(log, FLASH_HARD_STATE, term, body, sizeof body);
-  if (result == MR_FLASH_OK) flash_set_hard_state(log, term, vote);
+  if (result == MR_FLASH_OK) mr_flash_set_hard_state(log, term, vote);
   return settle(log, result);
 }
 
@@ -73,10 +73,10 @@ int mr_flash_log_append(mr_flash_log *log, uint64_t first, const uint8_t *entrie
     const flash_body body = {entries + done, 0, entry_size(entries + done, length - done)};
     const uint64_t index = log->state.last + 1;
     uint32_t address;
-    result = flash_ring_put(log, FLASH_ENTRY, index, &body, &address);
+    result = mr_flash_ring_put(log, FLASH_ENTRY, index, &body, &address);
     if (result != MR_FLASH_OK) break;
     log->state.last = index;
-    *flash_entry_slot(log, index) = flash_place(address);
+    *mr_flash_entry_slot(log, index) = flash_place(address);
     log->entry_bytes += flash_record_size(body.length);
     done += body.length;
   }
@@ -88,7 +88,7 @@ int mr_flash_log_truncate(mr_flash_log *log, uint64_t from) {
   if (from == 0) return MR_FLASH_BAD_ARGUMENT;
   if (from > log->state.last || log->state.last == log->state.compacted) return MR_FLASH_OK;
   int result = put_small(log, FLASH_TRUNCATE, from, NULL, 0);
-  if (result == MR_FLASH_OK) result = flash_do_truncate(log, from, 1);
+  if (result == MR_FLASH_OK) result = mr_flash_do_truncate(log, from, 1);
   return settle(log, result);
 }
 
@@ -96,7 +96,7 @@ int mr_flash_log_compact(mr_flash_log *log, uint64_t index) {
   if (log->failure != MR_FLASH_OK) return log->failure;
   if (index <= log->state.compacted) return MR_FLASH_OK;
   int result = put_small(log, FLASH_COMPACT, index, NULL, 0);
-  if (result == MR_FLASH_OK) result = flash_do_compact(log, index, 1);
+  if (result == MR_FLASH_OK) result = mr_flash_do_compact(log, index, 1);
   return settle(log, result);
 }
 
@@ -106,13 +106,13 @@ int mr_flash_log_read(mr_flash_log *log, uint64_t index, uint32_t count, uint8_t
   for (; count > 0 && index <= log->state.last; count--, index++) {
     uint8_t head[FLASH_RECORD_HEADER];
     flash_record record;
-    const uint32_t address = flash_address(*flash_entry_slot(log, index));
-    int result = flash_read(log, address, head, sizeof head);
+    const uint32_t address = flash_address(*mr_flash_entry_slot(log, index));
+    int result = mr_flash_read(log, address, head, sizeof head);
     if (result != MR_FLASH_OK) return result;
-    flash_decode_record(head, &record);
+    mr_flash_decode_record(head, &record);
     if (record.index != index) return MR_FLASH_DAMAGED;
     if (record.length > capacity - done) break;
-    result = flash_read(log, address + FLASH_RECORD_HEADER, into + done, record.length);
+    result = mr_flash_read(log, address + FLASH_RECORD_HEADER, into + done, record.length);
     if (result != MR_FLASH_OK) return result;
     done += record.length;
   }
@@ -136,7 +136,7 @@ static int put_piece(mr_flash_log *log, uint32_t number, uint32_t length) {
   const flash_body body = {log->gathering, 0, length};
   const uint64_t name = (uint64_t)log->incoming_id << 32 | number;
   uint32_t address;
-  const int result = flash_ring_put(log, FLASH_PIECE_OF_IMAGE, name, &body, &address);
+  const int result = mr_flash_ring_put(log, FLASH_PIECE_OF_IMAGE, name, &body, &address);
   if (result == MR_FLASH_OK) log->incoming[number] = flash_place(address);
   return result;
 }
@@ -162,8 +162,8 @@ int mr_flash_log_image_write(mr_flash_log *log, uint32_t offset, const uint8_t *
 int mr_flash_log_term(mr_flash_log *log, uint64_t index, uint64_t *term) {
   uint8_t entry[8];
   if (index > log->state.compacted && index <= log->state.last) {
-    const uint32_t address = flash_address(*flash_entry_slot(log, index)) + FLASH_RECORD_HEADER;
-    const int result = flash_read(log, address, entry, sizeof entry);
+    const uint32_t address = flash_address(*mr_flash_entry_slot(log, index)) + FLASH_RECORD_HEADER;
+    const int result = mr_flash_read(log, address, entry, sizeof entry);
     *term = mr_get_u64(entry);
     return result;
   }
@@ -197,10 +197,10 @@ int mr_flash_log_image_finish(mr_flash_log *log) {
   mr_put_u32(body + 16, (uint32_t)other);
   result = put_small(log, FLASH_COMMIT, log->incoming_index, body, sizeof body);
   if (result != MR_FLASH_OK) return settle(log, result);
-  flash_do_commit(log, log->incoming_index, log->incoming_term, log->incoming_id, log->incoming_length);
+  mr_flash_do_commit(log, log->incoming_index, log->incoming_term, log->incoming_id, log->incoming_length);
   if (other) {
-    result = flash_do_truncate(log, log->state.compacted + 1, 1);
-    if (result == MR_FLASH_OK) result = flash_do_compact(log, log->state.snapshot_index, 1);
+    result = mr_flash_do_truncate(log, log->state.compacted + 1, 1);
+    if (result == MR_FLASH_OK) result = mr_flash_do_compact(log, log->state.snapshot_index, 1);
   }
   return settle(log, result);
 }
@@ -215,7 +215,7 @@ int mr_flash_log_image_read(mr_flash_log *log, uint32_t offset, uint8_t *into, u
     if (part > capacity - done) part = capacity - done;
     if (part > length - at) part = length - at;
     const uint32_t address = flash_address(log->pieces[at / MR_FLASH_PIECE]) + FLASH_RECORD_HEADER + in_piece;
-    const int result = flash_read(log, address, into + done, part);
+    const int result = mr_flash_read(log, address, into + done, part);
     if (result != MR_FLASH_OK) return result;
     done += part;
   }
@@ -224,7 +224,7 @@ int mr_flash_log_image_read(mr_flash_log *log, uint32_t offset, uint8_t *into, u
 
 int mr_flash_log_ahead(mr_flash_log *log) {
   if (log->failure != MR_FLASH_OK) return log->failure;
-  return settle(log, flash_ring_ahead(log));
+  return settle(log, mr_flash_ring_ahead(log));
 }
 
 const char *mr_flash_text(int result) {

@@ -12,13 +12,13 @@
 static int read_small(const mr_flash_log *log, uint32_t address, const flash_record *record, uint8_t *into,
                       uint32_t length) {
   if (record->length != length) return MR_FLASH_DAMAGED;
-  return flash_read(log, address + FLASH_RECORD_HEADER, into, length);
+  return mr_flash_read(log, address + FLASH_RECORD_HEADER, into, length);
 }
 
 static int replay_hard_state(mr_flash_log *log, const flash_record *record, uint32_t address) {
   uint8_t body[FLASH_HARD_STATE_BODY];
   const int result = read_small(log, address, record, body, sizeof body);
-  if (result == MR_FLASH_OK) flash_set_hard_state(log, record->index, mr_get_u32(body));
+  if (result == MR_FLASH_OK) mr_flash_set_hard_state(log, record->index, mr_get_u32(body));
   return result;
 }
 
@@ -29,7 +29,7 @@ static int replay_entry(mr_flash_log *log, const flash_record *record, uint32_t 
     if (log->state.last - log->state.compacted > MR_FLASH_ENTRIES) return MR_FLASH_BAD_GEOMETRY;
   }
   if (record->index <= log->state.compacted || record->index > log->state.last) return MR_FLASH_DAMAGED;
-  *flash_entry_slot(log, record->index) = flash_place(address);
+  *mr_flash_entry_slot(log, record->index) = flash_place(address);
   return MR_FLASH_OK;
 }
 
@@ -40,7 +40,7 @@ static int replay_piece(mr_flash_log *log, const flash_record *record, uint32_t 
     log->incoming_id = id;
     memset(log->incoming, 0, sizeof log->incoming);
   }
-  flash_moved(log, record, address);
+  mr_flash_moved(log, record, address);
   return MR_FLASH_OK;
 }
 
@@ -50,10 +50,10 @@ static int replay_commit(mr_flash_log *log, const flash_record *record, uint32_t
   if (result != MR_FLASH_OK) return result;
   const uint32_t length = mr_get_u32(body + 12);
   if (length > MR_FLASH_IMAGE_BYTES) return MR_FLASH_BAD_GEOMETRY;
-  flash_do_commit(log, record->index, mr_get_u64(body), mr_get_u32(body + 8), length);
+  mr_flash_do_commit(log, record->index, mr_get_u64(body), mr_get_u32(body + 8), length);
   if (mr_get_u32(body + 16) == 0) return MR_FLASH_OK;
-  flash_do_truncate(log, log->state.compacted + 1, 0);
-  return flash_do_compact(log, record->index, 0);
+  mr_flash_do_truncate(log, log->state.compacted + 1, 0);
+  return mr_flash_do_compact(log, record->index, 0);
 }
 
 static int replay(mr_flash_log *log, const flash_record *record, uint32_t address) {
@@ -64,9 +64,9 @@ static int replay(mr_flash_log *log, const flash_record *record, uint32_t addres
     case FLASH_MOVED:
       return replay_entry(log, record, address);
     case FLASH_TRUNCATE:
-      return record->index == 0 ? MR_FLASH_DAMAGED : flash_do_truncate(log, record->index, 0);
+      return record->index == 0 ? MR_FLASH_DAMAGED : mr_flash_do_truncate(log, record->index, 0);
     case FLASH_COMPACT:
-      return record->index < log->state.compacted ? MR_FLASH_DAMAGED : flash_do_compact(log, record->index, 0);
+      return record->index < log->state.compacted ? MR_FLASH_DAMAGED : mr_flash_do_compact(log, record->index, 0);
     case FLASH_PIECE_OF_IMAGE:
     case FLASH_PIECE_MOVED:
       return replay_piece(log, record, address);
@@ -86,13 +86,13 @@ static int expect_empty(const mr_flash_log *log) {
     uint8_t mark[FLASH_MARK_BYTES];
     uint32_t end;
     const uint32_t address = number * size;
-    int result = flash_read(log, address, mark, sizeof mark);
-    if (result == MR_FLASH_OK) result = flash_find_blank(log, address + FLASH_FIRST_RECORD, address + size, &end);
+    int result = mr_flash_read(log, address, mark, sizeof mark);
+    if (result == MR_FLASH_OK) result = mr_flash_find_blank(log, address + FLASH_FIRST_RECORD, address + size, &end);
     if (result != MR_FLASH_OK) return result;
     if (end > address + FLASH_FIRST_RECORD) return MR_FLASH_FOREIGN;
     for (uint32_t i = 0; i < sizeof mark; i++) {
       /* Programming has cleared some of the bits that it was to clear, and no others. */
-      if ((mark[i] & flash_mark[i]) != flash_mark[i]) return MR_FLASH_FOREIGN;
+      if ((mark[i] & mr_flash_mark[i]) != mr_flash_mark[i]) return MR_FLASH_FOREIGN;
     }
   }
   return MR_FLASH_OK;
@@ -105,8 +105,8 @@ static int expect_no_record(const mr_flash_log *log) {
   flash_walk walk;
   flash_record record;
   uint32_t address;
-  flash_walk_begin(log, &first, UINT64_MAX, &walk);
-  const int found = flash_walk_next(log, &walk, &record, &address);
+  mr_flash_walk_begin(log, &first, UINT64_MAX, &walk);
+  const int found = mr_flash_walk_next(log, &walk, &record, &address);
   return found > 0 ? MR_FLASH_DAMAGED : found;
 }
 
@@ -118,10 +118,10 @@ static int find_newest(mr_flash_log *log, flash_header *newest) {
   for (uint32_t place = 0; place < log->device->sector_count; place++) {
     uint8_t bytes[FLASH_FIRST_RECORD];
     flash_header header;
-    const int result = flash_read(log, place * log->device->sector_size, bytes, sizeof bytes);
+    const int result = mr_flash_read(log, place * log->device->sector_size, bytes, sizeof bytes);
     if (result != MR_FLASH_OK) return result;
-    has_encrypted_mark |= memcmp(bytes, flash_encrypted_mark, FLASH_MARK_BYTES) == 0;
-    const enum flash_header_result found = flash_decode_header(bytes + FLASH_MARK_BYTES, log, &header);
+    has_encrypted_mark |= memcmp(bytes, mr_flash_encrypted_mark, FLASH_MARK_BYTES) == 0;
+    const enum flash_header_result found = mr_flash_decode_header(bytes + FLASH_MARK_BYTES, log, &header);
     if (found == FLASH_HEADER_OTHER_NODE) other = MR_FLASH_OTHER_NODE;
     if (found == FLASH_HEADER_OTHER_FORMAT) other = MR_FLASH_BAD_GEOMETRY;
     if (found != FLASH_HEADER_SOUND || header.number % log->device->sector_count != place) continue;
@@ -147,8 +147,8 @@ static int look_at(const mr_flash_log *log, const flash_header *header, survey *
   int result;
   found->tail = header->tail;
   found->copies_only = 1;
-  flash_walk_begin(log, header, UINT64_MAX, &walk);
-  while ((result = flash_walk_next(log, &walk, &record, &address)) > 0) {
+  mr_flash_walk_begin(log, header, UINT64_MAX, &walk);
+  while ((result = mr_flash_walk_next(log, &walk, &record, &address)) > 0) {
     if (record.kind == FLASH_TAIL && record.index > found->tail) found->tail = (uint32_t)record.index;
     if (record.kind != FLASH_MOVED && record.kind != FLASH_PIECE_MOVED) found->copies_only = 0;
   }
@@ -170,7 +170,7 @@ static int find_ends(mr_flash_log *log, const flash_header *newest) {
     uint32_t number = header.number;
     int found = 0;
     if (here.copies_only == 0 || log->device->sector_count - (number + 1 - here.tail) >= FLASH_SAFE_SECTORS) break;
-    while (found == 0 && --number >= here.tail) found = flash_read_header(log, number, &previous);
+    while (found == 0 && --number >= here.tail) found = mr_flash_read_header(log, number, &previous);
     if (found <= 0) {
       result = found;
       break;
@@ -192,7 +192,7 @@ static int replay_sectors(mr_flash_log *log) {
   flash_header header, next;
   int found = 0;
   uint32_t number = log->tail;
-  for (; found == 0 && number <= log->newest; number++) found = flash_read_header(log, number, &header);
+  for (; found == 0 && number <= log->newest; number++) found = mr_flash_read_header(log, number, &header);
   if (found <= 0) return found < 0 ? found : MR_FLASH_DAMAGED;
   log->state = header.state;
   if (log->state.last - log->state.compacted > MR_FLASH_ENTRIES || log->state.snapshot_length > MR_FLASH_IMAGE_BYTES) {
@@ -200,21 +200,21 @@ static int replay_sectors(mr_flash_log *log) {
   }
   while (found > 0) {
     found = 0;
-    for (; found == 0 && number <= log->newest; number++) found = flash_read_header(log, number, &next);
+    for (; found == 0 && number <= log->newest; number++) found = mr_flash_read_header(log, number, &next);
     if (found < 0) return found;
     flash_walk walk;
     flash_record record;
     uint32_t address;
     int walked;
-    flash_walk_begin(log, &header, found ? next.sequence : UINT64_MAX, &walk);
-    while ((walked = flash_walk_next(log, &walk, &record, &address)) > 0) {
+    mr_flash_walk_begin(log, &header, found ? next.sequence : UINT64_MAX, &walk);
+    while ((walked = mr_flash_walk_next(log, &walk, &record, &address)) > 0) {
       walked = replay(log, &record, address);
       if (walked != MR_FLASH_OK) return walked;
     }
     if (walked < 0) return walked;
     log->sequence = walk.sequence;
     log->origin = header.origin;
-    log->position = walk.last_end - flash_sector_address(log, header.number);
+    log->position = walk.last_end - mr_flash_sector_address(log, header.number);
     if (found && (walk.sequence != next.sequence || memcmp(&log->state, &next.state, sizeof next.state) != 0)) {
       return MR_FLASH_DAMAGED;
     }
@@ -227,13 +227,13 @@ static int replay_sectors(mr_flash_log *log) {
 static int check_live(mr_flash_log *log) {
   for (uint64_t index = log->state.compacted + 1; index <= log->state.last; index++) {
     uint32_t size;
-    const uint32_t address = flash_address(*flash_entry_slot(log, index));
+    const uint32_t address = flash_address(*mr_flash_entry_slot(log, index));
     if (address == 0) return MR_FLASH_DAMAGED;
-    const int result = flash_size_at(log, address, &size);
+    const int result = mr_flash_size_at(log, address, &size);
     if (result != MR_FLASH_OK) return result;
     log->entry_bytes += size;
   }
-  for (uint32_t piece = 0; piece < flash_pieces_of(log->state.snapshot_length); piece++) {
+  for (uint32_t piece = 0; piece < mr_flash_pieces_of(log->state.snapshot_length); piece++) {
     if (log->pieces[piece] == 0) return MR_FLASH_DAMAGED;
   }
   return MR_FLASH_OK;
@@ -242,14 +242,14 @@ static int check_live(mr_flash_log *log) {
 /* Where writing goes on: after what is there, on a page of its own if something torn is. On encrypted flash a
  * torn record cannot be seen, so writing goes on in the next sector. */
 static int find_position(mr_flash_log *log) {
-  const uint32_t start = flash_sector_address(log, log->current);
+  const uint32_t start = mr_flash_sector_address(log, log->current);
   const uint32_t from = start + log->position;
   uint32_t end;
   if (log->is_encrypted) {
     log->position = log->device->sector_size;
     return MR_FLASH_OK;
   }
-  const int result = flash_find_blank(log, from, start + log->device->sector_size, &end);
+  const int result = mr_flash_find_blank(log, from, start + log->device->sector_size, &end);
   if (result == MR_FLASH_OK && end > from) log->position = flash_round_up(end - start, FLASH_PAGE);
   return result;
 }
@@ -286,7 +286,7 @@ int mr_flash_log_open(mr_flash_log *log, const mr_flash_device *device, const mr
   log->tail = 1;
   log->durable_tail = 1;
   log->sequence = 1;
-  const uint32_t images = 2 * flash_pieces_of(config->image_bytes) * flash_record_size(MR_FLASH_PIECE);
+  const uint32_t images = 2 * mr_flash_pieces_of(config->image_bytes) * flash_record_size(MR_FLASH_PIECE);
   const uint32_t bytes = capacity(device, config);
   if (config->image_bytes > MR_FLASH_IMAGE_BYTES || bytes < images + flash_record_size(config->max_entry)) {
     return log->failure = MR_FLASH_BAD_GEOMETRY;
@@ -314,7 +314,7 @@ int mr_flash_log_format(const mr_flash_device *device) {
   }
   for (uint32_t sector = 0; is_encrypted && sector < device->sector_count; sector++) {
     const uint32_t address = sector * device->sector_size;
-    if (device->program(device->context, address, flash_encrypted_mark, FLASH_MARK_BYTES) != 0) return MR_FLASH_DEVICE;
+    if (device->program(device->context, address, mr_flash_encrypted_mark, FLASH_MARK_BYTES) != 0) return MR_FLASH_DEVICE;
   }
   return device->sync == NULL || device->sync(device->context) == 0 ? MR_FLASH_OK : MR_FLASH_DEVICE;
 }

@@ -33,7 +33,7 @@ static int program(mr_flash_log *log, uint32_t address, const uint8_t *bytes, ui
   if (log->device->program(log->device->context, address, bytes, length) != 0) return PLACE_WORN;
   for (uint32_t done = 0; done < length;) {
     const uint32_t part = length - done < sizeof back ? length - done : (uint32_t)sizeof back;
-    const int result = flash_read(log, address + done, back, part);
+    const int result = mr_flash_read(log, address + done, back, part);
     if (result != MR_FLASH_OK) return result;
     if (memcmp(back, bytes + done, part) != 0) return PLACE_WORN;
     done += part;
@@ -43,7 +43,7 @@ static int program(mr_flash_log *log, uint32_t address, const uint8_t *bytes, ui
 
 /* Copies part of a body to `into`. */
 static int body_part(const mr_flash_log *log, const flash_body *body, uint32_t offset, uint8_t *into, uint32_t length) {
-  if (body->bytes == NULL) return flash_read(log, body->address + offset, into, length);
+  if (body->bytes == NULL) return mr_flash_read(log, body->address + offset, into, length);
   memcpy(into, body->bytes + offset, length);
   return MR_FLASH_OK;
 }
@@ -52,11 +52,11 @@ static int body_part(const mr_flash_log *log, const flash_body *body, uint32_t o
 static int record_crc(const mr_flash_log *log, const uint8_t head[FLASH_RECORD_HEADER], const flash_body *body,
                       uint32_t *crc) {
   uint8_t part[64];
-  *crc = flash_record_crc(head, log->sequence);
+  *crc = mr_flash_record_crc(head, log->sequence);
   if (body->bytes != NULL) *crc = mr_crc32c(*crc, body->bytes, body->length);
   for (uint32_t done = 0; body->bytes == NULL && done < body->length;) {
     const uint32_t length = body->length - done < sizeof part ? body->length - done : (uint32_t)sizeof part;
-    const int result = flash_read(log, body->address + done, part, length);
+    const int result = mr_flash_read(log, body->address + done, part, length);
     if (result != MR_FLASH_OK) return result;
     *crc = mr_crc32c(*crc, part, length);
     done += length;
@@ -68,9 +68,9 @@ static int record_crc(const mr_flash_log *log, const uint8_t head[FLASH_RECORD_H
 static int write_record(mr_flash_log *log, uint32_t kind, uint64_t index, const flash_body *body) {
   uint8_t chunk[CHUNK];
   const flash_record record = {0, body->length, kind, (uint32_t)log->sequence & 0xffu, index};
-  const uint32_t start = flash_sector_address(log, log->current) + log->position;
+  const uint32_t start = mr_flash_sector_address(log, log->current) + log->position;
   const uint32_t size = flash_record_size(body->length);
-  flash_encode_record(chunk, &record);
+  mr_flash_encode_record(chunk, &record);
   uint32_t crc;
   int result = record_crc(log, chunk, body, &crc);
   for (unsigned i = 0; i < 4; i++) chunk[i] = (uint8_t)(crc >> (8 * i));
@@ -127,11 +127,11 @@ static int is_ready(const mr_flash_log *log, uint32_t address) {
   uint8_t mark[FLASH_MARK_BYTES];
   uint32_t end;
   if (log->is_encrypted) return 0;
-  int result = flash_read(log, address, mark, sizeof mark);
+  int result = mr_flash_read(log, address, mark, sizeof mark);
   if (result != MR_FLASH_OK) return result;
-  if (memcmp(mark, flash_mark, sizeof mark) != 0) return 0;
+  if (memcmp(mark, mr_flash_mark, sizeof mark) != 0) return 0;
   const uint32_t from = address + FLASH_MARK_BYTES;
-  result = flash_find_blank(log, from, address + log->device->sector_size, &end);
+  result = mr_flash_find_blank(log, from, address + log->device->sector_size, &end);
   return result == MR_FLASH_OK ? end == from : result;
 }
 
@@ -143,10 +143,10 @@ static int erase(mr_flash_log *log, uint32_t address) {
   log->erases++;
   if (log->device->erase(log->device->context, address / log->device->sector_size) != 0) return PLACE_WORN;
   /* A failed erase shows when a record is read back. */
-  if (log->is_encrypted) return program(log, address, flash_encrypted_mark, FLASH_MARK_BYTES);
-  result = flash_find_blank(log, address, address + log->device->sector_size, &end);
+  if (log->is_encrypted) return program(log, address, mr_flash_encrypted_mark, FLASH_MARK_BYTES);
+  result = mr_flash_find_blank(log, address, address + log->device->sector_size, &end);
   if (result != MR_FLASH_OK) return result;
-  return end == address ? program(log, address, flash_mark, FLASH_MARK_BYTES) : PLACE_WORN;
+  return end == address ? program(log, address, mr_flash_mark, FLASH_MARK_BYTES) : PLACE_WORN;
 }
 
 /* Makes the sector after the newest ready to be opened. Returns OK, PLACE_WORN or a refusal. */
@@ -160,7 +160,7 @@ static int prepare(mr_flash_log *log) {
     const int result = save_tail(log);
     if (result != MR_FLASH_OK) return result;
   }
-  const uint32_t address = flash_sector_address(log, next);
+  const uint32_t address = mr_flash_sector_address(log, next);
   int result = is_ready(log, address);
   if (result < 0) return result;
   result = result ? MR_FLASH_OK : erase(log, address);
@@ -176,8 +176,8 @@ static int open_next(mr_flash_log *log) {
     if (result == MR_FLASH_OK) {
       uint8_t bytes[FLASH_HEADER_BYTES];
       const flash_header header = {next, log->tail, log->sequence, log->state, log->origin};
-      flash_encode_header(bytes, log, &header);
-      result = program(log, flash_sector_address(log, next) + FLASH_MARK_BYTES, bytes, sizeof bytes);
+      mr_flash_encode_header(bytes, log, &header);
+      result = program(log, mr_flash_sector_address(log, next) + FLASH_MARK_BYTES, bytes, sizeof bytes);
     }
     if (result < 0) return result;
     log->newest = next;
@@ -198,7 +198,7 @@ static int open_next(mr_flash_log *log) {
 static int put(mr_flash_log *log, uint32_t kind, uint64_t index, const flash_body *body, uint32_t *address) {
   for (uint32_t tries = 0; tries < log->device->sector_count; tries++) {
     while (fits(log, kind, body->length)) {
-      const uint32_t at = flash_sector_address(log, log->current) + log->position;
+      const uint32_t at = mr_flash_sector_address(log, log->current) + log->position;
       const int result = write_record(log, kind, index, body);
       if (address != NULL) *address = at;
       if (result != PLACE_WORN) return result;
@@ -214,7 +214,7 @@ static int put(mr_flash_log *log, uint32_t kind, uint64_t index, const flash_bod
 static int limit_of(const mr_flash_log *log, uint32_t number, uint64_t *limit) {
   flash_header next;
   int found = 0;
-  while (found == 0 && number < log->newest) found = flash_read_header(log, ++number, &next);
+  while (found == 0 && number < log->newest) found = mr_flash_read_header(log, ++number, &next);
   *limit = found > 0 ? next.sequence : log->sequence;
   return found < 0 ? found : MR_FLASH_OK;
 }
@@ -232,13 +232,13 @@ static int copy_live(mr_flash_log *log, const flash_header *header) {
   uint64_t limit;
   int result = limit_of(log, header->number, &limit);
   if (result != MR_FLASH_OK) return result;
-  flash_walk_begin(log, header, limit, &walk);
-  while ((result = flash_walk_next(log, &walk, &record, &address)) > 0) {
-    if (!flash_is_live(log, &record, address)) continue;
+  mr_flash_walk_begin(log, header, limit, &walk);
+  while ((result = mr_flash_walk_next(log, &walk, &record, &address)) > 0) {
+    if (!mr_flash_is_live(log, &record, address)) continue;
     const flash_body body = {NULL, address + FLASH_RECORD_HEADER, record.length};
     const int put_result = put(log, kind_of_copy(record.kind), record.index, &body, &copy);
     if (put_result != MR_FLASH_OK) return put_result;
-    flash_moved(log, &record, copy);
+    mr_flash_moved(log, &record, copy);
   }
   return result;
 }
@@ -246,7 +246,7 @@ static int copy_live(mr_flash_log *log, const flash_header *header) {
 /* Gives the oldest sector back, once its live records have been copied. One that was passed over has no header. */
 static int clean_oldest(mr_flash_log *log) {
   flash_header header;
-  const int found = flash_read_header(log, log->tail, &header);
+  const int found = mr_flash_read_header(log, log->tail, &header);
   if (found < 0) return found;
   const int result = found ? copy_live(log, &header) : MR_FLASH_OK;
   if (result == MR_FLASH_OK) log->tail++;
@@ -257,7 +257,7 @@ static int clean_oldest(mr_flash_log *log) {
  * make sense. */
 static int drop_stale(mr_flash_log *log) {
   for (; log->stale > log->newest; log->stale--) {
-    const int result = erase(log, flash_sector_address(log, log->stale));
+    const int result = erase(log, mr_flash_sector_address(log, log->stale));
     if (result != MR_FLASH_OK) return result < 0 ? result : MR_FLASH_WORN;
   }
   return MR_FLASH_OK;
@@ -277,7 +277,7 @@ static int make_room(mr_flash_log *log) {
   return fits(log, FLASH_TAIL, 0) ? save_tail(log) : open_next(log);
 }
 
-int flash_ring_put(mr_flash_log *log, uint32_t kind, uint64_t index, const flash_body *body, uint32_t *address) {
+int mr_flash_ring_put(mr_flash_log *log, uint32_t kind, uint64_t index, const flash_body *body, uint32_t *address) {
   const uint32_t most = 2 * log->device->sector_count;
   for (uint32_t tries = 0; tries < most; tries++) {
     int result = make_room(log);
@@ -289,12 +289,12 @@ int flash_ring_put(mr_flash_log *log, uint32_t kind, uint64_t index, const flash
   return MR_FLASH_WORN;
 }
 
-int flash_ring_open_sector(mr_flash_log *log) {
+int mr_flash_ring_open_sector(mr_flash_log *log) {
   const int result = make_room(log);
   return result == MR_FLASH_OK ? open_next(log) : result;
 }
 
-int flash_ring_ahead(mr_flash_log *log) {
+int mr_flash_ring_ahead(mr_flash_log *log) {
   int result = make_room(log);
   for (uint32_t tries = 0; result == MR_FLASH_OK && tries < log->device->sector_count; tries++) {
     result = prepare(log);

@@ -39,35 +39,35 @@ typedef struct flash_walk {
 } flash_walk;
 
 /* Appends a record; `address` (may be NULL) is told where it lies. Opens and cleans sectors as needed. */
-int flash_ring_put(mr_flash_log *log, uint32_t kind, uint64_t index, const flash_body *body, uint32_t *address);
+int mr_flash_ring_put(mr_flash_log *log, uint32_t kind, uint64_t index, const flash_body *body, uint32_t *address);
 
 /* Continues in a new sector, whose header has the present origin. */
-int flash_ring_open_sector(mr_flash_log *log);
+int mr_flash_ring_open_sector(mr_flash_log *log);
 
 /* Erases the sector after the newest, if it is not ready. Returns OK, or a refusal. */
-int flash_ring_ahead(mr_flash_log *log);
+int mr_flash_ring_ahead(mr_flash_log *log);
 
 /* Address of the sector of this number. */
-uint32_t flash_sector_address(const mr_flash_log *log, uint32_t number);
+uint32_t mr_flash_sector_address(const mr_flash_log *log, uint32_t number);
 
 /* Reads the header of the sector of this number. Returns 1 if it is there, 0 if not, or a refusal. */
-int flash_read_header(const mr_flash_log *log, uint32_t number, flash_header *header);
+int mr_flash_read_header(const mr_flash_log *log, uint32_t number, flash_header *header);
 
 /* Begins a walk over a sector whose header has been read. */
-void flash_walk_begin(const mr_flash_log *log, const flash_header *header, uint64_t limit, flash_walk *walk);
+void mr_flash_walk_begin(const mr_flash_log *log, const flash_header *header, uint64_t limit, flash_walk *walk);
 
 /* Finds the next record and where it lies. Returns 1, 0 at the end, or a refusal: DAMAGED when records are missing. */
-int flash_walk_next(const mr_flash_log *log, flash_walk *walk, flash_record *record, uint32_t *address);
+int mr_flash_walk_next(const mr_flash_log *log, flash_walk *walk, flash_record *record, uint32_t *address);
 
 /* Where the last byte that is not blank ends, in [from, to); `from` if all are blank. Returns 0, or a refusal. */
-int flash_find_blank(const mr_flash_log *log, uint32_t from, uint32_t to, uint32_t *end);
+int mr_flash_find_blank(const mr_flash_log *log, uint32_t from, uint32_t to, uint32_t *end);
 
 /* Reads; returns 0 or DEVICE. */
-int flash_read(const mr_flash_log *log, uint32_t address, void *into, uint32_t length);
+int mr_flash_read(const mr_flash_log *log, uint32_t address, void *into, uint32_t length);
 
 /* In flash_state.c: whether the record is live, so that it must be copied before its sector goes; and that it was
  * copied. */
-int flash_is_live(const mr_flash_log *log, const flash_record *record, uint32_t address);
-void flash_moved(mr_flash_log *log, const flash_record *record, uint32_t address);
+int mr_flash_is_live(const mr_flash_log *log, const flash_record *record, uint32_t address);
+void mr_flash_moved(mr_flash_log *log, const flash_record *record, uint32_t address);
 
 #endif

@@ -2,21 +2,21 @@
 
 #include <string.h>
 
-mr_flash_place *flash_entry_slot(mr_flash_log *log, uint64_t index) { return &log->entries[index % MR_FLASH_ENTRIES]; }
+mr_flash_place *mr_flash_entry_slot(mr_flash_log *log, uint64_t index) { return &log->entries[index % MR_FLASH_ENTRIES]; }
 
-uint32_t flash_pieces_of(uint32_t length) { return (length + MR_FLASH_PIECE - 1) / MR_FLASH_PIECE; }
+uint32_t mr_flash_pieces_of(uint32_t length) { return (length + MR_FLASH_PIECE - 1) / MR_FLASH_PIECE; }
 
-int flash_size_at(const mr_flash_log *log, uint32_t address, uint32_t *size) {
+int mr_flash_size_at(const mr_flash_log *log, uint32_t address, uint32_t *size) {
   uint8_t head[FLASH_RECORD_HEADER];
   flash_record record;
-  const int result = flash_read(log, address, head, sizeof head);
+  const int result = mr_flash_read(log, address, head, sizeof head);
   if (result != MR_FLASH_OK) return result;
-  flash_decode_record(head, &record);
+  mr_flash_decode_record(head, &record);
   *size = flash_record_size(record.length);
   return MR_FLASH_OK;
 }
 
-void flash_set_hard_state(mr_flash_log *log, uint64_t term, uint32_t vote) {
+void mr_flash_set_hard_state(mr_flash_log *log, uint64_t term, uint32_t vote) {
   log->state.known = 1;
   log->state.term = term;
   log->state.vote = vote;
@@ -25,10 +25,10 @@ void flash_set_hard_state(mr_flash_log *log, uint64_t term, uint32_t vote) {
 /* Forgets where the entries in (after, upto] lie. */
 static int forget(mr_flash_log *log, uint64_t after, uint64_t upto, int count) {
   for (uint64_t index = after + 1; index <= upto; index++) {
-    mr_flash_place *slot = flash_entry_slot(log, index);
+    mr_flash_place *slot = mr_flash_entry_slot(log, index);
     if (count) {
       uint32_t size;
-      const int result = flash_size_at(log, flash_address(*slot), &size);
+      const int result = mr_flash_size_at(log, flash_address(*slot), &size);
       if (result != MR_FLASH_OK) return result;
       log->entry_bytes -= size;
     }
@@ -37,14 +37,14 @@ static int forget(mr_flash_log *log, uint64_t after, uint64_t upto, int count) {
   return MR_FLASH_OK;
 }
 
-int flash_do_truncate(mr_flash_log *log, uint64_t from, int count) {
+int mr_flash_do_truncate(mr_flash_log *log, uint64_t from, int count) {
   const uint64_t last = from - 1 > log->state.compacted ? from - 1 : log->state.compacted;
   const int result = forget(log, last, log->state.last, count);
   log->state.last = last;
   return result;
 }
 
-int flash_do_compact(mr_flash_log *log, uint64_t index, int count) {
+int mr_flash_do_compact(mr_flash_log *log, uint64_t index, int count) {
   const uint64_t upto = index < log->state.last ? index : log->state.last;
   const int result = forget(log, log->state.compacted, upto, count);
   log->state.compacted = index;
@@ -52,7 +52,7 @@ int flash_do_compact(mr_flash_log *log, uint64_t index, int count) {
   return result;
 }
 
-void flash_do_commit(mr_flash_log *log, uint64_t index, uint64_t term, uint32_t id, uint32_t length) {
+void mr_flash_do_commit(mr_flash_log *log, uint64_t index, uint64_t term, uint32_t id, uint32_t length) {
   log->state.snapshot_index = index;
   log->state.snapshot_term = term;
   log->state.snapshot_id = id;
@@ -77,7 +77,7 @@ static mr_flash_place *slot_of(mr_flash_log *log, const flash_record *record) {
     case FLASH_ENTRY:
     case FLASH_MOVED:
       if (record->index <= log->state.compacted || record->index > log->state.last) return NULL;
-      return flash_entry_slot(log, record->index);
+      return mr_flash_entry_slot(log, record->index);
     case FLASH_PIECE_OF_IMAGE:
     case FLASH_PIECE_MOVED:
       return piece_slot(log, record->index);
@@ -86,13 +86,13 @@ static mr_flash_place *slot_of(mr_flash_log *log, const flash_record *record) {
   }
 }
 
-int flash_is_live(const mr_flash_log *log, const flash_record *record, uint32_t address) {
+int mr_flash_is_live(const mr_flash_log *log, const flash_record *record, uint32_t address) {
   /* The slot is only looked at. */
   const mr_flash_place *slot = slot_of((mr_flash_log *)log, record);
   return slot != NULL && *slot == flash_place(address);
 }
 
-void flash_moved(mr_flash_log *log, const flash_record *record, uint32_t address) {
+void mr_flash_moved(mr_flash_log *log, const flash_record *record, uint32_t address) {
   mr_flash_place *slot = slot_of(log, record);
   if (slot != NULL) *slot = flash_place(address);
 }

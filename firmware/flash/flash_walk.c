@@ -12,27 +12,27 @@
 
 #define CHUNK 64u
 
-int flash_read(const mr_flash_log *log, uint32_t address, void *into, uint32_t length) {
+int mr_flash_read(const mr_flash_log *log, uint32_t address, void *into, uint32_t length) {
   return log->device->read(log->device->context, address, into, length) == 0 ? MR_FLASH_OK : MR_FLASH_DEVICE;
 }
 
-uint32_t flash_sector_address(const mr_flash_log *log, uint32_t number) {
+uint32_t mr_flash_sector_address(const mr_flash_log *log, uint32_t number) {
   return number % log->device->sector_count * log->device->sector_size;
 }
 
-int flash_read_header(const mr_flash_log *log, uint32_t number, flash_header *header) {
+int mr_flash_read_header(const mr_flash_log *log, uint32_t number, flash_header *header) {
   uint8_t bytes[FLASH_HEADER_BYTES];
-  const int result = flash_read(log, flash_sector_address(log, number) + FLASH_MARK_BYTES, bytes, sizeof bytes);
+  const int result = mr_flash_read(log, mr_flash_sector_address(log, number) + FLASH_MARK_BYTES, bytes, sizeof bytes);
   if (result != MR_FLASH_OK) return result;
-  return flash_decode_header(bytes, log, header) == FLASH_HEADER_SOUND && header->number == number;
+  return mr_flash_decode_header(bytes, log, header) == FLASH_HEADER_SOUND && header->number == number;
 }
 
-int flash_find_blank(const mr_flash_log *log, uint32_t from, uint32_t to, uint32_t *end) {
+int mr_flash_find_blank(const mr_flash_log *log, uint32_t from, uint32_t to, uint32_t *end) {
   uint8_t bytes[CHUNK];
   *end = from;
   for (uint32_t at = from; at < to;) {
     const uint32_t length = to - at < CHUNK ? to - at : CHUNK;
-    const int result = flash_read(log, at, bytes, length);
+    const int result = mr_flash_read(log, at, bytes, length);
     if (result != MR_FLASH_OK) return result;
     for (uint32_t i = 0; i < length; i++) {
       if (bytes[i] != 0xff) *end = at + i + 1;
@@ -42,8 +42,8 @@ int flash_find_blank(const mr_flash_log *log, uint32_t from, uint32_t to, uint32
   return MR_FLASH_OK;
 }
 
-void flash_walk_begin(const mr_flash_log *log, const flash_header *header, uint64_t limit, flash_walk *walk) {
-  const uint32_t start = flash_sector_address(log, header->number);
+void mr_flash_walk_begin(const mr_flash_log *log, const flash_header *header, uint64_t limit, flash_walk *walk) {
+  const uint32_t start = mr_flash_sector_address(log, header->number);
   walk->at = start + FLASH_FIRST_RECORD;
   walk->end = start + log->device->sector_size;
   walk->seen = 0;
@@ -61,10 +61,10 @@ static uint64_t claimed_sequence(const flash_record *record, uint64_t due) {
 static int check(const mr_flash_log *log, const uint8_t head[FLASH_RECORD_HEADER], const flash_record *record,
                  uint32_t at, uint64_t sequence) {
   uint8_t bytes[CHUNK];
-  uint32_t crc = flash_record_crc(head, sequence);
+  uint32_t crc = mr_flash_record_crc(head, sequence);
   for (uint32_t done = 0; done < record->length;) {
     const uint32_t length = record->length - done < CHUNK ? record->length - done : CHUNK;
-    const int result = flash_read(log, at + FLASH_RECORD_HEADER + done, bytes, length);
+    const int result = mr_flash_read(log, at + FLASH_RECORD_HEADER + done, bytes, length);
     if (result != MR_FLASH_OK) return result;
     crc = mr_crc32c(crc, bytes, length);
     done += length;
@@ -77,9 +77,9 @@ static int probe(const mr_flash_log *log, uint32_t at, uint32_t end, uint64_t du
                  uint64_t *sequence) {
   uint8_t head[FLASH_RECORD_HEADER];
   if (end - at < FLASH_RECORD_HEADER) return 0;
-  const int result = flash_read(log, at, head, sizeof head);
+  const int result = mr_flash_read(log, at, head, sizeof head);
   if (result != MR_FLASH_OK) return result;
-  flash_decode_record(head, record);
+  mr_flash_decode_record(head, record);
   if (record->kind == 0 || record->kind >= FLASH_KINDS || flash_record_size(record->length) > end - at) return 0;
   *sequence = claimed_sequence(record, due);
   return check(log, head, record, at, *sequence);
@@ -95,7 +95,7 @@ static int search(const mr_flash_log *log, uint32_t *at, uint32_t end, uint64_t 
   return 0;
 }
 
-int flash_walk_next(const mr_flash_log *log, flash_walk *walk, flash_record *record, uint32_t *address) {
+int mr_flash_walk_next(const mr_flash_log *log, flash_walk *walk, flash_record *record, uint32_t *address) {
   if (walk->sequence >= walk->limit) return 0;
   uint64_t sequence = walk->sequence;
   if (!walk->seen) {

@@ -47,9 +47,9 @@ uint32_t mr_kv_count(const mr_kv *kv) { return mr_get_u32(kv->image + AT_COUNT);
 
 static void read_record(kv_reader *reader, record *found) {
   found->from = reader->at;
-  found->key = kv_key(reader);
-  found->value = kv_value(reader);
-  found->index = kv_u64(reader);
+  found->key = mr_kv_key(reader);
+  found->value = mr_kv_value(reader);
+  found->index = mr_kv_u64(reader);
   found->to = reader->at;
 }
 
@@ -58,7 +58,7 @@ static int find(const mr_kv *kv, kv_bytes key, record *found) {
   kv_reader reader = {kv->image, kv->length, MR_KV_HEAD, 0};
   while (reader.at < kv->length) {
     read_record(&reader, found);
-    const int order = kv_compare(found->key, key);
+    const int order = mr_kv_compare(found->key, key);
     if (order == 0) return 1;
     if (order > 0) {
       found->to = found->from;
@@ -109,10 +109,10 @@ static int remove_key(mr_kv *kv, kv_bytes key) {
 
 /* Reads a put or a delete and, if `kv` is there, does it. */
 static int operation(mr_kv *kv, uint64_t index, kv_reader *reader) {
-  const uint32_t kind = kv_u8(reader);
-  const kv_bytes key = kv_key(reader);
+  const uint32_t kind = mr_kv_u8(reader);
+  const kv_bytes key = mr_kv_key(reader);
   if (kind > DELETE) reader->fault = 1;
-  const kv_bytes value = kind == PUT ? kv_value(reader) : (kv_bytes){key.at, 0};
+  const kv_bytes value = kind == PUT ? mr_kv_value(reader) : (kv_bytes){key.at, 0};
   if (reader->fault || kv == NULL) return MR_KV_APPLIED;
   return kind == PUT ? put(kv, index, key, value) : remove_key(kv, key);
 }
@@ -120,10 +120,10 @@ static int operation(mr_kv *kv, uint64_t index, kv_reader *reader) {
 /* Bytes that a put or a delete adds to the record as it is now, at the least 0; reads it. */
 static uint64_t growth(const mr_kv *kv, kv_reader *reader) {
   record at;
-  const uint32_t kind = kv_u8(reader);
-  const kv_bytes key = kv_key(reader);
+  const uint32_t kind = mr_kv_u8(reader);
+  const kv_bytes key = mr_kv_key(reader);
   if (kind != PUT) return 0;
-  const uint64_t after = 14 + (uint64_t)key.length + kv_value(reader).length;
+  const uint64_t after = 14 + (uint64_t)key.length + mr_kv_value(reader).length;
   find(kv, key, &at);
   const uint32_t before = at.to - at.from;
   return after > before ? after - before : 0;
@@ -140,20 +140,20 @@ static int fits(const mr_kv *kv, kv_reader reader, uint32_t operations, uint32_t
 /* Reads a comparison and says whether it holds. */
 static int compare(const mr_kv *kv, kv_reader *reader) {
   record found;
-  const uint32_t kind = kv_u8(reader);
-  const kv_bytes key = kv_key(reader);
+  const uint32_t kind = mr_kv_u8(reader);
+  const kv_bytes key = mr_kv_key(reader);
   if (kind > MOD_INDEX) reader->fault = 1;
-  const kv_bytes value = kind == VALUE ? kv_value(reader) : (kv_bytes){key.at, 0};
-  const uint64_t index = kind == MOD_INDEX ? kv_u64(reader) : 0;
+  const kv_bytes value = kind == VALUE ? mr_kv_value(reader) : (kv_bytes){key.at, 0};
+  const uint64_t index = kind == MOD_INDEX ? mr_kv_u64(reader) : 0;
   if (reader->fault) return 0;
   const int exists = find(kv, key, &found);
   if (kind == ABSENT) return !exists;
   if (!exists) return 0;
-  return kind == MOD_INDEX ? found.index == index : kv_compare(found.value, value) == 0;
+  return kind == MOD_INDEX ? found.index == index : mr_kv_compare(found.value, value) == 0;
 }
 
 static uint32_t parts(kv_reader *reader) {
-  const uint32_t count = kv_u16(reader);
+  const uint32_t count = mr_kv_u16(reader);
   if (count > MAX_PARTS) reader->fault = 1;
   return count;
 }
@@ -177,14 +177,14 @@ static int transaction(mr_kv *kv, uint64_t index, kv_reader *reader, uint32_t li
 
 static int command_of(mr_kv *kv, uint64_t index, const uint8_t *command, uint32_t length) {
   kv_reader reader = {command, length, 0, 0};
-  const uint32_t version = kv_u8(&reader);
+  const uint32_t version = mr_kv_u8(&reader);
   if (version != VERSION && version != LIMITED_VERSION) return MR_KV_REJECTED;
-  const uint32_t limit = version == LIMITED_VERSION ? kv_u32(&reader) : NO_LIMIT;
+  const uint32_t limit = version == LIMITED_VERSION ? mr_kv_u32(&reader) : NO_LIMIT;
   const uint32_t start = reader.at;
-  const uint32_t kind = kv_u8(&reader);
+  const uint32_t kind = mr_kv_u8(&reader);
   if (kind == TXN) return transaction(kv, index, &reader, limit);
   if (kind == GET) {
-    kv_key(&reader);
+    mr_kv_key(&reader);
     return reader.fault || reader.at != length ? MR_KV_REJECTED : MR_KV_APPLIED;
   }
   reader.at = start;
@@ -198,7 +198,7 @@ static int command_of(mr_kv *kv, uint64_t index, const uint8_t *command, uint32_
 /* Reads what follows the head of an envelope that is not plain; whether it is as host/session/envelope.ts wants it. */
 static int is_sound(kv_reader *reader, uint32_t kind) {
   if (kind == ENVELOPE_KEYED) {
-    const kv_bytes key = kv_take(reader, kv_u8(reader));
+    const kv_bytes key = mr_kv_take(reader, mr_kv_u8(reader));
     if (reader->fault || key.length == 0) return 0;
     for (uint32_t i = 0; i < key.length; i++) {
       if (key.at[i] < '!' || key.at[i] > '~') return 0;
@@ -206,10 +206,10 @@ static int is_sound(kv_reader *reader, uint32_t kind) {
     return 1;
   }
   uint64_t sequence = UINT64_MAX;
-  if (kind != ENVELOPE_REGISTER) kv_u64(reader);
-  if (kind == ENVELOPE_COMMAND) sequence = kv_u64(reader);
+  if (kind != ENVELOPE_REGISTER) mr_kv_u64(reader);
+  if (kind == ENVELOPE_COMMAND) sequence = mr_kv_u64(reader);
   if (kind == ENVELOPE_COMMAND || kind == ENVELOPE_KEEP_ALIVE) {
-    const uint64_t lowest = kv_u64(reader);
+    const uint64_t lowest = mr_kv_u64(reader);
     if (lowest < 1 || sequence < lowest) return 0;
   }
   return !reader->fault && (kind == ENVELOPE_COMMAND || reader->at == reader->length);
@@ -218,9 +218,9 @@ static int is_sound(kv_reader *reader, uint32_t kind) {
 int mr_kv_apply(mr_kv *kv, uint64_t index, const uint8_t *command, uint32_t length) {
   if (length == 0 || command[0] != ENVELOPE_MARK) return command_of(kv, index, command, length);
   kv_reader reader = {command, length, 1, 0};
-  const uint32_t version = kv_u8(&reader);
-  const uint32_t kind = kv_u8(&reader);
-  const uint64_t time = kv_u64(&reader);
+  const uint32_t version = mr_kv_u8(&reader);
+  const uint32_t kind = mr_kv_u8(&reader);
+  const uint64_t time = mr_kv_u64(&reader);
   if (reader.fault || version != VERSION || kind >= ENVELOPE_KINDS) return MR_KV_REJECTED;
   if (kind != ENVELOPE_PLAIN && !is_sound(&reader, kind)) return MR_KV_REJECTED;
   if (time > mr_get_u64(kv->image + AT_LOG_TIME)) mr_put_u64(kv->image + AT_LOG_TIME, time);
@@ -231,7 +231,7 @@ int mr_kv_apply(mr_kv *kv, uint64_t index, const uint8_t *command, uint32_t leng
 int mr_kv_is_proposable(const uint8_t *command, uint32_t length) {
   const int is_plain = length > ENVELOPE_HEAD && command[0] == ENVELOPE_MARK && command[2] == ENVELOPE_PLAIN;
   kv_reader reader = {command, length, is_plain ? ENVELOPE_HEAD : 0, 0};
-  return kv_u8(&reader) != LIMITED_VERSION || kv_u32(&reader) <= MR_KV_BYTES;
+  return mr_kv_u8(&reader) != LIMITED_VERSION || mr_kv_u32(&reader) <= MR_KV_BYTES;
 }
 
 int mr_kv_get(const mr_kv *kv, const uint8_t *key, uint32_t key_length, const uint8_t **value, uint32_t *value_length,
@@ -246,16 +246,16 @@ int mr_kv_get(const mr_kv *kv, const uint8_t *key, uint32_t key_length, const ui
 
 int mr_kv_restore(mr_kv *kv, const uint8_t *image, uint32_t length) {
   kv_reader reader = {image, length, 0, 0};
-  const uint32_t version = kv_u8(&reader);
-  kv_u64(&reader);
+  const uint32_t version = mr_kv_u8(&reader);
+  mr_kv_u64(&reader);
   if (reader.fault || version != VERSION) return MR_KV_REJECTED;
-  if (kv_u32(&reader) != 0 || kv_u32(&reader) != 0) return reader.fault ? MR_KV_REJECTED : MR_KV_UNSUPPORTED;
-  if (kv_u8(&reader) != VERSION) return MR_KV_REJECTED;
-  const uint32_t count = kv_u32(&reader);
+  if (mr_kv_u32(&reader) != 0 || mr_kv_u32(&reader) != 0) return reader.fault ? MR_KV_REJECTED : MR_KV_UNSUPPORTED;
+  if (mr_kv_u8(&reader) != VERSION) return MR_KV_REJECTED;
+  const uint32_t count = mr_kv_u32(&reader);
   record last, next;
   for (uint32_t i = 0; i < count && !reader.fault; i++) {
     read_record(&reader, &next);
-    if (i > 0 && kv_compare(last.key, next.key) >= 0) return MR_KV_REJECTED;
+    if (i > 0 && mr_kv_compare(last.key, next.key) >= 0) return MR_KV_REJECTED;
     last = next;
   }
   if (reader.fault || reader.at != length) return MR_KV_REJECTED;

@@ -7,7 +7,7 @@
 
 static const uint8_t zeroes[8];
 
-kv_bytes kv_take(kv_reader *reader, uint32_t length) {
+kv_bytes mr_kv_take(kv_reader *reader, uint32_t length) {
   kv_bytes found = {zeroes, 0};
   if (length > reader->length - reader->at) reader->fault = 1;
   if (reader->fault) return found;
@@ -17,14 +17,14 @@ kv_bytes kv_take(kv_reader *reader, uint32_t length) {
   return found;
 }
 
-uint32_t kv_u8(kv_reader *reader) { return kv_take(reader, 1).at[0]; }
+uint32_t mr_kv_u8(kv_reader *reader) { return mr_kv_take(reader, 1).at[0]; }
 
-uint32_t kv_u16(kv_reader *reader) { return mr_get_u16(kv_take(reader, 2).at); }
+uint32_t mr_kv_u16(kv_reader *reader) { return mr_get_u16(mr_kv_take(reader, 2).at); }
 
-uint32_t kv_u32(kv_reader *reader) { return mr_get_u32(kv_take(reader, 4).at); }
+uint32_t mr_kv_u32(kv_reader *reader) { return mr_get_u32(mr_kv_take(reader, 4).at); }
 
-uint64_t kv_u64(kv_reader *reader) {
-  const uint64_t value = mr_get_u64(kv_take(reader, 8).at);
+uint64_t mr_kv_u64(kv_reader *reader) {
+  const uint64_t value = mr_get_u64(mr_kv_take(reader, 8).at);
   if (value >> 53 != 0) reader->fault = 1;
   return reader->fault ? 0 : value;
 }
@@ -51,8 +51,8 @@ static uint32_t character(const uint8_t *at, uint32_t left) {
   return 0;
 }
 
-kv_bytes kv_key(kv_reader *reader) {
-  const kv_bytes key = kv_take(reader, kv_u16(reader));
+kv_bytes mr_kv_key(kv_reader *reader) {
+  const kv_bytes key = mr_kv_take(reader, mr_kv_u16(reader));
   if (key.length == 0 || key.length > MR_KV_KEY_BYTES) reader->fault = 1;
   for (uint32_t at = 0; at < key.length && !reader->fault;) {
     const uint32_t length = character(key.at + at, key.length - at);
@@ -62,9 +62,9 @@ kv_bytes kv_key(kv_reader *reader) {
   return key;
 }
 
-kv_bytes kv_value(kv_reader *reader) { return kv_take(reader, kv_u32(reader)); }
+kv_bytes mr_kv_value(kv_reader *reader) { return mr_kv_take(reader, mr_kv_u32(reader)); }
 
-int kv_compare(kv_bytes left, kv_bytes right) {
+int mr_kv_compare(kv_bytes left, kv_bytes right) {
   const uint32_t shorter = left.length < right.length ? left.length : right.length;
   const int order = memcmp(left.at, right.at, shorter);
   return order != 0 ? order : (left.length > right.length) - (left.length < right.length);

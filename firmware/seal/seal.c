@@ -31,12 +31,12 @@ const char *mr_seal_begin(mr_seal *seal, uint32_t id, uint64_t cluster, const ch
   seal->id = id;
   seal->cluster = cluster;
   memcpy(seal->seed, seed, sizeof seal->seed);
-  return seal_read_keys(seal, keys);
+  return mr_seal_read_keys(seal, keys);
 }
 
 const char *mr_seal_check_keys(const char *keys) {
   mr_seal unused = {.key_count = 0};
-  return seal_read_keys(&unused, keys);
+  return mr_seal_read_keys(&unused, keys);
 }
 
 int mr_seal_is_sealed(const uint8_t *datagram, uint32_t length) {
@@ -83,14 +83,14 @@ static uint32_t put_handshake(const mr_seal *seal, uint32_t kind, const mr_seal_
   mr_put_u32(into + AT_RECEIVER, to);
   memcpy(into + AT_CHALLENGE, challenge, MR_SEAL_RANDOM);
   memcpy(into + AT_AGREED, agreed, MR_SEAL_RANDOM);
-  return seal_sign_handshake(seal, key, into, AT_TAG, into + AT_TAG) ? MR_SEAL_HANDSHAKE : 0;
+  return mr_seal_sign_handshake(seal, key, into, AT_TAG, into + AT_TAG) ? MR_SEAL_HANDSHAKE : 0;
 }
 
 /* Makes the question to a node, with a new random number if the last one has had its time. */
 static uint32_t request_session(mr_seal *seal, mr_seal_peer *peer, uint64_t now, uint8_t *into) {
   static const uint8_t nothing[MR_SEAL_RANDOM];
   if (!peer->is_requested || now - peer->requested_since >= REQUEST_LIFETIME) {
-    if (!seal_draw(seal, peer->challenge)) return 0;
+    if (!mr_seal_draw(seal, peer->challenge)) return 0;
     peer->requested_key = (uint8_t)(peer->attempts++ % seal->key_count);
     peer->requested_since = now;
     peer->is_requested = 1;
@@ -132,7 +132,7 @@ static mr_seal_session *add_session(const mr_seal *seal, mr_seal_peer *peer, int
   const int is_initiator = agreement->initiator == seal->id;
   uint8_t *initiator = is_initiator ? made.sends_with : made.receives_with;
   uint8_t *other = is_initiator ? made.receives_with : made.sends_with;
-  if (!seal_make_session(seal, agreement, initiator, other, &made.id)) return NULL;
+  if (!mr_seal_make_session(seal, agreement, initiator, other, &made.id)) return NULL;
   mr_seal_session *place = session_for(peer, state);
   made.state = (uint16_t)state;
   made.age = ++peer->ages;
@@ -184,7 +184,7 @@ static mr_seal_result agree(mr_seal *seal, const mr_seal_key *key, const uint8_t
   const int is_known = peer->ages > 0 && memcmp(peer->agreed_challenge, challenge, MR_SEAL_RANDOM) == 0;
   if (!is_known) {
     uint8_t agreed[MR_SEAL_RANDOM];
-    if (!seal_draw(seal, agreed)) return MR_SEAL_REFUSED;
+    if (!mr_seal_draw(seal, agreed)) return MR_SEAL_REFUSED;
     const seal_agreement agreement = {key, opened->from, seal->id, challenge, agreed};
     if (add_session(seal, peer, MR_SEAL_AGREED, &agreement) == NULL) return MR_SEAL_REFUSED;
     memcpy(peer->agreed_challenge, challenge, MR_SEAL_RANDOM);
@@ -216,8 +216,8 @@ static mr_seal_result open_handshake(mr_seal *seal, const uint8_t *datagram, uin
   const uint32_t kind = mr_get_u32(datagram + AT_KIND);
   uint8_t tag[TAG];
   if (length != MR_SEAL_HANDSHAKE || (kind != REQUEST && kind != AGREE)) return MR_SEAL_REFUSED;
-  const mr_seal_key *key = seal_find_key(seal, mr_get_u32(datagram + AT_KEY));
-  if (key == NULL || !seal_sign_handshake(seal, key, datagram, AT_TAG, tag) ||
+  const mr_seal_key *key = mr_seal_find_key(seal, mr_get_u32(datagram + AT_KEY));
+  if (key == NULL || !mr_seal_sign_handshake(seal, key, datagram, AT_TAG, tag) ||
       mbedtls_ct_memcmp(tag, datagram + AT_TAG, TAG) != 0) {
     return MR_SEAL_REFUSED;
   }

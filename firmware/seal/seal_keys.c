@@ -33,7 +33,7 @@ static void begin(text *into, const char *label, uint64_t cluster) {
   add_u32(into, (uint32_t)(cluster >> 32));
 }
 
-int seal_hmac(const uint8_t key[MR_SEAL_KEY], const void *bytes, uint32_t length, uint8_t hash[SEAL_HASH]) {
+int mr_seal_hmac(const uint8_t key[MR_SEAL_KEY], const void *bytes, uint32_t length, uint8_t hash[SEAL_HASH]) {
   uint8_t inner[BLOCK + SEAL_MAX_SIGNED];
   uint8_t outer[BLOCK + SEAL_HASH];
   if (length > SEAL_MAX_SIGNED) return 0;
@@ -72,7 +72,7 @@ static int read_key(const char *word, size_t length, mr_seal_key *key) {
   return 1;
 }
 
-const char *seal_read_keys(mr_seal *seal, const char *given) {
+const char *mr_seal_read_keys(mr_seal *seal, const char *given) {
   static const char space[] = " \t\r\n";
   for (const char *word = given + strspn(given, space); *word != '\0';) {
     const size_t length = strcspn(word, space);
@@ -85,25 +85,25 @@ const char *seal_read_keys(mr_seal *seal, const char *given) {
   return seal->key_count == 0 ? "there is no key" : NULL;
 }
 
-const mr_seal_key *seal_find_key(const mr_seal *seal, uint32_t id) {
+const mr_seal_key *mr_seal_find_key(const mr_seal *seal, uint32_t id) {
   for (uint32_t i = 0; i < seal->key_count; i++) {
     if (seal->keys[i].id == id) return &seal->keys[i];
   }
   return NULL;
 }
 
-int seal_sign_handshake(const mr_seal *seal, const mr_seal_key *key, const uint8_t *bytes, uint32_t length,
-                        uint8_t *tag) {
+int mr_seal_sign_handshake(const mr_seal *seal, const mr_seal_key *key, const uint8_t *bytes, uint32_t length,
+                           uint8_t *tag) {
   text named;
   uint8_t secret[SEAL_HASH], hash[SEAL_HASH];
   begin(&named, "metalraft handshake", seal->cluster);
-  if (!seal_hmac(key->bytes, named.bytes, named.length, secret) || !seal_hmac(secret, bytes, length, hash)) return 0;
+  if (!mr_seal_hmac(key->bytes, named.bytes, named.length, secret) || !mr_seal_hmac(secret, bytes, length, hash)) return 0;
   memcpy(tag, hash, TAG);
   return 1;
 }
 
-int seal_make_session(const mr_seal *seal, const seal_agreement *agreement, uint8_t initiator[MR_SEAL_KEY],
-                      uint8_t other[MR_SEAL_KEY], uint32_t *id) {
+int mr_seal_make_session(const mr_seal *seal, const seal_agreement *agreement, uint8_t initiator[MR_SEAL_KEY],
+                         uint8_t other[MR_SEAL_KEY], uint32_t *id) {
   static const uint8_t labels[] = {1, 2, 3};
   text agreed;
   uint8_t secret[SEAL_HASH], hash[SEAL_HASH];
@@ -112,9 +112,9 @@ int seal_make_session(const mr_seal *seal, const seal_agreement *agreement, uint
   add_u32(&agreed, agreement->other);
   add(&agreed, agreement->challenge, MR_SEAL_RANDOM);
   add(&agreed, agreement->agreed, MR_SEAL_RANDOM);
-  if (!seal_hmac(agreement->key->bytes, agreed.bytes, agreed.length, secret) ||
-      !seal_hmac(secret, &labels[0], 1, initiator) || !seal_hmac(secret, &labels[1], 1, other) ||
-      !seal_hmac(secret, &labels[2], 1, hash)) {
+  if (!mr_seal_hmac(agreement->key->bytes, agreed.bytes, agreed.length, secret) ||
+      !mr_seal_hmac(secret, &labels[0], 1, initiator) || !mr_seal_hmac(secret, &labels[1], 1, other) ||
+      !mr_seal_hmac(secret, &labels[2], 1, hash)) {
     return 0;
   }
   *id = mr_get_u32(hash);

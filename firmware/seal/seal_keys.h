@@ -19,22 +19,22 @@ typedef struct seal_agreement {
 } seal_agreement;
 
 /* Reads the text of mr_seal_begin. Returns NULL, or what is wrong. */
-const char *seal_read_keys(mr_seal *seal, const char *given);
+const char *mr_seal_read_keys(mr_seal *seal, const char *given);
 
 /* NULL if this node does not have it. */
-const mr_seal_key *seal_find_key(const mr_seal *seal, uint32_t id);
+const mr_seal_key *mr_seal_find_key(const mr_seal *seal, uint32_t id);
 
 /* HMAC-SHA-256 (RFC 2104) of at most SEAL_MAX_SIGNED bytes. */
-int seal_hmac(const uint8_t key[MR_SEAL_KEY], const void *bytes, uint32_t length, uint8_t hash[SEAL_HASH]);
+int mr_seal_hmac(const uint8_t key[MR_SEAL_KEY], const void *bytes, uint32_t length, uint8_t hash[SEAL_HASH]);
 
 /* Draws a random number that was never drawn before (seal_random.c). */
-int seal_draw(mr_seal *seal, uint8_t into[MR_SEAL_RANDOM]);
+int mr_seal_draw(mr_seal *seal, uint8_t into[MR_SEAL_RANDOM]);
 
 /* Makes a handshake's tag, of 16 bytes. */
-int seal_sign_handshake(const mr_seal *seal, const mr_seal_key *key, const uint8_t *bytes, uint32_t length, uint8_t *tag);
+int mr_seal_sign_handshake(const mr_seal *seal, const mr_seal_key *key, const uint8_t *bytes, uint32_t length, uint8_t *tag);
 
 /* Makes the keys with which either side sends, and the session's number. */
-int seal_make_session(const mr_seal *seal, const seal_agreement *agreement, uint8_t initiator[MR_SEAL_KEY],
-                      uint8_t other[MR_SEAL_KEY], uint32_t *id);
+int mr_seal_make_session(const mr_seal *seal, const seal_agreement *agreement, uint8_t initiator[MR_SEAL_KEY],
+                         uint8_t other[MR_SEAL_KEY], uint32_t *id);
 
 #endif

@@ -31,7 +31,7 @@ static void expect(int holds, const char *what) {
   failures++;
 }
 
-int seal_draw(mr_seal *seal, uint8_t into[MR_SEAL_RANDOM]) {
+int mr_seal_draw(mr_seal *seal, uint8_t into[MR_SEAL_RANDOM]) {
   if (scripted != NULL) memcpy(into, scripted + (seal->id - 1) * MR_SEAL_RANDOM, MR_SEAL_RANDOM);
   else for (uint32_t i = 0; i < MR_SEAL_RANDOM; i++) into[i] = (uint8_t)mr_random(&random_state);
   return 1;

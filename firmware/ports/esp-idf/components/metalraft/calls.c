@@ -40,7 +40,7 @@ static void done(void *context, const mr_completion *completion) {
   set_code(own, completion->code);
   if (completion->outcome == METALRAFT_UNKNOWN) reply->reason = "it was lost, or may yet take effect";
   else if (completion->status != METALRAFT_STATUS_OK) reply->reason = mr_status_text(completion->status);
-  replica_complete(&own->call);
+  mr_replica_complete(&own->call);
 }
 
 static void complete_if_refused(request *own, int32_t status) {
@@ -56,7 +56,7 @@ static metalraft_outcome perform(request own) {
   metalraft_reply unwanted = {.result = NULL};
   if (own.reply == NULL) own.reply = &unwanted;
   clear(own.reply);
-  const char *refusal = replica_run(&own.call);
+  const char *refusal = mr_replica_run(&own.call);
   if (refusal == NULL) return own.outcome;
   own.reply->reason = refusal;
   return METALRAFT_NOT_DONE;
@@ -77,7 +77,7 @@ static void run_write(replica_call *call, mr_console *console) {
   request *own = request_of(call, console);
   if (mr_kv_of(own->node->options.machine) == NULL) {
     call->refusal = "this member does not run the key-value store: use metalraft_replica_propose";
-    replica_complete(call);
+    mr_replica_complete(call);
     return;
   }
   const uint32_t length = own->bytes == NULL ? mr_kv_encode_delete(command, sizeof command, own->text)
@@ -108,7 +108,7 @@ static void read_done(void *context, const mr_completion *completion) {
     return;
   }
   query(own);
-  replica_complete(&own->call);
+  mr_replica_complete(&own->call);
 }
 
 static void run_read(replica_call *call, mr_console *console) {
@@ -118,14 +118,14 @@ static void run_read(replica_call *call, mr_console *console) {
 
 static void run_local(replica_call *call, mr_console *console) {
   query(request_of(call, console));
-  replica_complete(call);
+  mr_replica_complete(call);
 }
 
 metalraft_outcome metalraft_replica_query(const void *input, uint32_t length, metalraft_consistency consistency,
                                           metalraft_reply *reply) {
   const bool is_local = consistency == METALRAFT_LOCAL;
   request own = {.call = {.run = is_local ? run_local : run_read}, .bytes = input, .length = length, .reply = reply};
-  mr_console *console = replica_own_console();
+  mr_console *console = mr_replica_own_console();
   if (!is_local || console == NULL) return perform(own);
   if (reply == NULL) return METALRAFT_DONE;
   clear(reply);
@@ -145,7 +145,7 @@ metalraft_outcome metalraft_replica_join(const char *address, const char *own_ad
 static void print(void *context, const char *line) {
   request *own = context;
   snprintf(own->reply->result, own->reply->capacity, "%s", line);
-  replica_complete(&own->call);
+  mr_replica_complete(&own->call);
 }
 
 static void run_line(replica_call *call, mr_console *console) {
@@ -163,11 +163,11 @@ void metalraft_replica_console(const char *line, char response[METALRAFT_RESPONS
   metalraft_reply reply = {.result = response, .capacity = METALRAFT_RESPONSE_BYTES};
   request own = {.call = {.run = run_line}, .bytes = line, .length = (uint32_t)strlen(line), .reply = &reply};
   const char *refusal = "the line is too long";
-  if (replica_own_console() != NULL) {
-    refusal = replica_run(&own.call);
+  if (mr_replica_own_console() != NULL) {
+    refusal = mr_replica_run(&own.call);
   } else if (own.length < METALRAFT_LINE_BYTES) {
     pthread_mutex_lock(&lock);
-    refusal = replica_run(&own.call);
+    refusal = mr_replica_run(&own.call);
     pthread_mutex_unlock(&lock);
   }
   if (refusal != NULL) snprintf(response, METALRAFT_RESPONSE_BYTES, "refused: %s", refusal);

@@ -56,12 +56,12 @@ static const char *format(const mr_flash_device *device) {
   return mr_flash_log_format(device) == MR_FLASH_OK ? NULL : "the log's partition cannot be erased";
 }
 
-const char *flash_partition_open(mr_flash_device *device, const char *label) {
+const char *mr_flash_partition_open(mr_flash_device *device, const char *label) {
   const char *problem = find(device, label);
   return problem == NULL && device->is_encrypted && is_erased(device->context) ? format(device) : problem;
 }
 
-const char *flash_partition_erase(const char *label) {
+const char *mr_flash_partition_erase(const char *label) {
   mr_flash_device device;
   const char *problem = find(&device, label);
   return problem == NULL ? format(&device) : problem;

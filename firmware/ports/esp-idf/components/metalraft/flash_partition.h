@@ -4,7 +4,7 @@
 
 #include "flash_device.h"
 
-const char *flash_partition_open(mr_flash_device *device, const char *label);
-const char *flash_partition_erase(const char *label);
+const char *mr_flash_partition_open(mr_flash_device *device, const char *label);
+const char *mr_flash_partition_erase(const char *label);
 
 #endif

@@ -141,7 +141,7 @@ __attribute__((noinline)) static const char *start(void) {
   }
   snprintf(text, sizeof text, "0.0.0.0:%u", (unsigned)config.port);
   const char *failure = is_set(config.key) ? begin_seal() : NULL;
-  if (failure == NULL) failure = flash_partition_open(&flash, config.partition);
+  if (failure == NULL) failure = mr_flash_partition_open(&flash, config.partition);
   if (failure == NULL) failure = open_core();
   if (failure == NULL) failure = mr_udp_open(&udp, text, log_line);
   return failure == NULL ? start_node(&members) : failure;
@@ -272,13 +272,13 @@ uint32_t metalraft_replica_leader(void) {
 
 const char *metalraft_replica_erase(const char *partition) {
   pthread_mutex_lock(&lock);
-  const char *failure = state == STOPPED ? flash_partition_erase(partition) : "the member runs: stop it first";
+  const char *failure = state == STOPPED ? mr_flash_partition_erase(partition) : "the member runs: stop it first";
   if (failure == NULL) problem[0] = '\0';
   pthread_mutex_unlock(&lock);
   return failure;
 }
 
-const char *replica_run(replica_call *call) {
+const char *mr_replica_run(replica_call *call) {
   if (is_own_thread) return "a callback cannot wait for its own member: hand the work to another task";
   pthread_mutex_lock(&lock);
   if (state == STOPPED) {
@@ -293,14 +293,14 @@ const char *replica_run(replica_call *call) {
   return call->refusal;
 }
 
-void replica_complete(replica_call *call) {
+void mr_replica_complete(replica_call *call) {
   pthread_mutex_lock(&lock);
   call->is_complete = true;
   pthread_cond_broadcast(&changed);
   pthread_mutex_unlock(&lock);
 }
 
-mr_console *replica_own_console(void) { return is_own_thread ? &console : NULL; }
+mr_console *mr_replica_own_console(void) { return is_own_thread ? &console : NULL; }
 
 const metalraft_machine *metalraft_configured_machine(void) {
 #ifdef MACHINE_FILE_BYTES

@@ -7,7 +7,7 @@
 
 /* A call that waits on its task's stack. */
 typedef struct replica_call {
-  /* Runs on the member's thread, and sees to it that replica_complete is called, at once or later. */
+  /* Runs on the member's thread, and sees to it that mr_replica_complete is called, at once or later. */
   void (*run)(struct replica_call *call, mr_console *console);
   struct replica_call *next;
   /* Why it was not carried out. */
@@ -16,12 +16,12 @@ typedef struct replica_call {
 } replica_call;
 
 /* Hands a call to the member's thread, and waits for its end. Returns NULL, or why it was not run. */
-const char *replica_run(replica_call *call);
+const char *mr_replica_run(replica_call *call);
 
 /* Ends a call, which must not be touched afterwards. */
-void replica_complete(replica_call *call);
+void mr_replica_complete(replica_call *call);
 
 /* The console, if the caller is the member's thread in a callback; otherwise NULL. */
-mr_console *replica_own_console(void);
+mr_console *mr_replica_own_console(void);
 
 #endif
