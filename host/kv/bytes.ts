@@ -17,7 +17,7 @@ const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 export class ByteReader extends FieldReader {
   key(): string {
     const length = this.u16();
-    const problem = keyProblem(length);
+    const problem = checkKeyLength(length);
     if (problem !== undefined) this.fail(problem);
     try {
       return decoder.decode(this.view(length));
@@ -50,7 +50,7 @@ export class ByteWriter extends FieldWriter {
   }
 
   #keyLength(length: number): void {
-    const problem = keyProblem(length);
+    const problem = checkKeyLength(length);
     if (problem !== undefined) this.fail(problem);
     this.u16(length);
   }
@@ -61,7 +61,7 @@ function isAscii(text: string): boolean {
   return true;
 }
 
-function keyProblem(length: number): string | undefined {
+function checkKeyLength(length: number): string | undefined {
   if (length > 0 && length <= MAX_KEY_BYTES) return undefined;
   return `a key has ${length} bytes, and may have from 1 to ${MAX_KEY_BYTES}`;
 }

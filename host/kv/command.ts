@@ -178,20 +178,20 @@ function readBody(reader: ByteReader): KvCommand {
 }
 
 function writeParts<T>(writer: ByteWriter, parts: readonly T[], write: (writer: ByteWriter, part: T) => void): void {
-  if (parts.length > MAX_TXN_PARTS) writer.fail(partsProblem(parts.length));
+  if (parts.length > MAX_TXN_PARTS) writer.fail(tooManyParts(parts.length));
   writer.u16(parts.length);
   for (const part of parts) write(writer, part);
 }
 
 function readParts<T>(reader: ByteReader, read: (reader: ByteReader) => T): T[] {
   const count = reader.u16();
-  if (count > MAX_TXN_PARTS) reader.fail(partsProblem(count));
+  if (count > MAX_TXN_PARTS) reader.fail(tooManyParts(count));
   const parts: T[] = [];
   while (parts.length < count && reader.fault === undefined) parts.push(read(reader));
   return parts;
 }
 
-function partsProblem(count: number): string {
+function tooManyParts(count: number): string {
   return `a transaction has ${count} parts of a kind, and may have ${MAX_TXN_PARTS}`;
 }
 

@@ -302,7 +302,7 @@ function readRange(reader: RequestReader): RangeRequest {
 
 function writeTxn(writer: RequestWriter, { compare, failure, success }: TxnRequest, depth: number): void {
   if (depth > MAX_TXN_DEPTH) {
-    writer.fail(depthProblem());
+    writer.fail(tooDeep());
     return;
   }
   writer.list(compare, (one) => writeCompare(writer, one));
@@ -311,7 +311,7 @@ function writeTxn(writer: RequestWriter, { compare, failure, success }: TxnReque
 }
 
 function readTxn(reader: RequestReader, depth: number): TxnRequest {
-  if (depth > MAX_TXN_DEPTH) reader.fail(depthProblem());
+  if (depth > MAX_TXN_DEPTH) reader.fail(tooDeep());
   return {
     compare: reader.list(() => readCompare(reader)),
     success: reader.list(() => readOperation(reader, depth)),
@@ -319,7 +319,7 @@ function readTxn(reader: RequestReader, depth: number): TxnRequest {
   };
 }
 
-function depthProblem(): string {
+function tooDeep(): string {
   return `transactions stand in each other more than ${MAX_TXN_DEPTH} deep`;
 }
 

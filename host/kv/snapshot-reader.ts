@@ -26,7 +26,7 @@ export class SnapshotReader implements SnapshotSink {
   #next: Part = "head";
   /** Begins with the bytes that have arrived and are not read yet: those of an incomplete part. */
   #buffer: Uint8Array = NO_BYTES;
-  #held = 0;
+  #buffered = 0;
   /** Remaining parts of the present list, and the number of keys so far. */
   #left = 0;
   #keys = 0;
@@ -39,28 +39,28 @@ export class SnapshotReader implements SnapshotSink {
   }
 
   write(piece: Uint8Array): void {
-    const bytes = this.#held === 0 ? piece : this.#hold(piece);
+    const bytes = this.#buffered === 0 ? piece : this.#append(piece);
     const left = this.#read(bytes, false);
-    this.#held = 0;
-    if (left > 0) this.#hold(bytes.subarray(bytes.length - left));
+    this.#buffered = 0;
+    if (left > 0) this.#append(bytes.subarray(bytes.length - left));
   }
 
   end(): void {
-    const left = this.#read(this.#buffer.subarray(0, this.#held), true);
+    const left = this.#read(this.#buffer.subarray(0, this.#buffered), true);
     if (left > 0) throw damaged(`${left} bytes follow the end`);
     this.#adopt(this.#space);
   }
 
-  /** Adds bytes to those that are held. @returns all of them */
-  #hold(bytes: Uint8Array): Uint8Array {
-    const length = this.#held + bytes.length;
+  /** Appends bytes to the buffered ones. @returns all of them */
+  #append(bytes: Uint8Array): Uint8Array {
+    const length = this.#buffered + bytes.length;
     if (length > this.#buffer.length) {
       const larger = new Uint8Array(2 * length);
-      larger.set(this.#buffer.subarray(0, this.#held));
+      larger.set(this.#buffer.subarray(0, this.#buffered));
       this.#buffer = larger;
     }
-    this.#buffer.set(bytes, this.#held);
-    this.#held = length;
+    this.#buffer.set(bytes, this.#buffered);
+    this.#buffered = length;
     return this.#buffer.subarray(0, length);
   }
 

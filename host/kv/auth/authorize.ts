@@ -59,7 +59,7 @@ const grantsOfRules = new WeakMap<Rules, Map<string, Grants>>();
 export function authorize(
   rules: Rules,
   identity: Identity,
-  needs: readonly RequiredPermission[],
+  required: readonly RequiredPermission[],
 ): StoreError | undefined {
   if (!rules.isEnabled || identity.kind === "node") return undefined;
   if (identity.kind === "stranger") return identity.problem;
@@ -73,27 +73,29 @@ export function authorize(
     return denied(`${certified}: log in with a password (--user NAME), or have root add this user`);
   }
   if (user.roles.includes(ROOT)) return undefined;
-  for (const need of needs) {
-    const missing = missingOf(need);
+  for (const permission of required) {
+    const missing = missingOf(permission);
     if (missing !== undefined) return denied(`${JSON.stringify(name)} may not ${describe(missing)}`);
   }
   return undefined;
 
   /** What of it the user does not have. */
-  function missingOf(need: RequiredPermission): RequiredPermission | undefined {
-    switch (need.kind) {
+  function missingOf(permission: RequiredPermission): RequiredPermission | undefined {
+    switch (permission.kind) {
       case "login":
         return undefined;
       case "root":
-        return need;
+        return permission;
       case "user":
-        return need.name === name ? undefined : need;
+        return permission.name === name ? undefined : permission;
       case "role":
-        return user?.roles.includes(need.name) === true ? undefined : need;
+        return user?.roles.includes(permission.name) === true ? undefined : permission;
       case "each":
-        return firstOutside(grantsOf(rules, name)[need.access], need.from) === undefined ? undefined : need;
+        return firstOutside(grantsOf(rules, name)[permission.access], permission.from) === undefined
+          ? undefined
+          : permission;
       default:
-        return covers(grantsOf(rules, name)[need.kind], need) ? undefined : need;
+        return covers(grantsOf(rules, name)[permission.kind], permission) ? undefined : permission;
     }
   }
 }
@@ -102,20 +104,23 @@ function denied(message: string): StoreError {
   return new StoreError("ErrPermissionDenied", message);
 }
 
-function describe(need: RequiredPermission): string {
-  switch (need.kind) {
+function describe(permission: RequiredPermission): string {
+  switch (permission.kind) {
     case "read":
     case "write": {
-      if (need.key.length === 1 && need.key[0] === 0 && endOf(need) === undefined) return `${need.kind} all keys`;
-      const key = JSON.stringify(Buffer.from(need.key).toString());
-      return need.end === undefined ? `${need.kind} the key ${key}` : `${need.kind} all keys of the range from ${key}`;
+      if (permission.key.length === 1 && permission.key[0] === 0 && endOf(permission) === undefined)
+        return `${permission.kind} all keys`;
+      const key = JSON.stringify(Buffer.from(permission.key).toString());
+      return permission.end === undefined
+        ? `${permission.kind} the key ${key}`
+        : `${permission.kind} all keys of the range from ${key}`;
     }
     // The caller did not name these keys, and must not learn them.
     case "each":
-      return `${need.access} all keys of the lease`;
+      return `${permission.access} all keys of the lease`;
     case "user":
     case "role":
-      return `see the ${need.kind} ${JSON.stringify(need.name)}`;
+      return `see the ${permission.kind} ${JSON.stringify(permission.name)}`;
     default:
       return "administer the cluster: that takes the role root";
   }

@@ -447,13 +447,13 @@ export class StoreService {
   /** The present keys, once the caller has the required permissions. */
   async #fresh(
     { freshness = "linearizable", ...options }: RangeOptions,
-    needs: (space: KeySpace) => readonly RequiredPermission[],
+    required: (space: KeySpace) => readonly RequiredPermission[],
   ): Promise<KeySpace> {
     const limits = this.#limits(options);
     const agreed = this.#readiness.checkVersion(1, limits.deadline);
     if (agreed !== undefined) await agreed;
     if (freshness !== "serializable") await this.#backend.read(freshness, limits);
-    const allowed = this.access.allow(() => needs(this.#machine.space.whole()), options);
+    const allowed = this.access.allow(() => required(this.#machine.space.whole()), options);
     if (allowed instanceof Promise) await allowed;
     return this.#machine.space.whole();
   }

@@ -38,10 +38,10 @@ export async function withStore<T>(act: () => Promise<T>): Promise<T> {
 /** {@link AccessControl.allow}, which usually answers at once. @throws {HttpError} in place of a StoreError */
 export function permit(
   access: AccessControl,
-  needs: () => readonly RequiredPermission[],
+  required: () => readonly RequiredPermission[],
   options: CallOptions,
 ): Permit | Promise<Permit> {
-  const permitted = access.allow(needs, options);
+  const permitted = access.allow(required, options);
   return permitted instanceof Promise ? permitted.catch(refuse) : permitted;
 }
 

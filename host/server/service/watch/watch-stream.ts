@@ -14,7 +14,7 @@ import { isEmptyRange, Watch } from "./watch.js";
 import { Batch, fragmentEnd } from "./watch-batch.js";
 import type { WatchHub } from "./watch-hub.js";
 import { Queue } from "./watch-queue.js";
-import type { WatchMessage, WatchProblem, WatchRequest, WatchStream } from "./watch-types.js";
+import type { WatchMessage, WatchRejection, WatchRequest, WatchStream } from "./watch-types.js";
 
 /** It takes long to write a message with so many events. */
 const MANY_EVENTS = 100;
@@ -80,7 +80,7 @@ export class KeyWatchStream implements WatchStream {
   create(request: WatchRequest): void {
     if (this.#isClosed) return;
     const id = request.id ?? this.#freeId();
-    const problem = this.#problem(id, request);
+    const problem = this.#checkRequest(id, request);
     if (problem !== undefined) {
       this.#queueControl({ kind: "canceled", id, ...problem, header: this.#header() });
       return;
@@ -249,7 +249,7 @@ export class KeyWatchStream implements WatchStream {
     });
   }
 
-  #problem(id: number, request: WatchRequest): { problem: WatchProblem; reason: string } | undefined {
+  #checkRequest(id: number, request: WatchRequest): { problem: WatchRejection; reason: string } | undefined {
     if (this.#watches.has(id) || this.#authorizing.has(id)) {
       return { problem: "duplicate id", reason: `there is a watch ${id} on this stream already` };
     }

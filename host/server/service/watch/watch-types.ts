@@ -26,7 +26,7 @@ export interface WatchRequest extends KeyRange {
 }
 
 /** Why a watch cannot be created, for programs. */
-export type WatchProblem = "duplicate id" | "empty range" | "negative revision" | "not capable" | "not allowed";
+export type WatchRejection = "duplicate id" | "empty range" | "negative revision" | "not capable" | "not allowed";
 
 export type WatchMessage = { readonly header: Header } & (
   | { readonly kind: "created"; readonly id: number }
@@ -45,7 +45,7 @@ export type WatchMessage = { readonly header: Header } & (
       readonly compactRevision?: number | undefined;
       /** Why it was not created. */
       readonly reason?: string | undefined;
-      readonly problem?: WatchProblem | undefined;
+      readonly problem?: WatchRejection | undefined;
       /** The client may not watch these keys, or no longer. */
       readonly error?: StoreError | undefined;
     }

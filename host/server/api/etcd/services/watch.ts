@@ -4,7 +4,7 @@ import type { StoreError } from "../../../../kv/errors.js";
 import { FanOut, implement, type Method } from "../../../net/grpc/method.js";
 import { Code, RpcError } from "../../../net/grpc/status.js";
 import type { Draft } from "../../../net/protobuf/codec.js";
-import type { WatchEvent, WatchMessage, WatchProblem, WatchStream } from "../../../service/watch/watch-types.js";
+import type { WatchEvent, WatchMessage, WatchRejection, WatchStream } from "../../../service/watch/watch-types.js";
 import { toRpcError } from "../errors.js";
 import {
   type Event,
@@ -21,7 +21,7 @@ import { keyRange, saturate } from "./requests.js";
 const FIRST_KEY = Uint8Array.of(0);
 /** The id of a watch that was not begun. */
 const NO_WATCH = -1n;
-const PROBLEMS: Readonly<Record<Exclude<WatchProblem, "not capable">, string>> = {
+const CANCEL_REASONS: Readonly<Record<Exclude<WatchRejection, "not capable">, string>> = {
   "not allowed": "etcdserver: permission denied",
   "duplicate id": "mvcc: duplicate watch ID provided on the WatchStream",
   "negative revision": "etcdserver: mvcc: required revision has been compacted",
@@ -102,7 +102,7 @@ function response(message: WatchMessage, watchId: bigint | undefined, context: C
       const { compactRevision, error, problem, reason } = message;
       const rejection = error === undefined ? undefined : forbidden(error);
       if (problem === undefined) return { header, watchId, canceled: true, compactRevision, cancelReason: rejection };
-      const cancelReason = rejection ?? (problem === "not capable" ? reason : PROBLEMS[problem]);
+      const cancelReason = rejection ?? (problem === "not capable" ? reason : CANCEL_REASONS[problem]);
       return { header, watchId: NO_WATCH, created: true, canceled: true, cancelReason };
     }
   }
