@@ -1,6 +1,6 @@
 /**
- * Reads and writes the store's binary forms: numbers and values in the usual form, and keys as a u16 length followed
- * by that many bytes of UTF-8. The first error is kept, and checked at the end.
+ * The reader and writer of the store's binary formats. Numbers and values have the usual form; a key is a u16 length and that many
+ * bytes of UTF-8. The first error is kept, and checked at the end.
  */
 
 import { FieldReader, FieldWriter } from "../base/bytes.js";

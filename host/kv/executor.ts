@@ -1,6 +1,6 @@
 /**
- * Carries out requests (request.ts) on the keys and the leases. The effect depends only on the state, the request and
- * log time, so it is the same on all members. Results are made only on the node that must answer.
+ * The executor applies requests (request.ts) to the keys and the leases. The effect depends only on the state, the request and log
+ * time, so it is the same on all members. Only the node that must respond builds the results.
  */
 
 import { changedRules } from "./auth/auth-store.js";

@@ -1,4 +1,4 @@
-/** Reads a range of keys at one revision, in short steps. */
+/** A read of a key range at one revision, in short steps. */
 
 import { endOf } from "./key-range.js";
 import type { KeySpace } from "./key-space.js";

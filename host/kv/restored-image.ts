@@ -1,5 +1,5 @@
 /**
- * Prepares the state of a backup for a new cluster. The old cluster has gone on since the backup, and its clients remember that:
+ * The preparation of a backup's state for a new cluster. The old cluster has gone on since the backup, and its clients remember that:
  *
  * - Its tokens must be worth nothing, so the secret that signs them is drawn anew.
  * - Its revisions must not be given out again, because they serve as fencing tokens. So the revision jumps above all of them, and all

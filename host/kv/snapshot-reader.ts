@@ -1,4 +1,4 @@
-/** Reads a snapshot of the store (see snapshot.ts) from pieces of any size, as they arrive. */
+/** The streaming reader of the store's snapshots (snapshot.ts). It takes pieces of any size. */
 
 import type { SnapshotSink } from "../traits/machine.js";
 import { readRules } from "./auth/format.js";

@@ -1,4 +1,4 @@
-/** Where a store gets the memory for its records and its index. */
+/** The allocator interface: the source of memory for a store's records and index. */
 
 /** Records and indexes get separate memory, because an index lives much longer than most records. */
 export type Use = "records" | "index";

@@ -1,6 +1,4 @@
-/**
- * Sorts any number of values in short steps: a merge sort. Equal values keep their order.
- */
+/** A stable merge sort that runs in short steps, for any number of values. */
 
 /** How many values are merged in one step, and how many bytes may be compared for it. */
 const STEP_VALUES = 1000;

@@ -1,4 +1,6 @@
-/** A key in a result or an event. It reads its record when it is asked, and keeps only that record's block in memory. */
+/**
+ * A key-value pair in a result or an event. It reads its record lazily, and keeps only that record's block in memory.
+ */
 
 import type { KeyValue } from "../types.js";
 import { copyOf } from "./pooled-bytes.js";

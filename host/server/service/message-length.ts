@@ -1,6 +1,6 @@
 /**
- * The longest messages between servers, and with them the longest requests. Members of the first release take 1 MiB, less than
- * etcd does. This program takes more, and sends more as soon as all members take it.
+ * The maximum length of messages between servers, and so of requests. The first release accepts 1 MiB, less than etcd. This release
+ * accepts more, and sends more once all members accept it.
  */
 
 import { SERVER_CAPACITY } from "../../core/plan.js";

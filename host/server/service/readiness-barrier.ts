@@ -1,7 +1,6 @@
 /**
- * The readiness barrier lets clients in when this node can serve them. After its start they wait until it knows a leader, has applied what was committed by
- * then, and knows which requests all members understand. Clients take an earlier error for final, and a watch that ends
- * so is lost.
+ * The readiness barrier delays clients after a start, until this node knows a leader, has applied the entries committed by then, and
+ * knows the cluster version. Clients would take an earlier error as final, and lose their watches.
  */
 
 import { type ServerRuntime, sleep } from "../environment/runtime.js";

@@ -1,8 +1,7 @@
 /**
- * Makes sure that requests are only carried out once all members understand them. Otherwise, a member that does not
- * understand them would get another state. The leader asks each member which level of requests it understands
- * (store/request.ts), and a log entry records the highest level that all of them do. From that entry on, these requests
- * are possible.
+ * The version monitor raises the cluster version. A member that cannot apply a request would get another state, so a request is
+ * accepted only once all members support it. The leader asks each member for its version (kv/request.ts), and a log entry records
+ * the lowest. From that entry on, the requests of that version are accepted.
  *
  * Before the leader proposes that entry, every member closes its data directory to older releases. So an older release never finds an
  * entry in its log that it cannot apply, whenever a node goes back to it.

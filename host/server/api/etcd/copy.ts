@@ -1,4 +1,4 @@
-/** Copies keys and leases from one server that speaks etcd's API to another. */
+/** The copy of keys and leases between two servers of etcd's API, for `metalraft import`. */
 
 import { RpcError } from "../../net/grpc/status.js";
 import type { GrpcClient } from "./grpc-client.js";

@@ -1,4 +1,4 @@
-/** The release of etcd whose API this is: clients ask for it, and rely on what came with it. */
+/** The etcd release that this API reports. Clients choose their features by it. */
 
 export const ETCD_VERSION = "3.7.0";
 /** The minor release, as the cluster agrees on it. */

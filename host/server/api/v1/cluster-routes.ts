@@ -1,7 +1,4 @@
-/**
- * The whole cluster, as one node sees it. It asks every member for its status, so that a user needs to reach only one
- * node.
- */
+/** The route for the status of the whole cluster. This node asks every member, so a user needs to reach only one. */
 
 import { CLUSTER_PATH, type ClusterBody } from "../../cluster/cluster-body.js";
 import type { ClusterKind } from "../../cluster/cluster-kind.js";

@@ -1,6 +1,5 @@
 /**
- * More than single keys: `GET /v1/keys` lists the keys with a prefix, `GET /v1/watch` reports their changes as they
- * happen.
+ * The routes for key ranges: `GET /v1/keys` lists the keys with a prefix, and `GET /v1/watch` streams their changes.
  */
 
 import { NO_END, prefixEnd } from "../../../kv/key-range.js";

@@ -1,7 +1,4 @@
-/**
- * What a node reports about itself: its status, its metrics, whether it is alive and whether it is ready. These
- * requests are never forwarded.
- */
+/** The routes for a node's own status, metrics, liveness and readiness. These requests are never forwarded. */
 
 import type { MemberBody } from "../../../client/admin-body.js";
 import { MemberRole } from "../../../core/abi.js";

@@ -1,12 +1,12 @@
 /**
- * Transactions in JSON that do more than those of the first release (store/transaction.ts): they have an "else", read, set keys
+ * Transactions in JSON that do more than those of the first release (txn-json.ts): they have an "else", read, set keys
  * that expire, and compare revisions.
  *
  *   {"compare": [{"key": "a", "revision": 17}],
  *    "then":    [{"put": {"key": "a", "value": "2", "lease": "7"}}, {"delete": {"prefix": "b/"}}],
  *    "else":    [{"get": {"key": "a"}}, {"list": {"prefix": "b/", "limit": 10}}]}
  *
- * All that is done is done at once, and "results" has what came of each operation.
+ * The operations are applied atomically, and "results" has the result of each.
  */
 
 import * as v from "#included/valibot";

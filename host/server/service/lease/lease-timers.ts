@@ -1,6 +1,6 @@
 /**
- * When each lease expires, by this node's clock. Its timer rings then or earlier: a renewal leaves the timer as it is, and the lessor
- * postpones the timer when it rings.
+ * The expiry time of each lease, by this node's clock. A timer fires then or earlier: a renewal leaves the timer as it is, and the
+ * lessor postpones the timer when it fires.
  */
 
 import { keyAfter } from "../../../kv/key-range.js";

@@ -1,4 +1,4 @@
-/** Renewals of leases that arrive at about the same time share a log entry, because clients renew often. */
+/** The batching of lease renewals. Clients renew often, so concurrent renewals share a log entry. */
 
 import type { Lease } from "../../../kv/types.js";
 import type { ServerRuntime } from "../../environment/runtime.js";

@@ -1,7 +1,6 @@
 /**
- * The watch hub, where a watch gets its events. It finds the watches that a change concerns. A watch without new events costs nothing. When there is one, the watch
- * learns from where in the history it must continue to read. Events are not queued. If many watches are concerned, they
- * are told some at a time.
+ * The watch hub, where a watch gets its events. It finds the watches that a change concerns, and gives each the position in the
+ * history from which to read. Events are not queued, and an idle watch costs nothing. Many watches are notified in several steps.
  */
 
 import type { KeySpace } from "../../../kv/key-space.js";

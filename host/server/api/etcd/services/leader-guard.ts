@@ -1,7 +1,6 @@
 /**
- * Calls that wait (watches, locks, elections) end when this node knows no leader for a while, so that they go on at another node, which may
- * be on the side of the majority. Clients may ask for responses only from a node that knows a leader: then it is a shorter while, and they
- * are told the reason.
+ * The leader guard ends waiting calls (watches, locks, elections) when this node has had no leader for a while. Their clients then
+ * continue at another node, which may be with the majority. A call that requires a leader ends sooner, and is told the reason.
  */
 
 import type { Call } from "../../../net/grpc/call.js";

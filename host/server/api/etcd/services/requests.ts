@@ -1,4 +1,4 @@
-/** Requests for keys, from etcd's form to the service's. */
+/** The translation of etcd's key requests into those of the store's service. */
 
 import { StoreError } from "../../../../kv/errors.js";
 import type {
