@@ -5,6 +5,7 @@
  */
 
 import type { KvResult } from "../kv/machine.js";
+import { StoppedError } from "../node/errors.js";
 import type { SocketAddress } from "../transport/address.js";
 import { type ClusterIds, NO_IDENTITY } from "../transport/cluster-identity.js";
 import { adminRoutes } from "./api/v1/admin-routes.js";
@@ -27,7 +28,7 @@ import type { AdministeredNode, ServedNode } from "./cluster/served-node.js";
 import { type ServerRuntime, SYSTEM_RUNTIME, sleep } from "./environment/runtime.js";
 import { ConnectionLimiter } from "./net/connection-limiter.js";
 import { refuseForeignPage, withoutDialog } from "./net/http/browsers.js";
-import { HttpError, type HttpErrorName } from "./net/http/http-error.js";
+import { HttpError, type HttpErrorName, outcomeUnknown, unavailable } from "./net/http/http-error.js";
 import { type LocalRequest, type LocalResponse, requestInProcess } from "./net/http/in-process.js";
 import type { HttpRequest, HttpResponse, RequestHandler } from "./net/http/message.js";
 import { RequestContext } from "./net/http/request-context.js";
@@ -310,7 +311,8 @@ export class HttpServer {
       if (route?.access !== "store") await this.#admit(context, route?.access);
       if (route?.isConditional !== true && context.method !== "GET") refusePreconditions(context);
       return await handle(context);
-    } catch (error) {
+    } catch (thrown) {
+      const error = thrown instanceof StoppedError ? notRunning(thrown) : thrown;
       if (error instanceof HttpError) {
         this.refused(error.error);
         return withoutDialog(errorResponse(error), context.request);
@@ -320,4 +322,10 @@ export class HttpServer {
       return jsonResponse(500, { error: "internal error", message: "see the log of this node", definite: false });
     }
   }
+}
+
+/** The API listens before the node has started, and a request can outlast its stop. Neither is a bug. */
+function notRunning({ definite }: StoppedError): HttpError {
+  const reason = "this node is not running";
+  return definite ? unavailable("shutting down", `${reason}: ask another`) : outcomeUnknown(reason, "ask another node");
 }

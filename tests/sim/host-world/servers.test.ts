@@ -103,6 +103,19 @@ it("a leader waits for no successor when all nodes stop at once", async () => {
   expect(world.milliseconds - begun).toBeLessThan(SERVER_WORLD_CAPACITY.electionTimeout / 2);
 });
 
+it("a request that finds its node stopped is refused, and is no internal error", async () => {
+  const world = await quietWorld();
+  await until(world, () => world.hosts.every(({ up }) => up?.store.isReady));
+  const server = world.hosts[0]?.up;
+  let status: number | undefined;
+  void server?.node.stop();
+  void server?.handle({ method: "POST", url: "/v1/snapshot" }).then((response) => {
+    status = response.status;
+  });
+  await until(world, () => status !== undefined);
+  expect(status).toBe(503);
+});
+
 it("a new cluster that waits for a silent member sends little more than its heartbeats", async () => {
   const world = await quietWorld();
   const sent = vi.spyOn(world.network, "carry");
