@@ -94,7 +94,10 @@ export function openPersistence(
       expectLog(data, fileSystem);
       record.load(config.identity);
       if (isIdentityDamaged(data, fileSystem)) {
-        log.warn({ event: "repaired" }, `node.json in ${data} is damaged: it is written again from its copy`);
+        log.warn(
+          { event: "repaired" },
+          `node.json in ${data} is damaged: it is written again from its copy. To edit it, remove its field crc32c`,
+        );
       }
       if (isIdentityLost(data, fileSystem)) {
         log.warn(
