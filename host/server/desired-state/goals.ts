@@ -163,7 +163,8 @@ function target(found: MembersBody, keep: (member: MemberBody) => boolean, voter
 
 function catchingUp(member: MemberBody, found: MembersBody): Step {
   if (isSilent(member)) {
-    return { kind: "wait", why: `node ${member.id} has not answered the leader yet: does it run, at ${member.raft}?` };
+    const why = `node ${member.id} has not answered the leader yet: does it run, at ${member.raft}?`;
+    return { kind: "wait", why, isUsualAtFirst: true };
   }
   const most = Math.max(...found.members.map(({ match }) => match ?? 0));
   if (most === 0) {

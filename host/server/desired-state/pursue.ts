@@ -20,6 +20,8 @@ const PAUSE_MIN_MS = 10;
 const PAUSE_MAX_MS = 500;
 /** ms until a message of which only the numbers have changed is news. */
 const NEWS_MS = 10_000;
+/** ms after a request for which a wait that is usual then is not reported. */
+const QUIET_MS = 2000;
 
 /** Errors that may not apply later, or after another check. */
 const PASSING = [
@@ -30,7 +32,7 @@ const PASSING = [
 export type Step =
   | { readonly kind: "done" }
   /** There is nothing to request at the moment. */
-  | { readonly kind: "wait"; readonly why: string }
+  | { readonly kind: "wait"; readonly why: string; readonly isUsualAtFirst?: boolean }
   | { readonly kind: "ask"; readonly what: string; readonly request: AdminRequest };
 
 /** What is missing, given the current members. @throws {UsageError} if it is impossible. */
@@ -60,7 +62,8 @@ export async function pursue(client: AdminClient, goal: Goal, attempts: Attempts
       continue;
     }
     const step = goal(found);
-    if (step.kind === "wait") await attempts.wait(step.why);
+    if (step.kind === "wait")
+      await attempts.wait(step.why, step.isUsualAtFirst === true && attempts.hasJustBegun ? "" : step.why);
     else if (step.kind === "ask") {
       const left = attempts.remaining(MIN_WRITE_MS);
       attempts.begins(step.what);
@@ -86,6 +89,7 @@ export class Attempts {
   readonly #deadline: number;
   #obstacle = "no node was asked";
   #begun = "";
+  #begunAt = Number.NEGATIVE_INFINITY;
   /** What was told last, and when, by its kind. */
   readonly #told = new Map<string, { readonly what: string; readonly at: number }>();
   #pause = PAUSE_MIN_MS;
@@ -113,8 +117,14 @@ export class Attempts {
   begins(what: string): void {
     if (what === this.#begun) return;
     this.#begun = what;
+    this.#begunAt = this.#runtime.now();
     this.#pause = PAUSE_MIN_MS;
     this.#tell(what);
+  }
+
+  /** Whether the last change was first requested a moment ago. */
+  get hasJustBegun(): boolean {
+    return this.#runtime.now() - this.#begunAt < QUIET_MS;
   }
 
   /** An attempt failed. Resolves when it is time for another. */
@@ -122,10 +132,10 @@ export class Attempts {
     await this.wait(obstacle, `${sentence(obstacle)} Trying again for up to ${this.timeout} s`);
   }
 
-  /** There is nothing to attempt yet. Resolves when it is time to look again. */
+  /** There is nothing to attempt yet. Resolves when it is time to look again. An empty `told` reports nothing. */
   async wait(obstacle: string, told = obstacle): Promise<void> {
     this.#obstacle = obstacle;
-    this.#tell(told, told.replace(/\d+/g, "0"));
+    if (told !== "") this.#tell(told, told.replace(/\d+/g, "0"));
     await sleep(this.#runtime, this.#pause, this.options.signal);
     this.#pause = Math.min(2 * this.#pause, PAUSE_MAX_MS);
   }

@@ -6,7 +6,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { AdminClient } from "../../../../host/client/admin-client.js";
 import { BusyError, ChangePendingError, NotCaughtUpError, NoVoterError } from "../../../../host/node/errors.js";
 import { absent, present } from "../../../../host/server/desired-state/goals.js";
-import { Attempts, pursue, see } from "../../../../host/server/desired-state/pursue.js";
+import { Attempts, type Goal, pursue, see } from "../../../../host/server/desired-state/pursue.js";
 import type { SocketAddress } from "../../../../host/transport/address.js";
 import { HOST, startService } from "../api/v1/http-fixture.js";
 
@@ -142,4 +142,23 @@ test("no answer at all is told with a way out, and so is an answer that is none"
   );
   const other = await startPeer((_, response) => response.end('{"hello": "world"}'));
   await expect(see(new AdminClient([other.address]), new Attempts(1))).rejects.toThrow("is it another program?");
+});
+
+test("a new node's silence is reported only when it lasts", async () => {
+  const { port } = await startService({ members: THREE });
+  let now = 0;
+  const after = (ms: number, run: () => void) => {
+    now += ms;
+    const immediate = setImmediate(run);
+    return () => clearImmediate(immediate);
+  };
+  const toldAt = new Map<string, number>();
+  const attempts = new Attempts(SECONDS, {
+    report: (what) => toldAt.set(what, now),
+    runtime: { now: () => now, after },
+  });
+  attempts.begins("adding");
+  const silent: Goal = () => (now < 4000 ? { kind: "wait", why: "silent", isUsualAtFirst: true } : { kind: "done" });
+  await pursue(new AdminClient([{ host: HOST, port }]), silent, attempts);
+  expect(toldAt.get("silent")).toBeGreaterThanOrEqual(2000);
 });
