@@ -1,6 +1,7 @@
 /** Worlds of whole servers: they are deterministic, reach what they are for, and their checks can fail. */
 
 import { describe, expect, it, vi } from "vitest";
+import type { Server } from "../../../host/server/server.js";
 import {
   drawServerSwarm,
   formatHostTrace,
@@ -103,15 +104,17 @@ it("a leader waits for no successor when all nodes stop at once", async () => {
   expect(world.milliseconds - begun).toBeLessThan(SERVER_WORLD_CAPACITY.electionTimeout / 2);
 });
 
-it("a request that finds its node stopped is refused, and is no internal error", async () => {
+it("a request that outlasts its node is refused, and is no internal error", async () => {
   const world = await quietWorld();
   await until(world, () => world.hosts.every(({ up }) => up?.store.isReady));
-  const server = world.hosts[0]?.up;
+  const server = world.hosts[0]?.up as Server;
+  const snapshot = vi.spyOn(server.node, "snapshot");
   let status: number | undefined;
-  void server?.node.stop();
-  void server?.handle({ method: "POST", url: "/v1/snapshot" }).then((response) => {
+  void server.handle({ method: "POST", url: "/v1/snapshot" }).then((response) => {
     status = response.status;
   });
+  await until(world, () => snapshot.mock.calls.length > 0);
+  void server.node.stop();
   await until(world, () => status !== undefined);
   expect(status).toBe(503);
 });
