@@ -18,7 +18,7 @@ import { MAX_ADDRESS_BYTES } from "./cluster/member-address.js";
 import { httpAddressIn } from "./cluster/served-node.js";
 import { ClusterServices } from "./cluster-services.js";
 import { type ServerConfig, tuningOf } from "./config.js";
-import { viaMemberClient } from "./environment/admin-exchange.js";
+import { viaMemberClient } from "./environment/admin-transport.js";
 import type { PeerNetwork, ServerEnvironment } from "./environment/environment.js";
 import { HttpServer } from "./http-server.js";
 import { memberInfo } from "./lifecycle/cluster-spec.js";

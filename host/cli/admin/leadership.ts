@@ -9,8 +9,8 @@ import {
   transferredSchema,
 } from "../../client/admin-body.js";
 import { AdminClient, askNode, failureOf, MIN_WRITE_MS, parseBody } from "../../client/admin-client.js";
-import { expectLeader } from "../../server/desired-state/goals.js";
-import { Attempts, obstacleOf, see } from "../../server/desired-state/pursue.js";
+import { expectLeader } from "../../server/desired-state/members.js";
+import { Attempts, obstacleOf, see } from "../../server/desired-state/reconcile.js";
 import { nodeId } from "../flags/flags.js";
 import { say, sayJson, tell, UsageError } from "../process/output.js";
 import { type AdminFlags, addAdminFlags, nodesOf } from "./flags.js";

@@ -3,8 +3,8 @@
 import { Command } from "#included/commander";
 import type { MembersBody } from "../../client/admin-body.js";
 import { AdminClient } from "../../client/admin-client.js";
-import { absent, expectMembers, present, promoted, replaced, type Wanted } from "../../server/desired-state/goals.js";
-import { Attempts, type Goal, pursue, see } from "../../server/desired-state/pursue.js";
+import { absent, expectMembers, present, promoted, replaced, type Wanted } from "../../server/desired-state/members.js";
+import { Attempts, type Goal, pursue, see } from "../../server/desired-state/reconcile.js";
 import { type MemberFlag, member, nodeId, priority } from "../flags/flags.js";
 import { say, sayJson, tell, UsageError } from "../process/output.js";
 import { type AdminFlags, addAdminFlags, nodesOf } from "./flags.js";

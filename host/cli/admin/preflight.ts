@@ -5,8 +5,8 @@
 
 import * as v from "#included/valibot";
 import { type AdminClient, askNode, failureOf, parseBody } from "../../client/admin-client.js";
-import type { Wanted } from "../../server/desired-state/goals.js";
-import { Attempts, see } from "../../server/desired-state/pursue.js";
+import type { Wanted } from "../../server/desired-state/members.js";
+import { Attempts, see } from "../../server/desired-state/reconcile.js";
 import { parseAddress } from "../../transport/address.js";
 import { tell, UsageError } from "../process/output.js";
 

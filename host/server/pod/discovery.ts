@@ -8,7 +8,7 @@ import { AdminClient, type Exchange, UnsentError } from "../../client/admin-clie
 import { formatAddress, type SocketAddress } from "../../transport/address.js";
 import { NO_IDENTITY } from "../../transport/cluster-identity.js";
 import { clusterHeaders } from "../cluster/cluster-check.js";
-import { viaMemberClient } from "../environment/admin-exchange.js";
+import { viaMemberClient } from "../environment/admin-transport.js";
 import type { MemberClient } from "../environment/member-client.js";
 import type { StatefulSet } from "./stateful-set.js";
 

@@ -3,9 +3,9 @@
 import { UsageError } from "../../../host/base/usage-error.js";
 import type { NewMember } from "../../../host/client/admin-body.js";
 import { AdminClient } from "../../../host/client/admin-client.js";
-import { absent, present, replaced } from "../../../host/server/desired-state/goals.js";
-import { Attempts, type Goal, pursue } from "../../../host/server/desired-state/pursue.js";
-import { viaMemberClient } from "../../../host/server/environment/admin-exchange.js";
+import { absent, present, replaced } from "../../../host/server/desired-state/members.js";
+import { Attempts, type Goal, pursue } from "../../../host/server/desired-state/reconcile.js";
+import { viaMemberClient } from "../../../host/server/environment/admin-transport.js";
 import type { MemberSpec } from "../../../host/server/lifecycle/cluster-spec.js";
 import { type Backup, deleteTree, restoreBackup } from "./backup.js";
 import { SimCluster } from "./cluster.js";

@@ -24,7 +24,7 @@ import {
 } from "../../cluster/administration.js";
 import type { Outcome } from "../../cluster/leader-router.js";
 import { badRequest } from "../../net/http/http-error.js";
-import { describeIssue } from "../../net/http/json-problem.js";
+import { describeIssue } from "../../net/http/json-error.js";
 import { expectParameters, memberId } from "../../net/http/request-target.js";
 import { type BufferedResponse, jsonResponse } from "../../net/http/response.js";
 import type { RequestContext, Route } from "../../net/http/route.js";

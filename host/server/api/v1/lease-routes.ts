@@ -7,7 +7,7 @@
 import * as v from "#included/valibot";
 import { reasonOf } from "../../../base/fs-errors.js";
 import { badRequest, HttpError } from "../../net/http/http-error.js";
-import { describeIssue } from "../../net/http/json-problem.js";
+import { describeIssue } from "../../net/http/json-error.js";
 import { longJsonResponse } from "../../net/http/long-response.js";
 import { expectParameters, KEY_PREFIX, keyOf } from "../../net/http/request-target.js";
 import { type BufferedResponse, jsonResponse } from "../../net/http/response.js";

@@ -21,7 +21,7 @@ import type {
   TxnResult,
 } from "../../../kv/types.js";
 import { badRequest } from "../../net/http/http-error.js";
-import { describeIssue } from "../../net/http/json-problem.js";
+import { describeIssue } from "../../net/http/json-error.js";
 import { entryTexts } from "./entry-json.js";
 import { base64, newKey as newKeyText, text } from "./txn-json.js";
 

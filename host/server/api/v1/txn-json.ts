@@ -13,7 +13,7 @@ import * as v from "#included/valibot";
 import { reasonOf } from "../../../base/fs-errors.js";
 import { type KvCompare, type KvOperation, MAX_KEY_BYTES } from "../../../kv/command.js";
 import { badRequest } from "../../net/http/http-error.js";
-import { describeIssue } from "../../net/http/json-problem.js";
+import { describeIssue } from "../../net/http/json-error.js";
 import { ANY_LENGTH, checkKey } from "../../net/http/request-target.js";
 
 const BASE64 = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/;

@@ -3,7 +3,7 @@
 import { UsageError } from "../../base/usage-error.js";
 import { MEMBERS_PATH, type MemberBody, type MembersBody, type NewMember } from "../../client/admin-body.js";
 import type { AdminRequest } from "../../client/admin-client.js";
-import type { Goal, Step } from "./pursue.js";
+import type { Goal, Step } from "./reconcile.js";
 
 const DONE: Step = { kind: "done" };
 /** Entries that a node which keeps up may lack at the moment of the check. */

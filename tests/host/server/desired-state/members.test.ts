@@ -2,8 +2,8 @@
 
 import { expect, test } from "vitest";
 import type { MemberBody, MembersBody, NewMember } from "../../../../host/client/admin-body.js";
-import { absent, expectMembers, present, promoted, replaced } from "../../../../host/server/desired-state/goals.js";
-import type { Goal } from "../../../../host/server/desired-state/pursue.js";
+import { absent, expectMembers, present, promoted, replaced } from "../../../../host/server/desired-state/members.js";
+import type { Goal } from "../../../../host/server/desired-state/reconcile.js";
 
 const LOG = 50_000;
 

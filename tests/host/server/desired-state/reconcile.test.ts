@@ -5,8 +5,8 @@ import type { AddressInfo } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
 import { AdminClient } from "../../../../host/client/admin-client.js";
 import { BusyError, ChangePendingError, NotCaughtUpError, NoVoterError } from "../../../../host/node/errors.js";
-import { absent, present } from "../../../../host/server/desired-state/goals.js";
-import { Attempts, type Goal, pursue, see } from "../../../../host/server/desired-state/pursue.js";
+import { absent, present } from "../../../../host/server/desired-state/members.js";
+import { Attempts, type Goal, pursue, see } from "../../../../host/server/desired-state/reconcile.js";
 import type { SocketAddress } from "../../../../host/transport/address.js";
 import { HOST, startService } from "../api/v1/http-fixture.js";
 
