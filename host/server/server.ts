@@ -120,7 +120,7 @@ export class Server {
       exchange,
       credentials: this.credentials,
       diskSpace: data === undefined || diskSpace === undefined ? undefined : () => diskSpace(data),
-      storeProblem: () => this.store.checkSpace()?.message,
+      checkStoreSpace: () => this.store.checkSpace()?.message,
       connected: this.#network.connected,
     });
   }

@@ -10,7 +10,7 @@ import {
 } from "../../client/admin-body.js";
 import { AdminClient, askNode, failureOf, MIN_WRITE_MS, parseBody } from "../../client/admin-client.js";
 import { expectLeader } from "../../server/desired-state/members.js";
-import { Attempts, obstacleOf, see } from "../../server/desired-state/reconcile.js";
+import { obstacleOf, Retrier, readMembers } from "../../server/desired-state/reconcile.js";
 import { nodeId } from "../flags/flags.js";
 import { say, sayJson, tell, UsageError } from "../process/output.js";
 import { type AdminFlags, addAdminFlags, nodesOf } from "./flags.js";
@@ -46,7 +46,7 @@ function snapshotCommand(): Command {
 async function runTransfer(to: number | undefined, flags: AdminFlags): Promise<void> {
   const begun = performance.now();
   const client = new AdminClient(nodesOf(flags));
-  const before = await see(client, new Attempts(flags.timeout, { report: tell }));
+  const before = await readMembers(client, new Retrier(flags.timeout, { report: tell }));
   if (to !== undefined) expectLeader(before, to);
   const transferred =
     before.leader === to ? { leader: to, term: before.term } : await untilTransferred(client, to, flags.timeout);
@@ -61,7 +61,7 @@ async function untilTransferred(
   to: number | undefined,
   timeout: number,
 ): Promise<TransferredBody> {
-  const attempts = new Attempts(timeout, { report: tell });
+  const attempts = new Retrier(timeout, { report: tell });
   attempts.begins("transferring leadership");
   for (;;) {
     const request = { method: "POST", path: TRANSFER_PATH, body: to === undefined ? {} : { to } } as const;
@@ -70,7 +70,7 @@ async function untilTransferred(
     if (reply.kind === "refused" && reply.refusal.error === "unknown node") throw failureOf(reply);
     await attempts.failed(obstacleOf(reply));
     // The lost response may have been that of a completed transfer.
-    const found = to === undefined ? undefined : await see(client, attempts);
+    const found = to === undefined ? undefined : await readMembers(client, attempts);
     if (found !== undefined && found.leader === to) return { leader: found.leader, term: found.term };
   }
 }

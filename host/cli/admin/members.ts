@@ -4,7 +4,7 @@ import { Command } from "#included/commander";
 import type { MembersBody } from "../../client/admin-body.js";
 import { AdminClient } from "../../client/admin-client.js";
 import { absent, expectMembers, present, promoted, replaced, type Wanted } from "../../server/desired-state/members.js";
-import { Attempts, type Goal, pursue, see } from "../../server/desired-state/reconcile.js";
+import { type Goal, Retrier, readMembers, reconcile } from "../../server/desired-state/reconcile.js";
 import { type MemberFlag, member, nodeId, priority } from "../flags/flags.js";
 import { say, sayJson, tell, UsageError } from "../process/output.js";
 import { type AdminFlags, addAdminFlags, nodesOf } from "./flags.js";
@@ -47,7 +47,7 @@ export function memberCommands(): Command[] {
 function membersCommand(): Command {
   const command = new Command("members");
   return addAdminFlags(command).action(async (flags: AdminFlags) => {
-    show(await see(new AdminClient(nodesOf(flags)), new Attempts(flags.timeout, { report: tell })), flags);
+    show(await readMembers(new AdminClient(nodesOf(flags)), new Retrier(flags.timeout, { report: tell })), flags);
   });
 }
 
@@ -82,7 +82,7 @@ function removeCommand(): Command {
     .option("--force", "even if no majority of the remaining voters responds: nothing can be written until it does");
   return addAdminFlags(command).action(async (ids: readonly number[], flags: RemoveFlags) => {
     const client = new AdminClient(nodesOf(flags));
-    expectMembers(await see(client, new Attempts(flags.timeout, { report: tell })), ids);
+    expectMembers(await readMembers(client, new Retrier(flags.timeout, { report: tell })), ids);
     await reach(
       flags,
       client,
@@ -125,7 +125,7 @@ function promoteCommand(): Command {
 
 async function reach(flags: AdminFlags, client: AdminClient, goal: Goal, done: string): Promise<void> {
   const begun = performance.now();
-  const { changes, members } = await pursue(client, goal, new Attempts(flags.timeout, { report: tell }));
+  const { changes, members } = await reconcile(client, goal, new Retrier(flags.timeout, { report: tell }));
   const ms = Math.round(performance.now() - begun);
   tell(changes === 0 ? "nothing to change" : `${done} (${ms} ms)`);
   show(members, flags);

@@ -6,7 +6,7 @@
 import * as v from "#included/valibot";
 import { type AdminClient, askNode, failureOf, parseBody } from "../../client/admin-client.js";
 import type { Wanted } from "../../server/desired-state/members.js";
-import { Attempts, see } from "../../server/desired-state/reconcile.js";
+import { Retrier, readMembers } from "../../server/desired-state/reconcile.js";
 import { parseAddress } from "../../transport/address.js";
 import { tell, UsageError } from "../process/output.js";
 
@@ -28,7 +28,7 @@ type Status = v.InferOutput<typeof statusSchema>;
 /** @throws {UsageError} if one of these is not a member yet and cannot become one, or is to be where another node is; `timeout` is in
  * seconds */
 export async function expectNewcomers(client: AdminClient, timeout: number, wanted: readonly Wanted[]) {
-  const { members } = await see(client, new Attempts(timeout, { report: tell }));
+  const { members } = await readMembers(client, new Retrier(timeout, { report: tell }));
   const movers = wanted.filter(({ http, id }) => members.some((member) => member.id === id && member.http !== http));
   await Promise.all(movers.map(expectPlace));
   const newcomers = wanted.filter(({ id }) => members.every((member) => member.id !== id));

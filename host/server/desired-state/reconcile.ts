@@ -38,14 +38,14 @@ export type Step =
 /** What is missing, given the current members. @throws {UsageError} if it is impossible. */
 export type Goal = (members: MembersBody) => Step;
 
-export interface Pursued {
+export interface Reconciled {
   readonly members: MembersBody;
   /** Changes that were requested and accepted. */
   readonly changes: number;
 }
 
 /** The current members. @throws {UsageError} if no leader lists them while the attempts last. */
-export async function see(client: AdminClient, attempts: Attempts): Promise<MembersBody> {
+export async function readMembers(client: AdminClient, attempts: Retrier): Promise<MembersBody> {
   for (;;) {
     const found = await look(client, attempts.remaining());
     if (typeof found !== "string") return found;
@@ -54,7 +54,7 @@ export async function see(client: AdminClient, attempts: Attempts): Promise<Memb
 }
 
 /** Requests changes until the goal is reached. @throws {UsageError} if it cannot be reached, or was not while the attempts lasted */
-export async function pursue(client: AdminClient, goal: Goal, attempts: Attempts): Promise<Pursued> {
+export async function reconcile(client: AdminClient, goal: Goal, attempts: Retrier): Promise<Reconciled> {
   for (let changes = 0; ; ) {
     const found = await look(client, attempts.remaining());
     if (typeof found === "string") {
@@ -75,7 +75,7 @@ export async function pursue(client: AdminClient, goal: Goal, attempts: Attempts
   }
 }
 
-export interface AttemptsOptions {
+export interface RetrierOptions {
   /** Receives progress messages. */
   readonly report?: (what: string) => void;
   /** Ends the attempts early, with a rejection. */
@@ -84,7 +84,7 @@ export interface AttemptsOptions {
 }
 
 /** Reports progress, waits between attempts, and ends them when their time is over. */
-export class Attempts {
+export class Retrier {
   readonly #runtime: Pick<ServerRuntime, "after" | "now">;
   readonly #deadline: number;
   #obstacle = "no node was asked";
@@ -97,7 +97,7 @@ export class Attempts {
   /** @param timeout in seconds */
   constructor(
     private readonly timeout: number,
-    private readonly options: AttemptsOptions = {},
+    private readonly options: RetrierOptions = {},
   ) {
     this.#runtime = options.runtime ?? SYSTEM_RUNTIME;
     this.#deadline = this.#runtime.now() + timeout * 1000;

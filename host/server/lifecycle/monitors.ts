@@ -29,7 +29,7 @@ export interface MonitorSources {
   readonly credentials: Credentials | undefined;
   readonly diskSpace: (() => Promise<DiskSpace>) | undefined;
   /** Why nothing can be added to the store; undefined while it has room. */
-  readonly storeProblem: () => string | undefined;
+  readonly checkStoreSpace: () => string | undefined;
   readonly connected: (() => readonly number[]) | undefined;
 }
 
@@ -39,7 +39,7 @@ export function createMonitors(sources: MonitorSources): Monitor[] {
   const monitors = [
     diskSpace && new DiskSpaceMonitor({ measure: diskSpace, onNearlyFull: (space) => events.nearlyFull(space) }),
     new StoreSpaceMonitor({
-      problem: sources.storeProblem,
+      problem: sources.checkStoreSpace,
       onFull: (problem) => events.storeFull(problem),
       onRoom: () => events.storeHasRoom(),
     }),

@@ -16,11 +16,11 @@ export class UsersFile implements UsersMemory {
   #hasUsers: boolean;
   #writing = Promise.resolve();
 
-  /** @param onProblem the file could not be written or removed */
+  /** @param onError the file could not be written or removed */
   constructor(
     directory: string,
     private readonly fileSystem: FileSystem,
-    private readonly onProblem: (error: unknown) => void,
+    private readonly onError: (error: unknown) => void,
   ) {
     this.#file = join(directory, "users");
     this.#hasUsers = readIfThere(this.#file, fileSystem) !== undefined;
@@ -34,7 +34,7 @@ export class UsersFile implements UsersMemory {
     if (hasUsers === this.#hasUsers) return;
     this.#hasUsers = hasUsers;
     const write = () => (hasUsers ? this.#create() : this.fileSystem.remove(this.#file));
-    this.#writing = this.#writing.then(write).catch(this.onProblem);
+    this.#writing = this.#writing.then(write).catch(this.onError);
   }
 
   /** Resolves when the last change has been written. */

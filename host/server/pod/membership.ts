@@ -14,7 +14,7 @@ import { NO_IDENTITY } from "../../transport/cluster-identity.js";
 import { parseMemberAddress } from "../cluster/member-address.js";
 import { httpAddressIn } from "../cluster/served-node.js";
 import { absent, present, replaced } from "../desired-state/members.js";
-import { Attempts, type Goal, pursue } from "../desired-state/reconcile.js";
+import { type Goal, Retrier, reconcile } from "../desired-state/reconcile.js";
 import { type ServerRuntime, sleep } from "../environment/runtime.js";
 import type { Server } from "../server.js";
 import type { ClusterMarker } from "./cluster-marker.js";
@@ -153,14 +153,14 @@ export class PodMembership {
     // A node with entries has been a member: its id is never added again.
     const mayJoin = lastIndex === 0 && !set.isSurplus(set.ordinal, this.#replicas ?? 0);
     const goal: Goal = (found) => (isMember(found) || mayJoin ? joined(this.#ownMember())(found) : { kind: "done" });
-    const { identity, members } = await this.#pursue(statuses, goal, ROUND_S, this.#end.signal);
+    const { identity, members } = await this.#reconcile(statuses, goal, ROUND_S, this.#end.signal);
     if (!isMember(members)) return lastIndex === 0 ? undefined : await this.#removed(identity);
     await this.#options.marker?.keep(identity);
     await this.#settle();
     const surplus = this.#surplus().map((member) => member.id);
     if (!server.node.isLeader || surplus.length === 0) return;
     log.info({ surplus, replicas: this.#replicas }, "removing the members whose pods are no longer wanted");
-    await this.#pursue(statuses, absent(surplus), ROUND_S, this.#end.signal);
+    await this.#reconcile(statuses, absent(surplus), ROUND_S, this.#end.signal);
   }
 
   /** Surplus pods that were killed before their removal still count towards the majority, and may have the only copies of entries. */
@@ -215,7 +215,7 @@ export class PodMembership {
       const surplus = found.members.filter(({ raft }) => set.hasSurplus(raft, this.#replicas ?? 0));
       return absent(surplus.map(({ id }) => id))(found);
     };
-    await this.#pursue(await this.#survey(), goal, STOP_ROUND_S);
+    await this.#reconcile(await this.#survey(), goal, STOP_ROUND_S);
   }
 
   async #linger(pods: readonly SocketAddress[]): Promise<void> {
@@ -225,8 +225,8 @@ export class PodMembership {
       await sleep(runtime, STOP_POLL_MS);
   }
 
-  /** Pursues a goal among the pods of this node's own cluster. @returns the members then, and the identity of that cluster */
-  async #pursue(statuses: readonly PodStatus[], goal: Goal, timeout: number, signal?: AbortSignal) {
+  /** Reconciles the members among the pods of this node's own cluster. @returns the members then, and the identity of that cluster */
+  async #reconcile(statuses: readonly PodStatus[], goal: Goal, timeout: number, signal?: AbortSignal) {
     const { log, runtime, self, server } = this.#options;
     const own = this.#ownView();
     const pods = this.#discovery.ownPods(own, statuses);
@@ -237,8 +237,8 @@ export class PodMembership {
     const usable = [...pods, ...(own.members.length > 0 ? [{ address: self, identity: own.identity }] : [])];
     const addresses = usable.filter((pod) => pod.identity === identity).map(({ address }) => address);
     if (addresses.length === 0) throw new UsageError("no pod of this cluster answers");
-    const attempts = new Attempts(timeout, { report: (what) => log.info({ what }, "members"), runtime, signal });
-    const { members } = await pursue(this.#discovery.clientFor(addresses, identity), goal, attempts);
+    const attempts = new Retrier(timeout, { report: (what) => log.info({ what }, "members"), runtime, signal });
+    const { members } = await reconcile(this.#discovery.clientFor(addresses, identity), goal, attempts);
     return { members, identity };
   }
 

@@ -114,7 +114,7 @@ export abstract class SimCluster {
   /** Why the cluster is not at rest; undefined if it is. */
   pending(): string | undefined {
     if (this.#task !== undefined) return `the operator is not done with ${this.#task}`;
-    return this.membershipProblem() ?? this.#workloads.find(({ pending }) => pending !== undefined)?.pending;
+    return this.checkMembership() ?? this.#workloads.find(({ pending }) => pending !== undefined)?.pending;
   }
 
   /** Reads all registers once more, and waits until every abandoned lease has expired. */
@@ -134,7 +134,7 @@ export abstract class SimCluster {
   }
 
   /** Why the members do not have the same state yet. Different states at the same index are a violation. */
-  stateProblem(): string | undefined {
+  checkState(): string | undefined {
     const first = this.leader;
     for (const { id, process, up } of this.wanted) {
       if (up === undefined || first?.up === undefined) return "a member is down, or nobody leads";
@@ -174,7 +174,7 @@ export abstract class SimCluster {
   protected readonly loginHeaders = (): Record<string, string> => ({ authorization: authorization(ROOT) });
 
   /** Why the wanted machines are not exactly the voters of one cluster; undefined if they are. */
-  protected membershipProblem(): string | undefined {
+  protected checkMembership(): string | undefined {
     const { wanted } = this;
     const leader = this.leader?.up;
     const down = wanted.find(({ up }) => up === undefined);
@@ -195,7 +195,7 @@ export abstract class SimCluster {
   }
 
   protected settled(): Promise<void> {
-    return this.until(() => this.membershipProblem() === undefined);
+    return this.until(() => this.checkMembership() === undefined);
   }
 
   #work(task: string, work: () => Promise<void>): void {

@@ -84,8 +84,7 @@ export class PodCluster extends SimCluster {
   async #finishScaling(before: number): Promise<void> {
     const surplus = this.hosts.slice(this.#replicas, before);
     for (const { process } of this.hosts) process?.events.clear();
-    const isDone = () =>
-      this.membershipProblem() === undefined && surplus.every(({ process }) => process === undefined);
+    const isDone = () => this.checkMembership() === undefined && surplus.every(({ process }) => process === undefined);
     await this.until(() => isDone() || this.hosts.some(({ process }) => process?.events.has("surplus-pods-needed")));
     if (isDone()) {
       this.world.probe(this.#replicas < before ? "pods scaled down" : "pods scaled up");

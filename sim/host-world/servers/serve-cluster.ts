@@ -4,7 +4,7 @@ import { UsageError } from "../../../host/base/usage-error.js";
 import type { NewMember } from "../../../host/client/admin-body.js";
 import { AdminClient } from "../../../host/client/admin-client.js";
 import { absent, present, replaced } from "../../../host/server/desired-state/members.js";
-import { Attempts, type Goal, pursue } from "../../../host/server/desired-state/reconcile.js";
+import { type Goal, Retrier, reconcile } from "../../../host/server/desired-state/reconcile.js";
 import { viaMemberClient } from "../../../host/server/environment/admin-transport.js";
 import type { MemberSpec } from "../../../host/server/lifecycle/cluster-spec.js";
 import { type Backup, deleteTree, restoreBackup } from "./backup.js";
@@ -37,7 +37,7 @@ export class ServeCluster extends SimCluster {
     for (const host of hosts) host.start();
     if (late !== undefined) this.world.spawn(this.world.sleep(random.below(MAX_LATE_MS)).then(() => late.start()));
     const joiners = Array.from({ length: size - members.length }, () => this.#join(false));
-    if (joiners.length > 0) this.world.spawn(this.#pursue(() => present(joiners)));
+    if (joiners.length > 0) this.world.spawn(this.#reconcile(() => present(joiners)));
   }
 
   /** Adds a witness, removes it, or replaces a member. */
@@ -47,14 +47,14 @@ export class ServeCluster extends SimCluster {
     const hasWitness = wanted.some((host) => this.#members.get(host)?.witness);
     if (!hasWitness && wanted.length > 1 && random.oneIn(2)) {
       const witness = this.#join(true);
-      await this.#pursue(() => present([witness]));
+      await this.#reconcile(() => present([witness]));
       world.probe("witnesses added");
       return;
     }
     const host = wanted[random.below(wanted.length)] as ServerHost;
     const { id, witness } = this.#members.get(host) as Member;
     const successor = witness ? undefined : this.#join(false);
-    await this.#pursue(() => (successor === undefined ? absent([id]) : replaced(id, successor)));
+    await this.#reconcile(() => (successor === undefined ? absent([id]) : replaced(id, successor)));
     world.probe("members replaced");
     await world.sleep(random.below(MAX_LEFT_RUNNING_MS));
     host.retire();
@@ -96,14 +96,14 @@ export class ServeCluster extends SimCluster {
   }
 
   /** Gives a command until it succeeds. */
-  async #pursue(goal: () => Goal): Promise<void> {
+  async #reconcile(goal: () => Goal): Promise<void> {
     const { world } = this;
     const runtime = simulatedRuntime(world.outside, this.root.random);
     const network = simulatedMemberClient(world, world.outside, (name) => this.names.resolve(name));
     for (;;) {
       const client = new AdminClient(this.#addresses(), viaMemberClient(network, this.loginHeaders));
       try {
-        await pursue(client, goal(), new Attempts(COMMAND_TIMEOUT_S, { runtime }));
+        await reconcile(client, goal(), new Retrier(COMMAND_TIMEOUT_S, { runtime }));
         return;
       } catch (error) {
         if (!(error instanceof UsageError)) throw error;

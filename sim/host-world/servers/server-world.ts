@@ -114,7 +114,7 @@ export class ServerWorld extends World implements ServerContext, Registry {
     const isWell = await this.#settle((cluster) =>
       unfinished.has(cluster)
         ? "keys cannot be read, or a lease never expires"
-        : (cluster.pending() ?? cluster.stateProblem()),
+        : (cluster.pending() ?? cluster.checkState()),
     );
     for (const history of isWell ? this.#histories() : []) {
       const problem = linearizabilityProblem(history);
@@ -172,9 +172,9 @@ export class ServerWorld extends World implements ServerContext, Registry {
     return this.clusters.flatMap((cluster) => [...cluster.pastHistories, cluster.history]);
   }
 
-  #settle(problemOf: (cluster: SimCluster) => string | undefined): Promise<boolean> {
+  #settle(check: (cluster: SimCluster) => string | undefined): Promise<boolean> {
     return this.stepUntil(
-      () => this.clusters.reduce<string | undefined>((found, cluster) => found ?? problemOf(cluster), undefined),
+      () => this.clusters.reduce<string | undefined>((found, cluster) => found ?? check(cluster), undefined),
       this.queue.now + RECOVERY_MS * MICROSECONDS,
       (problem) => `${RECOVERY_MS / 1000} s after faults stopped, ${problem}`,
     );

@@ -6,7 +6,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { AdminClient } from "../../../../host/client/admin-client.js";
 import { BusyError, ChangePendingError, NotCaughtUpError, NoVoterError } from "../../../../host/node/errors.js";
 import { absent, present } from "../../../../host/server/desired-state/members.js";
-import { Attempts, type Goal, pursue, see } from "../../../../host/server/desired-state/reconcile.js";
+import { type Goal, Retrier, readMembers, reconcile } from "../../../../host/server/desired-state/reconcile.js";
 import type { SocketAddress } from "../../../../host/transport/address.js";
 import { HOST, startService } from "../api/v1/http-fixture.js";
 
@@ -45,7 +45,7 @@ test("one of the nodes that are named is enough, and is asked first from then on
   const { node, port } = await startService({ members: THREE });
   const removed = await startPeer((_, response) => refuse(response, 503, "no leader", true));
   const client = new AdminClient([await deadNode(), removed.address, { host: HOST, port }]);
-  const { changes } = await pursue(client, present([FOURTH]), new Attempts(SECONDS));
+  const { changes } = await reconcile(client, present([FOURTH]), new Retrier(SECONDS));
   expect(changes).toBe(1);
   expect(node.changes).toHaveLength(1);
   expect(removed.requests).toEqual(["GET /v1/members"]);
@@ -56,7 +56,7 @@ test("a new voter that lags is waited for, and nobody is told to do what the com
   node.troubles.push(new NotCaughtUpError());
   const told: string[] = [];
   const client = new AdminClient([{ host: HOST, port }]);
-  await pursue(client, present([FOURTH]), new Attempts(SECONDS, { report: (what) => told.push(what) }));
+  await reconcile(client, present([FOURTH]), new Retrier(SECONDS, { report: (what) => told.push(what) }));
   expect(told[1]).toBe(`the new voter has not caught up yet. Trying again for up to ${SECONDS} s`);
 });
 
@@ -68,7 +68,7 @@ test("a node that was removed still knows the others", async () => {
     if (request.url !== "/v1/members?consistency=local") refuse(response, 503, "no leader", true);
     else response.end(JSON.stringify({ ...body, members: others.map((one) => ({ ...one, http: `${HOST}:${port}` })) }));
   });
-  expect((await see(new AdminClient([removed.address]), new Attempts(SECONDS))).leader).toBe(1);
+  expect((await readMembers(new AdminClient([removed.address]), new Retrier(SECONDS))).leader).toBe(1);
 });
 
 test("a member's address that leads to another cluster by now gets no change", async () => {
@@ -76,7 +76,7 @@ test("a member's address that leads to another cluster by now gets no change", a
   const members = [{ id: 1, raft: "h1:1", http: `${HOST}:${other.port}` }, ...THREE.slice(1)];
   const own = await startService({ id: 2, members, identity: () => 7n, requestTimeout: 100 });
   own.node.leader = 0;
-  const pursued = pursue(new AdminClient([{ host: HOST, port: own.port }]), absent([3]), new Attempts(1));
+  const pursued = reconcile(new AdminClient([{ host: HOST, port: own.port }]), absent([3]), new Retrier(1));
   await expect(pursued).rejects.toThrow("not done after 1 s");
   expect(other.node.changes).toEqual([]);
 });
@@ -86,7 +86,7 @@ test("a node that waits to be added is no one to ask", async () => {
     if (request.url !== "/v1/members?consistency=local") refuse(response, 503, "no leader", true);
     else response.end('{"index":0,"committed":true,"joint":false,"leader":0,"term":0,"members":[]}');
   });
-  await expect(see(new AdminClient([waiting.address]), new Attempts(1))).rejects.toThrow(
+  await expect(readMembers(new AdminClient([waiting.address]), new Retrier(1))).rejects.toThrow(
     "not been added to a cluster yet: name a member",
   );
 });
@@ -95,21 +95,21 @@ test("what passes is waited for", async () => {
   const { node, port } = await startService({ members: THREE });
   node.troubles.push(new ChangePendingError(), new BusyError(), new ChangePendingError());
   const client = new AdminClient([{ host: HOST, port }]);
-  const { members } = await pursue(client, absent([2]), new Attempts(SECONDS));
+  const { members } = await reconcile(client, absent([2]), new Retrier(SECONDS));
   expect(members.members.map(({ id }) => id)).toEqual([1, 3]);
 });
 
 test("a change that is not committed yet is not done yet", async () => {
   const { node, port } = await startService({ members: THREE });
   node.pending = true;
-  const pursued = pursue(new AdminClient([{ host: HOST, port }]), absent([9]), new Attempts(1));
+  const pursued = reconcile(new AdminClient([{ host: HOST, port }]), absent([9]), new Retrier(1));
   await expect(pursued).rejects.toThrow(/^not done after 1 s: waiting for a majority to accept the change$/);
 });
 
 test("what does not pass ends it, with the reason", async () => {
   const { node, port } = await startService({ members: THREE });
   node.troubles.push(new NoVoterError());
-  const pursued = pursue(new AdminClient([{ host: HOST, port }]), absent([2]), new Attempts(SECONDS));
+  const pursued = reconcile(new AdminClient([{ host: HOST, port }]), absent([2]), new Retrier(SECONDS));
   await expect(pursued).rejects.toThrow(new NoVoterError().message);
 });
 
@@ -127,7 +127,7 @@ test("what may have been done is not asked of another node before it has been lo
 
 test("what is waited for is said once, whatever else happens and however its numbers change", async () => {
   const told: string[] = [];
-  const attempts = new Attempts(SECONDS, { report: (what) => told.push(what) });
+  const attempts = new Retrier(SECONDS, { report: (what) => told.push(what) });
   for (const ms of [1500, 958, 412]) {
     await attempts.failed(`no answer within ${ms} ms`);
     await attempts.wait("node 4 is catching up");
@@ -137,11 +137,11 @@ test("what is waited for is said once, whatever else happens and however its num
 
 test("no answer at all is told with a way out, and so is an answer that is none", async () => {
   const dead = await deadNode();
-  await expect(see(new AdminClient([dead]), new Attempts(1))).rejects.toThrow(
+  await expect(readMembers(new AdminClient([dead]), new Retrier(1))).rejects.toThrow(
     /no node answers.*name one that runs with --node/,
   );
   const other = await startPeer((_, response) => response.end('{"hello": "world"}'));
-  await expect(see(new AdminClient([other.address]), new Attempts(1))).rejects.toThrow("is it another program?");
+  await expect(readMembers(new AdminClient([other.address]), new Retrier(1))).rejects.toThrow("is it another program?");
 });
 
 test("a new node's silence is reported only when it lasts", async () => {
@@ -153,12 +153,12 @@ test("a new node's silence is reported only when it lasts", async () => {
     return () => clearImmediate(immediate);
   };
   const toldAt = new Map<string, number>();
-  const attempts = new Attempts(SECONDS, {
+  const attempts = new Retrier(SECONDS, {
     report: (what) => toldAt.set(what, now),
     runtime: { now: () => now, after },
   });
   attempts.begins("adding");
   const silent: Goal = () => (now < 4000 ? { kind: "wait", why: "silent", isUsualAtFirst: true } : { kind: "done" });
-  await pursue(new AdminClient([{ host: HOST, port }]), silent, attempts);
+  await reconcile(new AdminClient([{ host: HOST, port }]), silent, attempts);
   expect(toldAt.get("silent")).toBeGreaterThanOrEqual(2000);
 });
