@@ -126,7 +126,7 @@ export class Engine<Result> implements NodeContext {
     this.module = options.core ?? shippedCore();
     const { runtime = EVENT_LOOP } = options;
     this.runtime = runtime;
-    this.#pending = new PendingProposals(runtime, () => this.now());
+    this.#pending = new PendingProposals(runtime);
     const turns = runtime.turns ?? new TimeSlicer((task) => runtime.nextTurn(task));
     const promises = new PromiseMonitor((notice) => this.notice(notice));
     this.#applier = new Applier({

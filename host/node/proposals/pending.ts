@@ -5,7 +5,6 @@
  */
 
 import type { EntryPosition } from "../../traits/machine.js";
-import { type Deadline, DeadlineQueue } from "../deadline-queue.js";
 import { LostError, OutcomeUnknownError, type RaftError } from "../errors.js";
 import { EVENT_LOOP, type Runtime } from "../runtime.js";
 import { excludes } from "./proposal-outcome.js";
@@ -13,23 +12,23 @@ import { excludes } from "./proposal-outcome.js";
 interface Pending<Result> {
   readonly resolve: (result: Result) => void;
   readonly reject: (error: RaftError) => void;
-  readonly limit: Deadline;
+  /** Cancels the timeout. */
+  readonly cancel: () => void;
 }
 
 /** The proposals of one term, by index. */
 type Leadership<Result> = Map<number, Pending<Result>>;
 
 export class PendingProposals<Result> {
-  readonly #limits: DeadlineQueue;
+  readonly #runtime: Runtime;
   /** By term, in rising order. Two proposals may wait at the same index: the entry of the earlier one was truncated
    * here, but another member may still commit it. */
   readonly #byTerm = new Map<number, Leadership<Result>>();
   /** The lowest key of `#byTerm`; Infinity if there is none. */
   #oldestTerm = Number.POSITIVE_INFINITY;
 
-  /** @param now ms on a clock that never goes back */
-  constructor(runtime: Runtime = EVENT_LOOP, now = () => performance.now()) {
-    this.#limits = new DeadlineQueue(runtime, now);
+  constructor(runtime: Runtime = EVENT_LOOP) {
+    this.#runtime = runtime;
   }
 
   get size(): number {
@@ -49,11 +48,11 @@ export class PendingProposals<Result> {
   add(index: number, term: number, timeout: number): Promise<Result> {
     const leadership = this.#leadership(term);
     return new Promise((resolve, reject) => {
-      const limit = this.#limits.begin(timeout, () => {
+      const cancel = this.#runtime.after(timeout, () => {
         leadership.delete(index);
         reject(new OutcomeUnknownError(`no outcome within ${timeout} ms: the command may or may not take effect`));
       });
-      leadership.set(index, { resolve, reject, limit });
+      leadership.set(index, { resolve, reject, cancel });
     });
   }
 
@@ -64,7 +63,7 @@ export class PendingProposals<Result> {
     const pending = leadership?.get(index);
     if (leadership === undefined || pending === undefined) return;
     leadership.delete(index);
-    this.#limits.end(pending.limit);
+    pending.cancel();
     pending.resolve(result);
   }
 
@@ -75,7 +74,7 @@ export class PendingProposals<Result> {
       if (each >= term) break;
       this.#byTerm.delete(each);
       for (const pending of leadership.values()) {
-        this.#limits.end(pending.limit);
+        pending.cancel();
         pending.reject(new LostError());
       }
     }
@@ -90,7 +89,7 @@ export class PendingProposals<Result> {
         const isLost = excludes(snapshot, { index, term });
         if (!isLost && index > snapshot.index) continue;
         leadership.delete(index);
-        this.#limits.end(pending.limit);
+        pending.cancel();
         const unknown = "a snapshot replaced the log entry of the command: it may or may not have taken effect";
         pending.reject(isLost ? new LostError() : new OutcomeUnknownError(unknown));
       }
@@ -101,7 +100,7 @@ export class PendingProposals<Result> {
   abandon(reason: string): void {
     for (const leadership of this.#byTerm.values()) {
       for (const pending of leadership.values()) {
-        this.#limits.end(pending.limit);
+        pending.cancel();
         pending.reject(new OutcomeUnknownError(reason));
       }
     }

@@ -1,7 +1,6 @@
 /** The limits of commands and queries: their deadlines, their signals, and how many may be pending. */
 
 import { expectObject, expectTime, kindOf } from "../../base/checks.js";
-import { type Deadline, DeadlineQueue } from "../../node/deadline-queue.js";
 import { RaftError } from "../../node/errors.js";
 import { expectKnownFields } from "../machine/machine.js";
 import type { ReplicaRuntime } from "../runtime.js";
@@ -31,7 +30,7 @@ export class OverloadedError extends RaftError {
 export interface Admission {
   readonly bytes: number;
   readonly signal: AbortSignal | undefined;
-  deadline: Deadline | undefined;
+  cancelTimeout: (() => void) | undefined;
   /** @param reason the start of a sentence, such as "the signal was aborted" */
   readonly expire: (reason: string, options?: ErrorOptions) => void;
 }
@@ -43,7 +42,7 @@ interface Subscription {
 }
 
 export class CallLimits {
-  readonly #deadlines: DeadlineQueue;
+  readonly #runtime: ReplicaRuntime;
   readonly #signals = new Map<AbortSignal, Subscription>();
   readonly #timeout: number;
   readonly #maxPending: number;
@@ -51,7 +50,7 @@ export class CallLimits {
   #pendingBytes = 0;
 
   constructor(runtime: ReplicaRuntime, timeout: number, maxPending: number) {
-    this.#deadlines = new DeadlineQueue(runtime, () => runtime.now());
+    this.#runtime = runtime;
     this.#timeout = timeout;
     this.#maxPending = maxPending;
   }
@@ -67,19 +66,19 @@ export class CallLimits {
     }
     this.#pending++;
     this.#pendingBytes += bytes;
-    const call: Admission = { bytes, signal, deadline: undefined, expire };
+    const call: Admission = { bytes, signal, cancelTimeout: undefined, expire };
     if (timeout !== Number.POSITIVE_INFINITY) {
-      call.deadline = this.#deadlines.begin(timeout, () => expire(`${timeout} ms have passed`));
+      call.cancelTimeout = this.#runtime.after(timeout, () => expire(`${timeout} ms have passed`));
     }
     if (signal !== undefined) this.#subscribe(signal).calls.add(call);
     return call;
   }
 
   release(call: Admission): void {
-    const { bytes, deadline, signal } = call;
+    const { bytes, cancelTimeout, signal } = call;
     this.#pending--;
     this.#pendingBytes -= bytes;
-    if (deadline !== undefined) this.#deadlines.end(deadline);
+    cancelTimeout?.();
     if (signal === undefined) return;
     const { abort, calls } = this.#subscribe(signal);
     calls.delete(call);

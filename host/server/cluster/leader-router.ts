@@ -4,7 +4,6 @@
  * have no effect. So can requests that take effect once however often they are sent.
  */
 
-import { DeadlineQueue } from "../../node/deadline-queue.js";
 import {
   BusyError,
   NotLeaderError,
@@ -105,7 +104,6 @@ export interface LeaderRouterOptions {
 export class LeaderRouter {
   readonly #options: LeaderRouterOptions;
   readonly #runtime: ServerRuntime;
-  readonly #limits: DeadlineQueue;
   /** Called at each change of the leader. */
   readonly #listeners = new Set<() => void>();
 
@@ -113,7 +111,6 @@ export class LeaderRouter {
     const { runtime = SYSTEM_RUNTIME } = options;
     this.#options = options;
     this.#runtime = runtime;
-    this.#limits = new DeadlineQueue(runtime, () => runtime.now());
   }
 
   /** For requests to a particular member. */
@@ -179,16 +176,16 @@ export class LeaderRouter {
         else reject(error instanceof TooLargeError ? tooLarge("the command", error.limit) : error);
       };
       const outcome = act(remaining);
-      const limit = this.#limits.begin(remaining, () => {
+      const cancel = this.#runtime.after(Math.max(0, Math.ceil(remaining)), () => {
         fail(new OutcomeUnknownError(`no outcome within ${Math.ceil(remaining)} ms`));
       });
       outcome.then(
         (result) => {
-          this.#limits.end(limit);
+          cancel();
           resolve({ kind: "applied", result, uncertain: false });
         },
         (error: unknown) => {
-          this.#limits.end(limit);
+          cancel();
           fail(error);
         },
       );
