@@ -1,10 +1,16 @@
-/** Directories stay small, and directories side by side import each other in one direction. */
+/** Directories stay small, those side by side import each other in one direction, and the tests mirror the sources. */
 
-import { readdirSync } from "node:fs";
+import { existsSync, readdirSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import { circles, type ImportGraph, importGraph } from "./import-graph.js";
 
 const MAX_FILES = 22;
+/** The files of the algorithm all work on one node and call each other, so no part of them could be a directory below the rest. */
+const LARGER: Readonly<Record<string, number>> = { "assembly/raft": 24 };
+/** Directories that the firmware's tools create. */
+const BUILT = /^(build\w*|managed_components|target)$/;
+/** Directories of tests without sources of the same name: files of a release, and the tests that need a browser. */
+const WITHOUT_SOURCES = /\/(first-release|browser)(\/|$)/;
 
 /**
  * The imports between directories. Each import counts for the two directories at which its paths part: an import of
@@ -28,7 +34,7 @@ function directoryGraph(files: ImportGraph): ImportGraph {
 function directoriesIn(directory: string): { directory: string; files: number }[] {
   const entries = readdirSync(directory, { withFileTypes: true });
   const inner = entries
-    .filter((entry) => entry.isDirectory())
+    .filter((entry) => entry.isDirectory() && !BUILT.test(entry.name))
     .flatMap(({ name }) => directoriesIn(`${directory}/${name}`));
   return [{ directory, files: entries.filter((entry) => entry.isFile()).length }, ...inner];
 }
@@ -60,6 +66,13 @@ describe("folders", () => {
   });
 
   it(`have at most ${MAX_FILES} files`, () => {
-    expect(["host", "sim"].flatMap(directoriesIn).filter(({ files: count }) => count > MAX_FILES)).toEqual([]);
+    const all = ["assembly", "firmware", "host", "sim", "tests"].flatMap(directoriesIn);
+    expect(all.filter(({ directory, files: count }) => count > (LARGER[directory] ?? MAX_FILES))).toEqual([]);
+  });
+
+  it("of tests mirror those of the sources", () => {
+    const tested = ["tests/host", "tests/sim"].flatMap(directoriesIn).map(({ directory }) => directory);
+    const hasSources = (directory: string) => existsSync(directory.slice("tests/".length));
+    expect(tested.filter((directory) => !hasSources(directory) && !WITHOUT_SOURCES.test(directory))).toEqual([]);
   });
 });
