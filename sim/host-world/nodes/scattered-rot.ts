@@ -12,10 +12,13 @@ import * as wal from "../../../host/storage/wal/format.js";
 import { segmentNumber } from "../../../host/storage/wal/segment.js";
 import type { IndexRange } from "../../../host/traits/repair.js";
 import type { Inode, Rot } from "../disk/inode.js";
+import { EventLabel } from "../kernel/event-queue.js";
 import type { NodeContext, SimulatedHost } from "./context.js";
 
 /** While such rot is on a disk, no other damage and no change of members may happen. So it comes in one period of three, of so many ms. */
 const PERIOD_MS = 15_000;
+/** Long enough for a node to restart, find rot, and give up asking its peers for the entries. */
+const ISOLATION_MS = 8000;
 
 /** A record with entries, at the bytes [from, to) of its segment. */
 interface EntryRecord extends IndexRange {
@@ -30,6 +33,7 @@ export function scatterRot(world: NodeContext, host: SimulatedHost): string | un
   if (world.operator.isBusy || !members.includes(host) || members.some(({ volume }) => volume.isUnreliable)) return;
   // The files of a rewrite in progress are about to be the only ones.
   if (host.volume.count(/\.repair$/) > 0) return;
+  if (isolate(world, host)) return `its process, and its network for ${ISOLATION_MS} ms`;
   const drawn = host.volume.drawRot();
   if (drawn === undefined) return;
   const { inode, name, rot } = drawn;
@@ -49,6 +53,25 @@ export function scatterRot(world: NodeContext, host: SimulatedHost): string | un
   inode.scatter(rot);
   if (rot.isUnreadable === true) world.probe("unreadable sectors");
   return `${rot.bytes.length === 1 ? "a bit" : "a sector"} at byte ${rot.at} of ${basename(name)}`;
+}
+
+/**
+ * Restarts a node whose log is longer than its window, and cuts it off. It cannot apply that log without a leader, so further rot hits entries
+ * that are only on its disk. @returns whether it did so
+ */
+function isolate(world: NodeContext, host: SimulatedHost): boolean {
+  const { faults, hosts, milliseconds, network, queue, settings } = world;
+  const { lastIndex = 0, snapshotIndex = 0 } = host.up?.node.status ?? {};
+  const isLong = lastIndex - snapshotIndex > 1.5 * settings.capacity.windowEntries;
+  const hasTime = (milliseconds % PERIOD_MS) + ISOLATION_MS < PERIOD_MS;
+  if (!isLong || !hasTime || !network.isWhole || !faults.has("kill") || !faults.has("partition")) return false;
+  for (const { id } of hosts.filter((other) => other !== host)) {
+    network.cut(host.id, id);
+    network.cut(id, host.id);
+  }
+  queue.at(queue.now + ISOLATION_MS * 1000, EventLabel.CHAOS, host.id, () => network.heal());
+  host.end("kill");
+  return true;
 }
 
 function isSegment(name: string): boolean {
