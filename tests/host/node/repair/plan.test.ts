@@ -103,6 +103,8 @@ test("a lost vote needs every voter, and a term above all of theirs", () => {
 test("a snapshot replaces entries only if it is in the same log", () => {
   const snapshots = (index: number, term: number) => ({ snapshots: [{ index, term, bytes: 9 }] });
   expect(plan([log("1??11", snapshots(3, 1))])).toBe("snapshot 3@1, 4-5/1@1, term 1 vote 2");
+  // The same term does not bridge the gap after a snapshot.
+  expect(plan([log("11??11", snapshots(2, 1)), log("1111")])).toBe("snapshot 2@1, 3-4/1@2, 5-6/1@1, term 1 vote 2");
   expect(plan([log("1??22"), log("???", snapshots(3, 1))])).toEqual({ kind: "wait", silent: [3] });
   expect(plan([log("1??11"), log("???????", snapshots(7, 1))])).toBe("snapshot 7@2, term 1 vote 2");
 });
