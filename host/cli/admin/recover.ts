@@ -3,10 +3,13 @@
  */
 
 import { randomBytes } from "node:crypto";
+import { existsSync } from "node:fs";
+import { join } from "node:path";
 import { Command } from "#included/commander";
 import { MemberRole } from "../../core/abi.js";
 import { describeRanges } from "../../node/repair/inventory.js";
 import { StoppedNode, type StoppedState } from "../../node/stopped-node.js";
+import { RECORD_FILE } from "../../replica/cluster/record.js";
 import { formatMemberAddress } from "../../server/cluster/member-address.js";
 import { memberInfo } from "../../server/lifecycle/cluster-spec.js";
 import { readIdentity, writeIdentity } from "../../server/lifecycle/data-dir.js";
@@ -64,12 +67,16 @@ async function runRecover(flags: RecoverFlags): Promise<void> {
     }
     const backup = copyDirectory(directory, state);
     tell(`a copy of the folder as it was: ${backup}`);
-    const written = await node.write(flags.members.map(memberInfo));
+    const isReplica = existsSync(join(directory, RECORD_FILE));
+    // A replica's address is that of its transport alone.
+    const members = flags.members.map((member) => memberInfo(isReplica ? { ...member, http: undefined } : member));
+    const written = await node.write(members);
     await rewriteIdentity(flags, state);
     if (flags.json === true) sayJson({ ...report, done: true, backup, configuration: written });
     else {
       say(`done: the configuration is entry ${written.index}, of term ${written.term}`);
-      say(`start node ${own} now: metalraft serve --data ${shellWord(directory)}`);
+      const how = isReplica ? "run its program" : `metalraft serve --data ${shellWord(directory)}`;
+      say(`start node ${own} now: ${how}`);
     }
   } finally {
     node.release();
@@ -181,7 +188,10 @@ function lossWarning({ lastIndex, loss, snapshotIndex }: StoppedState): string[]
   }
   if (hasLostTail) lines.push(`DROPPED: any entries from ${lastIndex + 1} on, even if they were acknowledged`);
   if (lines.length > damage.length)
-    lines.push("if the other members are started with this one, it gets from them whatever they have");
+    lines.push(
+      "if other members remain, first start them with this one: they repair each other. If they report entries-lost, choose the " +
+        "folder that drops the least",
+    );
   return lines;
 }
 
