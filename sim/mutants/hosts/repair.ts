@@ -90,7 +90,7 @@ export const REPAIR_MUTANTS: readonly HostMutant[] = [
     file: SURVEY,
     text: "    this.isVoteKnown = false;\n",
     instead: "",
-    tests: STARTS,
+    tests: ["tests/host/storage/wal/survey.test.ts"],
   },
   {
     name: "vote-with-one-copy",
