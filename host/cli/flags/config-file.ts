@@ -4,6 +4,8 @@ import { isMap, isScalar, isSeq, LineCounter, parseDocument } from "#included/ya
 import { readTextFile } from "../../base/text-file.js";
 import { UsageError } from "../process/output.js";
 
+/** Unquoted, these mean "no value" in YAML and JSON, and must not become a directory's or a cluster's name. */
+const NULL = /^(null|Null|NULL|~)$/;
 const FORM = 'write a line for each flag, such as "data: data/1"';
 
 /**
@@ -17,7 +19,7 @@ export function readConfigFile(file: string, names: readonly string[], repeatabl
   const at = (offset = 0) => `${file}, line ${lineCounter.linePos(offset).line}`;
   // The failsafe schema makes no numbers: a cluster may be called 007.
   const options = { schema: "failsafe", lineCounter, prettyErrors: false, uniqueKeys: false } as const;
-  const { contents, errors } = parseDocument(readTextFile(file), options);
+  const { contents, errors } = parseDocument(withPlainSpaces(readTextFile(file)), options);
   for (const { message, pos } of errors) throw new UsageError(`${at(pos[0])}: ${message}; ${FORM}`);
   const settings = new Map<string, { readonly values: readonly string[]; readonly source: string }>();
   if (contents === null) return settings;
@@ -29,12 +31,18 @@ export function readConfigFile(file: string, names: readonly string[], repeatabl
     if (settings.has(name))
       throw new UsageError(`${source}: ${name} is set twice; keep one line, with a list if it has several values`);
     const values = (isSeq(value) && repeatable.includes(name) ? value.items : [value]).map((item) => {
-      if (isScalar(item) && item.value !== "") return String(item.value);
+      if (isScalar(item) && item.value !== "" && !(item.type === "PLAIN" && NULL.test(String(item.value))))
+        return String(item.value);
       throw new UsageError(`${source}: give ${name} one value, as on the command line; put an IPv6 address in quotes`);
     });
     if (values.length > 0) settings.set(name, { source, values });
   }
   return settings;
+}
+
+/** Text copied from a web page has no-break spaces in its indentation, and after colons and dashes. */
+function withPlainSpaces(text: string): string {
+  return text.replace(/^[ \u00a0]*(?:-|"?[\w-]+"?:)?[ \u00a0]*/gm, (start) => start.replaceAll("\u00a0", " "));
 }
 
 /** `election-timeout`, `election_timeout` and `electionTimeout` are one name. */

@@ -89,6 +89,8 @@ export function firstLine(file: string): string {
       `warning: the quotes around the password in ${file} are not part of it. Remove them; ` +
         'or, for a password that has them, write """like this"""',
     );
+  } else if (line.text !== line.text.trim()) {
+    tell(`warning: the password in ${file} begins or ends with white space, which is part of it`);
   }
   return line.text;
 }

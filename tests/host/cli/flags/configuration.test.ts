@@ -51,11 +51,17 @@ test("a file that Windows saved is read", async () => {
   });
 });
 
+test("no-break spaces of a copied file are spaces, except inside a value", async () => {
+  const flags = await flagsOf("data:\u00a0a\u00a0b\njoin:\n\u00a0\u00a0-\u00a0c:1");
+  expect(flags).toMatchObject({ data: "a\u00a0b", join: [{ host: "c", port: 1 }] });
+});
+
 test.each([
   ["data: d\nhartbeat: 1", "line 2: there is no flag --hartbeat"],
   ["data: d\ndata: e", "line 2: data is set twice"],
   ["data: d\nid: one", 'line 2: "one" is no value for --id. Give a whole number'],
   ["data:", "line 1: give data one value"],
+  ['{"data": null}', "line 1: give data one value"],
   ["id: [1, 2]", "line 1: give id one value"],
   ["bootstrap: maybe", "Write true or false."],
   ["no-explorer: true", 'write "explorer: false"'],

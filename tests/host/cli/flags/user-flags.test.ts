@@ -34,6 +34,15 @@ test("quotes around a password are dropped with a warning, which says how to kee
   expect((await loginOf({ user: "ann", passwordFile: file }))?.password).toBe('"a b"');
 });
 
+test("white space around a password is kept with a warning", async () => {
+  const file = join(mkdtempSync(join(tmpdir(), "user-")), "password");
+  const write = vi.spyOn(process.stderr, "write").mockReturnValue(true);
+  onTestFinished(() => write.mockRestore());
+  writeFileSync(file, "a b \n");
+  expect((await loginOf({ user: "ann", passwordFile: file }))?.password).toBe("a b ");
+  expect(write).toHaveBeenCalledWith(expect.stringContaining("ends with white space, which is part of it"));
+});
+
 test("the password file of the environment is for the user of the environment", async () => {
   const file = join(mkdtempSync(join(tmpdir(), "user-")), "password");
   writeFileSync(file, "toor");
