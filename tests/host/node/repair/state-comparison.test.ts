@@ -1,6 +1,7 @@
 /** Members compare the digests of their states. */
 
 import { expect, test } from "vitest";
+import { Header, MessageFormat, MessageKind } from "../../../../host/core/abi.js";
 import { CorruptError } from "../../../../host/index.js";
 import { judge } from "../../../../host/node/repair/state-comparison.js";
 import { DiskCluster, type DiskClusterOptions } from "./disk-cluster.js";
@@ -17,6 +18,17 @@ test("equal states raise no alarm, also under writes", async () => {
     await cluster.write(400, 2);
   }
   expect(cluster.ids.flatMap((id) => cluster.said(id, "corrupt"))).toEqual([]);
+});
+
+test("a member that lags is not compared before it has reached the index", async () => {
+  const cluster = await DiskCluster.with(1, COMPARED);
+  const [leader, lagging] = await cluster.roles();
+  // It gets heartbeats, but no entries.
+  cluster.network.filter = (_from, to, bytes) =>
+    to !== lagging || bytes[Header.kind] !== MessageKind.APPEND || bytes.length === MessageFormat.APPEND;
+  await cluster.write(3);
+  await cluster.sleep(6000);
+  expect([cluster.member(lagging).node.status.leader, cluster.said(leader, "corrupt")]).toEqual([leader, []]);
 });
 
 test.each([0, 1])(
