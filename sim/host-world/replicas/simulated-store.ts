@@ -18,6 +18,8 @@ export class SimulatedStore implements StateStore {
   readonly comparedState?: (resume: () => void) => AsyncGenerator<Uint8Array>;
   /** The latest call. */
   #last: unknown;
+  /** Snapshots and digests that are being read. */
+  readonly #streams = new Set<AsyncIterator<Uint8Array>>();
   #isClosed = false;
 
   constructor(
@@ -56,6 +58,7 @@ export class SimulatedStore implements StateStore {
 
   async *#read(stream: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
     const pieces = stream[Symbol.asyncIterator]();
+    this.#streams.add(pieces);
     try {
       for (
         let next = await this.#call(() => pieces.next());
@@ -66,6 +69,7 @@ export class SimulatedStore implements StateStore {
       }
     } finally {
       await this.#call(async () => pieces.return?.());
+      this.#streams.delete(pieces);
     }
   }
 
@@ -90,7 +94,11 @@ export class SimulatedStore implements StateStore {
   close(): Promise<void> {
     if (this.#isClosed) return Promise.resolve();
     this.#isClosed = true;
-    const close = async () => this.inner.close?.();
+    const close = async () => {
+      // A crash leaves them open, and a database may refuse to close while it has a cursor.
+      await Promise.allSettled([...this.#streams].map(async (pieces) => pieces.return?.()));
+      await this.inner.close?.();
+    };
     return this.process.realWork.track(Promise.resolve(this.#last).then(close, close));
   }
 
