@@ -31,6 +31,8 @@ export interface RunResult {
   readonly moments: readonly Moment[];
   readonly queries: number;
   readonly events: number;
+  /** The asynchronous calls of durable stores. */
+  readonly storeCalls: number;
   readonly virtualMs: number;
   /** How often each fault was injected, and each rare path reached. */
   readonly counts: Readonly<Record<string, number>>;
@@ -164,6 +166,7 @@ class Run {
       moments: this.#moments,
       queries: this.#clients.answers.length,
       events: steps,
+      storeCalls: this.#world.realWork.count,
       virtualMs: milliseconds,
       counts: { ...faults.counts, ...this.#world.reached() },
       digest: digest.hex(),

@@ -11,6 +11,8 @@ import { findSharedObject, SHARING_RULE } from "./shared-objects.js";
 const MAX_EVENTS = 300_000;
 /** The cost of a replay besides its events, in events. */
 const REPLAY_COST = 100;
+/** The cost of a store's call, which uses real files, in events. */
+const STORE_CALL_COST = 10;
 const MAX_PAIRED = 8;
 /** Time between two steps in which a healthy cluster completes the first, in ms. */
 const SPACING = 10;
@@ -37,7 +39,7 @@ async function shrink(simulation: Simulation, failed: RunResult): Promise<RunRes
   const shrinker = new Shrinker(candidateOf(failed), { maxCost: MAX_EVENTS, maxPaired: MAX_PAIRED });
   await runSearchAsync(shrinker.search(), async ({ plan }) => {
     const result = await runPlan(simulation, plan);
-    return { trace: candidateOf(result), cost: result.events + REPLAY_COST };
+    return { trace: candidateOf(result), cost: result.events + result.storeCalls * STORE_CALL_COST + REPLAY_COST };
   });
   return shrinker.result.trace.result ?? failed;
 }

@@ -7,11 +7,14 @@
 const MAX_WAIT = 60_000;
 
 export class RealWork {
+  /** The promises so far. */
+  count = 0;
   readonly #pending = new Set<Promise<unknown>>();
 
   /** Has the world wait for a result, if that is a promise. */
   track<Result>(result: Result): Result {
     if (!(result instanceof Promise)) return result;
+    this.count++;
     const forget = () => this.#pending.delete(settled);
     const settled: Promise<unknown> = result.then(forget, forget);
     this.#pending.add(settled);
