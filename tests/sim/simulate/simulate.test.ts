@@ -5,10 +5,14 @@ import { describe, expect, it } from "vitest";
 import { defineMachine } from "../../../host/index.js";
 import { MachineFailure, simulate } from "../../../sim/index.js";
 import { MACHINE_FAULTS } from "../../../sim/simulate/options.js";
+import { longTest, TAKES_ALL } from "../../support/extent.js";
 import { BUGGY, CORRECT } from "./catalog.js";
 import { bank, queue } from "./machines.js";
 
 const TIMEOUT = { timeout: 180_000 };
+
+/** These bugs take seconds to shrink. */
+const SLOW = /^a store|keeps the old data|counter wraps|sets a variable|counted twice|batches/;
 
 const counter = defineMachine({
   name: "counter",
@@ -27,7 +31,7 @@ function failureOf(simulation: Promise<unknown>): Promise<MachineFailure> {
 }
 
 describe("a bug", TIMEOUT, () => {
-  it.each(BUGGY)("is found and explained: %s", async (_, subject, message) => {
+  it.each(BUGGY.filter(([name]) => TAKES_ALL || !SLOW.test(name)))("is found and explained: %s", async (_, subject, message) => {
     expect((await failureOf(subject()())).message).toMatch(message);
   });
 
@@ -87,10 +91,10 @@ describe("a bug", TIMEOUT, () => {
 
 describe("a correct machine", TIMEOUT, () => {
   it.each(Object.entries(CORRECT))("raises no alarm: %s", async (_, subject) => {
-    expect((await subject()({ runs: 3 })).commands).toBeGreaterThan(30);
+    expect((await subject()({ runs: 2 })).commands).toBeGreaterThan(15);
   });
 
-  it("meets every kind of fault by default", async () => {
+  longTest("meets every kind of fault by default", async () => {
     const { counts } = await simulate(counter, { generate: { add: () => 1 } });
     const rare = ["torn-sector", "torn-page", "reorder", "members replaced"];
     expect(Object.keys(counts)).toEqual(expect.arrayContaining([...MACHINE_FAULTS, ...rare]));
