@@ -167,7 +167,7 @@ export class CheckedMachine {
       (outcome) => {
         const applied = { call, index, now, version, outcome, read: outside.read, runner: this.#runner };
         const from = this.#position++;
-        const text = `applies ${call.name} at index ${index}`;
+        const text = `applies "${call.name}" at index ${index}`;
         return this.#observe(state, version, text, `after command "${call.name}"`, (view) =>
           this.run.history.apply(from, applied, view),
         );
@@ -203,7 +203,7 @@ export class CheckedMachine {
           const difference = known && findDifference(known.state, view, isOrdered);
           if (difference === undefined) return;
           const text = `${what} changes the state, which only a command may do.\n  state${difference.path}: ${difference.one} before, ${difference.other} after`;
-          this.#record(position, `runs the query ${call.name}`, copy(view));
+          this.#record(position, `runs the query "${call.name}"`, copy(view));
           report({ rule: "queries change nothing", text });
         });
       },

@@ -16,7 +16,9 @@ const MAX_LISTED = 40;
 /** The disk's faults that have no description of their own. */
 const DISK_FAULT = "a fault of the disk";
 /** One value a line, so that the explorer can mark the lines that differ. */
-const STATE_FORMAT = { depth: null, compact: false, maxArrayLength: 1000 };
+const STATE_FORMAT = { depth: null, compact: false, maxArrayLength: 16_384 };
+/** Bytes, as that format shows them. */
+const LISTED_BYTES = /(?<=Uint8Array\(\d+\) \[\n)( +)[\d,\s]*\d(?=\n *\])/g;
 const UNITS = [
   ["days", 864e5],
   ["h", 36e5],
@@ -58,12 +60,20 @@ export function failureFileOf(machine: string, finding: Finding, result: RunResu
   const changes = result.moments.map(({ at, member, position, shown, text }): Listed => {
     const state = shown();
     if (state === undefined) return { at, kind: "state", member, text };
-    const lines = typeof state === "string" ? state : inspect(state, STATE_FORMAT);
+    const lines = showState(state);
     if (!states.has(lines)) states.set(lines, states.size);
     return { at, kind: "state", member, position, text, state: states.get(lines) };
   });
   const steps = [...listSteps(result), ...changes].sort((one, other) => one.at - other.at);
   return { machine, seed: result.plan.settings.seed, text: finding.text, states: [...states.keys()], steps };
+}
+
+function showState(state: unknown): string {
+  if (typeof state === "string") return state;
+  return inspect(state, STATE_FORMAT).replace(LISTED_BYTES, (listed, indent: string) => {
+    const hex = Buffer.from(listed.split(",").map(Number)).toString("hex");
+    return (hex.match(/.{1,16}/g) ?? []).map((row, at) => `${indent}${String(at * 8).padStart(4)}: ${row}`).join("\n");
+  });
 }
 
 /** The calls and faults, by time. */

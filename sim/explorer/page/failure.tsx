@@ -71,7 +71,16 @@ function Run({ failure }: { readonly failure: FailureFile }) {
   );
 }
 
-/** Each member's latest state. Lines are marked that another member lacks after the same commands. */
+/** Scrolls a long state to one of its lines, and leaves the page where it is. */
+function reveal(line: HTMLElement | null): void {
+  const state = line?.parentElement;
+  state?.scrollTo({ top: (line?.offsetTop ?? 0) - state.clientHeight / 2 });
+}
+
+/**
+ * Each member's latest state. A line is marked if another member lacks it after the same commands, and is bold if the selected step has
+ * changed it.
+ */
 function States({
   failure: { states, steps },
   selected,
@@ -95,6 +104,14 @@ function States({
   );
   const isShared = (line: string, position: number | undefined) =>
     sets.every((set) => set.position !== position || set.lines.has(line));
+  const acting = steps[selected]?.kind === "state" ? steps[selected].member : undefined;
+  const earlier = steps.slice(0, selected).findLast(({ kind, member }) => kind === "state" && member === acting);
+  const before = new Set(states[earlier?.state ?? -1]?.split("\n"));
+  const show = (line: string, member: number, position: number | undefined) => {
+    const text = `${line}\n`;
+    if (!isShared(line, position)) return <mark ref={reveal}>{text}</mark>;
+    return member === acting && before.size > 0 && !before.has(line) ? <b ref={reveal}>{text}</b> : text;
+  };
   return (
     <div class="states">
       {members.length === 0 && <p class="hint">No member has a state yet.</p>}
@@ -108,9 +125,7 @@ function States({
             {nameOf(member)} <small>{text}</small>
           </h2>
           {lines === undefined && <p class="hint">Give simulate a view of the store to see its contents.</p>}
-          <pre>
-            {lines?.map((line, at) => (isShared(line, position) ? `${line}\n` : <mark key={at}>{`${line}\n`}</mark>))}
-          </pre>
+          <pre>{lines?.map((line) => show(line, member, position))}</pre>
         </section>
       ))}
     </div>

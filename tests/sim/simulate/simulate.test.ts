@@ -1,5 +1,6 @@
 /** `simulate` on machines with and without bugs. simulate.long.test.ts tries more seeds. */
 
+import { readFileSync } from "node:fs";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { defineMachine } from "../../../host/index.js";
@@ -31,9 +32,12 @@ function failureOf(simulation: Promise<unknown>): Promise<MachineFailure> {
 }
 
 describe("a bug", TIMEOUT, () => {
-  it.each(BUGGY.filter(([name]) => TAKES_ALL || !SLOW.test(name)))("is found and explained: %s", async (_, subject, message) => {
-    expect((await failureOf(subject()())).message).toMatch(message);
-  });
+  it.each(BUGGY.filter(([name]) => TAKES_ALL || !SLOW.test(name)))(
+    "is found and explained: %s",
+    async (_, subject, message) => {
+      expect((await failureOf(subject()())).message).toMatch(message);
+    },
+  );
 
   it("that needs no fault is shown without one, and its last line repeats it", async () => {
     const { message, seed } = await failureOf(bank("throws halfway")({ seed: 5 }));
@@ -53,6 +57,14 @@ describe("a bug", TIMEOUT, () => {
       failureOf(simulate(counter, { generate: { add: () => 1 }, invariants, view }));
     expect((await failure(() => "a constant")).message).toContain("state: 'a constant'");
     expect((await failure(() => expect.unreachable("oops"))).message).toMatch(/state: .view\(\) throws: .*oops/);
+  });
+
+  it("has its bytes in rows for the explorer", async () => {
+    const view = () => ({ bytes: Uint8Array.from({ length: 10 }, (_, at) => at * 17) });
+    const options = { generate: { add: () => 1 }, invariants: { never: () => false }, view };
+    const { message } = await failureOf(simulate(counter, options));
+    const { states } = JSON.parse(readFileSync(/--failure (\S+)/.exec(message)?.[1] ?? "", "utf8"));
+    expect(states).toEqual(["{\n  bytes: Uint8Array(10) [\n       0: 0011223344556677\n       8: 8899\n  ]\n}"]);
   });
 
   it("in an invariant that is async is not blamed on a command", async () => {

@@ -26,6 +26,8 @@ test("it shows each member's state at a step, and marks the lines that differ", 
   await page.reload();
   await page.getByText('queue: command "claim" leaves different states.').waitFor();
   expect(await page.locator("mark").allTextContents()).toEqual(["  token: 1\n", "  token: <b>2</b>\n"]);
+  await page.getByRole("button", { name: "Member 1: applies claim" }).click();
+  await expect.poll(() => page.locator("pre b").allTextContents()).toEqual(["  token: 1\n"]);
   await page.getByRole("button", { name: "Member 1: claim()" }).click();
   await expect.poll(() => page.locator("pre").allTextContents()).toEqual(["{\n  token: 0\n}\n"]);
   await page.context().close();
