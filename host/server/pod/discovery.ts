@@ -4,6 +4,7 @@
  */
 
 import * as v from "#included/valibot";
+import { UsageError } from "../../base/usage-error.js";
 import { AdminClient, type Exchange, UnsentError } from "../../client/admin-client.js";
 import { formatAddress, type SocketAddress } from "../../transport/address.js";
 import { NO_IDENTITY } from "../../transport/cluster-identity.js";
@@ -114,6 +115,20 @@ export class Discovery {
 
 export function nameOf({ host, port }: SocketAddress): string {
   return formatAddress(host, port);
+}
+
+/**
+ * A request that names no identity is served by any cluster, and an address may lead elsewhere since the survey.
+ * @param views of the pod's own node, and of the pods that have shown the same cluster
+ * @throws {UsageError} if this list of members is another cluster's
+ */
+export function expectSameCluster(
+  views: readonly OwnView[],
+  list: { readonly identity?: string | undefined; readonly members: OwnView["members"] },
+): void {
+  const listed = { identity: BigInt(list.identity ?? NO_IDENTITY), members: list.members };
+  if (!views.some((view) => isSameCluster(view, listed)))
+    throw new UsageError("another cluster has listed its members");
 }
 
 /** Until both have an identity, a common member is the proof: pods draw their ids at random. */

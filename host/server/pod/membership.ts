@@ -18,7 +18,14 @@ import { type Goal, Retrier, reconcile } from "../desired-state/reconcile.js";
 import { type ServerRuntime, sleep } from "../environment/runtime.js";
 import type { Server } from "../server.js";
 import type { ClusterMarker } from "./cluster-marker.js";
-import { Discovery, type DiscoveryOptions, nameOf, type OwnView, type PodStatus } from "./discovery.js";
+import {
+  Discovery,
+  type DiscoveryOptions,
+  expectSameCluster,
+  nameOf,
+  type OwnView,
+  type PodStatus,
+} from "./discovery.js";
 import type { PodVolume } from "./volume.js";
 
 /** ms between two rounds, before and after the node has become a voter. */
@@ -238,7 +245,11 @@ export class PodMembership {
     const addresses = usable.filter((pod) => pod.identity === identity).map(({ address }) => address);
     if (addresses.length === 0) throw new UsageError("no pod of this cluster answers");
     const attempts = new Retrier(timeout, { report: (what) => log.info({ what }, "members"), runtime, signal });
-    const { members } = await reconcile(this.#discovery.clientFor(addresses, identity), goal, attempts);
+    const verified = (found: MembersBody) => {
+      expectSameCluster([this.#ownView(), ...pods], found);
+      return goal(found);
+    };
+    const { members } = await reconcile(this.#discovery.clientFor(addresses, identity), verified, attempts);
     return { members, identity };
   }
 

@@ -1,7 +1,7 @@
 /** Which pods a pod believes. */
 
 import { expect, test } from "vitest";
-import { Discovery } from "../../../../host/server/pod/discovery.js";
+import { Discovery, expectSameCluster } from "../../../../host/server/pod/discovery.js";
 import { StatefulSet } from "../../../../host/server/pod/stateful-set.js";
 import { formatCluster } from "../../../../host/transport/cluster-identity.js";
 
@@ -66,4 +66,14 @@ test("a node yields only to a working cluster that counts on its pod", async () 
   expect(await yields(status(7n, [10, 11, 12], { leader: 0 }))).toBe(false);
   expect(await yields(status(7n, [11]))).toBe(false);
   expect(await yields(status(9n, [10, 11, 12]))).toBe(false);
+});
+
+test("a list of members is believed only if it has the pod's identity or, without one, a member in common", () => {
+  const check = (identity: bigint, list: Parameters<typeof expectSameCluster>[1]) => () =>
+    expectSameCluster([{ identity, members: [{ id: 1 }, { id: 2 }] }], list);
+  expect(check(7n, { identity: "0x07", members: [{ id: 9 }] })).not.toThrow();
+  expect(check(7n, { identity: "0x08", members: [{ id: 2 }] })).toThrow("another cluster");
+  expect(check(0n, { identity: "0x08", members: [{ id: 2 }] })).not.toThrow();
+  expect(check(0n, { identity: "0x08", members: [{ id: 9 }] })).toThrow("another cluster");
+  expect(check(7n, { members: [{ id: 9 }] })).toThrow("another cluster");
 });
