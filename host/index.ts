@@ -135,6 +135,6 @@ export {
   type CredentialsOptions,
   type LoadedCredentials,
 } from "./transport/tls/credentials.js";
-export { type ClusterKey, clusterKey, KeyFile, type KeySource } from "./transport/udp/seal/keys.js";
+export { type ClusterKey, clusterKey, KeyFile, type KeySource } from "./transport/udp/aead/keys.js";
 export { UdpTransport, type UdpTransportOptions } from "./transport/udp/udp.js";
 export type { UdpStats } from "./transport/udp/udp-options.js";

@@ -1,6 +1,6 @@
 /*
  * Sealed datagrams: encrypted, authenticated, and safe from replay, the same as those of the TypeScript hosts.
- * host/transport/udp/seal/format.ts has the format. Portable C99 on mbedTLS; nothing is allocated.
+ * host/transport/udp/aead/format.ts has the format. Portable C99 on mbedTLS; nothing is allocated.
  *
  * Two nodes agree on a session before messages go over it. Its keys depend on a random number of either side, so nothing
  * recorded earlier fits it. That holds after a restart too, and nothing has to be written to flash for it.

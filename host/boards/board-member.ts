@@ -22,7 +22,7 @@ import { parseAddress } from "../transport/address.js";
 import type { Notice } from "../transport/notice.js";
 import { RpcClient } from "../transport/udp/rpc-client.js";
 import { RpcKind, RpcStatus } from "../transport/udp/rpc-format.js";
-import { KeyFile } from "../transport/udp/seal/keys.js";
+import { KeyFile } from "../transport/udp/aead/keys.js";
 import { UdpTransport } from "../transport/udp/udp.js";
 import { LeaderService } from "./leader-service.js";
 import { BOARD_CAPACITY } from "./plan.js";

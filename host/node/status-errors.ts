@@ -19,7 +19,7 @@ import {
   TransferringError,
   UnknownNodeError,
 } from "./errors.js";
-import { configurationProblem } from "./membership/configuration-problem.js";
+import { configurationProblem } from "./membership/bad-configuration.js";
 
 /** Errors that have the same text whichever core refused; undefined for the others. */
 export function plainErrorOf(status: number): RaftError | undefined {

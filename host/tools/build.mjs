@@ -9,7 +9,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync
 import { dirname, join } from "node:path";
 import { embedCore } from "./embed-core.mjs";
 import { progress, ROOT, runNode } from "./process.mjs";
-import { inTurn } from "./turn.mjs";
+import { inTurn } from "./lock.mjs";
 
 /**
  * @typedef {object} BuildStep

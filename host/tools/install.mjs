@@ -10,7 +10,7 @@ import { existsSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { progress, ROOT, runNode, runNpm } from "./process.mjs";
-import { inTurn } from "./turn.mjs";
+import { inTurn } from "./lock.mjs";
 
 /**
  * @typedef {object} LockedPackage

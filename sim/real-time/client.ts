@@ -15,7 +15,7 @@ import { type Outcome, SessionDriver } from "../clients/session-driver.js";
 import type { CheckedKvMachine, KvAppliedLog } from "../host-world/kv/checked-kv-machine.js";
 import { textOf } from "../host-world/kv/values.js";
 import type { Violate } from "../host-world/nodes/applied-log.js";
-import { Asker, type KvCluster, type KvLife } from "./asker.js";
+import { Asker, type KvCluster, type KvLife } from "./requester.js";
 import { commandOf, toldOf, type WriteCall } from "./calls.js";
 import type { ClientCounts, SessionCounts } from "./counts.js";
 

@@ -8,7 +8,7 @@ import type { Random } from "../base/random.js";
 import { History } from "../checkers/history.js";
 import type { KvAppliedLog } from "../host-world/kv/checked-kv-machine.js";
 import type { Violate } from "../host-world/nodes/applied-log.js";
-import { type KvCluster, MAX_INSISTENCE } from "./asker.js";
+import { type KvCluster, MAX_INSISTENCE } from "./requester.js";
 import { KvClient } from "./client.js";
 import { PatienceError } from "./cluster.js";
 import { type ClientCounts, noSessionCounts, type SessionCounts } from "./counts.js";

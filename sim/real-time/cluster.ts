@@ -21,7 +21,7 @@ import { type LinkedTransport, Links, nameOf } from "./links.js";
 import { type Keeping, makePlace, type Place } from "./place.js";
 import { TRANSPORTS, type TransportName, Transports } from "./transports.js";
 import { pause } from "./waiting.js";
-import { Watch, type WatchOptions } from "./watch.js";
+import { Watch, type WatchOptions } from "./checker.js";
 
 /** Timeouts of a few round trips within one process, and messages that fit a datagram. */
 export const REAL_TIME_CAPACITY: Capacity = {

@@ -8,7 +8,7 @@ import type { NodeId } from "../../host/traits/transport.js";
 import type { FaultMix } from "../base/fault-list.js";
 import type { Random } from "../base/random.js";
 import type { Fault } from "../core-world/faults/faults.js";
-import type { KvCluster } from "./asker.js";
+import type { KvCluster } from "./requester.js";
 import { PatienceError } from "./cluster.js";
 import { pause } from "./waiting.js";
 

@@ -5,4 +5,4 @@ export { REAL_TIME_FAULTS, type RealTimeFault } from "./faults.js";
 export { Links } from "./links.js";
 export * from "./run.js";
 export { TRANSPORTS, type TransportName } from "./transports.js";
-export { Watch, type WatchOptions } from "./watch.js";
+export { Watch, type WatchOptions } from "./checker.js";

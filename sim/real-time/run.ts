@@ -14,7 +14,7 @@ import type { FaultMix } from "../base/fault-list.js";
 import { Random } from "../base/random.js";
 import { checkLinearizable } from "../checkers/linearizability/linearizability.js";
 import { CheckedKvMachine, type HostMachine, KvAppliedLog } from "../host-world/kv/checked-kv-machine.js";
-import type { KvCluster } from "./asker.js";
+import type { KvCluster } from "./requester.js";
 import { KvClients, REAL_TIME_SESSIONS } from "./clients.js";
 import { PatienceError, RealTimeCluster } from "./cluster.js";
 import { type ClientCounts, missedBy, type SessionCounts } from "./counts.js";

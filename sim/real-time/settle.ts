@@ -2,7 +2,7 @@
  * state. */
 
 import { encodeCommand } from "../../host/kv/command.js";
-import type { KvCluster, KvLife } from "./asker.js";
+import type { KvCluster, KvLife } from "./requester.js";
 import { within } from "./waiting.js";
 
 /** How long to wait for the response to that command before proposing another, in ms. */

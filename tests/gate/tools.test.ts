@@ -15,7 +15,7 @@ import { PARTS, readAsPect, sum } from "../../host/tools/testing/parts.mjs";
 import { runSideBySide } from "../../host/tools/testing/schedule.mjs";
 import { conclude } from "../../host/tools/testing/test.mjs";
 import { filesToRepeat, readVitest } from "../../host/tools/testing/vitest.mjs";
-import { inTurn } from "../../host/tools/turn.mjs";
+import { inTurn } from "../../host/tools/lock.mjs";
 
 describe("as-pect's summary", () => {
   const summary = (passed: number, tests: number) =>

@@ -14,7 +14,7 @@ import { join, resolve } from "node:path";
 import * as v from "#included/valibot";
 import { reasonOf } from "../../base/fs-errors.js";
 import { replaceFile } from "../../storage/fs/replace-file.js";
-import { KeyFile } from "../../transport/udp/seal/keys.js";
+import { KeyFile } from "../../transport/udp/aead/keys.js";
 import { LOOPBACK } from "../cluster/cluster-directory.js";
 import { readPlanFile } from "../cluster/plan-file.js";
 import { UsageError } from "../process/output.js";

@@ -5,7 +5,7 @@ import { Header } from "../../core/abi.js";
 import { type NodeId, TransportError } from "../../traits/transport.js";
 import { checkSocket } from "../check-socket.js";
 import type { Notice } from "../notice.js";
-import type { KeySource } from "./seal/keys.js";
+import type { KeySource } from "./aead/keys.js";
 import { MAX_UDP_MESSAGE_BYTES } from "./udp-frame.js";
 
 export interface UdpTransportOptions {

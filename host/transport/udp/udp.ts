@@ -22,8 +22,8 @@ import { NoticeGate } from "../notice.js";
 import { otherCluster } from "../tcp/hello.js";
 import { Hellos } from "./hello.js";
 import { decodeRequest, decodeResponse, encodeResponse, isRpc, RESPONSE_HEAD_BYTES, RpcKind } from "./rpc-format.js";
-import { sealedKind } from "./seal/format.js";
-import { Sealer } from "./seal/sealer.js";
+import { sealedKind } from "./aead/format.js";
+import { Sealer } from "./aead/sealer.js";
 import { decodeDatagram, encodeDatagram, UDP_FRAME_HEADER_BYTES } from "./udp-frame.js";
 import {
   emptyUdpStats,

@@ -7,7 +7,7 @@ import { Header } from "./header.js";
 import { Help } from "./help.js";
 import { useKeys } from "./keys.js";
 import { openAddress, openFile } from "./opening.js";
-import { isLive, Places } from "./places.js";
+import { isLive, Places } from "./navigation.js";
 import type { Player, PlayerState } from "./player.js";
 import { Runs } from "./runs.js";
 import { Stage } from "./stage.js";

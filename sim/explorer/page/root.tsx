@@ -6,7 +6,7 @@ import { type Client, startWorker } from "./client.js";
 import { FailurePage, failureFileIn } from "./failure.js";
 import { LiveCluster } from "./live/live-cluster.js";
 import { coreOf } from "./opening.js";
-import { isLive } from "./places.js";
+import { isLive } from "./navigation.js";
 import { Player } from "./player.js";
 
 interface Simulator {

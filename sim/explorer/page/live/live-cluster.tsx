@@ -5,7 +5,7 @@ import type { ClusterBody } from "../../../../host/server/cluster/cluster-body.j
 import { type Health, healthOf } from "../../health.js";
 import { Cluster } from "../cluster/cluster.js";
 import { Header } from "../header.js";
-import { Places } from "../places.js";
+import { Places } from "../navigation.js";
 import { nodeIn, type Selection } from "../player.js";
 import { Keys } from "./keys.js";
 import { Leaders } from "./leaders.js";
@@ -15,7 +15,7 @@ import { pictureOf } from "./picture.js";
 import { commitRates, committed, leaderlessTime } from "./rates.js";
 import { SignIn } from "./sign-in.js";
 import { Trend } from "./trend.js";
-import { type Look, NOBODY, useCluster } from "./watching.js";
+import { type Look, NOBODY, useCluster } from "./polling.js";
 
 export function LiveCluster() {
   const [user, setUser] = useState(NOBODY);

@@ -3,7 +3,7 @@
 import type { ClusterBody } from "../../../../host/server/cluster/cluster-body.js";
 import { faultLabelOf } from "../../health.js";
 import { rateOf } from "./rates.js";
-import type { Look } from "./watching.js";
+import type { Look } from "./polling.js";
 
 type Member = ClusterBody["members"][number];
 

@@ -2,7 +2,7 @@
 
 import type { ClusterBody, MemberStatus } from "../../../../host/server/cluster/cluster-body.js";
 import { leaderOf } from "../../health.js";
-import type { Look } from "./watching.js";
+import type { Look } from "./polling.js";
 
 export function committed({ members }: ClusterBody): number {
   return Math.max(0, ...members.map(({ status }) => status?.commit ?? 0));

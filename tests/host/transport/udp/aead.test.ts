@@ -2,9 +2,9 @@
 
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { clusterKey, type KeySource } from "../../../../host/transport/udp/seal/keys.js";
-import { REPLAY_WINDOW, ReplayWindow } from "../../../../host/transport/udp/seal/replay-window.js";
-import { Sealer } from "../../../../host/transport/udp/seal/sealer.js";
+import { clusterKey, type KeySource } from "../../../../host/transport/udp/aead/keys.js";
+import { REPLAY_WINDOW, ReplayWindow } from "../../../../host/transport/udp/aead/replay-window.js";
+import { Sealer } from "../../../../host/transport/udp/aead/sealer.js";
 import { Random } from "../../../core/random.js";
 import { bytesOf } from "../peers.js";
 
