@@ -36,13 +36,13 @@ static uint8_t *place(void *environment, uint32_t address, uint32_t length) {
 int32_t mr_import_storage_hardState(void *environment, uint32_t handle, uint32_t term_low, uint32_t term_high,
                                     uint32_t vote) {
   metalraft_core_node *node = flushing(environment, handle);
-  if (node == NULL) return METALRAFT_STORAGE_ANSWER_FAILED;
+  if (node == NULL) return METALRAFT_STORAGE_RESULT_FAILED;
   return node->effects->hard_state(node->context, join(term_low, term_high), vote);
 }
 
 int32_t mr_import_storage_truncate(void *environment, uint32_t handle, uint32_t from_low, uint32_t from_high) {
   metalraft_core_node *node = flushing(environment, handle);
-  if (node == NULL) return METALRAFT_STORAGE_ANSWER_FAILED;
+  if (node == NULL) return METALRAFT_STORAGE_RESULT_FAILED;
   return node->effects->truncate(node->context, join(from_low, from_high));
 }
 
@@ -51,14 +51,14 @@ int32_t mr_import_storage_append(void *environment, uint32_t handle, uint32_t fi
                                  uint32_t length) {
   metalraft_core_node *node = flushing(environment, handle);
   const uint8_t *bytes = place(environment, entries, length);
-  if (node == NULL || bytes == NULL) return METALRAFT_STORAGE_ANSWER_FAILED;
+  if (node == NULL || bytes == NULL) return METALRAFT_STORAGE_RESULT_FAILED;
   uint64_t first = join(first_low, first_high);
   return node->effects->append(node->context, first, count, join(term_low, term_high), bytes, length);
 }
 
 int32_t mr_import_storage_compact(void *environment, uint32_t handle, uint32_t index_low, uint32_t index_high) {
   metalraft_core_node *node = flushing(environment, handle);
-  if (node == NULL) return METALRAFT_STORAGE_ANSWER_FAILED;
+  if (node == NULL) return METALRAFT_STORAGE_RESULT_FAILED;
   return node->effects->compact(node->context, join(index_low, index_high));
 }
 
@@ -66,7 +66,7 @@ int32_t mr_import_storage_read(void *environment, uint32_t handle, uint32_t inde
                                uint32_t count, uint32_t into, uint32_t capacity) {
   metalraft_core_node *node = flushing(environment, handle);
   uint8_t *bytes = place(environment, into, capacity);
-  if (node == NULL || bytes == NULL) return METALRAFT_STORAGE_ANSWER_FAILED;
+  if (node == NULL || bytes == NULL) return METALRAFT_STORAGE_RESULT_FAILED;
   return node->effects->read(node->context, join(index_low, index_high), count, bytes, capacity);
 }
 
@@ -101,7 +101,7 @@ int32_t mr_import_machine_readSnapshot(void *environment, uint32_t handle, uint3
                                        uint32_t witness) {
   metalraft_core_node *node = flushing(environment, handle);
   uint8_t *bytes = place(environment, into, capacity);
-  if (node == NULL || bytes == NULL) return METALRAFT_SNAPSHOT_ANSWER_FAILED;
+  if (node == NULL || bytes == NULL) return METALRAFT_SNAPSHOT_RESULT_FAILED;
   uint64_t offset = join(offset_low, offset_high);
   return node->effects->read_snapshot(node->context, join(index_low, index_high), offset, bytes, capacity, witness);
 }
@@ -111,7 +111,7 @@ int32_t mr_import_machine_writeSnapshot(void *environment, uint32_t handle, uint
                                         uint32_t offset_high, uint32_t bytes, uint32_t length, uint32_t last) {
   metalraft_core_node *node = flushing(environment, handle);
   const uint8_t *chunk = place(environment, bytes, length);
-  if (node == NULL || chunk == NULL) return METALRAFT_SNAPSHOT_ANSWER_FAILED;
+  if (node == NULL || chunk == NULL) return METALRAFT_SNAPSHOT_RESULT_FAILED;
   uint64_t index = join(index_low, index_high);
   uint64_t offset = join(offset_low, offset_high);
   return node->effects->write_snapshot(node->context, index, join(term_low, term_high), offset, chunk, length, last);

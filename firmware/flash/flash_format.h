@@ -85,8 +85,8 @@ extern const uint8_t mr_flash_encrypted_mark[FLASH_MARK_BYTES];
 static inline uint32_t flash_round_up(uint32_t length, uint32_t unit) { return (length + unit - 1) / unit * unit; }
 
 /* Records begin at whole units. */
-static inline mr_flash_place flash_place(uint32_t address) { return (mr_flash_place)(address / FLASH_UNIT); }
-static inline uint32_t flash_address(mr_flash_place place) { return (uint32_t)place * FLASH_UNIT; }
+static inline mr_flash_location flash_location(uint32_t address) { return (mr_flash_location)(address / FLASH_UNIT); }
+static inline uint32_t flash_address(mr_flash_location place) { return (uint32_t)place * FLASH_UNIT; }
 
 /* Bytes that a record with a body of this length takes. */
 static inline uint32_t flash_record_size(uint32_t length) {

@@ -76,7 +76,7 @@ int mr_flash_log_append(mr_flash_log *log, uint64_t first, const uint8_t *entrie
     result = mr_flash_ring_put(log, FLASH_ENTRY, index, &body, &address);
     if (result != MR_FLASH_OK) break;
     log->state.last = index;
-    *mr_flash_entry_slot(log, index) = flash_place(address);
+    *mr_flash_entry_slot(log, index) = flash_location(address);
     log->entry_bytes += flash_record_size(body.length);
     done += body.length;
   }
@@ -133,11 +133,11 @@ int mr_flash_log_image_begin(mr_flash_log *log, uint64_t index, uint64_t term) {
 
 /* Writes what has been gathered as piece `number`. */
 static int put_piece(mr_flash_log *log, uint32_t number, uint32_t length) {
-  const flash_body body = {log->gathering, 0, length};
+  const flash_body body = {log->piece_buffer, 0, length};
   const uint64_t name = (uint64_t)log->incoming_id << 32 | number;
   uint32_t address;
   const int result = mr_flash_ring_put(log, FLASH_PIECE_OF_IMAGE, name, &body, &address);
-  if (result == MR_FLASH_OK) log->incoming[number] = flash_place(address);
+  if (result == MR_FLASH_OK) log->incoming[number] = flash_location(address);
   return result;
 }
 
@@ -148,7 +148,7 @@ int mr_flash_log_image_write(mr_flash_log *log, uint32_t offset, const uint8_t *
   while (length > 0) {
     const uint32_t held = log->incoming_length % MR_FLASH_PIECE;
     const uint32_t part = length < MR_FLASH_PIECE - held ? length : MR_FLASH_PIECE - held;
-    memcpy(log->gathering + held, bytes, part);
+    memcpy(log->piece_buffer + held, bytes, part);
     log->incoming_length += part;
     bytes += part;
     length -= part;

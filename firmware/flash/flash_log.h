@@ -23,9 +23,9 @@
 /* Where a record lies, in units of 16 bytes. A port whose partition is smaller than 1 MiB may define MR_FLASH_SMALL, which takes
  * 1.1 KiB less RAM. */
 #ifdef MR_FLASH_SMALL
-typedef uint16_t mr_flash_place;
+typedef uint16_t mr_flash_location;
 #else
-typedef uint32_t mr_flash_place;
+typedef uint32_t mr_flash_location;
 #endif
 
 /* Entries held at once. Each costs 4 bytes of RAM, or 2: where it lies. */
@@ -136,10 +136,10 @@ typedef struct mr_flash_log {
   uint32_t incoming_id;
   uint32_t incoming_length;
   /* Places of records: of entry i at [i % MR_FLASH_ENTRIES], of the pieces of the two images. 0 if unknown. */
-  mr_flash_place entries[MR_FLASH_ENTRIES];
-  mr_flash_place pieces[MR_FLASH_PIECES];
-  mr_flash_place incoming[MR_FLASH_PIECES];
-  uint8_t gathering[MR_FLASH_PIECE];
+  mr_flash_location entries[MR_FLASH_ENTRIES];
+  mr_flash_location pieces[MR_FLASH_PIECES];
+  mr_flash_location incoming[MR_FLASH_PIECES];
+  uint8_t piece_buffer[MR_FLASH_PIECE];
 } mr_flash_log;
 
 /* Opens a partition: recovers what it holds, which may be nothing. Writes nothing. `device` stays in use. */

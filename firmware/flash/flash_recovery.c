@@ -29,7 +29,7 @@ static int replay_entry(mr_flash_log *log, const flash_record *record, uint32_t 
     if (log->state.last - log->state.compacted > MR_FLASH_ENTRIES) return MR_FLASH_BAD_GEOMETRY;
   }
   if (record->index <= log->state.compacted || record->index > log->state.last) return MR_FLASH_DAMAGED;
-  *mr_flash_entry_slot(log, record->index) = flash_place(address);
+  *mr_flash_entry_slot(log, record->index) = flash_location(address);
   return MR_FLASH_OK;
 }
 
@@ -275,7 +275,7 @@ static uint32_t capacity(const mr_flash_device *device, const mr_flash_config *c
   if (device->sector_size % FLASH_UNIT != 0 || device->sector_size < 512 || device->sector_size > 65536) return 0;
   const uint32_t room = device->sector_size - FLASH_FIRST_RECORD - FLASH_TAIL_ROOM;
   if (longest > room || device->sector_count <= FLASH_SPARE_SECTORS) return 0;
-  if ((mr_flash_place)~0u / device->sector_count < device->sector_size / FLASH_UNIT) return 0;
+  if ((mr_flash_location)~0u / device->sector_count < device->sector_size / FLASH_UNIT) return 0;
   return (device->sector_count - FLASH_SPARE_SECTORS) * (room - longest + FLASH_UNIT);
 }
 

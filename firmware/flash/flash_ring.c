@@ -15,7 +15,7 @@
 /* Bytes programmed at a time: a page, so that one is begun and ended in few operations. */
 #define CHUNK FLASH_PAGE
 /* A result inside this file: the cells did not take the programmed bytes. */
-#define PLACE_WORN 1
+#define RANGE_WORN 1
 
 static int sync_device(mr_flash_log *log) {
   if (log->device->sync == NULL || log->device->sync(log->device->context) == 0) return MR_FLASH_OK;
@@ -27,15 +27,15 @@ static uint32_t free_sectors(const mr_flash_log *log, uint32_t tail) {
   return log->device->sector_count - (log->newest + 1 - tail);
 }
 
-/* Programs and reads back. Returns OK, PLACE_WORN or DEVICE. */
+/* Programs and reads back. Returns OK, RANGE_WORN or DEVICE. */
 static int program(mr_flash_log *log, uint32_t address, const uint8_t *bytes, uint32_t length) {
   uint8_t back[64];
-  if (log->device->program(log->device->context, address, bytes, length) != 0) return PLACE_WORN;
+  if (log->device->program(log->device->context, address, bytes, length) != 0) return RANGE_WORN;
   for (uint32_t done = 0; done < length;) {
     const uint32_t part = length - done < sizeof back ? length - done : (uint32_t)sizeof back;
     const int result = mr_flash_read(log, address + done, back, part);
     if (result != MR_FLASH_OK) return result;
-    if (memcmp(back, bytes + done, part) != 0) return PLACE_WORN;
+    if (memcmp(back, bytes + done, part) != 0) return RANGE_WORN;
     done += part;
   }
   return MR_FLASH_OK;
@@ -64,7 +64,7 @@ static int record_crc(const mr_flash_log *log, const uint8_t head[FLASH_RECORD_H
   return MR_FLASH_OK;
 }
 
-/* Writes a record at the current position, where there is room for it. Returns OK, PLACE_WORN or a refusal. */
+/* Writes a record at the current position, where there is room for it. Returns OK, RANGE_WORN or a refusal. */
 static int write_record(mr_flash_log *log, uint32_t kind, uint64_t index, const flash_body *body) {
   uint8_t chunk[CHUNK];
   const flash_record record = {0, body->length, kind, (uint32_t)log->sequence & 0xffu, index};
@@ -101,7 +101,7 @@ static int fits(const mr_flash_log *log, uint32_t kind, uint32_t length) {
 }
 
 /* After a record that the flash did not take: goes on at the next page, if there is one. */
-static void skip_place(mr_flash_log *log, uint32_t length) {
+static void skip_range(mr_flash_log *log, uint32_t length) {
   log->position = flash_round_up(log->position + flash_record_size(length), FLASH_PAGE);
   log->worn++;
 }
@@ -111,8 +111,8 @@ static int save_tail(mr_flash_log *log) {
   const flash_body none = {(const uint8_t *)"", 0, 0};
   while (fits(log, FLASH_TAIL, 0)) {
     int result = write_record(log, FLASH_TAIL, log->tail, &none);
-    if (result == PLACE_WORN) {
-      skip_place(log, 0);
+    if (result == RANGE_WORN) {
+      skip_range(log, 0);
       continue;
     }
     if (result == MR_FLASH_OK) result = sync_device(log);
@@ -135,21 +135,21 @@ static int is_ready(const mr_flash_log *log, uint32_t address) {
   return result == MR_FLASH_OK ? end == from : result;
 }
 
-/* Erases a sector and marks it. Returns OK, PLACE_WORN or DEVICE. */
+/* Erases a sector and marks it. Returns OK, RANGE_WORN or DEVICE. */
 static int erase(mr_flash_log *log, uint32_t address) {
   uint32_t end;
   int result = sync_device(log);
   if (result != MR_FLASH_OK) return result;
   log->erases++;
-  if (log->device->erase(log->device->context, address / log->device->sector_size) != 0) return PLACE_WORN;
+  if (log->device->erase(log->device->context, address / log->device->sector_size) != 0) return RANGE_WORN;
   /* A failed erase shows when a record is read back. */
   if (log->is_encrypted) return program(log, address, mr_flash_encrypted_mark, FLASH_MARK_BYTES);
   result = mr_flash_find_blank(log, address, address + log->device->sector_size, &end);
   if (result != MR_FLASH_OK) return result;
-  return end == address ? program(log, address, mr_flash_mark, FLASH_MARK_BYTES) : PLACE_WORN;
+  return end == address ? program(log, address, mr_flash_mark, FLASH_MARK_BYTES) : RANGE_WORN;
 }
 
-/* Makes the sector after the newest ready to be opened. Returns OK, PLACE_WORN or a refusal. */
+/* Makes the sector after the newest ready to be opened. Returns OK, RANGE_WORN or a refusal. */
 static int prepare(mr_flash_log *log) {
   if (log->ready) return MR_FLASH_OK;
   const uint32_t next = log->newest + 1;
@@ -201,8 +201,8 @@ static int put(mr_flash_log *log, uint32_t kind, uint64_t index, const flash_bod
       const uint32_t at = mr_flash_sector_address(log, log->current) + log->position;
       const int result = write_record(log, kind, index, body);
       if (address != NULL) *address = at;
-      if (result != PLACE_WORN) return result;
-      skip_place(log, body->length);
+      if (result != RANGE_WORN) return result;
+      skip_range(log, body->length);
     }
     const int result = open_next(log);
     if (result != MR_FLASH_OK) return result;
@@ -298,7 +298,7 @@ int mr_flash_ring_ahead(mr_flash_log *log) {
   int result = make_room(log);
   for (uint32_t tries = 0; result == MR_FLASH_OK && tries < log->device->sector_count; tries++) {
     result = prepare(log);
-    if (result != PLACE_WORN) return result;
+    if (result != RANGE_WORN) return result;
     log->newest++;
     log->worn++;
     result = make_room(log);

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-mr_flash_place *mr_flash_entry_slot(mr_flash_log *log, uint64_t index) { return &log->entries[index % MR_FLASH_ENTRIES]; }
+mr_flash_location *mr_flash_entry_slot(mr_flash_log *log, uint64_t index) { return &log->entries[index % MR_FLASH_ENTRIES]; }
 
 uint32_t mr_flash_pieces_of(uint32_t length) { return (length + MR_FLASH_PIECE - 1) / MR_FLASH_PIECE; }
 
@@ -25,7 +25,7 @@ void mr_flash_set_hard_state(mr_flash_log *log, uint64_t term, uint32_t vote) {
 /* Forgets where the entries in (after, upto] lie. */
 static int forget(mr_flash_log *log, uint64_t after, uint64_t upto, int count) {
   for (uint64_t index = after + 1; index <= upto; index++) {
-    mr_flash_place *slot = mr_flash_entry_slot(log, index);
+    mr_flash_location *slot = mr_flash_entry_slot(log, index);
     if (count) {
       uint32_t size;
       const int result = mr_flash_size_at(log, flash_address(*slot), &size);
@@ -63,7 +63,7 @@ void mr_flash_do_commit(mr_flash_log *log, uint64_t index, uint64_t term, uint32
 }
 
 /* Where the piece of an image is kept; NULL if the image is neither the durable one nor the one being received. */
-static mr_flash_place *piece_slot(mr_flash_log *log, uint64_t name) {
+static mr_flash_location *piece_slot(mr_flash_log *log, uint64_t name) {
   const uint32_t id = (uint32_t)(name >> 32);
   const uint32_t number = (uint32_t)name;
   if (number >= MR_FLASH_PIECES || id == 0) return NULL;
@@ -72,7 +72,7 @@ static mr_flash_place *piece_slot(mr_flash_log *log, uint64_t name) {
 }
 
 /* Where a record's address is kept, if records of its kind have addresses and this one may be live. */
-static mr_flash_place *slot_of(mr_flash_log *log, const flash_record *record) {
+static mr_flash_location *slot_of(mr_flash_log *log, const flash_record *record) {
   switch (record->kind) {
     case FLASH_ENTRY:
     case FLASH_MOVED:
@@ -88,11 +88,11 @@ static mr_flash_place *slot_of(mr_flash_log *log, const flash_record *record) {
 
 int mr_flash_is_live(const mr_flash_log *log, const flash_record *record, uint32_t address) {
   /* The slot is only looked at. */
-  const mr_flash_place *slot = slot_of((mr_flash_log *)log, record);
-  return slot != NULL && *slot == flash_place(address);
+  const mr_flash_location *slot = slot_of((mr_flash_log *)log, record);
+  return slot != NULL && *slot == flash_location(address);
 }
 
 void mr_flash_moved(mr_flash_log *log, const flash_record *record, uint32_t address) {
-  mr_flash_place *slot = slot_of(log, record);
-  if (slot != NULL) *slot = flash_place(address);
+  mr_flash_location *slot = slot_of(log, record);
+  if (slot != NULL) *slot = flash_location(address);
 }

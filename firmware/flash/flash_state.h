@@ -8,7 +8,7 @@
 #include "flash_ring.h"
 
 /* Where the record of an entry is kept. */
-mr_flash_place *mr_flash_entry_slot(mr_flash_log *log, uint64_t index);
+mr_flash_location *mr_flash_entry_slot(mr_flash_log *log, uint64_t index);
 
 void mr_flash_set_hard_state(mr_flash_log *log, uint64_t term, uint32_t vote);
 /* Each returns the bytes of records that died, if asked to count; `count` is 0 during recovery, when the records of the

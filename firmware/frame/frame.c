@@ -28,13 +28,13 @@ uint32_t mr_frame_wrap(uint8_t *into, uint32_t capacity, const uint8_t *message,
   return MR_FRAME_HEADER + length;
 }
 
-mr_frame_result mr_frame_open(const uint8_t *datagram, uint32_t length, uint32_t most_message, const uint8_t **message,
+mr_frame_result mr_frame_open(const uint8_t *datagram, uint32_t length, uint32_t max_message, const uint8_t **message,
                               uint32_t *message_length) {
   if (length < MR_FRAME_HEADER || mr_get_u32(datagram) != MAGIC) return MR_FRAME_FOREIGN;
   if (mr_get_u16(datagram + AT_VERSION) != VERSION) return MR_FRAME_OTHER_VERSION;
   const uint32_t announced = mr_get_u16(datagram + AT_LENGTH);
   if (announced != length - MR_FRAME_HEADER) return MR_FRAME_CUT;
-  if (announced > most_message) return MR_FRAME_OVERSIZED;
+  if (announced > max_message) return MR_FRAME_OVERSIZED;
   if (mr_get_u32(datagram + AT_CRC) != checksum(datagram, length)) return MR_FRAME_DAMAGED;
   *message = datagram + MR_FRAME_HEADER;
   *message_length = announced;

@@ -39,7 +39,7 @@ typedef enum mr_frame_result {
 uint32_t mr_frame_wrap(uint8_t *into, uint32_t capacity, const uint8_t *message, uint32_t length);
 
 /* Looks at a datagram; on OK, tells where the message in it lies. */
-mr_frame_result mr_frame_open(const uint8_t *datagram, uint32_t length, uint32_t most_message, const uint8_t **message,
+mr_frame_result mr_frame_open(const uint8_t *datagram, uint32_t length, uint32_t max_message, const uint8_t **message,
                               uint32_t *message_length);
 
 /* The meaning of a result. */

@@ -5,9 +5,9 @@
 #include "internal.h"
 
 static int32_t stored(mr_node *node, int result) {
-  if (result == MR_FLASH_OK) return METALRAFT_STORAGE_ANSWER_DURABLE;
+  if (result == MR_FLASH_OK) return METALRAFT_STORAGE_RESULT_DURABLE;
   mr_node_fail(node, "flash", mr_flash_text(result));
-  return METALRAFT_STORAGE_ANSWER_FAILED;
+  return METALRAFT_STORAGE_RESULT_FAILED;
 }
 
 static int32_t hard_state(void *context, uint64_t term, uint32_t vote) {
@@ -37,7 +37,7 @@ static int32_t read_entries(void *context, uint64_t index, uint32_t count, uint8
   mr_node *node = context;
   const int result = mr_flash_log_read(&node->log, index, count, into, capacity);
   if (result < 0 && result != MR_FLASH_COMPACTED) mr_node_fail(node, "flash", mr_flash_text(result));
-  return result < 0 ? METALRAFT_STORAGE_ANSWER_FAILED : result;
+  return result < 0 ? METALRAFT_STORAGE_RESULT_FAILED : result;
 }
 
 static void send_message(void *context, uint32_t to, const uint8_t *message, uint32_t length, uint32_t barrier) {
@@ -95,13 +95,13 @@ static uint32_t configuration_of_image(mr_node *node) {
 static int32_t read_snapshot(void *context, uint64_t index, uint64_t offset, uint8_t *into, uint32_t capacity,
                              uint32_t witness) {
   mr_node *node = context;
-  if (index != node->log.state.snapshot_index) return METALRAFT_SNAPSHOT_ANSWER_FAILED;
+  if (index != node->log.state.snapshot_index) return METALRAFT_SNAPSHOT_RESULT_FAILED;
   const uint32_t length = witness ? configuration_of_image(node) : node->log.state.snapshot_length;
-  if (length == 0) return METALRAFT_SNAPSHOT_ANSWER_FAILED;
+  if (length == 0) return METALRAFT_SNAPSHOT_RESULT_FAILED;
   if (offset >= length) return 0;
   const uint32_t left = length - (uint32_t)offset;
   const int result = mr_flash_log_image_read(&node->log, (uint32_t)offset, into, capacity < left ? capacity : left);
-  return result < 0 ? METALRAFT_SNAPSHOT_ANSWER_FAILED : result;
+  return result < 0 ? METALRAFT_SNAPSHOT_RESULT_FAILED : result;
 }
 
 static int32_t write_snapshot(void *context, uint64_t index, uint64_t term, uint64_t offset, const uint8_t *bytes,

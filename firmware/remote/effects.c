@@ -65,12 +65,12 @@ static int32_t ask(metalraft_remote_node *node, const effect *told, uint8_t *int
   frame got = stream_take_frame(remote);
   if (got.kind != METALRAFT_REMOTE_RESPONSE || got.length < sizeof response || got.length - sizeof response > capacity) {
     stream_break(remote);
-    return METALRAFT_STORAGE_ANSWER_FAILED;
+    return METALRAFT_STORAGE_RESULT_FAILED;
   }
   stream_take(remote, response, sizeof response);
   stream_take(remote, into, got.length - (uint32_t)sizeof response);
   stream_take_padding(remote, got.length);
-  return remote->is_over ? METALRAFT_STORAGE_ANSWER_FAILED : response[0];
+  return remote->is_over ? METALRAFT_STORAGE_RESULT_FAILED : response[0];
 }
 
 static int32_t hard_state(void *node, uint64_t term, uint32_t vote) {

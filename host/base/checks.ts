@@ -13,14 +13,14 @@ export function isBytes(value: unknown): value is Uint8Array {
 }
 
 /** The error for a value that is not a Uint8Array. */
-export function bytesProblem(what: string, value: unknown): TypeError {
+export function notBytesError(what: string, value: unknown): TypeError {
   const hint = typeof value === "string" ? "encode it with new TextEncoder().encode(...)" : "give its bytes";
   return new TypeError(`${what} must be a Uint8Array and is ${kindOf(value)}: ${hint}`);
 }
 
 /** @throws {TypeError} */
 export function expectBytes(what: string, value: unknown): asserts value is Uint8Array {
-  if (!isBytes(value)) throw bytesProblem(what, value);
+  if (!isBytes(value)) throw notBytesError(what, value);
 }
 
 /**
@@ -49,14 +49,14 @@ export function expectNumber(what: string, value: unknown): void {
 }
 
 /** @throws {RangeError} */
-export function expectNodeId(what: string, value: unknown, least = 1): void {
-  expectWhole(what, value, least, MAX_ID);
+export function expectNodeId(what: string, value: unknown, min = 1): void {
+  expectWhole(what, value, min, MAX_ID);
 }
 
 /** @throws {RangeError} */
-export function expectWhole(what: string, value: unknown, least: number, most: number): void {
-  if (Number.isInteger(value) && (value as number) >= least && (value as number) <= most) return;
-  throw new RangeError(`${what} is ${kindOf(value)}: give a whole number from ${least} to ${most}`);
+export function expectWhole(what: string, value: unknown, min: number, max: number): void {
+  if (Number.isInteger(value) && (value as number) >= min && (value as number) <= max) return;
+  throw new RangeError(`${what} is ${kindOf(value)}: give a whole number from ${min} to ${max}`);
 }
 
 /**

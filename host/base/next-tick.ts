@@ -17,4 +17,4 @@ function choose(): (task: () => void) => void {
   return "document" in globalThis || "importScripts" in globalThis ? inBrowser() : (task) => void setTimeout(task, 0);
 }
 
-export const nextTurn = choose();
+export const runInNextTick = choose();

@@ -4,7 +4,7 @@
  * tasks on one instance share its time slice, however many they are.
  */
 
-import { nextTurn } from "./next-tick.js";
+import { runInNextTick } from "./next-tick.js";
 
 /** The time slice: ms of long work per tick. */
 export const LONG_WORK_MS = 1;
@@ -20,7 +20,7 @@ export class TimeSlicer {
    * @param later calls a function in a later tick
    * @param now a clock in ms; without one, a tick has time for a single step
    */
-  constructor(later: (action: () => void) => void = nextTurn, now?: () => number) {
+  constructor(later: (action: () => void) => void = runInNextTick, now?: () => number) {
     this.#later = later;
     this.#now = now;
   }
@@ -80,4 +80,4 @@ export class TimeSlicer {
 }
 
 /** For all long work in this process's event loop. */
-export const TIME_SLICER = new TimeSlicer(globalThis.setImmediate ?? nextTurn, () => performance.now());
+export const TIME_SLICER = new TimeSlicer(globalThis.setImmediate ?? runInNextTick, () => performance.now());

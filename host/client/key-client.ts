@@ -263,12 +263,12 @@ async function errorIn(response: IncomingMessage, name: string, isRepeatable: bo
   return { error, next: mayPass && (definite || isRepeatable) ? "later" : "nobody" } as const;
 }
 
-async function wholeBody(response: IncomingMessage, most = Number.POSITIVE_INFINITY): Promise<Buffer> {
+async function wholeBody(response: IncomingMessage, max = Number.POSITIVE_INFINITY): Promise<Buffer> {
   const pieces: Buffer[] = [];
   let length = 0;
   for await (const piece of response as AsyncIterable<Buffer>) {
     length += piece.length;
-    if (length > most) break;
+    if (length > max) break;
     pieces.push(piece);
   }
   return Buffer.concat(pieces);

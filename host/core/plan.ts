@@ -153,10 +153,10 @@ export function describeBadPlan(plan: Plan): string {
   if (plan.cluster <= 0n || plan.cluster >= 1n << 64n)
     return `cluster is ${plan.cluster}, and must be from 1 to 2^64 - 1`;
   if (plan.group !== plan.group >>> 0) return `group is ${plan.group}, and must be a whole number from 0 to 4294967295`;
-  for (const [field, least, most] of RANGES) {
+  for (const [field, min, max] of RANGES) {
     const value = plan[field];
-    if (!Number.isInteger(value) || value < least || value > most) {
-      return `${field} is ${value}, and must be a whole number from ${least} to ${most}`;
+    if (!Number.isInteger(value) || value < min || value > max) {
+      return `${field} is ${value}, and must be a whole number from ${min} to ${max}`;
     }
   }
   if (!incarnationFits(plan)) {

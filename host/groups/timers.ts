@@ -119,30 +119,30 @@ export class GroupTimers {
 
   /** Moves the slot at `at` up to its place. */
   #rise(slot: Slot, at: number): void {
-    let place = at;
-    while (place > 0) {
-      const above = (place - 1) >> 1;
+    let index = at;
+    while (index > 0) {
+      const above = (index - 1) >> 1;
       const parent = this.#heap[above];
       if (parent === undefined || parent.key <= slot.key) break;
-      this.#put(parent, place);
-      place = above;
+      this.#put(parent, index);
+      index = above;
     }
-    this.#put(slot, place);
+    this.#put(slot, index);
   }
 
   /** Moves the slot at `at` down to its place. */
   #sink(slot: Slot, at: number): void {
-    let place = at;
+    let index = at;
     for (;;) {
-      const left = this.#heap[2 * place + 1];
-      const right = this.#heap[2 * place + 2];
+      const left = this.#heap[2 * index + 1];
+      const right = this.#heap[2 * index + 2];
       const child = right !== undefined && left !== undefined && right.key < left.key ? right : left;
       if (child === undefined || child.key >= slot.key) break;
       const below = child.at;
-      this.#put(child, place);
-      place = below;
+      this.#put(child, index);
+      index = below;
     }
-    this.#put(slot, place);
+    this.#put(slot, index);
   }
 
   #put(slot: Slot, at: number): void {

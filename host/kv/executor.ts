@@ -3,7 +3,7 @@
  * time, so it is the same on all members. Only the node that must respond builds the results.
  */
 
-import { changedRules } from "./auth/auth-store.js";
+import { changedAuthStore } from "./auth/auth-store.js";
 import { StoreError } from "./errors.js";
 import { eachExisting } from "./existing-keys.js";
 import type { KeySpace } from "./key-space.js";
@@ -151,7 +151,7 @@ export class Executor {
         this.#space.raise(Math.max(1, asked.version));
         return { kind: "clusterVersion" };
       case "rules":
-        this.#space.rules = changedRules(this.#space.rules, asked.change);
+        this.#space.rules = changedAuthStore(this.#space.rules, asked.change);
         return { kind: "rules" };
       case "identify":
         if (this.#space.identity === asked.replaces) this.#space.identity = asked.identity;

@@ -4,7 +4,7 @@
  */
 
 import { FieldReader, FieldWriter } from "../base/bytes.js";
-import type { Rules } from "./auth/auth-store.js";
+import type { AuthStore } from "./auth/auth-store.js";
 
 const MARK = 4;
 /** Bytes that a guard adds. */
@@ -30,11 +30,11 @@ export function unguarded(bytes: Uint8Array): { readonly entry: Uint8Array; read
 }
 
 /** The guard of a node's own entries. */
-export function guardOf({ isEnabled, revision }: Rules): number {
+export function guardOf({ isEnabled, revision }: AuthStore): number {
   return isEnabled ? revision : 0;
 }
 
 /** Whether an entry may take effect that was allowed by rules of this revision. */
-export function isCurrent({ isEnabled, revision: present }: Rules, revision: number): boolean {
+export function isCurrent({ isEnabled, revision: present }: AuthStore, revision: number): boolean {
   return !isEnabled || revision === present;
 }

@@ -6,7 +6,7 @@
  * on every member, whichever of them the member has seen.
  */
 
-import { NO_RULES } from "./auth/auth-store.js";
+import { EMPTY_AUTH_STORE } from "./auth/auth-store.js";
 import { StoreError } from "./errors.js";
 import { Leases } from "./leases.js";
 import type { Allocator } from "./mvcc/allocator.js";
@@ -21,7 +21,7 @@ export class KeySpace {
   /** The lowest revision that can be read; 0 before the first compaction. */
   compacted = 0;
   /** The users, roles and permissions. */
-  rules = NO_RULES;
+  rules = EMPTY_AUTH_STORE;
   /** The random identity of the cluster, as the log says; 0n for none. */
   identity = 0n;
   #clusterVersion = 0;

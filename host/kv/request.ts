@@ -8,7 +8,7 @@
  */
 
 import { FieldReader, FieldWriter } from "../base/bytes.js";
-import type { RulesChange } from "./auth/auth-store.js";
+import type { AuthChange } from "./auth/auth-store.js";
 import { readChange, writeChange } from "./auth/format.js";
 import type {
   Compare,
@@ -43,7 +43,7 @@ export type StoreRequest =
   /** Sets the cluster's identity, if it is still `replaces`; 0n stands for none. Both are unsigned. */
   | { readonly kind: "identify"; readonly identity: bigint; readonly replaces: bigint }
   /** Changes who the users are, and what they may do. */
-  | { readonly kind: "rules"; readonly change: RulesChange }
+  | { readonly kind: "rules"; readonly change: AuthChange }
   /** All members have this cluster version: from here on, its requests are carried out. */
   | { readonly kind: "clusterVersion"; readonly version: number };
 
@@ -59,7 +59,7 @@ const FORMAT = 3;
  */
 export const CLUSTER_VERSION = 4;
 /** The version that brought users. */
-const RULES_VERSION = 2;
+const AUTH_VERSION = 2;
 /** The version that brought longer requests (server/service/message-length.ts). */
 export const LONG_MESSAGE_VERSION = 3;
 /** The version that brought the cluster's identity. */
@@ -90,7 +90,7 @@ export const MAX_TXN_DEPTH = 32;
 export function versionOf({ kind }: StoreRequest): number {
   if (kind === "clusterVersion") return 0;
   if (kind === "identify") return IDENTITY_VERSION;
-  return kind === "rules" ? RULES_VERSION : 1;
+  return kind === "rules" ? AUTH_VERSION : 1;
 }
 
 /** Whether the bytes are a request, even a damaged one. */

@@ -11,7 +11,7 @@
 import { FieldReader } from "../base/bytes.js";
 import { SessionMachine, SessionSnapshotError } from "../session/machine.js";
 import { splitImage } from "../storage/snapshot/image.js";
-import { REVISION_FORMAT, RULES_FORMAT } from "./snapshot.js";
+import { AUTH_FORMAT, REVISION_FORMAT } from "./snapshot.js";
 
 /** Nothing is asked of the machine. */
 const NO_RESULTS = { encode: () => new Uint8Array(0), decode: () => undefined };
@@ -76,7 +76,7 @@ function changeHead(image: Uint8Array, options: RestoreOptions): Changed | undef
   if (reader.fault === undefined && format < REVISION_FORMAT) return UNCHANGED;
   // The revision, and the compacted revision.
   const revisions = reader.view(16);
-  const rules = format >= RULES_FORMAT ? rulesIn(reader) : undefined;
+  const rules = format >= AUTH_FORMAT ? authStoreIn(reader) : undefined;
   if (reader.fault !== undefined) return undefined;
   rules?.secret.set(options.randomBytes(rules.secret.length));
   const view = new DataView(revisions.buffer, revisions.byteOffset, revisions.length);
@@ -89,7 +89,7 @@ function changeHead(image: Uint8Array, options: RestoreOptions): Changed | undef
 }
 
 /** Reads the cluster version and the beginning of the rules. The secret shares the reader's memory. */
-function rulesIn(reader: FieldReader): { readonly isEnabled: boolean; readonly secret: Uint8Array } {
+function authStoreIn(reader: FieldReader): { readonly isEnabled: boolean; readonly secret: Uint8Array } {
   reader.u32();
   const isEnabled = reader.u8() === 1;
   reader.u64();

@@ -1,13 +1,13 @@
 /** The streaming reader of the store's snapshots (snapshot.ts). It takes pieces of any size. */
 
 import type { SnapshotSink } from "../traits/machine.js";
-import { readRules } from "./auth/format.js";
+import { readAuthStore } from "./auth/format.js";
 import { ByteReader } from "./bytes.js";
 import { KeySpace } from "./key-space.js";
 import type { Allocator } from "./mvcc/allocator.js";
 import type { KeyHistory } from "./mvcc/key-history.js";
 import { FIRST_REVISION } from "./mvcc/revisions.js";
-import { IDENTITY_FORMAT, oldest, PLAIN_FORMAT, REVISION_FORMAT, RULES_FORMAT, Tag } from "./snapshot.js";
+import { AUTH_FORMAT, IDENTITY_FORMAT, oldest, PLAIN_FORMAT, REVISION_FORMAT, Tag } from "./snapshot.js";
 
 /** Bytes that are not a snapshot, or not a complete one. */
 export class KvSnapshotError extends Error {
@@ -99,13 +99,13 @@ export class SnapshotReader implements SnapshotSink {
       return this.#left > 0 ? "key" : "end";
     }
     if (format < REVISION_FORMAT || format > IDENTITY_FORMAT) {
-      const known = [PLAIN_FORMAT, REVISION_FORMAT, RULES_FORMAT, IDENTITY_FORMAT].join(", ");
+      const known = [PLAIN_FORMAT, REVISION_FORMAT, AUTH_FORMAT, IDENTITY_FORMAT].join(", ");
       reader.fail(`it has format ${format}, and this program reads ${known}`);
     }
     this.#revision = reader.u64();
     this.#space.compacted = reader.u64();
-    const clusterVersion = format >= RULES_FORMAT ? reader.u32() : 1;
-    if (format >= RULES_FORMAT) this.#space.rules = readRules(reader);
+    const clusterVersion = format >= AUTH_FORMAT ? reader.u32() : 1;
+    if (format >= AUTH_FORMAT) this.#space.rules = readAuthStore(reader);
     if (format >= IDENTITY_FORMAT) this.#space.identity = BigInt.asUintN(64, reader.i64());
     this.#left = reader.u32();
     if (reader.fault !== undefined) return "end";

@@ -22,7 +22,7 @@
  */
 
 import { FieldWriter } from "../base/bytes.js";
-import { encodeRules } from "./auth/format.js";
+import { encodeAuthStore } from "./auth/format.js";
 import type { KeySpace } from "./key-space.js";
 import type { Pin, Position } from "./mvcc/key-history.js";
 import type { Address } from "./mvcc/record-log.js";
@@ -31,7 +31,7 @@ import { IDENTITY_VERSION } from "./request.js";
 
 export const PLAIN_FORMAT = 1;
 export const REVISION_FORMAT = 3;
-export const RULES_FORMAT = 4;
+export const AUTH_FORMAT = 4;
 export const IDENTITY_FORMAT = 5;
 /** Bytes for each key in format 1 besides the key and the value: two lengths and the modIndex. */
 export const RECORD_BYTES = 14;
@@ -107,7 +107,7 @@ function* plain(space: KeySpace, pin: Pin): Generator<Uint8Array> {
 
 function formatOf(version: number): number {
   if (version >= IDENTITY_VERSION) return IDENTITY_FORMAT;
-  return version > 1 ? RULES_FORMAT : REVISION_FORMAT;
+  return version > 1 ? AUTH_FORMAT : REVISION_FORMAT;
 }
 
 function* withRevisions(space: KeySpace, pin: Pin, leasesPin: Pin): Generator<Uint8Array> {
@@ -119,9 +119,9 @@ function* withRevisions(space: KeySpace, pin: Pin, leasesPin: Pin): Generator<Ui
   head.u8(format);
   head.u64(revision);
   head.u64(compacted);
-  if (format >= RULES_FORMAT) {
+  if (format >= AUTH_FORMAT) {
     head.u32(clusterVersion);
-    head.bytes(encodeRules(rules));
+    head.bytes(encodeAuthStore(rules));
   }
   if (format >= IDENTITY_FORMAT) head.i64(BigInt.asIntN(64, space.identity));
   head.u32(leases.size);

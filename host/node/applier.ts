@@ -11,7 +11,7 @@ const MAX_WAITING_BYTES = 64 << 20;
 
 export interface ApplierOptions<Result> {
   readonly machine: StateMachine<Result> & Partial<AppliesInSteps<Result>>;
-  readonly turns: TimeSlicer;
+  readonly slicer: TimeSlicer;
   /** Whether the node runs. */
   readonly running: () => boolean;
   /** The machine is about to get this command. */
@@ -132,11 +132,11 @@ export class Applier<Result> {
   }
 
   async #continue(): Promise<void> {
-    const { onCaughtUp, onFailure, running, turns } = this.#options;
+    const { onCaughtUp, onFailure, running, slicer } = this.#options;
     this.#continues = true;
     try {
       while (this.#hasWork) {
-        if (!turns.hasTime()) await turns.next();
+        if (!slicer.hasTime()) await slicer.next();
         if (!running()) return;
         if (this.#hasWork) this.#step();
       }

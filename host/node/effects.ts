@@ -11,11 +11,11 @@ import type { Applier } from "./applier.js";
 import type { Barrier } from "./barrier.js";
 import type { DiskMonitor } from "./monitors/disk-monitor.js";
 import { ReadAhead } from "./read-ahead.js";
-import { FollowerReads, type NodeTurns } from "./reads/follower-reads.js";
+import { FollowerReads, type NodeTicks } from "./reads/follower-reads.js";
 import type { Reads } from "./reads/reads.js";
 import type { Snapshots } from "./snapshot/snapshots.js";
 
-export interface EffectTargets<Result> extends NodeTurns {
+export interface EffectTargets<Result> extends NodeTicks {
   readonly instance: CoreInstance;
   readonly storage: Storage;
   readonly transport: Transport;

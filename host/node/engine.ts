@@ -3,7 +3,7 @@
  * all inputs before it share one append, one message per peer and one sync.
  */
 
-import { bytesProblem, isBytes } from "../base/checks.js";
+import { isBytes, notBytesError } from "../base/checks.js";
 import { reasonOf } from "../base/fs-errors.js";
 import { TimeSlicer } from "../base/time-slicer.js";
 import { warn } from "../base/warning.js";
@@ -56,9 +56,9 @@ import { errorOf } from "./status-errors.js";
 import { TermReader } from "./term-reader.js";
 
 /** Flushes in one turn before the event loop continues: a long backlog of applies must not starve the sockets. */
-const FLUSHES_PER_TURN = 16;
+const FLUSHES_PER_TICK = 16;
 /** In a turn that has taken this many ms, no further flush begins, and the present one applies no more entries. */
-const TURN_MS = 2;
+const TICK_MS = 2;
 /** Events that the engine needs itself, whatever the observer wants. */
 const OWN_EVENTS = (1 << EventKind.LEADER) | (1 << EventKind.CONFIGURATION) | (1 << EventKind.REGRESSED);
 
@@ -107,12 +107,12 @@ export class Engine<Result> implements NodeContext {
   /** Why the start in progress must not be completed. */
   #calledOff: Error | undefined;
   /** When the latest turn began, in ms. */
-  #turnBegan = 0;
+  #tickBegan = 0;
   /** How many turns have begun. */
-  #turns = 0;
-  #turnIsDue = false;
+  #ticks = 0;
+  #tickIsDue = false;
   /** The newest applied entry that was used to judge proposals. */
-  #judged = 0;
+  #settledIndex = 0;
   #cause: unknown;
   #started: Promise<void> | undefined;
   #isStorageOpen = false;
@@ -127,11 +127,11 @@ export class Engine<Result> implements NodeContext {
     const { runtime = EVENT_LOOP } = options;
     this.runtime = runtime;
     this.#pending = new PendingProposals(runtime);
-    const turns = runtime.turns ?? new TimeSlicer((task) => runtime.nextTurn(task));
+    const slicer = runtime.turns ?? new TimeSlicer((task) => runtime.nextTurn(task));
     const promises = new PromiseMonitor((notice) => this.notice(notice));
     this.#applier = new Applier({
       machine: options.machine,
-      turns,
+      slicer,
       running: () => this.running,
       onApplying: ({ index }) => this.healer.comparison?.applying(index),
       onApplied: ({ index, term }, result) => {
@@ -150,7 +150,7 @@ export class Engine<Result> implements NodeContext {
     this.disk = new DiskMonitor(storage, plan.electionTimeout, () => this.now());
     this.core = new CoreNode(instance, plan, this.#effects(instance));
     const terms = new TermReader(storage, plan.maxMessage);
-    this.#batching = new ProposalBatching(this.core, runtime, () => this.#scheduleTurn());
+    this.#batching = new ProposalBatching(this.core, runtime, () => this.#scheduleTick());
     this.#log = new CommittedLog(this.core, (index) => terms.termAt(index));
     this.reads = new Reads(this);
     this.changes = new Changes(this, this.#log, runtime);
@@ -167,7 +167,7 @@ export class Engine<Result> implements NodeContext {
       },
       onDamage: (error, index) => this.healer.found(error, index),
       promises,
-      turns,
+      slicer,
     });
     this.#peerSync = new PeerSync(this.core, transport, members, onConfiguration);
     this.healer = new Healer({
@@ -175,8 +175,8 @@ export class Engine<Result> implements NodeContext {
       context: this,
       requests: this.requests,
       runtime,
-      turns,
-      keeper: this.snapshots,
+      slicer,
+      snapshotOwner: this.snapshots,
       isSettled: () => this.#applier.isAt(this.core.applied),
       handOver: () => this.transfers.handOver(),
       restart: (cause) => this.#restart(cause),
@@ -325,7 +325,7 @@ export class Engine<Result> implements NodeContext {
     this.core.observe(OWN_EVENTS | (observer?.mask ?? 0));
     this.#startCore(opened);
     this.healer.start();
-    this.#scheduleTurn();
+    this.#scheduleTick();
   }
 
   /** Opens log and snapshots. If they are damaged, it first has them repaired. */
@@ -395,7 +395,7 @@ export class Engine<Result> implements NodeContext {
   }
 
   propose(command: Uint8Array): Promise<Result> {
-    if (!isBytes(command)) return Promise.reject(bytesProblem("the command", command));
+    if (!isBytes(command)) return Promise.reject(notBytesError("the command", command));
     const refused = this.append(command);
     if (refused !== undefined) return Promise.reject(refused);
     const { core } = this;
@@ -433,7 +433,7 @@ export class Engine<Result> implements NodeContext {
     const hasEntries = bytes[Header.kind] === MessageKind.APPEND && bytes.length > MessageFormat.APPEND;
     if (hasEntries && this.#backlog !== undefined) return;
     // The core holds one chunk of a snapshot until its next flush, and would drop a second one.
-    if (bytes[Header.kind] === MessageKind.INSTALL_SNAPSHOT && this.running && core.holdsChunk) this.#turn();
+    if (bytes[Header.kind] === MessageKind.INSTALL_SNAPSHOT && this.running && core.holdsChunk) this.#tick();
     const isAboutEntries = bytes[Header.kind] === MessageKind.APPEND_REPLY && !core.awaitsRound;
     this.input(() => core.receive(this.now(), bytes), isAboutEntries);
   }
@@ -447,7 +447,7 @@ export class Engine<Result> implements NodeContext {
       const status = take();
       if (status === StatusCode.STOPPED) return status;
       if (isAboutEntries) this.#batching.noteEntries();
-      else this.#scheduleTurn();
+      else this.#scheduleTick();
       return status;
     } catch (error) {
       this.#trapped(error);
@@ -533,7 +533,7 @@ export class Engine<Result> implements NodeContext {
     const { joins = false, members, storage } = this.#options;
     const notice = (what: NodeNotice) => this.notice(what);
     const isNew = newest === undefined && recovered.lastIndex === 0 && recovered.compacted === 0;
-    if (isNew && !joins) this.#checkFounder(this.#founders);
+    if (isNew && !joins) this.#checkInitialMember(this.#initialMembers);
     const first = await this.#settleOwner(isNew);
     this.healer.comparison?.load();
     const bootstrap = joins ? new Uint8Array(0) : encodeConfiguration(members);
@@ -543,7 +543,7 @@ export class Engine<Result> implements NodeContext {
       const isRefused = error instanceof CoreError && error.status === StatusCode.BAD_CONFIGURATION;
       throw isRefused ? errorOf(error.status, this.core, members) : error;
     });
-    if (this.core.configurationIndex === 0) expectFirst(first, this.#founders);
+    if (this.core.configurationIndex === 0) expectFirst(first, this.#initialMembers);
     this.snapshots.recovered(newest, stored, grown);
     newest?.adopt();
     const [latest = 0] = stored;
@@ -551,7 +551,7 @@ export class Engine<Result> implements NodeContext {
   }
 
   /** The ids of the first members, as the options give them. */
-  get #founders(): NodeId[] {
+  get #initialMembers(): NodeId[] {
     const { joins = false, members } = this.#options;
     return joins ? [] : members.map((member) => member.id);
   }
@@ -559,14 +559,14 @@ export class Engine<Result> implements NodeContext {
   /** @returns the members that the cluster began with */
   async #settleOwner(isNew: boolean): Promise<readonly NodeId[]> {
     const { cluster, group = 0, storage } = this.#options;
-    const own = { cluster, group, id: this.id, members: this.#founders };
+    const own = { cluster, group, id: this.id, members: this.#initialMembers };
     if (storage.owner === undefined) return own.members;
     if (await storage.owner.repair?.()) this.healer.repairedCopy("the note of the log's owner");
     return settleOwner(storage.owner, own, isNew);
   }
 
   /** From the first change on, the log says who the members are. */
-  #checkFounder(members: readonly NodeId[]): void {
+  #checkInitialMember(members: readonly NodeId[]): void {
     if (members.includes(this.id)) return;
     throw new RangeError(
       `node ${this.id} is not among the members that the cluster starts with (${members.join(", ")}): name it there, or ` +
@@ -602,10 +602,10 @@ export class Engine<Result> implements NodeContext {
       backlog: () => this.#backlog,
       applied: () => {
         // One entry may be much work, and a flush applies many.
-        if (options.timers.now() - this.#turnBegan >= TURN_MS) this.core.pauseApplying();
+        if (options.timers.now() - this.#tickBegan >= TICK_MS) this.core.pauseApplying();
       },
-      turn: () => this.#turns,
-      flushAgain: () => this.#scheduleTurn(),
+      tick: () => this.#ticks,
+      flushAgain: () => this.#scheduleTick(),
       failed: (cause) => {
         this.#cause = cause;
       },
@@ -626,40 +626,40 @@ export class Engine<Result> implements NodeContext {
     this.fail(`node ${this.id} stopped: ${statusName(status)}`, cause);
   }
 
-  #scheduleTurn(): void {
-    if (this.#turnIsDue) return;
-    this.#turnIsDue = true;
-    this.runtime.nextTurn(() => this.#turn());
+  #scheduleTick(): void {
+    if (this.#tickIsDue) return;
+    this.#tickIsDue = true;
+    this.runtime.nextTurn(() => this.#tick());
   }
 
-  #turn(): void {
-    this.#turnIsDue = false;
+  #tick(): void {
+    this.#tickIsDue = false;
     if (this.#stage !== "running") return;
     const { storage, timers } = this.#options;
     const { core } = this;
     this.#checkDisk();
     this.#peerSync.refresh();
-    this.reads.endTurn();
+    this.reads.endTick();
     let status: number = StatusCode.MORE;
     try {
       const begun = timers.now();
-      this.#turnBegan = begun;
-      this.#turns++;
-      for (let now = begun, i = 0; i < FLUSHES_PER_TURN && status === StatusCode.MORE; i++, now = timers.now()) {
-        if (now - begun >= TURN_MS) break;
+      this.#tickBegan = begun;
+      this.#ticks++;
+      for (let now = begun, i = 0; i < FLUSHES_PER_TICK && status === StatusCode.MORE; i++, now = timers.now()) {
+        if (now - begun >= TICK_MS) break;
         status = core.flush(now);
       }
     } catch (error) {
       this.#trapped(error);
       return;
     }
-    this.#batching.endTurn();
+    this.#batching.endTick();
     if (storage.written > storage.durable) storage.sync();
     if (status < 0) {
       this.#failed(core.failure || status, this.#cause);
       return;
     }
-    if (status === StatusCode.MORE) this.#scheduleTurn();
+    if (status === StatusCode.MORE) this.#scheduleTick();
     this.#settleProposals();
     this.#peerSync.refresh();
     this.changes.settle();
@@ -672,10 +672,10 @@ export class Engine<Result> implements NodeContext {
    * only commands, and a new leader's first entry is not one. */
   #settleProposals(): void {
     const { applied, core } = this;
-    if (applied === this.#judged || !this.#pending.hasOlderThan(core.term)) return;
+    if (applied === this.#settledIndex || !this.#pending.hasOlderThan(core.term)) return;
     const term = this.#log.termAt(applied);
     if (term === undefined) return;
-    this.#judged = applied;
+    this.#settledIndex = applied;
     this.#pending.reached(term);
   }
 

@@ -9,7 +9,7 @@ import { type WalOptions, WalStorage } from "../storage/wal/wal.js";
 import type { NodeId } from "../traits/transport.js";
 import { StoppedNode, type WrittenConfiguration } from "./stopped-node.js";
 
-export interface FoundingState {
+export interface BootstrapState {
   readonly info: SnapshotInfo;
   /** The image, in pieces that are good until the next one. */
   pieces(): Iterable<Uint8Array>;
@@ -24,7 +24,7 @@ export async function foundDirectory(
   directory: string,
   id: NodeId,
   members: readonly MemberInfo[],
-  snapshot: FoundingState,
+  snapshot: BootstrapState,
   disk: Pick<WalOptions, "fileSystem" | "random"> = {},
 ): Promise<WrittenConfiguration> {
   const log = new WalStorage({ ...disk, folder: directory });

@@ -7,12 +7,12 @@ export class ReadAhead {
 
   /**
    * @param index the entry that is applied next
-   * @param most how many follow that the core would take
+   * @param max how many follow that the core would take
    * @returns twice as many as were applied since the last call
    */
-  count(index: number, most: number): number {
+  count(index: number, max: number): number {
     const applied = index - this.#last;
     this.#last = index;
-    return Math.min(most, Math.max(1, 2 * applied));
+    return Math.min(max, Math.max(1, 2 * applied));
   }
 }

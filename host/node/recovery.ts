@@ -17,7 +17,7 @@ import type { NodeNotice } from "./options.js";
 /** Bytes of a snapshot that are read at a time: more than a configuration has. */
 const PIECE_BYTES = 1 << 20;
 /** Bytes of the log that are restored before other work continues. */
-const BYTES_PER_TURN = 64 << 10;
+const BYTES_PER_TICK = 64 << 10;
 /** The same at first, while the code is not compiled yet. */
 const FIRST_BYTES = 8 << 10;
 
@@ -176,14 +176,14 @@ async function restoreEntries(
 ): Promise<number> {
   const { maxMessage } = core.plan;
   let bytes = 0;
-  let turn = 0;
-  let most = FIRST_BYTES;
+  let sliceStart = 0;
+  let max = FIRST_BYTES;
   if (recovered.lastIndex <= index) return 0;
   for (const run of runsFrom(recovered, index + 1)) {
-    if (bytes - turn >= most) {
+    if (bytes - sliceStart >= max) {
       await pause();
-      turn = bytes;
-      most = Math.min(2 * most, BYTES_PER_TURN);
+      sliceStart = bytes;
+      max = Math.min(2 * max, BYTES_PER_TICK);
     }
     const view = viewOf(run);
     let end = 0;

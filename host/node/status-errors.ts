@@ -19,7 +19,7 @@ import {
   TransferringError,
   UnknownNodeError,
 } from "./errors.js";
-import { configurationProblem } from "./membership/bad-configuration.js";
+import { explainBadConfiguration } from "./membership/bad-configuration.js";
 
 /** Errors that have the same text whichever core refused; undefined for the others. */
 export function plainErrorOf(status: number): RaftError | undefined {
@@ -60,7 +60,7 @@ export function errorOf(status: number, core: CoreNode, members: readonly Member
           "one; remove it and add another",
       );
     case StatusCode.BAD_CONFIGURATION:
-      return new BadConfigurationError(configurationProblem(members, core.plan));
+      return new BadConfigurationError(explainBadConfiguration(members, core.plan));
     case StatusCode.REENTERED:
       return new StoppedError(
         "the state machine or an observer called the node that was calling it: do that in a later turn, as with setImmediate()",

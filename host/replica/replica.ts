@@ -40,11 +40,11 @@ export async function openReplica(machine: Machine, parts: ReplicaParts): Promis
 /** Like {@link openReplica}, for a caller that needs the replica while it starts. */
 export async function createReplica(machine: Machine, parts: ReplicaParts): Promise<RunningReplica> {
   const { id, runtime } = parts;
-  const turns = runtime.turns ?? new TimeSlicer((task) => runtime.nextTurn(task));
+  const slicer = runtime.turns ?? new TimeSlicer((task) => runtime.nextTurn(task));
   let store: StateStore | undefined;
   try {
-    store = await machine.openStore({ id, turns, directory: async () => parts.directory?.() });
-    return new RunningReplica(machine, parts, store, (await store.durability?.appliedIndex()) ?? 0, turns);
+    store = await machine.openStore({ id, slicer, directory: async () => parts.directory?.() });
+    return new RunningReplica(machine, parts, store, (await store.durability?.appliedIndex()) ?? 0, slicer);
   } catch (error) {
     await closeAll([async () => store?.close?.(), async () => parts.release?.()]).catch(() => undefined);
     throw error;
@@ -77,7 +77,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
   #hasStarted = false;
   #failure: Error | undefined;
 
-  constructor(machine: Machine, parts: ReplicaParts, store: StateStore, storedIndex: number, turns: TimeSlicer) {
+  constructor(machine: Machine, parts: ReplicaParts, store: StateStore, storedIndex: number, slicer: TimeSlicer) {
     const { id, maxPending = DEFAULT_MAX_PENDING, record, runtime, timeout = DEFAULT_TIMEOUT } = parts;
     const { electionTimeout, heartbeat } = { ...SERVER_CAPACITY, ...parts.capacity };
     this.id = id;
@@ -104,7 +104,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
         kind: "digest-failed",
         message: `member ${id} is not compared with the others, because its digest failed: ${reasonOf(error)}`,
       });
-    const queue = new QueuedMachine({ interpreter, store, turns, onFailure, onDigestError });
+    const queue = new QueuedMachine({ interpreter, store, slicer, onFailure, onDigestError });
     const transport = new GatedTransport(parts.transport);
     const options = this.#nodeOptions(queue, transport);
     const node = new RaftNode(parts.wrapNodeOptions?.(options) ?? options);

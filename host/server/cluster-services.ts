@@ -97,15 +97,15 @@ export class ClusterServices {
     const isRemoved = () => this.#removal?.isRemoved === true;
     const router = new LeaderRouter({ node, forwarder, isRemoved, runtime });
     this.router = router;
-    const expectCapable: AdministrationOptions["expectCapable"] = async (newcomers) =>
-      this.#version?.expectCapable(newcomers);
+    const expectCapable: AdministrationOptions["expectCapable"] = async (newMembers) =>
+      this.#version?.expectCapable(newMembers);
     this.administration = new Administration({ node, router, kind, now: () => runtime.now(), expectCapable });
     const withoutVersions = kind.checkFeature("revisions");
-    const checkVersion = (level: number) => withoutVersions ?? this.#version?.checkVersion(level);
-    const isVersionPending = (level: number) => this.#version?.isVersionPending(level) ?? false;
+    const checkVersion = (version: number) => withoutVersions ?? this.#version?.checkVersion(version);
+    const isVersionPending = (version: number) => this.#version?.isVersionPending(version) ?? false;
     const backend = new NodeBackend({ node, machine, router, runtime, isRemoved, checkVersion, isVersionPending });
     if (withoutVersions === undefined) {
-      const level = () => machine.space.clusterVersion;
+      const version = () => machine.space.clusterVersion;
       const take = (request: Uint8Array) => backend.take(guarded(request, guardOf(machine.space.rules)));
       const isUnwritten = () => machine.space.history.revision === 0 && machine.size === 0;
       const onRaised = () => {
@@ -113,13 +113,13 @@ export class ClusterServices {
         // Versions before 4 do not close the data directory. An older release stops at the snapshot instead.
         void node.snapshot().catch(() => undefined);
       };
-      this.#version = new VersionMonitor({ node, forwarder, record, runtime, level, isUnwritten, onRaised, take });
+      this.#version = new VersionMonitor({ node, forwarder, record, runtime, version, isUnwritten, onRaised, take });
       this.#identity = new IdentityMonitor({
         node,
         runtime,
         store: record,
         log: {
-          isSupported: () => level() >= IDENTITY_VERSION,
+          isSupported: () => version() >= IDENTITY_VERSION,
           applied: () => machine.space.identity,
           propose: (identity, replaces) => take(encodeRequest({ kind: "identify", identity, replaces }, NOBODY)),
         },

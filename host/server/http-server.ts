@@ -85,7 +85,7 @@ export const DEFAULT_REQUEST_TIMEOUT_MS = 5000;
 
 /** The routes of the port for metrics and health, by name, and how many may be connected to it. */
 const PROBED = ["metrics", "healthz", "livez", "readyz"];
-const PROBE_PLACES = 64;
+const PROBE_SLOTS = 64;
 
 export class HttpServer {
   readonly #history = new LeaderHistory(() => this.#runtime.timeOfDay());
@@ -182,7 +182,7 @@ export class HttpServer {
       onRequest: (request, response) => {
         this.#serve(request, response, probeRoutes).catch(this.#onError);
       },
-      places: new ConnectionLimiter(PROBE_PLACES),
+      limiter: new ConnectionLimiter(PROBE_SLOTS),
       onError: this.#onError,
     });
     this.#listener = new ClientListener({
@@ -255,8 +255,8 @@ export class HttpServer {
   /** Finishes the pending requests, accepts no others, and closes all connections. */
   async close(): Promise<void> {
     this.#closing = true;
-    const patience = this.#requestTimeout + CLOSE_GRACE_MS;
-    await Promise.all([this.#listener.close(patience), this.#probes.close(patience), this.#drainLocal(patience)]);
+    const timeoutMs = this.#requestTimeout + CLOSE_GRACE_MS;
+    await Promise.all([this.#listener.close(timeoutMs), this.#probes.close(timeoutMs), this.#drainLocal(timeoutMs)]);
   }
 
   /** Waits for the requests without a socket, for at most `timeout` ms. */
@@ -294,8 +294,8 @@ export class HttpServer {
   /** @throws {HttpError} when the cluster has users, and this one may not use the resource */
   async #admit({ caller, deadline, method }: RequestContext, access: RouteAccess | undefined): Promise<void> {
     if (access === "everybody") return;
-    const need = access === "users" && method === "GET" ? LOGIN : ROOT_ROLE;
-    await permit(this.#store.access, () => [need], { caller, deadline });
+    const required = access === "users" && method === "GET" ? LOGIN : ROOT_ROLE;
+    await permit(this.#store.access, () => [required], { caller, deadline });
   }
 
   async #respond(

@@ -76,7 +76,7 @@ export class Server {
     const events = new NodeEvents({
       id,
       log,
-      watchesPeers: kind.transport === "tcp",
+      monitorsPeers: kind.transport === "tcp",
       traceOf: (change) => tracing?.traceOf(change),
     });
     this.#events = events;

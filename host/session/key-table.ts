@@ -50,7 +50,7 @@ export class KeyTable {
   }
 
   /** Decides what to do with a command. */
-  place(key: string, command: Uint8Array, now: number): Admission {
+  admit(key: string, command: Uint8Array, now: number): Admission {
     const fingerprint = fingerprintOf(command);
     const known = this.#keys.get(key);
     if (known !== undefined) return replay(known, fingerprint);

@@ -173,10 +173,10 @@ export class SessionMachine<Result> implements Required<StateMachine<SessionAnsw
         return this.#sessions.close(envelope.session) ?? { kind: "closed", session: envelope.session };
       case "command": {
         const { command, lowest, sequence, session } = envelope;
-        return this.#once(this.#sessions.place(session, sequence, lowest, now), command, position);
+        return this.#once(this.#sessions.admit(session, sequence, lowest, now), command, position);
       }
       case "keyed":
-        return this.#once(this.#keys.place(envelope.key, envelope.command, now), envelope.command, position);
+        return this.#once(this.#keys.admit(envelope.key, envelope.command, now), envelope.command, position);
     }
   }
 

@@ -82,7 +82,7 @@ export class SessionTable {
   }
 
   /** Decides what to do with a command. */
-  place(id: number, sequence: number, lowest: number, now: number): Admission {
+  admit(id: number, sequence: number, lowest: number, now: number): Admission {
     const session = this.#use(id, lowest, now);
     if (session === undefined) return unknownSession(id);
     const known = session.answers.get(sequence);

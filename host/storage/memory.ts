@@ -82,8 +82,8 @@ export class MemoryStorage implements Storage {
 
   append(first: number, entries: Uint8Array): void {
     this.checkOpen();
-    const objection = this.state.objectionToAppend(first);
-    if (objection !== undefined) throw new Error(`append of ${objection}`);
+    const violation = this.state.checkAppend(first);
+    if (violation !== undefined) throw new Error(`append of ${violation}`);
     const length = entries.length;
     // Every entry has a header, so this many more slots are enough.
     const slots = length / EntryFrame.HEADER;

@@ -8,8 +8,8 @@ import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { embedCore } from "./embed-core.mjs";
+import { withLock } from "./lock.mjs";
 import { progress, ROOT, runNode } from "./process.mjs";
-import { inTurn } from "./lock.mjs";
 
 /**
  * @typedef {object} BuildStep
@@ -188,7 +188,7 @@ export async function build() {
 /** @param {readonly BuildStep[]} steps @returns {Promise<StepOutcome[]>} */
 async function runSteps(steps) {
   if (steps.every((step) => compare(step).isFresh)) return steps.map(({ name }) => ({ name, ok: true, output: "" }));
-  return inTurn(() => Promise.all(steps.map(runStep)));
+  return withLock(() => Promise.all(steps.map(runStep)));
 }
 
 /** Runs the build and throws, the compilers' messages shown, when a step fails. */

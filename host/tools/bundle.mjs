@@ -18,14 +18,17 @@ const ENTRY = "main.js";
  * its file in dist/.
  * @type {import("esbuild").Plugin}
  */
-const placesOfModules = {
+const urlsOfModules = {
   name: "places of modules",
   setup({ onLoad }) {
     onLoad({ filter: /\.ts$/ }, ({ path }) => {
       const compiled = join(ROOT, "dist", relative(ROOT, path)).replace(/\.ts$/, ".js");
-      const place = JSON.stringify(relative(DIRECTORY, compiled).split(sep).join("/"));
+      const location = JSON.stringify(relative(DIRECTORY, compiled).split(sep).join("/"));
       const text = readFileSync(path, "utf8");
-      return { contents: text.replaceAll("import.meta.url", `new URL(${place}, import.meta.url).href`), loader: "ts" };
+      return {
+        contents: text.replaceAll("import.meta.url", `new URL(${location}, import.meta.url).href`),
+        loader: "ts",
+      };
     });
   },
 };
@@ -72,7 +75,7 @@ const { outputFiles } = await build({
   packages: "external",
   // Without this, esbuild turns a literal with \p{...} into a call of RegExp(), which runs on every use.
   supported: { "regexp-unicode-property-escapes": true },
-  plugins: [placesOfModules, included, required],
+  plugins: [urlsOfModules, included, required],
   banner: { js: REQUIRE },
   write: false,
 });

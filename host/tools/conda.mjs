@@ -29,8 +29,8 @@ export function findProgram(program) {
 export async function missingOfConda(set, programs, packages) {
   const tools = programs.map((name) => ({ name, isThere: async () => findProgram(name) !== undefined, packages: [] }));
   if ((await lackingOf(tools)).length === 0) return undefined;
-  const place = ["--prefix", join(DIRECTORY, set), "--channel", "conda-forge"];
-  const install = ["create", "--yes", "--quiet", ...place, ...packages];
+  const args = ["--prefix", join(DIRECTORY, set), "--channel", "conda-forge"];
+  const install = ["create", "--yes", "--quiet", ...args, ...packages];
   const line = ["micromamba", ...install].join(" ");
   if (!mayInstall()) return line;
   try {

@@ -9,8 +9,8 @@
 import { existsSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { withLock } from "./lock.mjs";
 import { progress, ROOT, runNode, runNpm } from "./process.mjs";
-import { inTurn } from "./lock.mjs";
 
 /**
  * @typedef {object} LockedPackage
@@ -94,7 +94,7 @@ export async function install() {
   if (status !== 0) throw new Error("the dependencies could not be installed: the reason is above");
 }
 
-async function installInTurn() {
+async function installLocked() {
   if (dependenciesAreInstalled()) return;
   progress("installing dependencies (npm ci)");
   // An install that is interrupted from here on must not look like a whole one.
@@ -110,4 +110,4 @@ async function installInTurn() {
   process.exitCode = 1;
 }
 
-if (process.argv[1] === SELF) await inTurn(installInTurn);
+if (process.argv[1] === SELF) await withLock(installLocked);

@@ -55,7 +55,7 @@ class Others {
  * @param {{ directory?: string, lookMs?: number }} [options] For tests.
  * @returns {Promise<T>}
  */
-export async function inTurn(act, { directory = join(ROOT, "build"), lookMs = LOOK_MS } = {}) {
+export async function withLock(act, { directory = join(ROOT, "build"), lookMs = LOOK_MS } = {}) {
   mkdirSync(directory, { recursive: true });
   const own = `${PREFIX}${process.pid}.${Math.random().toString(36).slice(2)}`;
   const file = join(directory, own);

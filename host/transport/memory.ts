@@ -7,7 +7,7 @@
  * were sent.
  */
 
-import { nextTurn } from "../base/next-tick.js";
+import { runInNextTick } from "../base/next-tick.js";
 import { type NodeId, type Transport, TransportError, type TransportEvents } from "../traits/transport.js";
 
 export interface MemoryNetworkOptions {
@@ -71,7 +71,7 @@ export class MemoryNetwork {
     this.#maxMessages = options.maxMessages ?? DEFAULT_MAX_MESSAGES;
     this.#maxBytes = options.maxBytes ?? DEFAULT_MAX_BYTES;
     // Not a microtask: nodes that answer each other must not starve timers and I/O.
-    this.#schedule = options.schedule ?? nextTurn;
+    this.#schedule = options.schedule ?? runInNextTick;
   }
 
   /** A copy of the counters as they are now. */

@@ -64,7 +64,7 @@ Exit status 1: a rule was broken, or the answers that clients got are not linear
 ended with an error, or a rare path that thousands of runs never reached; with --against, the two differ.`;
 
 export function simCommand(): Command {
-  const whole = (least: number) => wholeNumber(least, Number.MAX_SAFE_INTEGER);
+  const whole = (min: number) => wholeNumber(min, Number.MAX_SAFE_INTEGER);
   const command = new Command("sim")
     .option("--seed <n>", "the number that determines the run", whole(0), 1)
     .option("--nodes <n>", "how many nodes", wholeNumber(1, MOST_NODES), 5)

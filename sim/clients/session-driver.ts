@@ -62,7 +62,7 @@ const MAX_REPEATABLE = 4;
 
 export interface SessionDriverOptions extends Omit<SessionClientOptions, "allowed"> {
   /** Proposes an envelope on one node after the other, until it is answered or the client gives up. */
-  readonly asker: { insist(envelope: Uint8Array): Promise<Insisted<KvResult>> };
+  readonly requester: { insist(envelope: Uint8Array): Promise<Insisted<KvResult>> };
   /** The clock for time stamps, in whole ms. All clients read the same one. */
   readonly now: () => number;
   /** A rare path was reached. */
@@ -190,7 +190,7 @@ export class SessionDriver {
   }
 
   async #insist(envelope: Uint8Array): Promise<Insisted<InEnvelope>> {
-    const outcome = await this.#options.asker.insist(envelope);
+    const outcome = await this.#options.requester.insist(envelope);
     if (outcome.kind !== "ok") return outcome;
     const { isUncertain, value } = outcome;
     if (value.kind === "session") return { kind: "ok", value, isUncertain };

@@ -216,7 +216,7 @@ function configurationOf(nodes: number, membership: Membership): Uint8Array {
   return encodeConfiguration(members, membership === "joint" ? ConfigurationFlag.JOINT : 0);
 }
 
-function checkRange(name: string, value: number, least: number, most: number): void {
-  if (Number.isInteger(value) && value >= least && value <= most) return;
-  throw new SimulationError(`${name} is ${value}, and must be a whole number from ${least} to ${most}`);
+function checkRange(name: string, value: number, min: number, max: number): void {
+  if (Number.isInteger(value) && value >= min && value <= max) return;
+  throw new SimulationError(`${name} is ${value}, and must be a whole number from ${min} to ${max}`);
 }

@@ -232,8 +232,8 @@ function filled(branch: Branch, fill: (branch: Branch) => void): Branch {
 
 function expectLength(steps: number): void {
   if (steps <= MAX_STEPS) return;
-  const [has, most] = [steps, MAX_STEPS].map((count) => count.toLocaleString("en"));
-  throw new Error(`the run has ${has} steps, and this page shows up to ${most}`);
+  const [has, max] = [steps, MAX_STEPS].map((count) => count.toLocaleString("en"));
+  throw new Error(`the run has ${has} steps, and this page shows up to ${max}`);
 }
 
 /** The final checks of a run: the cluster's recovery, if requested, and the clients' responses. */

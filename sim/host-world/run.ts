@@ -67,7 +67,7 @@ function isOver({ queue, steps }: World, planned: number, script: Script | undef
 
 /** Does something, and checks that no promise was rejected meanwhile without a handler, because that would end a
  * process in production. */
-async function watched<T>(world: World, run: () => Promise<T>): Promise<T> {
+async function guarded<T>(world: World, run: () => Promise<T>): Promise<T> {
   const onRejection = (error: unknown) => {
     const what = error instanceof Error ? error.stack : String(error);
     world.violate("unhandled rejection", `${what}`);
@@ -120,7 +120,7 @@ export async function runScript(
 export async function runWorld(world: World, settings: HostSettings, core: CoreModule): Promise<HostRunResult> {
   const start = performance.now();
   const { script } = world.faults;
-  const recovery = await watched(world, () => live(world, settings.steps, script));
+  const recovery = await guarded(world, () => live(world, settings.steps, script));
   const { violation } = world;
   return {
     seed: settings.seed,

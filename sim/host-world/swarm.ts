@@ -25,7 +25,7 @@ const CHAOS = [80, 300, 300, 1000];
 /** How far clocks drift apart in a run with leases, in thousandths. */
 const DRIFTS = [0, 0, 50, 200];
 /** Rounds after which a group rests. */
-const REST = [0, 0, 0, 3];
+const QUIESCE_ROUNDS = [0, 0, 0, 3];
 const SESSIONS = [2, 1024, 1024];
 const CLIENTS = [1, 4, 4, 8];
 /** One run of a campaign in this many is a world of servers. */
@@ -46,7 +46,12 @@ export function drawNodeSwarm(seed: number): Partial<HostSettings> {
   const usual = HOST_FAULTS.filter((fault) => fault !== "disaster");
   const kept = usual.filter(() => random.below(CHANCES) < chance);
   const faults = new Map<HostFault, number>(kept.map((fault) => [fault, pick(FACTORS)]));
-  const capacity = { ...HOST_CAPACITY, keepEntries: pick(KEPT), leaseDrift: pick(DRIFTS), quiesceRounds: pick(REST) };
+  const capacity = {
+    ...HOST_CAPACITY,
+    keepEntries: pick(KEPT),
+    leaseDrift: pick(DRIFTS),
+    quiesceRounds: pick(QUIESCE_ROUNDS),
+  };
   const range = random.oneIn(3) ? STEPS.most : STEPS.most >> 1;
   const drawn = {
     seed,

@@ -40,7 +40,7 @@ interface Source {
   readonly machine: object;
 }
 
-export interface WatchOptions {
+export interface CheckerOptions {
   /** Whether nodes that have applied the same commands must give the same snapshot, to the byte. For that, each is asked for more
    * snapshots than it stores. Default false: the bytes may depend on more than the state, such as the time, or an order that has no
    * meaning. */
@@ -64,7 +64,7 @@ class Steps<Result> {
   }
 }
 
-export class Watch {
+export class RealTimeChecker {
   /** Broken rules, in words. */
   readonly broken: string[] = [];
   /** Elections won, and how often each event was reported. */
@@ -78,7 +78,7 @@ export class Watch {
   /** The first snapshot after each command, by the index of that. */
   readonly #snapshots = new Map<number, Source & { readonly checksum: number }>();
 
-  constructor({ comparesSnapshots = false }: WatchOptions = {}) {
+  constructor({ comparesSnapshots = false }: CheckerOptions = {}) {
     this.#comparesSnapshots = comparesSnapshots;
   }
 
@@ -274,3 +274,11 @@ function* summed(pieces: Iterable<Uint8Array>, end: (checksum: number) => void):
   }
   end(checksum);
 }
+
+/** @deprecated Use {@link RealTimeChecker}. */
+export const Watch = RealTimeChecker;
+/** @deprecated Use {@link RealTimeChecker}. */
+export type Watch = RealTimeChecker;
+
+/** @deprecated Use {@link CheckerOptions}. */
+export type WatchOptions = CheckerOptions;

@@ -15,9 +15,9 @@ import { type Outcome, SessionDriver } from "../clients/session-driver.js";
 import type { CheckedKvMachine, KvAppliedLog } from "../host-world/kv/checked-kv-machine.js";
 import { textOf } from "../host-world/kv/values.js";
 import type { Violate } from "../host-world/nodes/applied-log.js";
-import { Asker, type KvCluster, type KvLife } from "./requester.js";
 import { commandOf, toldOf, type WriteCall } from "./calls.js";
 import type { ClientCounts, SessionCounts } from "./counts.js";
+import { type KvCluster, type KvIncarnation, Requester } from "./requester.js";
 
 /** What all clients of a run share. */
 export interface Crowd {
@@ -25,7 +25,7 @@ export interface Crowd {
   readonly random: Random;
   readonly history: History;
   readonly applications: KvAppliedLog;
-  readonly judge: Violate;
+  readonly violate: Violate;
   readonly counts: ClientCounts;
   readonly sessions: SessionCounts;
   /** Whether the machines keep sessions and idempotency keys. */
@@ -46,19 +46,19 @@ const MANNERS_WHERE_REFUSED: readonly Manner[] = ["session", "keyed", "plain", "
 export class KvClient {
   readonly #crowd: Crowd;
   readonly #id: number;
-  readonly #asker: Asker;
+  readonly #requester: Requester;
   readonly #session: SessionDriver;
   #writes = 0;
 
   constructor(crowd: Crowd, id: number) {
-    const { cluster, isKept, judge, random, sessions: counts } = crowd;
+    const { cluster, isKept, violate, random, sessions: counts } = crowd;
     this.#crowd = crowd;
     this.#id = id;
-    this.#asker = new Asker(cluster, random, counts);
+    this.#requester = new Requester(cluster, random, counts);
     this.#session = new SessionDriver({
       id,
-      asker: this.#asker,
-      violate: judge,
+      requester: this.#requester,
+      violate,
       counts,
       isKept,
       now: () => Math.floor(performance.now()),
@@ -70,34 +70,39 @@ export class KvClient {
     const { isKept, key, random } = this.#crowd;
     if (random.oneIn(REPEATS)) return this.#session.repeat((bound) => random.below(bound));
     if (this.#session.isOpen && random.oneIn(CLOSES)) return this.#session.close();
-    const life = this.#asker.target();
-    if (life === undefined) return;
-    if (random.below(5) < 2) return this.#read(key(), life);
+    const incarnation = this.#requester.target();
+    if (incarnation === undefined) return;
+    if (random.below(5) < 2) return this.#read(key(), incarnation);
     const manners = isKept ? MANNERS_WHERE_KEPT : MANNERS_WHERE_REFUSED;
     const manner = manners[random.below(manners.length)] ?? "plain";
     if (manner === "session" && !this.#session.isOpen && !(await this.#session.register())) return;
-    await this.#write(key(), manner, life);
+    await this.#write(key(), manner, incarnation);
   }
 
   /** Reads a key by a round. @returns whether it was answered */
   async look(key: string): Promise<boolean> {
-    const life = this.#asker.target();
-    return life !== undefined && this.#operate({ kind: "read" }, key, () => this.#readBeside("index", key, life));
-  }
-
-  async #read(key: string, life: KvLife): Promise<void> {
-    const call = { kind: "read" } as const;
-    const draw = this.#crowd.random.below(3);
-    await this.#operate(call, key, () =>
-      draw === 0 ? this.#once(call, key, life) : this.#readBeside(draw === 1 ? "index" : "lease", key, life),
+    const incarnation = this.#requester.target();
+    return (
+      incarnation !== undefined &&
+      this.#operate({ kind: "read" }, key, () => this.#readBeside("index", key, incarnation))
     );
   }
 
-  async #write(key: string, manner: Manner, life: KvLife): Promise<void> {
-    const call = this.#draw(key, life.machine);
+  async #read(key: string, incarnation: KvIncarnation): Promise<void> {
+    const call = { kind: "read" } as const;
+    const draw = this.#crowd.random.below(3);
+    await this.#operate(call, key, () =>
+      draw === 0
+        ? this.#once(call, key, incarnation)
+        : this.#readBeside(draw === 1 ? "index" : "lease", key, incarnation),
+    );
+  }
+
+  async #write(key: string, manner: Manner, incarnation: KvIncarnation): Promise<void> {
+    const call = this.#draw(key, incarnation.machine);
     const command = encodeCommand(commandOf(call, key));
     await this.#operate(call, key, async () => {
-      if (manner === "plain") return this.#once(call, key, life);
+      if (manner === "plain") return this.#once(call, key, incarnation);
       const name = `${this.#id}-${this.#writes}`;
       const outcome = await (manner === "session"
         ? this.#session.write(command)
@@ -128,19 +133,19 @@ export class KvClient {
 
   /** A read outside the log. Everything that was applied anywhere before the request was committed, and must be
    * visible. */
-  async #readBeside(kind: ReadConsistency, key: string, { machine, node }: KvLife): Promise<Outcome<Value>> {
-    const { watch } = this.#crowd.cluster;
-    const before = watch.applied;
-    const outcome = await this.#asker.once(node.read(kind));
+  async #readBeside(kind: ReadConsistency, key: string, { machine, node }: KvIncarnation): Promise<Outcome<Value>> {
+    const { checker } = this.#crowd.cluster;
+    const before = checker.applied;
+    const outcome = await this.#requester.once(node.read(kind));
     if (outcome.kind !== "ok") return outcome;
-    watch.answers(node.status, kind, before);
+    checker.answers(node.status, kind, before);
     return { kind: "ok", value: valueAt(machine, key) };
   }
 
   /** A command without session or key. */
-  async #once(call: Call, key: string, { node }: KvLife): Promise<Outcome<Result>> {
+  async #once(call: Call, key: string, { node }: KvIncarnation): Promise<Outcome<Result>> {
     const command = encodeCommand(commandOf(call, key));
-    const outcome = await this.#asker.once(node.propose(command));
+    const outcome = await this.#requester.once(node.propose(command));
     if (outcome.kind !== "ok") return outcome;
     const { value } = outcome;
     return value.kind === "session" ? this.#contradicted(call, value.kind) : this.#told(call, value, command);
@@ -155,7 +160,7 @@ export class KvClient {
   }
 
   #contradicted(call: Call, kind: string): Outcome<never> {
-    this.#crowd.judge("answers", `client ${this.#id} asked for a ${call.kind}, and is answered "${kind}"`);
+    this.#crowd.violate("answers", `client ${this.#id} asked for a ${call.kind}, and is answered "${kind}"`);
     return { kind: "unknown" };
   }
 }

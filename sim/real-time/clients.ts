@@ -8,10 +8,10 @@ import type { Random } from "../base/random.js";
 import { History } from "../checkers/history.js";
 import type { KvAppliedLog } from "../host-world/kv/checked-kv-machine.js";
 import type { Violate } from "../host-world/nodes/applied-log.js";
-import { type KvCluster, MAX_INSISTENCE } from "./requester.js";
 import { KvClient } from "./client.js";
-import { PatienceError } from "./cluster.js";
+import { WaitTimeoutError } from "./cluster.js";
 import { type ClientCounts, noSessionCounts, type SessionCounts } from "./counts.js";
+import { type KvCluster, MAX_INSISTENCE } from "./requester.js";
 import { pause } from "./waiting.js";
 
 /** Number of keys in use at a time. */
@@ -39,7 +39,7 @@ export interface KvClientsOptions {
   readonly cluster: KvCluster;
   readonly random: Random;
   readonly applications: KvAppliedLog;
-  readonly judge: Violate;
+  readonly violate: Violate;
   /** Whether the machines keep sessions and idempotency keys. */
   readonly isKept: boolean;
   /** Records the keys in use and the previous ones, which may still be written. */
@@ -75,12 +75,12 @@ export class KvClients {
 
   /**
    * One client reads all keys, so that a lost acknowledged write is noticed.
-   * @throws {PatienceError} if nobody answers
+   * @throws {WaitTimeoutError} if nobody answers
    */
   async look(): Promise<void> {
     for (const key of this.#options.keys) {
       for (let looks = 0; !(await this.#clients[0]?.look(key)); looks++) {
-        if (looks === MAX_LOOKS) throw new PatienceError(`nobody reads ${key}\n${this.#options.cluster.describe()}`);
+        if (looks === MAX_LOOKS) throw new WaitTimeoutError(`nobody reads ${key}\n${this.#options.cluster.describe()}`);
         await pause(LOOK_INTERVAL);
       }
     }

@@ -17,11 +17,11 @@ import { RaftNode, type RaftNodeOptions } from "../../host/node/raft-node.js";
 import { RealTimers } from "../../host/timer/real.js";
 import type { StateMachine } from "../../host/traits/machine.js";
 import type { NodeId } from "../../host/traits/transport.js";
+import { type CheckerOptions, RealTimeChecker } from "./checker.js";
 import { type LinkedTransport, Links, nameOf } from "./links.js";
 import { type Keeping, makePlace, type Place } from "./place.js";
 import { TRANSPORTS, type TransportName, Transports } from "./transports.js";
 import { pause } from "./waiting.js";
-import { Watch, type WatchOptions } from "./checker.js";
 
 /** Timeouts of a few round trips within one process, and messages that fit a datagram. */
 export const REAL_TIME_CAPACITY: Capacity = {
@@ -41,7 +41,7 @@ export const REAL_TIME_CAPACITY: Capacity = {
 /** ms between two checks of {@link RealTimeCluster.until}. */
 const LOOK_INTERVAL = 2;
 /** How long `until` waits at most, in ms. This only prevents hanging, and is far above what anything takes. */
-const DEFAULT_PATIENCE = 20_000;
+const DEFAULT_TIMEOUT_MS = 20_000;
 
 /** Options of a node besides those that the cluster sets. */
 export type RealTimeNodeOptions<Result> = Pick<
@@ -49,7 +49,7 @@ export type RealTimeNodeOptions<Result> = Pick<
   "snapshot" | "proposalTimeout" | "changeTimeout" | "transferTimeout"
 >;
 
-export interface RealTimeOptions<Result, Machine extends StateMachine<Result>> extends WatchOptions {
+export interface RealTimeOptions<Result, Machine extends StateMachine<Result>> extends CheckerOptions {
   /** The number of voters, with ids from 1 on, or the initial members. The cluster chooses the addresses. */
   readonly members: number | readonly MemberInfo[];
   /** Nodes that run but are not members yet. */
@@ -68,28 +68,38 @@ export interface RealTimeOptions<Result, Machine extends StateMachine<Result>> e
   /** Draws which messages are lost. Default: Math.random. */
   readonly random?: () => number;
   /** How long `until` waits at most, in ms. Default 20,000. */
+  readonly timeout?: number;
+  /** @deprecated Use `timeout`. */
   readonly patience?: number;
 }
 
 /** One run of a node, from start to crash or stop. */
-export interface Life<Result, Machine> {
+export interface NodeIncarnation<Result, Machine> {
   readonly node: RaftNode<Result>;
   readonly machine: Machine;
 }
 
-interface Running<Result, Machine> extends Life<Result, Machine> {
+interface Running<Result, Machine> extends NodeIncarnation<Result, Machine> {
   readonly transport: LinkedTransport;
   readonly keeping: Keeping;
 }
 
 /** The awaited condition did not become true. */
-export class PatienceError extends Error {
+export class WaitTimeoutError extends Error {
   override readonly name = "PatienceError";
 }
 
+/** @deprecated Use {@link WaitTimeoutError}. */
+export const PatienceError = WaitTimeoutError;
+/** @deprecated Use {@link WaitTimeoutError}. */
+export type PatienceError = WaitTimeoutError;
+
+/** @deprecated Use {@link NodeIncarnation}. */
+export type Life<Result, Machine> = NodeIncarnation<Result, Machine>;
+
 export class RealTimeCluster<Result, Machine extends StateMachine<Result>> {
   readonly links: Links;
-  readonly watch: Watch;
+  readonly checker: RealTimeChecker;
   /** Nodes that stopped because they could not continue. */
   readonly failures: Error[] = [];
   readonly capacity: Capacity;
@@ -101,7 +111,7 @@ export class RealTimeCluster<Result, Machine extends StateMachine<Result>> {
   readonly #transports: Transports;
   readonly #ids: NodeId[];
   readonly #places = new Map<NodeId, Place>();
-  readonly #lives = new Map<NodeId, Running<Result, Machine>>();
+  readonly #incarnations = new Map<NodeId, Running<Result, Machine>>();
   readonly #starting = new Map<NodeId, Promise<void>>();
 
   /** @throws {TypeError | RangeError} for options from which no cluster can be made */
@@ -109,7 +119,7 @@ export class RealTimeCluster<Result, Machine extends StateMachine<Result>> {
     checkOptions(options);
     const { members, strangers = [], transport = "memory" } = options;
     this.#options = options;
-    this.watch = new Watch(options);
+    this.checker = new RealTimeChecker(options);
     const given = typeof members === "number" ? Array.from({ length: members }, (_, i) => ({ id: i + 1 })) : members;
     this.#members = this.named(given);
     this.#ids = [...given.map(({ id }) => id), ...strangers];
@@ -121,7 +131,12 @@ export class RealTimeCluster<Result, Machine extends StateMachine<Result>> {
 
   /** Whether a rule was broken, or a node could not continue. */
   get isBroken(): boolean {
-    return this.watch.broken.length > 0 || this.failures.length > 0;
+    return this.checker.broken.length > 0 || this.failures.length > 0;
+  }
+
+  /** @deprecated Use {@link checker}. */
+  get watch(): RealTimeChecker {
+    return this.checker;
   }
 
   /** Ids of all nodes, members or not. */
@@ -158,7 +173,7 @@ export class RealTimeCluster<Result, Machine extends StateMachine<Result>> {
   async restart(id: NodeId): Promise<void> {
     const place = this.#places.get(id);
     if (place === undefined) throw new RangeError(`there is no node ${id}`);
-    if (this.#lives.has(id) || this.#starting.has(id)) throw new Error(`node ${id} is up`);
+    if (this.#incarnations.has(id) || this.#starting.has(id)) throw new Error(`node ${id} is up`);
     // Nobody may find it before it runs, and it must not be started twice.
     const started = this.#begin(id, place()).finally(() => this.#starting.delete(id));
     this.#starting.set(id, started);
@@ -182,41 +197,41 @@ export class RealTimeCluster<Result, Machine extends StateMachine<Result>> {
       storage: keeping.storage,
       snapshots: keeping.snapshots,
       timers: new RealTimers(),
-      machine: this.watch.machine(id, machine),
-      observer: this.watch.observer(id),
+      machine: this.checker.machine(id, machine),
+      observer: this.checker.observer(id),
       capacity: this.capacity,
       onFailure: (error) => this.failures.push(error),
     });
     await node.start();
-    this.#lives.set(id, { node, machine, transport, keeping });
+    this.#incarnations.set(id, { node, machine, transport, keeping });
   }
 
   /** Crashes a node: nobody hears from it any more, and nothing more reaches its disk. */
   async crash(id: NodeId): Promise<void> {
-    const life = this.#lives.get(id);
-    if (life === undefined) throw new Error(`node ${id} is down`);
-    life.transport.silence();
-    life.keeping.halt();
-    this.#lives.delete(id);
-    await life.node.stop();
+    const incarnation = this.#incarnations.get(id);
+    if (incarnation === undefined) throw new Error(`node ${id} is down`);
+    incarnation.transport.silence();
+    incarnation.keeping.halt();
+    this.#incarnations.delete(id);
+    await incarnation.node.stop();
   }
 
   /** Stops all nodes cleanly. Those that are starting finish that first; their callers learn if it fails. */
   async stop(): Promise<void> {
     await Promise.allSettled(this.#starting.values());
-    const lives = [...this.#lives.values()];
-    this.#lives.clear();
-    await Promise.all(lives.map(({ node }) => node.stop()));
+    const incarnations = [...this.#incarnations.values()];
+    this.#incarnations.clear();
+    await Promise.all(incarnations.map(({ node }) => node.stop()));
   }
 
   /** A running node. */
-  get(id: NodeId): Life<Result, Machine> | undefined {
-    return this.#lives.get(id);
+  get(id: NodeId): NodeIncarnation<Result, Machine> | undefined {
+    return this.#incarnations.get(id);
   }
 
   /** The running nodes. */
   up(): NodeId[] {
-    return this.ids.filter((id) => this.#lives.has(id));
+    return this.ids.filter((id) => this.#incarnations.has(id));
   }
 
   /** The leader with the highest term among some nodes or all; undefined if there is none. A leader that is cut off
@@ -225,7 +240,7 @@ export class RealTimeCluster<Result, Machine extends StateMachine<Result>> {
     let found: NodeId | undefined;
     let highest = 0;
     for (const id of among) {
-      const node = this.#lives.get(id)?.node;
+      const node = this.#incarnations.get(id)?.node;
       if (node?.isLeader !== true || node.status.term <= highest) continue;
       found = id;
       highest = node.status.term;
@@ -246,17 +261,17 @@ export class RealTimeCluster<Result, Machine extends StateMachine<Result>> {
   /**
    * Waits until a probe returns something other than undefined or false.
    * @param what describes what is awaited, for the error; a function is called only then
-   * @throws {PatienceError} if it does not happen, with the state of the nodes
+   * @throws {WaitTimeoutError} if it does not happen, with the state of the nodes
    */
   async until<T>(what: string | (() => string), probe: () => T | undefined | false): Promise<T> {
-    const { patience = DEFAULT_PATIENCE } = this.#options;
-    const end = performance.now() + patience;
+    const timeout = this.#options.timeout ?? this.#options.patience ?? DEFAULT_TIMEOUT_MS;
+    const end = performance.now() + timeout;
     for (;;) {
       const found = probe();
       if (found !== undefined && found !== false) return found;
       if (performance.now() > end) {
         const missing = typeof what === "string" ? what : what();
-        throw new PatienceError(`${missing}: not within ${patience} ms\n${this.describe()}`);
+        throw new WaitTimeoutError(`${missing}: not within ${timeout} ms\n${this.describe()}`);
       }
       await pause(LOOK_INTERVAL);
     }
@@ -265,14 +280,14 @@ export class RealTimeCluster<Result, Machine extends StateMachine<Result>> {
   /** A line for each node, each failure and each broken rule. */
   describe(): string {
     const nodes = this.ids.map((id) => {
-      const status = this.#lives.get(id)?.node.status;
+      const status = this.#incarnations.get(id)?.node.status;
       if (status === undefined) return `node ${id} is down`;
       const { applied, commit, lastIndex, leader, role, snapshotIndex, term } = status;
       const log = `log ${lastIndex}, commit ${commit}, applied ${applied}, snapshot ${snapshotIndex}`;
       return `node ${id}: ${role} of term ${term}, leader ${leader}, ${log}`;
     });
     const failures = this.failures.map(({ message }) => `failed: ${message}`);
-    return [...nodes, ...failures, ...this.watch.broken.map((rule) => `broken: ${rule}`)].join("\n");
+    return [...nodes, ...failures, ...this.checker.broken.map((rule) => `broken: ${rule}`)].join("\n");
   }
 
   #makePlace(id: NodeId): void {

@@ -8,8 +8,8 @@ import type { NodeId } from "../../host/traits/transport.js";
 import type { FaultMix } from "../base/fault-list.js";
 import type { Random } from "../base/random.js";
 import type { Fault } from "../core-world/faults/faults.js";
+import { WaitTimeoutError } from "./cluster.js";
 import type { KvCluster } from "./requester.js";
-import { PatienceError } from "./cluster.js";
 import { pause } from "./waiting.js";
 
 /** The simulator's faults that also exist in real time. */
@@ -56,7 +56,7 @@ export class Operator {
   /**
    * Injects faults until `end`. When it resolves, every node is up, every link works, and no replacement is in
    * progress.
-   * @throws {PatienceError} if a member cannot be replaced although the other faults are over
+   * @throws {WaitTimeoutError} if a member cannot be replaced although the other faults are over
    */
   async run(faults: FaultMix<RealTimeFault>): Promise<void> {
     const kinds = [...faults].map(([fault, factor]) => this.#go(fault, LONGEST_QUIET / factor));
@@ -120,7 +120,9 @@ export class Operator {
     while (!(await this.#isReplaced(old, by))) {
       if (cluster.isBroken) return false;
       if (performance.now() - this.#end > MAX_AFTER) {
-        throw new PatienceError(`node ${old} is not replaced by ${by} within ${MAX_AFTER} ms\n${cluster.describe()}`);
+        throw new WaitTimeoutError(
+          `node ${old} is not replaced by ${by} within ${MAX_AFTER} ms\n${cluster.describe()}`,
+        );
       }
       await pause(LOOK);
     }

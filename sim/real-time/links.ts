@@ -81,21 +81,21 @@ function key(from: NodeId, to: NodeId): string {
  * system has chosen it, and changes after a restart.
  */
 export class Directory {
-  readonly #places = new Map<NodeId, string>();
-  readonly #listeners = new Set<(id: NodeId, place: string) => void>();
+  readonly #addresses = new Map<NodeId, string>();
+  readonly #listeners = new Set<(id: NodeId, address: string) => void>();
 
-  placeOf(id: NodeId): string | undefined {
-    return this.#places.get(id);
+  addressOf(id: NodeId): string | undefined {
+    return this.#addresses.get(id);
   }
 
   /** Sets a new address for a node. */
-  announce(id: NodeId, place: string): void {
-    this.#places.set(id, place);
-    for (const listener of this.#listeners) listener(id, place);
+  announce(id: NodeId, address: string): void {
+    this.#addresses.set(id, address);
+    for (const listener of this.#listeners) listener(id, address);
   }
 
   /** Calls back with every new address. @returns a function that ends this */
-  listen(listener: (id: NodeId, place: string) => void): () => void {
+  listen(listener: (id: NodeId, address: string) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }
@@ -112,23 +112,23 @@ export class LinkedTransport implements Transport {
   readonly #inner: Transport;
   readonly #links: Links;
   readonly #directory: Directory;
-  readonly #place: () => string;
+  readonly #address: () => string;
   readonly #peers = new Set<NodeId>();
   #unlisten: () => void = () => undefined;
   #silent = false;
 
-  /** @param place the address of the underlying transport, once it has started */
-  constructor(id: NodeId, inner: Transport, place: () => string, links: Links, directory: Directory) {
+  /** @param address the address of the underlying transport, once it has started */
+  constructor(id: NodeId, inner: Transport, address: () => string, links: Links, directory: Directory) {
     this.#id = id;
     this.#inner = inner;
-    this.#place = place;
+    this.#address = address;
     this.#links = links;
     this.#directory = directory;
   }
 
   async start(events: TransportEvents): Promise<void> {
-    this.#unlisten = this.#directory.listen((peer, place) => {
-      if (this.#peers.has(peer)) this.#inner.addPeer(peer, place);
+    this.#unlisten = this.#directory.listen((peer, address) => {
+      if (this.#peers.has(peer)) this.#inner.addPeer(peer, address);
     });
     await this.#inner.start({
       message: (bytes) => {
@@ -138,13 +138,13 @@ export class LinkedTransport implements Transport {
         if (!this.#silent) events.unreachable(peer, reason);
       },
     });
-    this.#directory.announce(this.#id, this.#place());
+    this.#directory.announce(this.#id, this.#address());
   }
 
   addPeer(peer: NodeId): void {
     this.#peers.add(peer);
-    const place = this.#directory.placeOf(peer);
-    if (place !== undefined) this.#inner.addPeer(peer, place);
+    const address = this.#directory.addressOf(peer);
+    if (address !== undefined) this.#inner.addPeer(peer, address);
   }
 
   removePeer(peer: NodeId): void {

@@ -7,16 +7,16 @@ import type { NodeId } from "../../host/traits/transport.js";
 import type { Random } from "../base/random.js";
 import type { Insisted, Outcome, SessionCounts } from "../clients/session-driver.js";
 import type { CheckedKvMachine } from "../host-world/kv/checked-kv-machine.js";
-import type { Life, RealTimeCluster } from "./cluster.js";
+import type { NodeIncarnation, RealTimeCluster } from "./cluster.js";
 import { pause, within } from "./waiting.js";
 
 export type KvCluster = RealTimeCluster<KvResult, CheckedKvMachine>;
-export type KvLife = Life<KvResult, CheckedKvMachine>;
+export type KvIncarnation = NodeIncarnation<KvResult, CheckedKvMachine>;
 
 /** How long a client keeps proposing the same command, in ms: through an election or two. */
 export const MAX_INSISTENCE = 4000;
 /** How long it waits for each response, in ms: two of the longest election timeouts. */
-const PATIENCE = 250;
+const TIMEOUT = 250;
 /** One attempt in this many is abandoned at once. */
 const IMPATIENCE = 5;
 /** One time in this many, the client asks any node instead of the leader: at first, and when the command may already
@@ -25,7 +25,7 @@ const ELSEWHERE = { first: 4, again: 2 } as const;
 /** Longest pause between two attempts, in ms. */
 const LONGEST_BACKOFF = 20;
 
-export class Asker {
+export class Requester {
   readonly #cluster: KvCluster;
   readonly #random: Random;
   readonly #counts: SessionCounts;
@@ -39,7 +39,7 @@ export class Asker {
   }
 
   /** A node to ask; undefined while none is up. */
-  target(): KvLife | undefined {
+  target(): KvIncarnation | undefined {
     return this.#cluster.get(this.#whom(ELSEWHERE.first) ?? 0);
   }
 
@@ -62,7 +62,7 @@ export class Asker {
       if (isUncertain) this.#counts.retried++;
       if (isUncertain && id !== last) this.#counts.moved++;
       last = id;
-      const attempt = await within(this.#random.oneIn(IMPATIENCE) ? 0 : PATIENCE, node.propose(command));
+      const attempt = await within(this.#random.oneIn(IMPATIENCE) ? 0 : TIMEOUT, node.propose(command));
       if (attempt.kind === "ok") return { ...attempt, isUncertain };
       if (this.#unanswered(attempt) === "unknown") isUncertain = true;
     }

@@ -14,11 +14,11 @@ import type { FaultMix } from "../base/fault-list.js";
 import { Random } from "../base/random.js";
 import { checkLinearizable } from "../checkers/linearizability/linearizability.js";
 import { CheckedKvMachine, type HostMachine, KvAppliedLog } from "../host-world/kv/checked-kv-machine.js";
-import type { KvCluster } from "./requester.js";
 import { KvClients, REAL_TIME_SESSIONS } from "./clients.js";
-import { PatienceError, RealTimeCluster } from "./cluster.js";
+import { RealTimeCluster, WaitTimeoutError } from "./cluster.js";
 import { type ClientCounts, missedBy, type SessionCounts } from "./counts.js";
 import { Operator, REAL_TIME_FAULTS, type RealTimeFault } from "./faults.js";
+import type { KvCluster } from "./requester.js";
 import { settle } from "./settle.js";
 import type { TransportName } from "./transports.js";
 import { pause } from "./waiting.js";
@@ -28,12 +28,12 @@ const LEASE_DRIFT = 200;
 /** Entries after which a node takes a snapshot, few enough that some are taken, sent and used for restarts. */
 const SNAPSHOT_ENTRIES = 300;
 /** How long a node lets a command wait for its outcome, in ms: many election timeouts. */
-const PROPOSAL_PATIENCE = 1000;
+const PROPOSAL_TIMEOUT_MS = 1000;
 /** ms after which a membership change is checked again. */
-const CHANGE_PATIENCE = 2000;
+const CHANGE_TIMEOUT_MS = 2000;
 /** Members that a configuration can hold in addition to those of the run, because a new one joins before an old one
  * leaves. */
-const NEWCOMERS = 1;
+const NEW_NODES = 1;
 const DEFAULT_CLIENTS = 8;
 /** ms between two checks whether the run is over. */
 const LOOK_INTERVAL = 20;
@@ -63,6 +63,8 @@ export interface RealTimeRunOptions {
   /** Replaces the nodes' state machines with faulty ones, to show that the run notices. */
   readonly sabotage?: (machine: HostMachine) => HostMachine;
   /** Time limit for anything that must happen, in ms. Default 20,000. */
+  readonly timeout?: number;
+  /** @deprecated Use `timeout`. */
   readonly patience?: number;
   /** Receives the number of answered operations about every second. */
   readonly onProgress?: (answered: number) => void;
@@ -129,8 +131,8 @@ export async function runRealTime(options: RealTimeRunOptions): Promise<RealTime
     await parts.cluster.start();
     recovered = await live(parts, settings);
   } catch (error) {
-    if (!(error instanceof PatienceError)) throw error;
-    parts.cluster.watch.breaks(error.message);
+    if (!(error instanceof WaitTimeoutError)) throw error;
+    parts.cluster.checker.breaks(error.message);
   } finally {
     await parts.cluster.stop();
   }
@@ -144,13 +146,13 @@ function partsOf(settings: Settings): Parts {
     folder: directory,
     keepsSessions,
     nodes,
-    patience,
+    timeout = options.patience,
     seed,
     transport,
   } = settings;
   const random = new Random(seed);
-  const judge = (rule: string, detail: string) => cluster.watch.breaks(`${rule}: ${detail}`);
-  const applications = new KvAppliedLog(judge);
+  const violate = (rule: string, detail: string) => cluster.checker.breaks(`${rule}: ${detail}`);
+  const applications = new KvAppliedLog(violate);
   const keys: string[] = [];
   const cluster: KvCluster = new RealTimeCluster<KvResult, CheckedKvMachine>({
     members: nodes,
@@ -159,20 +161,20 @@ function partsOf(settings: Settings): Parts {
       const machine = new KvMachine(keepsSessions ? REAL_TIME_SESSIONS : NO_SESSIONS);
       return new CheckedKvMachine(id, settings.sabotage?.(machine) ?? machine, applications, keys, () => true);
     },
-    capacity: { leaseDrift: LEASE_DRIFT, nodes: nodes + NEWCOMERS },
+    capacity: { leaseDrift: LEASE_DRIFT, nodes: nodes + NEW_NODES },
     node: {
-      proposalTimeout: PROPOSAL_PATIENCE,
-      changeTimeout: CHANGE_PATIENCE,
+      proposalTimeout: PROPOSAL_TIMEOUT_MS,
+      changeTimeout: CHANGE_TIMEOUT_MS,
       snapshot: { entries: SNAPSHOT_ENTRIES },
     },
     core,
     random: () => random.next() / 2 ** 32,
     ...(directory === undefined ? {} : { folder: directory }),
-    ...(patience === undefined ? {} : { patience }),
+    ...(timeout === undefined ? {} : { timeout }),
   });
   return {
     cluster,
-    clients: new KvClients({ clients, cluster, random, applications, judge, isKept: keepsSessions, keys }),
+    clients: new KvClients({ clients, cluster, random, applications, violate, isKept: keepsSessions, keys }),
     operator: new Operator(cluster, random),
   };
 }
@@ -182,7 +184,7 @@ function partsOf(settings: Settings): Parts {
  * have covered everything about sessions, and the cluster must settle. After this function returns, none of them does
  * anything any more.
  * @returns whether the cluster has recovered; null if a rule was broken before
- * @throws {PatienceError} that says what did not happen
+ * @throws {WaitTimeoutError} that says what did not happen
  */
 async function live({ clients, cluster, operator }: Parts, settings: Settings): Promise<boolean | null> {
   const { faults = new Map(REAL_TIME_FAULTS.map((fault) => [fault, 1])), keepsSessions, nodes, onProgress } = settings;
@@ -219,15 +221,15 @@ type Recovered = RealTimeRunResult["recovered"];
 function resultOf(parts: Parts, settings: Settings, recovered: Recovered, wallMs: number): RealTimeRunResult {
   const { clients, cluster, operator } = parts;
   const { core, folder: directory, keepsSessions, nodes, seconds, seed, transport } = settings;
-  const broken = [...cluster.watch.broken, ...cluster.failures.map(({ message }) => message)];
+  const broken = [...cluster.checker.broken, ...cluster.failures.map(({ message }) => message)];
   const { carried, lost } = cluster.links.counts;
   return {
     mode: "timefull",
     ...{ seed, nodes, transport, seconds, keepsSessions },
     storage: directory === undefined ? "memory" : "disk",
     faults: operator.counts,
-    elections: cluster.watch.elections,
-    commits: cluster.watch.applied,
+    elections: cluster.checker.elections,
+    commits: cluster.checker.applied,
     messages: carried,
     lost,
     operations: clients.history.operations.length,
@@ -235,14 +237,14 @@ function resultOf(parts: Parts, settings: Settings, recovered: Recovered, wallMs
     sessions: clients.sessions,
     violations: broken.length,
     violation: broken[0] ?? null,
-    ...judge(clients),
+    ...checkHistory(clients),
     recovered,
     wallMs: Math.round(wallMs),
     core: core.sha256,
   };
 }
 
-function judge(clients: KvClients): { readonly linearizable: boolean; readonly explanation: string | null } {
+function checkHistory(clients: KvClients): { readonly linearizable: boolean; readonly explanation: string | null } {
   const result = checkLinearizable(clients.history.operations);
   switch (result.verdict) {
     case "linearizable":

@@ -2,26 +2,26 @@
  * state. */
 
 import { encodeCommand } from "../../host/kv/command.js";
-import type { KvCluster, KvLife } from "./requester.js";
+import type { KvCluster, KvIncarnation } from "./requester.js";
 import { within } from "./waiting.js";
 
 /** How long to wait for the response to that command before proposing another, in ms. */
-const PATIENCE = 1000;
+const TIMEOUT = 1000;
 
-/** @throws {PatienceError} if it does not happen */
+/** @throws {WaitTimeoutError} if it does not happen */
 export async function settle(cluster: KvCluster): Promise<void> {
   const committed = await commit(cluster);
-  const lives = await cluster.until("all nodes have applied the whole log", () => {
+  const incarnations = await cluster.until("all nodes have applied the whole log", () => {
     const all = cluster.ids.map((id) => cluster.get(id));
     const first = all[0]?.node.status.applied ?? 0;
-    return first >= committed && all.every((life) => hasApplied(life, first)) ? all : undefined;
+    return first >= committed && all.every((incarnation) => hasApplied(incarnation, first)) ? all : undefined;
   });
-  const [first, ...others] = lives.flatMap((life) => life ?? []);
+  const [first, ...others] = incarnations.flatMap((incarnation) => incarnation ?? []);
   const digest = first?.machine.inner.digest();
   for (const { machine, node } of others) {
     if (machine.inner.digest() === digest) continue;
     const { applied, id } = node.status;
-    cluster.watch.breaks(`the states of nodes ${first?.node.status.id} and ${id} differ at index ${applied}`);
+    cluster.checker.breaks(`the states of nodes ${first?.node.status.id} and ${id} differ at index ${applied}`);
   }
 }
 
@@ -34,7 +34,7 @@ async function commit(cluster: KvCluster): Promise<number> {
     const node = cluster.get(cluster.leader() ?? 0)?.node;
     if (node === undefined || isAsked) return committed;
     isAsked = true;
-    void within(PATIENCE, node.propose(command)).then((attempt) => {
+    void within(TIMEOUT, node.propose(command)).then((attempt) => {
       isAsked = false;
       if (attempt.kind === "ok") committed = attempt.value.index;
     });
@@ -43,8 +43,8 @@ async function commit(cluster: KvCluster): Promise<number> {
 }
 
 /** Whether a node is up and has applied its whole log, which ends at this index. */
-function hasApplied(life: KvLife | undefined, last: number): boolean {
-  if (life === undefined) return false;
-  const { applied, lastIndex } = life.node.status;
+function hasApplied(incarnation: KvIncarnation | undefined, last: number): boolean {
+  if (incarnation === undefined) return false;
+  const { applied, lastIndex } = incarnation.node.status;
   return applied === last && lastIndex === last;
 }

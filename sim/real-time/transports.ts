@@ -47,7 +47,7 @@ export class Transports {
     }
   }
 
-  #linked(id: NodeId, inner: ConstructorParameters<typeof LinkedTransport>[1], place: () => string): LinkedTransport {
-    return new LinkedTransport(id, inner, place, this.#links, this.#directory);
+  #linked(id: NodeId, inner: ConstructorParameters<typeof LinkedTransport>[1], address: () => string): LinkedTransport {
+    return new LinkedTransport(id, inner, address, this.#links, this.#directory);
   }
 }

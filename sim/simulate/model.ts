@@ -100,11 +100,11 @@ class Model {
 
   async #open(): Promise<StateStore> {
     // With a clock that stands still, there is always time.
-    const turns = new TimeSlicer(setImmediate, () => 0);
+    const slicer = new TimeSlicer(setImmediate, () => 0);
     this.#store = await this.#checked.machine.openStore({
       id: 0,
       directory: async () => this.#directory.open(),
-      turns,
+      slicer,
     });
     return this.#store;
   }

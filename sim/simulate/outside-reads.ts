@@ -51,8 +51,8 @@ export function withOutside<Result>(outside: Outside, code: () => Result): Resul
   const real = globalThis.Date;
   current = outside;
   // Both are replaced, so that `date.constructor === Date` stays true.
-  globalThis.Date = WATCHED_DATE;
-  real.prototype.constructor = WATCHED_DATE;
+  globalThis.Date = INTERCEPTED_DATE;
+  real.prototype.constructor = INTERCEPTED_DATE;
   try {
     return code();
   } finally {
@@ -100,7 +100,7 @@ function readClock(name: string): number {
   return current.now;
 }
 
-const WATCHED_DATE: DateConstructor = new Proxy(Date, {
+const INTERCEPTED_DATE: DateConstructor = new Proxy(Date, {
   apply: (real) => String(new real(readClock("Date()"))),
   construct: (real, args, target) =>
     Reflect.construct(real, args.length > 0 ? args : [readClock("new Date()")], target),

@@ -20,9 +20,9 @@ export function commitOnAll(cluster: InProcessCluster, batch: number, commits: n
       if (status !== StatusCode.OK) throw new Error(`the leader refused a proposal: ${statusName(status)}`);
     }
     const { last } = leader;
-    for (let turns = 0; !isAppliedOn(nodes, last); turns++) {
-      if (turns === MAX_TURNS) throw new Error("the commands are not applied on all nodes");
-      cluster.turn();
+    for (let rounds = 0; !isAppliedOn(nodes, last); rounds++) {
+      if (rounds === MAX_TURNS) throw new Error("the commands are not applied on all nodes");
+      cluster.round();
     }
   }
 }

@@ -9,13 +9,13 @@ import { describe, expect, it, onTestFinished } from "vitest";
 import { wasMoved } from "../../host/tools/firmware.mjs";
 import { type LockedPackage, lacking } from "../../host/tools/install.mjs";
 import { hideDecorators, showDecorators } from "../../host/tools/lint/assembly-format.mjs";
+import { withLock } from "../../host/tools/lock.mjs";
 import { ROOT } from "../../host/tools/process.mjs";
-import { problemWithFiles } from "../../host/tools/testing/package-smoke.mjs";
+import { checkFiles } from "../../host/tools/testing/package-smoke.mjs";
 import { PARTS, readAsPect, sum } from "../../host/tools/testing/parts.mjs";
 import { runSideBySide } from "../../host/tools/testing/schedule.mjs";
 import { conclude } from "../../host/tools/testing/test.mjs";
 import { filesToRepeat, readVitest } from "../../host/tools/testing/vitest.mjs";
-import { inTurn } from "../../host/tools/lock.mjs";
 
 describe("as-pect's summary", () => {
   const summary = (passed: number, tests: number) =>
@@ -146,14 +146,14 @@ describe("two runs in a checkout", () => {
       await new Promise((resolve) => setImmediate(resolve));
       return running--;
     };
-    expect(await Promise.all([inTurn(act, where), inTurn(act, where), inTurn(act, where)])).toEqual([1, 1, 1]);
+    expect(await Promise.all([withLock(act, where), withLock(act, where), withLock(act, where)])).toEqual([1, 1, 1]);
     expect(readdirSync(where.directory)).toEqual([]);
   });
 
   it("do not wait for one that was killed", async () => {
     const where = { directory: directory(), lookMs: 1 };
     writeFileSync(join(where.directory, "turn.killed"), "");
-    expect(await inTurn(async () => "done", where)).toBe("done");
+    expect(await withLock(async () => "done", where)).toBe("done");
   });
 });
 
@@ -246,8 +246,8 @@ describe("the package's files", () => {
   ];
 
   it("are those that a user needs", () => {
-    expect(problemWithFiles(whole)).toBeUndefined();
-    expect(problemWithFiles(whole.filter((file) => file !== "LICENSE"))).toBe("missing from the package: LICENSE");
+    expect(checkFiles(whole)).toBeUndefined();
+    expect(checkFiles(whole.filter((file) => file !== "LICENSE"))).toBe("missing from the package: LICENSE");
   });
 
   it.each([
@@ -258,7 +258,7 @@ describe("the package's files", () => {
     "dist/host/index.js.map",
     "build/metalraft.wat",
   ])("are not %s", (file) => {
-    expect(problemWithFiles([...whole, file])).toBe(`does not belong into the package: ${file}`);
+    expect(checkFiles([...whole, file])).toBe(`does not belong into the package: ${file}`);
   });
 });
 

@@ -5,7 +5,7 @@ import { ManualTimers } from "../../host/index.js";
 import type { Runtime } from "../../host/node/runtime.js";
 
 /** A bound on hanging, in ms of the clock. */
-const PATIENCE_MS = 120_000;
+const TIMEOUT_MS = 120_000;
 
 type Probe<T> = () => T | undefined | false;
 
@@ -20,7 +20,7 @@ export class Clock {
 
   /** Waits until the probe returns something. @param explain returns further lines for the error */
   async until<T>(probe: Probe<T>, explain: () => readonly unknown[] = () => []): Promise<T> {
-    for (let waited = 0; waited <= PATIENCE_MS; waited += this.pollMs) {
+    for (let waited = 0; waited <= TIMEOUT_MS; waited += this.pollMs) {
       const found = probe();
       if (found !== undefined && found !== false) return found;
       await this.sleep(this.pollMs);

@@ -38,7 +38,7 @@ static void fail(const char *what, const char *detail) {
 }
 
 /* Whether the log is as it was before the operation or as it is after it. */
-static const char *judge(mr_flash_log *log) {
+static const char *check_log(mr_flash_log *log) {
   const char *problem = model_compare(&before, log, before.state.last, config.max_entry);
   if (problem == NULL) return NULL;
   const uint64_t least = then.state.last > before.state.last && then.state.compacted == before.state.compacted
@@ -52,7 +52,7 @@ static void go_on(nor_model *from) {
   memcpy(copy, from->cells, from->device.sector_size * from->device.sector_count);
   after = *from;
   after.cells = copy;
-  after.watcher = NULL;
+  after.observer = NULL;
   after.device.context = &after;
   if (mr_flash_log_open(&recovered, &after.device, &config) != MR_FLASH_OK) fail("opening a copy", "refused");
   const uint64_t violations = after.violations;
@@ -77,7 +77,7 @@ static void go_on(nor_model *from) {
 static void cut(nor_model *from, uint64_t *counter) {
   const int result = mr_flash_log_open(&recovered, &from->device, &config);
   if (result != MR_FLASH_OK) fail("opening after a cut", mr_flash_text(result));
-  const char *problem = judge(&recovered);
+  const char *problem = check_log(&recovered);
   if (problem != NULL) fail("after a cut", problem);
   (*counter)++;
   if (draw(GO_ON_EVERY) == 0) go_on(from);
@@ -124,10 +124,10 @@ static void cut_erase(nor_model *from, uint32_t address, uint32_t length) {
 
 static void watch(void *context, nor_model *from, uint32_t address, const uint8_t *bytes, uint32_t length) {
   (void)context;
-  from->watcher = NULL;
+  from->observer = NULL;
   if (bytes != NULL) cut_program(from, address, bytes, length);
   else cut_erase(from, address, length);
-  from->watcher = watch;
+  from->observer = watch;
 }
 
 static void expect_ok(int result, const char *what) {
@@ -225,7 +225,7 @@ int main(int argc, char **argv) {
   nor.is_encrypted = argc == 9;
   if (nor.is_encrypted) expect_ok(mr_flash_log_format(&nor.device), "formatting");
   expect_ok(mr_flash_log_open(&live, &nor.device, &config), "opening a blank partition");
-  nor.watcher = watch;
+  nor.observer = watch;
   for (operation = 1; operation <= operations; operation++) do_operation();
   if (nor.violations != 0) fail("flash", "a byte was programmed twice without an erase");
 

@@ -215,8 +215,8 @@ static void survives_a_storm(uint64_t seed) {
   fresh();
   uint64_t held = 0;
   while (append_one(held + 1) == MR_FLASH_OK) held++;
-  nor.watcher = count_tails;
-  nor.watcher_context = &tails;
+  nor.observer = count_tails;
+  nor.observer_context = &tails;
   uint32_t term = 1, attempted = 1;
   for (; cuts < 4000; cuts++) {
     nor.power = 1 + nor_random(&random_state) % (nor_random(&random_state) % 16 == 0 ? 60 : 5);

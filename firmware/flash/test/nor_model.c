@@ -40,7 +40,7 @@ static int nor_program(void *context, uint32_t address, const void *bytes, uint3
   if (nor->is_encrypted) apply_cipher(address, from, length);
   if (address % 16 != 0 || length % 16 != 0 || address / size != (address + length - 1) / size) nor->violations++;
   if (nor->weak[address / size]) nor->violations++;
-  if (nor->watcher != NULL) nor->watcher(nor->watcher_context, nor, address, from, length);
+  if (nor->observer != NULL) nor->observer(nor->observer_context, nor, address, from, length);
   nor->programs++;
   nor->programmed_bytes += length;
   if (!powered(nor)) {
@@ -59,7 +59,7 @@ static int nor_erase(void *context, uint32_t sector) {
   nor_model *nor = context;
   const uint32_t size = nor->device.sector_size;
   if (nor->off) return 0;
-  if (nor->watcher != NULL) nor->watcher(nor->watcher_context, nor, sector * size, NULL, size);
+  if (nor->observer != NULL) nor->observer(nor->observer_context, nor, sector * size, NULL, size);
   nor->erases++;
   nor->erase_counts[sector]++;
   if (!powered(nor)) {

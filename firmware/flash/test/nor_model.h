@@ -15,15 +15,15 @@
 typedef struct nor_model nor_model;
 
 /* Called before a program (bytes not NULL) or an erase (NULL) takes effect. */
-typedef void nor_watcher(void *context, nor_model *nor, uint32_t address, const uint8_t *bytes, uint32_t length);
+typedef void nor_observer(void *context, nor_model *nor, uint32_t address, const uint8_t *bytes, uint32_t length);
 
 struct nor_model {
   mr_flash_device device;
   uint8_t *cells;
   /* Whether the cells hold ciphertext, with a key for each address. The watcher sees the ciphertext. */
   int is_encrypted;
-  nor_watcher *watcher;
-  void *watcher_context;
+  nor_observer *observer;
+  void *observer_context;
   uint64_t programs;
   uint64_t programmed_bytes;
   uint64_t erases;

@@ -22,7 +22,7 @@ enum { LEADER = 1, LATE = 2, OTHER = 3, ADDED = 4, MEMBERS = 3 };
 /* The leader's flash is so small that it takes a snapshot about every eighty entries, the others every 256. */
 #define LEADER_SECTORS 13u
 /* Heartbeats until what has to come has come: a bound. */
-#define PATIENCE 100u
+#define TIMEOUT 100u
 /* Batches until all have the snapshots that they should have: a bound, of three times the 256 entries. */
 #define MAX_BATCHES 192u
 
@@ -62,7 +62,7 @@ static void propose_batch(void) {
 static void await_leader(uint32_t id) {
   const metalraft_node *state = cluster_board(id)->core.state;
   for (uint32_t i = 0; state->role != METALRAFT_ROLE_LEADER; i++) {
-    if (i == PATIENCE) cluster_give_up("the board does not come to lead");
+    if (i == TIMEOUT) cluster_give_up("the board does not come to lead");
     cluster_pass();
     cluster_settle();
   }
@@ -107,7 +107,7 @@ static void miss_snapshot(void) {
  * for what tells of a commit index above `commit`. */
 static void deliver_late(uint64_t commit) {
   for (uint32_t i = 0; !cluster_waits(LATE, METALRAFT_MESSAGE_KIND_INSTALL_SNAPSHOT); i++) {
-    if (i == PATIENCE) cluster_give_up("no snapshot is sent");
+    if (i == TIMEOUT) cluster_give_up("no snapshot is sent");
     cluster_tick(LATE);
     cluster_tick(OTHER);
     cluster_pass();
@@ -157,7 +157,7 @@ static void lets_others_catch_up(void) {
   await_leader(LATE);
   cluster_start(ADDED, 0, CLUSTER_SECTORS);
   EXPECT(mr_node_add(cluster_board(LATE), ADDED, "", 0) == METALRAFT_STATUS_OK);
-  for (uint32_t i = 0; i < PATIENCE && !is_alike(ADDED); i++) {
+  for (uint32_t i = 0; i < TIMEOUT && !is_alike(ADDED); i++) {
     cluster_settle();
     cluster_pass();
   }
@@ -189,7 +189,7 @@ static void log_has_what_it_covers(void) {
 static void log_has_nothing_of_it(void) {
   start_boards();
   miss_snapshot();
-  for (uint32_t i = 0; i < PATIENCE && !is_alike(LATE); i++) {
+  for (uint32_t i = 0; i < TIMEOUT && !is_alike(LATE); i++) {
     cluster_pass();
     cluster_settle();
   }

@@ -13,7 +13,7 @@
 #define FORGERIES 100000u
 #define MAX_RECORDED 512u
 /* Heartbeats until what has to come has come: a bound. */
-#define PATIENCE 100u
+#define TIMEOUT 100u
 #define CLUSTER 7u
 
 static const char key[] = "000102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f";
@@ -38,7 +38,7 @@ static void record(uint32_t to, const uint8_t *bytes, uint32_t length) {
 }
 
 static mr_node *leader(void) {
-  for (uint32_t beats = 0; beats < PATIENCE; beats++) {
+  for (uint32_t beats = 0; beats < TIMEOUT; beats++) {
     for (uint32_t id = 1; id <= MEMBERS; id++) {
       if (cluster_board(id)->core.state->role == METALRAFT_ROLE_LEADER) return cluster_board(id);
     }
@@ -59,7 +59,7 @@ static void commit(const char *name) {
   int is_done = 0;
   const uint32_t length = mr_kv_encode_put(command, sizeof command, name, (const uint8_t *)"value", 5);
   if (mr_node_submit(leader(), command, length, done, &is_done) != METALRAFT_STATUS_OK) cluster_give_up("refused");
-  for (uint32_t beats = 0; beats < PATIENCE; beats++) {
+  for (uint32_t beats = 0; beats < TIMEOUT; beats++) {
     uint32_t have = 0;
     cluster_settle();
     for (uint32_t id = 1; id <= MEMBERS; id++) {

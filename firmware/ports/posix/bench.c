@@ -61,33 +61,33 @@ static void expect(int32_t status, const char *what) {
 
 static int32_t hard_state(void *context, uint64_t term, uint32_t vote) {
   (void)context, (void)term, (void)vote;
-  return METALRAFT_STORAGE_ANSWER_DURABLE;
+  return METALRAFT_STORAGE_RESULT_DURABLE;
 }
 
 static int32_t truncate_log(void *context, uint64_t from) {
   (void)context, (void)from;
-  return METALRAFT_STORAGE_ANSWER_DURABLE;
+  return METALRAFT_STORAGE_RESULT_DURABLE;
 }
 
 static int32_t append(void *context, uint64_t first, uint32_t count, uint64_t last_term, const uint8_t *entries,
                       uint32_t length) {
   bench_node *own = context;
   (void)first, (void)count, (void)last_term;
-  if (length > LOG_BYTES) return METALRAFT_STORAGE_ANSWER_FAILED;
+  if (length > LOG_BYTES) return METALRAFT_STORAGE_RESULT_FAILED;
   if (own->end + length > LOG_BYTES) own->end = 0;
   memcpy(own->log + own->end, entries, length);
   own->end += length;
-  return METALRAFT_STORAGE_ANSWER_DURABLE;
+  return METALRAFT_STORAGE_RESULT_DURABLE;
 }
 
 static int32_t compact(void *context, uint64_t index) {
   (void)context, (void)index;
-  return METALRAFT_STORAGE_ANSWER_DURABLE;
+  return METALRAFT_STORAGE_RESULT_DURABLE;
 }
 
 static int32_t read_log(void *context, uint64_t index, uint32_t count, uint8_t *into, uint32_t capacity) {
   (void)context, (void)index, (void)count, (void)into, (void)capacity;
-  return METALRAFT_STORAGE_ANSWER_FAILED;
+  return METALRAFT_STORAGE_RESULT_FAILED;
 }
 
 /* What is sent is received at once: a message changes the receiver's arena and lets nothing out yet. */
@@ -111,13 +111,13 @@ static int32_t apply(void *context, uint64_t index, uint64_t term, const uint8_t
 static int32_t read_snapshot(void *context, uint64_t index, uint64_t offset, uint8_t *into, uint32_t capacity,
                              uint32_t witness) {
   (void)context, (void)index, (void)offset, (void)into, (void)capacity, (void)witness;
-  return METALRAFT_SNAPSHOT_ANSWER_FAILED;
+  return METALRAFT_SNAPSHOT_RESULT_FAILED;
 }
 
 static int32_t write_snapshot(void *context, uint64_t index, uint64_t term, uint64_t offset, const uint8_t *bytes,
                               uint32_t length, uint32_t last) {
   (void)context, (void)index, (void)term, (void)offset, (void)bytes, (void)length, (void)last;
-  return METALRAFT_SNAPSHOT_ANSWER_FAILED;
+  return METALRAFT_SNAPSHOT_RESULT_FAILED;
 }
 
 static void reads(void *context, uint64_t ticket, uint64_t index, uint32_t is_confirmed) {

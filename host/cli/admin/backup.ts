@@ -66,8 +66,8 @@ function expectNew(file: string): void {
 }
 
 /** Writes what a node sends under another name, until all of it is there and durable. */
-async function download(node: SocketAddress, file: string, patience: number): Promise<SnapshotInfo> {
-  const response = await ask(node, patience);
+async function download(node: SocketAddress, file: string, timeoutMs: number): Promise<SnapshotInfo> {
+  const response = await ask(node, timeoutMs);
   const { [INDEX_HEADER]: index, [TERM_HEADER]: term } = response.headers;
   if (response.statusCode !== 200 || index === undefined || term === undefined) throw await errorOf(response);
   // Its own, whatever else is there and whoever else makes a backup.
@@ -88,10 +88,10 @@ async function download(node: SocketAddress, file: string, patience: number): Pr
   }
 }
 
-function ask(node: SocketAddress, patience: number): Promise<IncomingMessage> {
+function ask(node: SocketAddress, timeoutMs: number): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
     const { asked } = requestTo(node, { method: "GET", path: BACKUP_PATH }, {}, resolve);
-    asked.setTimeout(patience, () => asked.destroy(new Error(`it said nothing for ${patience / 1000} s`)));
+    asked.setTimeout(timeoutMs, () => asked.destroy(new Error(`it said nothing for ${timeoutMs / 1000} s`)));
     asked.once("error", reject);
     asked.end();
   });

@@ -4,12 +4,12 @@ import { Command } from "#included/commander";
 import type { MembersBody } from "../../client/admin-body.js";
 import { AdminClient } from "../../client/admin-client.js";
 import { absent, expectMembers, present, promoted, replaced, type Wanted } from "../../server/desired-state/members.js";
-import { type Goal, Retrier, readMembers, reconcile } from "../../server/desired-state/reconcile.js";
+import { type DesiredState, Retrier, readMembers, reconcile } from "../../server/desired-state/reconcile.js";
 import { type MemberFlag, member, nodeId, priority } from "../flags/flags.js";
 import { say, sayJson, tell, UsageError } from "../process/output.js";
 import { type AdminFlags, addAdminFlags, nodesOf } from "./flags.js";
 import { membersTable } from "./member-text.js";
-import { expectNewcomers } from "./preflight.js";
+import { checkNewMembers } from "./preflight.js";
 
 const MEMBER_ARGUMENT = "ID=host:port,http=host:port";
 
@@ -66,7 +66,7 @@ function addCommand(): Command {
     .action(async (added: readonly MemberFlag[], flags: AddFlags) => {
       const wanted = added.map((one) => newMember(one, flags));
       const client = new AdminClient(nodesOf(flags));
-      await expectNewcomers(client, flags.timeout, wanted);
+      await checkNewMembers(client, flags.timeout, wanted);
       await reach(
         flags,
         client,
@@ -78,7 +78,7 @@ function addCommand(): Command {
 
 function removeCommand(): Command {
   const command = new Command("remove")
-    .argument("<id...>", "the members to remove", gatherIds)
+    .argument("<id...>", "the members to remove", collectIds)
     .option("--force", "even if no majority of the remaining voters responds: nothing can be written until it does");
   return addAdminFlags(command).action(async (ids: readonly number[], flags: RemoveFlags) => {
     const client = new AdminClient(nodesOf(flags));
@@ -106,13 +106,13 @@ function replaceCommand(): Command {
       }
       const client = new AdminClient(nodesOf(flags));
       const wanted = newMember(one, flags);
-      await expectNewcomers(client, flags.timeout, [wanted]);
+      await checkNewMembers(client, flags.timeout, [wanted]);
       await reach(flags, client, replaced(old, wanted), `node ${one.id} has replaced node ${old}`);
     });
 }
 
 function promoteCommand(): Command {
-  const command = new Command("promote").argument("<id...>", "the learners", gatherIds);
+  const command = new Command("promote").argument("<id...>", "the learners", collectIds);
   return addAdminFlags(command).action(async (ids: readonly number[], flags: AdminFlags) => {
     await reach(
       flags,
@@ -123,9 +123,9 @@ function promoteCommand(): Command {
   });
 }
 
-async function reach(flags: AdminFlags, client: AdminClient, goal: Goal, done: string): Promise<void> {
+async function reach(flags: AdminFlags, client: AdminClient, desired: DesiredState, done: string): Promise<void> {
   const begun = performance.now();
-  const { changes, members } = await reconcile(client, goal, new Retrier(flags.timeout, { report: tell }));
+  const { changes, members } = await reconcile(client, desired, new Retrier(flags.timeout, { report: tell }));
   const ms = Math.round(performance.now() - begun);
   tell(changes === 0 ? "nothing to change" : `${done} (${ms} ms)`);
   show(members, flags);
@@ -149,7 +149,7 @@ function newMember({ http, id, raft, ...member }: MemberFlag, { learner, priorit
   };
 }
 
-function gatherIds(text: string, earlier: readonly number[] = []): number[] {
+function collectIds(text: string, earlier: readonly number[] = []): number[] {
   return [...earlier, nodeId(text)];
 }
 

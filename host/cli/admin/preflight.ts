@@ -27,24 +27,24 @@ type Status = v.InferOutput<typeof statusSchema>;
 
 /** @throws {UsageError} if one of these is not a member yet and cannot become one, or is to be where another node is; `timeout` is in
  * seconds */
-export async function expectNewcomers(client: AdminClient, timeout: number, wanted: readonly Wanted[]) {
+export async function checkNewMembers(client: AdminClient, timeout: number, wanted: readonly Wanted[]) {
   const { members } = await readMembers(client, new Retrier(timeout, { report: tell }));
   const movers = wanted.filter(({ http, id }) => members.some((member) => member.id === id && member.http !== http));
-  await Promise.all(movers.map(expectPlace));
-  const newcomers = wanted.filter(({ id }) => members.every((member) => member.id !== id));
-  if (newcomers.every(({ http }) => http === undefined)) return;
+  await Promise.all(movers.map(checkAddress));
+  const newMembers = wanted.filter(({ id }) => members.every((member) => member.id !== id));
+  if (newMembers.every(({ http }) => http === undefined)) return;
   const reply = await client.send(STATUS);
   if (reply.kind !== "done") throw failureOf(reply);
   const { cluster, identity } = parseBody(statusSchema, reply.body);
   await Promise.all(
-    newcomers.map((member) =>
-      expectNewcomer(member, { cluster, identity, members }, Math.min(START_MS, timeout * 1000)),
+    newMembers.map((member) =>
+      checkNewMember(member, { cluster, identity, members }, Math.min(START_MS, timeout * 1000)),
     ),
   );
 }
 
 /** Where a member will be, there may be nobody yet, but no other node. */
-async function expectPlace({ http, id }: Wanted): Promise<void> {
+async function checkAddress({ http, id }: Wanted): Promise<void> {
   const reply = http === undefined ? undefined : await askNode(parseAddress(http), STATUS, LOOK_MS);
   const status = reply?.kind === "done" ? v.safeParse(statusSchema, reply.body) : undefined;
   if (status?.success === true && http !== undefined) expectId(status.output, id, http);
@@ -59,14 +59,14 @@ function wrong(what: string): UsageError {
   return new UsageError(`${what}. Nothing was changed`, "wrong node");
 }
 
-async function expectNewcomer(
+async function checkNewMember(
   { http, id }: Wanted,
   { cluster, identity, members }: Pick<Status, "cluster" | "identity" | "members">,
-  patience: number,
+  timeoutMs: number,
 ): Promise<void> {
   // A board serves no HTTP: only the leader can tell.
   if (http === undefined) return;
-  const status = await statusOf(http, id, patience);
+  const status = await statusOf(http, id, timeoutMs);
   if (status === undefined) return;
   expectId(status, id, http);
   if (status.cluster !== cluster) {
@@ -92,10 +92,10 @@ async function expectNewcomer(
  * A node's own status; undefined if it is unknown from here, though its leader may reach the node.
  * @throws {UsageError} if it does not run
  */
-async function statusOf(http: string, id: number, patience: number): Promise<Status | undefined> {
-  const deadline = performance.now() + patience;
+async function statusOf(http: string, id: number, timeoutMs: number): Promise<Status | undefined> {
+  const deadline = performance.now() + timeoutMs;
   for (let isTold = false; ; isTold = true) {
-    const reply = await askNode(parseAddress(http), STATUS, patience);
+    const reply = await askNode(parseAddress(http), STATUS, timeoutMs);
     if (reply.kind === "done") return parseBody(statusSchema, reply.body);
     const problem = reply.kind === "silent" ? reply.problems.join("; ") : `${http}: ${reply.refusal.message}`;
     const silent = `node ${id} does not answer (${problem})`;
@@ -106,7 +106,7 @@ async function statusOf(http: string, id: number, patience: number): Promise<Sta
     if (performance.now() >= deadline) {
       throw new UsageError(`${silent}: start it first, with metalraft serve --join. Nothing was changed`, "no answer");
     }
-    if (!isTold) tell(`${silent}: waiting ${Math.round(patience / 1000)} s for it to start`);
+    if (!isTold) tell(`${silent}: waiting ${Math.round(timeoutMs / 1000)} s for it to start`);
     await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
   }
 }

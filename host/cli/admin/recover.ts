@@ -121,9 +121,9 @@ async function rewriteIdentity({ cluster, data, members }: RecoverFlags, before:
   const hasMoved = address !== undefined && address !== formatMemberAddress(own);
   // It may listen elsewhere than where others find it, as on all interfaces.
   const { start } = identity;
-  const places = start === undefined || hasMoved ? { listen: own.raft, http: own.http } : {};
-  const founders = identity.origin === "first" ? members.map(formatMember) : [];
-  const common = { listen: own.raft, http: own.http, join: [], ...start, ...places, members: founders };
+  const addresses = start === undefined || hasMoved ? { listen: own.raft, http: own.http } : {};
+  const initialMembers = identity.origin === "first" ? members.map(formatMember) : [];
+  const common = { listen: own.raft, http: own.http, join: [], ...start, ...addresses, members: initialMembers };
   // The lost nodes keep the old identity, and so can never reach this cluster.
   const drawn = identity.identity && formatCluster(drawIdentity(randomBytes));
   await writeIdentity(data, { ...identity, cluster: name, identity: drawn, start: common });
@@ -178,7 +178,7 @@ function warning(own: number, { cluster, members }: RecoverFlags, state: Stopped
 function lossWarning({ lastIndex, loss, snapshotIndex }: StoppedState): string[] {
   if (loss === undefined) return [];
   const { damage, dropped, hasLostTail } = loss;
-  const lines = damage.map((place) => `WARNING: ${place}`);
+  const lines = damage.map((region) => `WARNING: ${region}`);
   if (dropped.length > 0) {
     const isStateLost = dropped[0]?.first === 1 && snapshotIndex === 0;
     lines.push(

@@ -58,12 +58,12 @@ export function statusCommand(): Command {
 }
 
 async function runStatus(flags: AdminFlags): Promise<void> {
-  const patience = flags.timeout * 1000;
+  const timeoutMs = flags.timeout * 1000;
   const client = new AdminClient(nodesOf(flags));
-  const first = await client.send({ method: "GET", path: "/v1/status" }, patience);
+  const first = await client.send({ method: "GET", path: "/v1/status" }, timeoutMs);
   if (first.kind !== "done") throw failureOf(first);
   const answered = parseBody(statusSchema, first.body);
-  const { asked, seen } = await askAll(answered, client, patience);
+  const { asked, seen } = await askAll(answered, client, timeoutMs);
   const leader = leaderOf(asked);
   const lost = asked.find((member) => member.id === leader && isLost(member));
   if (flags.json === true) sayJson(report(seen, asked, leader));
@@ -78,12 +78,12 @@ async function runStatus(flags: AdminFlags): Promise<void> {
 }
 
 /** Asks the members by the newest configuration that any of them has: a node that was removed does not learn of it. */
-async function askAll(first: StatusResponse, client: AdminClient, patience: number) {
+async function askAll(first: StatusResponse, client: AdminClient, timeoutMs: number) {
   const told = new Map<string, Asked>();
   const keyOf = ({ http, id }: Pick<Asked, "http" | "id">) => `${id} ${http}`;
   for (let seen = first; ; ) {
     const open = seen.members.filter((member) => !told.has(keyOf(member)));
-    const responses = await Promise.all(open.map((member) => askMember(member, client, first, patience)));
+    const responses = await Promise.all(open.map((member) => askMember(member, client, first, timeoutMs)));
     for (const response of responses) told.set(keyOf(response), response);
     const newest = responses.reduce((best, { status }) => (isNewer(status, best) ? status : best), seen);
     if (newest === seen) {
@@ -119,10 +119,10 @@ async function askMember(
   { http, id, role }: { readonly id: number; readonly role: string; readonly http: string | null },
   client: AdminClient,
   { cluster, identity }: Pick<StatusResponse, "cluster" | "identity">,
-  patience: number,
+  timeoutMs: number,
 ): Promise<Asked> {
   const member = { id, http, voter: role !== "learner" };
-  if (http === null) return { ...member, ...(await askBoard(id, client, patience)) };
+  if (http === null) return { ...member, ...(await askBoard(id, client, timeoutMs)) };
   let address: SocketAddress;
   try {
     address = parseAddress(http);
@@ -130,7 +130,7 @@ async function askMember(
     if (!(error instanceof TransportError)) throw error;
     return { ...member, status: undefined, problem: error.message };
   }
-  const reply = await askNode(address, { method: "GET", path: "/v1/status" }, patience);
+  const reply = await askNode(address, { method: "GET", path: "/v1/status" }, timeoutMs);
   if (reply.kind !== "done") return { ...member, ...unanswered(reply) };
   const status = parseBody(statusSchema, reply.body);
   if (status.id !== id) return { ...member, status: undefined, problem: `node ${status.id} answers there` };
@@ -147,8 +147,8 @@ function unanswered(reply: Exclude<AdminReply, { kind: "done" }>): Told {
 }
 
 /** A member without HTTP may be a board, which the given nodes can ask. */
-async function askBoard(id: number, client: AdminClient, patience: number): Promise<Told> {
-  const reply = await client.send({ method: "GET", path: `/v1/boards/${id}` }, patience);
+async function askBoard(id: number, client: AdminClient, timeoutMs: number): Promise<Told> {
+  const reply = await client.send({ method: "GET", path: `/v1/boards/${id}` }, timeoutMs);
   if (reply.kind === "done") return { status: parseBody(boardSchema, reply.body), problem: undefined };
   const error = reply.kind === "refused" ? reply.refusal.error : undefined;
   if (error === "unreachable board") return { status: undefined, problem: "it does not answer" };

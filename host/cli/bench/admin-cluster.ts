@@ -12,13 +12,13 @@ export const MEMBERS = [1, 2, 3];
 export const SPARE = 4;
 const FIRST_PORT = 8301;
 const START_TIMEOUT_MS = 30_000;
-const STOP_PATIENCE_MS = 10_000;
+const STOP_TIMEOUT_MS = 10_000;
 const POLL_MS = 10;
 /** Not caught up, or no member suitable to lead. */
 const PASSING = [409, 404];
 const MAX_ATTEMPTS = 1000;
 
-interface Place {
+interface Ports {
   readonly raft: number;
   readonly http: number;
 }
@@ -26,7 +26,7 @@ interface Place {
 export class AdminCluster {
   readonly #directory = makeTemporaryDirectory("bench-admin");
   readonly #agent = new Agent({ keepAlive: true });
-  readonly #places = new Map<number, Place>();
+  readonly #ports = new Map<number, Ports>();
   readonly #nodes = new Map<number, ClusterNode>();
 
   /** Resolves when all of them run and the members have a leader. */
@@ -34,7 +34,7 @@ export class AdminCluster {
     const ids = [...MEMBERS, SPARE];
     const ports = await findFreePorts(LOOPBACK, FIRST_PORT, 2 * ids.length);
     for (const [at, id] of ids.entries())
-      this.#places.set(id, { raft: ports[2 * at] ?? 0, http: ports[2 * at + 1] ?? 0 });
+      this.#ports.set(id, { raft: ports[2 * at] ?? 0, http: ports[2 * at + 1] ?? 0 });
     for (const id of ids) this.startNode(id);
     await this.leader();
   }
@@ -55,12 +55,12 @@ export class AdminCluster {
 
   async stop(): Promise<void> {
     this.#agent.destroy();
-    await Promise.all([...this.#nodes.values()].map((node) => node.stop(STOP_PATIENCE_MS)));
+    await Promise.all([...this.#nodes.values()].map((node) => node.stop(STOP_TIMEOUT_MS)));
     removeTemporary(this.#directory);
   }
 
   member(id: number): { readonly id: number; readonly raft: string; readonly http: string } {
-    const { http, raft } = this.#place(id);
+    const { http, raft } = this.#portsOf(id);
     return { id, raft: `${LOOPBACK}:${raft}`, http: `${LOOPBACK}:${http}` };
   }
 
@@ -97,7 +97,7 @@ export class AdminCluster {
 
   #send(id: number, method: string, path: string, body: string): Promise<{ status: number; text: string }> {
     return new Promise((resolve, reject) => {
-      const port = this.#place(id).http;
+      const port = this.#portsOf(id).http;
       const headers = { "content-length": Buffer.byteLength(body) };
       const asked = request({ agent: this.#agent, host: LOOPBACK, port, method, path, headers }, (response) => {
         let text = "";
@@ -123,10 +123,10 @@ export class AdminCluster {
     return ["--listen", raft, "--http", http, "--join", this.member(1).http];
   }
 
-  #place(id: number): Place {
-    const place = this.#places.get(id);
-    if (place === undefined) throw new RangeError(`there is no node ${id}`);
-    return place;
+  #portsOf(id: number): Ports {
+    const portsOf = this.#ports.get(id);
+    if (portsOf === undefined) throw new RangeError(`there is no node ${id}`);
+    return portsOf;
   }
 
   #node(id: number): ClusterNode {

@@ -144,8 +144,8 @@ async function underWrites(cluster: AdminCluster, act: () => Promise<unknown>, t
 async function caughtUp(cluster: AdminCluster): Promise<void> {
   for (;;) {
     const { members } = await cluster.ask<MembersBody>(await cluster.leader(), "GET", MEMBERS_PATH);
-    const most = Math.max(...members.map(({ match }) => match ?? 0));
-    if (members.some(({ id, match }) => id === SPARE && match === most)) return;
+    const max = Math.max(...members.map(({ match }) => match ?? 0));
+    if (members.some(({ id, match }) => id === SPARE && match === max)) return;
     await pause(CATCH_UP_POLL_MS);
   }
 }

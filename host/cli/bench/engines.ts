@@ -35,7 +35,7 @@ export const ENGINE_LOAD: EngineLoad = {
 /** Clock of an ESP32-C3, in Hz. */
 const BOARD_CLOCK = 160e6;
 /** Time limit for one process, in ms, so that it cannot hang. */
-const PATIENCE = 300_000;
+const TIMEOUT = 300_000;
 
 /** What firmware/ports/posix/bench.c prints. */
 interface PosixReport {
@@ -119,7 +119,7 @@ function wholeBatches(commits: number, batch: number): number {
 }
 
 function outputOf(program: string, args: readonly string[], from: "stdout" | "stderr"): string {
-  const run = spawnSync(program, args, { stdio: ["ignore", "pipe", "pipe"], encoding: "utf8", timeout: PATIENCE });
+  const run = spawnSync(program, args, { stdio: ["ignore", "pipe", "pipe"], encoding: "utf8", timeout: TIMEOUT });
   if (run.error !== undefined) throw new UsageError(`${program} cannot be run: ${run.error.message}`);
   if (run.status !== 0) throw new UsageError(`${program} failed: ${run.stderr.trim()}`);
   return run[from];

@@ -28,7 +28,7 @@ const CATCH_UP_CAPACITY = {
 const IMAGE_BYTES = 256 << 20;
 const CHUNK_CAPACITY = { ...SERVER_CAPACITY, windowEntries: 1024, keepEntries: 0 };
 /** Turns after which a follower that has not caught up never will. */
-const TIME_SLICER = 1_000_000;
+const MAX_ROUNDS = 1_000_000;
 /** The follower that lags. */
 const BEHIND = 3;
 
@@ -48,8 +48,8 @@ export function runReadIndex(cluster: InProcessCluster, total: number): BenchRes
     const ticket = leader.readTicket;
     // The round is sent, the followers answer, and the leader reports.
     for (let i = 0; cluster.readsAnswered < ticket; i++) {
-      if (i === TIME_SLICER) throw new Error("a read is not answered");
-      cluster.turn();
+      if (i === MAX_ROUNDS) throw new Error("a read is not answered");
+      cluster.round();
     }
   }
   const nanoseconds = Number(process.hrtime.bigint() - begun);
@@ -60,7 +60,7 @@ export function runReadIndex(cluster: InProcessCluster, total: number): BenchRes
 export function runLeaseReads(total: number): BenchResult {
   const cluster = new InProcessCluster({ ...SERVER_CAPACITY, leaseDrift: LEASE_DRIFT });
   cluster.heartbeat();
-  for (let i = 0; i < 4; i++) cluster.turn();
+  for (let i = 0; i < 4; i++) cluster.round();
   const { instance, leader, now } = cluster;
   const begun = process.hrtime.bigint();
   for (let i = 0; i < total; i++) {
@@ -80,16 +80,16 @@ export function runCatchUp(): BenchResult {
   cluster.muted = BEHIND;
   for (let i = 0; i < MISSED; i++) {
     instance.exports.propose(leader.handle, command, MISSED_PAYLOAD);
-    if (i % READ_BATCH === 0) cluster.turn();
+    if (i % READ_BATCH === 0) cluster.round();
   }
-  cluster.turn();
+  cluster.round();
   const missed = leader.last - follower.last;
   cluster.muted = 0;
   cluster.heartbeat();
   const begun = process.hrtime.bigint();
   for (let i = 0; follower.last < leader.last; i++) {
-    if (i === TIME_SLICER) throw new Error("the follower does not catch up");
-    cluster.turn();
+    if (i === MAX_ROUNDS) throw new Error("the follower does not catch up");
+    cluster.round();
   }
   const nanoseconds = Number(process.hrtime.bigint() - begun);
   return timed(uncounted("catch-up of a follower by an entry", MISSED_PAYLOAD, MISSED), missed, nanoseconds);
@@ -103,17 +103,17 @@ export function runSnapshotChunks(): BenchResult {
   cluster.muted = BEHIND;
   for (let i = 0; i < 2 * CHUNK_CAPACITY.windowEntries; i++) {
     instance.exports.propose(leader.handle, command, MISSED_PAYLOAD);
-    cluster.turn();
+    cluster.round();
   }
-  cluster.turn();
+  cluster.round();
   cluster.image = new Uint8Array(IMAGE_BYTES);
   leader.snapshot(leader.applied, leader.term, leader.configuration);
   cluster.muted = 0;
   cluster.heartbeat();
   const begun = process.hrtime.bigint();
   for (let i = 0; !cluster.imageComplete; i++) {
-    if (i === TIME_SLICER) throw new Error("the snapshot does not arrive");
-    cluster.turn();
+    if (i === MAX_ROUNDS) throw new Error("the snapshot does not arrive");
+    cluster.round();
   }
   const nanoseconds = Number(process.hrtime.bigint() - begun);
   const row = uncounted("byte of a snapshot sent in chunks", IMAGE_BYTES, 1);

@@ -18,7 +18,7 @@ const PROCESSES = 3;
 const PAIRS = (PROCESSES * (PROCESSES - 1)) / 2;
 const FIRST_PORT = 8401;
 /** Time limit for all groups to elect or to rest, so that the benchmark cannot hang. */
-const PATIENCE_MS = 180_000;
+const TIMEOUT_MS = 180_000;
 const POLL_MS = 50;
 const IDLE_MS = 10_000;
 const WARM_UP_MS = 1500;
@@ -109,8 +109,8 @@ class GroupProcesses {
     const begun = performance.now();
     for (;;) {
       if ((await this.statuses()).every(isSo)) return performance.now() - begun;
-      if (performance.now() - begun > PATIENCE_MS) {
-        throw new UsageError(`gave up after waiting ${PATIENCE_MS / 1000} s for all groups to ${what}`);
+      if (performance.now() - begun > TIMEOUT_MS) {
+        throw new UsageError(`gave up after waiting ${TIMEOUT_MS / 1000} s for all groups to ${what}`);
       }
       await pause(POLL_MS);
     }

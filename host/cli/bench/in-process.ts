@@ -27,7 +27,7 @@ export class InProcessCluster {
   declare readonly instance: CoreInstance;
   readonly nodes: CoreNode[] = [];
   readonly #hosts: MemoryHost[] = [];
-  #turns = 0;
+  #rounds = 0;
   /** Id of the node that gets no messages; 0 if all get theirs. */
   muted = 0;
   /** Ticket up to which reads were answered. */
@@ -58,7 +58,7 @@ export class InProcessCluster {
 
   /** Calls into the core and out of it. */
   get crossings(): number {
-    return this.#hosts.reduce((sum, { crossings }) => sum + crossings, this.#turns * NODES);
+    return this.#hosts.reduce((sum, { crossings }) => sum + crossings, this.#rounds * NODES);
   }
 
   get bytesCopied(): number {
@@ -72,8 +72,8 @@ export class InProcessCluster {
   }
 
   /** Flushes every node once, the leader first. Its messages are received at once, and so are the responses. */
-  turn(): void {
-    this.#turns++;
+  round(): void {
+    this.#rounds++;
     for (let i = 0; i < NODES; i++) (this.nodes[i] as CoreNode).flush(this.now);
   }
 
@@ -81,7 +81,7 @@ export class InProcessCluster {
     this.now += ELECTION_TIME;
     this.leader.timer(this.now, TimerKind.ELECTION);
     // Pre-vote, vote, probe and the first commit take a round each.
-    for (let round = 0; round < 8; round++) this.turn();
+    for (let round = 0; round < 8; round++) this.round();
     if (this.leader.role !== Role.LEADER) throw new Error("the benchmark's cluster elected no leader");
   }
 }
@@ -197,9 +197,9 @@ export function runCommits(cluster: InProcessCluster, payload: number, batch: nu
       const status = instance.exports.propose(leader.handle, command, payload);
       if (status !== StatusCode.OK) throw new Error(`the leader refused a proposal: ${statusName(status)}`);
     }
-    cluster.turn();
+    cluster.round();
   }
-  cluster.turn();
+  cluster.round();
   const nanoseconds = Number(process.hrtime.bigint() - begun);
   if (leader.commit - first !== total) throw new Error(`${leader.commit - first} of ${total} commands were committed`);
   for (const node of cluster.nodes) {

@@ -141,11 +141,11 @@ function summary(looks: readonly Look[]): Record<string, number> {
   const fifth = looks.length / 5;
   const early = looks.slice(fifth, 2 * fifth);
   const late = looks.slice(-fifth);
-  const most = (some: readonly Look[], of: keyof Look) => Math.round(Math.max(...some.map((look) => look[of])) / MIB);
+  const max = (some: readonly Look[], of: keyof Look) => Math.round(Math.max(...some.map((look) => look[of])) / MIB);
   return {
-    diskMiBEarly: most(early, "disk"),
-    diskMiBLate: most(late, "disk"),
-    memoryMiBEarly: most(early, "memory"),
-    memoryMiBLate: most(late, "memory"),
+    diskMiBEarly: max(early, "disk"),
+    diskMiBLate: max(late, "disk"),
+    memoryMiBEarly: max(early, "memory"),
+    memoryMiBLate: max(late, "memory"),
   };
 }

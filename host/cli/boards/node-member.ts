@@ -28,11 +28,11 @@ export interface NodeMember {
 
 export function startServerMember(directory: string, { cluster, datagramKey, server }: BoardsPlan): NodeMember {
   const sealed = datagramKey === undefined ? [] : ["--datagram-key", datagramKey];
-  const places = ["--listen", `${LOOPBACK}:${server.port}`, "--http", `${LOOPBACK}:${server.http}`];
+  const addresses = ["--listen", `${LOOPBACK}:${server.port}`, "--http", `${LOOPBACK}:${server.http}`];
   const own = ["--id", `${server.id}`, "--cluster", cluster, "--data", join(directory, "server")];
   const node = new ClusterNode({
     id: server.id,
-    args: ["serve", ...own, "--transport", "udp", "--join", ...places, ...sealed, ...TIMES],
+    args: ["serve", ...own, "--transport", "udp", "--join", ...addresses, ...sealed, ...TIMES],
     logFile: join(directory, "server.log"),
     onReport: () => undefined,
     onEnd: () => undefined,

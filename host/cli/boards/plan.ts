@@ -131,9 +131,9 @@ async function newPlan(httpPort?: number): Promise<BoardsPlan> {
   }
   const [http = 0] = httpPort === undefined ? await findFreePorts(LOOPBACK, FIRST_HTTP_PORT, 1) : [httpPort];
   const ports = await freeUdpPorts(FIRST_UDP_PORT, BOARDS + 1);
-  const places = ports.map((free, at) => ({ id: at + 1, port: free }));
+  const addresses = ports.map((free, at) => ({ id: at + 1, port: free }));
   const server = { id: BOARDS + 1, port: ports[BOARDS] ?? 0, http };
-  return { cluster: `0x${randomBytes(8).toString("hex")}`, boards: places.slice(0, BOARDS), server };
+  return { cluster: `0x${randomBytes(8).toString("hex")}`, boards: addresses.slice(0, BOARDS), server };
 }
 
 /** The first UDP ports from `first` on that are free. */

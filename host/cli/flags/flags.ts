@@ -19,28 +19,28 @@ const MAX_PRIORITY = 255;
 
 export const LOG_LEVELS = ["trace", "debug", "info", "warn", "error", "fatal", "silent"] as const;
 
-/** A parser of whole numbers from `least` to `most`. */
-export function wholeNumber(least: number, most: number): (text: string) => number {
-  const message = `Give a whole number from ${least} to ${most}.`;
+/** A parser of whole numbers from `min` to `max`. */
+export function wholeNumber(min: number, max: number): (text: string) => number {
+  const message = `Give a whole number from ${min} to ${max}.`;
   const schema = v.pipe(
     v.string(),
     v.regex(/^\d{1,16}$/, message),
     v.transform(Number),
-    v.minValue(least, message),
-    v.maxValue(most, message),
+    v.minValue(min, message),
+    v.maxValue(max, message),
   );
   return (text) => parsed(schema, text);
 }
 
-/** A parser of numbers above 0 and up to `most`, which may be fractions. */
-export function positiveNumber(most: number): (text: string) => number {
-  const message = `Give a number above 0 and up to ${most}.`;
+/** A parser of numbers above 0 and up to `max`, which may be fractions. */
+export function positiveNumber(max: number): (text: string) => number {
+  const message = `Give a number above 0 and up to ${max}.`;
   const schema = v.pipe(
     v.string(),
     v.regex(/^\d{1,16}(\.\d{1,16})?$/, message),
     v.transform(Number),
     v.gtValue(0, message),
-    v.maxValue(most, message),
+    v.maxValue(max, message),
   );
   return (text) => parsed(schema, text);
 }

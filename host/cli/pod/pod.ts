@@ -28,7 +28,7 @@ import { addUserFlags, loginOf, type UserFlags } from "../flags/user-flags.js";
 import { variable } from "../process/environment.js";
 import { UsageError } from "../process/output.js";
 import { allInterfaces, checkPorts } from "../process/ports.js";
-import { liveAsProcess, type ProcessLife, serveUntilStopped } from "../serve/run-node.js";
+import { liveAsProcess, type ProcessContext, serveUntilStopped } from "../serve/run-node.js";
 import { serveProbes } from "./early-probes.js";
 import { configMapMarker, findKubernetes, type KubernetesAccess, replicasReader } from "./kubernetes.js";
 
@@ -113,13 +113,20 @@ async function runPod(flags: PodFlags): Promise<void> {
   if (credentials === undefined) await keepLoggedIn(flags);
   const client = new HttpMemberClient(credentials);
   const about = { pod: flags.pod, cluster: formatCluster(flags.cluster) };
-  await liveAsProcess(flags.logLevel, about, (life) => live(flags, set, client, life)).finally(() => client.close());
+  await liveAsProcess(flags.logLevel, about, (context) => live(flags, set, client, context)).finally(() =>
+    client.close(),
+  );
 }
 
 /** Serves until the process is asked to stop. If its cluster removes the node, the pod continues as a new one. */
-async function live(flags: PodFlags, set: StatefulSet, client: HttpMemberClient, life: ProcessLife): Promise<void> {
+async function live(
+  flags: PodFlags,
+  set: StatefulSet,
+  client: HttpMemberClient,
+  context: ProcessContext,
+): Promise<void> {
   const { configMap, httpPort, metricsPort, raftPort, restore } = flags;
-  const { log } = life;
+  const { log } = context;
   const host = flags.listen ?? (await allInterfaces());
   const kubernetes = await kubernetesOf(flags);
   if (flags.replicas === undefined && kubernetes === undefined) {
@@ -151,16 +158,16 @@ async function live(flags: PodFlags, set: StatefulSet, client: HttpMemberClient,
     log,
   });
   const stop = new AbortController();
-  void life.stopRequested.then(() => stop.abort());
+  void context.stopRequested.then(() => stop.abort());
   for (;;) {
     const endProbes = await serveProbes(metrics === undefined ? [http] : [http, metrics]);
     const node = await pod.chooseNode(stop.signal).finally(endProbes);
     if (node === undefined) return;
     const addresses = { listen: { host, port: raftPort }, http, metrics: metrics ?? (false as const) };
-    const nodeLife = { ...life, log: log.child({ node: node.id }) };
+    const nodeContext = { ...context, log: log.child({ node: node.id }) };
     let membership: PodMembership | undefined;
-    await serveUntilStopped(nodeLife, { ...flags, ...node, ...addresses, boards: undefined }, (server) => {
-      membership = pod.accompany(server, node, nodeLife.log);
+    await serveUntilStopped(nodeContext, { ...flags, ...node, ...addresses, boards: undefined }, (server) => {
+      membership = pod.accompany(server, node, nodeContext.log);
       return membership;
     });
     membership?.stop();

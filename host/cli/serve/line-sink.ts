@@ -49,11 +49,11 @@ export class LineSink {
     if (!this.#isWriting) this.#next();
   }
 
-  /** Resolves when everything is written, or after `patience` ms. @returns whether everything is */
-  async flush(patience: number): Promise<boolean> {
+  /** Resolves when everything is written, or after `timeoutMs` ms. @returns whether everything is */
+  async flush(timeoutMs: number): Promise<boolean> {
     if (!this.#isWriting) return true;
     return new Promise((resolve) => {
-      const timer = setTimeout(() => resolve(false), patience);
+      const timer = setTimeout(() => resolve(false), timeoutMs);
       this.#onIdle.push(() => {
         clearTimeout(timer);
         resolve(true);
@@ -69,7 +69,7 @@ export class LineSink {
   }
 
   #next(): void {
-    if (this.#current.length === 0) this.#current = this.#gather();
+    if (this.#current.length === 0) this.#current = this.#collect();
     if (this.#current.length === 0) {
       this.#isWriting = false;
       for (const tell of this.#onIdle.splice(0)) tell();
@@ -100,7 +100,7 @@ export class LineSink {
     this.#next();
   }
 
-  #gather(): Uint8Array {
+  #collect(): Uint8Array {
     let count = 0;
     let bytes = 0;
     for (const line of this.#lines) {

@@ -88,23 +88,24 @@ export function planStart(
     const others = moved.flatMap(({ http, id }) => (http === undefined || id === flags.id ? [] : [parseAddress(http)]));
     return { ...plan, origin: "joined", members: [], join: others, moved, isOverruled: false };
   }
-  const isFounder = again === undefined && said?.origin === "first" && plan.origin === "first";
-  const founders = isFounder ? foundersIn(said.start?.members ?? []) : [];
-  if (founders.length === 0) return { ...plan, moved, isOverruled: false };
-  return { ...plan, ...goOnWith(founders, plan.members), moved };
+  const isInitialMember = again === undefined && said?.origin === "first" && plan.origin === "first";
+  const initialMembers = isInitialMember ? initialMembersIn(said.start?.members ?? []) : [];
+  if (initialMembers.length === 0) return { ...plan, moved, isOverruled: false };
+  return { ...plan, ...goOnWith(initialMembers, plan.members), moved };
 }
 
 /** Until the first change, nothing but the directory says who the members are: a node that took others for them could lead without a
  * majority. Where they are, and their priorities, may be new. */
-function goOnWith(founders: readonly MemberFlag[], given: readonly MemberFlag[]) {
+function goOnWith(initialMembers: readonly MemberFlag[], given: readonly MemberFlag[]) {
   const now = new Map(given.map((one) => [one.id, one]));
-  const isSame = founders.length === now.size && founders.every(({ id, witness }) => now.get(id)?.witness === witness);
-  const members = founders.map((one) => ({ ...one, ...now.get(one.id), witness: one.witness }));
+  const isSame =
+    initialMembers.length === now.size && initialMembers.every(({ id, witness }) => now.get(id)?.witness === witness);
+  const members = initialMembers.map((one) => ({ ...one, ...now.get(one.id), witness: one.witness }));
   return { members, isOverruled: !isSame };
 }
 
 /** They may have the addresses of others by now, that have left. */
-function foundersIn(members: readonly string[]): MemberFlag[] {
+function initialMembersIn(members: readonly string[]): MemberFlag[] {
   return members.flatMap((text) => member(text));
 }
 
@@ -123,7 +124,7 @@ function planAgain(flags: ServeAddressFlags, directory: string, said?: NodeIdent
   }
   return {
     origin,
-    members: foundersIn(start.members),
+    members: initialMembersIn(start.members),
     join: start.join.map(parseAddress),
     listen: listen ?? parseAddress(start.listen),
     http: http ?? parseAddress(start.http),

@@ -18,7 +18,7 @@ const STARTER_GONE = "the process that started this one is gone";
 /** ms after which a process whose node has stopped is ended. */
 const EXIT_GRACE_MS = 500;
 
-export interface ProcessLife {
+export interface ProcessContext {
   readonly log: Logger;
   /** Resolves with the reason when the process is asked to stop. */
   readonly stopRequested: Promise<string>;
@@ -30,7 +30,7 @@ export interface ProcessLife {
 export async function liveAsProcess(
   level: NodeFlags["logLevel"],
   about: Readonly<Record<string, unknown>>,
-  live: (life: ProcessLife) => Promise<void>,
+  live: (context: ProcessContext) => Promise<void>,
 ): Promise<void> {
   let now = (): Record<string, unknown> => ({});
   const { end, log } = openLog(level, about, () => now());
@@ -109,7 +109,7 @@ function configOf(options: ServedOptions, log: Logger): ServerConfig {
 
 /** @returns the stopped node; undefined if the process was asked to stop before it had started. */
 export async function serveUntilStopped(
-  { describe, log, stopRequested }: ProcessLife,
+  { describe, log, stopRequested }: ProcessContext,
   options: ServedOptions,
   accompany?: (node: Server) => Companion,
 ): Promise<Server | undefined> {

@@ -148,15 +148,15 @@ function checkGroup(members: readonly MemberFlag[]): void {
 
 /** The longest message for a datagram. */
 function messageBytes(maxDatagram = BOARD_DATAGRAM_BYTES): number {
-  const most = Math.floor((maxDatagram - UDP_FRAME_HEADER_BYTES) / WORD_BYTES) * WORD_BYTES;
+  const max = Math.floor((maxDatagram - UDP_FRAME_HEADER_BYTES) / WORD_BYTES) * WORD_BYTES;
   const { inflightBytes, uncommittedBytes, windowBytes } = BOARD_CAPACITY;
   const largest = Math.min(inflightBytes, uncommittedBytes, windowBytes / 2);
-  if (most > largest) {
+  if (max > largest) {
     throw new UsageError(
       `--max-datagram ${maxDatagram} is more than a board's window holds: give at most ${largest + UDP_FRAME_HEADER_BYTES}`,
     );
   }
-  if (most >= MIN_MESSAGE_BYTES) return most;
+  if (max >= MIN_MESSAGE_BYTES) return max;
   throw new UsageError(
     `--max-datagram ${maxDatagram} is too small for a configuration of ${BOARD_CAPACITY.nodes} members: give ` +
       `${MIN_MESSAGE_BYTES + UDP_FRAME_HEADER_BYTES} or more`,

@@ -51,7 +51,7 @@ export function planServe(flags: ServeAddressFlags): ServePlan {
     );
   }
   if (!bootstrap) return { origin: "joined", members: [], join, listen, http };
-  return { origin: "first", members: [founder(flags, listen, http)], join: [], listen, http };
+  return { origin: "first", members: [soleMember(flags, listen, http)], join: [], listen, http };
 }
 
 function planMember({ http, id, listen }: ServeAddressFlags, members: readonly MemberFlag[]): ServePlan {
@@ -69,7 +69,7 @@ function planMember({ http, id, listen }: ServeAddressFlags, members: readonly M
 }
 
 /** The only member of a new cluster. */
-function founder({ advertise, id, priority = 0 }: ServeAddressFlags, listen: SocketAddress, http: SocketAddress) {
+function soleMember({ advertise, id, priority = 0 }: ServeAddressFlags, listen: SocketAddress, http: SocketAddress) {
   if (advertise === undefined && [listen, http].some(({ host }) => ALL_INTERFACES.includes(host))) {
     throw new UsageError("other nodes cannot connect to all interfaces: say where they find this one with --advertise");
   }

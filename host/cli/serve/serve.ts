@@ -143,14 +143,14 @@ async function runServe({ join: joins, transport, ...given }: ServeFlags, comman
   if (login !== undefined) logInAs(login);
   // Loaded last, so that help and errors in the flags come at once.
   const { liveAsProcess, serveUntilStopped } = await import("./run-node.js");
-  await liveAsProcess(flags.logLevel, { node: flags.id, cluster: formatCluster(flags.cluster) }, async (life) => {
+  await liveAsProcess(flags.logLevel, { node: flags.id, cluster: formatCluster(flags.cluster) }, async (context) => {
     if (isOverruled && plan.moved.length === 0) {
-      life.log.warn(
+      context.log.warn(
         "the flags name other first members than the first start did, and that changes nothing: use metalraft add and remove, or, " +
           "if this cluster never had a leader, start all nodes with empty folders",
       );
     }
-    const node = await serveUntilStopped(life, { ...flags, ...plan, boards });
+    const node = await serveUntilStopped(context, { ...flags, ...plan, boards });
     if (flags.json === true && node !== undefined) sayJson(node.status);
   });
 }

@@ -6,7 +6,7 @@ import { RecordLocations } from "./record-locations.js";
 
 export class GroupLog {
   readonly state = new LogState();
-  readonly places = new RecordLocations();
+  readonly locations = new RecordLocations();
   #liveBytes: number;
 
   constructor(
@@ -28,25 +28,25 @@ export class GroupLog {
 
   truncate(from: number): void {
     this.state.truncate(from);
-    this.places.truncate(this.state.last + 1);
+    this.locations.truncate(this.state.last + 1);
     this.#measure();
   }
 
   /** Entries were written in the record of `carrier`. The caller has checked that they follow the last one. */
   append(first: number, count: number, carrier: number, bytes: number): void {
-    this.places.push(first, carrier, bytes);
+    this.locations.push(first, carrier, bytes);
     this.state.last = first + count - 1;
     this.#liveBytes += BODY + bytes;
   }
 
   compact(index: number): void {
     this.state.compact(index);
-    if (this.state.lastIndex === 0) this.places.clear();
+    if (this.state.lastIndex === 0) this.locations.clear();
     this.#measure();
   }
 
   #measure(): void {
-    const { bytes, records } = this.places.sizeFrom(this.state.compacted + 1);
+    const { bytes, records } = this.locations.sizeFrom(this.state.compacted + 1);
     this.#liveBytes = GROUP_BYTES + this.note.length + bytes + records * BODY;
   }
 }

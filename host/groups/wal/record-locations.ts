@@ -8,7 +8,7 @@ const INITIAL_RECORDS = 4;
 /** Entries are multiples of this. */
 const UNIT = 8;
 
-export interface Place {
+export interface Location {
   /** Index of the record's first entry. */
   readonly first: number;
   /** Index of its last entry that is still part of the log. */
@@ -54,7 +54,7 @@ export class RecordLocations {
   }
 
   /** The record that holds the entry at `index`; `last` is the log's last index. */
-  find(index: number, last: number): Place {
+  find(index: number, last: number): Location {
     const slot = this.#slot(index);
     if (slot < 0) throw new Error(`entry ${index} is in the log but in no record`);
     return {

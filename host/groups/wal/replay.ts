@@ -46,9 +46,9 @@ export class Replay {
     let carrier = first;
     for (let at = 0; at < bytes.length; carrier++) {
       const record = decodeRecord(view, at);
-      const objection = record === undefined ? "is not a record of a group" : this.#take(record, carrier, bytes, view);
-      if (objection !== undefined) {
-        const what = `entry ${carrier} of the log in ${this.#directory} ${objection}`;
+      const violation = record === undefined ? "is not a record of a group" : this.#take(record, carrier, bytes, view);
+      if (violation !== undefined) {
+        const what = `entry ${carrier} of the log in ${this.#directory} ${violation}`;
         throw new StorageError(
           `${what}: this is not the log of a group host. Give the host a folder of its own.`,
           this.#directory,
@@ -106,9 +106,9 @@ export class Replay {
       if (!this.groups.has(group)) this.#headless.add(group);
       return undefined;
     }
-    const objection = append(unfinished.log, index, carrier, entries);
+    const violation = append(unfinished.log, index, carrier, entries);
     this.#finishCheckpoint(group);
-    return objection;
+    return violation;
   }
 
   #finishCheckpoint(group: number): void {
@@ -149,8 +149,8 @@ function change(
 }
 
 function append(log: GroupLog, first: number, carrier: number, entries: Uint8Array): string | undefined {
-  const objection = log.state.objectionToAppend(first);
-  if (objection !== undefined) return `holds ${objection} of group ${log.group}`;
+  const violation = log.state.checkAppend(first);
+  if (violation !== undefined) return `holds ${violation} of group ${log.group}`;
   const count = countEntries(entries);
   if (count === 0) return "holds bytes that are not whole entries";
   log.append(first, count, carrier, entries.length);

@@ -10,7 +10,7 @@ import { LogState } from "../../storage/wal/log-state.js";
 import { type EntryRun, READ_FAILED, type Storage, StorageError } from "../../traits/storage.js";
 import { BODY, CARRIER_TERM, countEntries, RecordEncoder, RecordKind } from "./format.js";
 import { GroupLog } from "./group-log.js";
-import type { Place } from "./record-locations.js";
+import type { Location } from "./record-locations.js";
 import type { RecoveredRuns } from "./recovered-runs.js";
 import type { Replay } from "./replay.js";
 
@@ -107,8 +107,8 @@ export class SharedLog {
   }
 
   append(group: number, first: number, entries: Uint8Array): void {
-    const objection = this.state(group).objectionToAppend(first);
-    if (objection !== undefined) throw new Error(`append of ${objection}`);
+    const violation = this.state(group).checkAppend(first);
+    if (violation !== undefined) throw new Error(`append of ${violation}`);
     const count = countEntries(entries);
     if (count === 0) throw new Error(`append of ${entries.length} bytes that are not a run of whole entries`);
     const log = this.#log(group);
@@ -140,9 +140,9 @@ export class SharedLog {
     const end = Math.min(index + count, log.state.last + 1);
     let copied = 0;
     for (let next = index; next < end; ) {
-      const place = log.places.find(next, log.state.last);
-      if (!this.#load(place, this.#buffer)) return READ_FAILED;
-      const run = walk(this.#buffer, place, next, end, into.length - copied);
+      const location = log.locations.find(next, log.state.last);
+      if (!this.#load(location, this.#buffer)) return READ_FAILED;
+      const run = walk(this.#buffer, location, next, end, into.length - copied);
       if (run.count === 0) break;
       into.set(this.#buffer.bytes.subarray(run.from, run.to), copied);
       copied += run.to - run.from;
@@ -158,22 +158,22 @@ export class SharedLog {
     if (log === undefined) return;
     const buffer = new RecordBuffer();
     for (let next = log.state.compacted + 1; next <= log.state.last; ) {
-      const place = log.places.find(next, log.state.last);
-      if (!this.#load(place, buffer)) throw new StorageError(`the entries of group ${group} cannot be read back.`);
-      const { count, from, to } = walk(buffer, place, next);
+      const location = log.locations.find(next, log.state.last);
+      if (!this.#load(location, buffer)) throw new StorageError(`the entries of group ${group} cannot be read back.`);
+      const { count, from, to } = walk(buffer, location, next);
       yield { first: next, bytes: buffer.bytes.subarray(from, to) };
       next += count;
     }
   }
 
   /**
-   * Frees space if there is more than `least` bytes of garbage, and more garbage than anything else. Writes up to about
+   * Frees space if there is more than `min` bytes of garbage, and more garbage than anything else. Writes up to about
    * `step` bytes of groups again. Later calls do the rest, each after the written part is durable.
    * @returns whether something was written
    */
-  clean(least: number, step: number): boolean {
+  clean(min: number, step: number): boolean {
     const garbage = this.bytes - this.#liveBytes;
-    if (garbage <= Math.max(least, this.#liveBytes)) return false;
+    if (garbage <= Math.max(min, this.#liveBytes)) return false;
     const end = this.#next;
     let budget = step;
     // Starts with the group whose records begin first. A group that is written again moves to the end.
@@ -202,7 +202,7 @@ export class SharedLog {
 
   /** Writes everything that is left of a group again. @returns whether it could be read */
   #checkpoint(log: GroupLog): boolean {
-    const { group, places, state } = log;
+    const { group, locations, state } = log;
     const copy = new GroupLog(group, this.#next, this.#position, this.#takeNote(group));
     this.#write(this.#encoder.checkpoint(group, state, copy.note));
     if (state.known) copy.state.setHardState(state.term, state.vote);
@@ -210,9 +210,9 @@ export class SharedLog {
     copy.state.last = state.compacted;
     while (copy.state.last < state.last) {
       const first = copy.state.last + 1;
-      const place = places.find(first, state.last);
-      if (!this.#load(place, this.#buffer)) return false;
-      const { count, from, to } = walk(this.#buffer, place, first);
+      const location = locations.find(first, state.last);
+      if (!this.#load(location, this.#buffer)) return false;
+      const { count, from, to } = walk(this.#buffer, location, first);
       const entries = this.#buffer.bytes.subarray(from, to);
       const carrier = this.#write(this.#encoder.entries(group, RecordKind.copied, first, entries));
       copy.append(first, count, carrier, entries.length);
@@ -248,7 +248,7 @@ export class SharedLog {
   }
 
   /** @returns whether the record could be read; if not, the storage has reported why */
-  #load({ bytes, carrier }: Place, buffer: RecordBuffer): boolean {
+  #load({ bytes, carrier }: Location, buffer: RecordBuffer): boolean {
     buffer.reserve(BODY + bytes);
     if (this.#recovered?.copy(carrier, buffer.bytes) === true) return true;
     return this.#storage.read(carrier, 1, buffer.bytes) > 0;
@@ -258,16 +258,16 @@ export class SharedLog {
 /** Finds the entries of a record from `next` on, before `end`, as many as fit `limit` bytes. */
 function walk(
   { view }: RecordBuffer,
-  place: Place,
+  location: Location,
   next: number,
   end = Number.POSITIVE_INFINITY,
   limit = Number.POSITIVE_INFINITY,
 ): Run {
   let from = BODY;
-  for (let skipped = place.first; skipped < next; skipped++) from += entrySizeAt(view, from);
+  for (let skipped = location.first; skipped < next; skipped++) from += entrySizeAt(view, from);
   let to = from;
   let count = 0;
-  while (next + count <= place.last && next + count < end) {
+  while (next + count <= location.last && next + count < end) {
     const after = to + entrySizeAt(view, to);
     if (after - from > limit) break;
     to = after;

@@ -1,5 +1,5 @@
 /**
- * The auth store: a cluster's users, roles and permissions, together called its rules. They are part of the replicated state. A `Rules`
+ * The auth store: a cluster's users, roles and permissions, together called its rules. They are part of the replicated state. A `AuthStore`
  * object is immutable, so a reader may keep it.
  */
 
@@ -26,7 +26,7 @@ export interface User {
   readonly roles: readonly string[];
 }
 
-export interface Rules {
+export interface AuthStore {
   /** Whether they apply. */
   readonly isEnabled: boolean;
   /** Rises with every change, from 1. */
@@ -37,7 +37,7 @@ export interface Rules {
   readonly roles: ReadonlyMap<string, readonly Permission[]>;
 }
 
-export const NO_RULES: Rules = {
+export const EMPTY_AUTH_STORE: AuthStore = {
   isEnabled: false,
   revision: 1,
   secret: new Uint8Array(0),
@@ -55,19 +55,19 @@ export type PasswordlessChange =
   | { readonly kind: "revokePermission"; readonly role: string; readonly range: KeyRange };
 
 /** A change as it stands in the log: everything random in it was drawn before. */
-export type RulesChange =
+export type AuthChange =
   | PasswordlessChange
   | { readonly kind: "enable"; readonly secret: Uint8Array }
   | { readonly kind: "addUser" | "changePassword"; readonly user: string; readonly password: string };
 
 /** The rules after a change. @throws {StoreError} when it cannot be made */
-export function changedRules(rules: Rules, change: RulesChange): Rules {
+export function changedAuthStore(rules: AuthStore, change: AuthChange): AuthStore {
   const parts = partsAfter(rules, change);
   return parts === undefined ? rules : { ...rules, ...parts, revision: rules.revision + 1 };
 }
 
 /** What is different afterwards; undefined if all is as it should be. */
-function partsAfter(rules: Rules, change: RulesChange): Partial<Rules> | undefined {
+function partsAfter(rules: AuthStore, change: AuthChange): Partial<AuthStore> | undefined {
   const { isEnabled, revision, roles, users } = rules;
   switch (change.kind) {
     case "enable":
@@ -131,21 +131,21 @@ function partsAfter(rules: Rules, change: RulesChange): Partial<Rules> | undefin
 }
 
 /** @throws {StoreError} when there is no such user */
-export function userOf({ users }: Rules, name: string): User {
+export function userOf({ users }: AuthStore, name: string): User {
   const user = users.get(name);
   if (user !== undefined) return user;
   throw new StoreError("ErrUserNotFound", `there is no user ${quoted(name)}`);
 }
 
 /** What a role allows. @throws {StoreError} when there is no such role */
-export function roleOf({ roles }: Rules, name: string): readonly Permission[] {
+export function roleOf({ roles }: AuthStore, name: string): readonly Permission[] {
   const role = roles.get(name);
   if (role !== undefined) return role;
   throw new StoreError("ErrRoleNotFound", `there is no role ${quoted(name)}`);
 }
 
 /** Somebody has to be able to change the rules again. */
-function expectRoot({ users }: Rules): void {
+function expectRoot({ users }: AuthStore): void {
   const root = users.get(ROOT);
   if (root === undefined) throw new StoreError("ErrRootUserNotExist", "there is no user root: add it first");
   if (!root.roles.includes(ROOT)) {
@@ -153,7 +153,7 @@ function expectRoot({ users }: Rules): void {
   }
 }
 
-function expectDisabled({ isEnabled }: Rules, what: string): void {
+function expectDisabled({ isEnabled }: AuthStore, what: string): void {
   if (!isEnabled) return;
   throw new StoreError(
     "ErrInvalidAuthMgmt",

@@ -6,7 +6,7 @@
 import { StoreError } from "../errors.js";
 import { endOf, type KeyRange } from "../key-range.js";
 import { compareBytes } from "../mvcc/key-order.js";
-import { ROOT, type Rules } from "./auth-store.js";
+import { type AuthStore, ROOT } from "./auth-store.js";
 
 /** Who asks, as was found out. */
 export type Identity =
@@ -53,11 +53,11 @@ interface Grants {
 const NO_KEY = new Uint8Array(0);
 
 /** Made when they are first asked for; rules never change. */
-const grantsOfRules = new WeakMap<Rules, Map<string, Grants>>();
+const grantsOfStore = new WeakMap<AuthStore, Map<string, Grants>>();
 
 /** Why somebody may not do all of this; undefined if they may. */
 export function authorize(
-  rules: Rules,
+  rules: AuthStore,
   identity: Identity,
   required: readonly RequiredPermission[],
 ): StoreError | undefined {
@@ -149,11 +149,11 @@ function firstOutside(
   return key;
 }
 
-function grantsOf(rules: Rules, name: string): Grants {
-  let known = grantsOfRules.get(rules);
+function grantsOf(rules: AuthStore, name: string): Grants {
+  let known = grantsOfStore.get(rules);
   if (known === undefined) {
     known = new Map();
-    grantsOfRules.set(rules, known);
+    grantsOfStore.set(rules, known);
   }
   let grants = known.get(name);
   if (grants === undefined) {

@@ -10,7 +10,7 @@
 
 import { type FieldReader, FieldWriter } from "../../base/bytes.js";
 import type { KeyRange } from "../key-range.js";
-import type { Allowed, Permission, Rules, RulesChange, User } from "./auth-store.js";
+import type { Allowed, AuthChange, AuthStore, Permission, User } from "./auth-store.js";
 
 const CHANGES = [
   ...(["enable", "disable", "addUser", "deleteUser", "changePassword", "grantRole", "revokeRole"] as const),
@@ -21,7 +21,7 @@ const PERMISSIONS: readonly Allowed[] = ["read", "write", "readwrite"];
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
-export function writeChange(writer: FieldWriter, change: RulesChange): void {
+export function writeChange(writer: FieldWriter, change: AuthChange): void {
   writer.u8(CHANGES.indexOf(change.kind));
   if ("user" in change) writeText(writer, change.user);
   if ("role" in change) writeText(writer, change.role);
@@ -31,7 +31,7 @@ export function writeChange(writer: FieldWriter, change: RulesChange): void {
   if ("range" in change) writeRange(writer, change.range);
 }
 
-export function readChange(reader: FieldReader): RulesChange {
+export function readChange(reader: FieldReader): AuthChange {
   const kind = CHANGES[reader.u8()];
   switch (kind) {
     case "enable":
@@ -60,7 +60,7 @@ export function readChange(reader: FieldReader): RulesChange {
 }
 
 /** Equal rules have equal bytes. */
-export function encodeRules({ isEnabled, revision, roles, secret, users }: Rules): Uint8Array {
+export function encodeAuthStore({ isEnabled, revision, roles, secret, users }: AuthStore): Uint8Array {
   const writer = new FieldWriter();
   writer.u8(Number(isEnabled));
   writer.u64(revision);
@@ -78,7 +78,7 @@ export function encodeRules({ isEnabled, revision, roles, secret, users }: Rules
   return writer.finish();
 }
 
-export function readRules(reader: FieldReader): Rules {
+export function readAuthStore(reader: FieldReader): AuthStore {
   const isEnabled = reader.u8() === 1;
   const revision = reader.u64();
   const secret = reader.value();

@@ -227,7 +227,7 @@ export class KeyIndex {
       }
       return true;
     }
-    for (let at = from === undefined ? 0 : this.#place(node, from); at < node.size; at++) {
+    for (let at = from === undefined ? 0 : this.#locate(node, from); at < node.size; at++) {
       if (!visit(node.address(at))) return false;
     }
     return true;
@@ -329,13 +329,13 @@ export class KeyIndex {
       for (let left = 0; left < at; left++) count += node.child(left).live;
       node = node.child(at);
     }
-    const end = this.#place(node, key);
+    const end = this.#locate(node, key);
     for (let at = 0; at < end; at++) count += Number(this.#isLive(node.address(at)));
     return count;
   }
 
   /** The position of the first key of a leaf that is not below `key`. */
-  #place(leaf: Leaf, key: Uint8Array): number {
+  #locate(leaf: Leaf, key: Uint8Array): number {
     const at = this.#search(leaf, key);
     return at < 0 ? ~at : at;
   }

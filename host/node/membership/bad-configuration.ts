@@ -5,7 +5,7 @@ import type { Plan } from "../../core/plan.js";
 import { isVoter } from "./change-plan.js";
 
 /** @param members those of the refused configuration, in a joint one also those that leave */
-export function configurationProblem(members: readonly MemberInfo[], plan: Plan): string {
+export function explainBadConfiguration(members: readonly MemberInfo[], plan: Plan): string {
   const { addressBytes, maxMessage, nodes } = plan;
   if (!members.some(isVoter))
     return "no voter would be left, and a cluster needs at least one: keep one, or add another first";

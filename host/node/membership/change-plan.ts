@@ -51,9 +51,9 @@ export function withLearners(
   target: readonly MemberInfo[],
 ): readonly MemberInfo[] | undefined {
   const known = new Set(present.members.map(({ id }) => id));
-  const strangers = target.filter((member) => isVoter(member) && !known.has(member.id));
-  if (strangers.length === 0) return undefined;
-  const learners = strangers.map((member) => ({
+  const newVoters = target.filter((member) => isVoter(member) && !known.has(member.id));
+  if (newVoters.length === 0) return undefined;
+  const learners = newVoters.map((member) => ({
     ...member,
     roles: MemberRole.LEARNER | (rolesOf(member) & MemberRole.WITNESS),
   }));

@@ -36,11 +36,11 @@ interface Waiting {
 
 export class Changes {
   readonly #context: NodeContext;
-  readonly #log: Pick<CommittedLog, "fateOf">;
+  readonly #log: Pick<CommittedLog, "outcomeOf">;
   readonly #runtime: Runtime;
   readonly #waiting = new Set<Waiting>();
 
-  constructor(context: NodeContext, log: Pick<CommittedLog, "fateOf">, runtime: Runtime = EVENT_LOOP) {
+  constructor(context: NodeContext, log: Pick<CommittedLog, "outcomeOf">, runtime: Runtime = EVENT_LOOP) {
     this.#context = context;
     this.#log = log;
     this.#runtime = runtime;
@@ -93,11 +93,11 @@ export class Changes {
   }
 
   #look(waiting: Waiting): void {
-    const fate = waiting.committed ? "committed" : this.#log.fateOf(waiting);
-    if (fate === "open") return;
-    if (fate !== "committed") {
+    const outcome = waiting.committed ? "committed" : this.#log.outcomeOf(waiting);
+    if (outcome === "open") return;
+    if (outcome !== "committed") {
       const unknown = "a snapshot replaced the log entry of the membership change: it may or may not have taken effect";
-      this.#reject(waiting, fate === "lost" ? new LostError() : new OutcomeUnknownError(unknown));
+      this.#reject(waiting, outcome === "lost" ? new LostError() : new OutcomeUnknownError(unknown));
       return;
     }
     waiting.committed = true;

@@ -9,13 +9,13 @@
 import type { Storage } from "../../traits/storage.js";
 
 /** Election timeouts without progress after which a disk counts as hanging. */
-const PATIENCE = 3;
+const STALL_TIMEOUTS = 3;
 
 export class DiskMonitor {
   readonly #storage: Storage;
   readonly #now: () => number;
   /** In ms. */
-  readonly #patience: number;
+  readonly #timeoutMs: number;
   /** Since when writes have waited without any progress; undefined while none waits. */
   #since: number | undefined;
   #durable = 0;
@@ -25,7 +25,7 @@ export class DiskMonitor {
   constructor(storage: Storage, electionTimeout: number, now: () => number) {
     this.#storage = storage;
     this.#now = now;
-    this.#patience = PATIENCE * electionTimeout;
+    this.#timeoutMs = STALL_TIMEOUTS * electionTimeout;
   }
 
   /** ms since the disk made any progress, while writes wait for it; 0 while none does. */
@@ -36,7 +36,7 @@ export class DiskMonitor {
 
   /** Whether writes have waited too long by now. */
   get hangs(): boolean {
-    return this.waiting >= this.#patience;
+    return this.waiting >= this.#timeoutMs;
   }
 
   /** Checks the disk. @returns whether the node falls silent, or speaks again */

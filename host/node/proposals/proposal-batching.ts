@@ -1,7 +1,7 @@
 /**
  * Proposal batching: the time that proposals wait before they go to its disk and to the followers.
  *
- * Proposals that come while others are in flight wait until those are done, but not for longer than GATHER_MS. So they share a
+ * Proposals that come while others are in flight wait until those are done, but not for longer than MAX_BATCH_DELAY_MS. So they share a
  * write, a sync and a message to each follower. A client that is alone never waits, and followers far away add no more than that.
  */
 
@@ -10,12 +10,12 @@ import type { CoreNode } from "../../core/node.js";
 import type { Runtime } from "../runtime.js";
 
 /** A few times as long as a sync takes on a good disk. */
-export const GATHER_MS = 2;
+export const MAX_BATCH_DELAY_MS = 2;
 
 export class ProposalBatching {
   readonly #core: Pick<CoreNode, "role" | "commit" | "durable" | "applied" | "last">;
   readonly #runtime: Pick<Runtime, "after">;
-  readonly #scheduleTurn: () => void;
+  readonly #scheduleTick: () => void;
   /** Index of the last entry that has gone to the disk and to the followers. */
   #gone = 0;
   /** Cancels the turn that ends the wait. */
@@ -24,11 +24,11 @@ export class ProposalBatching {
   constructor(
     core: Pick<CoreNode, "role" | "commit" | "durable" | "applied" | "last">,
     runtime: Pick<Runtime, "after">,
-    scheduleTurn: () => void,
+    scheduleTick: () => void,
   ) {
     this.#core = core;
     this.#runtime = runtime;
-    this.#scheduleTurn = scheduleTurn;
+    this.#scheduleTick = scheduleTick;
   }
 
   /** There is a proposal, or news of entries in flight: has a turn follow, now or a little later. */
@@ -36,17 +36,17 @@ export class ProposalBatching {
     const { applied, commit, durable, role } = this.#core;
     const done = Math.min(commit, durable);
     if (role !== Role.LEADER || done >= this.#gone || done > applied) {
-      this.#scheduleTurn();
+      this.#scheduleTick();
       return;
     }
-    this.#cancel ??= this.#runtime.after(GATHER_MS, () => {
+    this.#cancel ??= this.#runtime.after(MAX_BATCH_DELAY_MS, () => {
       this.#cancel = undefined;
-      this.#scheduleTurn();
+      this.#scheduleTick();
     });
   }
 
   /** In a turn, everything has gone out that was there. */
-  endTurn(): void {
+  endTick(): void {
     this.#gone = this.#core.last;
     this.#cancel?.();
     this.#cancel = undefined;

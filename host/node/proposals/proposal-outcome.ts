@@ -54,7 +54,7 @@ export class CommittedLog {
     return index === snapshotIndex ? snapshotTerm : this.#read(index);
   }
 
-  fateOf(entry: EntryPosition): ProposalOutcome {
+  outcomeOf(entry: EntryPosition): ProposalOutcome {
     const { commit, snapshotIndex } = this.#core;
     // Nobody else leads in that term, so nothing of it has been overwritten here.
     if (this.#core.term === entry.term) return commit >= entry.index ? "committed" : "open";

@@ -80,7 +80,7 @@ export class Reads {
   }
 
   /** A flush begins: what it emits cannot confirm later reads. */
-  endTurn(): void {
+  endTick(): void {
     this.#indexBatch = undefined;
     this.#leaseBatch = undefined;
   }
@@ -96,7 +96,7 @@ export class Reads {
 
   /** No further read will be answered. */
   abandon(error: RaftError): void {
-    this.endTurn();
+    this.endTick();
     this.disturb();
     for (const batch of this.#waiting.splice(0)) batch.reject(error);
   }

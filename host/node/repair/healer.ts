@@ -39,8 +39,8 @@ export interface HealerOptions
   readonly context: NodeContext & { readonly isRestarting: boolean };
   readonly requests: PeerRequests;
   readonly runtime: Runtime;
-  readonly turns: TimeSlicer;
-  readonly keeper: Snapshots;
+  readonly slicer: TimeSlicer;
+  readonly snapshotOwner: Snapshots;
   /** Whether the machine's state is exactly that after the core's last applied entry. */
   readonly isSettled: () => boolean;
   readonly handOver: () => Promise<void>;
@@ -66,18 +66,18 @@ export class Healer {
 
   constructor(options: HealerOptions) {
     this.#options = options;
-    const { comparedState, context, handOver, isSettled, keeper, requests, runtime, storage, turns } = options;
+    const { comparedState, context, handOver, isSettled, snapshotOwner, requests, runtime, storage, slicer } = options;
     // One for each request in flight.
     allowManyListeners(this.#stopping.signal);
     this.#client = new RepairClient(requests, context.core.plan.electionTimeout, this.#stopping.signal);
     if (comparedState !== undefined) {
-      const stateBytes = () => keeper.newest?.bytes ?? 0;
+      const stateBytes = () => snapshotOwner.newest?.bytes ?? 0;
       const state = comparedState;
       this.comparison = new StateComparison({
         context,
         requests,
         runtime,
-        turns,
+        slicer,
         state,
         note: storage.repair,
         isSettled,
@@ -117,7 +117,7 @@ export class Healer {
       cause,
       salvage,
       store: snapshots,
-      founders: joins === true ? [] : members,
+      initialMembers: joins === true ? [] : members,
       client: this.#client,
       peers,
       dial,
@@ -171,13 +171,13 @@ export class Healer {
   }
 
   #createLiveRepair(log: LogRepair): LiveRepair {
-    const { context, keeper, restart, snapshots, storage } = this.#options;
+    const { context, snapshotOwner, restart, snapshots, storage } = this.#options;
     return new LiveRepair({
       context,
       storage,
       log,
       store: snapshots,
-      snapshots: keeper,
+      snapshots: snapshotOwner,
       client: this.#client,
       isCorrupt: () => this.comparison?.isOutlier === true,
       restart: (cause) => {

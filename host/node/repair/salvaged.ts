@@ -21,7 +21,7 @@ export class Salvaged implements Holdings {
     readonly log: LogSurvey,
     private readonly store: SnapshotStore | undefined,
     private readonly snapshots: Snapshots,
-    founders: readonly MemberInfo[],
+    initialMembers: readonly MemberInfo[],
   ) {
     const { damaged, headers, intact } = snapshots;
     const commit = Math.max(log.compacted, ...damaged.keys(), ...intact.map(({ index }) => index));
@@ -47,7 +47,7 @@ export class Salvaged implements Holdings {
       snapshots: intact.map(({ bytes, index, term }) => ({ bytes, index, term })),
       configuration:
         latest === undefined
-          ? { index: 0, members: founders }
+          ? { index: 0, members: initialMembers }
           : { index: latest.index, members: decodeConfiguration(latest.bytes).members },
     };
   }
@@ -57,11 +57,11 @@ export class Salvaged implements Holdings {
     salvage: Pick<Salvage, "survey">,
     store: SnapshotStore | undefined,
     stored: readonly number[],
-    founders: readonly MemberInfo[],
+    initialMembers: readonly MemberInfo[],
   ): Promise<Salvaged> {
     const snapshots: Snapshots = { intact: [], headers: [], damaged: new Map() };
     for (const index of stored) if (store !== undefined) await examine(store, index, snapshots);
-    return new Salvaged(await salvage.survey(stored[0] ?? 0), store, snapshots, founders);
+    return new Salvaged(await salvage.survey(stored[0] ?? 0), store, snapshots, initialMembers);
   }
 
   /** The vote in the inventory's term; undefined if it is unknown. */

@@ -29,7 +29,7 @@ export interface StartupRepairOptions {
   readonly salvage: Salvage;
   readonly store: SnapshotStore | undefined;
   /** The first members; none for a node that joined. */
-  readonly founders: readonly MemberInfo[];
+  readonly initialMembers: readonly MemberInfo[];
   readonly client: RepairClient;
   /** The nodes that are worth asking. The caller adds those that send a message. */
   readonly peers: Set<NodeId>;
@@ -77,8 +77,8 @@ export class StartupRepair {
   }
 
   async #survey(): Promise<Salvaged> {
-    const { founders, salvage, store } = this.#options;
-    this.salvaged = await Salvaged.read(salvage, store, (await store?.open()) ?? [], founders);
+    const { initialMembers, salvage, store } = this.#options;
+    this.salvaged = await Salvaged.read(salvage, store, (await store?.open()) ?? [], initialMembers);
     this.#meet(this.salvaged.own);
     return this.salvaged;
   }

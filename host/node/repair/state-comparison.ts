@@ -56,7 +56,7 @@ export interface StateComparisonOptions {
   readonly context: NodeContext;
   readonly requests: PeerRequests;
   readonly runtime: Runtime;
-  readonly turns: TimeSlicer;
+  readonly slicer: TimeSlicer;
   readonly state: () => State;
   /** Without it, a restart forgets that the node is an outlier. */
   readonly note: Pick<LogRepair, "isOutlier" | "setOutlier"> | undefined;
@@ -165,7 +165,7 @@ export class StateComparison {
       const responses = holders.flatMap((member, i) => (digests[i] ? [[member, digests[i]] as const] : []));
       // The only state is the right one.
       const before = holders.length > 1 ? this.result : NO_CORRUPTION;
-      const result = judge(before, request.index, new Map(responses), holders);
+      const result = compareDigests(before, request.index, new Map(responses), holders);
       const compared = responses.length >= Math.min(2, holders.length) ? responses.map(([member]) => member) : [];
       this.#adopt(result, compared);
       for (const member of members)
@@ -203,7 +203,7 @@ export class StateComparison {
 
   /** The digest of the state at an index; undefined if the node is past it, or does not reach it in time. */
   async #digest({ index, timeout }: { readonly index: number; readonly timeout: number }): Promise<string | undefined> {
-    const { context, runtime, turns } = this.#options;
+    const { context, runtime, slicer } = this.#options;
     if (this.#isHashing || Math.max(this.#begun, context.core.snapshotIndex) > index) return undefined;
     this.#wanted?.settle();
     const state = await new Promise<State | undefined>((resolve) => {
@@ -225,7 +225,7 @@ export class StateComparison {
       for await (const piece of state) {
         hash.update(piece);
         bytes += piece.length;
-        if (!turns.hasTime()) await turns.next();
+        if (!slicer.hasTime()) await slicer.next();
         if (!context.running) return undefined;
       }
       this.#bytes = bytes;
@@ -287,7 +287,7 @@ export class StateComparison {
 }
 
 /** The result after a round. A member that did not take part keeps its standing. */
-export function judge(
+export function compareDigests(
   before: Corruption,
   index: number,
   digests: ReadonlyMap<NodeId, string>,

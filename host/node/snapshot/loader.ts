@@ -30,7 +30,7 @@ export class StatePreparation {
   constructor(
     private readonly store: SnapshotStore,
     private readonly machine: StateMachine<unknown>,
-    private readonly turns: TimeSlicer,
+    private readonly slicer: TimeSlicer,
     /** This node. */
     private readonly id: NodeId,
     private readonly promises: PromiseMonitor,
@@ -44,7 +44,7 @@ export class StatePreparation {
     const configuration = splitImage(await this.#read(info, 0, piece))?.configuration.slice();
     if (configuration === undefined) throw noConfiguration(info.index);
     for (let at = PIECE_BYTES; at < info.bytes; at += PIECE_BYTES) {
-      if (!this.turns.hasTime()) await this.turns.next();
+      if (!this.slicer.hasTime()) await this.slicer.next();
       await this.#read(info, at, piece);
     }
     return { ...info, configuration };
@@ -119,11 +119,11 @@ export class StatePreparation {
 
   async #feed(sink: SnapshotSink, info: SnapshotInfo, first: Uint8Array, piece: Uint8Array): Promise<void> {
     let size = FIRST_BYTES;
-    await this.turns.next();
+    await this.slicer.next();
     for (let at = 0; at < info.bytes && sink.isSatisfied !== true; at += PIECE_BYTES) {
       const bytes = at === 0 ? first : await this.#read(info, at, piece);
       for (let from = 0; from < bytes.length; ) {
-        if (!this.turns.hasTime()) await this.turns.next();
+        if (!this.slicer.hasTime()) await this.slicer.next();
         sink.write(bytes.subarray(from, from + size));
         from += size;
         size = Math.min(size + FIRST_BYTES, STEP_BYTES);

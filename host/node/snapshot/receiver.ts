@@ -15,7 +15,7 @@ const TAKEN = 0;
 const REFUSED = 1;
 
 /** Receives the finished snapshot. */
-export interface SnapshotKeeper {
+export interface SnapshotOwner {
   /** Reads back the durable snapshot. */
   prepare(info: SnapshotInfo): Promise<PreparedSnapshot>;
   /** The snapshot is durable: installs it as an input of the core, and returns the core's status. */
@@ -36,7 +36,7 @@ interface Transfer {
 export class SnapshotReceiver {
   readonly #context: NodeContext;
   readonly #store: SnapshotStore;
-  readonly #keeper: SnapshotKeeper;
+  readonly #snapshotOwner: SnapshotOwner;
   #transfer: Transfer | undefined;
   /** The core expects chunks that this side cannot accept; it is told after the flush. */
   #isLost = false;
@@ -45,10 +45,10 @@ export class SnapshotReceiver {
   /** Settles when the latest durable snapshot has been handed over, or has failed. */
   #handing: Promise<unknown> | undefined;
 
-  constructor(context: NodeContext, store: SnapshotStore, keeper: SnapshotKeeper) {
+  constructor(context: NodeContext, store: SnapshotStore, snapshotOwner: SnapshotOwner) {
     this.#context = context;
     this.#store = store;
-    this.#keeper = keeper;
+    this.#snapshotOwner = snapshotOwner;
   }
 
   get isIdle(): boolean {
@@ -115,9 +115,9 @@ export class SnapshotReceiver {
 
   async #handOver(transfer: Transfer, bytes: number): Promise<void> {
     const { index, term } = transfer;
-    const prepared = await this.#keeper.prepare({ index, term, bytes });
+    const prepared = await this.#snapshotOwner.prepare({ index, term, bytes });
     if (this.#transfer === transfer) this.#transfer = undefined;
-    const status = this.#context.input(() => this.#keeper.install(prepared));
+    const status = this.#context.input(() => this.#snapshotOwner.install(prepared));
     if (status !== undefined && status < 0 && status !== StatusCode.STOPPED) {
       throw new Error(`the core refused it with status ${status}`);
     }
@@ -128,7 +128,7 @@ export class SnapshotReceiver {
     const what = `the leader's snapshot of index ${transfer.index} could not be kept, and is requested again`;
     const message = `${what}: ${reasonOf(error)}`;
     this.#context.notice({ kind: "snapshot-failed", message });
-    void transfer.writer.abort().then(() => this.#keeper.discard(transfer.index));
+    void transfer.writer.abort().then(() => this.#snapshotOwner.discard(transfer.index));
     if (this.#transfer === transfer || this.#transfer === undefined) {
       this.#transfer = undefined;
       this.#context.input(() => this.#context.core.snapshotFailed());

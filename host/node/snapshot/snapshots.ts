@@ -7,7 +7,7 @@
 import { expectBytes, isBytes, kindOf } from "../../base/checks.js";
 import { reasonOf } from "../../base/fs-errors.js";
 import type { TimeSlicer } from "../../base/time-slicer.js";
-import { MemberRole, SnapshotAnswer, StatusCode } from "../../core/abi.js";
+import { MemberRole, SnapshotResult, StatusCode } from "../../core/abi.js";
 import { statusName } from "../../core/node.js";
 import type { KeptSnapshot } from "../../storage/snapshot/image.js";
 import type { SnapshotInfo, SnapshotStore } from "../../storage/snapshot/store.js";
@@ -44,7 +44,7 @@ export interface SnapshotsOptions {
   readonly onDamage: (error: DamageError, index: number) => boolean;
   readonly promises: PromiseMonitor;
   /** For reading and writing them. */
-  readonly turns: TimeSlicer;
+  readonly slicer: TimeSlicer;
 }
 
 interface Demand {
@@ -76,7 +76,7 @@ export class Snapshots {
   #wantsRenewal = false;
   #renewal: KeptSnapshot | undefined;
   #isClosed = false;
-  #toldOfNoPlace = false;
+  #warnedOfNoStore = false;
   /** Nobody has been told yet that the machine takes no snapshots. */
   #lacksMethod: boolean;
 
@@ -220,7 +220,7 @@ export class Snapshots {
   readChunk(index: number, offset: number, into: Uint8Array, witness: boolean): number {
     const { store } = this.#options;
     const newest = this.#newest;
-    if (newest === undefined || store === undefined || newest.index !== index) return SnapshotAnswer.FAILED;
+    if (newest === undefined || store === undefined || newest.index !== index) return SnapshotResult.FAILED;
     if (!witness) return readFrom(store, index, offset, into, this.#options.onDamage);
     const piece = newest.configuration.subarray(offset, offset + into.length);
     into.set(piece);
@@ -231,11 +231,11 @@ export class Snapshots {
   writeChunk(index: number, term: number, offset: number, bytes: Uint8Array, last: boolean): number {
     const takes = isRestorable(this.#options.machine) || this.#isWitness();
     if (this.#receiver !== undefined && takes) return this.#receiver.write(index, term, offset, bytes, last);
-    if (!this.#toldOfNoPlace) {
+    if (!this.#warnedOfNoStore) {
       const lacks = takes ? "the node has no snapshot store" : "the state machine cannot be restored from one";
       this.#notice(`this node needs the leader's snapshot of index ${index} but cannot accept it: ${lacks}`);
     }
-    this.#toldOfNoPlace = true;
+    this.#warnedOfNoStore = true;
     return CHUNK_REFUSED;
   }
 
@@ -296,7 +296,7 @@ export class Snapshots {
     const { configuration } = core;
     const isRenewal = this.#wantsRenewal;
     this.#wantsRenewal = false;
-    const { machine, turns } = this.#options;
+    const { machine, slicer } = this.#options;
     const stream = this.#isWitness() ? undefined : machine.snapshotStream?.();
     const state = stream ?? (this.#isWitness() ? [] : piecesOf(machine.snapshot?.()));
     const writer = store.begin({ index, term });
@@ -312,7 +312,7 @@ export class Snapshots {
         // A piece without bytes took time, too.
         for (let at = 0; at === 0 || at < piece.length; at += PIECE_BYTES) {
           await writer.write(piece.subarray(at, at + PIECE_BYTES));
-          if (!turns.hasTime()) await turns.next();
+          if (!slicer.hasTime()) await slicer.next();
           if (!this.#context.running) throw new Error("the node was stopped");
         }
       }
@@ -335,8 +335,8 @@ export class Snapshots {
   }
 
   #preparation(store: SnapshotStore): StatePreparation {
-    const { machine, promises, turns } = this.#options;
-    return new StatePreparation(store, machine, turns, this.#context.id, promises, () => !this.#isClosed);
+    const { machine, promises, slicer } = this.#options;
+    return new StatePreparation(store, machine, slicer, this.#context.id, promises, () => !this.#isClosed);
   }
 
   /**
@@ -459,7 +459,7 @@ function readFrom(
   try {
     return store.read(index, offset, into);
   } catch (error) {
-    if (error instanceof DamageError && onDamage(error, index)) return SnapshotAnswer.LATER;
+    if (error instanceof DamageError && onDamage(error, index)) return SnapshotResult.LATER;
     // If the system failed to read it, the error already says what to do.
     if (!(error instanceof StorageError) || error.cause !== undefined) throw error;
     throw new StorageError(`${error.message}. ${DAMAGE_HINT}.`, error.file, error.offset);

@@ -94,7 +94,7 @@ export class Membership {
   ): Promise<void> {
     const { heartbeat, id, node, runtime, transport } = this.#context;
     let target = first;
-    for (let deadline = runtime.now() + timeout, turn = 0; ; turn++) {
+    for (let deadline = runtime.now() + timeout, round = 0; ; round++) {
       // The node forgets a peer when a change commits, and may never have had this one.
       transport.addPeer(target.id, target.address);
       const response = await attempt(target.id);
@@ -112,7 +112,7 @@ export class Membership {
         });
       }
       const known = [first, ...node.members()].filter((member) => member.id !== id);
-      if (response === undefined) target = known[turn % known.length] ?? first;
+      if (response === undefined) target = known[round % known.length] ?? first;
       else if (response.leader !== undefined && response.leader.id !== id) target = response.leader;
     }
   }

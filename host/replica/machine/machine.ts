@@ -64,7 +64,7 @@ export interface StoreEnvironment {
   /** Creates a directory for the store's own files and returns its path; undefined if the replica lives in memory. */
   directory(): Promise<string | undefined>;
   /** For long work. */
-  readonly turns: TimeSlicer;
+  readonly slicer: TimeSlicer;
 }
 
 /** The state of one replica. The replica makes one call at a time, and waits for each. */

@@ -58,7 +58,7 @@ export function defineMachine<State, C extends Commands<State>, Q extends Querie
   const machine: Machine<State, C, Q> = {
     ...base,
     initial,
-    openStore: ({ turns }) => new PlainStore(initial(), subject, turns),
+    openStore: ({ slicer }) => new PlainStore(initial(), subject, slicer),
   };
   if (definition.migrate === undefined) return machine;
   return {
@@ -85,7 +85,7 @@ class PlainStore<State> implements StateStore<State> {
   constructor(
     public state: State,
     private readonly subject: string,
-    private readonly turns: TimeSlicer,
+    private readonly slicer: TimeSlicer,
   ) {}
 
   /** Commands wait only while the state is encoded, not while it is written. Heartbeats continue. */
@@ -100,18 +100,18 @@ class PlainStore<State> implements StateStore<State> {
   }
 
   async *#encode(resume: () => void, mayShare: boolean): AsyncGenerator<Uint8Array> {
-    const { state, subject, turns } = this;
-    const shared = await turns.finish(checkState(state, subject));
+    const { state, subject, slicer } = this;
+    const shared = await slicer.finish(checkState(state, subject));
     if (shared.size > 0 && !mayShare) throw new Error("a state that holds an object twice is not compared");
-    const pieces = await turns.finish(joinFrames(encodeState(state, shared, !mayShare)));
+    const pieces = await slicer.finish(joinFrames(encodeState(state, shared, !mayShare)));
     resume();
     for (let piece = pieces.shift(); piece !== undefined; piece = pieces.shift()) yield piece;
   }
 
   async restore(snapshot: AsyncIterable<Uint8Array>): Promise<void> {
-    const { turns } = this;
+    const { slicer } = this;
     this.state = (await decodeState(new ByteReader(snapshot), () =>
-      turns.hasTime() ? undefined : turns.next(),
+      slicer.hasTime() ? undefined : slicer.next(),
     )) as State;
   }
 }

@@ -215,18 +215,18 @@ export class Interpreter {
   }
 
   #command(entry: Entry, index: number): MaybePromise<void> {
-    const place = this.#sessions.place(entry.session, entry.sequence, entry.lowest, this.#time);
-    if (place.kind === "refused" && place.refusal === "unknown session") {
+    const admission = this.#sessions.admit(entry.session, entry.sequence, entry.lowest, this.#time);
+    if (admission.kind === "refused" && admission.refusal === "unknown session") {
       this.#notifications.push(() => this.client?.evicted(entry.session));
     }
-    if (place.kind !== "new") return;
-    if (index <= this.#storedIndex) return place.keep(null);
+    if (admission.kind !== "new") return;
+    if (index <= this.#storedIndex) return admission.keep(null);
     const { machine, version } = this.versions;
     const { state, durability } = this.#options.store;
     const { name } = entry;
     const failed = (error: unknown) => {
       if (durability?.isFatal(error) === true) throw error;
-      this.#complete(entry, index, place.keep, encodeError(error), { error: detachError(error) });
+      this.#complete(entry, index, admission.keep, encodeError(error), { error: detachError(error) });
     };
     if (!this.versions.hasCommand(name))
       return failed(new TypeError(`version ${version} of the machine has no command "${name}"`));
@@ -244,7 +244,7 @@ export class Interpreter {
       if (isPromise(result)) {
         const encoded = Promise.resolve(result).then((value) => encodeResult(name, value));
         if (durability !== undefined)
-          return encoded.then((bytes) => this.#complete(entry, index, place.keep, bytes), failed);
+          return encoded.then((bytes) => this.#complete(entry, index, admission.keep, bytes), failed);
         encoded.catch(() => undefined);
         throw asyncError(`command "${name}"`);
       }
@@ -252,7 +252,7 @@ export class Interpreter {
     } catch (error) {
       return failed(error);
     }
-    this.#complete(entry, index, place.keep, response, typeof result === "object" ? undefined : { result });
+    this.#complete(entry, index, admission.keep, response, typeof result === "object" ? undefined : { result });
   }
 
   /** @param own for a caller on this member: a result that needs no copy, or the error itself with its class and its stack */

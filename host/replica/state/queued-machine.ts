@@ -28,7 +28,7 @@ type Task = () => MaybePromise<unknown>;
 export interface QueuedMachineOptions {
   readonly interpreter: Interpreter;
   readonly store: StateStore;
-  readonly turns: TimeSlicer;
+  readonly slicer: TimeSlicer;
   /** The machine cannot continue. */
   readonly onFailure: (error: unknown) => void;
   /** The digest of a durable store has failed. */
@@ -216,13 +216,13 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
   }
 
   async #work(): Promise<void> {
-    const { onFailure, turns } = this.#options;
+    const { onFailure, slicer } = this.#options;
     // The node may be in the middle of its flush, with more entries to come.
     await undefined;
     try {
       for (let work = this.#queue.shift(); work !== undefined; work = this.#queue.shift()) {
         await (Array.isArray(work) ? this.#applyBatch(work) : work());
-        if (this.#queue.length > 0 && !turns.hasTime()) await turns.next();
+        if (this.#queue.length > 0 && !slicer.hasTime()) await slicer.next();
       }
     } catch (error) {
       this.#stop();

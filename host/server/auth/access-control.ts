@@ -1,6 +1,6 @@
 /** The interfaces by which protocols and the store's service reach permissions and users. */
 
-import type { PasswordlessChange, Rules } from "../../kv/auth/auth-store.js";
+import type { AuthStore, PasswordlessChange } from "../../kv/auth/auth-store.js";
 import type { Identity, RequiredPermission } from "../../kv/auth/authorize.js";
 import type { Header } from "../../kv/types.js";
 import type { Caller } from "../net/caller.js";
@@ -27,7 +27,7 @@ export interface Permit {
 export interface AccessControl {
   /** Whether the caller may do all of this: there is a response at once where the cluster has no users, and usually also where it
    * has. Rejects with a {@link StoreError} if they may not. */
-  allow(needs: () => readonly RequiredPermission[], options: CallOptions): Permit | Promise<Permit>;
+  allow(permissions: () => readonly RequiredPermission[], options: CallOptions): Permit | Promise<Permit>;
 }
 
 /** A change of users and roles, as it is asked for: passwords are hashed before anything is proposed. */
@@ -41,7 +41,10 @@ export type UserOrder =
 export interface UserService {
   change(order: UserOrder, options?: CallOptions): Promise<{ readonly header: Header }>;
   /** The present rules, for who may see them. */
-  rules(need: RequiredPermission, options?: CallOptions): Promise<{ readonly header: Header; readonly rules: Rules }>;
+  rules(
+    required: RequiredPermission,
+    options?: CallOptions,
+  ): Promise<{ readonly header: Header; readonly rules: AuthStore }>;
   /** A token that says who its bearer is, for a while, to any node. */
   logIn(
     name: string,

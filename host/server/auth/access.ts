@@ -3,7 +3,7 @@
  * caller, the node catches up with the leader, so a permission that was just granted always works.
  */
 
-import type { Rules } from "../../kv/auth/auth-store.js";
+import type { AuthStore } from "../../kv/auth/auth-store.js";
 import { authorize, type RequiredPermission } from "../../kv/auth/authorize.js";
 import { StoreError } from "../../kv/errors.js";
 import type { AccessControl, CallOptions, Permit } from "./access-control.js";
@@ -12,7 +12,7 @@ import type { RemoteAuthorizer } from "./remote-authorizer.js";
 
 export interface AccessOptions {
   /** The rules that this node has. */
-  readonly rules: () => Rules;
+  readonly rules: () => AuthStore;
   /** Resolves when they are as new as any that somebody was told of before. */
   readonly refresh: (options: CallOptions) => Promise<unknown>;
   readonly authenticator: Authenticator;
@@ -27,41 +27,42 @@ const OPEN: Permit = { revision: 0, identity: { kind: "stranger", problem: LOG_I
 export class Access implements AccessControl {
   constructor(private readonly options: AccessOptions) {}
 
-  allow(needs: () => readonly RequiredPermission[], options: CallOptions): Permit | Promise<Permit> {
+  allow(permissions: () => readonly RequiredPermission[], options: CallOptions): Permit | Promise<Permit> {
     const { remoteAuthorizer } = this.options;
     if (remoteAuthorizer?.isDoubtful === true && options.caller?.certified?.kind !== "node") {
-      return this.#allowRemotely(remoteAuthorizer, needs, options);
+      return this.#allowRemotely(remoteAuthorizer, permissions, options);
     }
     const rules = this.options.rules();
     if (!rules.isEnabled) return openTo(options);
     const identity = this.options.authenticator.identify(options.caller ?? {}, rules);
     const isKnown = !(identity instanceof Promise);
-    if (isKnown && authorize(rules, identity, needs()) === undefined) return { revision: rules.revision, identity };
-    return this.#allowLater(needs, options);
+    if (isKnown && authorize(rules, identity, permissions()) === undefined)
+      return { revision: rules.revision, identity };
+    return this.#allowLater(permissions, options);
   }
 
   async #allowRemotely(
     remote: NonNullable<AccessOptions["remoteAuthorizer"]>,
-    needs: () => readonly RequiredPermission[],
+    permissions: () => readonly RequiredPermission[],
     options: CallOptions,
   ): Promise<Permit> {
-    await remote.allow(needs(), options);
+    await remote.allow(permissions(), options);
     // A permit of other members has no revision: a write with it is decided anew if there are users.
-    return remote.isDoubtful ? openTo(options) : await this.allow(needs, options);
+    return remote.isDoubtful ? openTo(options) : await this.allow(permissions, options);
   }
 
   /** Why somebody who was allowed something may no longer do it; undefined if they may. */
-  objection({ identity }: Permit, need: RequiredPermission): StoreError | undefined {
-    return authorize(this.options.rules(), identity, [need]);
+  checkPermit({ identity }: Permit, required: RequiredPermission): StoreError | undefined {
+    return authorize(this.options.rules(), identity, [required]);
   }
 
-  async #allowLater(needs: () => readonly RequiredPermission[], options: CallOptions): Promise<Permit> {
+  async #allowLater(permissions: () => readonly RequiredPermission[], options: CallOptions): Promise<Permit> {
     const { authenticator, refresh, rules } = this.options;
     for (let isFresh = false; ; isFresh = true) {
       const before = rules();
       const identity = await authenticator.identify(options.caller ?? {}, before);
       const present = rules();
-      const problem = authorize(present, identity, needs());
+      const problem = authorize(present, identity, permissions());
       if (problem === undefined) return present.isEnabled ? { revision: present.revision, identity } : openTo(options);
       if (isFresh) throw problem;
       await refresh(options);

@@ -1,6 +1,6 @@
 /** The authenticator, which turns a caller's password, token or certificate into an identity. */
 
-import type { Rules, User } from "../../kv/auth/auth-store.js";
+import type { AuthStore, User } from "../../kv/auth/auth-store.js";
 import type { Identity } from "../../kv/auth/authorize.js";
 import { StoreError } from "../../kv/errors.js";
 import { type ServerRuntime, SYSTEM_RUNTIME } from "../environment/runtime.js";
@@ -28,7 +28,7 @@ export class Authenticator {
   }
 
   /** At once, except for the first password from an address. A password or a token takes precedence over a certificate. */
-  identify(caller: Caller, rules: Rules): Identity | Promise<Identity> {
+  identify(caller: Caller, rules: AuthStore): Identity | Promise<Identity> {
     const { authorization, certified } = caller;
     if (authorization !== undefined) {
       const [, scheme = "", rest = ""] = /^(Basic|Bearer) +(.*)$/i.exec(authorization) ?? [];
@@ -36,10 +36,10 @@ export class Authenticator {
       const [name = "", ...password] = Buffer.from(rest, "base64").toString().split(":");
       return this.logIn({ name, password: password.join(":") }, caller, rules);
     }
-    return certified ?? stranger("ErrUserEmpty", "this cluster has users: say who you are");
+    return certified ?? unauthenticated("ErrUserEmpty", "this cluster has users: say who you are");
   }
 
-  logIn(login: Login, caller: Caller, rules: Rules): Identity | Promise<Identity> {
+  logIn(login: Login, caller: Caller, rules: AuthStore): Identity | Promise<Identity> {
     const { name, password } = login;
     const user = rules.users.get(name);
     if (user !== undefined && this.#throttle.admits(caller, [name, password, user.password])) {
@@ -48,18 +48,18 @@ export class Authenticator {
     return this.#check(login, caller, rules);
   }
 
-  issueToken(rules: Rules, user: User): string {
+  issueToken(rules: AuthStore, user: User): string {
     return tokenOf(rules, user, Math.floor(this.runtime.timeOfDay() / 1000));
   }
 
-  async #check({ name, password }: Login, caller: Caller, { users }: Rules): Promise<Identity> {
+  async #check({ name, password }: Login, caller: Caller, { users }: AuthStore): Promise<Identity> {
     const user = users.get(name);
     const hash = user?.password ?? "";
     const attempt = this.#throttle.of(caller, [name, password, hash]);
     try {
       // A name that does not exist takes as long as one that does.
       const fits = !attempt.isKnownWrong && (await this.passwords.fits(password, hash, attempt));
-      if (!fits || user === undefined) return stranger("ErrAuthFailed", "the name or the password is wrong");
+      if (!fits || user === undefined) return unauthenticated("ErrAuthFailed", "the name or the password is wrong");
       attempt.succeed();
       return { kind: "user", name, since: user.since };
     } catch (error) {
@@ -69,6 +69,6 @@ export class Authenticator {
   }
 }
 
-function stranger(code: "ErrUserEmpty" | "ErrAuthFailed", message: string): Identity {
+function unauthenticated(code: "ErrUserEmpty" | "ErrAuthFailed", message: string): Identity {
   return { kind: "stranger", problem: new StoreError(code, message) };
 }

@@ -4,11 +4,11 @@
  */
 
 import { isIP } from "node:net";
-import { LEVEL_PATH } from "../net/http/forwarded-paths.js";
+import { VERSION_PATH } from "../net/http/forwarded-paths.js";
 import { HttpError } from "../net/http/http-error.js";
 
 /** These tell nothing of the data. A node that joins is asked for its version under a name that it does not know yet. */
-const OPEN_PATHS = ["/healthz", "/livez", "/readyz", LEVEL_PATH];
+const OPEN_PATHS = ["/healthz", "/livez", "/readyz", VERSION_PATH];
 const LOOPBACK = /^(127\.[\d.]+|::1|localhost)$/i;
 const PATTERN = /^(\*|(\*\.)?\w[\w.-]*)$/;
 

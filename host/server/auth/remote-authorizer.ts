@@ -7,7 +7,7 @@
  */
 
 import { MemberRole } from "../../core/abi.js";
-import type { Rules } from "../../kv/auth/auth-store.js";
+import type { AuthStore } from "../../kv/auth/auth-store.js";
 import type { RequiredPermission } from "../../kv/auth/authorize.js";
 import { StoreError } from "../../kv/errors.js";
 import type { RaftNode } from "../../node/raft-node.js";
@@ -33,7 +33,7 @@ export interface RemoteAuthorizerOptions {
   /** The HTTP addresses to ask while this node has no configuration. */
   readonly join?: readonly SocketAddress[] | undefined;
   /** The rules that this node has. */
-  readonly rules: () => Rules;
+  readonly rules: () => AuthStore;
   /** Resolves when this node has applied all that was committed before. */
   readonly refresh: (options: CallOptions) => Promise<unknown>;
   readonly runtime?: ServerRuntime;
@@ -106,12 +106,12 @@ export class RemoteAuthorizer {
    * Resolves if the caller may do all of this, or if this node knows the rules by now.
    * @throws {StoreError} if the caller may not, or nobody can tell
    */
-  async allow(needs: readonly RequiredPermission[], { caller = {}, deadline }: CallOptions): Promise<void> {
+  async allow(permissions: readonly RequiredPermission[], { caller = {}, deadline }: CallOptions): Promise<void> {
     void this.#catchUp();
-    const decision = await this.#ask(needs, caller);
+    const decision = await this.#ask(permissions, caller);
     if (decision === "allowed" || !this.isDoubtful) return;
     // Members are only asked about a login and the role root. A caller who lacks that role may still have a permission.
-    const isExact = needs.every(({ kind }) => kind === "login" || kind === "root");
+    const isExact = permissions.every(({ kind }) => kind === "login" || kind === "root");
     if (decision !== undefined && (isExact || decision.code !== "ErrPermissionDenied")) throw decision;
     if (isExact && this.#assumesNoUsers()) return;
     await this.#catchUpUntil(deadline ?? this.#runtime.now() + PASSWORD_RESPONSE_MS);
@@ -165,10 +165,10 @@ export class RemoteAuthorizer {
   }
 
   /** The decision of the leader, or else of any other member. */
-  async #ask(needs: readonly RequiredPermission[], caller: Caller): Promise<Decision> {
+  async #ask(permissions: readonly RequiredPermission[], caller: Caller): Promise<Decision> {
     const { join = [], node } = this.options;
     const { id, leader } = node.status;
-    const target = needs.every(({ kind }) => kind === "login") ? ACCESS_PATH : `${ACCESS_PATH}?role=root`;
+    const target = permissions.every(({ kind }) => kind === "login") ? ACCESS_PATH : `${ACCESS_PATH}?role=root`;
     const others = node.configuration().members.flatMap((member) => (member.id === id ? [] : [member.id]));
     const addresses = (ids: readonly number[]) => ids.flatMap((other) => httpAddressOf(node, other) ?? []);
     const rounds = [

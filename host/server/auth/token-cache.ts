@@ -5,11 +5,11 @@
  * password or a deleted user still ends it, because `authorize` compares the identity with the present rules.
  */
 
-import type { Rules } from "../../kv/auth/auth-store.js";
+import type { AuthStore } from "../../kv/auth/auth-store.js";
 import type { Identity } from "../../kv/auth/authorize.js";
 import { type ServerRuntime, SYSTEM_RUNTIME } from "../environment/runtime.js";
 import type { Caller } from "../net/caller.js";
-import { bearerOf } from "./tokens.js";
+import { verifyToken } from "./tokens.js";
 
 /** In ms. A token may live so much longer than it says. */
 const REMEMBER_MS = 1000;
@@ -24,7 +24,7 @@ export class TokenCache {
 
   constructor(private readonly runtime: Pick<ServerRuntime, "now" | "timeOfDay"> = SYSTEM_RUNTIME) {}
 
-  of(rules: Rules, token: string, caller: Caller): Identity {
+  of(rules: AuthStore, token: string, caller: Caller): Identity {
     if (rules.secret !== this.#secret) this.#changeSecret(rules.secret);
     const identity = this.#ofCalls.get(caller) ?? this.#verify(rules, token);
     if (identity.kind !== "stranger") this.#ofCalls.set(caller, identity);
@@ -40,13 +40,13 @@ export class TokenCache {
     this.#ofCalls = new WeakMap();
   }
 
-  #verify(rules: Rules, token: string): Identity {
+  #verify(rules: AuthStore, token: string): Identity {
     const now = this.runtime.now();
     if (now >= this.#until || this.#recent.size >= MAX_TOKENS) {
       this.#recent.clear();
       this.#until = now + REMEMBER_MS;
     }
-    const identity = this.#recent.get(token) ?? bearerOf(rules, token, Math.floor(this.runtime.timeOfDay() / 1000));
+    const identity = this.#recent.get(token) ?? verifyToken(rules, token, Math.floor(this.runtime.timeOfDay() / 1000));
     if (identity.kind !== "stranger") this.#recent.set(token, identity);
     return identity;
   }

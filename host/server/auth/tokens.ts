@@ -8,7 +8,7 @@
 
 import { createHmac, timingSafeEqual } from "node:crypto";
 import * as v from "#included/valibot";
-import type { Rules, User } from "../../kv/auth/auth-store.js";
+import type { AuthStore, User } from "../../kv/auth/auth-store.js";
 import type { Identity } from "../../kv/auth/authorize.js";
 import { StoreError } from "../../kv/errors.js";
 import type { Caller } from "../net/caller.js";
@@ -22,29 +22,29 @@ const NODE_NAME = "";
 const contentSchema = v.tuple([v.string(), v.number(), v.number()]);
 
 /** @param now seconds since 1970 */
-export function tokenOf({ secret }: Rules, { name, since }: Pick<User, "name" | "since">, now = seconds()): string {
+export function tokenOf({ secret }: AuthStore, { name, since }: Pick<User, "name" | "since">, now = seconds()): string {
   return sign(secret, [name, since, now + TOKEN_SECONDS]);
 }
 
 /** How a node of the cluster calls another one; nobody in particular before there are rules. @param now seconds since 1970 */
-export function nodeCaller({ isEnabled, secret }: Rules, now = seconds()): Caller {
+export function nodeCaller({ isEnabled, secret }: AuthStore, now = seconds()): Caller {
   return isEnabled ? { authorization: `Bearer ${sign(secret, [NODE_NAME, 0, now + NODE_SECONDS])}` } : {};
 }
 
 /** Who the bearer of a token is. @param now seconds since 1970 */
-export function bearerOf({ secret }: Rules, token: string, now = seconds()): Identity {
+export function verifyToken({ secret }: AuthStore, token: string, now = seconds()): Identity {
   const [content = "", mac = ""] = token.split(".");
   const expected = macOf(secret, content);
   const given = Buffer.from(mac, "base64url");
   if (secret.length === 0 || given.length !== expected.length || !timingSafeEqual(given, expected)) {
-    return stranger("this is no token of this cluster");
+    return unauthenticated("this is no token of this cluster");
   }
   const [name, since, end] = v.parse(contentSchema, JSON.parse(Buffer.from(content, "base64url").toString()));
-  if (end < now) return stranger("the token has run out");
+  if (end < now) return unauthenticated("the token has run out");
   return name === NODE_NAME ? { kind: "node" } : { kind: "user", name, since };
 }
 
-function stranger(reason: string): Identity {
+function unauthenticated(reason: string): Identity {
   return { kind: "stranger", problem: new StoreError("ErrInvalidAuthToken", `${reason}: log in again`) };
 }
 

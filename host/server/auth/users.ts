@@ -1,6 +1,6 @@
 /** The service for users, roles and logins: see {@link UserService}. */
 
-import { type Rules, type RulesChange, userOf } from "../../kv/auth/auth-store.js";
+import { type AuthChange, type AuthStore, userOf } from "../../kv/auth/auth-store.js";
 import { StoreError } from "../../kv/errors.js";
 import type { StoreRequest } from "../../kv/request.js";
 import type { Header } from "../../kv/types.js";
@@ -19,7 +19,7 @@ export interface UsersOptions {
   readonly access: AccessControl;
   readonly authenticator: Authenticator;
   readonly passwords: Passwords;
-  readonly present: () => Rules;
+  readonly present: () => AuthStore;
   /** Resolves when the rules here are as new as any that somebody was told of before. */
   readonly refresh: (options: CallOptions) => Promise<unknown>;
   /** Has a request applied. */
@@ -43,12 +43,12 @@ export class Users implements UserService {
   }
 
   async rules(
-    need: Parameters<UserService["rules"]>[0],
+    required: Parameters<UserService["rules"]>[0],
     options: CallOptions = {},
-  ): Promise<{ readonly header: Header; readonly rules: Rules }> {
+  ): Promise<{ readonly header: Header; readonly rules: AuthStore }> {
     const { access, header, present, refresh } = this.options;
     await refresh(options);
-    await access.allow(() => [need], options);
+    await access.allow(() => [required], options);
     return { header: header(), rules: present() };
   }
 
@@ -67,7 +67,7 @@ export class Users implements UserService {
   }
 
   /** The change with all that is random or costs time: members only copy it. */
-  async #settled(order: UserOrder): Promise<RulesChange> {
+  async #settled(order: UserOrder): Promise<AuthChange> {
     const { runtime = SYSTEM_RUNTIME } = this.options;
     if (order.kind === "enable") return { kind: "enable", secret: runtime.randomBytes(SECRET_BYTES) };
     if (!("password" in order)) return order;

@@ -34,7 +34,7 @@ export interface AdministrationOptions {
   /** The clock of deadlines. */
   readonly now: () => number;
   /** Rejects with a {@link HttpError} if one of these nodes does not understand what the log has already. */
-  readonly expectCapable?: ((newcomers: Rows) => Promise<void>) | undefined;
+  readonly expectCapable?: ((newMembers: Rows) => Promise<void>) | undefined;
 }
 
 type Rows = ReturnType<AdministeredNode["configuration"]>["members"];

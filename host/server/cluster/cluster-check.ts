@@ -5,12 +5,12 @@
 
 import { IDENTITY_HEADER, MISDIRECTED } from "../../client/admin-body.js";
 import { type ClusterIds, checkCluster, formatCluster, NO_IDENTITY } from "../../transport/cluster-identity.js";
-import { ACCESS_PATH, LEVEL_PATH, MEMBER_PATH } from "../net/http/forwarded-paths.js";
+import { ACCESS_PATH, MEMBER_PATH, VERSION_PATH } from "../net/http/forwarded-paths.js";
 import { badRequest, HttpError } from "../net/http/http-error.js";
 
 const CLUSTER_HEADER = "metalraft-cluster";
 /** Questions that a node may ask before it knows the identity: while it joins, or after it has missed the upgrade. */
-const OPEN_TO_UNIDENTIFIED = [LEVEL_PATH, ACCESS_PATH, MEMBER_PATH, "/v1/status"];
+const OPEN_TO_UNIDENTIFIED = [VERSION_PATH, ACCESS_PATH, MEMBER_PATH, "/v1/status"];
 
 interface CheckedRequest {
   readonly forwardedBy: string | undefined;
@@ -40,7 +40,7 @@ export function expectOwnCluster(own: ClusterIds, request: CheckedRequest): void
 /** Once one side has an identity, a name is not enough. A member learns the identity within moments, and tries again. */
 function checkUnidentified(own: ClusterIds, named: ClusterIds, request: CheckedRequest): string | undefined {
   const { path } = request.target;
-  if (own.identity === named.identity || path === LEVEL_PATH) return undefined;
+  if (own.identity === named.identity || path === VERSION_PATH) return undefined;
   if (own.identity === NO_IDENTITY) return "does not know the identity of its cluster yet";
   if (request.forwardedBy === undefined || OPEN_TO_UNIDENTIFIED.includes(path)) return undefined;
   return "has a cluster identity, and this node has not learned one yet";

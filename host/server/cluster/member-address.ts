@@ -35,15 +35,15 @@ export function parseMemberAddress(text: string): MemberAddress {
 }
 
 /** The address of a member that has `address` in the configuration. */
-export type PlaceOf = (id: NodeId, address: string) => string;
-const AS_CONFIGURED: PlaceOf = (_, address) => address;
+export type AddressResolver = (id: NodeId, address: string) => string;
+const AS_CONFIGURED: AddressResolver = (_, address) => address;
 
 /** The TCP transport of a node whose members have such addresses. */
 export class MemberTransport extends TcpTransport {
   /** @param longest the longest message that all members take at present */
   constructor(
     options: TcpTransportOptions,
-    private readonly placeOf = AS_CONFIGURED,
+    private readonly addressOf = AS_CONFIGURED,
     private readonly longest = () => Number.POSITIVE_INFINITY,
   ) {
     super(options);
@@ -54,7 +54,7 @@ export class MemberTransport extends TcpTransport {
   }
 
   override addPeer(peer: NodeId, address: string): void {
-    super.addPeer(peer, parseMemberAddress(this.placeOf(peer, address)).raft);
+    super.addPeer(peer, parseMemberAddress(this.addressOf(peer, address)).raft);
   }
 }
 
@@ -62,12 +62,12 @@ export class MemberTransport extends TcpTransport {
 export class MemberUdpTransport extends UdpTransport {
   constructor(
     options: UdpTransportOptions,
-    private readonly placeOf = AS_CONFIGURED,
+    private readonly addressOf = AS_CONFIGURED,
   ) {
     super(options);
   }
 
   override addPeer(peer: NodeId, address: string): void {
-    super.addPeer(peer, parseMemberAddress(this.placeOf(peer, address)).raft);
+    super.addPeer(peer, parseMemberAddress(this.addressOf(peer, address)).raft);
   }
 }

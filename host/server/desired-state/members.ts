@@ -3,7 +3,7 @@
 import { UsageError } from "../../base/usage-error.js";
 import { MEMBERS_PATH, type MemberBody, type MembersBody, type NewMember } from "../../client/admin-body.js";
 import type { AdminRequest } from "../../client/admin-client.js";
-import type { Goal, Step } from "./reconcile.js";
+import type { DesiredState, Step } from "./reconcile.js";
 
 const DONE: Step = { kind: "done" };
 /** Entries that a node which keeps up may lack at the moment of the check. */
@@ -13,12 +13,12 @@ const CLOSE_ENTRIES = 10_000;
 export type Wanted = Omit<NewMember, "priority" | "witness"> & Partial<Pick<NewMember, "priority" | "witness">>;
 
 /** All of these are members with the given properties. */
-export function present(wanted: readonly Wanted[]): Goal {
+export function present(wanted: readonly Wanted[]): DesiredState {
   return (members) => firstOpen(wanted.map((member) => stepTowards(member, members)));
 }
 
 /** None of these is a member; with `force`, even if no majority of the other voters responds. */
-export function absent(ids: readonly number[], force = false): Goal {
+export function absent(ids: readonly number[], force = false): DesiredState {
   return (found) => {
     const leaving = found.members.filter(({ id, role }) => ids.includes(id) && role !== "outgoing");
     const [only] = leaving;
@@ -37,7 +37,7 @@ export function absent(ids: readonly number[], force = false): Goal {
 }
 
 /** These members are voters. */
-export function promoted(ids: readonly number[]): Goal {
+export function promoted(ids: readonly number[]): DesiredState {
   return (found) =>
     firstOpen(
       ids.map((id) => {
@@ -54,7 +54,7 @@ export function promoted(ids: readonly number[]): Goal {
 
 /** One member replaces another: the new one catches up as a learner, and then both change in one step, so that the
  * cluster never lacks a voter. */
-export function replaced(old: number, wanted: Wanted): Goal {
+export function replaced(old: number, wanted: Wanted): DesiredState {
   let before: readonly number[] | undefined;
   return (found) => {
     const leaving = find(found, old);
@@ -166,15 +166,15 @@ function catchingUp(member: MemberBody, found: MembersBody): Step {
     const why = `node ${member.id} has not answered the leader yet: does it run, at ${member.raft}?`;
     return { kind: "wait", why, isUsualAtFirst: true };
   }
-  const most = Math.max(...found.members.map(({ match }) => match ?? 0));
-  if (most === 0) {
+  const max = Math.max(...found.members.map(({ match }) => match ?? 0));
+  if (max === 0) {
     // Only a server that leads knows how far a log is.
     return {
       kind: "wait",
       why: `node ${member.id} is catching up, if it runs at ${member.raft}: a board leads, and does not say`,
     };
   }
-  return { kind: "wait", why: `node ${member.id} is catching up: it has ${member.match ?? 0} of ${most} entries` };
+  return { kind: "wait", why: `node ${member.id} is catching up: it has ${member.match ?? 0} of ${max} entries` };
 }
 
 /** Whether it is known to have acknowledged nothing to this leader. */

@@ -36,7 +36,7 @@ export type Step =
   | { readonly kind: "ask"; readonly what: string; readonly request: AdminRequest };
 
 /** What is missing, given the current members. @throws {UsageError} if it is impossible. */
-export type Goal = (members: MembersBody) => Step;
+export type DesiredState = (members: MembersBody) => Step;
 
 export interface Reconciled {
   readonly members: MembersBody;
@@ -54,14 +54,14 @@ export async function readMembers(client: AdminClient, attempts: Retrier): Promi
 }
 
 /** Requests changes until the goal is reached. @throws {UsageError} if it cannot be reached, or was not while the attempts lasted */
-export async function reconcile(client: AdminClient, goal: Goal, attempts: Retrier): Promise<Reconciled> {
+export async function reconcile(client: AdminClient, desired: DesiredState, attempts: Retrier): Promise<Reconciled> {
   for (let changes = 0; ; ) {
     const found = await look(client, attempts.remaining());
     if (typeof found === "string") {
       await attempts.failed(found);
       continue;
     }
-    const step = goal(found);
+    const step = desired(found);
     if (step.kind === "wait")
       await attempts.wait(step.why, step.isUsualAtFirst === true && attempts.hasJustBegun ? "" : step.why);
     else if (step.kind === "ask") {
@@ -103,11 +103,11 @@ export class Retrier {
     this.#deadline = this.#runtime.now() + timeout * 1000;
   }
 
-  /** ms that are left. @throws {UsageError} if there are no more than `least`. */
-  remaining(least = 0): number {
+  /** ms that are left. @throws {UsageError} if there are no more than `min`. */
+  remaining(min = 0): number {
     this.options.signal?.throwIfAborted();
     const left = this.#deadline - this.#runtime.now();
-    if (left > least) return left;
+    if (left > min) return left;
     const obstacle = `not done after ${this.timeout} s: ${this.#obstacle}`;
     const next = "What was started may still happen: check `metalraft members`, and repeat the command to continue";
     throw new UsageError(this.#begun === "" ? obstacle : `${sentence(obstacle)} ${next}`, "not done");
@@ -151,10 +151,10 @@ export class Retrier {
 }
 
 /** The members, or why they are unknown at the moment. */
-async function look(client: AdminClient, patience: number): Promise<MembersBody | string> {
-  const found = await client.members(patience);
+async function look(client: AdminClient, timeoutMs: number): Promise<MembersBody | string> {
+  const found = await client.members(timeoutMs);
   // A node that was removed or cut off knows no leader, but the members that it knows may.
-  const known = "kind" in found && found.kind === "refused" ? await client.members(patience, "local") : found;
+  const known = "kind" in found && found.kind === "refused" ? await client.members(timeoutMs, "local") : found;
   if (!("kind" in known)) client.learn(addressesIn(known));
   if (!("kind" in found)) return found;
   const isNew = !("kind" in known) && known.members.length === 0;
@@ -164,8 +164,8 @@ async function look(client: AdminClient, patience: number): Promise<MembersBody 
 }
 
 /** Requests a change. @returns undefined once it is accepted, otherwise why it was not. */
-async function ask(client: AdminClient, request: AdminRequest, patience: number): Promise<string | undefined> {
-  const reply = await client.send(request, Math.max(1, patience));
+async function ask(client: AdminClient, request: AdminRequest, timeoutMs: number): Promise<string | undefined> {
+  const reply = await client.send(request, Math.max(1, timeoutMs));
   return reply.kind === "done" ? undefined : obstacleOf(reply);
 }
 

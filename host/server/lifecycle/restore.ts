@@ -1,7 +1,7 @@
 /** The restore of a backup: it fills the data directory of a new cluster's first node. */
 
 import { restoredImage } from "../../kv/restored-image.js";
-import { type FoundingState, foundDirectory } from "../../node/initial-directory.js";
+import { type BootstrapState, foundDirectory } from "../../node/initial-directory.js";
 import type { FileSystem } from "../../storage/fs/file-system.js";
 import type { SnapshotInfo } from "../../storage/snapshot/store.js";
 import { drawIdentity, formatCluster } from "../../transport/cluster-identity.js";
@@ -33,7 +33,7 @@ export interface Restored extends SnapshotInfo {
  * @throws {StorageError} if the disk fails
  */
 export async function restoreDirectory(
-  backup: FoundingState,
+  backup: BootstrapState,
   { cluster, data, keepRevisions, members, tls }: RestoreTarget,
   { http = "", id, raft }: MemberSpec,
   { fileSystem, runtime }: { readonly fileSystem: FileSystem; readonly runtime: ServerRuntime },

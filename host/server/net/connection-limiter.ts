@@ -9,7 +9,7 @@ import type { Socket } from "node:net";
 import { isLoopback, subnetOf } from "./client-subnet.js";
 
 /** The maximum number of places, whatever the process may open: a connection costs memory, too. */
-const MAX_PLACES = 8192;
+const MAX_SLOTS = 8192;
 /** Reserved for files, for the peers of Raft and for requests forwarded to a leader (forwarder.ts). */
 const RESERVED_DESCRIPTORS = 400;
 /** The assumed limit of a process, if the system does not say it. */
@@ -21,7 +21,7 @@ const GRPC_SHARE = 0.75;
 /** Places for clients in a process that may open this many descriptors. */
 export function maxConnectionsFor(descriptors: number): number {
   const left = Math.max(descriptors - RESERVED_DESCRIPTORS, Math.floor(descriptors / 2));
-  return Math.min(MAX_PLACES, left);
+  return Math.min(MAX_SLOTS, left);
 }
 
 /** How many descriptors this process may have open. */
@@ -41,7 +41,7 @@ interface Use {
 }
 
 /** A connection that has a place. */
-interface Place {
+interface Slot {
   /** The address that it came from: a closed connection no longer tells it. */
   readonly address: string;
   /** Undefined until something is received. */
@@ -57,7 +57,7 @@ const ADDRESS_SHARE = 0.5;
 export class ConnectionLimiter {
   /** Changes only when connections come and go. A map that changes with every request would keep finished requests in
    * memory for a long time. */
-  readonly #places = new Map<Socket, Place>();
+  readonly #slots = new Map<Socket, Slot>();
   /** The number of connections from each address. */
   readonly #taken = new Map<string, number>();
   #used = 0;
@@ -70,48 +70,48 @@ export class ConnectionLimiter {
     const address = subnetOf(socket.remoteAddress);
     const share = isLoopback(socket.remoteAddress) ? this.most : this.most * ADDRESS_SHARE;
     if ((this.#taken.get(address) ?? 0) >= share && !this.#makeRoom(address)) return false;
-    if (this.#places.size >= this.most && !this.#makeRoom()) return false;
+    if (this.#slots.size >= this.most && !this.#makeRoom()) return false;
     this.#enter(socket, address);
     return true;
   }
 
   /** A request came over it. */
   touch(socket: Socket): void {
-    const place = this.#places.get(socket);
-    if (place !== undefined) place.used = ++this.#used;
+    const slot = this.#slots.get(socket);
+    if (slot !== undefined) slot.used = ++this.#used;
   }
 
   /** It continues as another socket, which will close it. */
   replace(socket: Socket, other: Socket): void {
-    const place = this.#places.get(socket);
-    if (place === undefined) return;
+    const slot = this.#slots.get(socket);
+    if (slot === undefined) return;
     this.#leave(socket);
-    this.#enter(other, place.address);
+    this.#enter(other, slot.address);
   }
 
   /** Its protocol is known. */
   attach(socket: Socket, connection: Use): void {
-    const place = this.#places.get(socket);
-    if (place !== undefined) place.use = connection;
+    const slot = this.#slots.get(socket);
+    if (slot !== undefined) slot.use = connection;
   }
 
   /** It uses gRPC. @returns false if too many do */
   admitGrpc(socket: Socket): boolean {
     if (this.#grpc >= this.most * GRPC_SHARE) return false;
-    const place = this.#places.get(socket);
-    if (place === undefined) return false;
-    place.hasGrpc = true;
+    const slot = this.#slots.get(socket);
+    if (slot === undefined) return false;
+    slot.hasGrpc = true;
     this.#grpc += 1;
     return true;
   }
 
   /** Closes all connections. */
   clear(): void {
-    for (const socket of this.#places.keys()) socket.destroy();
+    for (const socket of this.#slots.keys()) socket.destroy();
   }
 
   #enter(socket: Socket, address: string): void {
-    this.#places.set(socket, { address, use: undefined, hasGrpc: false, used: ++this.#used });
+    this.#slots.set(socket, { address, use: undefined, hasGrpc: false, used: ++this.#used });
     this.#taken.set(address, (this.#taken.get(address) ?? 0) + 1);
     socket.once("close", () => this.#leave(socket));
   }
@@ -124,7 +124,7 @@ export class ConnectionLimiter {
   #makeRoom(address?: string): boolean {
     let idle: Socket | undefined;
     let since = Number.POSITIVE_INFINITY;
-    for (const [socket, { address: from, hasGrpc, use, used }] of this.#places) {
+    for (const [socket, { address: from, hasGrpc, use, used }] of this.#slots) {
       if (used >= since || hasGrpc || use?.isIdle === false) continue;
       if (address !== undefined && from !== address) continue;
       idle = socket;
@@ -137,12 +137,12 @@ export class ConnectionLimiter {
   }
 
   #leave(socket: Socket): void {
-    const place = this.#places.get(socket);
-    if (place === undefined) return;
-    this.#places.delete(socket);
-    if (place.hasGrpc) this.#grpc -= 1;
-    const left = (this.#taken.get(place.address) ?? 0) - 1;
-    if (left > 0) this.#taken.set(place.address, left);
-    else this.#taken.delete(place.address);
+    const slot = this.#slots.get(socket);
+    if (slot === undefined) return;
+    this.#slots.delete(socket);
+    if (slot.hasGrpc) this.#grpc -= 1;
+    const left = (this.#taken.get(slot.address) ?? 0) - 1;
+    if (left > 0) this.#taken.set(slot.address, left);
+    else this.#taken.delete(slot.address);
   }
 }

@@ -18,7 +18,7 @@ import { Http1Server } from "./http1/server.js";
 import { type CallHandler, Http2Server } from "./http2/server.js";
 import type { RateLimiter } from "./rate-limiter.js";
 import { type ClientSecurity, errorOf, isHealthCheck, isTrusted, refusePlain, refuseTls } from "./security.js";
-import { type Protocol, recognize } from "./sniff.js";
+import { type Protocol, sniff } from "./sniff.js";
 import { DEFAULT_TIMEOUTS, type Timeouts } from "./timeouts.js";
 
 /**
@@ -50,7 +50,7 @@ export interface ClientListenerOptions {
   readonly security?: ClientSecurity | undefined;
   /** The listening socket failed. */
   readonly onError: (error: unknown) => void;
-  readonly places?: ConnectionLimiter;
+  readonly limiter?: ConnectionLimiter;
   /** The maximum number of unfinished TLS handshakes; 256 by default. */
   readonly maxHandshakes?: number;
   /** Limits the requests that one address may make, without calls of gRPC and health checks; no limit by default. */
@@ -64,7 +64,7 @@ export interface ClientListenerOptions {
 
 export class ClientListener {
   readonly #options: ClientListenerOptions;
-  readonly #places: ConnectionLimiter;
+  readonly #limiter: ConnectionLimiter;
   readonly #server: Server;
   readonly #timeouts: Timeouts;
   readonly #http1: Http1Server;
@@ -77,12 +77,12 @@ export class ClientListener {
 
   constructor(options: ClientListenerOptions) {
     this.#options = options;
-    this.#places = options.places ?? new ConnectionLimiter();
+    this.#limiter = options.limiter ?? new ConnectionLimiter();
     this.#timeouts = { ...DEFAULT_TIMEOUTS, ...options.timeouts };
     const { budget = new MemoryBudget(), onError, rates, security } = options;
     const onRefused = (reason: HttpErrorName) => options.onRefused?.(reason);
     const onRequest: RequestHandler = (request, response) => {
-      if (request.socket !== undefined) this.#places.touch(request.socket);
+      if (request.socket !== undefined) this.#limiter.touch(request.socket);
       const error = tooMany(rates, request) ?? errorOf(security, request) ?? checkExpectation(request);
       if (error === undefined) options.onRequest(request, response);
       else {
@@ -123,28 +123,28 @@ export class ClientListener {
   }
 
   /**
-   * Accepts no further connections, and resolves when the existing ones have ended; after `patience` ms it ends them.
+   * Accepts no further connections, and resolves when the existing ones have ended; after `timeoutMs` ms it ends them.
    */
-  async close(patience: number): Promise<void> {
+  async close(timeoutMs: number): Promise<void> {
     const closed = new Promise<void>((resolve) => this.#server.close(() => resolve()));
     this.#http1.close();
     this.#http2.close();
     const endSilent = () => {
       for (const socket of this.#silent) socket.destroy();
     };
-    const timers = [setTimeout(endSilent, SILENCE_MS), setTimeout(() => this.#places.clear(), patience)];
+    const timers = [setTimeout(endSilent, SILENCE_MS), setTimeout(() => this.#limiter.clear(), timeoutMs)];
     await closed;
     for (const timer of timers) clearTimeout(timer);
   }
 
   #accept(socket: Socket): void {
-    if (!this.#places.take(socket)) {
+    if (!this.#limiter.take(socket)) {
       socket.destroy();
       return;
     }
     this.#silent.add(socket);
     socket.once("close", () => this.#silent.delete(socket));
-    recognize(socket, this.#timeouts.headers, (protocol) => {
+    sniff(socket, this.#timeouts.headers, (protocol) => {
       const isPlainHttp2 = protocol === "http/2" && this.#acceptor === undefined;
       const admitted = isPlainHttp2 ? this.#options.admits?.() : undefined;
       if (admitted instanceof Promise) {
@@ -189,7 +189,7 @@ export class ClientListener {
       onSecure: (secure: TLSSocket, accepted) => {
         this.#handshakes.delete(accepted);
         secure.disableRenegotiation();
-        this.#places.replace(accepted, secure);
+        this.#limiter.replace(accepted, secure);
         this.#serve(secure, secure.alpnProtocol === "h2" ? "http/2" : "http/1.1");
       },
       // An alert has told the client why.
@@ -199,14 +199,14 @@ export class ClientListener {
 
   #serve(socket: Socket, protocol: Protocol): void {
     if (protocol === "tls") refuseTls(socket);
-    else this.#places.attach(socket, (protocol === "http/2" ? this.#http2 : this.#http1).accept(socket));
+    else this.#limiter.attach(socket, (protocol === "http/2" ? this.#http2 : this.#http1).accept(socket));
   }
 
   /** Strangers have no calls: theirs are refused like all their requests. */
   #callsOf(socket: Socket): CallHandler | undefined {
     const { onCall, security } = this.#options;
     if (onCall === undefined || !isTrusted(security, socket)) return undefined;
-    if (this.#places.admitGrpc(socket)) return onCall;
+    if (this.#limiter.admitGrpc(socket)) return onCall;
     socket.destroy();
     return () => undefined;
   }

@@ -37,9 +37,9 @@ export class RateLimiter {
   take(address: string | undefined): boolean {
     const name = subnetOf(address);
     const at = this.now();
-    const most = this.rate * BURST_S;
-    const before = this.#allowances.get(name) ?? { requests: most, at };
-    const requests = Math.min(most, before.requests + ((at - before.at) / 1000) * this.rate);
+    const max = this.rate * BURST_S;
+    const before = this.#allowances.get(name) ?? { requests: max, at };
+    const requests = Math.min(max, before.requests + ((at - before.at) / 1000) * this.rate);
     this.#allowances.set(name, { requests: requests < 1 ? requests : requests - 1, at });
     return requests >= 1;
   }

@@ -24,10 +24,10 @@ export function protocolOf(first: Uint8Array): Protocol | undefined {
  * Waits for the first bytes, and puts them back, so that the next reader gets the connection from its start. The
  * connection is then paused, and its new owner resumes it. A connection that sends nothing in time is closed.
  */
-export function recognize(socket: Socket, patience: number, recognized: (protocol: Protocol) => void): void {
+export function sniff(socket: Socket, timeoutMs: number, onProtocol: (protocol: Protocol) => void): void {
   let held: Buffer | undefined;
   const close = () => socket.destroy();
-  const timer = setTimeout(close, patience);
+  const timer = setTimeout(close, timeoutMs);
   const look = (chunk: Buffer) => {
     held = held === undefined ? chunk : Buffer.concat([held, chunk]);
     const protocol = protocolOf(held);
@@ -35,7 +35,7 @@ export function recognize(socket: Socket, patience: number, recognized: (protoco
     release();
     socket.pause();
     socket.unshift(held);
-    recognized(protocol);
+    onProtocol(protocol);
   };
   const release = () => {
     clearTimeout(timer);

@@ -14,7 +14,7 @@ import { NO_IDENTITY } from "../../transport/cluster-identity.js";
 import { parseMemberAddress } from "../cluster/member-address.js";
 import { httpAddressIn } from "../cluster/served-node.js";
 import { absent, present, replaced } from "../desired-state/members.js";
-import { type Goal, Retrier, reconcile } from "../desired-state/reconcile.js";
+import { type DesiredState, Retrier, reconcile } from "../desired-state/reconcile.js";
 import { type ServerRuntime, sleep } from "../environment/runtime.js";
 import type { Server } from "../server.js";
 import type { ClusterMarker } from "./cluster-marker.js";
@@ -159,8 +159,9 @@ export class PodMembership {
     const isMember = (found: MembersBody) => found.members.some((member) => member.id === id);
     // A node with entries has been a member: its id is never added again.
     const mayJoin = lastIndex === 0 && !set.isSurplus(set.ordinal, this.#replicas ?? 0);
-    const goal: Goal = (found) => (isMember(found) || mayJoin ? joined(this.#ownMember())(found) : { kind: "done" });
-    const { identity, members } = await this.#reconcile(statuses, goal, ROUND_S, this.#end.signal);
+    const desired: DesiredState = (found) =>
+      isMember(found) || mayJoin ? joined(this.#ownMember())(found) : { kind: "done" };
+    const { identity, members } = await this.#reconcile(statuses, desired, ROUND_S, this.#end.signal);
     if (!isMember(members)) return lastIndex === 0 ? undefined : await this.#removed(identity);
     await this.#options.marker?.keep(identity);
     await this.#settle();
@@ -218,11 +219,11 @@ export class PodMembership {
 
   async #removeSurplus(): Promise<void> {
     const { set } = this.#options;
-    const goal: Goal = (found) => {
+    const desired: DesiredState = (found) => {
       const surplus = found.members.filter(({ raft }) => set.hasSurplus(raft, this.#replicas ?? 0));
       return absent(surplus.map(({ id }) => id))(found);
     };
-    await this.#reconcile(await this.#survey(), goal, STOP_ROUND_S);
+    await this.#reconcile(await this.#survey(), desired, STOP_ROUND_S);
   }
 
   async #linger(pods: readonly SocketAddress[]): Promise<void> {
@@ -233,7 +234,7 @@ export class PodMembership {
   }
 
   /** Reconciles the members among the pods of this node's own cluster. @returns the members then, and the identity of that cluster */
-  async #reconcile(statuses: readonly PodStatus[], goal: Goal, timeout: number, signal?: AbortSignal) {
+  async #reconcile(statuses: readonly PodStatus[], desired: DesiredState, timeout: number, signal?: AbortSignal) {
     const { log, runtime, self, server } = this.#options;
     const own = this.#ownView();
     const pods = this.#discovery.ownPods(own, statuses);
@@ -247,7 +248,7 @@ export class PodMembership {
     const attempts = new Retrier(timeout, { report: (what) => log.info({ what }, "members"), runtime, signal });
     const verified = (found: MembersBody) => {
       expectSameCluster([this.#ownView(), ...pods], found);
-      return goal(found);
+      return desired(found);
     };
     const { members } = await reconcile(this.#discovery.clientFor(addresses, identity), verified, attempts);
     return { members, identity };
@@ -330,7 +331,7 @@ export function rivalError({ address }: PodStatus): UsageError {
 }
 
 /** The pod's node is a voter, in the place of what the pod was before. */
-export function joined(own: NewMember): Goal {
+export function joined(own: NewMember): DesiredState {
   return (found) => {
     const before = found.members.find(
       ({ id, raft, role }) => raft === own.raft && id !== own.id && role !== "outgoing",

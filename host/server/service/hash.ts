@@ -6,11 +6,11 @@ import type { KeySpace } from "../../kv/key-space.js";
 import { keyPieces } from "../../kv/snapshot.js";
 
 /** Of everything that can be read up to `revision`. */
-export async function hashOf(space: KeySpace, revision: number, turns: TimeSlicer): Promise<number> {
+export async function hashOf(space: KeySpace, revision: number, slicer: TimeSlicer): Promise<number> {
   let hash = 0;
   for (const piece of keyPieces(space, revision)) {
     hash = crc32c(piece, hash);
-    if (!turns.hasTime()) await turns.next();
+    if (!slicer.hasTime()) await slicer.next();
   }
   return hash;
 }

@@ -14,7 +14,7 @@ export const RESULT_KEY_BYTES = 64;
 
 export class RangeReader {
   constructor(
-    private readonly turns: TimeSlicer,
+    private readonly slicer: TimeSlicer,
     private readonly budget: MemoryBudget,
   ) {}
 
@@ -22,7 +22,7 @@ export class RangeReader {
   begin(read: RangeRead): boolean {
     // A few keys take no time worth a look at the clock.
     let isLeft = !read.isShort || read.step();
-    while (isLeft && this.turns.hasTime()) isLeft = read.step();
+    while (isLeft && this.slicer.hasTime()) isLeft = read.step();
     return isLeft;
   }
 
@@ -33,7 +33,7 @@ export class RangeReader {
     try {
       do {
         if (!memory.resize(read.size * RESULT_KEY_BYTES)) throw memoryBusy();
-        await this.turns.next();
+        await this.slicer.next();
       } while (this.begin(read));
     } finally {
       memory.release();
@@ -53,7 +53,7 @@ export class RangeReader {
       for (const read of rangesOf(txn)) {
         while (this.begin(read)) {
           if (!memory.resize((keys + read.size) * RESULT_KEY_BYTES)) throw memoryBusy(!writes(txn));
-          await this.turns.next();
+          await this.slicer.next();
         }
         keys += read.size;
       }

@@ -7,7 +7,7 @@ import { type ServerRuntime, sleep } from "../environment/runtime.js";
 import type { StoreBackend } from "./backend.js";
 
 /** ms that this node may take to catch up before it is asked again. */
-const LONG_PATIENCE_MS = 30_000;
+const LONG_TIMEOUT_MS = 30_000;
 /** ms between two attempts. */
 const LOOK_MS = 10;
 /** ms after which it is decided whether a client that has connected should rather go to another node: most nodes have caught up by then. */
@@ -101,7 +101,7 @@ export class ReadinessBarrier {
 
   async #hasCaughtUp(): Promise<boolean> {
     try {
-      await this.#backend.read("linearizable", { deadline: this.#runtime.now() + LONG_PATIENCE_MS, signal: undefined });
+      await this.#backend.read("linearizable", { deadline: this.#runtime.now() + LONG_TIMEOUT_MS, signal: undefined });
       return true;
     } catch {
       // Whatever the reason is, it is tried again while there is a leader.

@@ -85,7 +85,7 @@ export class Readiness {
     }
     // A witness has nothing to catch up with.
     const isWitness = this.#backend.checkMember(true) !== undefined;
-    if (isWitness || this.isReady || (await this.#barrier.opens(this.#patience(deadline)))) return;
+    if (isWitness || this.isReady || (await this.#barrier.opens(this.#timeoutMs(deadline)))) return;
     throw new StoreError("ErrUnhealthy", `node ${this.#backend.member} has not caught up with a leader: ask another`);
   }
 
@@ -96,7 +96,7 @@ export class Readiness {
     this.#expectHere(true);
     // Before this node has caught up, it does not know what the members have agreed.
     if (!this.isReady || this.#backend.isVersionPending(version))
-      return this.#agreement(version, this.#patience(deadline));
+      return this.#agreement(version, this.#timeoutMs(deadline));
     throw new StoreError("ErrNotCapable", reason);
   }
 
@@ -112,7 +112,7 @@ export class Readiness {
   }
 
   /** Until when a request waits. */
-  #patience(deadline: number): number {
+  #timeoutMs(deadline: number): number {
     return Math.min(deadline, this.#runtime.now() + AGREEMENT_MS);
   }
 

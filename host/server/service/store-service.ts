@@ -5,7 +5,7 @@
 
 import { MemoryBudget, Reservation } from "../../base/memory-budget.js";
 import type { TimeSlicer } from "../../base/time-slicer.js";
-import type { Rules } from "../../kv/auth/auth-store.js";
+import type { AuthStore } from "../../kv/auth/auth-store.js";
 import type { RequiredPermission } from "../../kv/auth/authorize.js";
 import { StoreError } from "../../kv/errors.js";
 import { checkRevision, partsOf, type StoreOutcome } from "../../kv/executor.js";
@@ -98,7 +98,7 @@ export class StoreService {
   readonly #backend: StoreBackend;
   readonly #timeout: number;
   readonly #quota: number;
-  readonly #turns: TimeSlicer;
+  readonly #slicer: TimeSlicer;
   readonly #pending: PendingRequests;
   readonly #watches: Watches;
   readonly #leases: Lessor;
@@ -118,7 +118,7 @@ export class StoreService {
   readonly access: Access;
   readonly users: Users;
   /** The users and roles under which all watches were allowed. */
-  #rules: Rules;
+  #rules: AuthStore;
   /** Resolves when the memory of compacted history is free; undefined while there is none. */
   #cleaning: Promise<void> | undefined;
 
@@ -131,8 +131,8 @@ export class StoreService {
     this.#quota = options.quotaBytes ?? DEFAULT_QUOTA_BYTES;
     this.runtime = runtime;
     this.budget = options.budget ?? new MemoryBudget(DEFAULT_CLIENT_BYTES);
-    this.#turns = runtime.turns;
-    this.#reader = new RangeReader(this.#turns, this.budget);
+    this.#slicer = runtime.turns;
+    this.#reader = new RangeReader(this.#slicer, this.budget);
     this.#pending = new PendingRequests(backend.member, Math.floor(runtime.random() * 2 ** 52), runtime);
     this.#renewals = new Renewals(runtime, (ids, limits) => this.#renew(ids, limits));
     const space = () => machine.space;
@@ -155,7 +155,7 @@ export class StoreService {
       stamp: () => backend.stamp(),
     });
     this.submitter = submitter;
-    this.#writer = new RequestWriter({ machine, backend, submitter, pending: this.#pending, turns: this.#turns });
+    this.#writer = new RequestWriter({ machine, backend, submitter, pending: this.#pending, slicer: this.#slicer });
     this.users = new Users({
       ...authentication,
       access: this.access,
@@ -180,7 +180,7 @@ export class StoreService {
       leaderTerm: () => (leads() ? backend.term : 0),
       propose: (request) => backend.take(guarded(encodeRequest(request, NOBODY), guardOf(machine.space.rules))),
       now: () => runtime.now(),
-      turns: this.#turns,
+      slicer: this.#slicer,
     });
     const compactor = new Compactor({
       space,
@@ -283,7 +283,7 @@ export class StoreService {
         const kvs = read.take();
         if (kvs.length > 0) yield { kvs, count: read.count, more: true, header };
         if (!memory.resize(read.size * RESULT_KEY_BYTES)) throw memoryBusy();
-        if (!this.#turns.hasTime()) await this.#turns.next();
+        if (!this.#slicer.hasTime()) await this.#slicer.next();
         checkRevision(space, { ...request, revision });
       }
     } finally {
@@ -310,7 +310,7 @@ export class StoreService {
     const parts = partsOf(request);
     if (parts > MAX_TXN_OPERATIONS && !memory.resize(parts * TXN_PART_BYTES)) throw memoryBusy();
     try {
-      for (const _ of checkTxn(request)) if (!this.#turns.hasTime()) await this.#turns.next();
+      for (const _ of checkTxn(request)) if (!this.#slicer.hasTime()) await this.#slicer.next();
       const applied = await this.#submit({ kind: "txn", request }, options);
       const header = this.#header(applied.revision);
       return { ...(await this.#reader.complete(expect(applied.outcome, "txn").result, applied.pin)), header };
@@ -432,7 +432,7 @@ export class StoreService {
     const hashRevision = revision === 0 ? space.revision : revision;
     const header = this.#header(space.revision);
     const { compacted: compactRevision } = space;
-    return { header, hash: await hashOf(space, hashRevision, this.#turns), hashRevision, compactRevision };
+    return { header, hash: await hashOf(space, hashRevision, this.#slicer), hashRevision, compactRevision };
   }
 
   /** The keys, with the requested freshness. */
@@ -462,7 +462,7 @@ export class StoreService {
   async #list<Item>(count: number, steps: Iterator<undefined, readonly Item[]>): Promise<readonly Item[]> {
     const memory = new Reservation(this.budget);
     if (!memory.resize(count * LIST_ITEM_BYTES)) throw memoryBusy();
-    return this.#turns.finish(steps).finally(() => memory.release());
+    return this.#slicer.finish(steps).finally(() => memory.release());
   }
 
   #submit(request: StoreRequest, options: CallOptions): Promise<Applied> {
@@ -527,7 +527,7 @@ export class StoreService {
   #clean(): Promise<void> {
     const steps = async () => {
       while (this.#machine.space.history.clean(CLEANING_STEPS)) {
-        if (!this.#turns.hasTime()) await this.#turns.next();
+        if (!this.#slicer.hasTime()) await this.#slicer.next();
       }
     };
     this.#cleaning ??= steps().finally(() => {

@@ -19,7 +19,7 @@ import type { ClusterRecord } from "../cluster/cluster-record.js";
 import { type Forwarder, question } from "../cluster/forwarder.js";
 import { httpAddressIn, httpAddressOf } from "../cluster/served-node.js";
 import type { ServerRuntime } from "../environment/runtime.js";
-import { LEVEL_PATH } from "../net/http/forwarded-paths.js";
+import { VERSION_PATH } from "../net/http/forwarded-paths.js";
 import { HttpError } from "../net/http/http-error.js";
 import type { BackendNode } from "./node-backend.js";
 
@@ -31,10 +31,10 @@ const RESPONSE_MS = 900;
 const PREPARE_MS = 2000;
 
 /** A log that is no longer than this, and has written no key, is that of a new cluster. */
-const FOUNDING_ENTRIES = 16;
+const BOOTSTRAP_ENTRIES = 16;
 /** In a new cluster, the leader goes on without silent members from this round on, and clients wait for that until the other. */
 const MAJORITY_ROUND = 3;
-const LAST_FOUNDING_ROUND = 6;
+const LAST_BOOTSTRAP_ROUND = 6;
 
 const UNASKED = "the members have not agreed yet that all of them understand this request: try again in a moment";
 
@@ -44,7 +44,7 @@ export interface VersionMonitorOptions {
   readonly runtime: Pick<ServerRuntime, "after">;
   readonly forwarder: Forwarder;
   /** The level that the log records; 0 for none. */
-  readonly level: () => number;
+  readonly version: () => number;
   /** Whether no key was ever written, as far as this node has applied. */
   readonly isUnwritten: () => boolean;
   /** Called when it has risen. */
@@ -54,7 +54,7 @@ export interface VersionMonitorOptions {
 }
 
 interface MemberVersion {
-  readonly level: number;
+  readonly version: number;
   /** Why it is not the latest. */
   readonly problem?: string;
   /** The member did not respond. */
@@ -85,25 +85,25 @@ export class VersionMonitor {
   }
 
   /** Why requests of a level are not carried out yet; undefined if they are. */
-  checkVersion(level: number): string | undefined {
-    return this.#options.level() >= level ? undefined : this.#reason;
+  checkVersion(version: number): string | undefined {
+    return this.#options.version() >= version ? undefined : this.#reason;
   }
 
   /** Whether they may be in a moment, as far as is known. */
-  isVersionPending(level: number): boolean {
-    return this.#options.level() < level && this.#reason === UNASKED;
+  isVersionPending(version: number): boolean {
+    return this.#options.version() < version && this.#reason === UNASKED;
   }
 
   /** An older release would pass over requests that the log has already, and its state would lack them. One that does not answer may not
    * have started yet. @throws {HttpError} if one of these nodes is of an older release */
-  async expectCapable(newcomers: readonly Pick<MemberInfo, "id" | "address">[]): Promise<void> {
-    const needed = this.#options.level();
+  async expectCapable(newMembers: readonly Pick<MemberInfo, "id" | "address">[]): Promise<void> {
+    const needed = this.#options.version();
     if (needed === 0) return;
     await Promise.all(
-      newcomers.map(async ({ address, id }) => {
+      newMembers.map(async ({ address, id }) => {
         const http = httpAddressIn(address);
-        const level = http === undefined ? undefined : await this.#ask(http);
-        if (level === undefined || level >= needed) return;
+        const version = http === undefined ? undefined : await this.#ask(http);
+        if (version === undefined || version >= needed) return;
         const problem = `node ${id} runs an older release, which does not understand all that this cluster has stored`;
         throw new HttpError(422, "bad change", `${problem}: start it with the release of the other members`, true);
       }),
@@ -111,7 +111,7 @@ export class VersionMonitor {
   }
 
   #isSettled(): boolean {
-    return this.#options.level() >= CLUSTER_VERSION;
+    return this.#options.version() >= CLUSTER_VERSION;
   }
 
   /** Call this when the node follows another leader, or leads: it asks until all members understand requests. */
@@ -125,7 +125,7 @@ export class VersionMonitor {
       .catch(() => undefined)
       .finally(() => {
         this.#isAsking = false;
-        this.#known = this.#options.level();
+        this.#known = this.#options.version();
         if (this.#known > before && !this.#isStopped) this.#options.onRaised();
         if (this.#isSettled()) this.#hasAsked = false;
         else if (!this.#isStopped) this.#cancel = this.#options.runtime.after(ROUND_MS, () => this.run());
@@ -138,25 +138,25 @@ export class VersionMonitor {
   }
 
   async #round(): Promise<void> {
-    const { level, node, take } = this.#options;
+    const { version, node, take } = this.#options;
     if (this.#isSettled()) return;
     const { index, members } = node.configuration();
     if (members.length === 0 || node.status.leader === 0) return;
-    this.#isNew ??= level() === 0 && node.status.lastIndex <= FOUNDING_ENTRIES && this.#options.isUnwritten();
+    this.#isNew ??= version() === 0 && node.status.lastIndex <= BOOTSTRAP_ENTRIES && this.#options.isUnwritten();
     this.#rounds++;
-    const all = await Promise.all(members.map(async ({ id }) => ({ id, ...(await this.#levelOf(id)) })));
+    const all = await Promise.all(members.map(async ({ id }) => ({ id, ...(await this.#versionOf(id)) })));
     const started = all.filter(({ isSilent }) => isSilent !== true);
-    if (started.some(({ level }) => level < CLUSTER_VERSION)) this.#isNew = false;
+    if (started.some(({ version }) => version < CLUSTER_VERSION)) this.#isNew = false;
     const hasMajority = this.#isNew && this.#rounds >= MAJORITY_ROUND && 2 * started.length > all.length;
     const responses = hasMajority && node.isLeader && !this.#replicatesToSilent(all) ? started : all;
-    const lowest = responses.reduce((one, other) => (other.level < one.level ? other : one));
-    const mayPass = this.#isNew && this.#rounds <= LAST_FOUNDING_ROUND;
+    const lowest = responses.reduce((one, other) => (other.version < one.version ? other : one));
+    const mayPass = this.#isNew && this.#rounds <= LAST_BOOTSTRAP_ROUND;
     if (lowest.problem !== undefined && !mayPass) this.#reason = lowest.problem;
-    if (lowest.level <= level() || !node.isLeader) return;
-    await this.#prepare(lowest.level, responses);
+    if (lowest.version <= version() || !node.isLeader) return;
+    await this.#prepare(lowest.version, responses);
     // A member that was added meanwhile has not been asked.
     if (node.configuration().index !== index) return;
-    await take(encodeRequest({ kind: "clusterVersion", version: lowest.level }, { node: 0, number: 0 }));
+    await take(encodeRequest({ kind: "clusterVersion", version: lowest.version }, { node: 0, number: 0 }));
   }
 
   /** A silent member that takes entries has started, and would get the new version whatever its release. */
@@ -181,35 +181,35 @@ export class VersionMonitor {
   }
 
   /** What a member understands, and why that is not all. */
-  async #levelOf(id: number): Promise<MemberVersion> {
+  async #versionOf(id: number): Promise<MemberVersion> {
     const { node } = this.#options;
-    if (id === node.status.id) return { level: CLUSTER_VERSION };
+    if (id === node.status.id) return { version: CLUSTER_VERSION };
     const address = httpAddressOf(node, id);
     if (address === undefined) {
       const problem = `node ${id} serves no HTTP, so nobody knows whether it understands this request: give it an address for that`;
-      return { level: 0, problem };
+      return { version: 0, problem };
     }
-    const level = await this.#ask(address);
-    if (level === undefined) {
+    const version = await this.#ask(address);
+    if (version === undefined) {
       return {
-        level: 0,
+        version: 0,
         isSilent: true,
         problem: `node ${id} does not say which requests it understands: this one waits until it is up`,
       };
     }
-    if (level >= CLUSTER_VERSION) return { level: CLUSTER_VERSION };
-    return { level, problem: `node ${id} runs an older release, which does not understand this request: upgrade it` };
+    if (version >= CLUSTER_VERSION) return { version: CLUSTER_VERSION };
+    return { version, problem: `node ${id} runs an older release, which does not understand this request: upgrade it` };
   }
 
   /** @returns undefined without a response, 0 for the response of an older release */
   async #ask(address: SocketAddress): Promise<number | undefined> {
-    const request = question(LEVEL_PATH);
+    const request = question(VERSION_PATH);
     const outcome = await this.#options.forwarder.send(address, request, RESPONSE_MS);
     if (outcome.kind !== "answer") return undefined;
     const { body, status } = outcome.response;
     if (status !== 200) return 0;
     const response: unknown = JSON.parse(body.toString());
-    const isLevel = typeof response === "object" && response !== null && "level" in response;
-    return isLevel && typeof response.level === "number" ? response.level : 0;
+    const hasVersion = typeof response === "object" && response !== null && "level" in response;
+    return hasVersion && typeof response.level === "number" ? response.level : 0;
   }
 }

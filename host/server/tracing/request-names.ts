@@ -2,7 +2,7 @@
 
 import { JSON_PATHS } from "../api/etcd/json-paths.js";
 import { CLUSTER_PATH } from "../cluster/cluster-body.js";
-import { LEVEL_PATH, MEMBER_PATH, REQUESTS_PATH } from "../net/http/forwarded-paths.js";
+import { MEMBER_PATH, REQUESTS_PATH, VERSION_PATH } from "../net/http/forwarded-paths.js";
 import { KEY_PREFIX } from "../net/http/request-target.js";
 
 /** Probes, scrapers and pages ask for these all the time. */
@@ -15,7 +15,7 @@ const ABOUT_THE_NODE = [
   "/metrics",
   "/v1/status",
   CLUSTER_PATH,
-  LEVEL_PATH,
+  VERSION_PATH,
   MEMBER_PATH,
 ];
 const PAGES = ["/", "/assets/"];

@@ -110,10 +110,10 @@ export function decodeHeader(header: Uint8Array, size: number, index: number | u
 
 /** The checksum of a block. */
 export function blockChecksum(position: EntryPosition, block: number, bytes: Uint8Array): number {
-  const place = new Uint8Array(24);
-  const view = new DataView(place.buffer);
+  const seed = new Uint8Array(24);
+  const view = new DataView(seed.buffer);
   putInteger(view, 0, position.index);
   putInteger(view, 8, position.term);
   putInteger(view, 16, block);
-  return crc32c(bytes, crc32c(place));
+  return crc32c(bytes, crc32c(seed));
 }

@@ -33,7 +33,7 @@ export class FileWriter implements SnapshotWriter {
   private readonly buffer = new Uint8Array(BLOCKS_PER_WRITE * BLOCK_STRIDE);
   private readonly view = new DataView(this.buffer.buffer);
   /** Where the block that is being filled begins in `buffer`. */
-  private place = 0;
+  private blockStart = 0;
   /** Bytes of the image in that block. */
   private filled = 0;
   /** Number of that block. */
@@ -66,7 +66,7 @@ export class FileWriter implements SnapshotWriter {
       bytes = this.block * BLOCK_BYTES + this.filled;
       if (this.filled > 0) this.seal();
       const file = this.opened();
-      await file.write(this.buffer.subarray(0, this.place), this.offset);
+      await file.write(this.buffer.subarray(0, this.blockStart), this.offset);
       await file.write(encodeHeader({ index, term, bytes }), 0);
       await file.sync();
       this.closeFile();
@@ -120,31 +120,31 @@ export class FileWriter implements SnapshotWriter {
   private async append(bytes: Uint8Array): Promise<void> {
     for (let at = 0; at < bytes.length; ) {
       const length = Math.min(BLOCK_BYTES - this.filled, bytes.length - at);
-      this.buffer.set(bytes.subarray(at, at + length), this.place + CHECKSUM_BYTES + this.filled);
+      this.buffer.set(bytes.subarray(at, at + length), this.blockStart + CHECKSUM_BYTES + this.filled);
       this.filled += length;
       at += length;
       if (this.filled < BLOCK_BYTES) continue;
       this.seal();
       this.block++;
       this.filled = 0;
-      if (this.place === this.buffer.length) await this.writeBuffer();
+      if (this.blockStart === this.buffer.length) await this.writeBuffer();
     }
   }
 
   /** Adds the checksum to the block that was being filled. */
   private seal(): void {
-    const from = this.place + CHECKSUM_BYTES;
+    const from = this.blockStart + CHECKSUM_BYTES;
     const end = from + this.filled;
     const checksum = blockChecksum(this.position, this.block, this.buffer.subarray(from, end));
-    this.view.setUint32(this.place, checksum, true);
-    this.place = end;
+    this.view.setUint32(this.blockStart, checksum, true);
+    this.blockStart = end;
   }
 
   private async writeBuffer(): Promise<void> {
     const file = this.opened();
     await file.write(this.buffer, this.offset);
     this.offset += this.buffer.length;
-    this.place = 0;
+    this.blockStart = 0;
     // If the disk had all of a large snapshot left to write at the end, the log would have to wait for it.
     await file.sync();
   }

@@ -47,15 +47,15 @@ export class FileWindow {
    * nothing twice: below `limit`, the file must not change.
    * @returns their position in `bytes`, valid until the next call; -1 if the file does not have them below `limit`.
    */
-  place(offset: number, length: number, limit: number): number {
+  locate(offset: number, length: number, limit: number): number {
     if (offset + length > limit) return OUTSIDE;
     if (offset < this.from || offset + length > this.to) this.move(offset, length, limit);
     return offset + length <= this.to ? offset - this.from : OUTSIDE;
   }
 
-  /** A copy of the bytes that {@link place} would find; empty if the file does not have them. */
+  /** A copy of the bytes that {@link locate} would find; empty if the file does not have them. */
   copy(offset: number, length: number, limit: number): Uint8Array {
-    const at = this.place(offset, length, limit);
+    const at = this.locate(offset, length, limit);
     return at === OUTSIDE ? new Uint8Array(0) : new Uint8Array(this.bytes.subarray(at, at + length));
   }
 

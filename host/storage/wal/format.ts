@@ -144,17 +144,17 @@ export function beginRecord(view: DataView, at: number, kind: number, length: nu
 }
 
 /** Where a record is, and what was durable before it. */
-export interface RecordPlace {
+export interface RecordLocation {
   readonly salt: number;
   readonly offset: number;
   readonly durable: number;
 }
 
 /** Completes the record at `at` once its position in a segment is known. @returns its size. */
-export function sealRecord(bytes: Uint8Array, view: DataView, at: number, place: RecordPlace): number {
-  view.setUint32(at + RECORD_SALT, place.salt, true);
-  view.setUint32(at + RECORD_OFFSET, place.offset, true);
-  view.setUint32(at + RECORD_DURABLE, place.durable, true);
+export function sealRecord(bytes: Uint8Array, view: DataView, at: number, location: RecordLocation): number {
+  view.setUint32(at + RECORD_SALT, location.salt, true);
+  view.setUint32(at + RECORD_OFFSET, location.offset, true);
+  view.setUint32(at + RECORD_DURABLE, location.durable, true);
   const size = recordSize(view, at);
   view.setUint32(at + RECORD_CRC, crc32c(bytes.subarray(at + RECORD_LENGTH, at + size)), true);
   return size;
@@ -214,7 +214,7 @@ export function claimedSalt(view: DataView, at: number): number {
 }
 
 /** Whether the header at `at` has this salt and offset, whatever its other fields are. */
-export function claimsPlace(view: DataView, at: number, salt: number, offset: number): boolean {
+export function claimsOffset(view: DataView, at: number, salt: number, offset: number): boolean {
   return claimedSalt(view, at) === salt && view.getUint32(at + RECORD_OFFSET, true) === offset;
 }
 

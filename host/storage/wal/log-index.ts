@@ -59,12 +59,12 @@ export class LogIndex {
   /** The batch that is being written; empty if there is none. */
   committing = new Batch();
   /** The batch that collects new writes. */
-  gathering = new Batch();
+  collecting = new Batch();
 
   /** Swaps the collecting batch with the committing one, which must be empty. */
   swap(): Batch {
-    const batch = this.gathering;
-    this.gathering = this.committing;
+    const batch = this.collecting;
+    this.collecting = this.committing;
     this.committing = batch;
     return batch;
   }
@@ -113,7 +113,7 @@ export class LogIndex {
   }
 
   private *newestFirst(): Generator<Segment | Batch> {
-    yield this.gathering;
+    yield this.collecting;
     yield this.committing;
     for (let i = this.segments.length - 1; i >= 0; i--) {
       const segment = this.segments[i];

@@ -53,7 +53,7 @@ export class LogState {
   }
 
   /** @returns what is wrong with appending a run that starts at `first`, or undefined if nothing is. */
-  objectionToAppend(first: number): string | undefined {
+  checkAppend(first: number): string | undefined {
     if (!this.known) return "entries before the first hard state";
     if (first !== this.last + 1) return `entries from index ${first} on, after last index ${this.last}`;
     return undefined;

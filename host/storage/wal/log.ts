@@ -22,13 +22,13 @@ export class Log {
   ) {}
 
   writeHardState(term: number, vote: number): void {
-    this.index.gathering.addHardState(term, vote);
+    this.index.collecting.addHardState(term, vote);
     this.state.setHardState(term, vote);
     this.written++;
   }
 
   truncate(from: number): void {
-    this.index.gathering.addTruncate(from);
+    this.index.collecting.addTruncate(from);
     this.state.truncate(from);
     this.index.truncate(this.state.last + 1);
     this.dropPatches();
@@ -36,12 +36,12 @@ export class Log {
   }
 
   append(first: number, entries: Uint8Array): void {
-    const objection = this.state.objectionToAppend(first);
-    if (objection !== undefined) throw new Error(`append of ${objection}`);
-    const { gathering, terms } = this.index;
-    this.state.last += gathering.addEntries(first, entries);
+    const violation = this.state.checkAppend(first);
+    if (violation !== undefined) throw new Error(`append of ${violation}`);
+    const { collecting, terms } = this.index;
+    this.state.last += collecting.addEntries(first, entries);
     this.written++;
-    if (gathering.lastTerm === terms.last) return;
+    if (collecting.lastTerm === terms.last) return;
     let index = first;
     for (const { buffer, byteOffset } of entriesIn(entries)) {
       terms.push(index++, getInteger(new DataView(buffer, byteOffset), Entry.term));
@@ -50,7 +50,7 @@ export class Log {
 
   compact(index: number): void {
     if (index <= this.state.compacted) return;
-    this.index.gathering.addCompact(index);
+    this.index.collecting.addCompact(index);
     this.state.compact(index);
     if (this.state.lastIndex === 0) this.index.clear();
     this.index.terms.compact(index);

@@ -14,7 +14,7 @@ import { RECORD_HEADER_BYTES } from "./format.js";
 import type { Log } from "./log.js";
 import type { RecordLocation } from "./log-index.js";
 import type { Segment } from "./segment.js";
-import { placeRecord } from "./tail.js";
+import { locateRecord } from "./tail.js";
 
 /** Entries in memory: `count` of them from index `first` on, in bytes[from, to). */
 interface Entries {
@@ -119,7 +119,7 @@ export class LogReader {
       this.segment = segment;
       this.window.use(this.file);
     }
-    const at = placeRecord(this.window, offset, segment.durable, segment.salt);
+    const at = locateRecord(this.window, offset, segment.durable, segment.salt);
     if (at >= 0) return at;
     const reason = this.window.explain(offset, "the checksum of a record, which was right before, is wrong");
     throw damage(segment.file, offset, reason);

@@ -13,7 +13,7 @@ import { FileWindow } from "./file-window.js";
 import { decodeSegmentHeader, recordDurable, recordSize, SEGMENT_HEADER_BYTES, type SegmentHeader } from "./format.js";
 import { Replay } from "./replay.js";
 import { listSegments, Segment, segmentFile } from "./segment.js";
-import { checkTail, placeRecord, type Tail } from "./tail.js";
+import { checkTail, locateRecord, type Tail } from "./tail.js";
 
 /** Bytes of a log that are read before other work continues: a few milliseconds, even if the records are small. */
 export const BYTES_PER_TICK = 256 * 1024;
@@ -165,12 +165,12 @@ async function scan(
 ): Promise<{ end: number; batch: number }> {
   let batch = SEGMENT_HEADER_BYTES;
   let offset = SEGMENT_HEADER_BYTES;
-  for (let turn = offset; ; ) {
-    if (offset - turn >= BYTES_PER_TICK) {
+  for (let sliceStart = offset; ; ) {
+    if (offset - sliceStart >= BYTES_PER_TICK) {
       await fs.pause?.();
-      turn = offset;
+      sliceStart = offset;
     }
-    const at = placeRecord(window, offset, limit, segment.salt);
+    const at = locateRecord(window, offset, limit, segment.salt);
     if (at < 0) break;
     replay.apply(segment, window, at, offset);
     batch = recordDurable(window.view, at);

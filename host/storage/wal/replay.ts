@@ -39,8 +39,8 @@ export class Replay {
     const kind = recordKind(window.view, at);
     if (!Number.isSafeInteger(index + 1)) throw damage(segment.file, offset, `a record with the index ${index}`);
     if (kind === RecordKind.entries) {
-      const objection = this.appendRun(segment, window, at, offset);
-      if (objection !== undefined) throw damage(segment.file, offset, objection);
+      const violation = this.appendRun(segment, window, at, offset);
+      if (violation !== undefined) throw damage(segment.file, offset, violation);
     } else if (kind === RecordKind.hardState) {
       const body = at + RECORD_HEADER_BYTES;
       this.state.setHardState(getInteger(window.view, body), window.view.getUint32(body + 8, true));
@@ -76,8 +76,8 @@ export class Replay {
   /** @returns what is wrong with the run of entries, or undefined if nothing is. */
   private appendRun(segment: Segment, window: FileWindow, at: number, offset: number): string | undefined {
     const first = recordIndex(window.view, at);
-    const objection = this.state.objectionToAppend(first);
-    if (objection !== undefined) return objection;
+    const violation = this.state.checkAppend(first);
+    if (violation !== undefined) return violation;
     const stop = at + recordSize(window.view, at);
     let index = first;
     let entry = at + RECORD_HEADER_BYTES;

@@ -7,7 +7,7 @@ import { FileWindow, WINDOW_BYTES } from "./file-window.js";
 import { decodeSegmentHeader, recordSize, SEGMENT_HEADER_BYTES } from "./format.js";
 import type { Log } from "./log.js";
 import type { Segment } from "./segment.js";
-import { placeRecord } from "./tail.js";
+import { locateRecord } from "./tail.js";
 
 export class Scrubber {
   readonly #window: FileWindow;
@@ -68,7 +68,7 @@ export class Scrubber {
 
   /** @returns the offset of the next record that can be found */
   #verifyRecord({ durable, file, index, salt }: Segment, offset: number): number {
-    const at = attempt(() => placeRecord(this.#window, offset, durable, salt)) ?? -1;
+    const at = attempt(() => locateRecord(this.#window, offset, durable, salt)) ?? -1;
     if (at >= 0) return offset + recordSize(this.#window.view, at);
     const slot = index.findOffset(offset);
     const hasEntries = slot < index.count && index.offset(slot) === offset;

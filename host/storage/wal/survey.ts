@@ -33,15 +33,15 @@ import {
 import type { LogState } from "./log-state.js";
 import { BYTES_PER_TICK, readHeader } from "./recovery.js";
 import { listSegments, segmentFile } from "./segment.js";
-import { type RecordPlace, readPlace, Suspect } from "./suspect.js";
-import { checkTail, nextRecord, placeRecord } from "./tail.js";
+import { type RecordLocation, readLocation, Suspect } from "./suspect.js";
+import { checkTail, locateRecord, nextRecord } from "./tail.js";
 
 const UNBOUNDED = Number.MAX_SAFE_INTEGER;
 
 interface SurveyedSpan extends Span {
   last: number;
   /** In ascending order of `first`. */
-  readonly records: (RecordPlace & { readonly first: number })[];
+  readonly records: (RecordLocation & { readonly first: number })[];
 }
 
 export async function survey(fs: FileSystem, directory: string, snapshotIndex: number): Promise<LogSurvey> {
@@ -110,12 +110,13 @@ class Survey implements LogSurvey {
       if ((records[middle]?.first ?? 0) <= index) low = middle;
       else high = middle;
     }
-    const place = records[low] as SurveyedSpan["records"][number];
-    const record = readPlace(this.fs, place);
-    if (!isSound(record) && !correctRecord(record)) throw damage(place.file, place.offset, "a record has gone bad");
+    const location = records[low] as SurveyedSpan["records"][number];
+    const record = readLocation(this.fs, location);
+    if (!isSound(record) && !correctRecord(record))
+      throw damage(location.file, location.offset, "a record has gone bad");
     const last = Math.min(span.last, (records[low + 1]?.first ?? UNBOUNDED) - 1);
     const entries = [...entriesIn(record.subarray(RECORD_HEADER_BYTES))];
-    return concat(entries.slice(index - place.first, last + 1 - place.first));
+    return concat(entries.slice(index - location.first, last + 1 - location.first));
   }
 
   readSuspect(index: number): Uint8Array {
@@ -142,11 +143,11 @@ class Survey implements LogSurvey {
   }
 
   /** A sound record. */
-  record(record: Uint8Array, place: RecordPlace): void {
+  record(record: Uint8Array, location: RecordLocation): void {
     const view = viewOf(record);
     const index = recordIndex(view, 0);
     const kind = recordKind(view, 0);
-    if (kind === RecordKind.entries) this.#append(index, record.subarray(RECORD_HEADER_BYTES), place);
+    if (kind === RecordKind.entries) this.#append(index, record.subarray(RECORD_HEADER_BYTES), location);
     else if (kind === RecordKind.truncate) this.#truncate(index);
     else if (kind === RecordKind.compact) this.#compact(index);
     else if (kind === RecordKind.hardState) {
@@ -185,7 +186,7 @@ class Survey implements LogSurvey {
     this.#isAtSnapshot = false;
   }
 
-  #append(first: number, entries: Uint8Array, place: RecordPlace): void {
+  #append(first: number, entries: Uint8Array, location: RecordLocation): void {
     if (first !== this.head.index + 1) this.#interrupt();
     let index = first;
     for (const entry of entriesIn(entries)) {
@@ -199,7 +200,7 @@ class Survey implements LogSurvey {
         this.#piece.push(span);
         this.#spans.push(span);
       }
-      if (span.records.length === 0 || index === first) span.records.push({ ...place, first });
+      if (span.records.length === 0 || index === first) span.records.push({ ...location, first });
       span.last = index;
       if (entry[Entry.kind] === EntryKind.CONFIGURATION) {
         this.configurations.push({ index, term, bytes: entry.slice(Entry.size) });
@@ -292,11 +293,11 @@ class SegmentSurvey {
         await fs.pause?.();
         paused = offset;
       }
-      const at = placeRecord(window, offset, limit, salt);
+      const at = locateRecord(window, offset, limit, salt);
       if (at >= 0) {
-        const place = { file, offset, size: recordSize(window.view, at) };
-        survey.record(window.bytes.subarray(at, at + place.size), place);
-        offset += place.size;
+        const location = { file, offset, size: recordSize(window.view, at) };
+        survey.record(window.bytes.subarray(at, at + location.size), location);
+        offset += location.size;
         isInGap = false;
         continue;
       }
@@ -316,23 +317,23 @@ class SegmentSurvey {
   }
 
   /** @returns whether it is a gap */
-  #badRecord(place: RecordPlace, salt: number, limit: number): boolean {
+  #badRecord(location: RecordLocation, salt: number, limit: number): boolean {
     const { fs, survey } = this;
-    const header = viewOf(this.#window.copy(place.offset, RECORD_HEADER_BYTES, limit));
-    if (place.size >= RECORD_HEADER_BYTES && resemblesRecordHeader(header, 0, salt, place.offset)) {
-      const record = this.#window.copy(place.offset, place.size, limit);
-      if (correctRecord(record) && isRecordHeader(viewOf(record), 0, salt, place.offset)) {
-        survey.record(record, place);
+    const header = viewOf(this.#window.copy(location.offset, RECORD_HEADER_BYTES, limit));
+    if (location.size >= RECORD_HEADER_BYTES && resemblesRecordHeader(header, 0, salt, location.offset)) {
+      const record = this.#window.copy(location.offset, location.size, limit);
+      if (correctRecord(record) && isRecordHeader(viewOf(record), 0, salt, location.offset)) {
+        survey.record(record, location);
         return false;
       }
-      const isPlausible = isRecordHeader(header, 0, salt, place.offset) && recordSize(header, 0) === place.size;
+      const isPlausible = isRecordHeader(header, 0, salt, location.offset) && recordSize(header, 0) === location.size;
       const first = recordIndex(header, 0);
       if (isPlausible && recordKind(header, 0) === RecordKind.entries && first > 0 && first <= UNBOUNDED) {
-        survey.suspect(new Suspect(fs, place, first));
+        survey.suspect(new Suspect(fs, location, first));
         return false;
       }
     }
-    survey.gap(place.size);
+    survey.gap(location.size);
     return true;
   }
 
@@ -341,9 +342,9 @@ class SegmentSurvey {
     const window = this.#window;
     const covered = new Map<number, number>();
     for (let offset = SEGMENT_HEADER_BYTES; offset + RECORD_HEADER_BYTES <= limit; ) {
-      const header = window.place(offset, RECORD_HEADER_BYTES, limit);
+      const header = window.locate(offset, RECORD_HEADER_BYTES, limit);
       const salt = claimedSalt(window.view, header);
-      const at = placeRecord(window, offset, limit, salt);
+      const at = locateRecord(window, offset, limit, salt);
       const size = at < 0 ? RECORD_ALIGNMENT : recordSize(window.view, at);
       if (at >= 0) covered.set(salt, (covered.get(salt) ?? 0) + size);
       offset += size;

@@ -15,14 +15,14 @@ const MAX_COMBINATIONS = 64;
 /** Entries that are placed in all attempts together. */
 const MAX_PLACEMENTS = 1 << 20;
 
-export interface RecordPlace {
+export interface RecordLocation {
   readonly file: string;
   readonly offset: number;
   readonly size: number;
 }
 
 /** The bytes at a place; zeros where the file has none. */
-export function readPlace(fs: FileSystem, { file, offset, size }: RecordPlace): Uint8Array {
+export function readLocation(fs: FileSystem, { file, offset, size }: RecordLocation): Uint8Array {
   const opened = fs.open(file, "read");
   try {
     const bytes = new Uint8Array(size);
@@ -36,23 +36,23 @@ export function readPlace(fs: FileSystem, { file, offset, size }: RecordPlace): 
 export class Suspect implements SuspectRecord {
   constructor(
     private readonly fs: FileSystem,
-    private readonly place: RecordPlace,
+    private readonly location: RecordLocation,
     readonly first: number,
   ) {}
 
   get length(): number {
-    return this.place.size - RECORD_HEADER_BYTES;
+    return this.location.size - RECORD_HEADER_BYTES;
   }
 
   /** The entries from `index` on, as far as their lengths fit. */
   read(index: number): Uint8Array {
     if (index < this.first || index - this.first >= this.length) return new Uint8Array(0);
-    const entries = entriesIn(readPlace(this.fs, this.place).subarray(RECORD_HEADER_BYTES));
+    const entries = entriesIn(readLocation(this.fs, this.location).subarray(RECORD_HEADER_BYTES));
     return concat([...entries].slice(index - this.first));
   }
 
   async mend(copies: readonly Uint8Array[]): Promise<boolean> {
-    const damaged = readPlace(this.fs, this.place);
+    const damaged = readLocation(this.fs, this.location);
     const entries = copies.map((run) => [...entriesIn(run)]);
     const mended = combine(damaged, entries);
     if (mended === undefined) return false;
@@ -61,12 +61,12 @@ export class Suspect implements SuspectRecord {
     const last = mended.findLastIndex((byte, i) => byte !== damaged[i]);
     // To write a part of a sector, the system would have to read the rest.
     const { sectorBytes = PAGE_BYTES } = this.fs;
-    const sectorStart = (at: number) => at - ((this.place.offset + at) % sectorBytes);
+    const sectorStart = (at: number) => at - ((this.location.offset + at) % sectorBytes);
     const from = Math.max(0, sectorStart(first));
     const to = sectorStart(last) + sectorBytes;
-    const file = this.fs.open(this.place.file, "update");
+    const file = this.fs.open(this.location.file, "update");
     try {
-      await file.write(mended.subarray(from, to), this.place.offset + from);
+      await file.write(mended.subarray(from, to), this.location.offset + from);
       await file.sync();
     } finally {
       file.close();
@@ -85,8 +85,10 @@ function combine(damaged: Uint8Array, copies: readonly (readonly Uint8Array[])[]
     const count = (entry: Uint8Array) => all.filter((other) => Buffer.compare(entry, other) === 0).length;
     const distinct = all.filter((entry, i) => all.findIndex((other) => Buffer.compare(entry, other) === 0) === i);
     // The stack takes the most common version first.
-    const fitting = distinct.filter((entry) => at + entry.length <= record.length).sort((a, b) => count(a) - count(b));
-    return fitting.map((entry) => ({ at, nth, entry }));
+    const candidates = distinct
+      .filter((entry) => at + entry.length <= record.length)
+      .sort((a, b) => count(a) - count(b));
+    return candidates.map((entry) => ({ at, nth, entry }));
   };
   const stack = versions(RECORD_HEADER_BYTES, 0);
   for (let placed = 0, tried = 0; placed < MAX_PLACEMENTS && tried < MAX_COMBINATIONS; placed++) {

@@ -9,7 +9,7 @@
 import type { FileWindow } from "./file-window.js";
 import {
   claimedSalt,
-  claimsPlace,
+  claimsOffset,
   findFlippedBit,
   isRecordHeader,
   isRecordSound,
@@ -49,7 +49,7 @@ export function checkTail(tail: Tail, bad: number): string | undefined {
 /** The offset of the first record header after `offset`; `limit` if there is none. */
 export function nextRecord(window: FileWindow, offset: number, limit: number, salt: number): number {
   for (let next = offset + RECORD_ALIGNMENT; next + RECORD_HEADER_BYTES <= limit; next += RECORD_ALIGNMENT) {
-    const header = window.place(next, RECORD_HEADER_BYTES, limit);
+    const header = window.locate(next, RECORD_HEADER_BYTES, limit);
     if (header < 0) break;
     if (isRecordHeader(window.view, header, salt, next)) return next;
   }
@@ -57,11 +57,11 @@ export function nextRecord(window: FileWindow, offset: number, limit: number, sa
 }
 
 /** @returns the position in the window of the record at `offset`; -1 unless it is sound and ends below `limit` */
-export function placeRecord(window: FileWindow, offset: number, limit: number, salt: number): number {
-  const header = window.place(offset, RECORD_HEADER_BYTES, limit);
+export function locateRecord(window: FileWindow, offset: number, limit: number, salt: number): number {
+  const header = window.locate(offset, RECORD_HEADER_BYTES, limit);
   if (header < 0 || !isRecordHeader(window.view, header, salt, offset)) return -1;
   const size = recordSize(window.view, header);
-  const at = window.place(offset, size, limit);
+  const at = window.locate(offset, size, limit);
   const isRead = at >= 0 && window.findBadSector(offset, offset + size) === undefined;
   return isRead && isRecordSound(window.bytes, window.view, at) ? at : -1;
 }
@@ -69,7 +69,7 @@ export function placeRecord(window: FileWindow, offset: number, limit: number, s
 /** The offset of a record that proves that the bad one was durable. */
 function proofOfDurability({ salt, size, window }: Tail, bad: number): number | undefined {
   for (let next = nextRecord(window, bad, size, salt); next < size; next = nextRecord(window, next, size, salt)) {
-    const at = placeRecord(window, next, size, salt);
+    const at = locateRecord(window, next, size, salt);
     if (at >= 0 && recordDurable(window.view, at) > bad) return next;
   }
   return undefined;
@@ -84,7 +84,7 @@ function isTorn({ salt, sectorBytes = SECTOR_BYTES, size, window }: Tail, bad: n
     return isZero(Math.max(bad, start), Math.min(size, start + sectorBytes));
   };
   const header = new DataView(window.copy(bad, RECORD_HEADER_BYTES, size).buffer);
-  const isOwn = claimsPlace(header, 0, salt, bad);
+  const isOwn = claimsOffset(header, 0, salt, bad);
   const end = bad + recordSize(header, 0);
   // Entries may contain zeros of their own. If one bit elsewhere explains the checksum, these are no sign of a tear.
   const flipped = isOwn && end <= size ? findFlippedBit(window.copy(bad, end - bad, size)) : undefined;

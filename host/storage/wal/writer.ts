@@ -76,11 +76,11 @@ export class Writer {
     options: WriterOptions,
     log: Log,
     events: WriterEvents,
-    place: Pick<SegmentHeader, "number" | "previousLength">,
+    location: Pick<SegmentHeader, "number" | "previousLength">,
   ): Promise<Writer> {
     const salt = options.random();
-    const file = await createSegment(options.fs, options.folder, { ...place, salt, state: log.state });
-    const segment = new Segment(options.folder, place.number, salt);
+    const file = await createSegment(options.fs, options.folder, { ...location, salt, state: log.state });
+    const segment = new Segment(options.folder, location.number, salt);
     log.index.segments.push(segment);
     const writer = new Writer(options, log, events, segment, file);
     try {
@@ -226,9 +226,9 @@ export class Writer {
     }
     await this.confirm();
     await rewrite.commit();
-    const { committing, gathering, segments } = log.index;
+    const { committing, collecting, segments } = log.index;
     // Entries may have been truncated meanwhile.
-    const end = gathering.index.count > 0 ? gathering.index.first(0) : log.state.last + 1;
+    const end = collecting.index.count > 0 ? collecting.index.first(0) : log.state.last + 1;
     for (const { index } of rewrite.segments) index.truncate(end);
     for (const old of segments.splice(0, segments.length, ...rewrite.segments)) this.retire(old);
     committing.reset();

@@ -55,14 +55,14 @@ function drawChart({ fieldConfig, gridPos }, series, seconds) {
   const known = series
     .map((one) => ({ ...one, points: one.points.filter(([, value]) => Number.isFinite(value)) }))
     .sort((a, b) => highest(b) - highest(a));
-  const most = ceiling(Math.max(0, ...known.map(highest)));
+  const max = ceiling(Math.max(0, ...known.map(highest)));
   /** @param {number} time */
   const x = (time) => left + ((right - left) * time) / seconds;
   /** @param {number} value */
-  const y = (value) => bottom - ((bottom - top) * value) / most;
+  const y = (value) => bottom - ((bottom - top) * value) / max;
   const lines = [0, 0.5, 1].map(
-    (part) => `<path class="grid" d="M${left} ${y(part * most)}H${right}"/>
-<text class="axis" x="${left - 6}" y="${y(part * most) + 3}" text-anchor="end">${format(part * most, unit)}</text>`,
+    (part) => `<path class="grid" d="M${left} ${y(part * max)}H${right}"/>
+<text class="axis" x="${left - 6}" y="${y(part * max) + 3}" text-anchor="end">${format(part * max, unit)}</text>`,
   );
   const paths = known.map(({ points }, i) => {
     // A gap where there is no value: the node did not answer.

@@ -39,8 +39,8 @@ function start(program, args) {
 /** @param {string} directory @param {number} id */
 function startNode(directory, id) {
   const members = NODES.flatMap((one) => ["--member", `${one}=${HOST}:${RAFT + one},http=${HOST}:${HTTP + one}`]);
-  const place = ["--id", `${id}`, "--cluster", "picture", "--data", join(directory, `node-${id}`)];
-  return start(process.execPath, ["dist/host/cli/main.js", "serve", ...place, ...members]);
+  const args = ["--id", `${id}`, "--cluster", "picture", "--data", join(directory, `node-${id}`)];
+  return start(process.execPath, ["dist/host/cli/main.js", "serve", ...args, ...members]);
 }
 
 /** @param {number} seconds */
@@ -116,11 +116,8 @@ scrape_configs:
     static_configs: [${targets}]
 `,
     );
-    const place = [
-      `--web.listen-address=${HOST}:${PROMETHEUS}`,
-      `--storage.tsdb.path=${join(directory, "prometheus")}`,
-    ];
-    start("prometheus", [`--config.file=${config}`, ...place]);
+    const args = [`--web.listen-address=${HOST}:${PROMETHEUS}`, `--storage.tsdb.path=${join(directory, "prometheus")}`];
+    start("prometheus", [`--config.file=${config}`, ...args]);
     await leader();
     const from = Date.now() / 1000;
     const clients = Array.from({ length: CLIENTS }, (_, client) => serveClient(time, client));

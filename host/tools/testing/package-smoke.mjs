@@ -85,7 +85,7 @@ async function pack(directory) {
 }
 
 /** @param {readonly string[]} files @returns {string | undefined} What is wrong with the list of packed files. */
-export function problemWithFiles(files) {
+export function checkFiles(files) {
   const missing = REQUIRED_FILES.filter((file) => !files.includes(file));
   const excess = files.filter((file) => !ALLOWED_FILES.test(file) || FORBIDDEN_FILES.test(file));
   if (missing.length > 0) return `missing from the package: ${missing.join(", ")}`;
@@ -149,7 +149,7 @@ export async function packageChecks() {
       return { name, problem: status === 0 ? undefined : output };
     };
     return [
-      { name: "the files in the package", problem: problemWithFiles(files) },
+      { name: "the files in the package", problem: checkFiles(files) },
       { name: "the links of its pages", problem: deadLinks(join(project, "node_modules/metalraft"), files) },
       await use("imports by the exports map", "consumer.mjs", []),
       await use("the command", "node_modules/metalraft/dist/host/cli/main.js", ["--help"]),

@@ -45,7 +45,7 @@ export async function checkTrace(text, name) {
     isQuick: true,
   });
   const explained = Math.max(0, ...[...output.matchAll(/<<"explained", (\d+)>>/g)].map(([, line]) => Number(line)));
-  return { lines: lines.length, explained, problem: problemOf({ ok, output, explained, name }, lines) };
+  return { lines: lines.length, explained, problem: describeFailure({ ok, output, explained, name }, lines) };
 }
 
 /** @param {string} name @returns {(line: string, i: number) => Record<string, unknown>} */
@@ -63,7 +63,7 @@ function parse(name) {
  * @param {{ ok: boolean, output: string, explained: number, name: string }} outcome
  * @param {readonly Record<string, unknown>[]} lines
  */
-function problemOf({ explained, name, ok, output }, lines) {
+function describeFailure({ explained, name, ok, output }, lines) {
   const error = /Error: (?:Invariant|Action property) (\w+) is violated/.exec(output)?.[1];
   if (error !== undefined) return `${name}, after line ${explained + 1}: ${error} does not hold`;
   if (!ok) return `TLC could not judge ${name}:\n${output}`;

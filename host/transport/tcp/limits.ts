@@ -59,9 +59,9 @@ export function resolveLimits(asked: Partial<TcpLimits>): TcpLimits {
   const limits: { -readonly [Name in keyof TcpLimits]: number } = { ...DEFAULT_LIMITS };
   for (const name of Object.keys(limits) as (keyof TcpLimits)[]) {
     const value = asked[name] ?? limits[name];
-    const least = name === "noticeIntervalMs" ? 0 : 1;
-    if (!Number.isInteger(value) || value < least || value > MAX_LIMIT) {
-      throw new TransportError(`${name} is ${value}: give a whole number from ${least} to ${MAX_LIMIT}`);
+    const min = name === "noticeIntervalMs" ? 0 : 1;
+    if (!Number.isInteger(value) || value < min || value > MAX_LIMIT) {
+      throw new TransportError(`${name} is ${value}: give a whole number from ${min} to ${MAX_LIMIT}`);
     }
     limits[name] = value;
   }

@@ -86,10 +86,10 @@ export function resolveUdpOptions({
     ["noticeIntervalMs", 0, 0x7fffffff],
     ["lookupIntervalMs", 1, 0x7fffffff],
   ] as const;
-  for (const [name, least, most] of ranges) {
+  for (const [name, min, max] of ranges) {
     const value = options[name];
-    if (!Number.isInteger(value) || value < least || value > most) {
-      throw new TransportError(`${name} is ${value}: give a whole number from ${least} to ${most}`);
+    if (!Number.isInteger(value) || value < min || value > max) {
+      throw new TransportError(`${name} is ${value}: give a whole number from ${min} to ${max}`);
     }
   }
   checkSocket(options);

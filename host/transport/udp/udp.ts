@@ -20,10 +20,10 @@ import { formatAddress, parseAddress, type SocketAddress } from "../address.js";
 import { Names } from "../names.js";
 import { NoticeGate } from "../notice.js";
 import { otherCluster } from "../tcp/hello.js";
-import { Hellos } from "./hello.js";
-import { decodeRequest, decodeResponse, encodeResponse, isRpc, RESPONSE_HEAD_BYTES, RpcKind } from "./rpc-format.js";
 import { sealedKind } from "./aead/format.js";
 import { Sealer } from "./aead/sealer.js";
+import { Hellos } from "./hello.js";
+import { decodeRequest, decodeResponse, encodeResponse, isRpc, RESPONSE_HEAD_BYTES, RpcKind } from "./rpc-format.js";
 import { decodeDatagram, encodeDatagram, UDP_FRAME_HEADER_BYTES } from "./udp-frame.js";
 import {
   emptyUdpStats,
@@ -52,7 +52,7 @@ interface Peer {
 /** ms after which a name that was found is looked up again. */
 const REFRESH_MS = 30_000;
 /** Only a few nodes send to one that is being added; more are strays. */
-const MAX_STRANGERS = 16;
+const MAX_UNKNOWN_SENDERS = 16;
 /** The system's default holds about 200 datagrams of 1 KiB. This has room for a burst of the whole cluster while this
  * process is busy. */
 const RECEIVE_BUFFER_BYTES = 1 << 20;
@@ -72,7 +72,7 @@ export class UdpTransport implements Transport {
   readonly #socket: Socket;
   readonly #peers = new Map<NodeId, Peer>();
   /** The addresses of senders that were never added as peers, newest last. */
-  readonly #strangers = new Map<NodeId, Endpoint>();
+  readonly #unknownSenders = new Map<NodeId, Endpoint>();
   readonly #stats: UdpStats = emptyUdpStats();
   #events: TransportEvents | undefined;
   #onRpc: ((bytes: Uint8Array) => void) | undefined;
@@ -171,7 +171,7 @@ export class UdpTransport implements Transport {
 
   removePeer(peer: NodeId): void {
     this.#peers.delete(peer);
-    this.#strangers.delete(peer);
+    this.#unknownSenders.delete(peer);
   }
 
   send(to: NodeId, bytes: Uint8Array): void {
@@ -181,8 +181,8 @@ export class UdpTransport implements Transport {
   #send(to: NodeId, bytes: Uint8Array): void {
     if (this.#boundPort === undefined || this.#stopped !== undefined) return;
     const peer = this.#peers.get(to);
-    const stranger = this.#strangers.get(to);
-    if (peer === undefined && stranger === undefined) return;
+    const unknownSender = this.#unknownSenders.get(to);
+    if (peer === undefined && unknownSender === undefined) return;
     const { maxMessageBytes, maxQueueBytes } = this.#options;
     // Deno lacks the method.
     const waiting = this.#socket.getSendQueueSize?.() ?? 0;
@@ -196,7 +196,7 @@ export class UdpTransport implements Transport {
       this.#find(to, peer);
     } else {
       if (peer !== undefined) this.#find(to, peer);
-      const endpoint = peer?.ip === undefined ? stranger : { ip: peer.ip, port: peer.address.port };
+      const endpoint = peer?.ip === undefined ? unknownSender : { ip: peer.ip, port: peer.address.port };
       if (endpoint !== undefined) this.#hand(to, endpoint, bytes);
     }
   }
@@ -206,7 +206,7 @@ export class UdpTransport implements Transport {
     this.#events = undefined;
     this.#onRpc = undefined;
     this.#peers.clear();
-    this.#strangers.clear();
+    this.#unknownSenders.clear();
     this.#names.close();
     this.#stopped ??= new Promise((resolve) => {
       this.#socket.close(() => resolve());
@@ -320,11 +320,11 @@ export class UdpTransport implements Transport {
    * nobody yet. */
   #remember(sender: NodeId, { address, port }: RemoteInfo): void {
     if (this.#peers.has(sender)) return;
-    this.#strangers.delete(sender);
-    this.#strangers.set(sender, { ip: address, port });
-    if (this.#strangers.size <= MAX_STRANGERS) return;
-    for (const oldest of this.#strangers.keys()) {
-      this.#strangers.delete(oldest);
+    this.#unknownSenders.delete(sender);
+    this.#unknownSenders.set(sender, { ip: address, port });
+    if (this.#unknownSenders.size <= MAX_UNKNOWN_SENDERS) return;
+    for (const oldest of this.#unknownSenders.keys()) {
+      this.#unknownSenders.delete(oldest);
       return;
     }
   }

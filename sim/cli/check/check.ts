@@ -219,13 +219,13 @@ function ids(text: string): number[] {
   return text.split(",").map(wholeNumber(1, MOST_NODES));
 }
 
-function countOrAny(most: number, least = 0): (text: string) => number | "any" {
+function countOrAny(max: number, min = 0): (text: string) => number | "any" {
   return (text) => {
     if (text === "any") return "any";
     try {
-      return wholeNumber(least, most)(text);
+      return wholeNumber(min, max)(text);
     } catch {
-      throw new InvalidArgumentError(`Give a whole number from ${least} to ${most}, or any.`);
+      throw new InvalidArgumentError(`Give a whole number from ${min} to ${max}, or any.`);
     }
   };
 }

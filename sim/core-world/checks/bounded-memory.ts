@@ -41,8 +41,8 @@ function checkMessages({ context, disk, held, heldInputs, id, plan, sent }: SimN
   const [oldest] = held;
   if (oldest === undefined) return;
   if (oldest.awaits <= disk.done) context.report(RULE, `node ${id} holds a message that waits for nothing`);
-  const most = peers * (window + heldInputs);
-  if (held.length > most) context.report(RULE, `node ${id} holds ${held.length} messages, where ${most} may be`);
+  const max = peers * (window + heldInputs);
+  if (held.length > max) context.report(RULE, `node ${id} holds ${held.length} messages, where ${max} may be`);
 }
 
 /** How many entries of a leader's own term are not committed: those that it accepted. */

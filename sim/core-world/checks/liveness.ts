@@ -121,10 +121,10 @@ class Recovering {
     const window = (nodes[0] as SimNode).plan.inflightMessages + BESIDE_WINDOW;
     // Messages that waited for a disk leave now.
     const begun = nodes.reduce((sum, node) => sum + node.held.length, network.count);
-    const most = begun * RESPONSES + network.links.length * window;
+    const max = begun * RESPONSES + network.links.length * window;
     while (this.#serve() || this.#deliver()) {
-      if (network.count > most) {
-        this.open.world.report("bounded memory", `${network.count} messages are under way, where ${most} may be`);
+      if (network.count > max) {
+        this.open.world.report("bounded memory", `${network.count} messages are under way, where ${max} may be`);
       }
       if (this.open.world.steps - steps > MAX_AT_ONCE) {
         this.open.world.report(RULE, `messages go on although no time passes: ${MAX_AT_ONCE} actions`);

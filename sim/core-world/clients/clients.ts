@@ -82,9 +82,9 @@ class OpenRequests {
     this.#requests.push(request);
   }
   remove(request: Request): void {
-    const place = this.#requests.indexOf(request);
-    if (place === 0) this.#requests.shift();
-    else if (place > 0) this.#requests.splice(place, 1);
+    const index = this.#requests.indexOf(request);
+    if (index === 0) this.#requests.shift();
+    else if (index > 0) this.#requests.splice(index, 1);
   }
 }
 

@@ -102,9 +102,9 @@ export abstract class CalledNode implements NodeUnderTest {
 
   configuration(): Uint8Array {
     if (this.state.members === 0) return new Uint8Array(0);
-    const most = Configuration.size + this.plan.nodes * (Member.size + this.plan.addressBytes);
+    const max = Configuration.size + this.plan.nodes * (Member.size + this.plan.addressBytes);
     const from = this.configurationOffset;
-    const bytes = this.peek(from, Math.min(most, this.size - from));
+    const bytes = this.peek(from, Math.min(max, this.size - from));
     return bytes.subarray(0, configurationLength(new DataView(bytes.buffer), 0));
   }
 

@@ -6,8 +6,8 @@ import type { Core } from "./client.js";
 import { Header } from "./header.js";
 import { Help } from "./help.js";
 import { useKeys } from "./keys.js";
+import { isLive, Navigation } from "./navigation.js";
 import { openAddress, openFile } from "./opening.js";
-import { isLive, Places } from "./navigation.js";
 import type { Player, PlayerState } from "./player.js";
 import { Runs } from "./runs.js";
 import { Stage } from "./stage.js";
@@ -70,7 +70,7 @@ export function App({ core, player }: Props) {
   return (
     <>
       <Header core={loaded}>
-        <Places here={lesson === null ? "simulator" : "tour"} />
+        <Navigation here={lesson === null ? "simulator" : "tour"} />
         <Runs player={player} onDo={onDo} />
         <Help core={loaded} />
       </Header>

@@ -8,7 +8,7 @@ export interface Point {
 }
 
 /** Where a node stands, and on which side there is room for what belongs to it: no messages pass there. */
-export interface Place extends Point {
+export interface NodePosition extends Point {
   /** Its name stands above it; else below. */
   readonly isUp: boolean;
   /** 1 where there is room on its right, -1 on its left. */
@@ -44,8 +44,11 @@ export function frameFor(room: { readonly width: number; readonly height: number
 }
 
 /** Nodes by id: those of the cluster in a ring, the first one at the top; the others wait at the lower corners. */
-export function placesOf(nodes: readonly Pick<NodeView, "id" | "member">[], width: number): ReadonlyMap<number, Place> {
-  const places = new Map<number, Place>();
+export function positionsOf(
+  nodes: readonly Pick<NodeView, "id" | "member">[],
+  width: number,
+): ReadonlyMap<number, NodePosition> {
+  const positions = new Map<number, NodePosition>();
   const members = nodes.filter(({ member }) => member);
   const ringed = members.length === 0 ? nodes : members;
   const isAlone = ringed.length === 1;
@@ -53,20 +56,20 @@ export function placesOf(nodes: readonly Pick<NodeView, "id" | "member">[], widt
   for (const [i, { id }] of ringed.entries()) {
     const angle = (i / ringed.length) * 2 * Math.PI - Math.PI / 2;
     const [right, down] = [Math.cos(angle), Math.sin(angle)];
-    places.set(id, {
+    positions.set(id, {
       x: width / 2 + reach.x * right,
       y: HEIGHT / 2 + reach.y * down,
       isUp: !isAlone && down < -0.1,
       aside: right < -0.1 ? -1 : 1,
     });
   }
-  const waiting = nodes.filter(({ id }) => !places.has(id));
+  const waiting = nodes.filter(({ id }) => !positions.has(id));
   for (const [i, { id }] of waiting.entries()) {
     const column = i >> 1;
     const x = i % 2 === 0 ? 46 + 84 * column : width - 46 - 84 * column;
-    places.set(id, { x, y: HEIGHT - 62, isUp: false, aside: 1 });
+    positions.set(id, { x, y: HEIGHT - 62, isUp: false, aside: 1 });
   }
-  return places;
+  return positions;
 }
 
 /** A point of the way between two nodes, from the rim of one to the rim of the other. Both directions keep to their right. */

@@ -8,8 +8,8 @@ import { nodeIn, type Selection } from "./player.js";
 /** Width of an entry with its gap, and of what stands before them, in px. */
 const ENTRY = 64;
 const HEAD = 92;
-const LEAST = 4;
-const MOST = 40;
+const MIN_ENTRIES = 4;
+const MAX_ENTRIES = 40;
 
 interface Props {
   readonly scene: Scene;
@@ -68,17 +68,17 @@ function Row({ indexes, node, onSelect, selection }: Pick<Props, "onSelect" | "s
         </td>
       )}
       {!isElsewhere &&
-        indexes.map((index, place) => {
+        indexes.map((index, column) => {
           const entry = byIndex.get(index);
           // Cells are used again when the window moves.
           if (entry !== undefined) {
             const isSelected = index === selected;
             const select = () => onSelect(isSelected ? null : { entry: index, of: node.id });
-            return <Entry key={place} entry={entry} isSelected={isSelected} onSelect={select} />;
+            return <Entry key={column} entry={entry} isSelected={isSelected} onSelect={select} />;
           }
           const isInSnapshot = index < node.first && index <= node.snapshot;
           return (
-            <td key={place}>
+            <td key={column}>
               {isInSnapshot && <span class="entry in-snapshot" title={`${index}: in the snapshot`} />}
             </td>
           );
@@ -98,7 +98,7 @@ function LogTable({ onRoom, onScroll, onSelect, scene, selection }: Props) {
     if (frame.current === null) return undefined;
     const observer = new ResizeObserver(([box]) => {
       if (box === undefined) return;
-      onRoom(Math.min(MOST, Math.max(LEAST, Math.floor((box.contentRect.width - HEAD) / ENTRY))));
+      onRoom(Math.min(MAX_ENTRIES, Math.max(MIN_ENTRIES, Math.floor((box.contentRect.width - HEAD) / ENTRY))));
     });
     observer.observe(frame.current);
     return () => observer.disconnect();
@@ -133,8 +133,8 @@ function LogTable({ onRoom, onScroll, onSelect, scene, selection }: Props) {
                 </button>
               </span>
             </th>
-            {indexes.map((index, place) => (
-              <th key={place} scope="col" class={index <= scene.committed ? "committed" : ""}>
+            {indexes.map((index, column) => (
+              <th key={column} scope="col" class={index <= scene.committed ? "committed" : ""}>
                 {index <= newest ? index : ""}
               </th>
             ))}

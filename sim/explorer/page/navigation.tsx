@@ -8,19 +8,19 @@ export function isLive(hash: string): boolean {
   return servedByNode && (hash === "" || hash === "#cluster");
 }
 
-export type Place = "cluster" | "simulator" | "tour";
+export type Section = "cluster" | "simulator" | "tour";
 
-const ALL: readonly { readonly place: Place; readonly hash: string; readonly name: string }[] = [
-  { place: "cluster", hash: "#cluster", name: "Cluster" },
-  { place: "simulator", hash: "#simulator", name: "Simulator" },
-  { place: "tour", hash: "#tour=1", name: "Tour" },
+const ALL: readonly { readonly section: Section; readonly hash: string; readonly name: string }[] = [
+  { section: "cluster", hash: "#cluster", name: "Cluster" },
+  { section: "simulator", hash: "#simulator", name: "Simulator" },
+  { section: "tour", hash: "#tour=1", name: "Tour" },
 ];
 
-export function Places({ here }: { readonly here: Place }) {
+export function Navigation({ here }: { readonly here: Section }) {
   return (
     <>
-      {ALL.filter(({ place }) => servedByNode || place !== "cluster").map(({ hash, name, place }) => (
-        <a key={place} href={hash} aria-current={place === here ? "page" : undefined}>
+      {ALL.filter(({ section }) => servedByNode || section !== "cluster").map(({ hash, name, section }) => (
+        <a key={section} href={hash} aria-current={section === here ? "page" : undefined}>
           {name}
         </a>
       ))}

@@ -136,7 +136,7 @@ export class Player {
     this.#set({ isPlaying: false });
     this.#tick = Math.max(0, tick);
     this.#position = position;
-    void this.#inTurn(() => this.look());
+    void this.#enqueue(() => this.look());
   }
 
   seekPosition(position: number): void {
@@ -144,7 +144,7 @@ export class Player {
   }
 
   step(by: 1 | -1): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#enqueue(async () => {
       await this.#halt();
       const { position, tick } = await this.remote.step(this.cursor, by);
       this.#tick = tick;
@@ -153,7 +153,7 @@ export class Player {
     });
   }
 
-  #inTurn(act: () => Promise<void>): Promise<void> {
+  #enqueue(act: () => Promise<void>): Promise<void> {
     const done = this.#doing.then(act);
     this.#doing = done.catch(() => undefined);
     return done;
@@ -205,7 +205,7 @@ export class Player {
 
   /** Does something here and now; where it is not the end of a branch, a new branch begins. */
   act(action: Action): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#enqueue(async () => {
       this.#isActing = true;
       try {
         await this.#asking;

@@ -49,7 +49,7 @@ export interface SnapshotChecks {
 export class CheckedSnapshots implements SnapshotStore {
   constructor(
     private readonly inner: SnapshotStore,
-    private readonly judge: SnapshotChecks,
+    private readonly checks: SnapshotChecks,
   ) {}
 
   get place(): string {
@@ -73,10 +73,10 @@ export class CheckedSnapshots implements SnapshotStore {
   }
 
   begin(position: EntryPosition): SnapshotWriter {
-    const { judge } = this;
-    const { record } = judge;
+    const { checks } = this;
+    const { record } = checks;
     const { index } = position;
-    const isOwn = judge.takes();
+    const isOwn = checks.takes();
     const expected = isOwn ? record.configurationAt(index) : undefined;
     const writer = this.inner.begin(position);
     const pieces: Uint8Array[] = [];
@@ -90,16 +90,16 @@ export class CheckedSnapshots implements SnapshotStore {
       },
       commit: async (): Promise<SnapshotInfo> => {
         const info = await writer.commit();
-        if (!judge.isAlive()) return info;
+        if (!checks.isAlive()) return info;
         const parts = splitImage(Buffer.concat(pieces));
         const found = parts === undefined ? "" : Buffer.from(parts.configuration).toString("base64");
         if (expected !== undefined && found !== expected) {
-          judge.broken(`takes a snapshot of index ${index} with a configuration that is not in force there`);
+          checks.broken(`takes a snapshot of index ${index} with a configuration that is not in force there`);
         }
         if (isOwn) record.own.add(index);
         else record.own.delete(index);
         record.configurations.set(index, found);
-        judge.committed(index, found);
+        checks.committed(index, found);
         return info;
       },
       abort: () => writer.abort(),

@@ -27,17 +27,17 @@ export class CheckedStorage implements Storage {
 
   constructor(
     private readonly inner: Storage,
-    private readonly judge: StorageChecks,
+    private readonly checks: StorageChecks,
   ) {
     const { repair } = inner;
     if (repair === undefined) return;
     const salvage: LogRepair["salvage"] = async () => {
-      judge.salvaged?.();
+      checks.salvaged?.();
       const locked = await repair.salvage();
       return {
         ...locked,
         replace: (base, entries) => {
-          judge.record.isRepaired ||= judge.process.alive;
+          checks.record.isRepaired ||= checks.process.alive;
           return locked.replace(base, entries);
         },
       };
@@ -54,7 +54,7 @@ export class CheckedStorage implements Storage {
   }
 
   async open(events: StorageEvents): Promise<Recovered> {
-    const { adopted, found, process, record, votes } = this.judge;
+    const { adopted, found, process, record, votes } = this.checks;
     const recovered = await this.inner.open({
       durable: (sequence) => {
         if (process.alive) {
@@ -67,7 +67,7 @@ export class CheckedStorage implements Storage {
       damaged: (error) => events.damaged?.(error),
     });
     try {
-      found(record.judge(recovered));
+      found(record.checks(recovered));
     } catch (error) {
       await this.inner.close();
       throw error;
@@ -80,7 +80,7 @@ export class CheckedStorage implements Storage {
 
   writeHardState(state: HardState): void {
     this.inner.writeHardState(state);
-    const { record, starts, votes } = this.judge;
+    const { record, starts, votes } = this.checks;
     this.note(() => {
       record.setHardState(state.term, state.vote);
       this.object(votes.written(this.inner.written, state, starts()));
@@ -89,12 +89,12 @@ export class CheckedStorage implements Storage {
 
   truncate(from: number): void {
     this.inner.truncate(from);
-    this.note(() => this.judge.record.truncate(from));
+    this.note(() => this.checks.record.truncate(from));
   }
 
   append(first: number, entries: Uint8Array): void {
     this.inner.append(first, entries);
-    this.note(() => this.judge.record.append(first, entries));
+    this.note(() => this.checks.record.append(first, entries));
   }
 
   read(index: number, count: number, into: Uint8Array): number {
@@ -104,7 +104,7 @@ export class CheckedStorage implements Storage {
   compact(index: number): void {
     const before = this.inner.written;
     this.inner.compact(index);
-    if (this.inner.written > before) this.note(() => this.judge.record.compact(index));
+    if (this.inner.written > before) this.note(() => this.checks.record.compact(index));
   }
 
   sync(): void {
@@ -116,10 +116,10 @@ export class CheckedStorage implements Storage {
   }
 
   private note(write: () => void): void {
-    if (this.judge.process.alive) write();
+    if (this.checks.process.alive) write();
   }
 
-  private object(objection: string | undefined): void {
-    if (objection !== undefined) this.judge.voted(objection);
+  private object(violation: string | undefined): void {
+    if (violation !== undefined) this.checks.voted(violation);
   }
 }

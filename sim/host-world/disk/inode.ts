@@ -5,7 +5,7 @@
 
 import type { Faults } from "../kernel/faults.js";
 import type { Rng } from "../kernel/rng.js";
-import type { Place } from "../kernel/script.js";
+import type { Site } from "../kernel/script.js";
 import { Content } from "./content.js";
 
 export const SECTOR = 512;
@@ -39,11 +39,11 @@ type Change = (Write | { readonly size: number }) & {
 };
 
 /** The random effects of a power failure on the changes to one file. */
-interface Fates {
+interface Outcomes {
   readonly random: Rng;
   readonly faults: Faults;
   /** The node, and the number of the power failure. */
-  readonly place: Place;
+  readonly site: Site;
   readonly sectorBytes?: number | undefined;
 }
 
@@ -135,14 +135,14 @@ export class Inode {
   }
 
   /** Power fails. @returns whether something is lost that a sync had reported as durable */
-  powerLoss(fates: Fates): boolean {
-    const { faults, place, random } = fates;
+  powerLoss(outcomes: Outcomes): boolean {
+    const { faults, site, random } = outcomes;
     const inFlight = [...this.#started].map((write) => ({ ...write, serial: ++this.#serial, lied: false }));
     const changes: Change[] = [...this.#pending, ...inFlight];
     this.#pending = [];
     this.#started.clear();
     const isReordered = changes.length > 1 && faults.chance("reorder");
-    const anyOrder = faults.befalls("reorder", isReordered, random, place);
+    const anyOrder = faults.befalls("reorder", isReordered, random, site);
     const reached = random.below(changes.length + 1);
     let lost = 0;
     let brokeWord = false;
@@ -153,18 +153,18 @@ export class Inode {
       // If the order is kept, nothing after a lost change survives.
       const isBehind = !anyOrder && lost > 0;
       const isDrawn = anyOrder ? !random.oneIn(2) : i >= reached && !isBehind;
-      const isLost = faults.befalls("lost", isDrawn, random, place) || isBehind;
-      const unit = tornBy(isLost && !isBehind, fates);
+      const isLost = faults.befalls("lost", isDrawn, random, site) || isBehind;
+      const unit = tornBy(isLost && !isBehind, outcomes);
       if ("size" in change) cache.resize(change.size);
       else if (change.stray === undefined) cache.write(change.at, change.bytes);
       if (!isLost) {
         if (lost > 0) faults.count("reorder");
-        this.#keep(widen(change, cache, fates));
+        this.#keep(widen(change, cache, outcomes));
         continue;
       }
       const before = this.durable.bytes.slice();
-      if (unit > 0) this.#keepPart(widen(change, cache, fates), unit, fates);
-      else this.#lose(change, fates);
+      if (unit > 0) this.#keepPart(widen(change, cache, outcomes), unit, outcomes);
+      else this.#lose(change, outcomes);
       lost++;
       if (change.lied && !holds(this.durable, change, before)) brokeWord = true;
     }
@@ -235,7 +235,7 @@ export class Inode {
     this.rots = [];
   }
 
-  #lose(change: Change, { faults, random }: Fates): void {
+  #lose(change: Change, { faults, random }: Outcomes): void {
     faults.count("lost", () => `${describe(change)} is lost`);
     if ("size" in change || change.stray !== undefined || !random.oneIn(ZEROS)) return;
     const end = change.at + change.bytes.length;
@@ -243,10 +243,10 @@ export class Inode {
   }
 
   /** @param unit the number of bytes that the disk writes as a whole */
-  #keepPart(change: Change, unit: number, fates: Fates): void {
-    const { faults, random } = fates;
+  #keepPart(change: Change, unit: number, outcomes: Outcomes): void {
+    const { faults, random } = outcomes;
     if ("size" in change || change.stray !== undefined) {
-      this.#lose(change, fates);
+      this.#lose(change, outcomes);
       return;
     }
     const inOrder = !faults.has("reorder");
@@ -271,15 +271,15 @@ function overlaps(sector: number, at: number, length: number): boolean {
 }
 
 /** The unit in which a lost change may survive partly; 0 if it cannot. */
-function tornBy(isLost: boolean, { faults, place, random, sectorBytes = SECTOR }: Fates): number {
-  const isPage = faults.befalls("torn-page", isLost && faults.chance("torn-page"), random, place);
-  const isSector = faults.befalls("torn-sector", isLost && !isPage && faults.chance("torn-sector"), random, place);
+function tornBy(isLost: boolean, { faults, site, random, sectorBytes = SECTOR }: Outcomes): number {
+  const isPage = faults.befalls("torn-page", isLost && faults.chance("torn-page"), random, site);
+  const isSector = faults.befalls("torn-sector", isLost && !isPage && faults.chance("torn-sector"), random, site);
   if (!isLost) return 0;
   return isPage ? PAGE : isSector ? sectorBytes : 0;
 }
 
 /** A write from the beginning of its first sector on. */
-function widen(change: Change, cache: Content, { sectorBytes = SECTOR }: Fates): Change {
+function widen(change: Change, cache: Content, { sectorBytes = SECTOR }: Outcomes): Change {
   if ("size" in change || change.stray !== undefined) return change;
   const at = change.at - (change.at % sectorBytes);
   return { ...change, at, bytes: cache.bytes.slice(at, change.at + change.bytes.length) };

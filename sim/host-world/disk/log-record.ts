@@ -155,7 +155,7 @@ export class LogRecord {
   }
 
   /** Compares what was found with the record. */
-  judge(recovered: Recovered): Finding {
+  checks(recovered: Recovered): Finding {
     const found = LogImage.of(recovered);
     const log = this.#base.clone();
     let reached = log.equals(found) ? 0 : -1;

@@ -107,21 +107,21 @@ export class Mount implements FileSystem {
   call(name: string, file?: string, isSpared = false): void {
     this.process.onCall(name, file);
     if (!this.process.alive) throw new DiskError("EBADF");
-    const { place, options } = this.volume;
+    const { site, options } = this.volume;
     const { faults, random } = options;
     this.volume.calls++;
-    if (isSpared || !faults.draws("eio", random, place)) return;
+    if (isSpared || !faults.draws("eio", random, site)) return;
     faults.count("eio", () => "a call of the disk fails with EIO");
     throw new DiskError("EIO");
   }
 
   /** Like `call`, for a call that takes time; never returns to a process that is gone. */
-  async later(name: string, most: number): Promise<void> {
+  async later(name: string, max: number): Promise<void> {
     if (!this.process.alive) await never();
-    const { place, options } = this.volume;
+    const { site, options } = this.volume;
     const { faults, random } = options;
-    let time = 1 + random.below(most);
-    if (faults.draws("slow", random, place)) {
+    let time = 1 + random.below(max);
+    if (faults.draws("slow", random, site)) {
       const more = random.below(SLOW_TIME);
       faults.count("slow", () => `a call of the disk takes ${Math.round(more / MICROSECONDS)} ms`);
       time += more;
@@ -137,9 +137,9 @@ export class Mount implements FileSystem {
 
   /** Whether a sync lies. */
   lies(): boolean {
-    const { place, options } = this.volume;
+    const { site, options } = this.volume;
     const { faults, mayDamage, random } = options;
-    if (!faults.draws("fsync-lie", random, place) || !mayDamage()) return false;
+    if (!faults.draws("fsync-lie", random, site) || !mayDamage()) return false;
     faults.count("fsync-lie", () => "a sync returns and nothing is durable");
     return true;
   }
@@ -200,7 +200,7 @@ class SimFile implements WalFile {
   async sync(): Promise<void> {
     if (!this.open) throw new DiskError("EBADF");
     const { inode, mount } = this;
-    const { place, options } = this.volume;
+    const { site, options } = this.volume;
     const { faults, random } = options;
     const { serial } = inode;
     this.inFlight++;
@@ -212,7 +212,7 @@ class SimFile implements WalFile {
     } finally {
       this.inFlight--;
     }
-    if (faults.draws("fsync-fail", random, place)) {
+    if (faults.draws("fsync-fail", random, site)) {
       faults.count("fsync-fail", () => "a sync fails, and its pages count as clean");
       inode.forget(serial);
       throw new DiskError("EIO");
@@ -271,9 +271,9 @@ class SimFile implements WalFile {
 
   /** How many of these bytes a call handles. */
   private shorten(length: number): number {
-    const { place, options } = this.volume;
+    const { site, options } = this.volume;
     const { faults, random } = options;
-    if (length < 2 || !faults.draws("short", random, place)) return length;
+    if (length < 2 || !faults.draws("short", random, site)) return length;
     const done = 1 + random.below(length - 1);
     faults.count("short", () => `a call does ${done} of ${length} bytes`);
     return done;

@@ -9,7 +9,7 @@ import { EventLabel, type EventQueue } from "../kernel/event-queue.js";
 import type { Faults } from "../kernel/faults.js";
 import type { Process } from "../kernel/process.js";
 import type { Rng } from "../kernel/rng.js";
-import type { Place } from "../kernel/script.js";
+import type { Site } from "../kernel/script.js";
 import { type Inode, type Rot, SECTOR } from "./inode.js";
 
 /** How long a drive that lied may keep unwritten data in its cache, in microseconds. */
@@ -58,10 +58,10 @@ export class Volume {
   #epoch = 0;
 
   /** The places at which its faults can happen. */
-  readonly place: Place;
+  readonly site: Site;
 
   constructor(readonly options: VolumeOptions) {
-    this.place = { node: options.node };
+    this.site = { node: options.node };
   }
 
   get sectorBytes(): number {
@@ -169,7 +169,7 @@ export class Volume {
   /** Power fails: a random part of the unsynced data survives. @param outage its number */
   powerLoss(outage: number, { faults, random }: Pick<VolumeOptions, "faults" | "random"> = this.options): void {
     const { sectorBytes } = this;
-    const place = { ...this.place, outage };
+    const site = { ...this.site, outage };
     this.#epoch++;
     const changes = this.#pendingNames;
     this.#pendingNames = [];
@@ -177,7 +177,7 @@ export class Volume {
     const reached = random.below(changes.length + 1);
     for (const [i, change] of changes.entries()) {
       const kept = anyOrder ? random.oneIn(2) : i < reached;
-      if (!faults.befalls("names", !kept && faults.chance("names"), random, place)) {
+      if (!faults.befalls("names", !kept && faults.chance("names"), random, site)) {
         applyName(this.#durableNames, change);
       } else {
         faults.count("names", () => `${describeName(change)} is lost`);
@@ -186,7 +186,7 @@ export class Volume {
     }
     this.names = new Map(this.#durableNames);
     for (const inode of new Set(this.names.values()))
-      if (inode.powerLoss({ random, faults, place, sectorBytes })) this.#breakWord();
+      if (inode.powerLoss({ random, faults, site, sectorBytes })) this.#breakWord();
   }
 
   /** The process ends, but the machine keeps running. */
@@ -213,7 +213,7 @@ export class Volume {
   /** Where a write lands by mistake; undefined if it goes to the right place. */
   stray(own: Inode, at: number): { readonly inode: Inode; readonly at: number } | undefined {
     const { faults, mayDamage, random } = this.options;
-    if (!faults.draws("misdirect", random, this.place) || !mayDamage()) return undefined;
+    if (!faults.draws("misdirect", random, this.site) || !mayDamage()) return undefined;
     const files = [...this.names.values()];
     const inode = files[random.below(Math.max(1, files.length))];
     if (inode === undefined) return undefined;

@@ -228,8 +228,8 @@ export class Chaos {
     }
     // Most writes are within a sector, and cannot be torn.
     const isTearing = fault === "power" && host.up !== undefined && random.oneIn(2);
-    const most = isTearing ? MAX_TEARABLE_CALLS : MAX_CALLS;
-    const count = !isTearing && random.oneIn(3) ? 0 : 1 + random.below(most);
+    const max = isTearing ? MAX_TEARABLE_CALLS : MAX_CALLS;
+    const count = !isTearing && random.oneIn(3) ? 0 : 1 + random.below(max);
     const calls = isTearing ? -count : count;
     const when = count === 0 ? "" : ` after ${count} calls of the disk${isTearing ? " over a long write" : ""}`;
     faults.count(fault, () => `${fault === "power" ? "power fails" : "the process is killed"}${when}`);

@@ -7,7 +7,7 @@ import { type FaultMix, type FaultWords, formatFaultList, parseFaultList } from 
 import type { EventQueue } from "./event-queue.js";
 import { ALL_FAULTS, CHAOS, type ChaosFault, HOST_FAULTS, type HostFault } from "./fault-kinds.js";
 import type { Rng } from "./rng.js";
-import type { Place, Script } from "./script.js";
+import type { Script, Site } from "./script.js";
 
 /** How often each comes: out of a million calls, messages or writes; those of CHAOS, among what chaos brings. */
 export const RATES: Readonly<Record<HostFault, number>> = {
@@ -96,14 +96,14 @@ export class Faults {
   }
 
   /** Whether it happens now, drawn or planned. @param rng the source from which it draws its details */
-  befalls(fault: HostFault, drawn: boolean, rng: Rng, place: Place): boolean {
+  befalls(fault: HostFault, drawn: boolean, rng: Rng, site: Site): boolean {
     if (!this.has(fault)) return false;
-    return this.script === undefined ? drawn : this.script.decide(fault, drawn, rng, place, this.queue.now);
+    return this.script === undefined ? drawn : this.script.decide(fault, drawn, rng, site, this.queue.now);
   }
 
   /** Whether it happens now, drawn or planned. The caller counts it once it has happened. */
-  draws(fault: HostFault, rng: Rng, place: Place): boolean {
-    return this.befalls(fault, this.chance(fault), rng, place);
+  draws(fault: HostFault, rng: Rng, site: Site): boolean {
+    return this.befalls(fault, this.chance(fault), rng, site);
   }
 
   /** @param what describes what it did, where faults are recorded */
@@ -118,10 +118,10 @@ export class Faults {
     const weights = CHAOS.map((fault) => RATES[fault] * (this.mix.get(fault) ?? 0));
     const sum = weights.reduce((a, b) => a + b, 0);
     if (sum === 0) return undefined;
-    let place = (this.random.next() / 2 ** 32) * sum;
+    let site = (this.random.next() / 2 ** 32) * sum;
     for (const [i, fault] of CHAOS.entries()) {
-      place -= weights[i] ?? 0;
-      if (place < 0) return fault;
+      site -= weights[i] ?? 0;
+      if (site < 0) return fault;
     }
     return undefined;
   }

@@ -10,7 +10,7 @@ import type { Process } from "./process.js";
 import type { Rng } from "./rng.js";
 
 /** Longest time between requesting a turn and that turn, in microseconds. */
-const TURN_TIME = 60;
+const TICK_TIME = 60;
 /** Longest delay of a timer, in microseconds. */
 const LATENESS = 500;
 const MICROSECONDS = 1000;
@@ -44,7 +44,7 @@ export class Incarnation implements Process, Runtime {
   readonly #options: IncarnationOptions;
   /** When it began, in microseconds. */
   readonly #begun: number;
-  #lastTurn = 0;
+  #lastTick = 0;
   /** Disk calls until it ends; Infinity if no end is planned. */
   #callsLeft = Number.POSITIVE_INFINITY;
   /** Whether only calls made while a long write is unsynced count. */
@@ -95,9 +95,9 @@ export class Incarnation implements Process, Runtime {
   // Runtime
 
   nextTurn(task: () => void): void {
-    const { queue, random, tickTime = TURN_TIME } = this.#options;
-    this.#lastTurn = Math.max(this.#lastTurn, queue.now + 1 + random.below(tickTime));
-    this.at(this.#lastTurn, EventLabel.TURN, task);
+    const { queue, random, tickTime = TICK_TIME } = this.#options;
+    this.#lastTick = Math.max(this.#lastTick, queue.now + 1 + random.below(tickTime));
+    this.at(this.#lastTick, EventLabel.TURN, task);
   }
 
   after(ms: number, task: () => void): () => void {

@@ -7,7 +7,7 @@ import { EventLabel, type EventQueue } from "./event-queue.js";
 import type { Faults } from "./faults.js";
 import type { Incarnation } from "./incarnation.js";
 import type { Rng } from "./rng.js";
-import type { Place } from "./script.js";
+import type { Site } from "./script.js";
 
 /** Duration of a message, in microseconds: at least, usually at most, and at most if it is delayed. */
 const MIN_TIME = 50;
@@ -72,8 +72,8 @@ export class Network {
    * @returns the microseconds that it takes; undefined if it is dropped
    */
   transit(from: NodeId, to: NodeId, what: string): number | undefined {
-    const place = { node: from, to };
-    if (!this.faults.draws("drop", this.random, place)) return this.#latency(place, () => what);
+    const site = { node: from, to };
+    if (!this.faults.draws("drop", this.random, site)) return this.#latency(site, () => what);
     this.faults.count("drop", () => what);
     return undefined;
   }
@@ -87,23 +87,23 @@ export class Network {
       this.#hint(from, to);
       return;
     }
-    const place = { node: from.id, to };
-    if (faults.draws("drop", random, place)) {
+    const site = { node: from.id, to };
+    if (faults.draws("drop", random, site)) {
       faults.count("drop", () => describeMessage(bytes));
       return;
     }
     const copy = bytes.slice();
-    this.#post(from, place, copy);
-    if (!faults.draws("duplicate", random, place)) return;
+    this.#post(from, site, copy);
+    if (!faults.draws("duplicate", random, site)) return;
     const more = random.below(MAX_DELAY);
     faults.count("duplicate", () => `${describeMessage(bytes)}, again ${Math.round(more / MICROSECONDS)} ms later`);
-    this.#post(from, place, copy, more);
+    this.#post(from, site, copy, more);
   }
 
-  #post(from: Incarnation, place: Place & { readonly to: NodeId }, bytes: Uint8Array, more = 0): void {
+  #post(from: Incarnation, site: Site & { readonly to: NodeId }, bytes: Uint8Array, more = 0): void {
     const { queue } = this;
-    const { to } = place;
-    const time = more + this.#latency(place, () => describeMessage(bytes));
+    const { to } = site;
+    const time = more + this.#latency(site, () => describeMessage(bytes));
     queue.at(queue.now + time, EventLabel.MESSAGE, to, () => {
       const station = this.#stations.get(to);
       if (station?.incarnation.alive !== true) this.#hint(from, to);
@@ -117,10 +117,10 @@ export class Network {
     });
   }
 
-  #latency(place: Place, what: () => string): number {
+  #latency(site: Site, what: () => string): number {
     const { faults, random } = this;
     const time = MIN_TIME + random.below(USUAL_TIME);
-    if (!faults.draws("delay", random, place)) return time;
+    if (!faults.draws("delay", random, site)) return time;
     const delay = random.below(MAX_DELAY);
     faults.count("delay", () => `${what()}, by ${Math.round(delay / MICROSECONDS)} ms`);
     return time + delay;

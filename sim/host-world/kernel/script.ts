@@ -12,7 +12,7 @@ import { type HostFault, isChaos } from "./fault-kinds.js";
 import type { Rng } from "./rng.js";
 
 /** Where a fault can happen. */
-export interface Place {
+export interface Site {
   /** The node; 0 for none, or for all. */
   readonly node: number;
   /** The receiver of a message from that node. */
@@ -22,7 +22,7 @@ export interface Place {
 }
 
 /** A fault that was injected. */
-export interface Injection extends Place {
+export interface Injection extends Site {
   readonly fault: HostFault;
   /** When, in microseconds of virtual time. */
   readonly at: number;
@@ -67,18 +67,18 @@ export class Script {
   }
 
   /** Whether a fault happens at this chance, planned or drawn. */
-  decide(fault: HostFault, drawn: boolean, rng: Rng, place: Place, now: number): boolean {
-    const key = keyOf(fault, place);
+  decide(fault: HostFault, drawn: boolean, rng: Rng, site: Site, now: number): boolean {
+    const key = keyOf(fault, site);
     const nth = this.#chances.get(key) ?? 0;
     this.#chances.set(key, nth + 1);
     if (this.plan === undefined) {
-      if (drawn) this.taken.push({ fault, at: now, ...place, nth, draw: rng.drawn });
+      if (drawn) this.taken.push({ fault, at: now, ...site, nth, draw: rng.drawn });
       return drawn;
     }
     const planned = this.#planned.get(`${key} ${nth}`);
     if (planned === undefined) return false;
     rng.moveTo(planned.draw);
-    this.taken.push({ fault, at: now, ...place, nth, draw: planned.draw });
+    this.taken.push({ fault, at: now, ...site, nth, draw: planned.draw });
     return true;
   }
 
@@ -103,6 +103,6 @@ export class Script {
   }
 }
 
-function keyOf(fault: HostFault, { node, outage = 0, to = 0 }: Place): string {
+function keyOf(fault: HostFault, { node, outage = 0, to = 0 }: Site): string {
   return `${fault} ${node} ${to} ${outage}`;
 }

@@ -3,7 +3,7 @@
 import { KvMachine, type KvResult } from "../../../host/kv/machine.js";
 import { RaftNode } from "../../../host/node/raft-node.js";
 import { History, type Operation } from "../../checkers/history.js";
-import { linearizabilityProblem } from "../../checkers/linearizability/problem-text.js";
+import { describeNonLinearizable } from "../../checkers/linearizability/problem-text.js";
 import type { WorldTotals } from "../kernel/world.js";
 import type { Application, ApplicationProcess, NodeContext, ProcessParts, SimulatedHost } from "../nodes/context.js";
 import type { Generation } from "../nodes/generation.js";
@@ -96,7 +96,7 @@ export class KvApplication implements Application, KvContext {
       if (argument === null) return [];
       return [{ client: 0, key, kind: "write", argument, invoked: 0, returned: 0, outcome: "ok", result: null }];
     });
-    const problem = linearizabilityProblem([...before, ...history.operations]);
+    const problem = describeNonLinearizable([...before, ...history.operations]);
     if (problem !== undefined) this.world.violate("linearizability", problem);
   }
 }

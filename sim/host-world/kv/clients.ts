@@ -53,7 +53,7 @@ export class Client {
     this.#random = kv.world.fork();
     this.#session = new SessionDriver({
       id,
-      asker: { insist: (envelope) => this.#propose(envelope, true, ATTEMPTS) },
+      requester: { insist: (envelope) => this.#propose(envelope, true, ATTEMPTS) },
       now: () => kv.world.milliseconds,
       violate: (rule, detail) => kv.world.violate(rule, detail),
       probe: (name) => kv.world.probe(name),

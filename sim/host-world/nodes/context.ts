@@ -75,7 +75,7 @@ export interface Running extends ApplicationProcess {
 }
 
 /** What belongs to a node's disk, and outlives its processes. */
-export interface Place {
+export interface DiskState {
   readonly id: number;
   readonly joins: boolean;
   readonly generation: Generation;
@@ -88,7 +88,7 @@ export interface Place {
 }
 
 /** A node's disk, and what can be done to its process. */
-export interface SimulatedHost extends Place, Omit<ChaosTarget, "volume"> {
+export interface SimulatedHost extends DiskState, Omit<ChaosTarget, "volume"> {
   /** `lost`: its disk cannot be trusted, and another node must replace it. `retired`: it is no longer a member.
    * `halted`: the operator keeps it from running. */
   readonly state: "member" | "lost" | "retired" | "halted";

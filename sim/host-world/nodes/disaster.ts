@@ -64,8 +64,8 @@ export class Disaster {
       random,
     );
     // The remaining nodes are not a quorum.
-    const least = members.length - Math.floor(members.length / 2);
-    const lost = least + random.below(members.length - least);
+    const min = members.length - Math.floor(members.length / 2);
+    const lost = min + random.below(members.length - min);
     this.#lost = members.slice(0, lost);
     this.#left = members.slice(lost);
     const ids = (hosts: readonly SimulatedHost[]) => hosts.map(({ id }) => id).join(" ");

@@ -25,7 +25,7 @@ const NOTHING: Beginning = { kept: 0, last: 0 };
 export class Generation {
   readonly cluster: bigint;
   /** The members with which it was created. */
-  readonly founders: readonly MemberInfo[];
+  readonly initialMembers: readonly MemberInfo[];
   /** The voters once all membership changes are complete. */
   members: readonly number[];
   readonly #leaders = new Map<number, number>();
@@ -42,12 +42,12 @@ export class Generation {
   ) {
     this.cluster = FIRST_CLUSTER + BigInt(number);
     this.members = members;
-    this.founders = members.map((id) => ({ id, address: addressOf(id) }));
+    this.initialMembers = members.map((id) => ({ id, address: addressOf(id) }));
   }
 
   /** The first configuration in the form that snapshots contain, in base64. */
   get bootstrap(): string {
-    return Buffer.from(encodeConfiguration(this.founders)).toString("base64");
+    return Buffer.from(encodeConfiguration(this.initialMembers)).toString("base64");
   }
 
   /** A node is the leader of a term. @returns whether it is the first one, or which node was */

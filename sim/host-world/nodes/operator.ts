@@ -16,7 +16,7 @@ const PAUSE = 150;
 /** Number of checks whether a disaster may happen, before the operator gives up. */
 const MAX_LOOKS = 20;
 /** ms that a change may take before it is checked again. */
-const PATIENCE = 4000;
+const TIMEOUT = 4000;
 /** How long a removed member keeps running, in microseconds, at most. */
 const LEFT_ALONE = 3_000_000;
 
@@ -134,7 +134,7 @@ export class Operator {
       const roles = members.find(({ id }) => id === by.id)?.roles;
       if (!isOld && roles === MemberRole.VOTER) break;
       // The next check shows the result in any case.
-      await world.within(PATIENCE, () => this.#step(leader, isOld ? old?.id : undefined, by.id, roles));
+      await world.within(TIMEOUT, () => this.#step(leader, isOld ? old?.id : undefined, by.id, roles));
     }
     world.replaced(old, by);
     if (old !== undefined) this.#dismiss(old);
@@ -165,6 +165,6 @@ export class Operator {
     if (random.oneIn(3)) return checked(() => node.addMember(member, { promote: true }));
     if (random.oneIn(3) && node.members().length > 1) return checked(() => node.removeMember(old));
     // Several entries, one after the other.
-    return node.replaceMember(old, member, { catchUp: PATIENCE });
+    return node.replaceMember(old, member, { catchUp: TIMEOUT });
   }
 }

@@ -41,7 +41,7 @@ async function recover(world: NodeContext): Promise<number | undefined> {
 /** Lets events happen until everything is well. False if a rule was broken first; taking too long breaks one. */
 function settles(world: NodeContext): Promise<boolean> {
   return world.stepUntil(
-    () => recoveryProblem(world),
+    () => checkRecovery(world),
     deadlineOf(world),
     (problem) => `${MAX_TIMEOUTS} election timeouts after faults stopped, ${problem}`,
   );
@@ -53,7 +53,7 @@ function settles(world: NodeContext): Promise<boolean> {
  */
 async function checkRoom(world: NodeContext): Promise<void> {
   const { capacity, segmentBytes } = world.settings;
-  const most = MAX_SEGMENTS * segmentBytes + (capacity.keepEntries + SLACK_ENTRIES) * MAX_ENTRY;
+  const max = MAX_SEGMENTS * segmentBytes + (capacity.keepEntries + SLACK_ENTRIES) * MAX_ENTRY;
   const incarnations = new Map(membersOf(world).map((host) => [host, host.up?.incarnation]));
   for (let round = 0; round < 2; round++) {
     const wrote = world.application.write();
@@ -70,7 +70,7 @@ async function checkRoom(world: NodeContext): Promise<void> {
     const bytes = volume.bytesOf(/wal-\d+\.log$/);
     const snapshots = volume.count(/snapshot-\d+\.snap$/);
     if (snapshots > MAX_SNAPSHOTS) world.violate("room", `node ${id} keeps ${snapshots} snapshots`);
-    if (bytes > most) world.violate("room", `node ${id} has a log of ${bytes} bytes, and ${most} would do`);
+    if (bytes > max) world.violate("room", `node ${id} has a log of ${bytes} bytes, and ${max} would do`);
   }
 }
 
@@ -116,7 +116,7 @@ function membersOf(world: NodeContext): readonly SimulatedHost[] {
 }
 
 /** Why the cluster has not recovered yet. */
-function recoveryProblem(world: NodeContext): string | undefined {
+function checkRecovery(world: NodeContext): string | undefined {
   if (world.operator.isBusy) return "a node is still being replaced";
   const pending = world.application.pending();
   if (pending !== undefined) return pending;
@@ -124,10 +124,10 @@ function recoveryProblem(world: NodeContext): string | undefined {
   const down = members.find(({ up }) => up === undefined);
   if (down !== undefined) return `node ${down.id} is not up`;
   if (world.leader() === undefined) return "nobody leads";
-  return stateProblem(world, members);
+  return checkStates(world, members);
 }
 
-function stateProblem(world: NodeContext, members: readonly SimulatedHost[]): string | undefined {
+function checkStates(world: NodeContext, members: readonly SimulatedHost[]): string | undefined {
   const first = members[0]?.up;
   if (first === undefined) return "there are no members";
   const { applied } = first.node.status;

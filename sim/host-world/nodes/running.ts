@@ -15,7 +15,7 @@ import { Mount } from "../disk/mount.js";
 import { Incarnation } from "../kernel/incarnation.js";
 import { SimTransport } from "../kernel/network.js";
 import { Contacts } from "./contacts.js";
-import type { NodeContext, Place, ProcessParts, Running } from "./context.js";
+import type { DiskState, NodeContext, ProcessParts, Running } from "./context.js";
 
 const ALL_EVENTS = 2 ** EventKind.COUNT - 1;
 
@@ -49,7 +49,12 @@ function clusterOf(message: Uint8Array): bigint {
 }
 
 /** Delivers messages to a process, and tells its checkers. */
-function makeTransport(world: NodeContext, { generation, votes }: Place, incarnation: Incarnation, contacts: Contacts) {
+function makeTransport(
+  world: NodeContext,
+  { generation, votes }: DiskState,
+  incarnation: Incarnation,
+  contacts: Contacts,
+) {
   return new SimTransport(world.network, incarnation, (message) => {
     if (isPacket(message)) return;
     if (clusterOf(message) !== generation.cluster) {
@@ -62,10 +67,10 @@ function makeTransport(world: NodeContext, { generation, votes }: Place, incarna
 }
 
 /** Makes a process, which begins when its node is started. */
-export function makeRunning(world: NodeContext, place: Place, events: RunningEvents): Running {
+export function makeRunning(world: NodeContext, disk: DiskState, events: RunningEvents): Running {
   const { module, queue, settings } = world;
-  const { generation, id, joins, log, rate, snapshots, volume, votes } = place;
-  const { applications, cluster, founders } = generation;
+  const { generation, id, joins, log, rate, snapshots, volume, votes } = disk;
+  const { applications, cluster, initialMembers } = generation;
   const { capacity, sabotage, segmentBytes, snapshotEntries } = settings;
   const random = world.fork();
   const { onEnd, onEvent } = events;
@@ -88,9 +93,9 @@ export function makeRunning(world: NodeContext, place: Place, events: RunningEve
   const options: ProcessParts["options"] = {
     cluster,
     id,
-    members: founders,
+    members: initialMembers,
     joins,
-    transport: makeTransport(world, place, incarnation, contacts),
+    transport: makeTransport(world, disk, incarnation, contacts),
     storage: new CheckedStorage(wal, {
       record: log,
       votes,

@@ -5,7 +5,7 @@ import type { MemberHost, ReplicaContext } from "./context.js";
 
 /** Time between two looks at a change in progress, and the time that a step of it may take, in ms. */
 const PAUSE = 100;
-const PATIENCE = 2000;
+const TIMEOUT = 2000;
 
 export class ReplicaOperator implements ChaosOperator {
   /** Members to be replaced; the first one is in progress. */
@@ -57,7 +57,7 @@ export class ReplicaOperator implements ChaosOperator {
       while (world.isRunning && next.up === undefined) await world.sleep(PAUSE);
       old.state = "leaving";
       while (world.isRunning && !this.#isRemoved(old)) {
-        await world.within(PATIENCE, async () =>
+        await world.within(TIMEOUT, async () =>
           old?.up === undefined ? world.leader()?.node.removeMember(old?.id ?? 0) : old.up.leave(),
         );
         await world.sleep(PAUSE);

@@ -4,7 +4,7 @@ import { UsageError } from "../../../host/base/usage-error.js";
 import type { NewMember } from "../../../host/client/admin-body.js";
 import { AdminClient } from "../../../host/client/admin-client.js";
 import { absent, present, replaced } from "../../../host/server/desired-state/members.js";
-import { type Goal, Retrier, reconcile } from "../../../host/server/desired-state/reconcile.js";
+import { type DesiredState, Retrier, reconcile } from "../../../host/server/desired-state/reconcile.js";
 import { viaMemberClient } from "../../../host/server/environment/admin-transport.js";
 import type { MemberSpec } from "../../../host/server/lifecycle/cluster-spec.js";
 import { type Backup, deleteTree, restoreBackup } from "./backup.js";
@@ -96,14 +96,14 @@ export class ServeCluster extends SimCluster {
   }
 
   /** Gives a command until it succeeds. */
-  async #reconcile(goal: () => Goal): Promise<void> {
+  async #reconcile(desired: () => DesiredState): Promise<void> {
     const { world } = this;
     const runtime = simulatedRuntime(world.outside, this.root.random);
     const network = simulatedMemberClient(world, world.outside, (name) => this.names.resolve(name));
     for (;;) {
       const client = new AdminClient(this.#addresses(), viaMemberClient(network, this.loginHeaders));
       try {
-        await reconcile(client, goal(), new Retrier(COMMAND_TIMEOUT_S, { runtime }));
+        await reconcile(client, desired(), new Retrier(COMMAND_TIMEOUT_S, { runtime }));
         return;
       } catch (error) {
         if (!(error instanceof UsageError)) throw error;

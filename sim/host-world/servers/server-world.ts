@@ -5,7 +5,7 @@
 
 import { type CoreModule, shippedCore } from "../../../host/core/module.js";
 import { NO_IDENTITY } from "../../../host/transport/cluster-identity.js";
-import { linearizabilityProblem } from "../../checkers/linearizability/problem-text.js";
+import { describeNonLinearizable } from "../../checkers/linearizability/problem-text.js";
 import type { ChaosOperator, ChaosTarget } from "../kernel/chaos.js";
 import { EventLabel } from "../kernel/event-queue.js";
 import { Incarnation } from "../kernel/incarnation.js";
@@ -117,7 +117,7 @@ export class ServerWorld extends World implements ServerContext, Registry {
         : (cluster.pending() ?? cluster.checkState()),
     );
     for (const history of isWell ? this.#histories() : []) {
-      const problem = linearizabilityProblem(history);
+      const problem = describeNonLinearizable(history);
       if (problem !== undefined) this.violate("linearizability", problem);
     }
     return recovery;

@@ -21,7 +21,7 @@ const NODES = [1, 2, 3].map((id) => ({ id, hosts: [] }));
 /** One start of a server may be a tenth faster than the next, so both clusters are started several times. */
 const STARTS = 5;
 /** ms after which the clients of one start are ended. They take about a minute. */
-const PATIENCE_MS = 300_000;
+const TIMEOUT_MS = 300_000;
 
 /** Requests a second in two measurements, one right after the other. */
 const pairSchema = v.object({ name: v.string(), plain: v.number(), secure: v.number() });
@@ -76,7 +76,7 @@ async function withCluster<Result>(
 
 async function runClients(flags: Readonly<Record<string, string>>): Promise<Pair[]> {
   const args = [...Object.entries(flags).map(([name, value]) => `-${name}=${value}`), ...PROTOCOLS];
-  const { stdout } = await promisify(execFile)(LOAD, args, { timeout: PATIENCE_MS }).catch((error: unknown) => {
+  const { stdout } = await promisify(execFile)(LOAD, args, { timeout: TIMEOUT_MS }).catch((error: unknown) => {
     throw new BenchError(`the clients did not finish: ${reasonOf(error)}`);
   });
   const lines = stdout.trim().split("\n");

@@ -22,7 +22,7 @@ import { describeResponse, type Reply, StoryMachine } from "./machine.js";
 import { membersOf, type Setting, STORY_CAPACITY, strangersOf } from "./story.js";
 
 /** The limit of a wait, in ms. */
-const PATIENCE = 20_000;
+const TIMEOUT = 20_000;
 /** Time between two checks, in ms. */
 const LOOK_INTERVAL = 2;
 
@@ -55,8 +55,8 @@ export class RealTimeDriver extends Driver {
       strangers: strangersOf(setting).map(({ id }) => id),
       machine: () => new StoryMachine(),
       capacity: { ...STORY_CAPACITY, ...setting.capacity },
-      patience: PATIENCE,
-      node: { proposalTimeout: PATIENCE, changeTimeout: PATIENCE, transferTimeout: PATIENCE },
+      patience: TIMEOUT,
+      node: { proposalTimeout: TIMEOUT, changeTimeout: TIMEOUT, transferTimeout: TIMEOUT },
       ...(directory === undefined ? {} : { folder: directory }),
     });
   }
@@ -156,7 +156,7 @@ export class RealTimeDriver extends Driver {
   }
 
   protected isTooLong(_steps: number, mark: number): boolean {
-    return performance.now() - mark > PATIENCE;
+    return performance.now() - mark > TIMEOUT;
   }
 
   protected async takeSnapshot(id: number): Promise<boolean> {

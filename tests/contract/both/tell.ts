@@ -34,7 +34,7 @@ async function tell(story: Story, transport: TransportName, memory: Memory): Pro
     await c.cluster.start();
     await story.tell(c);
     expect(c.cluster.failures).toEqual([]);
-    expect(c.cluster.watch.broken).toEqual([]);
+    expect(c.cluster.checker.broken).toEqual([]);
   } finally {
     await c.cluster.stop();
     if (directory !== undefined) rmSync(directory, { recursive: true, force: true });

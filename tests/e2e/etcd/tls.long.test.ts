@@ -10,10 +10,10 @@ import { HOST } from "../../support/processes/http-client.js";
 import { runProgram } from "./programs.js";
 
 /** A bound on hanging, in ms. */
-const PATIENCE_MS = 120_000;
+const TIMEOUT_MS = 120_000;
 
 test("etcdctl and openssl speak TLS with a cluster, and the certificate says who asks", {
-  timeout: PATIENCE_MS,
+  timeout: TIMEOUT_MS,
 }, async () => {
   const authority = new TestAuthority();
   makeCertificates(authority.directory, { nodes: [], clients: ["root", "ann"], days: 1 });

@@ -5,9 +5,9 @@ import { startServer } from "../../../host/server/index.js";
 import { runProgram } from "./programs.js";
 
 /** A bound on hanging, in ms: each command logs in, which is meant to take time. */
-const PATIENCE_MS = 120_000;
+const TIMEOUT_MS = 120_000;
 
-test("etcdctl makes users and roles, and is refused what they may not do", { timeout: PATIENCE_MS }, async () => {
+test("etcdctl makes users and roles, and is refused what they may not do", { timeout: TIMEOUT_MS }, async () => {
   const server = await startServer();
   onTestFinished(() => server.stop());
   const env = { ETCDCTL_API: "3", ETCDCTL_ENDPOINTS: server.endpoint };

@@ -3,7 +3,7 @@
 import type { Kubelet } from "./kubelet.js";
 
 const PAUSE_MS = 20;
-const PATIENCE_MS = 5000;
+const TIMEOUT_MS = 5000;
 
 export class Load {
   readonly #acknowledged: number[] = [];
@@ -39,7 +39,7 @@ export class Load {
     const pod = ready[number % Math.max(ready.length, 1)];
     if (pod === undefined) return undefined;
     const body = method === "PUT" ? { body: String(number) } : {};
-    const request = { method, signal: AbortSignal.timeout(PATIENCE_MS), ...body };
+    const request = { method, signal: AbortSignal.timeout(TIMEOUT_MS), ...body };
     try {
       const reply = await fetch(`http://${this.pods.http(pod)}/v1/kv/load-${number}`, request);
       const text = await reply.text();

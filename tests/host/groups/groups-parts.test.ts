@@ -133,7 +133,7 @@ async function twoGroups(concerns: (group: number, peer: number) => boolean = ()
   const underneath = new Recording();
   const tasks: (() => void)[] = [];
   const shared = new GroupTransport(underneath, concerns, (task) => tasks.push(task));
-  const endTurn = () => {
+  const endTick = () => {
     for (const task of tasks.splice(0)) task();
   };
   await shared.start();
@@ -147,7 +147,7 @@ async function twoGroups(concerns: (group: number, peer: number) => boolean = ()
   }
   const [first, second] = ports;
   if (first === undefined || second === undefined) throw new Error("two groups were asked for");
-  return { underneath, shared, heard, first, second, endTurn };
+  return { underneath, shared, heard, first, second, endTick };
 }
 
 describe("the transport of many groups", () => {
@@ -162,14 +162,14 @@ describe("the transport of many groups", () => {
   });
 
   test("messages leave when the turn is over, in order and whole; many do not wait", async () => {
-    const { endTurn, first, second, shared, underneath } = await twoGroups();
+    const { endTick, first, second, shared, underneath } = await twoGroups();
     const bytes = new Uint8Array([1, 2, 3]);
     first.send(7, bytes);
     bytes.fill(0);
     second.send(7, bytes.subarray(1));
     first.send(8, bytes);
     expect(underneath.calls).toEqual([]);
-    endTurn();
+    endTick();
     expect(underneath.calls).toEqual(["send 7 3", "send 7 2", "send 8 3"]);
     expect([...(underneath.sent[0] ?? [])]).toEqual([1, 2, 3]);
     underneath.calls.length = 0;
@@ -178,7 +178,7 @@ describe("the transport of many groups", () => {
     expect(underneath.calls.length).toBe(6);
     first.send(8, bytes);
     await shared.stop();
-    endTurn();
+    endTick();
     expect(underneath.calls.slice(6)).toEqual(["stop"]);
   });
 
@@ -206,10 +206,10 @@ describe("the transport of many groups", () => {
   });
 
   test("a group that stopped sends and hears nothing, and may come back; two of one number may not", async () => {
-    const { endTurn, first, heard, shared, underneath } = await twoGroups();
+    const { endTick, first, heard, shared, underneath } = await twoGroups();
     await first.stop();
     first.send(7, messageFor(1));
-    endTurn();
+    endTick();
     underneath.events?.message(messageFor(1));
     expect(underneath.calls).toEqual([]);
     expect(heard).toEqual([]);

@@ -149,7 +149,7 @@ describe("entries that were removed", () => {
       next: () => 1,
       backlog: () => undefined,
       applied: () => undefined,
-      turn: () => 0,
+      tick: () => 0,
       flushAgain: () => undefined,
       failed: () => {},
     });

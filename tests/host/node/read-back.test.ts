@@ -2,7 +2,7 @@
 
 import { expect, onTestFinished, test } from "vitest";
 import { MemoryStorage } from "../../../host/index.js";
-import { TURN_BYTES } from "../../../host/node/reads/follower-reads.js";
+import { TICK_BYTES } from "../../../host/node/reads/follower-reads.js";
 import { MemoryCluster, QUICK, text, until } from "../../support/memory-cluster.js";
 
 const MAX_MESSAGE = 2 << 20;
@@ -37,6 +37,6 @@ test("a turn reads only so much, although the follower could take more", async (
   const follower = await cluster.join(2);
   await node.addMember({ id: 2, address: "memory:2" });
   await until(() => follower.machine.applied.length === machine.applied.length);
-  expect(storage.most).toBeGreaterThanOrEqual(TURN_BYTES);
-  expect(storage.most).toBeLessThan(2 * TURN_BYTES);
+  expect(storage.most).toBeGreaterThanOrEqual(TICK_BYTES);
+  expect(storage.most).toBeLessThan(2 * TICK_BYTES);
 });

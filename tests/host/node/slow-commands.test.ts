@@ -132,7 +132,7 @@ it("a machine that falls far behind catches up at once: what waits takes memory"
       },
       proceed: () => (--steps > 0 ? undefined : 0),
     },
-    turns: new TimeSlicer(() => undefined),
+    slicer: new TimeSlicer(() => undefined),
     running: () => true,
     onApplied: ({ index }) => applied.push(index),
     onCaughtUp: () => undefined,

@@ -16,7 +16,7 @@ const CAPACITY = {
   keepEntries: 0,
 };
 
-class FittingTransport extends MemoryTransport {
+class SplittingTransport extends MemoryTransport {
   maxMessageBytes = SHORT;
   /** Messages that had to be shortened. */
   shortened = 0;
@@ -34,7 +34,7 @@ let cluster: MemoryCluster | undefined;
 async function started(size: number) {
   const it = new MemoryCluster(size);
   cluster = it;
-  const transports = [1, 2].map((id) => new FittingTransport(it.network, id));
+  const transports = [1, 2].map((id) => new SplittingTransport(it.network, id));
   for (const [at, transport] of transports.entries()) {
     await it.start(at + 1, { transport, capacity: { ...CAPACITY, maxMessage: LONG } });
   }

@@ -80,14 +80,14 @@ describe("clients with sessions", () => {
 
 describe("it is found when", () => {
   it("the table forgets what it has applied", () => {
-    vi.spyOn(SessionTable.prototype, "place").mockReturnValue({ kind: "new", keep: () => undefined });
+    vi.spyOn(SessionTable.prototype, "admit").mockReturnValue({ kind: "new", keep: () => undefined });
     expect(firstBroken(RUN)).toBe("exactly once");
   });
 
   it("a retry is answered, with something else", () => {
-    const place = SessionTable.prototype.place;
-    vi.spyOn(SessionTable.prototype, "place").mockImplementation(function (this: SessionTable, ...args) {
-      const found = place.apply(this, args);
+    const admit = SessionTable.prototype.admit;
+    vi.spyOn(SessionTable.prototype, "admit").mockImplementation(function (this: SessionTable, ...args) {
+      const found = admit.apply(this, args);
       return found.kind === "answered" ? { kind: "answered", response: Uint8Array.of(7, 0, 0, 0) } : found;
     });
     expect(firstBroken(RUN)).toBe("exactly once");
@@ -110,7 +110,7 @@ describe("it is found when", () => {
   it("the table forgets, and only clients tell of it: a retried write counts once", () => {
     vi.spyOn(ExactlyOnce.prototype, "takes").mockReturnValue();
     vi.spyOn(ExactlyOnce.prototype, "acknowledged").mockReturnValue();
-    vi.spyOn(SessionTable.prototype, "place").mockReturnValue({ kind: "new", keep: () => undefined });
+    vi.spyOn(SessionTable.prototype, "admit").mockReturnValue({ kind: "new", keep: () => undefined });
     expect(firstBroken(RUN)).toBe("linearizability");
   });
 });

@@ -138,7 +138,7 @@ describe("disks", () => {
         const inode = new Inode();
         inode.start({ at: 0, bytes: new Uint8Array(length).fill(7), stray: undefined });
         expect(inode.isTearable).toBe(length > 512);
-        inode.powerLoss({ faults, random: new Rng(seed), place: { node: 1, outage: 1 } });
+        inode.powerLoss({ faults, random: new Rng(seed), site: { node: 1, outage: 1 } });
       }
       return faults.counts;
     };

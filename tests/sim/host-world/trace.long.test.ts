@@ -81,18 +81,18 @@ describe("a trace", () => {
     expect(slow.length).toBeGreaterThan(kept.length);
     const some = await replayHostTrace({ ...trace, injections: kept });
     expect(some.trace.injections.length).toBeGreaterThan(1);
-    const place = ({ draw, fault, node, nth, what }: (typeof kept)[number]) => ({ draw, fault, node, nth, what });
-    for (const one of some.trace.injections) expect(kept.map(place)).toContainEqual(place(one));
+    const site = ({ draw, fault, node, nth, what }: (typeof kept)[number]) => ({ draw, fault, node, nth, what });
+    for (const one of some.trace.injections) expect(kept.map(site)).toContainEqual(site(one));
   });
 
   it("keeps what disks promise: in order, nothing stays after what is lost", () => {
-    const place = { node: 1, outage: 1 };
-    const lost = { fault: "lost", at: 0, ...place, nth: 1, draw: 0 } as const;
+    const site = { node: 1, outage: 1 };
+    const lost = { fault: "lost", at: 0, ...site, nth: 1, draw: 0 } as const;
     const script = new Script({ end: { steps: 0, at: 0 }, injections: [lost] });
     const faults = new Faults(parseHostFaults("lost"), new Rng(1), new EventQueue(), script);
     const inode = new Inode();
     for (const at of [0, 1, 2, 3]) inode.finish(inode.start({ at, bytes: Uint8Array.of(7), stray: undefined }), 1);
-    inode.powerLoss({ faults, random: new Rng(2), place });
+    inode.powerLoss({ faults, random: new Rng(2), site });
     // Zeros are what a size leaves that was durable without the bytes.
     expect([...inode.durable.bytes].filter((byte) => byte !== 0)).toEqual([7]);
     expect(faults.counts.lost).toBe(3);

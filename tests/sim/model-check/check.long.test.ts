@@ -10,7 +10,7 @@ import { compileMutant, FOUND, UNFIT } from "./check-mutants.js";
 /** MiB that searches in tests reserve; they touch a fraction of it. */
 const MEMORY = 1024;
 /** A bound on hanging, in ms, for what compiles a core or searches some ten thousand worlds. */
-const PATIENCE = 240_000;
+const TIMEOUT = 240_000;
 
 describe("a larger world", () => {
   it(
@@ -21,7 +21,7 @@ describe("a larger world", () => {
       expect(result).toMatchObject({ ...world, complete: true, violations: 0 });
       expect(result.states).toBeGreaterThan(10_000);
     },
-    PATIENCE,
+    TIMEOUT,
   );
 
   it("is the larger the more flushes may be under way, up to as many as there ever are", async () => {
@@ -71,7 +71,7 @@ describe("a removed rule is found", () => {
       expect(violation?.steps, violation?.steps.join("\n")).toHaveLength(steps);
       expect(violation?.steps[0]).toBe("fire the election timer of 1");
     },
-    PATIENCE,
+    TIMEOUT,
   );
 });
 
@@ -84,6 +84,6 @@ describe("a core that breaks what the search rests on is refused", () => {
       await expect(search).rejects.toThrow(message);
       await expect(search).rejects.toThrow(AssumptionBroken);
     },
-    PATIENCE,
+    TIMEOUT,
   );
 });

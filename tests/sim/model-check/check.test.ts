@@ -6,7 +6,7 @@ import { check } from "../../../sim/model-check/index.js";
 /** MiB that searches in tests reserve; they touch a fraction of it. */
 const MEMORY = 1024;
 /** A bound on hanging, in ms, for what compiles a core or searches some ten thousand worlds. */
-const PATIENCE = 240_000;
+const TIMEOUT = 240_000;
 
 describe("a small world", () => {
   it(
@@ -26,7 +26,7 @@ describe("a small world", () => {
       expect(result.depth).toBeGreaterThan(15);
       expect(progress.length).toBeGreaterThan(0);
     },
-    PATIENCE,
+    TIMEOUT,
   );
 
   it.each([
@@ -47,7 +47,7 @@ describe("a small world", () => {
       const result = await check({ nodes: 2, maxTerm: 1, maxLog: 1, memory: MEMORY, ...options });
       expect(result).toMatchObject({ complete: true, violation: null });
     },
-    PATIENCE,
+    TIMEOUT,
   );
 
   it("that does not fit the memory is not called complete", async () => {

@@ -13,7 +13,7 @@ import { WorldTable } from "../../../sim/model-check/tables/world-table.js";
 import { byExtent } from "../../support/extent.js";
 
 /** A bound on hanging, in ms. */
-const PATIENCE = 240_000;
+const TIMEOUT = 240_000;
 const AN_HOUR = 3_600_000;
 
 /**
@@ -56,6 +56,6 @@ describe("nothing is lost by what is left out", () => {
       expect(all.size).toBeGreaterThan(20);
       expect(reduced).toEqual(all);
     },
-    PATIENCE,
+    TIMEOUT,
   );
 });

@@ -7,12 +7,12 @@ import { describe, expect, it, onTestFinished } from "vitest";
 import { EventKind, Role } from "../../../host/core/abi.js";
 import type { NodeStatus, StateMachine } from "../../../host/index.js";
 import {
-  PatienceError,
+  RealTimeChecker,
   RealTimeCluster,
   type RealTimeOptions,
   runRealTime,
   TRANSPORTS,
-  Watch,
+  WaitTimeoutError,
 } from "../../../sim/real-time/index.js";
 import { Links } from "../../../sim/real-time/links.js";
 import { runCli } from "../../support/processes/harness.js";
@@ -73,8 +73,8 @@ describe("a cluster in real time", () => {
       await add(cluster);
       await cluster.restart(leader);
       await cluster.until("all have both", () => cluster.ids.every((id) => cluster.get(id)?.machine.count === 2));
-      expect(cluster.watch.broken).toEqual([]);
-      expect(cluster.watch.elections).toBeGreaterThan(1);
+      expect(cluster.checker.broken).toEqual([]);
+      expect(cluster.checker.elections).toBeGreaterThan(1);
     },
   );
 
@@ -136,10 +136,10 @@ describe("a cluster in real time", () => {
 
   it("what does not come is told, with how the nodes stand", async () => {
     const cluster = await started({ patience: 1 });
-    await expect(cluster.until("the impossible", () => false)).rejects.toThrow(PatienceError);
+    await expect(cluster.until("the impossible", () => false)).rejects.toThrow(WaitTimeoutError);
     await expect(cluster.until("the impossible", () => false)).rejects.toThrow(/the impossible.*\nnode 1: /s);
     cluster.failures.push(new Error("a bug in apply"));
-    cluster.watch.breaks("a rule");
+    cluster.checker.breaks("a rule");
     await expect(cluster.until("the impossible", () => false)).rejects.toThrow(
       /\nfailed: a bug in apply\nbroken: a rule$/,
     );
@@ -222,35 +222,35 @@ describe("links", () => {
 
 describe("the watch", () => {
   it("notices two leaders in a term", () => {
-    const watch = new Watch();
-    watch.observer(1).event(EventKind.ROLE, Role.LEADER, 3);
-    watch.observer(1).event(EventKind.ROLE, Role.LEADER, 3);
-    expect(watch.broken).toEqual([]);
-    watch.observer(2).event(EventKind.ROLE, Role.LEADER, 3);
-    expect(watch.broken).toEqual(["nodes 1 and 2 both lead in term 3"]);
-    expect(watch.elections).toBe(1);
+    const checker = new RealTimeChecker();
+    checker.observer(1).event(EventKind.ROLE, Role.LEADER, 3);
+    checker.observer(1).event(EventKind.ROLE, Role.LEADER, 3);
+    expect(checker.broken).toEqual([]);
+    checker.observer(2).event(EventKind.ROLE, Role.LEADER, 3);
+    expect(checker.broken).toEqual(["nodes 1 and 2 both lead in term 3"]);
+    expect(checker.elections).toBe(1);
   });
 
   it("notices nodes that apply different commands at an index, and commands of different terms", () => {
-    const watch = new Watch();
-    const [one, two, three] = [1, 2, 3].map((id) => watch.machine(id, new Counter()));
+    const checker = new RealTimeChecker();
+    const [one, two, three] = [1, 2, 3].map((id) => checker.machine(id, new Counter()));
     one?.apply(COMMAND, { index: 5, term: 2 });
     two?.apply(COMMAND, { index: 5, term: 2 });
-    expect(watch.broken).toEqual([]);
+    expect(checker.broken).toEqual([]);
     three?.apply(new Uint8Array([2]), { index: 5, term: 2 });
     two?.apply(COMMAND, { index: 5, term: 3 });
-    expect(watch.broken).toHaveLength(2);
-    expect(watch.applied).toBe(5);
+    expect(checker.broken).toHaveLength(2);
+    expect(checker.applied).toBe(5);
   });
 
   it("notices a read that does not see what another node applied before it was asked for", () => {
-    const watch = new Watch();
-    watch.machine(1, new Counter()).apply(COMMAND, { index: 5, term: 2 });
+    const checker = new RealTimeChecker();
+    checker.machine(1, new Counter()).apply(COMMAND, { index: 5, term: 2 });
     const status = { id: 2, role: "LEADER", term: 1 } as NodeStatus;
-    watch.answers({ ...status, applied: 5 }, "lease", watch.applied);
-    expect(watch.broken).toEqual([]);
-    watch.answers({ ...status, applied: 4 }, "lease", watch.applied);
-    expect(watch.broken).toEqual([
+    checker.answers({ ...status, applied: 5 }, "lease", checker.applied);
+    expect(checker.broken).toEqual([]);
+    checker.answers({ ...status, applied: 4 }, "lease", checker.applied);
+    expect(checker.broken).toEqual([
       "node 2, LEADER of term 1, answers a read by lease as of 4, and 5 was applied before it was asked",
     ]);
   });
@@ -260,24 +260,24 @@ describe("the watch", () => {
     ["in several", (total: number) => [Uint8Array.of(1), Uint8Array.of(total)]],
   ])("notices nodes whose states differ after the same commands, if it is asked to: snapshots %s", (_, snapshot) => {
     for (const comparesSnapshots of [true, false]) {
-      const watch = new Watch({ comparesSnapshots });
+      const checker = new RealTimeChecker({ comparesSnapshots });
       const take = (id: number, total: number) => {
-        const machine = watch.machine(id, { apply: () => 0, snapshot: () => snapshot(total) });
+        const machine = checker.machine(id, { apply: () => 0, snapshot: () => snapshot(total) });
         machine.apply(Uint8Array.of(1), { index: 5, term: 1 });
         return [...(machine.snapshot?.() ?? [])];
       };
       expect(take(2, 7)).toEqual(take(1, 7));
-      expect(watch.broken).toEqual([]);
+      expect(checker.broken).toEqual([]);
       take(3, 8);
       const broken = "the snapshots of nodes 2 and 3 differ, both after the command at index 5";
-      expect(watch.broken).toEqual(comparesSnapshots ? [broken] : []);
+      expect(checker.broken).toEqual(comparesSnapshots ? [broken] : []);
     }
   });
 
   it("compares no state that came with a snapshot before the next command", () => {
-    const watch = new Watch({ comparesSnapshots: true });
+    const checker = new RealTimeChecker({ comparesSnapshots: true });
     for (const id of [1, 2]) {
-      const machine = watch.machine(id, {
+      const machine = checker.machine(id, {
         apply: () => 0,
         snapshot: () => Uint8Array.of(id),
         restore: () => undefined,
@@ -285,31 +285,31 @@ describe("the watch", () => {
       machine.restore?.(Uint8Array.of(id));
       machine.snapshot?.();
     }
-    expect(watch.broken).toEqual([]);
+    expect(checker.broken).toEqual([]);
   });
 
   it("notices a machine that keeps the bytes of a command, which are not its own", () => {
-    const watch = new Watch({ comparesSnapshots: true });
+    const checker = new RealTimeChecker({ comparesSnapshots: true });
     for (const id of [1, 2]) {
       const kept: Uint8Array[] = [];
-      const machine = watch.machine(id, { apply: (bytes) => kept.push(bytes), snapshot: () => kept });
+      const machine = checker.machine(id, { apply: (bytes) => kept.push(bytes), snapshot: () => kept });
       machine.apply(Uint8Array.of(7, 8), { index: 5, term: 1 });
       expect([...(machine.snapshot?.() ?? [])]).toEqual([Uint8Array.of(id, id)]);
     }
-    expect(watch.broken).toEqual(["the snapshots of nodes 1 and 2 differ, both after the command at index 5"]);
+    expect(checker.broken).toEqual(["the snapshots of nodes 1 and 2 differ, both after the command at index 5"]);
   });
 
   it("notices pieces of a snapshot that show a later state", () => {
-    const watch = new Watch({ comparesSnapshots: true });
+    const checker = new RealTimeChecker({ comparesSnapshots: true });
     let count = 0;
     const late = function* () {
       yield Uint8Array.of(count);
     };
-    const machine = watch.machine(1, { apply: () => ++count, snapshot: late });
+    const machine = checker.machine(1, { apply: () => ++count, snapshot: late });
     machine.apply(COMMAND, { index: 1, term: 1 });
-    expect(watch.broken).toEqual([]);
+    expect(checker.broken).toEqual([]);
     machine.apply(COMMAND, { index: 2, term: 1 });
-    expect(watch.broken).toEqual([
+    expect(checker.broken).toEqual([
       "a snapshot of node 1 after the command at index 1 changes while it is read, or with each call",
     ]);
   });
@@ -328,8 +328,8 @@ describe("the watch", () => {
       await cluster.start();
       const leader = await cluster.until("a leader", () => cluster.leader());
       await cluster.get(leader)?.node.propose(COMMAND);
-      await cluster.until("a difference", () => cluster.watch.broken.length > 0);
-      expect(cluster.watch.broken[0]).toMatch(broken);
+      await cluster.until("a difference", () => cluster.checker.broken.length > 0);
+      expect(cluster.checker.broken[0]).toMatch(broken);
       expect(cluster.failures).toEqual([]);
     }
   });
@@ -362,9 +362,9 @@ describe("the watch", () => {
 
   it("leaves a machine without snapshots one without", () => {
     const plain: StateMachine<number> = { apply: () => 1 };
-    expect(Object.keys(new Watch().machine(1, plain))).toEqual(["apply"]);
+    expect(Object.keys(new RealTimeChecker().machine(1, plain))).toEqual(["apply"]);
     const inPieces = { apply: () => 1, restoring: () => ({ write: () => undefined, end: () => undefined }) };
-    expect(Object.keys(new Watch().machine(1, inPieces))).toEqual(["apply", "restoring"]);
+    expect(Object.keys(new RealTimeChecker().machine(1, inPieces))).toEqual(["apply", "restoring"]);
   });
 });
 

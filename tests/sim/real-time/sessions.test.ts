@@ -116,10 +116,10 @@ function scripted(isKept: boolean, ...script: readonly (InEnvelope["response"] |
     return { kind: "ok", value, isUncertain } as const;
   };
   const counts = noSessionCounts();
-  const judge = (rule: string) => broken.push(rule);
+  const violate = (rule: string) => broken.push(rule);
   return {
     broken,
-    client: new SessionDriver({ id: 1, asker: { insist }, violate: judge, counts, isKept, now: () => 0 }),
+    client: new SessionDriver({ id: 1, requester: { insist }, violate, counts, isKept, now: () => 0 }),
     counts,
   };
 }
@@ -219,8 +219,8 @@ describe("a run in real time notices", () => {
     "%s",
     async (_, rule, options) => {
       const faults = new Map([["drop", 1] as const]);
-      const patience = MAX_SECONDS * 1000;
-      const run = { nodes: 3, seconds: MAX_SECONDS, patience, seed: 1, faults, ...options };
+      const timeoutMs = MAX_SECONDS * 1000;
+      const run = { nodes: 3, seconds: MAX_SECONDS, patience: timeoutMs, seed: 1, faults, ...options };
       const { recovered, violation } = await runRealTime(run);
       expect(violation).toMatch(rule);
       expect(recovered).toBeNull();

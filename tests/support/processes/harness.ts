@@ -14,7 +14,7 @@ const PROGRAM = new URL("../../../dist/host/cli/program.js", import.meta.url).hr
 const CLIENT_OF_COMMANDS = new URL("../../../dist/host/client/admin-client.js", import.meta.url).href;
 
 /** Bound on waiting for a state, in ms: on a hang, not on speed. */
-const PATIENCE_MS = 25_000;
+const TIMEOUT_MS = 25_000;
 const POLL_MS = 20;
 
 /** Short election times: the tests wait for elections. */
@@ -232,13 +232,13 @@ export interface Waiting {
 export async function eventually<T>(
   what: string,
   ask: () => Promise<T | undefined> | T | undefined,
-  { patience = PATIENCE_MS, pause = POLL_MS }: Waiting = {},
+  { patience: timeoutMs = TIMEOUT_MS, pause = POLL_MS }: Waiting = {},
 ): Promise<T> {
-  const deadline = performance.now() + patience;
+  const deadline = performance.now() + timeoutMs;
   for (;;) {
     const response = await ask();
     if (response !== undefined) return response;
-    if (performance.now() > deadline) throw new Error(`waited ${patience} ms in vain for ${what}`);
+    if (performance.now() > deadline) throw new Error(`waited ${timeoutMs} ms in vain for ${what}`);
     await new Promise((resolve) => setTimeout(resolve, pause));
   }
 }

@@ -90,13 +90,13 @@ static int32_t hard_state(void *context, uint64_t term, uint32_t vote) {
   (void)context;
   (void)term;
   (void)vote;
-  return METALRAFT_STORAGE_ANSWER_DURABLE;
+  return METALRAFT_STORAGE_RESULT_DURABLE;
 }
 
 static int32_t truncate_log(void *context, uint64_t from) {
   (void)context;
   (void)from;
-  return METALRAFT_STORAGE_ANSWER_DURABLE;
+  return METALRAFT_STORAGE_RESULT_DURABLE;
 }
 
 static int32_t append(void *context, uint64_t first, uint32_t count, uint64_t last_term, const uint8_t *entries,
@@ -107,13 +107,13 @@ static int32_t append(void *context, uint64_t first, uint32_t count, uint64_t la
   (void)last_term;
   (void)entries;
   (void)length;
-  return METALRAFT_STORAGE_ANSWER_DURABLE;
+  return METALRAFT_STORAGE_RESULT_DURABLE;
 }
 
 static int32_t compact(void *context, uint64_t index) {
   (void)context;
   (void)index;
-  return METALRAFT_STORAGE_ANSWER_FAILED;
+  return METALRAFT_STORAGE_RESULT_FAILED;
 }
 
 static int32_t read_log(void *context, uint64_t index, uint32_t count, uint8_t *into, uint32_t capacity) {
@@ -122,7 +122,7 @@ static int32_t read_log(void *context, uint64_t index, uint32_t count, uint8_t *
   (void)count;
   (void)into;
   (void)capacity;
-  return METALRAFT_STORAGE_ANSWER_FAILED;
+  return METALRAFT_STORAGE_RESULT_FAILED;
 }
 
 static void send(void *context, uint32_t to, const uint8_t *message, uint32_t length, uint32_t barrier) {
@@ -161,7 +161,7 @@ static int32_t read_snapshot(void *context, uint64_t index, uint64_t offset, uin
   (void)into;
   (void)capacity;
   (void)witness;
-  return METALRAFT_SNAPSHOT_ANSWER_FAILED;
+  return METALRAFT_SNAPSHOT_RESULT_FAILED;
 }
 
 static int32_t write_snapshot(void *context, uint64_t index, uint64_t term, uint64_t offset, const uint8_t *bytes,
@@ -173,7 +173,7 @@ static int32_t write_snapshot(void *context, uint64_t index, uint64_t term, uint
   (void)bytes;
   (void)length;
   (void)last;
-  return METALRAFT_SNAPSHOT_ANSWER_FAILED;
+  return METALRAFT_SNAPSHOT_RESULT_FAILED;
 }
 
 static void reads(void *context, uint64_t ticket, uint64_t index, uint32_t is_confirmed) {

@@ -31,10 +31,10 @@ enum { ON_DATA = 0x01, EIGHT_BITS = 0x03, HAS_DATA = 0x01, HAS_ROOM = 0x20 };
 /* Bytes that wait for the console: a line of the longest kind. A power of two. */
 #define CONSOLE_BYTES 512u
 /* How long a line waits for the one before it, in ms: more than a serial line of 115,200 baud takes for it. */
-#define LINE_PATIENCE 50u
+#define LINE_TIMEOUT 50u
 /* How often they are tried again, and how long at the end, in ms. */
 #define CONSOLE_PAUSE 2u
-#define CONSOLE_PATIENCE 1000u
+#define CONSOLE_TIMEOUT 1000u
 
 /* In start.S: sets all memory up anew. */
 __attribute__((noreturn)) void _start(void);
@@ -124,7 +124,7 @@ static void put(const char *text) {
 
 /* Whether there is room for so many bytes, or comes to be. */
 static int has_room(size_t length) {
-  const uint64_t until = devices_now() + LINE_PATIENCE;
+  const uint64_t until = devices_now() + LINE_TIMEOUT;
   for (;;) {
     (void)let_out();
     if (length <= CONSOLE_BYTES - (put_in - taken_out)) return 1;
@@ -141,7 +141,7 @@ void console_write(const char *start, const char *text) {
 }
 
 void console_finish(void) {
-  const uint64_t until = devices_now() + CONSOLE_PATIENCE;
+  const uint64_t until = devices_now() + CONSOLE_TIMEOUT;
   while (!let_out() && devices_now() < until) continue;
 }
 

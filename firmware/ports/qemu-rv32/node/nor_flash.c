@@ -31,7 +31,7 @@ enum { QUERY_AT = 0x55, LETTERS = 0x10, BUFFER_SIZE = 0x2a };
 #define PIECE 512u
 
 /* The longest that a chip may take, in ms. */
-#define PATIENCE 5000u
+#define TIMEOUT 5000u
 
 static uint32_t place_of(uint32_t address) {
   return BANK + address / NOR_FLASH_SECTOR * BLOCK + address % NOR_FLASH_SECTOR;
@@ -39,7 +39,7 @@ static uint32_t place_of(uint32_t address) {
 
 /* Waits until both chips are done. Returns 0, or -1 if one failed. */
 static int wait_at(uint32_t place) {
-  const uint64_t until = devices_now() + PATIENCE;
+  const uint64_t until = devices_now() + TIMEOUT;
   for (;;) {
     const uint32_t status = *devices_register(place);
     if ((status & BOTH(DONE)) == BOTH(DONE)) return (status & BOTH(FAILED)) == 0 ? 0 : -1;

@@ -54,10 +54,10 @@ export class GrpcClient {
     return this.#session.destroyed || this.#session.closed;
   }
 
-  /** From now on, the connection is given up if nothing comes for as long while a call is in flight. @param patience in ms */
-  endIfSilent(patience: number): void {
-    this.#session.setTimeout(patience, () => {
-      if (this.#calls > 0) this.#session.destroy(new Error(`no answer for ${patience / 1000} s`));
+  /** From now on, the connection is given up if nothing comes for as long while a call is in flight. @param timeoutMs in ms */
+  endIfSilent(timeoutMs: number): void {
+    this.#session.setTimeout(timeoutMs, () => {
+      if (this.#calls > 0) this.#session.destroy(new Error(`no answer for ${timeoutMs / 1000} s`));
     });
   }
 

@@ -7,7 +7,7 @@ import type { RemoteAuthorizer } from "../../auth/remote-authorizer.js";
 import { LOGIN, ROOT_ROLE } from "../../auth/required-permissions.js";
 import type { LeaderRouter } from "../../cluster/leader-router.js";
 import type { AdministeredNode } from "../../cluster/served-node.js";
-import { ACCESS_PATH, LEASE_PATH, LEVEL_PATH, MEMBER_PATH, REQUESTS_PATH } from "../../net/http/forwarded-paths.js";
+import { ACCESS_PATH, LEASE_PATH, MEMBER_PATH, REQUESTS_PATH, VERSION_PATH } from "../../net/http/forwarded-paths.js";
 import { badRequest, unavailable, WRITE_HINT } from "../../net/http/http-error.js";
 import { expectParameters, memberId } from "../../net/http/request-target.js";
 import { type BufferedResponse, jsonResponse } from "../../net/http/response.js";
@@ -31,7 +31,7 @@ export function storeRoutes(options: StoreRoutesOptions): Route[] {
   return [
     {
       name: "level",
-      path: LEVEL_PATH,
+      path: VERSION_PATH,
       access: "everybody",
       methods: { GET: () => jsonResponse(200, { level: CLUSTER_VERSION }) },
     },
@@ -61,8 +61,8 @@ async function decide(
   expectParameters(target.query, ["role"]);
   if (remoteAuthorizer?.isDoubtful === true)
     throw unavailable("not ready", "this node does not know the users, either");
-  const need = target.query.get("role") === "root" ? ROOT_ROLE : LOGIN;
-  await permit(access, () => [need], { caller, deadline });
+  const required = target.query.get("role") === "root" ? ROOT_ROLE : LOGIN;
+  await permit(access, () => [required], { caller, deadline });
   return jsonResponse(200, {});
 }
 

@@ -12,7 +12,7 @@ import type { RequestContext, Route } from "../../net/http/route.js";
 import type { StatusBody } from "./node-routes.js";
 
 /** How long a member may take for its status, in ms: a user wants to see soon that it does not answer. */
-const PATIENCE_MS = 1000;
+const TIMEOUT_MS = 1000;
 
 interface ClusterRouteOptions {
   readonly node: AdministeredNode;
@@ -36,10 +36,10 @@ export function clusterRoute(options: ClusterRouteOptions): Route {
   const look = async ({ caller, deadline, target }: RequestContext) => {
     expectParameters(target.query, []);
     const own = options.status();
-    const patience = Math.min(PATIENCE_MS, deadline - options.now());
+    const timeoutMs = Math.min(TIMEOUT_MS, deadline - options.now());
     const members = await Promise.all(
       own.members.map(async ({ http, id, role, witness }) => {
-        const told = id === own.id ? { status: own, problem: null } : await ask(options, id, patience, caller);
+        const told = id === own.id ? { status: own, problem: null } : await ask(options, id, timeoutMs, caller);
         return { id, role, witness, http, ...told };
       }),
     );
@@ -52,13 +52,13 @@ export function clusterRoute(options: ClusterRouteOptions): Route {
 async function ask(
   { forwarder, kind, node }: ClusterRouteOptions,
   id: number,
-  patience: number,
+  timeoutMs: number,
   caller: Caller,
 ): Promise<Told> {
   const address = httpAddressOf(node, id);
-  if (address === undefined) return kind.statusOf(id, patience);
+  if (address === undefined) return kind.statusOf(id, timeoutMs);
   const request = question("/v1/status");
-  const outcome = await forwarder.send(address, request, patience, caller);
+  const outcome = await forwarder.send(address, request, timeoutMs, caller);
   if (outcome.kind !== "answer") return { status: null, problem: "it does not answer" };
   const { body, status: code } = outcome.response;
   if (code !== 200) return { status: null, problem: `it answers ${code}` };

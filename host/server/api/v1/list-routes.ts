@@ -236,12 +236,12 @@ function rangeOf(query: URLSearchParams): KeyRange {
   return prefix.length === 0 ? { key: NO_END, end: NO_END } : { key: prefix, end: prefixEnd(prefix) };
 }
 
-function numberOf(query: URLSearchParams, name: string, usual: number, most = Number.MAX_SAFE_INTEGER): number {
+function numberOf(query: URLSearchParams, name: string, usual: number, max = Number.MAX_SAFE_INTEGER): number {
   const text = query.get(name);
   if (text === null) return usual;
   const number = /^\d{1,15}$/.test(text) ? Number(text) : -1;
-  if (number >= 1 && number <= most) return number;
-  throw badRequest(`${name}=${JSON.stringify(text)} is not a whole number from 1 to ${most}`);
+  if (number >= 1 && number <= max) return number;
+  throw badRequest(`${name}=${JSON.stringify(text)} is not a whole number from 1 to ${max}`);
 }
 
 function choiceOf<Choice extends string>(

@@ -8,7 +8,7 @@ import { extname } from "node:path";
 import { fileURLToPath } from "node:url";
 
 /** Seen from host/server/api/v1/ of the sources, and from dist/host/server/api/v1/ of the package. */
-const PLACES = ["../../../../build/explorer/", "../../../../../build/explorer/"];
+const CANDIDATES = ["../../../../build/explorer/", "../../../../../build/explorer/"];
 const INDEX = "index.html";
 
 const TYPES: Readonly<Record<string, string>> = {
@@ -44,7 +44,9 @@ export class PageFiles {
   readonly #files = new Map<string, PageFile>();
 
   /** @param directories where the page may be; the first one that has files counts */
-  constructor(private readonly directories: readonly URL[] = PLACES.map((place) => new URL(place, import.meta.url))) {}
+  constructor(
+    private readonly directories: readonly URL[] = CANDIDATES.map((candidate) => new URL(candidate, import.meta.url)),
+  ) {}
 
   /** A file by its path, "/" for the page itself; undefined if there is none. */
   get(path: string): PageFile | undefined {

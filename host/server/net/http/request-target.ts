@@ -24,15 +24,15 @@ export function splitTarget(url: string): Target {
   return { path: url.slice(0, mark), query: new URLSearchParams(url.slice(mark + 1)) };
 }
 
-/** The key in the path of a request for one key. @param most its longest form, in bytes @throws {HttpError} if it is not a valid key */
-export function keyOf(path: string, most = MAX_KEY_BYTES): string {
+/** The key in the path of a request for one key. @param max its longest form, in bytes @throws {HttpError} if it is not a valid key */
+export function keyOf(path: string, max = MAX_KEY_BYTES): string {
   let key: string;
   try {
     key = decodeURIComponent(path.slice(KEY_PREFIX.length));
   } catch {
     throw badRequest("the key in the path is not percent-encoded UTF-8: write % as %25");
   }
-  const problem = checkKey(key, most);
+  const problem = checkKey(key, max);
   if (problem !== undefined) throw badRequest(problem);
   return key;
 }
@@ -40,12 +40,12 @@ export function keyOf(path: string, most = MAX_KEY_BYTES): string {
 /** For keys that are read: clients of etcd may have written longer ones than can be written here. */
 export const ANY_LENGTH = Number.POSITIVE_INFINITY;
 
-/** What is wrong with a key, or undefined. @param most its longest form, in bytes */
-export function checkKey(key: string, most = MAX_KEY_BYTES): string | undefined {
+/** What is wrong with a key, or undefined. @param max its longest form, in bytes */
+export function checkKey(key: string, max = MAX_KEY_BYTES): string | undefined {
   // Half a surrogate pair has no UTF-8 form, so it would be stored as a different key.
   if (/\p{Surrogate}/u.test(key)) return "the key is not well-formed Unicode";
   const bytes = Buffer.byteLength(key);
-  if (bytes >= 1 && bytes <= most) return undefined;
+  if (bytes >= 1 && bytes <= max) return undefined;
   return `the key has ${bytes} bytes: a key has 1 to ${MAX_KEY_BYTES} bytes of UTF-8`;
 }
 

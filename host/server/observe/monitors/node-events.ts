@@ -30,7 +30,7 @@ export interface NodeEventsOptions {
   readonly id: number;
   readonly log: Logger;
   /** Whether `peerLost` and `peerConnected` will be called. */
-  readonly watchesPeers: boolean;
+  readonly monitorsPeers: boolean;
   /** The trace of the request that is making such a change at the moment. */
   readonly traceOf: (change: Change) => string | undefined;
 }
@@ -156,7 +156,7 @@ export class NodeEvents {
 
   /** Something about connections. */
   connection({ kind, message, peer }: Notice): void {
-    if (!this.#options.watchesPeers || peer === undefined || !PASSING.includes(kind)) {
+    if (!this.#options.monitorsPeers || peer === undefined || !PASSING.includes(kind)) {
       this.#say("warn", kind, peer === undefined ? {} : { peer }, message);
     } else if (kind === "connected") {
       this.#reasons.delete(peer);

@@ -11,7 +11,7 @@ import { parseMemberAddress } from "../../cluster/member-address.js";
 import { PeriodicMonitor } from "./periodic-monitor.js";
 
 const LOOK_MS = 2000;
-const PATIENCE_MS = 2000;
+const TIMEOUT_MS = 2000;
 const ALL_INTERFACES = ["::", "0.0.0.0"];
 
 const statusSchema = v.object({ id: v.number(), cluster: v.string() });
@@ -33,7 +33,7 @@ export class OwnAddressMonitor extends PeriodicMonitor {
   readonly #options: OwnAddressOptions;
   /** The address at the last look. A change may be on its way, so one look proves nothing. */
   #seen: string | undefined;
-  #judged: string | undefined;
+  #checked: string | undefined;
 
   constructor(options: OwnAddressOptions) {
     super(LOOK_MS);
@@ -44,8 +44,8 @@ export class OwnAddressMonitor extends PeriodicMonitor {
     const configured = this.#options.configured();
     const isLasting = configured === this.#seen;
     this.#seen = configured;
-    if (configured === undefined || !isLasting || configured === this.#judged) return;
-    this.#judged = configured;
+    if (configured === undefined || !isLasting || configured === this.#checked) return;
+    this.#checked = configured;
     if (!(await this.#isRight(configured))) this.#options.onWrong(configured, this.#command(configured));
   }
 
@@ -60,7 +60,7 @@ export class OwnAddressMonitor extends PeriodicMonitor {
 
   async #responsesAt(address: SocketAddress): Promise<boolean> {
     const { cluster, exchange, id } = this.#options;
-    const reply = await new AdminClient([address], exchange).send({ method: "GET", path: "/v1/status" }, PATIENCE_MS);
+    const reply = await new AdminClient([address], exchange).send({ method: "GET", path: "/v1/status" }, TIMEOUT_MS);
     // A node that wants to know who asks does not say which one it is.
     if (reply.kind !== "done") return reply.kind === "refused";
     const status = v.safeParse(statusSchema, reply.body);
@@ -71,9 +71,10 @@ export class OwnAddressMonitor extends PeriodicMonitor {
     const { http, id, listen } = this.#options;
     const known = [listen, http, ...usable(parseMemberAddress(configured).raft)].map(({ host }) => host);
     const host = known.find((one) => !ALL_INTERFACES.includes(one)) ?? "HOST";
-    const place = (own: SocketAddress) => formatAddress(ALL_INTERFACES.includes(own.host) ? host : own.host, own.port);
+    const addressOf = (own: SocketAddress) =>
+      formatAddress(ALL_INTERFACES.includes(own.host) ? host : own.host, own.port);
     // The others could not forward the request if this node leads.
-    return `metalraft add ${id}=${place(listen)},http=${place(http)} --node ${place(http)}`;
+    return `metalraft add ${id}=${addressOf(listen)},http=${addressOf(http)} --node ${addressOf(http)}`;
   }
 }
 

@@ -7,7 +7,7 @@ import { PeriodicMonitor } from "./periodic-monitor.js";
 
 const LOOK_MS = 1000;
 /** Looks in a row without a connection after which a member is lost. */
-const PATIENCE = 3;
+const GRACE_CHECKS = 3;
 
 export interface PeerMonitorOptions {
   /** The other members. */
@@ -35,8 +35,8 @@ export class PeerMonitor extends PeriodicMonitor {
     this.#misses = new Map(members().map((id) => [id, connected.has(id) ? 0 : (before.get(id) ?? 0) + 1]));
     for (const [id, misses] of this.#misses) {
       const earlier = before.get(id);
-      if (misses === PATIENCE) onLost(id);
-      if (misses === 0 && (earlier === undefined || earlier >= PATIENCE)) onConnected(id);
+      if (misses === GRACE_CHECKS) onLost(id);
+      if (misses === 0 && (earlier === undefined || earlier >= GRACE_CHECKS)) onConnected(id);
     }
   }
 }

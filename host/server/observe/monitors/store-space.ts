@@ -5,7 +5,7 @@ import { PeriodicMonitor } from "./periodic-monitor.js";
 
 const LOOK_MS = 5000;
 /** Looks in a row with room after which it is mentioned: at the limit, keys may come and go. */
-const PATIENCE = 12;
+const GRACE_CHECKS = 12;
 
 export interface StoreSpaceMonitorOptions {
   /** Why nothing can be added; undefined if there is room. */
@@ -17,7 +17,7 @@ export interface StoreSpaceMonitorOptions {
 export class StoreSpaceMonitor extends PeriodicMonitor {
   readonly #options: StoreSpaceMonitorOptions;
   /** Looks in a row with room. */
-  #roomy = PATIENCE;
+  #roomy = GRACE_CHECKS;
 
   constructor(options: StoreSpaceMonitorOptions) {
     super(LOOK_MS);
@@ -33,11 +33,11 @@ export class StoreSpaceMonitor extends PeriodicMonitor {
     const { onFull, onRoom, problem } = this.#options;
     const reason = problem();
     if (reason !== undefined) {
-      if (this.#roomy === PATIENCE) onFull(reason);
+      if (this.#roomy === GRACE_CHECKS) onFull(reason);
       this.#roomy = 0;
-    } else if (this.#roomy < PATIENCE) {
+    } else if (this.#roomy < GRACE_CHECKS) {
       this.#roomy += 1;
-      if (this.#roomy === PATIENCE) onRoom();
+      if (this.#roomy === GRACE_CHECKS) onRoom();
     }
   }
 }

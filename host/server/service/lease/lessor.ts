@@ -36,7 +36,7 @@ export interface LessorOptions {
   /** Appends a request to this node's own log. Rejects if the node does not lead. */
   readonly propose: (request: StoreRequest) => Promise<unknown>;
   /** For looking at many leases. */
-  readonly turns: TimeSlicer;
+  readonly slicer: TimeSlicer;
 }
 
 type Expiry = Pick<LeaseRecord, "id" | "renewal">;
@@ -112,13 +112,13 @@ export class Lessor {
 
   /** @param timers are replaced when there is another snapshot */
   async #load(timers: LeaseTimers, now: number): Promise<void> {
-    const { space, turns } = this.#options;
+    const { space, slicer } = this.#options;
     for (const some of space().leases.steps()) {
       for (const lease of some) {
         // It may have been renewed meanwhile.
         if (timers.dueOf(lease.id) === undefined) timers.set(lease.id, dueOf(lease, now));
       }
-      if (!turns.hasTime()) await turns.next();
+      if (!slicer.hasTime()) await slicer.next();
       if (timers !== this.#timers) return;
     }
   }
@@ -132,7 +132,7 @@ export class Lessor {
 
   /** The next leases that have expired, as many as an entry may end. They keep their timers until that is applied. */
   async #findExpired(now: number): Promise<readonly Expiry[]> {
-    const { space, turns } = this.#options;
+    const { space, slicer } = this.#options;
     const timers = this.#timers;
     const expired: Expiry[] = [];
     let keys = 0;
@@ -151,7 +151,7 @@ export class Lessor {
         if (expired.length === LEASES_PER_ENTRY || (expired.length > 0 && keys > KEYS_PER_ENTRY)) return expired;
         expired.push({ id, renewal: lease.renewal });
       }
-      if (steps++ > 0 && !turns.hasTime()) await turns.next();
+      if (steps++ > 0 && !slicer.hasTime()) await slicer.next();
       if (timers !== this.#timers) break;
     }
     return expired;

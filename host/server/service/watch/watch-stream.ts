@@ -128,12 +128,12 @@ export class KeyWatchStream implements WatchStream {
   /** Reports the progress of all watches that request it, have nothing to read, and had no events since the last call. */
   async notifyProgress(): Promise<void> {
     const { header, hub, space } = this.#options;
-    const { turns } = this.#options.runtime;
+    const { turns: slicer } = this.#options.runtime;
     if (!hub.catchUp()) return;
     let count = 0;
     for (const watch of this.#watches.values()) {
-      if (++count % WATCHES_PER_STEP === 0 && !turns.hasTime()) {
-        await turns.next();
+      if (++count % WATCHES_PER_STEP === 0 && !slicer.hasTime()) {
+        await slicer.next();
         if (!hub.catchUp()) return;
       }
       const { revision } = space();
@@ -147,12 +147,12 @@ export class KeyWatchStream implements WatchStream {
 
   async next(): Promise<WatchMessage | undefined> {
     const { runtime, space } = this.#options;
-    const { turns } = runtime;
+    const { turns: slicer } = runtime;
     while (!this.#isClosed) {
       if (this.#wasLong) {
         this.#wasLong = false;
-        if (!turns.hasTime()) {
-          await turns.next();
+        if (!slicer.hasTime()) {
+          await slicer.next();
           continue;
         }
       }
@@ -166,7 +166,7 @@ export class KeyWatchStream implements WatchStream {
         this.#lacksMemory = false;
         await sleep(runtime, MEMORY_RETRY_MS);
       } else if (this.#batch !== undefined) {
-        if (!turns.hasTime()) await turns.next();
+        if (!slicer.hasTime()) await slicer.next();
       } else if (this.#wantsProgress) {
         const progress = await this.#progress();
         if (progress !== undefined) return progress;
@@ -210,10 +210,10 @@ export class KeyWatchStream implements WatchStream {
 
   /** A stream may have thousands, and many streams may end together. */
   async #endWatches(): Promise<void> {
-    const { turns } = this.#options.runtime;
+    const { turns: slicer } = this.#options.runtime;
     let count = 0;
     for (const watch of this.#watches.values()) {
-      if (count++ % WATCHES_PER_STEP === 0 && !turns.hasTime()) await turns.next();
+      if (count++ % WATCHES_PER_STEP === 0 && !slicer.hasTime()) await slicer.next();
       this.#drop(watch);
     }
   }

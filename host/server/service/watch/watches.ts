@@ -50,7 +50,7 @@ export class Watches {
       header,
       checkWatchable,
       allow: ({ end, key }) => access.allow(() => [{ kind: "read", key, end }], { caller }),
-      forbids: (permit, { end, key }) => access.objection(permit, { kind: "read", key, end }),
+      forbids: (permit, { end, key }) => access.checkPermit(permit, { kind: "read", key, end }),
       onClose: (closed) => this.#streams.delete(closed),
     });
     this.#streams.add(stream);

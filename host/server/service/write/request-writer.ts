@@ -18,14 +18,14 @@ export interface RequestWriterOptions {
   readonly backend: StoreBackend;
   readonly submitter: Submitter;
   readonly pending: PendingRequests;
-  readonly turns: TimeSlicer;
+  readonly slicer: TimeSlicer;
 }
 
 export class RequestWriter {
   constructor(private readonly options: RequestWriterOptions) {}
 
   write(request: StoreRequest, limits: CallLimits & CallOptions): Promise<Applied> {
-    const { machine, submitter, turns } = this.options;
+    const { machine, submitter, slicer } = this.options;
     const write: Write<Applied> = {
       version: versionOf(request),
       grows: grows(request),
@@ -35,7 +35,7 @@ export class RequestWriter {
         const permit = authorize();
         const { revision } = permit instanceof Promise ? await permit : permit;
         // After the permission: the estimate takes time, and its error tells how many keys there are.
-        if (request.kind === "txn") await turns.finish(checkCost(request.request, machine.space.whole()));
+        if (request.kind === "txn") await slicer.finish(checkCost(request.request, machine.space.whole()));
         return this.#ask(request, revision, limits);
       },
     };

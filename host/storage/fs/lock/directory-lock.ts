@@ -18,7 +18,7 @@ import { StorageError } from "../../../traits/storage.js";
 import type { FolderLock } from "../file-system.js";
 import { Lease, STILL_MS } from "./lease.js";
 import { type FoundLock, findLocks, lockFile, removeLock, writeLock } from "./lock-file.js";
-import { identify, lifeOf, type ProcessIdentity, processLifeOf, UNKNOWN } from "./process.js";
+import { identify, livenessOf, type ProcessIdentity, processLivenessOf, UNKNOWN } from "./process.js";
 
 /** ms between two looks at another's lock file. */
 const LOOK_MS = 250;
@@ -28,10 +28,12 @@ const STILL_LOOKS = STILL_MS / LOOK_MS;
 /** ms for which two processes that met step back, at most. */
 const STEP_BACK_MS = 200;
 /** ms that an owner elsewhere may take to end: longer than a container gets to stop. */
-const DEFAULT_PATIENCE_MS = 60_000;
+const DEFAULT_TIMEOUT_MS = 60_000;
 
 export interface LockWaiting {
   /** ms to wait for an owner in another container or on another host to end. Default 60,000. */
+  readonly timeout?: number;
+  /** @deprecated Use `timeout`. */
   readonly patience?: number;
   /** Called once when the wait begins. */
   readonly onWaiting?: (message: string) => void;
@@ -42,7 +44,7 @@ export interface LockWaiting {
 /** Locks the directory. It waits only to find out whether an owner elsewhere still runs, and blocks this thread for up to
  * five seconds meanwhile. @throws {StorageError} if an owner is running */
 export function lockFolder(directory: string, self: ProcessIdentity = identify(process.pid)): FolderLock {
-  const taking = take(directory, self, { patience: 0 });
+  const taking = take(directory, self, { timeout: 0 });
   const sleeper = new Int32Array(new SharedArrayBuffer(4));
   for (;;) {
     const step = taking.next();
@@ -67,10 +69,10 @@ export async function lockDirectoryWhenFree(directory: string, waiting: LockWait
 
 /** The steps of locking a directory. Others may act between them. Yields the ms to wait before the next. */
 export function* take(directory: string, self: ProcessIdentity, waiting: LockWaiting): Generator<number, FolderLock> {
-  const { onWaiting, patience = DEFAULT_PATIENCE_MS } = waiting;
+  const { onWaiting, timeout: timeoutMs = waiting.patience ?? DEFAULT_TIMEOUT_MS } = waiting;
   const own = lockFile(directory, self);
   const rivals = new Rivals(directory, self);
-  const deadline = performance.now() + patience;
+  const deadline = performance.now() + timeoutMs;
   let isTold = false;
   for (;;) {
     const rival = rivals.watch();
@@ -85,12 +87,13 @@ export function* take(directory: string, self: ProcessIdentity, waiting: LockWai
       yield Math.random() * STEP_BACK_MS;
       continue;
     }
-    const isHere = processLifeOf(rival.owner, self) === "running";
-    const isRunning = lifeOf(rival.owner, self) === "running";
+    const isHere = processLivenessOf(rival.owner, self) === "running";
+    const isRunning = livenessOf(rival.owner, self) === "running";
     // Only what is elsewhere may be about to end, as a container that is being replaced.
     if (isRunning || (rivals.hasMoved && (isHere || performance.now() >= deadline)))
-      throw inUse(directory, rival, isHere, patience);
-    if (!isTold) onWaiting?.(`${describe(directory, rival, isHere)}: waiting up to ${patience / 1000} s for it to end`);
+      throw inUse(directory, rival, isHere, timeoutMs);
+    if (!isTold)
+      onWaiting?.(`${describe(directory, rival, isHere)}: waiting up to ${timeoutMs / 1000} s for it to end`);
     isTold = true;
     yield LOOK_MS;
   }
@@ -126,9 +129,9 @@ class Rivals {
   }
 
   #hasEnded({ file, isFresh, owner, sign }: FoundLock): boolean {
-    const life = lifeOf(owner, this.self);
-    if (life === "running") return false;
-    if (life === "ended" && !isFresh) return true;
+    const liveness = livenessOf(owner, this.self);
+    if (liveness === "running") return false;
+    if (liveness === "ended" && !isFresh) return true;
     const seen = this.#seen.get(file);
     if (seen?.sign !== sign) {
       this.hasMoved ||= seen !== undefined;
@@ -145,8 +148,8 @@ function describe(directory: string, { owner }: FoundLock, isHere: boolean): str
   return `the folder ${directory} is in use by ${who}${isHere ? "" : ` in another container or on another host${host}`}`;
 }
 
-function inUse(directory: string, lock: FoundLock, isHere: boolean, patience: number): StorageError {
-  const waited = isHere || patience === 0 ? "" : `, which has not ended within ${patience / 1000} s`;
+function inUse(directory: string, lock: FoundLock, isHere: boolean, timeoutMs: number): StorageError {
+  const waited = isHere || timeoutMs === 0 ? "" : `, which has not ended within ${timeoutMs / 1000} s`;
   const hint = `Stop it, or choose another folder. If it is not a node, remove ${lock.file}`;
   return new StorageError(`${describe(directory, lock, isHere)}${waited}. ${hint}.`, lock.file);
 }

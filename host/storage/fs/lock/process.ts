@@ -48,18 +48,18 @@ export function identify(pid: number): ProcessIdentity {
   };
 }
 
-type Life = "running" | "ended" | "unknown";
+type Liveness = "running" | "ended" | "unknown";
 
 /** Whether an owner runs: "unknown" if `self` cannot see it. */
-export function lifeOf(owner: ProcessIdentity, self: ProcessIdentity): Life {
-  const life = processLifeOf(owner, self);
+export function livenessOf(owner: ProcessIdentity, self: ProcessIdentity): Liveness {
+  const liveness = processLivenessOf(owner, self);
   const isThisThread = owner.pid === self.pid && owner.thread === self.thread;
   // A worker thread may have ended, and its process still run.
-  return life === "running" && owner.thread !== 0 && !isThisThread ? "unknown" : life;
+  return liveness === "running" && owner.thread !== 0 && !isThisThread ? "unknown" : liveness;
 }
 
 /** Whether the process of an owner runs. */
-export function processLifeOf(owner: ProcessIdentity, self: ProcessIdentity): Life {
+export function processLivenessOf(owner: ProcessIdentity, self: ProcessIdentity): Liveness {
   // It ran on another host, or on this one before its last start.
   if (owner.bootId !== self.bootId) return "unknown";
   if (owner.namespace !== UNKNOWN && owner.namespace !== self.namespace) return "unknown";

@@ -2,7 +2,7 @@
 
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { Scene } from "../../scene/scene.js";
-import { frameFor, HEIGHT, type Place, placesOf } from "../geometry.js";
+import { frameFor, HEIGHT, type NodePosition, positionsOf } from "../geometry.js";
 import { nodeIn, type Selection } from "../player.js";
 import { Links } from "./links.js";
 import { Messages } from "./messages.js";
@@ -11,7 +11,7 @@ import { Node } from "./node.js";
 /** As much of a scene as the picture shows. */
 export type Picture = Pick<Scene, "nodes" | "messages" | "links" | "tick">;
 
-const NOWHERE: Place = { x: 0, y: 0, isUp: false, aside: 1 };
+const NOWHERE: NodePosition = { x: 0, y: 0, isUp: false, aside: 1 };
 
 interface Props {
   readonly picture: Picture;
@@ -34,17 +34,17 @@ export function Cluster({ differing, onSelect, onToggleLink, picture, selection 
     observer.observe(frame.current);
     return () => observer.disconnect();
   }, []);
-  const places = placesOf(picture.nodes, width);
+  const positions = positionsOf(picture.nodes, width);
   const selectedNode = nodeIn(selection);
   const selectedMessage = selection !== null && "message" in selection ? selection.message : 0;
   return (
     <section class="cluster" ref={frame} aria-label="Picture of the cluster">
       {/* biome-ignore lint/a11y/noSvgWithoutTitle: the section has a name, and a title would follow the pointer */}
       <svg viewBox={`0 0 ${width} ${HEIGHT}`} style={`--text: ${text.toFixed(3)}`}>
-        <Links links={picture.links} nodes={picture.nodes} places={places} onToggle={onToggleLink} />
+        <Links links={picture.links} nodes={picture.nodes} positions={positions} onToggle={onToggleLink} />
         <Messages
           messages={picture.messages}
-          places={places}
+          positions={positions}
           tick={picture.tick}
           selected={selectedMessage}
           onSelect={(serial) => onSelect(serial === selectedMessage ? null : { message: serial })}
@@ -53,7 +53,7 @@ export function Cluster({ differing, onSelect, onToggleLink, picture, selection 
           <Node
             key={node.id}
             node={node}
-            place={places.get(node.id) ?? NOWHERE}
+            position={positions.get(node.id) ?? NOWHERE}
             isSelected={node.id === selectedNode}
             differs={differing.includes(node.id)}
             onSelect={(id) => onSelect(id === selectedNode ? null : { node: id })}

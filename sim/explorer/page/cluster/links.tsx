@@ -6,7 +6,7 @@ import { between, type Point } from "../geometry.js";
 interface Props {
   readonly nodes: readonly NodeView[];
   readonly links: readonly LinkView[];
-  readonly places: ReadonlyMap<number, Point>;
+  readonly positions: ReadonlyMap<number, Point>;
   readonly onToggle: ((from: number, to: number, isCut: boolean) => void) | undefined;
 }
 
@@ -29,12 +29,12 @@ function pairsOf(nodes: readonly NodeView[], links: readonly LinkView[]): Pair[]
   );
 }
 
-export function Links({ links, nodes, onToggle, places }: Props) {
+export function Links({ links, nodes, onToggle, positions }: Props) {
   return (
     <g class="links">
       {pairsOf(nodes, links).map(({ from, states, to }) => {
-        const a = places.get(from.id);
-        const b = places.get(to.id);
+        const a = positions.get(from.id);
+        const b = positions.get(to.id);
         if (a === undefined || b === undefined) return null;
         const isCut = states.length > 0;
         const line = { x1: a.x, y1: a.y, x2: b.x, y2: b.y };
@@ -51,7 +51,7 @@ export function Links({ links, nodes, onToggle, places }: Props) {
             <line class="reach" {...line} />
             <line class={states.length === 2 ? "wire cut" : "wire"} {...line} />
             {states.map((link) => (
-              <Break key={`${link.from}`} link={link} places={places} isBoth={states.length === 2} />
+              <Break key={`${link.from}`} link={link} positions={positions} isBoth={states.length === 2} />
             ))}
           </g>
         );
@@ -61,9 +61,9 @@ export function Links({ links, nodes, onToggle, places }: Props) {
 }
 
 /** Where a link breaks off: in the middle, or before the node that does not hear. */
-function Break({ isBoth, link, places }: { link: LinkView; places: Props["places"]; isBoth: boolean }) {
-  const from = places.get(link.from);
-  const to = places.get(link.to);
+function Break({ isBoth, link, positions }: { link: LinkView; positions: Props["positions"]; isBoth: boolean }) {
+  const from = positions.get(link.from);
+  const to = positions.get(link.to);
   if (from === undefined || to === undefined || (isBoth && link.from > link.to)) return null;
   const { x, y } = between(from, to, isBoth ? 0.5 : 0.78, isBoth ? 0 : 9);
   return (

@@ -48,18 +48,18 @@ function partOf({ arrives, delivery, leaves }: MessageView, tick: number): numbe
 
 interface Props {
   readonly messages: readonly MessageView[];
-  readonly places: ReadonlyMap<number, Point>;
+  readonly positions: ReadonlyMap<number, Point>;
   readonly tick: number;
   readonly selected: number;
   readonly onSelect: (serial: number) => void;
 }
 
-export function Messages({ messages, onSelect, places, selected, tick }: Props) {
+export function Messages({ messages, onSelect, positions, selected, tick }: Props) {
   return (
     <g class="messages">
-      {messages.map((message, place) => {
-        const from = places.get(message.from);
-        const to = places.get(message.to);
+      {messages.map((message, position) => {
+        const from = positions.get(message.from);
+        const to = positions.get(message.to);
         if (from === undefined || to === undefined) return null;
         const { x, y } = between(from, to, partOf(message, tick));
         const { label, path, tone } = SHAPES[message.name];
@@ -68,7 +68,7 @@ export function Messages({ messages, onSelect, places, selected, tick }: Props) 
           // biome-ignore lint/a11y/noStaticElementInteractions: they move too fast to be reached by keys
           <g
             // Elements are used again for other messages: a drag through a long run makes none.
-            key={place}
+            key={position}
             class={`message ${tone} ${state} ${message.serial === selected ? "selected" : ""}`}
             transform={`translate(${x.toFixed(1)} ${y.toFixed(1)})`}
             onClick={() => onSelect(message.serial)}

@@ -1,7 +1,7 @@
 /** A node in the picture: who it is, what it does, and how long its patience lasts. */
 
 import type { NodeView } from "../../scene/scene.js";
-import { type Place, RADIUS } from "../geometry.js";
+import { type NodePosition, RADIUS } from "../geometry.js";
 
 const RING = RADIUS + 7;
 const AROUND = 2 * Math.PI * RING;
@@ -33,13 +33,13 @@ function looksOf(node: NodeView): string {
 
 interface Props {
   readonly node: NodeView;
-  readonly place: Place;
+  readonly position: NodePosition;
   readonly isSelected: boolean;
   readonly differs: boolean;
   readonly onSelect: (id: number) => void;
 }
 
-export function Node({ differs, isSelected, node, onSelect, place }: Props) {
+export function Node({ differs, isSelected, node, onSelect, position }: Props) {
   const { id, term, timer } = node;
   const word = wordFor(node);
   const isSmall = !node.member && node.up;
@@ -50,7 +50,7 @@ export function Node({ differs, isSelected, node, onSelect, place }: Props) {
     // biome-ignore lint/a11y/useSemanticElements: a button has no place in a drawing
     <g
       class={`node ${looksOf(node)} ${isSelected ? "selected" : ""}`}
-      style={`--term: var(--term-${term % 8}); transform: translate(${place.x}px, ${place.y}px)`}
+      style={`--term: var(--term-${term % 8}); transform: translate(${position.x}px, ${position.y}px)`}
       role="button"
       tabIndex={0}
       aria-pressed={isSelected}
@@ -73,20 +73,22 @@ export function Node({ differs, isSelected, node, onSelect, place }: Props) {
           stroke-dasharray={`${(AROUND * part).toFixed(1)} ${AROUND.toFixed(1)}`}
         />
       )}
-      {node.member && (node.up || node.lost) && <Disk isBusy={node.writes > 0} isLost={node.lost} place={place} />}
+      {node.member && (node.up || node.lost) && (
+        <Disk isBusy={node.writes > 0} isLost={node.lost} position={position} />
+      )}
       <text class="id" y={leads ? 7 : 0} dy="0.35em">
         {id}
       </text>
       {leads && <path class="crown" d={CROWN} transform="translate(0 -20) scale(0.6)" />}
       {differs && (
-        <text class="differs" x={-place.aside * (RING + 8)} y={place.isUp ? -RADIUS + 6 : RADIUS + 10}>
+        <text class="differs" x={-position.aside * (RING + 8)} y={position.isUp ? -RADIUS + 6 : RADIUS + 10}>
           ≠
         </text>
       )}
       <Name
         word={word}
         term={node.member && (node.up || term > 0) ? term : null}
-        isUp={place.isUp}
+        isUp={position.isUp}
         from={isSmall ? SPARE : HALO}
       />
     </g>
@@ -122,11 +124,11 @@ function Name({ from, isUp, term, word }: NameProps) {
 interface DiskProps {
   readonly isBusy: boolean;
   readonly isLost: boolean;
-  readonly place: Place;
+  readonly position: NodePosition;
 }
 
 /** Beside its node: filled while something is being written to it, crossed out when it is lost. */
-function Disk({ isBusy, isLost, place: { aside, isUp } }: DiskProps) {
+function Disk({ isBusy, isLost, position: { aside, isUp } }: DiskProps) {
   const away = (RING + 1) * Math.SQRT1_2;
   return (
     <g

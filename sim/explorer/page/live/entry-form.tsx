@@ -2,7 +2,7 @@
 
 import { useEffect, useState } from "preact/hooks";
 import { withLineEndsOf } from "../../line-ends.js";
-import { askUntilAnswered, problemOf, Refused } from "./node.js";
+import { askUntilAnswered, describeError, Refused } from "./node.js";
 import { change, type Entry, type Lease, readKey, readLease, sizeOf } from "./store.js";
 
 const CHANGED = "It has changed meanwhile. Look at it again first.";
@@ -15,7 +15,7 @@ async function attempt(act: () => Promise<boolean>, refused: string): Promise<st
     return (await act()) ? null : refused;
   } catch (error) {
     const outcome = error instanceof Refused && error.isDefinite ? "Not done" : "Outcome unknown";
-    return `${outcome}: ${problemOf(error)}.`;
+    return `${outcome}: ${describeError(error)}.`;
   }
 }
 
@@ -42,7 +42,7 @@ export function EntryForm({ name, onEdit, revision }: EntryProps) {
     return askUntilAnswered(
       () => readKey(name),
       show,
-      (error) => setProblem(`It cannot be read: ${problemOf(error)}.`),
+      (error) => setProblem(`It cannot be read: ${describeError(error)}.`),
     );
   }, [name, revision, text]);
   const edit = (written: string | null) => {

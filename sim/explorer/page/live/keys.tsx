@@ -3,7 +3,7 @@
 import { useEffect, useState } from "preact/hooks";
 import { NewEntry } from "./entry-form.js";
 import { FolderRow, KeyRow, nameOf } from "./key-row.js";
-import { askUntilAnswered, type Login, problemOf, Refused } from "./node.js";
+import { askUntilAnswered, describeError, type Login, Refused } from "./node.js";
 import { SignIn } from "./sign-in.js";
 import { type Entry, type Listing, listKeys } from "./store.js";
 
@@ -42,7 +42,7 @@ function useListing(prefix: string, limit: number, commit: number, isPaused: boo
           setListing(null);
           setProblem(null);
           setDenial(error.message);
-        } else setProblem(problemOf(error));
+        } else setProblem(describeError(error));
       },
     );
     return stop;
@@ -58,7 +58,7 @@ export function Keys({ commit, count, onSignIn }: Props) {
   /** The entry for which somebody is writing another value: it stays, whatever the list has. */
   const [edited, setEdited] = useState<Entry | null>(null);
   const { denial, listing, problem } = useListing(prefix, limit, commit, isLeaving);
-  const turnTo = (name: string | null) => {
+  const goTo = (name: string | null) => {
     setOpen(name);
     setEdited(null);
   };
@@ -99,7 +99,7 @@ export function Keys({ commit, count, onSignIn }: Props) {
             key={nameOf(entry)}
             entry={entry}
             isOpen={nameOf(entry) === open}
-            onOpen={turnTo}
+            onOpen={goTo}
             onEdit={(isEdited) => setEdited(isEdited ? entry : null)}
           />
         ))}

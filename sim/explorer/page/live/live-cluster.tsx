@@ -5,17 +5,17 @@ import type { ClusterBody } from "../../../../host/server/cluster/cluster-body.j
 import { type Health, healthOf } from "../../health.js";
 import { Cluster } from "../cluster/cluster.js";
 import { Header } from "../header.js";
-import { Places } from "../navigation.js";
+import { Navigation } from "../navigation.js";
 import { nodeIn, type Selection } from "../player.js";
 import { Keys } from "./keys.js";
 import { Leaders } from "./leaders.js";
 import { Members } from "./members.js";
 import { type Login, speakAs } from "./node.js";
 import { pictureOf } from "./picture.js";
+import { type Look, NOBODY, useCluster } from "./polling.js";
 import { commitRates, committed, leaderlessTime } from "./rates.js";
 import { SignIn } from "./sign-in.js";
 import { Trend } from "./trend.js";
-import { type Look, NOBODY, useCluster } from "./polling.js";
 
 export function LiveCluster() {
   const [user, setUser] = useState(NOBODY);
@@ -24,12 +24,12 @@ export function LiveCluster() {
   const own = cluster?.members.find(({ id }) => id === cluster.node)?.status ?? null;
   const signIn = (login: Login | null) => {
     speakAs(login);
-    setUser(({ turn }) => ({ name: login?.name ?? null, turn: turn + 1 }));
+    setUser(({ attempt }) => ({ name: login?.name ?? null, attempt: attempt + 1 }));
   };
   return (
     <>
       <Header core={own === null ? null : { sha256: own.core }}>
-        <Places here="cluster" />
+        <Navigation here="cluster" />
         {user.name !== null && refusal === null && (
           <button type="button" onClick={() => signIn(null)}>{`Sign out ${user.name}`}</button>
         )}
@@ -46,7 +46,7 @@ export function LiveCluster() {
         </p>
       )}
       {cluster !== undefined && (
-        <Shown key={user.turn} looks={looks} cluster={cluster} problem={problem} onSignIn={signIn} />
+        <Shown key={user.attempt} looks={looks} cluster={cluster} problem={problem} onSignIn={signIn} />
       )}
     </>
   );

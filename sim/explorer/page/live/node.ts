@@ -5,7 +5,7 @@ import { reasonOf } from "../../../../host/base/fs-errors.js";
 import { toText } from "../../../base/bytes.js";
 
 /** ms after which a response is no longer waited for. */
-const PATIENCE = 10_000;
+const TIMEOUT = 10_000;
 
 const errorSchema = v.object({
   error: v.optional(v.string(), ""),
@@ -58,7 +58,7 @@ function headers(): Record<string, string> {
 /** @param path relative, so that the page works where a proxy puts it
  * @throws {Refused} */
 export async function ask(path: string, request: RequestInit = {}): Promise<unknown> {
-  const timeout = AbortSignal.timeout(PATIENCE);
+  const timeout = AbortSignal.timeout(TIMEOUT);
   const signal = request.signal == null ? timeout : AbortSignal.any([timeout, request.signal]);
   const response = await fetch(path, { ...request, signal, headers: headers() });
   const body: unknown = await response.json().catch(() => undefined);
@@ -103,7 +103,7 @@ export function askUntilAnswered<Reply>(
 }
 
 /** What went wrong, in words that follow a colon. */
-export function problemOf(error: unknown): string {
+export function describeError(error: unknown): string {
   if (error instanceof TypeError) return "it does not answer";
   if (error instanceof DOMException && error.name === "TimeoutError") return "it takes too long to answer";
   return reasonOf(error);

@@ -3,7 +3,7 @@
 import { useEffect, useState } from "preact/hooks";
 import * as v from "#included/valibot";
 import { CLUSTER_PATH, type ClusterBody, clusterSchema } from "../../../../host/server/cluster/cluster-body.js";
-import { ask, problemOf, Refused } from "./node.js";
+import { ask, describeError, Refused } from "./node.js";
 
 const INTERVAL = 1000;
 /** Looks that are kept for rates. */
@@ -15,7 +15,7 @@ export interface Look {
   readonly cluster: ClusterBody;
 }
 
-export interface Watched {
+export interface Polled {
   /** The latest last. */
   readonly looks: readonly Look[];
   /** Why nothing new is known. */
@@ -24,7 +24,7 @@ export interface Watched {
   readonly refusal: string | null;
 }
 
-const NOTHING: Watched = { looks: [], problem: null, refusal: null };
+const NOTHING: Polled = { looks: [], problem: null, refusal: null };
 
 async function look(): Promise<Look> {
   const body = await ask(CLUSTER_PATH.slice(1));
@@ -34,12 +34,12 @@ async function look(): Promise<Look> {
 /** Who has signed in; each attempt is another turn. */
 export interface User {
   readonly name: string | null;
-  readonly turn: number;
+  readonly attempt: number;
 }
-export const NOBODY: User = { name: null, turn: 0 };
+export const NOBODY: User = { name: null, attempt: 0 };
 
-export function useCluster({ turn }: User): Watched {
-  const [watched, setWatched] = useState(NOTHING);
+export function useCluster({ attempt }: User): Polled {
+  const [polled, setPolled] = useState(NOTHING);
   useEffect(() => {
     let timer = 0;
     let isOver = false;
@@ -48,16 +48,16 @@ export function useCluster({ turn }: User): Watched {
         const latest = document.hidden ? null : await look();
         if (isOver) return;
         if (latest !== null) {
-          setWatched(({ looks }) => ({ ...NOTHING, looks: [...looks, latest].slice(-MAX_LOOKS) }));
+          setPolled(({ looks }) => ({ ...NOTHING, looks: [...looks, latest].slice(-MAX_LOOKS) }));
         }
       } catch (error) {
         if (isOver) return;
         if (error instanceof Refused && error.asksForUser) {
-          setWatched({ ...NOTHING, refusal: error.message });
+          setPolled({ ...NOTHING, refusal: error.message });
           return;
         }
-        const problem = `This page has lost its node: ${problemOf(error)}.`;
-        setWatched(({ looks }) => ({ ...NOTHING, looks, problem }));
+        const problem = `This page has lost its node: ${describeError(error)}.`;
+        setPolled(({ looks }) => ({ ...NOTHING, looks, problem }));
       }
       timer = window.setTimeout(() => void go(), INTERVAL);
     };
@@ -66,6 +66,6 @@ export function useCluster({ turn }: User): Watched {
       isOver = true;
       clearTimeout(timer);
     };
-  }, [turn]);
-  return watched;
+  }, [attempt]);
+  return polled;
 }

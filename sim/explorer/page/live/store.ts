@@ -43,18 +43,18 @@ export async function listKeys(prefix: string, limit: number): Promise<Listing> 
   for (let requests = 0; requests * ROWS_PER_REQUEST < limit && folders.size + keys.length < limit; requests++) {
     const page = await listPage(prefix, { ...after, limit: `${limit - folders.size - keys.length}`, values: "false" });
     for (const entry of page.keys) {
-      const folder = folderOf(entry, prefix);
+      const folder = directoryOf(entry, prefix);
       if (folder === undefined) keys.push(entry);
       else folders.add(folder);
     }
     const last = page.keys.at(-1);
     if (!page.more || last === undefined) return { folders: [...folders], keys, more: false };
-    after = positionAfter(last, folderOf(last, prefix));
+    after = positionAfter(last, directoryOf(last, prefix));
   }
   return { folders: [...folders], keys, more: true };
 }
 
-function folderOf({ key = "" }: Entry, prefix: string): string | undefined {
+function directoryOf({ key = "" }: Entry, prefix: string): string | undefined {
   const slash = key.indexOf("/", prefix.length);
   return slash < 0 ? undefined : key.slice(0, slash + 1);
 }

@@ -4,10 +4,8 @@ const SECONDS = 60;
 const HEIGHT = 32;
 
 export function Trend({ rates, total }: { readonly rates: readonly number[]; readonly total: number }) {
-  const most = Math.max(1, ...rates);
-  const points = rates.map(
-    (rate, i) => `${SECONDS - rates.length + i},${(HEIGHT - (rate / most) * HEIGHT).toFixed(1)}`,
-  );
+  const max = Math.max(1, ...rates);
+  const points = rates.map((rate, i) => `${SECONDS - rates.length + i},${(HEIGHT - (rate / max) * HEIGHT).toFixed(1)}`);
   const now = rates.at(-1) ?? 0;
   return (
     <div class="trend">
@@ -18,7 +16,7 @@ export function Trend({ rates, total }: { readonly rates: readonly number[]; rea
         <b>{Math.round(now).toLocaleString("en")}</b> a second
       </p>
       <svg viewBox={`0 -2 ${SECONDS} ${HEIGHT + 4}`} preserveAspectRatio="none" role="img">
-        <title>{`Up to ${Math.round(most)} entries a second in the last minute`}</title>
+        <title>{`Up to ${Math.round(max)} entries a second in the last minute`}</title>
         <polyline points={points.join(" ")} />
       </svg>
     </div>

@@ -96,9 +96,9 @@ export function drawTimeline(context: CanvasRenderingContext2D, track: Track, en
 /** Numbers in steps of 1, 2 or 5, and zeros. */
 function drawScale(context: CanvasRenderingContext2D, x: (tick: number) => number, frame: Frame): void {
   const { colours, from, height, to, unit, width } = frame;
-  const least = (((to - from) / unit.ticks) * MIN_APART) / width;
-  const power = 10 ** Math.floor(Math.log10(least));
-  const step = ([1, 2, 5].find((one) => one * power >= least) ?? 10) * power;
+  const min = (((to - from) / unit.ticks) * MIN_APART) / width;
+  const power = 10 ** Math.floor(Math.log10(min));
+  const step = ([1, 2, 5].find((one) => one * power >= min) ?? 10) * power;
   context.fillStyle = colours.muted;
   context.font = "10px system-ui, sans-serif";
   for (let i = Math.ceil(from / unit.ticks / step); i * step * unit.ticks <= to; i++) {
@@ -150,16 +150,16 @@ function drawMarks(
   const last = new Map<number, number>();
   for (let i = 0; i < marks.length; i += 4) {
     const kind = marks[i + 3] as number;
-    const place = Math.round(x(marks[i] as number));
-    if (place < 0 || place > width || last.get(kind) === place) continue;
-    last.set(kind, place);
+    const column = Math.round(x(marks[i] as number));
+    if (column < 0 || column > width || last.get(kind) === column) continue;
+    last.set(kind, column);
     const shown = SHOWN[kind];
     if (kind === Mark.VIOLATION) {
       context.fillStyle = colours.bad;
-      context.fillRect(place - 1.5, 0, 3, MARKS - 2);
+      context.fillRect(column - 1.5, 0, 3, MARKS - 2);
     } else if (shown !== undefined) {
       context.fillStyle = colours[shown.colour];
-      context.fillRect(place - 0.75, shown.row * MARK, 1.5, MARK - 2);
+      context.fillRect(column - 0.75, shown.row * MARK, 1.5, MARK - 2);
     }
   }
 }

@@ -6,40 +6,40 @@ import { isTyping } from "../keys.js";
 /** The least time that can be looked at, in ms. */
 const MIN_VIEW = 500;
 /** How much closer one looks after one turn of the wheel. */
-export const TURN = 1.25;
+export const ZOOM_STEP = 1.25;
 
 /** Two fingers on the line: how far apart they are, and where between them the line is held. */
 export class Fingers {
-  readonly #places = new Map<number, number>();
+  readonly #fingers = new Map<number, number>();
 
   /** Notes where a finger is; answers how much closer one looks by that, and where: null with another number of fingers. */
   move({ clientX, pointerId }: PointerEvent): { readonly by: number; readonly x: number } | null {
     const before = this.#apart;
-    this.#places.set(pointerId, clientX);
-    if (this.#places.size !== 2) return null;
-    const [one = 0, other = 0] = this.#places.values();
+    this.#fingers.set(pointerId, clientX);
+    if (this.#fingers.size !== 2) return null;
+    const [one = 0, other = 0] = this.#fingers.values();
     return { by: before === 0 ? 1 : Math.max(1, this.#apart) / Math.max(1, before), x: (one + other) / 2 };
   }
 
   lift({ pointerId }: PointerEvent): void {
-    this.#places.delete(pointerId);
+    this.#fingers.delete(pointerId);
   }
 
   get #apart(): number {
-    const [one = 0, other = 0] = this.#places.values();
-    return this.#places.size === 2 ? Math.abs(one - other) : 0;
+    const [one = 0, other = 0] = this.#fingers.values();
+    return this.#fingers.size === 2 ? Math.abs(one - other) : 0;
   }
 }
 
 /** Looks closer, or less close, by keys. */
-export function useZoomKeys(turn: (by: number, at: number) => void, at: number): void {
-  const latest = useRef({ turn, at });
-  latest.current = { turn, at };
+export function useZoomKeys(zoomBy: (by: number, at: number) => void, at: number): void {
+  const latest = useRef({ zoomBy, at });
+  latest.current = { zoomBy, at };
   useEffect(() => {
     const listen = (event: KeyboardEvent) => {
       if (isTyping(event.target) || event.ctrlKey || event.metaKey || event.altKey) return;
-      if (event.key === "+") latest.current.turn(TURN, latest.current.at);
-      if (event.key === "-") latest.current.turn(1 / TURN, latest.current.at);
+      if (event.key === "+") latest.current.zoomBy(ZOOM_STEP, latest.current.at);
+      if (event.key === "-") latest.current.zoomBy(1 / ZOOM_STEP, latest.current.at);
     };
     window.addEventListener("keydown", listen);
     return () => window.removeEventListener("keydown", listen);
@@ -51,7 +51,7 @@ export interface View {
   readonly from: number;
   readonly to: number;
   /** Looks closer, or less close, at a part of the line from 0 to 1. */
-  readonly turn: (by: number, at: number) => void;
+  readonly zoomBy: (by: number, at: number) => void;
 }
 
 export function useView(tick: number, span: number): View {
@@ -61,10 +61,10 @@ export function useView(tick: number, span: number): View {
   // It follows the moment that is shown.
   const start = Math.min(Math.max(from.current, tick - width), tick);
   from.current = Math.min(Math.max(0, start), span - width);
-  const turn = (by: number, at: number) => {
+  const zoomBy = (by: number, at: number) => {
     const next = Math.min(Math.max(1, zoom * by), Math.max(1, span / MIN_VIEW));
     from.current += at * (width - span / next);
     setZoom(next);
   };
-  return { from: from.current, to: from.current + width, turn };
+  return { from: from.current, to: from.current + width, zoomBy };
 }

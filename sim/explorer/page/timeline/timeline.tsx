@@ -4,7 +4,7 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import { type Scene, STEP_TICKS } from "../../scene/scene.js";
 import type { Player } from "../player.js";
 import { type Colours, drawTimeline, lanesOf, Track } from "./timeline-drawing.js";
-import { Fingers, TURN, useView, useZoomKeys } from "./timeline-view.js";
+import { Fingers, useView, useZoomKeys, ZOOM_STEP } from "./timeline-view.js";
 
 /** The least time that the line shows of a run, in ms. */
 const MIN_SPAN = 10_000;
@@ -62,7 +62,7 @@ interface Props {
 export function Timeline({ branch, divergence, player, scene }: Props) {
   const canvas = useRef<HTMLCanvasElement>(null);
   const track = useTrack(player, branch, scene.length);
-  const { from, to, turn } = useView(scene.tick, Math.max(MIN_SPAN, scene.endTick, scene.tick));
+  const { from, to, zoomBy } = useView(scene.tick, Math.max(MIN_SPAN, scene.endTick, scene.tick));
   const [size, setSize] = useState({ width: 0, height: 0 });
   useEffect(() => {
     const element = canvas.current;
@@ -83,15 +83,15 @@ export function Timeline({ branch, divergence, player, scene }: Props) {
     const unit = scene.steered ? { ticks: 1000, name: " s" } : { ticks: STEP_TICKS, name: "" };
     drawTimeline(context, track, scene.endTick, { width, height, from, to, unit, colours: coloursOf(element) });
   }, [track, size, from, to, scene.endTick, scene.steered]);
-  useZoomKeys(turn, (scene.tick - from) / (to - from));
+  useZoomKeys(zoomBy, (scene.tick - from) / (to - from));
   const fingers = useRef(new Fingers());
-  const place = useRef<DOMRect | null>(null);
+  const bounds = useRef<DOMRect | null>(null);
   const partAt = (event: MouseEvent, x = event.clientX) => {
     // Measured once for a drag: each time would lay out the page anew.
-    if (event.type !== "pointermove" || place.current === null) {
-      place.current = (event.currentTarget as HTMLElement).getBoundingClientRect();
+    if (event.type !== "pointermove" || bounds.current === null) {
+      bounds.current = (event.currentTarget as HTMLElement).getBoundingClientRect();
     }
-    const { left, width } = place.current;
+    const { left, width } = bounds.current;
     return Math.min(1, Math.max(0, (x - left) / width));
   };
   const left = (tick: number) => `left: ${(((tick - from) / (to - from)) * 100).toFixed(3)}%`;
@@ -120,12 +120,12 @@ export function Timeline({ branch, divergence, player, scene }: Props) {
           if (event.buttons === 0) return;
           const pinch = fingers.current.move(event);
           if (pinch === null) seek(event);
-          else turn(pinch.by, partAt(event, pinch.x));
+          else zoomBy(pinch.by, partAt(event, pinch.x));
         }}
         onLostPointerCapture={(event) => fingers.current.lift(event)}
         onWheel={(event) => {
           event.preventDefault();
-          turn(event.deltaY < 0 ? TURN : 1 / TURN, partAt(event));
+          zoomBy(event.deltaY < 0 ? ZOOM_STEP : 1 / ZOOM_STEP, partAt(event));
         }}
       >
         <canvas ref={canvas} />

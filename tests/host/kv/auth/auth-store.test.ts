@@ -3,7 +3,12 @@
 import { randomBytes } from "node:crypto";
 import { describe, expect, test } from "vitest";
 import { encodeConfiguration } from "../../../../host/core/configuration.js";
-import { changedRules, NO_RULES, type Rules, type RulesChange } from "../../../../host/kv/auth/auth-store.js";
+import {
+  type AuthChange,
+  type AuthStore,
+  changedAuthStore,
+  EMPTY_AUTH_STORE,
+} from "../../../../host/kv/auth/auth-store.js";
 import { authorize, type Identity, type RequiredPermission } from "../../../../host/kv/auth/authorize.js";
 import { encodeCommand } from "../../../../host/kv/command.js";
 import { StoreError } from "../../../../host/kv/errors.js";
@@ -19,22 +24,22 @@ import { snapshotOf } from "../../session/session-tape.js";
 const SECRET = bytes("secret");
 const prefix = (text: string) => ({ key: bytes(text), end: prefixEnd(bytes(text)) });
 
-const rulesAfter = (...changes: RulesChange[]): Rules => changes.reduce(changedRules, NO_RULES);
+const rulesAfter = (...changes: AuthChange[]): AuthStore => changes.reduce(changedAuthStore, EMPTY_AUTH_STORE);
 
-const ROOT: RulesChange[] = [
+const ROOT: AuthChange[] = [
   { kind: "addUser", user: "root", password: "hash" },
   { kind: "grantRole", user: "root", role: "root" },
 ];
-const ENABLE: RulesChange = { kind: "enable", secret: SECRET };
-const ANN: RulesChange[] = [
+const ENABLE: AuthChange = { kind: "enable", secret: SECRET };
+const ANN: AuthChange[] = [
   { kind: "addUser", user: "ann", password: "hash" },
   { kind: "addRole", role: "app" },
   { kind: "grantRole", user: "ann", role: "app" },
 ];
 
-function errorOf(rules: Rules, change: RulesChange): string {
+function errorOf(rules: AuthStore, change: AuthChange): string {
   try {
-    changedRules(rules, change);
+    changedAuthStore(rules, change);
     return "none";
   } catch (error) {
     if (error instanceof StoreError) return error.code;
@@ -66,16 +71,16 @@ describe("a change", () => {
   });
 
   test("users cannot be made to log in while nobody could let them out again", () => {
-    expect(errorOf(NO_RULES, ENABLE)).toBe("ErrRootUserNotExist");
+    expect(errorOf(EMPTY_AUTH_STORE, ENABLE)).toBe("ErrRootUserNotExist");
     expect(errorOf(rulesAfter(...ROOT.slice(0, 1)), ENABLE)).toBe("ErrRootRoleNotExist");
   });
 
   test("a role that is deleted is taken from its users", () => {
-    expect(changedRules(rules, { kind: "deleteRole", role: "app" }).users.get("ann")?.roles).toEqual([]);
+    expect(changedAuthStore(rules, { kind: "deleteRole", role: "app" }).users.get("ann")?.roles).toEqual([]);
   });
 
   test("what is so already makes no new revision", () => {
-    expect(changedRules(rules, { kind: "grantRole", user: "ann", role: "app" })).toBe(rules);
+    expect(changedAuthStore(rules, { kind: "grantRole", user: "ann", role: "app" })).toBe(rules);
   });
 });
 
@@ -87,10 +92,11 @@ describe("a user", () => {
     { kind: "readwrite", key: bytes("m"), end: bytes("n") },
     { kind: "readwrite", key: bytes("n"), end: bytes("o") },
   ] as const;
-  const grants = permissions.map((permission): RulesChange => ({ kind: "grantPermission", role: "app", permission }));
+  const grants = permissions.map((permission): AuthChange => ({ kind: "grantPermission", role: "app", permission }));
   const rules = rulesAfter(...ROOT, ...ANN, ...grants, ENABLE);
   const ann: Identity = { kind: "user", name: "ann", since: rules.users.get("ann")?.since };
-  const may = (need: RequiredPermission, identity: Identity = ann) => authorize(rules, identity, [need])?.code ?? "yes";
+  const may = (required: RequiredPermission, identity: Identity = ann) =>
+    authorize(rules, identity, [required])?.code ?? "yes";
 
   test.each([
     ["yes", { kind: "read", key: bytes("r/1") }],
@@ -113,8 +119,8 @@ describe("a user", () => {
     ["ErrPermissionDenied", { kind: "user", name: "root" }],
     ["yes", { kind: "role", name: "app" }],
     ["ErrPermissionDenied", { kind: "role", name: "root" }],
-  ] as const)("%s: %o", (response, need) => {
-    expect(may(need)).toBe(response);
+  ] as const)("%s: %o", (response, required) => {
+    expect(may(required)).toBe(response);
   });
 
   test("may write many keys if each of them is allowed, which takes a look at few", () => {
@@ -150,7 +156,7 @@ describe("a user", () => {
   });
 
   test("is nobody any more after a new password, except by certificate", () => {
-    const changed = changedRules(rules, { kind: "changePassword", user: "ann", password: "new" });
+    const changed = changedAuthStore(rules, { kind: "changePassword", user: "ann", password: "new" });
     const read: RequiredPermission[] = [{ kind: "read", key: bytes("k") }];
     expect(authorize(changed, ann, read)?.code).toBe("ErrInvalidAuthToken");
     expect(authorize(changed, { kind: "user", name: "ann", since: undefined }, read)).toBeUndefined();
@@ -163,7 +169,10 @@ describe("a user", () => {
 
 test("tokens end when users are turned off and on again", () => {
   const rules = rulesAfter(...ROOT, ENABLE);
-  const again = changedRules(changedRules(rules, { kind: "disable" }), { kind: "enable", secret: bytes("other") });
+  const again = changedAuthStore(changedAuthStore(rules, { kind: "disable" }), {
+    kind: "enable",
+    secret: bytes("other"),
+  });
   expect(again.secret).toEqual(new Uint8Array(bytes("other")));
 });
 
@@ -243,7 +252,7 @@ describe("members", () => {
     machine.apply(encodeRequest({ kind: "clusterVersion", version: 1 }, requestId), { index: 1, term: 1 });
     const [first] = all;
     if (first !== undefined) machine.apply(encodeRequest(first, requestId), { index: 2, term: 1 });
-    expect(machine.space.rules).toBe(NO_RULES);
+    expect(machine.space.rules).toBe(EMPTY_AUTH_STORE);
     // The format that they read.
     expect(Buffer.from(snapshotOf(machine)).includes(Buffer.of(3, 1, 0, 0, 0, 0, 0, 0, 0))).toBe(true);
   });

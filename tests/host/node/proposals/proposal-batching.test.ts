@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { Role } from "../../../../host/core/abi.js";
-import { GATHER_MS, ProposalBatching } from "../../../../host/node/proposals/proposal-batching.js";
+import { MAX_BATCH_DELAY_MS, ProposalBatching } from "../../../../host/node/proposals/proposal-batching.js";
 
 function setUp(role: number = Role.LEADER) {
   const core = { role, commit: 0, durable: 0, applied: 0, last: 0 };
@@ -36,7 +36,7 @@ test("a proposal goes out at once if no other is under way", () => {
   for (let index = 1; index <= 3; index++) {
     propose();
     expect(takeTurns()).toBe(1);
-    gathering.endTurn();
+    gathering.endTick();
     Object.assign(core, { commit: index, durable: index, applied: index });
   }
   expect(alarms).toEqual([]);
@@ -45,7 +45,7 @@ test("a proposal goes out at once if no other is under way", () => {
 test("those that come meanwhile wait until the ones before are committed, and on this node's disk", () => {
   const { alarms, core, gathering, propose, takeTurns } = setUp();
   propose();
-  gathering.endTurn();
+  gathering.endTick();
   takeTurns();
   for (let i = 0; i < 5; i++) propose();
   core.commit = 1;
@@ -54,18 +54,18 @@ test("those that come meanwhile wait until the ones before are committed, and on
   core.durable = 1;
   gathering.noteEntries();
   expect(takeTurns()).toBe(1);
-  gathering.endTurn();
+  gathering.endTick();
   expect(alarms, "nothing remains of the wait").toEqual([]);
 });
 
 test("nobody waits for longer than that takes on a good disk", () => {
   const { alarms, gathering, propose, takeTurns } = setUp();
   propose();
-  gathering.endTurn();
+  gathering.endTick();
   takeTurns();
   propose();
   propose();
-  expect(alarms.map(({ ms }) => ms)).toEqual([GATHER_MS]);
+  expect(alarms.map(({ ms }) => ms)).toEqual([MAX_BATCH_DELAY_MS]);
   alarms.shift()?.task();
   expect(takeTurns()).toBe(1);
 });
@@ -74,7 +74,7 @@ test("what can be answered is answered, though later entries are under way", () 
   const { core, gathering, propose, takeTurns } = setUp();
   propose();
   propose();
-  gathering.endTurn();
+  gathering.endTick();
   takeTurns();
   Object.assign(core, { commit: 1, durable: 2 });
   gathering.noteEntries();
@@ -84,7 +84,7 @@ test("what can be answered is answered, though later entries are under way", () 
 test("a follower waits for nothing", () => {
   const { core, gathering, takeTurns } = setUp(Role.FOLLOWER);
   core.last = 5;
-  gathering.endTurn();
+  gathering.endTick();
   gathering.noteEntries();
   expect(takeTurns()).toBe(1);
 });

@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import { Header, MessageFormat, MessageKind } from "../../../../host/core/abi.js";
 import { CorruptError } from "../../../../host/index.js";
-import { judge } from "../../../../host/node/repair/state-comparison.js";
+import { compareDigests } from "../../../../host/node/repair/state-comparison.js";
 import { DiskCluster, type DiskClusterOptions } from "./disk-cluster.js";
 
 const COMPARED: DiskClusterOptions = { more: (machine) => ({ comparedState: () => machine.snapshot() }) };
@@ -78,9 +78,9 @@ test("the odd one out serves no reads after a restart of all members, until it a
 
 test("a round judges only the members that took part", () => {
   const none = { index: 0, outliers: [], disputed: [] };
-  const round = (before: Parameters<typeof judge>[0], digests: string, members = [1, 2, 3]) => {
+  const round = (before: Parameters<typeof compareDigests>[0], digests: string, members = [1, 2, 3]) => {
     const responses = [...digests].flatMap((digest, i) => (digest === "-" ? [] : [[i + 1, digest] as const]));
-    return judge(before, 9, new Map(responses), members);
+    return compareDigests(before, 9, new Map(responses), members);
   };
   const odd = round(none, "aab");
   expect(odd).toEqual({ index: 9, outliers: [3], disputed: [] });

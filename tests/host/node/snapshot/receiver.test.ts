@@ -72,7 +72,7 @@ function made() {
     onCovered: () => undefined,
     onDamage: () => false,
     promises: new PromiseMonitor(() => undefined),
-    turns: TIME_SLICER,
+    slicer: TIME_SLICER,
   });
   /** Begins a snapshot of all that is applied, up to the last step of its commit. */
   const begin = {

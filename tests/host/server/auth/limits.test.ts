@@ -1,13 +1,13 @@
 /** What keeps strangers from guessing passwords, and one client from taking everything. */
 
 import { describe, expect, test, vi } from "vitest";
-import { NO_RULES, type Rules, type User } from "../../../../host/kv/auth/auth-store.js";
+import { type AuthStore, EMPTY_AUTH_STORE, type User } from "../../../../host/kv/auth/auth-store.js";
 import { KVService } from "../../../../host/server/api/etcd/messages.js";
 import { Authenticator } from "../../../../host/server/auth/authenticator.js";
 import { LoginThrottle } from "../../../../host/server/auth/login-throttle.js";
 import { MAX_WAITING, MAX_WAITING_PER_SUBNET, Passwords } from "../../../../host/server/auth/passwords.js";
 import { TokenCache } from "../../../../host/server/auth/token-cache.js";
-import { bearerOf, tokenOf } from "../../../../host/server/auth/tokens.js";
+import { tokenOf, verifyToken } from "../../../../host/server/auth/tokens.js";
 import { subnetOf } from "../../../../host/server/net/client-subnet.js";
 import { RateLimiter } from "../../../../host/server/net/rate-limiter.js";
 import { serveEtcd } from "../api/etcd/served.js";
@@ -50,11 +50,11 @@ test.each([
 });
 
 /** Users whose passwords cost little to check. */
-async function rulesOf(passwords: Passwords, ...names: readonly string[]): Promise<Rules> {
+async function rulesOf(passwords: Passwords, ...names: readonly string[]): Promise<AuthStore> {
   const users = names.map(async (name): Promise<[string, User]> => {
     return [name, { name, password: await passwords.hash(name), since: 1, roles: [] }];
   });
-  return { ...NO_RULES, users: new Map(await Promise.all(users)) };
+  return { ...EMPTY_AUTH_STORE, users: new Map(await Promise.all(users)) };
 }
 
 test("the same wrong password counts once, is not hashed again, and may be right when the user has changed", async () => {
@@ -155,7 +155,7 @@ test("thousands of clients with one password, and a hundred users at one address
 test("a token does not expire during the call that it opened, unless the secret changes", () => {
   let now = 0;
   const authenticator = new Authenticator(new Passwords(CHEAP), { now: () => now, timeOfDay: () => now });
-  const rules = { ...NO_RULES, secret: Buffer.from("secret") };
+  const rules = { ...EMPTY_AUTH_STORE, secret: Buffer.from("secret") };
   const stream = { authorization: tokenOf(rules, { name: "ann", since: 7 }, 0) };
   expect(authenticator.identify(stream, rules)).toMatchObject({ name: "ann" });
   now += 7_200_000;
@@ -194,20 +194,20 @@ test("a network of IPv6 counts as one address, and so does IPv4 in either form",
 });
 
 test("a token ends after an hour, and is worth nothing with another secret", () => {
-  const rules = { ...NO_RULES, secret: Buffer.from("secret") };
+  const rules = { ...EMPTY_AUTH_STORE, secret: Buffer.from("secret") };
   const token = tokenOf(rules, { name: "ann", since: 7 }, 1000);
-  expect(bearerOf(rules, token, 4600)).toEqual({ kind: "user", name: "ann", since: 7 });
-  expect(bearerOf(rules, token, 4601)).toMatchObject({ kind: "stranger", problem: { code: "ErrInvalidAuthToken" } });
-  expect(bearerOf({ ...rules, secret: Buffer.from("other") }, token, 1000).kind).toBe("stranger");
-  expect(bearerOf(NO_RULES, token, 1000).kind).toBe("stranger");
+  expect(verifyToken(rules, token, 4600)).toEqual({ kind: "user", name: "ann", since: 7 });
+  expect(verifyToken(rules, token, 4601)).toMatchObject({ kind: "stranger", problem: { code: "ErrInvalidAuthToken" } });
+  expect(verifyToken({ ...rules, secret: Buffer.from("other") }, token, 1000).kind).toBe("stranger");
+  expect(verifyToken(EMPTY_AUTH_STORE, token, 1000).kind).toBe("stranger");
   for (const bad of ["", ".", "a.b", `${token}x`, `x${token}`])
-    expect(bearerOf(rules, bad, 1000).kind).toBe("stranger");
+    expect(verifyToken(rules, bad, 1000).kind).toBe("stranger");
 });
 
 test("a token that was just checked is not checked again, unless the secret is another", () => {
   let now = 0;
   const tokens = new TokenCache({ now: () => now, timeOfDay: Date.now });
-  const rules = { ...NO_RULES, secret: Buffer.from("secret") };
+  const rules = { ...EMPTY_AUTH_STORE, secret: Buffer.from("secret") };
   const token = tokenOf(rules, { name: "ann", since: 7 });
   const first = tokens.of(rules, token, {});
   expect(first).toMatchObject({ name: "ann" });

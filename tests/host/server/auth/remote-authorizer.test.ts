@@ -3,7 +3,7 @@
 import { existsSync } from "node:fs";
 import { expect, onTestFinished, test } from "vitest";
 import { MemberRole } from "../../../../host/core/abi.js";
-import { NO_RULES } from "../../../../host/kv/auth/auth-store.js";
+import { EMPTY_AUTH_STORE } from "../../../../host/kv/auth/auth-store.js";
 import { StoreError } from "../../../../host/kv/errors.js";
 import type { NodeStatus } from "../../../../host/node/raft-node.js";
 import { RemoteAuthorizer } from "../../../../host/server/auth/remote-authorizer.js";
@@ -150,7 +150,7 @@ test("a learner that has not caught up lets the leader decide, and decides itsel
       },
     },
     memory,
-    rules: () => NO_RULES,
+    rules: () => EMPTY_AUTH_STORE,
     refresh: () => caughtUp,
   });
   onTestFinished(() => unknown.stop());
@@ -187,7 +187,7 @@ test.each([
     },
     forwarder: { send: async () => (isReachable ? open : { kind: "unreachable", reason: "down" }) },
     memory: { hasUsers: false, keep: () => undefined },
-    rules: () => NO_RULES,
+    rules: () => EMPTY_AUTH_STORE,
     refresh: async () => undefined,
   });
   onTestFinished(() => witness.stop());

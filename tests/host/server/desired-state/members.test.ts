@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import type { MemberBody, MembersBody, NewMember } from "../../../../host/client/admin-body.js";
 import { absent, expectMembers, present, promoted, replaced } from "../../../../host/server/desired-state/members.js";
-import type { Goal } from "../../../../host/server/desired-state/reconcile.js";
+import type { DesiredState } from "../../../../host/server/desired-state/reconcile.js";
 
 const LOG = 50_000;
 
@@ -27,8 +27,8 @@ function wanted(id: number, changes: Partial<NewMember> = {}): NewMember {
 const three = cluster(member(1), member(2), member(3));
 
 /** What is asked for, in a line. */
-function step(goal: Goal, members: MembersBody): string {
-  const next = goal(members);
+function step(desired: DesiredState, members: MembersBody): string {
+  const next = desired(members);
   if (next.kind === "done") return "done";
   if (next.kind === "wait") return `wait: ${next.why}`;
   const { body, method, path } = next.request;
@@ -36,15 +36,15 @@ function step(goal: Goal, members: MembersBody): string {
 }
 
 test("a node is added as a voter: the leader promotes it once it has caught up", () => {
-  const goal = present([wanted(4)]);
-  expect(step(goal, three)).toBe(`POST /v1/members ${JSON.stringify(wanted(4))}`);
+  const desired = present([wanted(4)]);
+  expect(step(desired, three)).toBe(`POST /v1/members ${JSON.stringify(wanted(4))}`);
   const begun = cluster(...three.members, learner(4, { promote: true, match: 17 }));
-  expect(step(goal, begun)).toBe(`wait: node 4 is catching up: it has 17 of ${LOG} entries`);
+  expect(step(desired, begun)).toBe(`wait: node 4 is catching up: it has 17 of ${LOG} entries`);
   const unknown = [...three.members, learner(4, { promote: true })].map((one) => ({ ...one, match: null }));
-  expect(step(goal, cluster(...unknown))).toBe(
+  expect(step(desired, cluster(...unknown))).toBe(
     "wait: node 4 is catching up, if it runs at h4:1: a board leads, and does not say",
   );
-  expect(step(goal, cluster(...three.members, member(4)))).toBe("done");
+  expect(step(desired, cluster(...three.members, member(4)))).toBe("done");
 });
 
 test("a member that goes to another address stays what it is, but for what is said of it", () => {
@@ -60,9 +60,9 @@ test("a member that goes to another address stays what it is, but for what is sa
 });
 
 test("several nodes are added one after the other, and none waits for another to catch up", () => {
-  const goal = present([wanted(4), wanted(5)]);
+  const desired = present([wanted(4), wanted(5)]);
   const begun = cluster(...three.members, learner(4, { promote: true }));
-  expect(step(goal, begun)).toBe(`POST /v1/members ${JSON.stringify(wanted(5))}`);
+  expect(step(desired, begun)).toBe(`POST /v1/members ${JSON.stringify(wanted(5))}`);
 });
 
 test("a learner stays one, and becomes a voter when it is asked for as one", () => {
@@ -95,35 +95,35 @@ test("who is on the way out already is not removed again", () => {
 });
 
 test("a dead node is replaced: the new one catches up as a learner, then both change places at once", () => {
-  const goal = replaced(3, wanted(4));
+  const desired = replaced(3, wanted(4));
   const dead = cluster(member(1), member(2), member(3, { match: 100 }));
-  expect(step(goal, dead)).toBe(`POST /v1/members ${JSON.stringify(wanted(4, { role: "learner" }))}`);
+  expect(step(desired, dead)).toBe(`POST /v1/members ${JSON.stringify(wanted(4, { role: "learner" }))}`);
   const begun = cluster(...dead.members, learner(4, { match: 10 }));
-  expect(step(goal, begun)).toBe(`wait: node 4 is catching up: it has 10 of ${LOG} entries`);
+  expect(step(desired, begun)).toBe(`wait: node 4 is catching up: it has 10 of ${LOG} entries`);
   const silent = cluster(...dead.members, learner(4, { match: 0 }));
-  expect(step(goal, silent)).toBe("wait: node 4 has not answered the leader yet: does it run, at h4:1?");
+  expect(step(desired, silent)).toBe("wait: node 4 has not answered the leader yet: does it run, at h4:1?");
   const unknown = cluster(...dead.members, learner(4, { match: null }));
-  expect(step(goal, unknown)).toMatch(/^wait: node 4 is catching up/);
+  expect(step(desired, unknown)).toMatch(/^wait: node 4 is catching up/);
   const close = cluster(...dead.members, learner(4, { match: LOG - 10 }));
-  expect(step(goal, close)).toBe('PUT /v1/members {"members":[{"id":1},{"id":2},{"id":4,"role":"voter"}]}');
+  expect(step(desired, close)).toBe('PUT /v1/members {"members":[{"id":1},{"id":2},{"id":4,"role":"voter"}]}');
   const joint = { ...cluster(member(1), member(2), member(3, { role: "outgoing" }), member(4)), joint: true };
-  expect(step(goal, joint)).toBe("done");
-  expect(step(goal, cluster(member(1), member(2), member(4)))).toBe("done");
+  expect(step(desired, joint)).toBe("done");
+  expect(step(desired, cluster(member(1), member(2), member(4)))).toBe("done");
 });
 
 test("a replacement that was begun as an addition goes on from there", () => {
-  const goal = replaced(3, wanted(4));
-  expect(step(goal, cluster(...three.members, learner(4, { promote: true })))).toMatch(/^wait/);
-  expect(step(goal, cluster(...three.members, member(4)))).toBe("DELETE /v1/members/3");
+  const desired = replaced(3, wanted(4));
+  expect(step(desired, cluster(...three.members, learner(4, { promote: true })))).toMatch(/^wait/);
+  expect(step(desired, cluster(...three.members, member(4)))).toBe("DELETE /v1/members/3");
 });
 
 test("a learner is replaced by one that becomes a voter first", () => {
-  const goal = replaced(3, wanted(4));
+  const desired = replaced(3, wanted(4));
   const found = (...more: readonly MemberBody[]) => cluster(member(1), member(2), learner(3), ...more);
-  expect(step(goal, found())).toBe(`POST /v1/members ${JSON.stringify(wanted(4))}`);
-  expect(step(goal, found(learner(4)))).toBe('PATCH /v1/members/4 {"role":"voter"}');
-  expect(step(goal, found(learner(4, { promote: true })))).toMatch(/^wait/);
-  expect(step(goal, found(member(4)))).toBe("DELETE /v1/members/3");
+  expect(step(desired, found())).toBe(`POST /v1/members ${JSON.stringify(wanted(4))}`);
+  expect(step(desired, found(learner(4)))).toBe('PATCH /v1/members/4 {"role":"voter"}');
+  expect(step(desired, found(learner(4, { promote: true })))).toMatch(/^wait/);
+  expect(step(desired, found(member(4)))).toBe("DELETE /v1/members/3");
 });
 
 test("of two who replace the same member at once, the second stops, also when it tries again", () => {
@@ -140,9 +140,9 @@ test("of two who replace the same member at once, the second stops, also when it
 });
 
 test("a member that somebody removes while it is being replaced leaves its place to the new one", () => {
-  const goal = replaced(3, wanted(4));
-  expect(step(goal, cluster(...three.members, learner(4)))).toMatch(/^wait/);
-  expect(step(goal, cluster(member(1), member(2), learner(4)))).toBe('PATCH /v1/members/4 {"role":"voter"}');
+  const desired = replaced(3, wanted(4));
+  expect(step(desired, cluster(...three.members, learner(4)))).toMatch(/^wait/);
+  expect(step(desired, cluster(member(1), member(2), learner(4)))).toBe('PATCH /v1/members/4 {"role":"voter"}');
 });
 
 test.each([
@@ -151,8 +151,8 @@ test.each([
   ["a stranger's replacement", replaced(9, wanted(4)), three, "node 9 is not a member"],
   ["a voter as a learner", present([wanted(3, { role: "learner" })]), three, "node 3 is a voter"],
   ["a full node as a witness", present([wanted(3, { witness: true })]), three, "node 3 is not a witness"],
-] as const)("%s cannot be asked for", (_, goal, members, message) => {
-  expect(() => goal(members)).toThrow(message);
+] as const)("%s cannot be asked for", (_, desired, members, message) => {
+  expect(() => desired(members)).toThrow(message);
 });
 
 test("an id that no member has is told, with those that there are", () => {

@@ -6,7 +6,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { AdminClient } from "../../../../host/client/admin-client.js";
 import { BusyError, ChangePendingError, NotCaughtUpError, NoVoterError } from "../../../../host/node/errors.js";
 import { absent, present } from "../../../../host/server/desired-state/members.js";
-import { type Goal, Retrier, readMembers, reconcile } from "../../../../host/server/desired-state/reconcile.js";
+import { type DesiredState, Retrier, readMembers, reconcile } from "../../../../host/server/desired-state/reconcile.js";
 import type { SocketAddress } from "../../../../host/transport/address.js";
 import { HOST, startService } from "../api/v1/http-fixture.js";
 
@@ -158,7 +158,8 @@ test("a new node's silence is reported only when it lasts", async () => {
     runtime: { now: () => now, after },
   });
   attempts.begins("adding");
-  const silent: Goal = () => (now < 4000 ? { kind: "wait", why: "silent", isUsualAtFirst: true } : { kind: "done" });
+  const silent: DesiredState = () =>
+    now < 4000 ? { kind: "wait", why: "silent", isUsualAtFirst: true } : { kind: "done" };
   await reconcile(new AdminClient([{ host: HOST, port }]), silent, attempts);
   expect(toldAt.get("silent")).toBeGreaterThanOrEqual(2000);
 });

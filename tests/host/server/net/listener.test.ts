@@ -108,9 +108,9 @@ test("a header that is too long is refused", async () => {
 });
 
 test("a client that keeps its connection idle makes room for another, and one that waits for an answer does not", async () => {
-  const places = new ConnectionLimiter(2);
+  const limiter = new ConnectionLimiter(2);
   const { port } = await startListener({
-    places,
+    limiter,
     onRequest: (request, response) => {
       if (request.url === "/") response.end("done");
     },
@@ -131,7 +131,7 @@ test("a client that keeps its connection idle makes room for another, and one th
 
 test("so does an idle connection of HTTP/2, but not while anything is under way", async () => {
   const { port } = await startListener({
-    places: new ConnectionLimiter(2),
+    limiter: new ConnectionLimiter(2),
     onRequest: (request, response) => {
       if (request.url === "/") response.end("done");
       else response.writeHead(200);
@@ -195,11 +195,11 @@ function socketFrom(address: string): Socket {
 }
 
 test("one address cannot take all places, except on this machine", () => {
-  const places = new ConnectionLimiter(8);
+  const limiter = new ConnectionLimiter(8);
   const busy = (remoteAddress: string) => {
     const taken = socketFrom(remoteAddress);
-    const isIn = places.take(taken);
-    if (isIn) places.admitGrpc(taken);
+    const isIn = limiter.take(taken);
+    if (isIn) limiter.admitGrpc(taken);
     return isIn;
   };
   expect([1, 2, 3, 4, 5].map(() => busy("10.0.0.1"))).toEqual([true, true, true, true, false]);

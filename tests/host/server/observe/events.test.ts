@@ -12,11 +12,11 @@ import { PeerMonitor } from "../../../../host/server/observe/monitors/peers.js";
 import { StoreSpaceMonitor } from "../../../../host/server/observe/monitors/store-space.js";
 import { TestAuthority } from "../../transport/certificates.js";
 
-function eventsOf(watchesPeers = true) {
+function eventsOf(monitorsPeers = true) {
   const lines: Record<string, unknown>[] = [];
   const log = pino({ base: {}, timestamp: false }, { write: (line: string) => void lines.push(JSON.parse(line)) });
   const traceOf = (change: string) => (change === "members" ? "7ace" : undefined);
-  return { lines, events: new NodeEvents({ id: 1, log, watchesPeers, traceOf }) };
+  return { lines, events: new NodeEvents({ id: 1, log, monitorsPeers, traceOf }) };
 }
 
 const member = (id: number, roles = 1) => ({ id, roles, priority: 0, address: `10.0.0.${id}:1` });

@@ -16,7 +16,7 @@ const CLUSTER = 7n;
 const BOARD = 2;
 const SERVER = 1;
 /** An incarnation of the client. */
-const LIFE = 1000;
+const INCARNATION = 1000;
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
@@ -58,7 +58,7 @@ class FakeBoard {
   /** Answers at once. */
   prompt = true;
 
-  constructor(incarnation = LIFE) {
+  constructor(incarnation = INCARNATION) {
     this.client = new RpcClient({
       id: SERVER,
       cluster: CLUSTER,
@@ -191,11 +191,11 @@ describe("an ask", () => {
 
   it("goes on in a higher incarnation when the board knows a later one, and is done once", async () => {
     const board = new FakeBoard();
-    board.rows.set(0, { incarnation: LIFE + 5, number: 9, response: undefined });
+    board.rows.set(0, { incarnation: INCARNATION + 5, number: 9, response: undefined });
     expect(indexOf(await board.propose("a"))).toBe(1);
     expect(indexOf(await board.propose("b"))).toBe(2);
     expect(board.done).toEqual(["a", "b"]);
-    expect(board.rows.get(0)?.incarnation).toBe(LIFE + 6);
+    expect(board.rows.get(0)?.incarnation).toBe(INCARNATION + 6);
   });
 
   it("is not waited for much longer once another leads", async () => {

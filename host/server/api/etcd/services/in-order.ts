@@ -1,9 +1,9 @@
 /** A concurrent map over an async iterable, with its results in the order of the items. */
 
-/** @param most how many may be in flight; further items are not taken before */
+/** @param max how many may be in flight; further items are not taken before */
 export async function* inOrder<Item, Result>(
   items: AsyncIterable<Item>,
-  most: number,
+  max: number,
   act: (item: Item) => Promise<Result>,
 ): AsyncGenerator<Result> {
   const iterator = items[Symbol.asyncIterator]();
@@ -11,7 +11,7 @@ export async function* inOrder<Item, Result>(
   const running: Promise<{ readonly result: Result }>[] = [];
   let coming: ReturnType<typeof nextItem> | undefined = nextItem();
   for (;;) {
-    const awaited = [...(coming === undefined || running.length === most ? [] : [coming]), ...running.slice(0, 1)];
+    const awaited = [...(coming === undefined || running.length === max ? [] : [coming]), ...running.slice(0, 1)];
     if (awaited.length === 0) return;
     const first = await Promise.race(awaited);
     if ("result" in first) {

@@ -12,7 +12,7 @@ import { ELSEWHERE, NO_LEADER } from "../errors.js";
 const LOOK_MS = 1000;
 const LOOKS = 3;
 /** The same for calls that do not ask for that. Some clients open no other by themselves. */
-const PATIENT_LOOKS = 10;
+const MAX_LEADERLESS_CHECKS = 10;
 /** The methods whose calls wait for other clients. */
 export const WAITING = new Set([
   "/etcdserverpb.Watch/Watch",
@@ -85,7 +85,7 @@ export class LeaderGuard {
     if (this.#missed < LOOKS) return;
     for (const call of this.#calls) {
       if (call.requiresLeader) call.end(NO_LEADER);
-      else if (this.#missed >= PATIENT_LOOKS) call.end(ELSEWHERE);
+      else if (this.#missed >= MAX_LEADERLESS_CHECKS) call.end(ELSEWHERE);
     }
   }
 }

@@ -15,7 +15,7 @@ test("leases that expire together end one after the other, and an entry deletes 
     now: () => now,
     hasLeader: () => true,
     leaderTerm: () => 1,
-    turns: new TimeSlicer(),
+    slicer: new TimeSlicer(),
     propose: async (request) => {
       if (request.kind !== "expire") throw new Error(`a request to ${request.kind}`);
       const ids = request.leases.map(({ id }) => id);
@@ -50,7 +50,7 @@ function lessorFixture() {
     now: () => state.now,
     hasLeader: () => state.hasLeader,
     leaderTerm: () => state.term,
-    turns: new TimeSlicer(),
+    slicer: new TimeSlicer(),
     propose: async (request) => {
       if (request.kind !== "expire") throw new Error(`a request to ${request.kind}`);
       for (const { id } of request.leases) {
