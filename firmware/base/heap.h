@@ -25,7 +25,10 @@ void mr_heap_begin(mr_heap *heap, void *memory, uint32_t bytes);
 /* Takes a block, aligned to 4, and to 8 from 128 bytes on. NULL if there is no room. */
 void *mr_heap_take(mr_heap *heap, uint32_t bytes);
 
-/* Makes a block larger or smaller, maybe in another place; with NULL, takes one. NULL if there is no room: the block stays. */
+/*
+ * Makes a block larger or smaller, maybe at another address; with NULL, takes one. NULL if there is no room: the block
+ * stays.
+ */
 void *mr_heap_resize(mr_heap *heap, void *block, uint32_t bytes);
 
 /* Gives a block back. NULL is none. */

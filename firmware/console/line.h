@@ -1,4 +1,4 @@
-/* Gathers typed bytes into lines for the console. */
+/* Collects typed bytes into lines for the console. */
 #ifndef MR_LINE_H
 #define MR_LINE_H
 

@@ -9,7 +9,7 @@
 /* Which node this is, and which core it runs: the digest that `sha256sum build/metalraft.wasm` prints. */
 void mr_report_core(const metalraft_core *core, uint32_t id, char text[MR_REPORT_LINE]);
 
-/* What the node has found in its log. */
+/* Logs the state that the node has found in its log. */
 void mr_report_log(const mr_node *node, char text[MR_REPORT_LINE]);
 
 #endif

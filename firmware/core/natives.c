@@ -24,7 +24,7 @@ static metalraft_core_node *flushing(void *environment, uint32_t handle) {
   return NULL;
 }
 
-/* Where bytes of linear memory lie; NULL, and a trap, if they do not. Reading no bytes needs no place. */
+/* Where bytes of linear memory lie; NULL, and a trap, if they do not. Reading no bytes needs no address. */
 static uint8_t *place(void *environment, uint32_t address, uint32_t length) {
   metalraft_core *core = core_of(environment);
   const uint32_t size = core->instance.memory_bytes;

@@ -1,6 +1,6 @@
 /*
- * The log's bytes on flash, little-endian. All lengths and places are multiples of 16, the unit in which encrypted flash
- * is written.
+ * The log's bytes on flash, little-endian. All lengths and offsets are multiples of 16, the unit in which encrypted
+ * flash is written.
  *
  *   sector  0    16  mark: MARK once the sector's erase has come to its end. A sector that is blank without it may have
  *                    lost power in the middle of its erase, and its bits may not last. Encrypted flash has its own mark.
@@ -15,8 +15,8 @@
  *           8   u64  index, or what the kind says
  *          16        body, padded with 0xff
  *
- * Records are numbered without a gap across sectors. A torn record's place is skipped and its number is used by the next
- * one, so a missing number is damage and never a tear.
+ * Records are numbered without a gap across sectors. A torn record's space is skipped and its number is used by the
+ * next one, so a missing number is damage and never a tear.
  */
 #ifndef MR_FLASH_FORMAT_H
 #define MR_FLASH_FORMAT_H

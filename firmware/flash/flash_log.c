@@ -131,7 +131,7 @@ int mr_flash_log_image_begin(mr_flash_log *log, uint64_t index, uint64_t term) {
   return MR_FLASH_OK;
 }
 
-/* Writes what has been gathered as piece `number`. */
+/* Writes the buffered bytes as piece `number`. */
 static int put_piece(mr_flash_log *log, uint32_t number, uint32_t length) {
   const flash_body body = {log->piece_buffer, 0, length};
   const uint64_t name = (uint64_t)log->incoming_id << 32 | number;

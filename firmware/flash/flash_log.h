@@ -32,7 +32,7 @@ typedef uint32_t mr_flash_location;
 #ifndef MR_FLASH_ENTRIES
 #define MR_FLASH_ENTRIES 512u
 #endif
-/* Bytes of a snapshot's image in one record; one such piece is gathered in RAM. */
+/* Bytes of a snapshot's image in one record; one such piece is buffered in RAM. */
 #ifndef MR_FLASH_PIECE
 #define MR_FLASH_PIECE 512u
 #endif
@@ -47,13 +47,13 @@ typedef uint32_t mr_flash_location;
  *   = 2048 + 256 + 512 + 190, about 3 KiB; no function takes more than 600 bytes of stack.
  */
 
-/* What the functions return. */
+/* The results of the functions. */
 #define MR_FLASH_OK 0
 /* No room for what was asked: nothing was written, and the log goes on. A snapshot and a compaction make room. */
 #define MR_FLASH_FULL (-1)
 /* The flash no longer takes what is programmed, on more sectors than are spared: the log takes no further writes. */
 #define MR_FLASH_WORN (-2)
-/* What was durable is damaged: take the node out of the cluster, format its partition, and add it as a new node. */
+/* Durable data is damaged: take the node out of the cluster, format its partition, and add it as a new node. */
 #define MR_FLASH_DAMAGED (-3)
 /* The partition holds something that is no log of this format: format it, if it is not needed. */
 #define MR_FLASH_FOREIGN (-4)
@@ -80,7 +80,7 @@ typedef struct mr_flash_config {
   uint32_t image_bytes;
 } mr_flash_config;
 
-/* What the log amounts to, apart from the entries themselves. */
+/* The state of the log, apart from the entries themselves. */
 typedef struct mr_flash_state {
   /* The hard state, 0 and 0 until one is written; `known` says whether one was. */
   uint64_t term;
@@ -90,7 +90,7 @@ typedef struct mr_flash_state {
   uint64_t compacted;
   /* Index of the last entry, or `compacted` when no entry is held. */
   uint64_t last;
-  /* The snapshot: its place in the log, its number (0 when there is none) and its image's length. */
+  /* The snapshot: its position in the log, its number (0 when there is none) and its image's length. */
   uint64_t snapshot_index;
   uint64_t snapshot_term;
   uint32_t snapshot_id;
@@ -108,8 +108,10 @@ typedef struct mr_flash_log {
   int is_encrypted;
   /* The result that all further writes get; 0 while the log works. */
   int failure;
-  /* Numbers of the oldest sector that holds anything live, of the newest ever opened, and of the one written to (0 if
-   * none). Sector number n lies at place n modulo the count. */
+  /*
+   * Numbers of the oldest sector that holds anything live, of the newest ever opened, and of the one written to (0 if
+   * none). Sector number n lies at position n modulo the count.
+   */
   uint32_t tail;
   uint32_t newest;
   uint32_t current;
@@ -127,15 +129,15 @@ typedef struct mr_flash_log {
   /* Bytes of records that the live entries take, and may take. */
   uint32_t entry_bytes;
   uint32_t entry_limit;
-  /* Erases, and sectors or places skipped because they did not take what was programmed, since the log was opened. */
+  /* Erases, and sectors or ranges skipped because they did not take what was programmed, since the log was opened. */
   uint32_t erases;
   uint32_t worn;
-  /* The image being received: its number (0 if none), place and length so far. */
+  /* The image being received: its number (0 if none), position and length so far. */
   uint64_t incoming_index;
   uint64_t incoming_term;
   uint32_t incoming_id;
   uint32_t incoming_length;
-  /* Places of records: of entry i at [i % MR_FLASH_ENTRIES], of the pieces of the two images. 0 if unknown. */
+  /* Locations of records: of entry i at [i % MR_FLASH_ENTRIES], of the pieces of the two images. 0 if unknown. */
   mr_flash_location entries[MR_FLASH_ENTRIES];
   mr_flash_location pieces[MR_FLASH_PIECES];
   mr_flash_location incoming[MR_FLASH_PIECES];

@@ -1,7 +1,7 @@
 /*
- * Opening: finds the newest sector, and from its header the oldest live one, and replays the records in between. The log
- * must be whole: numbers without a gap, every sector's header equal to the state after the records before it, every
- * live entry and piece in its place.
+ * Opening: finds the newest sector, and from its header the oldest live one, and replays the records in between. The
+ * log must be whole: numbers without a gap, every sector's header equal to the state after the records before it, every
+ * live entry and piece at its offset.
  */
 #include <string.h>
 
@@ -132,7 +132,7 @@ static int find_newest(mr_flash_log *log, flash_header *newest) {
   return has_encrypted_mark ? expect_no_record(log) : expect_empty(log);
 }
 
-/* What a sector's records say about the ring. */
+/* The facts about the ring in a sector's records. */
 typedef struct survey {
   /* The oldest live sector, as of the sector's last record. */
   uint32_t tail;

@@ -154,7 +154,7 @@ static int prepare(mr_flash_log *log) {
   if (log->ready) return MR_FLASH_OK;
   const uint32_t next = log->newest + 1;
   const uint32_t count = log->device->sector_count;
-  /* What lies there is number next - count. */
+  /* The sector there has number next - count. */
   if (next >= log->tail + count) return MR_FLASH_WORN;
   if (next >= log->durable_tail + count) {
     const int result = save_tail(log);

@@ -17,7 +17,7 @@
 #include <stdint.h>
 
 #define MR_FRAME_HEADER 12u
-/* What a datagram over IPv4 can carry, without the header. */
+/* The longest message that a datagram over IPv4 can carry, without the header. */
 #define MR_FRAME_MAX_MESSAGE (65507u - MR_FRAME_HEADER)
 
 typedef enum mr_frame_result {

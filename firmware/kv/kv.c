@@ -53,7 +53,7 @@ static void read_record(kv_reader *reader, record *found) {
   found->to = reader->at;
 }
 
-/* Finds a key: 1 and its record, or 0 and the place where it would be. */
+/* Finds a key: 1 and its record, or 0 and the offset where it would be. */
 static int find(const mr_kv *kv, kv_bytes key, record *found) {
   kv_reader reader = {kv->image, kv->length, MR_KV_HEAD, 0};
   while (reader.at < kv->length) {

@@ -6,8 +6,8 @@
  * entry that last set it. Finding a key walks over those before it; for a few KiB that costs less than an index would in
  * RAM.
  *
- * What a node with more memory takes, this one may not be able to hold: then it must not go on as if nothing was, because
- * the states would part. FULL and UNSUPPORTED say so; the node has to stop. Neither happens where every member has the
+ * This node may be unable to hold a command that a node with more memory accepts. Then it must not go on, because the
+ * states would diverge. FULL and UNSUPPORTED say so; the node has to stop. Neither happens where every member has the
  * limits of one that lives with boards: commands that say how large the store may become, and no sessions.
  */
 #ifndef MR_KV_H
@@ -24,13 +24,15 @@
 #endif
 #define MR_KV_KEY_BYTES 512u
 
-/* What a snapshot begins with: version, log time, no sessions, no idempotency keys; then the store's version and its
- * number of keys: 1 + 8 + 4 + 4 + 1 + 4. */
+/*
+ * The head of a snapshot: version, log time, no sessions, no idempotency keys; then the store's version and its number
+ * of keys: 1 + 8 + 4 + 4 + 1 + 4.
+ */
 #define MR_KV_HEAD 22u
 /* The longest snapshot. */
 #define MR_KV_IMAGE_BYTES (MR_KV_HEAD + MR_KV_BYTES)
 
-/* What a command came to. */
+/* The outcomes of a command. */
 #define MR_KV_APPLIED 0
 /* The bytes are no command; nothing changed, on no node. */
 #define MR_KV_REJECTED 1

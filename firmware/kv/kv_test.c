@@ -81,7 +81,7 @@ static void refuses_foreign_snapshots(void) {
   expect(memcmp(&kept, &other, sizeof kept) == 0, "nothing changed");
 }
 
-/* What clients ask to be kept is refused; bytes that are no such envelope change not even the log time. */
+/* Envelopes that need client state are refused; bytes that are no such envelope change not even the log time. */
 static void keeps_nothing_for_clients(void) {
   static const struct {
     const char *what;

@@ -88,7 +88,7 @@ void mr_udp_note_sender(void *context, uint32_t member) {
   mr_peers_guess(&udp->peers, member, udp->source.sin_addr.s_addr, udp->source.sin_port);
 }
 
-/* What the system does not take is lost, as on any network. */
+/* A datagram that the system does not take is lost, as on any network. */
 static void send_to(mr_udp *udp, const struct sockaddr_in *address, const uint8_t *datagram, uint32_t length) {
   (void)sendto(udp->socket, datagram, length, 0, (const struct sockaddr *)address, sizeof *address);
 }

@@ -1,5 +1,5 @@
 /*
- * The start from flash, and the founding of a cluster.
+ * The start from flash, and the bootstrap of a cluster.
  *
  * No entry of the log names the initial members, so flash keeps them as an image at index 0: a node that took others at a later
  * start could lead without a majority. Their digest is the cluster's first origin (origin.c), which outlasts that image.

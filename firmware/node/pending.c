@@ -56,7 +56,7 @@ int32_t mr_node_query(mr_node *node, const uint8_t *query, uint32_t length, meta
 }
 
 void mr_pending_applied(mr_node *node, uint64_t term, const mr_completion *completion) {
-  /* Another leader's entry is committed in the command's place. */
+  /* Another leader's entry is committed at the command's index. */
   static const mr_completion replaced = {.outcome = METALRAFT_NOT_DONE, .status = METALRAFT_STATUS_NO_QUORUM};
   for (unsigned i = 0; i < MR_NODE_PENDING; i++) {
     mr_pending *slot = &node->pending[i];

@@ -76,7 +76,10 @@ static void install(mr_node *node) {
     node->image_is_lost = 1;
     return;
   }
-  /* What came with the last chunk may have brought the log further: then the image is as good as an own one, and no more. */
+  /*
+   * Entries that came with the last chunk may have brought the log further: then the image is as good as an own one,
+   * and no more.
+   */
   const int is_ahead = node->log.state.snapshot_index > node->core.state->applied;
   const int32_t status = tell_core(node);
   if (status == METALRAFT_STATUS_OK && is_ahead) {

@@ -37,7 +37,7 @@ static uint32_t high(uint64_t value) {
 /* Most arguments of an import after the handle: writeSnapshot's, up to a whole frame word pair. */
 #define MAX_WORDS 10
 
-/* What follows the handle in the import's list, and the bytes that an address among them stands for. */
+/* The arguments after the handle in the import's list, and the bytes that an address among them stands for. */
 typedef struct effect {
   uint32_t number;
   uint32_t words[MAX_WORDS];
@@ -56,7 +56,7 @@ static void tell(metalraft_remote_node *node, const effect *told) {
   stream_put_padding(remote, told->length);
 }
 
-/* Tells the driver and waits for its response, whose bytes go into a place if the effect has one. */
+/* Tells the driver and waits for its response, whose bytes go into a buffer if the effect has one. */
 static int32_t ask(metalraft_remote_node *node, const effect *told, uint8_t *into, uint32_t capacity) {
   metalraft_remote *remote = node->remote;
   int32_t response[2];

@@ -13,7 +13,7 @@ static const char export_names[] = METALRAFT_EXPORTS(EXPORT_NAME);
 
 #define FLAGS (METALRAFT_REMOTE_CHECK | METALRAFT_REMOTE_DIGEST)
 
-/* What every reply begins with. */
+/* The start of every reply. */
 typedef struct reply {
   int32_t status;
   int32_t broken;

@@ -20,7 +20,7 @@ enum { AT_SESSION = 8, AT_NUMBER = 12, AT_MESSAGE = 20 };
 
 /* ms from one question for a session to the next. */
 #define REQUEST_INTERVAL 100u
-/* ms for which the challenge stays the same, so that a slow response still fits it; then another key has its turn. */
+/* ms for which the challenge stays the same, so that a slow response still fits it; then another key has its tick. */
 #define REQUEST_LIFETIME 1000u
 /* Numbers that may be late by so much, less one. */
 #define WINDOW 64u
@@ -50,7 +50,7 @@ static mr_seal_peer *find_peer(const mr_seal *seal, uint32_t id) {
   return NULL;
 }
 
-/* A node's place, or a new one for it: that of the node that was not spoken with for longest gives way. */
+/* A node's slot, or a new one for it. The peer that was idle for longest is evicted. */
 static mr_seal_peer *peer_of(mr_seal *seal, uint32_t id) {
   mr_seal_peer *found = find_peer(seal, id);
   if (found != NULL) return found;
@@ -109,8 +109,10 @@ uint32_t mr_seal_handshake(mr_seal *seal, uint64_t now, uint8_t into[MR_SEAL_HAN
   return 0;
 }
 
-/* A place for a session with a peer: that of the oldest one which is not in use. At most one is not proven, so that questions
- * which were recorded drive out no session that is. */
+/*
+ * A slot for a session with a peer: that of the oldest one which is not in use. At most one is not proven, so that
+ * questions which were recorded drive out no session that is.
+ */
 static mr_seal_session *session_for(mr_seal_peer *peer, int state) {
   mr_seal_session *oldest = NULL;
   for (uint32_t i = 0; i < MR_SEAL_SESSIONS; i++) {
@@ -125,7 +127,7 @@ static mr_seal_session *session_for(mr_seal_peer *peer, int state) {
   return oldest;
 }
 
-/* Takes a session's keys into a place of its own. Returns NULL if they cannot be made. */
+/* Takes a session's keys into a slot of its own. Returns NULL if they cannot be made. */
 static mr_seal_session *add_session(const mr_seal *seal, mr_seal_peer *peer, int state, const seal_agreement *agreement) {
   mr_seal_session made;
   memset(&made, 0, sizeof made);

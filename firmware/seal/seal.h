@@ -1,5 +1,5 @@
 /*
- * Sealed datagrams: encrypted, authenticated, and safe from replay, the same as those of the TypeScript hosts.
+ * AEAD for datagrams: encrypted, authenticated, and safe from replay, the same as those of the TypeScript hosts.
  * host/transport/udp/aead/format.ts has the format. Portable C99 on mbedTLS; nothing is allocated.
  *
  * Two nodes agree on a session before messages go over it. Its keys depend on a random number of either side, so nothing
@@ -15,7 +15,7 @@
 
 #include <stdint.h>
 
-/* What sealing adds to a message. */
+/* The bytes that encryption adds to a message. */
 #define MR_SEAL_BYTES 36u
 /* A question for a session, or the agreement to one. */
 #define MR_SEAL_HANDSHAKE 68u
@@ -30,7 +30,7 @@
 #ifndef MR_SEAL_PEERS
 #define MR_SEAL_PEERS 6u
 #endif
-/* With each: one in use, one that takes its place, and one that both sides began at once. */
+/* With each: one in use, one that replaces it, and one that both sides began at once. */
 #define MR_SEAL_SESSIONS 3u
 
 typedef struct mr_seal_key {
@@ -90,9 +90,9 @@ typedef struct mr_seal {
   mr_seal_peer peers[MR_SEAL_PEERS];
 } mr_seal;
 
-/* What a datagram came to. */
+/* The result of opening a datagram. */
 typedef enum mr_seal_result {
-  /* A message, in the place of the datagram. */
+  /* A message, in the datagram's buffer. */
   MR_SEAL_MESSAGE,
   /* Nothing for the node, but maybe a reply. */
   MR_SEAL_SPOKEN,
@@ -138,7 +138,7 @@ uint32_t mr_seal_handshake(mr_seal *seal, uint64_t now, uint8_t into[MR_SEAL_HAN
 uint32_t mr_seal_wrap(mr_seal *seal, uint32_t to, const uint8_t *message, uint32_t length, uint8_t *into,
                       uint32_t capacity);
 
-/* Takes a sealed datagram, and decrypts it in its place. */
+/* Takes a sealed datagram, and decrypts it in place. */
 mr_seal_result mr_seal_open(mr_seal *seal, uint8_t *datagram, uint32_t length, mr_seal_opened *opened);
 
 #endif

@@ -9,7 +9,7 @@
 #define BLOCK 64u
 #define TAG 16u
 
-/* What is signed. */
+/* The text that is signed. */
 typedef struct text {
   uint32_t length;
   uint8_t bytes[SEAL_MAX_SIGNED];

@@ -202,7 +202,7 @@ static void test_forgeries(void) {
   expect(both.received_count == received + 1, "the two can still speak");
 }
 
-/* The next quoted text after a place in the vectors' file; what is hexadecimal is made bytes of. */
+/* The next quoted text after an offset in the vectors' file; what is hexadecimal is made bytes of. */
 static const char *read_hex(const char *at, uint8_t *into, uint32_t *length) {
   const char *from = strchr(at, '"') + 1;
   const char *end = strchr(from, '"');

@@ -49,7 +49,7 @@ export interface BoardMemberOptions extends Pick<RaftNodeOptions<unknown>, "onFa
   readonly onNotice?: (notice: Notice) => void;
 }
 
-/** What a command came to, as boards tell each other. */
+/** The outcome of a command, in the form that boards exchange. */
 interface Applied {
   readonly index: number;
   readonly code: number;
@@ -202,7 +202,10 @@ export class BoardMember {
     return fromBytes(query, this.#machine.program.query(this.#machine.state, bytes));
   }
 
-  /** Hands over the leadership, and stops. It stays a member. @example await member.stop(); */
+  /**
+   * Hands over the leadership, and stops. It stays a member.
+   * @example await member.stop();
+   */
   async stop(): Promise<void> {
     await this.node.close({ handOver: true }).finally(() => this.#rpc.close());
   }

@@ -1,6 +1,7 @@
 /**
- * The requests that a Node member serves for boards: the commands that they forward while it leads, and their wish to join. It keeps
- * each lane's latest response for its term, as a board does (firmware/node/rpc_server.c), so a repeated command takes effect once.
+ * The requests that a Node member serves for boards: the commands that they forward while it leads, and their requests
+ * to join. It keeps each lane's latest response for its term, as a board does (firmware/node/rpc_server.c), so a
+ * repeated command takes effect once.
  */
 
 import { MemberRole, StatusCode } from "../core/abi.js";

@@ -93,7 +93,10 @@ export class CoreNode {
     this.maxPayload = instance.u32(this.handle + Layout.maxPayload);
   }
 
-  /** Empties the arena: the node must be restored and started again. @param plan this node's, with another incarnation */
+  /**
+   * Empties the arena: the node must be restored and started again.
+   * @param plan this node's, with another incarnation
+   */
   reset(plan: Plan): void {
     const { handle, instance } = this;
     this.#heardBefore = undefined;

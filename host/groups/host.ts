@@ -64,6 +64,13 @@ interface Placed<Result> {
 /** The header of a message has 32 bits for it. */
 const MAX_GROUP = 0xffffffff;
 
+/**
+ * The nodes of many Raft groups in one process, on one transport and one log.
+ * @example
+ * const host = new GroupHost({ cluster: 7n, id: 1, transport, wal: new GroupWal({ folder: "data/1" }) });
+ * await host.start();
+ * const node = await host.add(17, { members, machine });
+ */
 export class GroupHost<Result> {
   readonly #options: GroupHostOptions;
   readonly #instance: GroupInstance;
@@ -111,7 +118,7 @@ export class GroupHost<Result> {
       await this.#transport.start();
     } catch (error) {
       this.#stage = "stopped";
-      // What this host has not opened may be another one's.
+      // A storage that this host has not opened may belong to another host.
       if (isOpen) {
         this.#timers.stop();
         await wal.close();
@@ -245,7 +252,7 @@ export class GroupHost<Result> {
     this.#instance.release(address, size);
   }
 
-  /** A peer cannot be reached: a resting group needs to know only if that is its leader. */
+  /** A peer cannot be reached: a quiescent group needs to know only if that is its leader. */
   #concerns(group: number, peer: NodeId): boolean {
     const placed = this.#groups.get(group);
     if (placed === undefined) return false;

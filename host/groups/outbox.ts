@@ -1,5 +1,5 @@
 /**
- * Collects the messages of one turn of the event loop. Each group's node flushes in its own callback, after which a
+ * Collects the messages of one tick of the event loop. Each group's node flushes in its own callback, after which a
  * transport would write what it has. Collected, the messages of all groups to a peer are sent in one write.
  */
 
@@ -23,13 +23,13 @@ export class Outbox {
   #end = 0;
   #scheduled = false;
 
-  /** @param schedule runs a task when the turn is over */
+  /** @param schedule runs a task when the tick is over */
   constructor(send: (to: NodeId, bytes: Uint8Array) => void, schedule: (task: () => void) => void) {
     this.#send = send;
     this.#schedule = schedule;
   }
 
-  /** Copies a message, and sends it when the turn is over. */
+  /** Copies a message, and sends it when the tick is over. */
   add(to: NodeId, bytes: Uint8Array): void {
     if (this.#end + bytes.length > MAX_BYTES) this.flush();
     if (bytes.length > MAX_BYTES) {

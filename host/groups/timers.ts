@@ -1,9 +1,9 @@
 /**
  * The timers of many nodes on one clock and one alarm: a binary heap of deadlines.
  *
- * Deadlines are rounded up to a tick, so that nodes wake together and share a turn, its messages and its sync; a timer
+ * Deadlines are rounded up to a tick, so that nodes wake together and share a tick, its messages and its sync; a timer
  * may fire late. Re-arming to a later deadline, as an election timer does at every heartbeat, only stores the deadline.
- * The timer keeps its place in the heap, and gets its new one when it reaches the top. A cancelled timer also stays
+ * The timer keeps its position in the heap, and gets its new one when it reaches the top. A cancelled timer also stays
  * until then. When no timer is armed and the cancelled ones are gone, nothing wakes the process.
  */
 
@@ -29,7 +29,7 @@ interface Slot {
   armed: boolean;
   /** When the timer is due. */
   deadline: number;
-  /** The deadline that determines its place in the heap. Invariant: at most `deadline`. */
+  /** The deadline that determines its position in the heap. Invariant: at most `deadline`. */
   key: number;
   at: number;
 }
@@ -117,7 +117,7 @@ export class GroupTimers {
     if (last !== top) this.#sink(last, 0);
   }
 
-  /** Moves the slot at `at` up to its place. */
+  /** Moves the slot at `at` up to its position. */
   #rise(slot: Slot, at: number): void {
     let index = at;
     while (index > 0) {
@@ -130,7 +130,7 @@ export class GroupTimers {
     this.#put(slot, index);
   }
 
-  /** Moves the slot at `at` down to its place. */
+  /** Moves the slot at `at` down to its position. */
   #sink(slot: Slot, at: number): void {
     let index = at;
     for (;;) {

@@ -1,7 +1,7 @@
 /**
  * One transport for many groups: two hosts are connected like two single nodes, however many groups they have. A
  * group's node has the id of its host, so a peer is the same in all groups. The header of each message names its group.
- * The messages of one turn are sent together.
+ * The messages of one tick are sent together.
  *
  * A host has one address. Groups may learn of a new one at different times; the latest one is used.
  */
@@ -31,7 +31,7 @@ export class GroupTransport {
   #delivered = 0;
   #dropped = 0;
 
-  /** @param schedule runs a task when all groups have had their turn. Default: in the event loop's next round */
+  /** @param schedule runs a task when all groups have flushed. Default: in the next tick */
   constructor(transport: Transport, concerns: Concern, schedule: (task: () => void) => void = setImmediate) {
     this.#transport = transport;
     this.#concerns = concerns;

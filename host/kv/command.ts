@@ -67,7 +67,8 @@ const LENGTH_BYTES = 4;
 const COMPARISONS = ["value", "absent", "modIndex", "modIndexIn", "modIndexNotIn"] as const;
 
 /**
- * Encodes a command. @throws {KvCommandError} if it breaks a limit
+ * Encodes a command.
+ * @throws {KvCommandError} if it breaks a limit
  * @example
  * await node.propose(encodeCommand({ kind: "put", key: "colour", value: new TextEncoder().encode("blue") }));
  */
@@ -78,8 +79,8 @@ export function encodeCommand(command: KvCommand): Uint8Array {
 }
 
 /**
- * Encodes a command that is refused if the store would have more than `limit` bytes. @throws like {@link
- * encodeCommand}
+ * Encodes a command that is refused if the store would have more than `limit` bytes.
+ * @throws like {@link encodeCommand}
  * @example
  * await node.propose(encodeLimited({ kind: "put", key: "colour", value }, 64 << 20));
  */
@@ -117,12 +118,18 @@ function finish(writer: ByteWriter, command: KvCommand): Uint8Array {
   return writer.finish();
 }
 
-/** Decodes a command; values are copied. @throws {KvCommandError} that says what is wrong with the bytes */
+/**
+ * Decodes a command; values are copied.
+ * @throws {KvCommandError} that says what is wrong with the bytes
+ */
 export function decodeCommand(bytes: Uint8Array): KvCommand {
   return decodeLimited(bytes).command;
 }
 
-/** Decodes a command and its limit, which is infinite if it has none. @throws like {@link decodeCommand} */
+/**
+ * Decodes a command and its limit, which is infinite if it has none.
+ * @throws like {@link decodeCommand}
+ */
 export function decodeLimited(bytes: Uint8Array): { readonly command: KvCommand; readonly limit: number } {
   const reader = new ByteReader(bytes);
   const version = reader.u8();

@@ -46,7 +46,7 @@ export type StoreErrorName =
   | "ErrAuthOldRevision"
   /** Somebody logs in although there are no users yet. */
   | "ErrAuthNotEnabled"
-  /** What would lock everybody out, or is no range of keys. */
+  /** A change that would lock all users out, or an invalid range of keys. */
   | "ErrInvalidAuthMgmt"
   | "ErrPermissionNotGiven"
   | "ErrPermissionNotGranted"

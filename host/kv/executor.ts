@@ -370,7 +370,7 @@ function eachOperation(
   }
 }
 
-/** What a comparison looks at. */
+/** The fields that a comparison reads. */
 type Compared = Omit<StoredKeyValue, "key" | "value" | "dataBytes" | "peekKey">;
 
 const ABSENT: Compared = {

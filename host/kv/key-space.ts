@@ -48,7 +48,10 @@ export class KeySpace {
     return vacant;
   }
 
-  /** This key space, for a caller that needs keys or leases. @throws {StoreError} if it is vacant */
+  /**
+   * This key space, for a caller that needs keys or leases.
+   * @throws {StoreError} if it is vacant
+   */
   whole(): KeySpace {
     if (!this.isVacant) return this;
     throw new StoreError("ErrUnhealthy", "this node is loading a snapshot from the leader: ask another");
@@ -109,7 +112,10 @@ export class KeySpace {
     return true;
   }
 
-  /** Deletes the first keys of a lease. @returns how many */
+  /**
+   * Deletes the first keys of a lease.
+   * @returns how many
+   */
   deleteKeysOf(lease: bigint, max: number, { index, revision }: Omit<Change, "key">): number {
     const keys = this.leases.takeKeys(lease, max);
     for (const key of keys) this.history.delete({ key, index, revision });

@@ -152,7 +152,10 @@ export class Leases {
     return keys;
   }
 
-  /** Takes its first keys from a lease. @returns them without a copy, only for this turn of the event loop */
+  /**
+   * Takes its first keys from a lease.
+   * @returns them without a copy, only for this tick of the event loop
+   */
   takeKeys(id: bigint, max: number): Uint8Array[] {
     const entries = this.#keys.peekKeys(keysOf(id), max);
     this.#keys.deleteAll(entries);

@@ -67,7 +67,10 @@ export class KvMachine implements Required<StateMachine<KvResult>>, MakesRoom, A
     this.#machine = new SessionMachine(this.#store, STORE_RESULTS, limits);
   }
 
-  /** A machine with the content of a snapshot. @throws like {@link restore} */
+  /**
+   * A machine with the content of a snapshot.
+   * @throws like {@link restore}
+   */
   static restore(snapshot: Uint8Array): KvMachine {
     const machine = new KvMachine();
     machine.restore(snapshot);
@@ -126,7 +129,10 @@ export class KvMachine implements Required<StateMachine<KvResult>>, MakesRoom, A
     return result;
   }
 
-  /** If a board is a member, nothing may be stored for clients. @throws {KvSessionsError} if this machine does */
+  /**
+   * If a board is a member, nothing may be stored for clients.
+   * @throws {KvSessionsError} if this machine does
+   */
   #checkKept(bytes: Uint8Array): void {
     this.#limited ||= isLimited(bytes);
     if (this.#limited && (this.#machine.sessions > 0 || this.#machine.keys > 0)) throw new KvSessionsError();
@@ -182,7 +188,7 @@ export class KvMachine implements Required<StateMachine<KvResult>>, MakesRoom, A
   }
 }
 
-/** What an entry asks of the store; nothing, if it is only about a session. */
+/** The store command in an entry; none if it only concerns a session. */
 function commandIn(bytes: Uint8Array): Uint8Array {
   if (!isEnvelope(bytes)) return bytes;
   const envelope = decodeEnvelope(bytes);

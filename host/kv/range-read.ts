@@ -66,7 +66,10 @@ export class RangeRead {
     return this.#sorter?.size ?? this.#found.length;
   }
 
-  /** Continues for a short time. @returns whether there is more to do */
+  /**
+   * Continues for a short time.
+   * @returns whether there is more to do
+   */
   step(): boolean {
     if (this.#done) return false;
     if (this.#request.end === undefined) return this.#readOne();
@@ -80,7 +83,7 @@ export class RangeRead {
     let bytes = STEP_BYTES;
     let next: Uint8Array | undefined;
     const { history } = this.#space;
-    /** What has to be sorted. */
+    /** The keys that have to be sorted. */
     const unsorted: StoredKeyValue[] = [];
     history.scan(this.#from, this.change, (address, newest) => {
       if (this.#end !== undefined && history.log.compareKey(this.#end, newest) <= 0) return false;

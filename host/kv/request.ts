@@ -110,7 +110,10 @@ export function encodeRequest(asked: StoreRequest, requestId: RequestId): Uint8A
   return writer.finish();
 }
 
-/** Keys and values share the memory of the bytes. @throws {StoreRequestError} that says what is wrong with the bytes */
+/**
+ * Keys and values share the memory of the bytes.
+ * @throws {StoreRequestError} that says what is wrong with the bytes
+ */
 export function decodeRequest(bytes: Uint8Array): { readonly asked: StoreRequest; readonly requestId: RequestId } {
   const reader = new RequestReader(bytes);
   if (reader.u8() !== FORMAT) reader.fail("the bytes are no request");

@@ -51,7 +51,10 @@ export class SnapshotReader implements SnapshotSink {
     this.#adopt(this.#space);
   }
 
-  /** Appends bytes to the buffered ones. @returns all of them */
+  /**
+   * Appends bytes to the buffered ones.
+   * @returns all of them
+   */
   #append(bytes: Uint8Array): Uint8Array {
     const length = this.#buffered + bytes.length;
     if (length > this.#buffer.length) {
@@ -64,7 +67,10 @@ export class SnapshotReader implements SnapshotSink {
     return this.#buffer.subarray(0, length);
   }
 
-  /** Reads all complete parts, or everything if no more will arrive. @returns how many bytes are left */
+  /**
+   * Reads all complete parts, or everything if no more will arrive.
+   * @returns how many bytes are left
+   */
   #read(bytes: Uint8Array, isAll: boolean): number {
     const reader = new ByteReader(bytes);
     let { left } = reader;
@@ -78,7 +84,10 @@ export class SnapshotReader implements SnapshotSink {
     return left;
   }
 
-  /** Reads the next part, and keeps it if it is complete. @returns the one that follows */
+  /**
+   * Reads the next part, and keeps it if it is complete.
+   * @returns the one that follows
+   */
   #part(reader: ByteReader): Part {
     switch (this.#next) {
       case "head":

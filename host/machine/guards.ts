@@ -37,7 +37,10 @@ export function entry(target: number): Instruction[] {
   ];
 }
 
-/** The scratch local for a value of a type. @param scratch the index of the first one */
+/**
+ * The scratch local for a value of a type.
+ * @param scratch the index of the first one
+ */
 export function valueLocal(scratch: number, type: number): number {
   return scratch + (type === I64 ? 3 : 1);
 }

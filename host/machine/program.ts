@@ -50,7 +50,10 @@ export class WasmProgram {
     return this.#initial.slice();
   }
 
-  /** Changes the state in place, and returns the result. @throws {MachineTrapError} */
+  /**
+   * Changes the state in place, and returns the result.
+   * @throws {MachineTrapError}
+   */
   apply(state: Uint8Array, command: Uint8Array, index: number): Uint8Array {
     const result = this.#call(this.#exports.apply, state, command, index, MAX_COMMAND_RESULT_BYTES);
     state.set(this.#memory.subarray(At.STATE));

@@ -19,7 +19,7 @@ export interface ApplierOptions<Result> {
   readonly onApplied: (position: EntryPosition, result: Result) => void;
   /** Nothing waits any more. */
   readonly onCaughtUp: () => void;
-  /** The machine threw an error in a later turn. */
+  /** The machine threw an error in a later tick. */
   readonly onFailure: (error: unknown) => void;
 }
 

@@ -66,8 +66,10 @@ function warnOfUnknown(options: object): void {
   }
 }
 
-/** Checks who the node is, and that its transport belongs to the same node, if it says so. @throws as {@link
- * checkOptions} */
+/**
+ * Checks who the node is, and that its transport belongs to the same node, if it says so.
+ * @throws as {@link checkOptions}
+ */
 export function checkIdentity(options: Pick<RaftNodeOptions<unknown>, "cluster" | "id" | "transport">): void {
   const { cluster, id, transport } = options;
   if (typeof cluster !== "bigint") throw new TypeError(`cluster is ${kindOf(cluster)}: give a bigint, as 1n`);

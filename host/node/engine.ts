@@ -1,5 +1,5 @@
 /**
- * Runs a node: recovery, inputs, turns, and the stop. The core is flushed at most once per turn of the event loop, so that
+ * Runs a node: recovery, inputs, ticks, and the stop. The core is flushed at most once per tick of the event loop, so that
  * all inputs before it share one append, one message per peer and one sync.
  */
 
@@ -55,9 +55,9 @@ import { Snapshots } from "./snapshot/snapshots.js";
 import { errorOf } from "./status-errors.js";
 import { TermReader } from "./term-reader.js";
 
-/** Flushes in one turn before the event loop continues: a long backlog of applies must not starve the sockets. */
+/** Flushes in one tick before the event loop continues: a long backlog of applies must not starve the sockets. */
 const FLUSHES_PER_TICK = 16;
-/** In a turn that has taken this many ms, no further flush begins, and the present one applies no more entries. */
+/** In a tick that has taken this many ms, no further flush begins, and the present one applies no more entries. */
 const TICK_MS = 2;
 /** Events that the engine needs itself, whatever the observer wants. */
 const OWN_EVENTS = (1 << EventKind.LEADER) | (1 << EventKind.CONFIGURATION) | (1 << EventKind.REGRESSED);
@@ -106,12 +106,12 @@ export class Engine<Result> implements NodeContext {
   #stage: Stage = "new";
   /** Why the start in progress must not be completed. */
   #calledOff: Error | undefined;
-  /** When the latest turn began, in ms. */
+  /** When the latest tick began, in ms. */
   #tickBegan = 0;
-  /** How many turns have begun. */
+  /** How many ticks have begun. */
   #ticks = 0;
   #tickIsDue = false;
-  /** The newest applied entry that was used to judge proposals. */
+  /** The newest applied entry that was used to decide the outcomes of proposals. */
   #settledIndex = 0;
   #cause: unknown;
   #started: Promise<void> | undefined;
@@ -300,7 +300,10 @@ export class Engine<Result> implements NodeContext {
     return true;
   }
 
-  /** Runs the node, or closes it if it cannot run. @param prepare restores the core, and resolves with the time when the storage was open */
+  /**
+   * Runs the node, or closes it if it cannot run.
+   * @param prepare restores the core, and resolves with the time when the storage was open
+   */
   async #launch(prepare: () => Promise<number>): Promise<void> {
     const { observer, snapshots, storage, transport } = this.#options;
     this.#stage = "starting";
@@ -311,7 +314,7 @@ export class Engine<Result> implements NodeContext {
     } catch (error) {
       this.#stage = "stopping";
       this.#stopTimers();
-      // What this node has not opened may be somebody else's. Report the first error.
+      // A store that this node has not opened may belong to another node. Report the first error.
       const closed = closeAll([
         () => (this.#isConnected ? transport.stop() : undefined),
         () => (this.#isStorageOpen || snapshots?.reserve !== undefined ? snapshots?.close() : undefined),
@@ -372,8 +375,11 @@ export class Engine<Result> implements NodeContext {
     this.#isConnected = true;
   }
 
-  /** A node waits before it stands for election, because it may have acknowledged a leader in its earlier life. That ended before its
-   * storage was open, so a long recovery counts. If there are other members, one of them may lead, and will say so soon. */
+  /**
+   * A node waits before it stands for election, because it may have acknowledged a leader in its previous incarnation.
+   * That ended before its storage was open, so a long recovery counts. If there are other members, one of them may
+   * lead, and will say so soon.
+   */
   #startCore(opened: number): void {
     const { core } = this;
     const isAlone = core.members === 1;
@@ -402,7 +408,10 @@ export class Engine<Result> implements NodeContext {
     return this.#pending.add(core.last, core.term, this.#options.proposalTimeout ?? DEFAULT_PROPOSAL_TIMEOUT);
   }
 
-  /** Adds a command to the leader's log. @returns why it was not added */
+  /**
+   * Adds a command to the leader's log.
+   * @returns why it was not added
+   */
   append(command: Uint8Array): RaftError | undefined {
     if (!this.running) return new StoppedError();
     this.reads.disturb();
@@ -513,7 +522,10 @@ export class Engine<Result> implements NodeContext {
     }
   }
 
-  /** Rejects all calls in flight. @param outcome the message for proposals */
+  /**
+   * Rejects all calls in flight.
+   * @param outcome the message for proposals
+   */
   #abandon(why: string, readError: RaftError, outcome = `${why}: the command may or may not take effect`): void {
     this.#pending.abandon(outcome);
     this.reads.abandon(readError);

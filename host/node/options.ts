@@ -47,7 +47,7 @@ export interface RaftNodeOptions<Result> {
   readonly changeTimeout?: number;
   /** How long `transfer` waits for the next leader, in ms. Default 10,000. */
   readonly transferTimeout?: number;
-  /** Later turns, alarms and randomness. Default: those of this process. */
+  /** Later ticks, alarms and randomness. Default: those of this process. */
   readonly runtime?: Runtime;
   /** The core to run. Default: the shipped one. */
   readonly core?: CoreModule;
@@ -63,9 +63,11 @@ export interface RaftNodeOptions<Result> {
   readonly onFailure?: (error: NodeFailedError) => void;
 }
 
-/** A snapshot is taken when either limit is reached since the last one; 0 turns a limit off. While a follower is catching
- * up, the log is not compacted any further until it reaches four times the bytes of a snapshot, or of this limit if that
- * is more. */
+/**
+ * A snapshot is taken when either limit is reached since the last one; 0 disables a limit. While a follower is catching
+ * up, the log is not compacted any further until it reaches four times the bytes of a snapshot, or of this limit if
+ * that is more.
+ */
 export interface SnapshotThresholds {
   /** Entries applied. Default 100,000. */
   readonly entries?: number;
@@ -98,7 +100,7 @@ export interface NodeNotice {
     | "disk-hangs"
     /** A method of the state machine is asynchronous, and the node does not wait for it. Told once for each method. */
     | "machine-returned-promise"
-    /** There is a place for snapshots, but the state machine has no method `snapshot`, so the log grows forever. */
+    /** There is a snapshot store, but the state machine has no method `snapshot`, so the log grows forever. */
     | "machine-without-snapshot";
   readonly message: string;
 }

@@ -13,7 +13,7 @@ export interface Owner {
   readonly cluster: bigint;
   readonly group: number;
   readonly id: NodeId;
-  /** Those that the cluster began with; none for a node that was added later. */
+  /** The initial members; none for a node that was added later. */
   readonly members: readonly NodeId[];
 }
 
@@ -36,7 +36,10 @@ export async function settleOwner(note: OwnerNote, given: Owner, isNew: boolean)
   return given.members;
 }
 
-/** For a log without a configuration. @throws {RangeError} if the members are not those that the cluster began with */
+/**
+ * For a log without a configuration.
+ * @throws {RangeError} if the members are not those that the cluster began with
+ */
 export function expectFirst(first: readonly NodeId[], given: readonly NodeId[]): void {
   const [before, now] = [first, given].map(nameMembers);
   if (before === now) return;

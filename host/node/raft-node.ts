@@ -67,7 +67,7 @@ export class RaftNode<Result> {
 
   /**
    * Resolves when the state machine of this node, leader or not, may be read linearizably: it has everything that was
-   * committed when the call was made. All reads in one turn of the event loop share a promise, so any number of them
+   * committed when the call was made. All reads in one tick of the event loop share a promise, so any number of them
    * costs one round.
    * @throws {NotLeaderError | NotReadyError | ReadRefusedError | CorruptError | StoppedError} nothing is lost: try again
    */
@@ -111,7 +111,10 @@ export class RaftNode<Result> {
     return this.#membership.add(member, options);
   }
 
-  /** Removes a member, even the leader, which then steps down. @throws UnknownNodeError, and as {@link reconfigure} */
+  /**
+   * Removes a member, even the leader, which then steps down.
+   * @throws UnknownNodeError, and as {@link reconfigure}
+   */
   removeMember(id: NodeId, options: RemovalOptions = {}): Promise<void> {
     return this.#membership.remove(id, options);
   }
@@ -129,13 +132,18 @@ export class RaftNode<Result> {
     return this.#membership.replace(dead, by, options);
   }
 
-  /** Makes a learner a voter; with `wait`, as soon as it holds the log. @throws UnknownNodeError, and as {@link
-   * reconfigure} */
+  /**
+   * Makes a learner a voter; with `wait`, as soon as it holds the log.
+   * @throws UnknownNodeError, and as {@link reconfigure}
+   */
   promoteMember(id: NodeId, options: ChangeOptions & { readonly wait?: boolean } = {}): Promise<void> {
     return this.#membership.promote(id, options);
   }
 
-  /** Changes the address or priority of a member. @throws UnknownNodeError, and as {@link reconfigure} */
+  /**
+   * Changes the address or priority of a member.
+   * @throws UnknownNodeError, and as {@link reconfigure}
+   */
   updateMember(
     id: NodeId,
     change: { readonly address?: string; readonly priority?: number },
@@ -168,7 +176,10 @@ export class RaftNode<Result> {
     return this.#engine.transfers.transfer(target);
   }
 
-  /** Takes a snapshot now. @throws {SnapshotError | StoppedError} */
+  /**
+   * Takes a snapshot now.
+   * @throws {SnapshotError | StoppedError}
+   */
   snapshot(): Promise<SnapshotInfo> {
     return this.#engine.snapshots.demand();
   }

@@ -1,5 +1,5 @@
 /**
- * The number of entries that are read from storage at a time for the state machine, after a restart or a long delay. A turn of the event loop may
+ * The number of entries that are read from storage at a time for the state machine, after a restart or a long delay. A tick of the event loop may
  * have time for only a few of them, and the rest is read again in the next one.
  */
 export class ReadAhead {

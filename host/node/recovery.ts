@@ -28,8 +28,11 @@ export interface FoundSnapshot<Loaded> {
   readonly stored: readonly number[];
 }
 
-/** Finds the snapshot that the log continues. @param load reads a whole snapshot, and rejects with a StorageError if it
- * is damaged. @throws {StorageError} if there is none */
+/**
+ * Finds the snapshot that the log continues.
+ * @param load reads a whole snapshot, and rejects with a StorageError if it is damaged.
+ * @throws {StorageError} if there is none
+ */
 export async function findSnapshot<Loaded>(
   store: SnapshotStore | undefined,
   recovered: Recovered,
@@ -86,7 +89,10 @@ export async function chooseSnapshot<Loaded>(
   return undefined;
 }
 
-/** Reads all of a snapshot, a piece at a time, and keeps its configuration. @throws {StorageError} if it is damaged */
+/**
+ * Reads all of a snapshot, a piece at a time, and keeps its configuration.
+ * @throws {StorageError} if it is damaged
+ */
 export async function examine(store: Required<SnapshotStore>, index: number): Promise<KeptSnapshot> {
   const info = await store.info(index);
   const piece = new Uint8Array(Math.min(PIECE_BYTES, info.bytes));
@@ -167,7 +173,10 @@ function runsFrom({ entries, entriesFrom }: Recovered, index: number): Iterable<
   return entriesFrom?.(index) ?? entries;
 }
 
-/** Gives the core the entries after `index`, in pieces no longer than a message. @returns their bytes */
+/**
+ * Gives the core the entries after `index`, in pieces no longer than a message.
+ * @returns their bytes
+ */
 async function restoreEntries(
   core: CoreNode,
   recovered: Recovered,

@@ -1,5 +1,5 @@
 /**
- * The runtime of a node, which its process provides besides the traits: later turns, alarms and randomness. A simulation
+ * The runtime of a node, which its process provides besides the traits: later ticks, alarms and randomness. A simulation
  * provides its own, and then nothing that a node does depends on the machine.
  */
 
@@ -7,13 +7,16 @@ import { runInNextTick } from "../base/next-tick.js";
 import { TIME_SLICER, type TimeSlicer } from "../base/time-slicer.js";
 
 export interface Runtime {
-  /** Runs a task in a later turn, never at once. Tasks run in the order in which they were given. */
+  /** Runs a task in a later tick, never at once. Tasks run in the order in which they were given. */
   nextTurn(task: () => void): void;
-  /** Runs a task once, after `ms` ms. @returns a function that cancels it */
+  /**
+   * Runs a task once, after `ms` ms.
+   * @returns a function that cancels it
+   */
   after(ms: number, task: () => void): () => void;
   /** Draws a number from [0, 1). */
   random(): number;
-  /** For work that takes several turns. Without it, each turn does one piece of it. */
+  /** For work that takes several ticks. Without it, each tick does one piece of it. */
   readonly turns?: TimeSlicer;
 }
 

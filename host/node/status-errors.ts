@@ -49,7 +49,10 @@ export function plainErrorOf(status: number): RaftError | undefined {
   }
 }
 
-/** The error for what this node's core refused. @param members of the configuration that it was given, if it was one */
+/**
+ * The error for what this node's core refused.
+ * @param members of the configuration that it was given, if it was one
+ */
 export function errorOf(status: number, core: CoreNode, members: readonly MemberInfo[] = []): RaftError {
   switch (status) {
     case StatusCode.NOT_LEADER:

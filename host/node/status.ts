@@ -6,7 +6,7 @@ import type { CoreNode } from "../core/node.js";
 import type { NodeId } from "../traits/transport.js";
 import { type Progress, progressOf, quorumSilence } from "./peers.js";
 
-/** What a node knows about itself. */
+/** A node's own view of its state. */
 export interface NodeStatus {
   readonly id: NodeId;
   /** Whether it takes part: not while it recovers its log, nor once it has stopped. */
@@ -29,7 +29,7 @@ export interface NodeStatus {
   readonly joint: boolean;
   /** The target of this leader's transfer; 0 if there is none. */
   readonly transferTarget: NodeId;
-  /** Whether the group rests. */
+  /** Whether the group is quiescent. */
   readonly quiet: boolean;
   /** Proposals of this node that wait for their outcome. */
   readonly pendingProposals: number;

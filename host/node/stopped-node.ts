@@ -37,7 +37,7 @@ import { Salvaged } from "./repair/salvaged.js";
 /** By how much the term rises: more than any majority can have gone through since this node last heard of it. With one
  * election per second, that takes eleven days without a pause. */
 const TERM_LEAP = 1_000_000;
-/** What to do if a cluster cannot continue from this directory. */
+/** The hint for when a cluster cannot continue from this directory. */
 const DAMAGE_HINT =
   "Nothing was changed. Recover from another node's folder, or accept the loss with metalraft recover";
 
@@ -71,9 +71,9 @@ export interface StoppedState {
   readonly loss?: Loss;
 }
 
-/** What a recovery drops from a damaged directory. */
+/** The data that a recovery drops from a damaged directory. */
 export interface Loss {
-  /** One sentence for each damaged place. */
+  /** One sentence for each damaged region. */
   readonly damage: readonly string[];
   /** These entries become empty: their commands have no effect. Later entries stay. */
   readonly dropped: readonly IndexRange[];
@@ -86,7 +86,13 @@ export interface WrittenConfiguration {
   readonly index: number;
 }
 
-/** The directory of a stopped node, locked until `release`. */
+/**
+ * The directory of a stopped node, locked until `release`.
+ * @example
+ * const stopped = new StoppedNode({ id: 1, folder: "data/1" });
+ * const { lastIndex, configuration } = await stopped.read();
+ * stopped.release();
+ */
 export class StoppedNode {
   readonly #id: NodeId;
   readonly #directory: string;
@@ -117,7 +123,10 @@ export class StoppedNode {
     this.#lock.release();
   }
 
-  /** Reads everything. @throws {StorageError} if there is no log, or it is damaged and no loss is accepted. */
+  /**
+   * Reads everything.
+   * @throws {StorageError} if there is no log, or it is damaged and no loss is accepted.
+   */
   async read(): Promise<StoppedState> {
     try {
       return await this.#readIntact();

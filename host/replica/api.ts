@@ -21,7 +21,10 @@ export type Callers<Handlers, Options> = {
 /** `Symbol.asyncDispose`, for a program whose TypeScript knows it. */
 type AsyncDispose = SymbolConstructor extends { readonly asyncDispose: infer Key extends symbol } ? Key : never;
 
-/** The type of a machine's replicas. @example const replicas: Replica<typeof bank>[] = []; */
+/**
+ * The type of a machine's replicas.
+ * @example const replicas: Replica<typeof bank>[] = [];
+ */
 export type Replica<M extends Pick<Machine<unknown, unknown, unknown>, "commands" | "queries"> = Machine> =
   ReplicaMembers<M["commands"], M["queries"]> & Record<AsyncDispose, () => Promise<void>>;
 
@@ -56,7 +59,10 @@ export interface ReplicaMembers<C, Q> {
    * @example replica.on("leader", ({ leader }) => console.log(`member ${leader} leads`));
    */
   on<Name extends keyof ReplicaEvents>(name: Name, listener: Listener<Name>): () => void;
-  /** Removes a listener. @example replica.off("change", render); */
+  /**
+   * Removes a listener.
+   * @example replica.off("change", render);
+   */
   off<Name extends keyof ReplicaEvents>(name: Name, listener: Listener<Name>): void;
   /**
    * Starts the work each time that this replica becomes the leader and has caught up. Resolves when the replica stops or the signal is aborted,
@@ -67,8 +73,14 @@ export interface ReplicaMembers<C, Q> {
    * });
    */
   whileLeader(work: LeaderWork, options?: { readonly signal?: AbortSignal }): Promise<void>;
-  /** Removes this member from the cluster, and stops it. @example await replica.leave(); */
+  /**
+   * Removes this member from the cluster, and stops it.
+   * @example await replica.leave();
+   */
   leave(options?: CallOptions): Promise<void>;
-  /** Gives pending commands a moment to complete, hands over the leadership, and stops. It stays a member. @example await replica.stop(); */
+  /**
+   * Gives pending commands a moment to complete, hands over the leadership, and stops. It stays a member.
+   * @example await replica.stop();
+   */
   stop(): Promise<void>;
 }

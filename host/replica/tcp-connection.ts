@@ -56,7 +56,10 @@ export async function connectOverTcp(request: ConnectionRequest): Promise<Connec
   return { transport, members, join: { address, contact } };
 }
 
-/** Waits for the member at an address, which may be starting too. @throws {TransportError} */
+/**
+ * Waits for the member at an address, which may be starting too.
+ * @throws {TransportError}
+ */
 async function reachCluster(
   { id, machine, options }: ConnectionRequest,
   address: string,

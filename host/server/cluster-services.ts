@@ -40,7 +40,7 @@ export interface ClusterServicesOptions {
   readonly tracer?: Tracer | undefined;
   readonly client: MemberClient;
   readonly runtime: ServerRuntime;
-  /** What the node remembers of the cluster's users. */
+  /** The node's record of whether the cluster has users. */
   readonly usersMemory: UsersMemory;
   /** Called when this node learns that it was removed from the cluster. */
   readonly onRemoved?: (() => void) | undefined;

@@ -79,7 +79,10 @@ export const DEFAULT_TUNING: ServerTuning = {
   quiesceRounds: SERVER_CAPACITY.quiesceRounds,
 };
 
-/** The given tuning, with a default for each missing value. Other fields are dropped. @throws {UsageError} */
+/**
+ * The given tuning, with a default for each missing value. Other fields are dropped.
+ * @throws {UsageError}
+ */
 export function tuningOf(given: { readonly [Name in keyof ServerTuning]?: number | undefined }): ServerTuning {
   const tuning = { ...DEFAULT_TUNING };
   for (const name of Object.keys(tuning) as (keyof ServerTuning)[]) tuning[name] = given[name] ?? tuning[name];

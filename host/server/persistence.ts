@@ -35,7 +35,10 @@ export interface Persistence {
   readonly usersMemory: UsersMemory;
   readonly record: ClusterRecord;
   stats(): WalStats;
-  /** Call it before the node starts. @throws {UsageError} if the data is another node's, or its log is missing */
+  /**
+   * Call it before the node starts.
+   * @throws {UsageError} if the data is another node's, or its log is missing
+   */
   verify(): void;
   /** Call it after the node has started: records whose data this is, and how the node was started. */
   recordOwner(): Promise<void>;

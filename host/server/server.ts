@@ -171,7 +171,7 @@ export class Server {
     try {
       this.#persistence.verify();
       warnOfExposure(this.#config, this.credentials !== undefined);
-      // The API comes first, so that the process shows that it lives while a long log is recovered.
+      // The API comes first, so that the process responds to probes while a long log is recovered.
       if (hasSockets) await this.#http.listen(http, metrics);
       await this.node.start();
       this.#services.started();

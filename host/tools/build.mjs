@@ -31,7 +31,7 @@ import { progress, ROOT, runNode } from "./process.mjs";
  * @property {string} output What the compiler said; empty when it was not run.
  */
 
-/** What the other steps of the build read. @type {BuildStep} */
+/** The bundled packages, which the other steps of the build read. @type {BuildStep} */
 const PACKAGES_STEP = {
   name: "packages",
   title: "bundling packages (esbuild)",
@@ -105,7 +105,11 @@ const EXPLORER_STEP = {
   afresh: [],
 };
 
-/** All files of a step's inputs, sorted. @param {BuildStep} step @returns {string[]} */
+/**
+ * All files of a step's inputs, sorted.
+ * @param {BuildStep} step
+ * @returns {string[]}
+ */
 function inputFiles(step) {
   /** @type {string[]} */
   const files = [];
@@ -131,7 +135,10 @@ function fingerprint(files) {
   return hash.digest("hex");
 }
 
-/** @param {BuildStep} step @returns {{ files?: string[], content?: string, isInFlight?: boolean }} */
+/**
+ * @param {BuildStep} step
+ * @returns {{ files?: string[], content?: string, isInFlight?: boolean }}
+ */
 function readStamp(step) {
   try {
     return JSON.parse(readFileSync(join(ROOT, step.stamp), "utf8"));
@@ -140,14 +147,20 @@ function readStamp(step) {
   }
 }
 
-/** @param {BuildStep} step @param {ReturnType<typeof readStamp>} stamp */
+/**
+ * @param {BuildStep} step
+ * @param {ReturnType<typeof readStamp>} stamp
+ */
 function writeStamp(step, stamp) {
   const file = join(ROOT, step.stamp);
   mkdirSync(dirname(file), { recursive: true });
   writeFileSync(file, JSON.stringify(stamp));
 }
 
-/** Compares a step's inputs with those that its outputs were made from. @param {BuildStep} step */
+/**
+ * Compares a step's inputs with those that its outputs were made from.
+ * @param {BuildStep} step
+ */
 function compare(step) {
   const files = inputFiles(step);
   const content = fingerprint(files);
@@ -156,7 +169,10 @@ function compare(step) {
   return { files, content, stamp, isFresh: isWhole && stamp.content === content };
 }
 
-/** @param {BuildStep} step @returns {Promise<StepOutcome>} */
+/**
+ * @param {BuildStep} step
+ * @returns {Promise<StepOutcome>}
+ */
 async function runStep(step) {
   const { content, files, isFresh, stamp } = compare(step);
   if (isFresh) return { name: step.name, ok: true, output: "" };
@@ -175,7 +191,10 @@ async function runStep(step) {
   return { name: step.name, ok, output };
 }
 
-/** Runs the steps whose outputs are stale, side by side after the one that the others need. @returns {Promise<StepOutcome[]>} */
+/**
+ * Runs the steps whose outputs are stale, side by side after the one that the others need.
+ * @returns {Promise<StepOutcome[]>}
+ */
 export async function build() {
   const packages = await runSteps([PACKAGES_STEP]);
   // Before the other steps for its types, and after them for the new core.
@@ -185,7 +204,10 @@ export async function build() {
   return [...packages, ...others];
 }
 
-/** @param {readonly BuildStep[]} steps @returns {Promise<StepOutcome[]>} */
+/**
+ * @param {readonly BuildStep[]} steps
+ * @returns {Promise<StepOutcome[]>}
+ */
 async function runSteps(steps) {
   if (steps.every((step) => compare(step).isFresh)) return steps.map(({ name }) => ({ name, ok: true, output: "" }));
   return withLock(() => Promise.all(steps.map(runStep)));

@@ -9,7 +9,10 @@ import { ROOT } from "./process.mjs";
 const PACKAGE_DIRECTORY = /^(.*node_modules\/(?:@[^/]+\/)?[^/]+)\//;
 const RELATIVE_IMPORT = /(?:from |import\()"(\.[^"]*)\.js"/g;
 
-/** @param {string} specifier @returns {Promise<string[]>} Its exports, whichever kind of module it is. */
+/**
+ * @param {string} specifier
+ * @returns {Promise<string[]>} Its exports, whichever kind of module it is.
+ */
 async function exportsOf(specifier) {
   return Object.keys(await import(specifier)).filter((each) => each !== "default" && each !== "module.exports");
 }
@@ -51,7 +54,10 @@ function declarationsOf(sources) {
   return lines.join("");
 }
 
-/** The text that a package's licence asks for. @param {string} directory */
+/**
+ * The text that a package's licence asks for.
+ * @param {string} directory
+ */
 function licenceOf(directory) {
   const { license, name, version } = JSON.parse(readFileSync(join(ROOT, directory, "package.json"), "utf8"));
   const files = readdirSync(join(ROOT, directory)).filter((each) => /^(licen[cs]e|notice)\b/i.test(each));

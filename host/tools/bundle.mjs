@@ -10,12 +10,12 @@ import { INCLUDED_DIRECTORY, REQUIRE } from "./included.mjs";
 import { ROOT } from "./process.mjs";
 
 const DIRECTORY = join(ROOT, "build/program");
-/** What a program starts from; see host/cli/main.ts. */
+/** The program's entry point; see host/cli/main.ts. */
 const ENTRY = "main.js";
 
 /**
- * Modules find the core, the page and other programs from where they are themselves. In the bundle, each still has the place of
- * its file in dist/.
+ * Modules find the core, the page and other programs from where they are themselves. In the bundle, each still has the
+ * URL of its file in dist/.
  * @type {import("esbuild").Plugin}
  */
 const urlsOfModules = {
@@ -45,7 +45,7 @@ const included = {
   },
 };
 
-/** Those of Node's own modules that an import makes load others. */
+/** Node's own modules whose import loads further ones. */
 const REQUIRED = /^node:(crypto|http|https)$/;
 
 /**

@@ -9,7 +9,11 @@ import { ROOT } from "./process.mjs";
 const FILE = "docs/reference/commands.md";
 const WIDTH = 140;
 
-/** @param {Command} command @param {string} name @returns {string[]} Its section, and those of the commands below it. */
+/**
+ * @param {Command} command
+ * @param {string} name
+ * @returns {string[]} Its section, and those of the commands below it.
+ */
 function sectionsOf(command, name) {
   let text = "";
   const writeOut = (/** @type {string} */ piece) => {
@@ -24,7 +28,10 @@ function sectionsOf(command, name) {
   return [`${heading} ${name}\n\n\`\`\`text\n${text.trimEnd()}\n\`\`\`\n`, ...below];
 }
 
-/** Needs the build. @returns {Promise<[path: string, text: string]>} */
+/**
+ * Needs the build.
+ * @returns {Promise<[path: string, text: string]>}
+ */
 export async function commandsReference() {
   /** @type {{ program: (args: readonly string[]) => Promise<Command> }} */
   const { program } = await import(pathToFileURL(join(ROOT, "dist/host/cli/program.js")).href);

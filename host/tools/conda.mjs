@@ -10,7 +10,11 @@ import { progress, ROOT } from "./process.mjs";
 
 const DIRECTORY = join(ROOT, "build", "programs");
 
-/** Path of a program; undefined when it is nowhere. @param {string} program @returns {string | undefined} */
+/**
+ * Path of a program; undefined when it is nowhere.
+ * @param {string} program
+ * @returns {string | undefined}
+ */
 export function findProgram(program) {
   const sets = existsSync(DIRECTORY) ? readdirSync(DIRECTORY) : [];
   const directories = [

@@ -17,7 +17,10 @@ export function embedCore() {
   update("core.js", `export const base64 = "${bytes.toString("base64")}";\nexport const sha256 = "${sha256}";\n`);
 }
 
-/** @param {string} name @param {string} text */
+/**
+ * @param {string} name
+ * @param {string} text
+ */
 function update(name, text) {
   const file = join(INCLUDED_DIRECTORY, name);
   if (existsSync(file) && readFileSync(file, "utf8") === text) return;

@@ -18,12 +18,18 @@ export const ENGINES = ["fast", "classic", "wasm2c"];
 /** For one run of the emulator, in ms: a bound on hanging; it takes a second. */
 const RUN_TIMEOUT = 20_000;
 
-/** Where the images of an engine are built (firmware.mjs). @param {Engine} engine */
+/**
+ * Where the images of an engine are built (firmware.mjs).
+ * @param {Engine} engine
+ */
 function directoryOf(engine) {
   return join(ROOT, "build", "firmware", `qemu-rv32-${engine}`);
 }
 
-/** @param {Engine} engine @param {Image} image */
+/**
+ * @param {Engine} engine
+ * @param {Image} image
+ */
 export function imageFile(engine, image) {
   return join(directoryOf(engine), `metalraft-${image}.elf`);
 }
@@ -47,7 +53,7 @@ export function emulator(image, options = {}) {
 }
 
 /**
- * What the benchmark's image prints.
+ * The output of the benchmark's image.
  * @typedef {object} BoardReport
  * @property {string} interpreter The engine.
  * @property {number} members
@@ -64,7 +70,11 @@ export function emulator(image, options = {}) {
  * @property {number} poolUsed How much of it would have done.
  */
 
-/** Runs an image to its end. @param {string} file @param {Readonly<Record<string, number>>} options */
+/**
+ * Runs an image to its end.
+ * @param {string} file
+ * @param {Readonly<Record<string, number>>} options
+ */
 function runImage(file, options) {
   const { program, args } = emulator(file, options);
   const { status, stderr, error } = spawnSync(program, args, {
@@ -89,7 +99,7 @@ export function runBench(engine, options = {}) {
 }
 
 /**
- * What sealed datagrams cost, in instructions, and in bytes of RAM for the sessions and of flash.
+ * The cost of encrypted datagrams, in instructions, and in bytes of RAM for the sessions and of flash.
  * @typedef {object} SealCost
  * @property {number} agree For a session, both sides together.
  * @property {number} ram
@@ -97,7 +107,11 @@ export function runBench(engine, options = {}) {
  * @property {readonly { bytes: number, seal: number, open: number }[]} messages
  */
 
-/** The same with all engines. @param {Engine} engine @returns {SealCost} */
+/**
+ * The same with all engines.
+ * @param {Engine} engine
+ * @returns {SealCost}
+ */
 export function sealCost(engine) {
   const { lines, status } = runImage(imageFile(engine, "seal"), {});
   if (status !== 0) throw new Error(`the benchmark of sealed datagrams failed: ${lines.at(-1)}`);
@@ -120,7 +134,11 @@ const PARTS = /** @type {const} */ ([
   { name: "portable host", file: /./ },
 ]);
 
-/** Where memory.ld puts something. @param {string} map The linker's. @param {string} name */
+/**
+ * Where memory.ld puts something.
+ * @param {string} map The linker's.
+ * @param {string} name
+ */
 function symbolOf(map, name) {
   const address = Number(new RegExp(`(0x[0-9a-f]+) +${name} = `).exec(map)?.[1]);
   if (Number.isNaN(address)) throw new Error(`the linker's map has no ${name}: it is not that of a board's image`);
@@ -152,15 +170,19 @@ export function flashOf(map) {
 }
 
 /**
- * What an image takes that is a whole node: store, log and console are in it, and a network. Its own RAM is larger, so that the
- * core may grow.
+ * The size of an image that is a whole node: store, log and console are in it, and a network. Its own RAM is larger, so
+ * that the core may grow.
  * @typedef {object} NodeSizes
  * @property {{ total: number, parts: Record<string, number> }} flash
  * @property {{ total: number, parts: Record<string, number> }} ram Without the network's.
  * @property {number} network RAM of the network: lwIP's, and the frames that wait.
  */
 
-/** @param {string} map @param {number} pool Bytes that the runtime needs. @returns {NodeSizes} */
+/**
+ * @param {string} map
+ * @param {number} pool Bytes that the runtime needs.
+ * @returns {NodeSizes}
+ */
 export function nodeSizesOf(map, pool) {
   const length = (/** @type {string} */ from, /** @type {string} */ to) => symbolOf(map, to) - symbolOf(map, from);
   const network = length("network_start", "network_end");
@@ -194,7 +216,10 @@ const RAM_MEMBERS = 5;
 /** Proposals before a flush when many come at once. */
 export const BATCH = 64;
 
-/** @param {Engine} engine @returns {Pick<Sizes, "instructions" | "batched">} */
+/**
+ * @param {Engine} engine
+ * @returns {Pick<Sizes, "instructions" | "batched">}
+ */
 function commitCost(engine) {
   const instructionsOf = (/** @type {number} */ batch) => {
     const report = runBench(engine, { batch });
@@ -204,7 +229,11 @@ function commitCost(engine) {
   return { instructions: instructionsOf(1), batched: instructionsOf(BATCH) };
 }
 
-/** The images have to be there. @param {Engine} engine @returns {Sizes} */
+/**
+ * The images have to be there.
+ * @param {Engine} engine
+ * @returns {Sizes}
+ */
 export function sizes(engine) {
   const map = readFileSync(join(directoryOf(engine), "metalraft-board.map"), "utf8");
   const large = runBench(engine, { members: RAM_MEMBERS });

@@ -20,7 +20,11 @@ const ACCESS = String.raw`i(32|64)_(load|store)(8|16|32)?(?:_([su]))?\(${MEMORY}
 /** A function of the module: its head with its locals, and its statements. */
 const FUNCTION = /^ {2}FUNC_PROLOGUE;\n([\s\S]*?)^}/gm;
 
-/** @param {string} file @param {string} name The module's name in C. @returns {{ header: string, source: string }} */
+/**
+ * @param {string} file
+ * @param {string} name The module's name in C.
+ * @returns {{ header: string, source: string }}
+ */
 function runWasm2c(file, name) {
   const directory = mkdtempSync(join(tmpdir(), "metalraft-wasm2c-"));
   try {
@@ -48,8 +52,13 @@ function rewriteFunction(statements) {
   return `  ${/\(instance[,)]|\(instance->Z_/.test(rewritten) ? "MR_PROLOGUE" : "MR_LEAF_PROLOGUE"};\n${rewritten}}`;
 }
 
-/** The module's entry in the engine's list: firmware/engine/compiled.h.
- * @param {string} name @param {string} header @param {string} source @param {Uint8Array} bytes */
+/**
+ * The module's entry in the engine's list: firmware/engine/compiled.h.
+ * @param {string} name
+ * @param {string} header
+ * @param {string} source
+ * @param {Uint8Array} bytes
+ */
 function describeModule(name, header, source, bytes) {
   const dataBytes = /w2c___heap_base = (\d+)u;/.exec(source)?.[1];
   if (dataBytes === undefined) throw new Error("the module exports no __heap_base");
@@ -72,7 +81,10 @@ const mr_compiled_module ${name} = {{${[...createHash("sha256").update(bytes).di
 `;
 }
 
-/** @param {string} file @param {string} name */
+/**
+ * @param {string} file
+ * @param {string} name
+ */
 function translate(file, name) {
   const { header, source } = runWasm2c(file, name);
   const imports = WebAssembly.Module.imports(new WebAssembly.Module(readFileSync(file)));

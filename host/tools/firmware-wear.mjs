@@ -25,7 +25,11 @@ const LOADS = [
   { name: "a value of 400 bytes, the store full", bytes: 400, others: 8 },
 ];
 
-/** @param {string} flash @param {{ bytes: number, others: number }} load @returns {Promise<number>} the erases of all writes */
+/**
+ * @param {string} flash
+ * @param {{ bytes: number, others: number }} load
+ * @returns {Promise<number>} the erases of all writes
+ */
 async function countErases(flash, { bytes, others }) {
   const flags = [
     "--id",

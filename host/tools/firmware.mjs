@@ -90,7 +90,10 @@ function tools(...names) {
   return names.flatMap((name) => TOOLS[name] ?? []);
 }
 
-/** @param {Engine} engine @returns {Image} */
+/**
+ * @param {Engine} engine
+ * @returns {Image}
+ */
 function posix(engine) {
   return {
     name: `posix-${engine}`,
@@ -111,7 +114,10 @@ function posix(engine) {
   };
 }
 
-/** @param {Engine} engine @returns {Image} */
+/**
+ * @param {Engine} engine
+ * @returns {Image}
+ */
 function emulated(engine) {
   return {
     name: `qemu-rv32-${engine}`,
@@ -133,7 +139,10 @@ function emulated(engine) {
 /** @type {readonly Image[]} */
 export const IMAGES = [...ENGINES.map(posix), ...ENGINES.map(emulated)];
 
-/** @param {readonly Image[]} images @returns {readonly Tool[]} */
+/**
+ * @param {readonly Image[]} images
+ * @returns {readonly Tool[]}
+ */
 function toolsOf(images) {
   return [...new Set(images.flatMap((image) => image.tools))];
 }
@@ -154,14 +163,20 @@ function wamrRootOfUser() {
   return root === "" ? undefined : root;
 }
 
-/** The directory of WAMR's sources. @returns {Promise<string>} */
+/**
+ * The directory of WAMR's sources.
+ * @returns {Promise<string>}
+ */
 async function findWamr() {
   const given = wamrRootOfUser();
   if (given !== undefined) return given;
   return join(await crateDirectory(MANIFEST, "wamrx-sys"), "wasm-micro-runtime");
 }
 
-/** Digest of everything that goes into an image but the tools. @param {Image} image */
+/**
+ * Digest of everything that goes into an image but the tools.
+ * @param {Image} image
+ */
 function fingerprint(image) {
   const hash = createHash("sha256").update(`${wamrRootOfUser()}\0${process.env["MBEDTLS_ROOT"]}`);
   const ports = join(ROOT, "firmware/ports");
@@ -183,7 +198,10 @@ function fingerprint(image) {
   return hash.digest("hex");
 }
 
-/** @param {Image} image @param {string} content */
+/**
+ * @param {Image} image
+ * @param {string} content
+ */
 function isFresh(image, content) {
   const directory = join(ROOT, DIRECTORY, image.name);
   const stamp = join(directory, "stamp");
@@ -229,7 +247,10 @@ async function buildMachines() {
   }
 }
 
-/** @param {Image} image @returns {Promise<Outcome>} */
+/**
+ * @param {Image} image
+ * @returns {Promise<Outcome>}
+ */
 async function buildImage(image) {
   const { name } = image;
   await buildMachines();

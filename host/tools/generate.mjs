@@ -8,7 +8,10 @@ import { commandsReference } from "./commands-reference.mjs";
 import { progress, ROOT } from "./process.mjs";
 import { generatedMessages } from "./proto/generate.mjs";
 
-/** @param {string} path @returns {string | undefined} */
+/**
+ * @param {string} path
+ * @returns {string | undefined}
+ */
 function contentOf(path) {
   try {
     return readFileSync(join(ROOT, path), "utf8");
@@ -28,7 +31,10 @@ export async function generate(check) {
   return update([await commandsReference()], check);
 }
 
-/** @param {readonly (readonly [path: string, text: string])[]} files @param {boolean} check */
+/**
+ * @param {readonly (readonly [path: string, text: string])[]} files
+ * @param {boolean} check
+ */
 function update(files, check) {
   const stale = files.filter(([path, text]) => contentOf(path) !== text);
   for (const [path, text] of stale) {

@@ -7,8 +7,8 @@ import { join } from "node:path";
 import { ROOT } from "./process.mjs";
 
 /**
- * Begins a bundle: packages written for require() look for it, and modules have none of their own. They ask it for Node's own modules
- * only, so any place will do where there is no URL: in a program that is bundled as CommonJS.
+ * Begins a bundle: packages written for require() look for it, and modules have none of their own. They ask it for
+ * Node's own modules only, so any path will do where there is no URL: in a program that is bundled as CommonJS.
  */
 export const REQUIRE = `import { createRequire as requireFrom } from "node:module";\nconst require = requireFrom(import.meta.url ?? "/");`;
 

@@ -24,7 +24,7 @@ import { progress, ROOT, runNode, runNpm } from "./process.mjs";
  * @property {readonly string[]} [libc]
  */
 
-/** npm writes it when all is in place. */
+/** npm writes it when the installation is complete. */
 const RECORD = "node_modules/.package-lock.json";
 const SELF = fileURLToPath(import.meta.url);
 /** Says to the scripts that npm runs that they were called from here. */
@@ -52,8 +52,8 @@ function lockedPackages(file) {
 }
 
 /**
- * What package-lock.json asks for and node_modules/ lacks, or has otherwise. Optional packages are left out that are for
- * other systems.
+ * The packages of package-lock.json that node_modules/ lacks, or has in another version. Optional packages are left out
+ * that are for other systems.
  * @param {ReadonlyMap<string, LockedPackage>} wanted
  * @param {ReadonlyMap<string, LockedPackage>} found
  * @param {(directory: string) => boolean} isThere
@@ -61,7 +61,10 @@ function lockedPackages(file) {
  */
 export function lacking(wanted, found, isThere) {
   const libc = [...found.values()].find((one) => one.libc !== undefined)?.libc;
-  /** @param {readonly string[] | undefined} allowed @param {string} own */
+  /**
+   * @param {readonly string[] | undefined} allowed
+   * @param {string} own
+   */
   const fits = (allowed, own) => allowed === undefined || allowed.includes(own);
   /** @param {LockedPackage} one */
   const isForHere = ({ cpu, libc: own, os }) =>

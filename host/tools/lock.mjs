@@ -1,9 +1,10 @@
 /**
- * One process at a time changes what all runs in this checkout share: node_modules/, build/ and dist/. The others wait.
+ * The lock on a checkout's shared directories: node_modules/, build/ and dist/. One process at a time changes them, and
+ * the others wait.
  *
- * Each that wants its turn makes a file of its own, and has the turn if it then sees no other's. The owner touches its file
- * every second; one that does not change any more is that of a process that was killed, and is removed. So it works across
- * containers, too, where process ids tell nothing. Node built-ins only.
+ * Each contender makes a file of its own, and holds the lock if it then sees no other's. The owner touches its file
+ * every second; one that does not change any more is that of a process that was killed, and is removed. So it works
+ * across containers, too, where process ids tell nothing. Node built-ins only.
  */
 
 import { mkdirSync, readdirSync, rmSync, statSync, utimesSync, writeFileSync } from "node:fs";
@@ -11,7 +12,7 @@ import { join } from "node:path";
 import { progress, ROOT } from "./process.mjs";
 
 const PREFIX = "turn.";
-/** ms between two signs of life. */
+/** ms between two heartbeats. */
 const TOUCH_MS = 1000;
 /** ms between two looks, and looks in a row without a change after which an owner counts as gone. */
 const LOOK_MS = 250;
@@ -22,13 +23,16 @@ class Others {
   /** @type {Map<string, { changed: number, looks: number }>} */
   #seen = new Map();
 
-  /** @param {string} directory @param {string} own */
+  /**
+   * @param {string} directory
+   * @param {string} own
+   */
   constructor(directory, own) {
     this.directory = directory;
     this.own = own;
   }
 
-  /** Whether another has the turn, or wants it. */
+  /** Whether another process holds the lock, or wants it. */
   areThere() {
     const names = readdirSync(this.directory).filter((name) => name.startsWith(PREFIX) && name !== this.own);
     return names.filter((name) => this.#isAlive(name)).length > 0;
@@ -49,7 +53,7 @@ class Others {
 }
 
 /**
- * Does something when it is this process's turn.
+ * Runs an action while this process holds the lock.
  * @template T
  * @param {() => Promise<T>} act Looks first whether another has done it meanwhile.
  * @param {{ directory?: string, lookMs?: number }} [options] For tests.
@@ -92,7 +96,10 @@ function touch(file) {
   }
 }
 
-/** @param {number} ms @returns {Promise<void>} */
+/**
+ * @param {number} ms
+ * @returns {Promise<void>}
+ */
 function pause(ms) {
   return new Promise((resolve) => setTimeout(resolve, ms));
 }

@@ -1,5 +1,5 @@
 /**
- * Hunts the mutants (docs/internals/testing.md): node host/tools/mutants.mjs [options]. Builds what is stale first.
+ * Starts a mutation run (docs/internals/testing.md): node host/tools/mutants.mjs [options]. Builds what is stale first.
  */
 
 import { buildOrThrow } from "./build.mjs";

@@ -1,6 +1,6 @@
 /**
  * Programs that npm does not install: finds out which are missing, and installs them where that is known to work (Debian, as
- * root). `npm test` turns installing off. Node built-ins only: runs before any dependency is installed.
+ * root). `npm test` ticks installing off. Node built-ins only: runs before any dependency is installed.
  */
 
 import { existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
@@ -27,12 +27,21 @@ const APT_LOCK_WAIT = 300;
 /** Programs that cargo's own installer puts where no path leads. */
 const SEARCH = `${process.env["PATH"] ?? ""}${delimiter}${join(homedir(), ".cargo", "bin")}`;
 
-/** Runs a program and gathers what it says. @param {string} program @param {readonly string[]} args @param {Record<string, string>} [env] */
+/**
+ * Runs a program and captures its output.
+ * @param {string} program
+ * @param {readonly string[]} args
+ * @param {Record<string, string>} [env]
+ */
 export function quietly(program, args, env = {}) {
   return run(program, args, { capture: true, env: { PATH: SEARCH, ...env } });
 }
 
-/** Whether a program is there and answers. @param {string} program @param {string} [argument] */
+/**
+ * Whether a program is there and answers.
+ * @param {string} program
+ * @param {string} [argument]
+ */
 export async function responds(program, argument = "--version") {
   try {
     return (await quietly(program, [argument])).status === 0;
@@ -41,7 +50,11 @@ export async function responds(program, argument = "--version") {
   }
 }
 
-/** Those of the tools that the machine lacks. @param {readonly Tool[]} tools @returns {Promise<readonly Tool[]>} */
+/**
+ * The tools that the machine lacks.
+ * @param {readonly Tool[]} tools
+ * @returns {Promise<readonly Tool[]>}
+ */
 export async function lackingOf(tools) {
   const there = await Promise.all(tools.map((tool) => tool.isThere()));
   return tools.filter((_, i) => !there[i]);
@@ -75,7 +88,10 @@ async function install(packages) {
   if (status !== 0) process.stderr.write(output);
 }
 
-/** @param {readonly Setting[]} settings @param {() => Promise<void>} action */
+/**
+ * @param {readonly Setting[]} settings
+ * @param {() => Promise<void>} action
+ */
 async function withSettings(settings, action) {
   try {
     for (const { file, text } of settings) {

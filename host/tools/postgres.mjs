@@ -5,7 +5,10 @@ import { delimiter, join } from "node:path";
 
 const DEBIAN = "/usr/lib/postgresql";
 
-/** The directory with the server's programs; undefined when there is none. @returns {string | undefined} */
+/**
+ * The directory with the server's programs; undefined when there is none.
+ * @returns {string | undefined}
+ */
 export function postgresDirectory() {
   const versions = existsSync(DEBIAN) ? readdirSync(DEBIAN).sort((a, b) => Number(b) - Number(a)) : [];
   const directories = [

@@ -19,8 +19,8 @@ export const ROOT = fileURLToPath(new URL("../../", import.meta.url));
  * Runs a program to its end. It shares this process's group, so Ctrl-C reaches it without being passed on.
  * @param {string} program
  * @param {readonly string[]} args
- * @param {{ capture?: boolean, env?: Record<string, string>, cwd?: string, shell?: boolean }} [options]
- *   `capture` gathers the output instead of showing it.
+ * @param {{ capture?: boolean, env?: Record<string, string>, cwd?: string, shell?: boolean }} [options] `capture`
+ *   collects the output instead of showing it.
  * @returns {Promise<Outcome>} Rejects when the program cannot be started.
  */
 export function run(program, args, options = {}) {
@@ -64,7 +64,10 @@ export function runNpm(args, options) {
   return run("npm", args, { ...options, shell: process.platform === "win32" });
 }
 
-/** Writes a progress line; standard output is left to results. @param {string} line */
+/**
+ * Writes a progress line; standard output is left to results.
+ * @param {string} line
+ */
 export function progress(line) {
   process.stderr.write(`metalraft: ${line}\n`);
 }

@@ -41,7 +41,10 @@ async function traces(files) {
   return ok;
 }
 
-/** @param {readonly string[]} names @param {boolean} weakened */
+/**
+ * @param {readonly string[]} names
+ * @param {boolean} weakened
+ */
 async function models(names, weakened) {
   let ok = true;
   for (const model of chosen(names)) {

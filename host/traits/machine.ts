@@ -19,7 +19,7 @@ export interface StateMachine<Result> {
   apply(command: Uint8Array, position: EntryPosition): Result;
   /**
    * Returns the current state for {@link restore}, as bytes or in pieces. A machine without this method takes no
-   * snapshots. The node reads the pieces one by one, over several turns of the event loop, and applies further commands
+   * snapshots. The node reads the pieces one by one, over several ticks of the event loop, and applies further commands
    * meanwhile: every piece must show the state as of the call. Do not change bytes after you have returned them. An
    * exception is reported, and the node continues without this snapshot.
    */
@@ -32,8 +32,8 @@ export interface StateMachine<Result> {
 }
 
 /**
- * What a machine with a large state can offer in addition. If it does, a snapshot is never in memory as a whole, and
- * the node can do other work meanwhile.
+ * An optional interface for a machine with a large state. With it, a snapshot is never in memory as a whole, and the
+ * node can do other work meanwhile.
  */
 export interface RestoresInPieces {
   /** Like {@link StateMachine.restore}, but in pieces. Commands continue to be applied to the old state until `end`
@@ -42,7 +42,7 @@ export interface RestoresInPieces {
 }
 
 /**
- * What a machine that restores in pieces can offer in addition. If it does, a follower that gets a snapshot from the leader
+ * An optional interface for a machine that restores in pieces. With it, a follower that gets a snapshot from the leader
  * does not hold its old state and the new one at the same time.
  */
 export interface MakesRoom extends RestoresInPieces {
@@ -54,19 +54,23 @@ export interface MakesRoom extends RestoresInPieces {
 }
 
 /**
- * What a machine can offer in addition if a command may be much work. Then `apply` does only a part of it, and the node can do other work before
- * it asks for the next one. Until the command is complete, the node applies no other, lets nobody read and takes no snapshot.
+ * An optional interface for a machine whose commands may be much work. Then `apply` does only a part of it, and the
+ * node can do other work before it asks for the next one. Until the command is complete, the node applies no other,
+ * lets nobody read and takes no snapshot.
  */
 export interface AppliesInSteps<Result> {
   /** Whether something is left to do for the latest command. What `apply` returned for it is ignored then. */
   readonly isBusy: boolean;
-  /** Does some of it, for a fraction of a millisecond. @returns the command's result once it is complete */
+  /**
+   * Does some of it, for a fraction of a millisecond.
+   * @returns the command's result once it is complete
+   */
   proceed(): Result | undefined;
 }
 
 /**
- * What a machine offers in addition if it works asynchronously. Its methods only add work to a queue of its own, in order, and it delivers
- * results and serves reads by itself. The machine of a replica is such a one.
+ * The additional interface of a machine that works asynchronously. Its methods only add work to a queue of its own, in
+ * order, and it delivers results and serves reads by itself. The machine of a replica is such a one.
  */
 export interface QueuesWork extends RestoresInPieces {
   /** While the queue is full: a promise that resolves when it has room. The node takes no further entries until then. */

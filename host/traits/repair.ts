@@ -46,7 +46,7 @@ export interface SuspectRecord {
 
 /** The intact parts of a damaged log. */
 export interface LogSurvey {
-  /** One sentence for each damaged place. */
+  /** One sentence for each damaged region. */
   readonly damage: readonly string[];
   /** The newest term and vote that were found. */
   readonly term: number;
@@ -62,7 +62,10 @@ export interface LogSurvey {
   /** The configuration entries among them, in the order of writing; `bytes` is the payload. */
   readonly configurations: readonly (EntryPosition & { readonly bytes: Uint8Array })[];
   readonly suspects: readonly SuspectRecord[];
-  /** One or more verified entries of a span, from `index` on. @throws {DamageError} if they are damaged by now */
+  /**
+   * One or more verified entries of a span, from `index` on.
+   * @throws {DamageError} if they are damaged by now
+   */
   read(span: Span, index: number): Uint8Array;
   /** Entries of a suspect record from `index` on, unverified. Empty if there are none. */
   readSuspect(index: number): Uint8Array;
@@ -70,9 +73,15 @@ export interface LogSurvey {
 
 /** A damaged log that is locked but not open. */
 export interface Salvage {
-  /** Reads all files, and changes nothing. @param snapshotIndex the index of the newest snapshot, intact or not */
+  /**
+   * Reads all files, and changes nothing.
+   * @param snapshotIndex the index of the newest snapshot, intact or not
+   */
   survey(snapshotIndex: number): Promise<LogSurvey>;
-  /** Replaces the whole log in one durable step. Until then, surveys stay readable. @param entries runs without a gap */
+  /**
+   * Replaces the whole log in one durable step. Until then, surveys stay readable.
+   * @param entries runs without a gap
+   */
   replace(base: LogBase, entries: AsyncIterable<Uint8Array> | Iterable<Uint8Array>): Promise<void>;
   release(): void;
 }
@@ -91,7 +100,10 @@ export interface LogRepair {
   readonly isDamaged: boolean;
   /** All entries, in order. */
   spans(): Span[];
-  /** Verifies about `bytes` more bytes of the files, and reports damage as an event. @returns whether a pass is complete */
+  /**
+   * Verifies about `bytes` more bytes of the files, and reports damage as an event.
+   * @returns whether a pass is complete
+   */
   scrub(bytes: number): Promise<boolean>;
   /** Provides copies of lost entries. They stay in memory until the log is rewritten. */
   patch(first: number, entries: Uint8Array): void;

@@ -37,7 +37,7 @@ export interface EntryRun {
   readonly bytes: Uint8Array;
 }
 
-/** What a storage found when it was opened. */
+/** The state that a storage found when it was opened. */
 export interface Recovered {
   readonly hardState: HardState;
   /** Entries up to and including this index are gone; the log begins after it. 0 if the log was never compacted. */
@@ -51,7 +51,7 @@ export interface Recovered {
   readonly lastIndex: number;
 }
 
-/** Where an implementation reports what happens between calls. */
+/** The callbacks for a storage's events between calls. */
 export interface StorageEvents {
   /** All writes with a sequence number up to `sequence` are durable now. Never called from inside a write call. */
   durable(sequence: number): void;
@@ -72,11 +72,17 @@ export const READ_FAILED = -2;
 
 /** A short text beside the log, with which a node notes whose log it is. */
 export interface OwnerNote {
-  /** What was written last, also before the storage was opened; undefined if nothing was. @throws {StorageError} if it cannot be read */
+  /**
+   * The text that was written last, also before the storage was opened; undefined if nothing was.
+   * @throws {StorageError} if it cannot be read
+   */
   read(): string | undefined;
   /** Resolves when the text is durable. */
   write(text: string): Promise<void>;
-  /** Writes a damaged note again from a second copy. @returns whether it was damaged */
+  /**
+   * Writes a damaged note again from a second copy.
+   * @returns whether it was damaged
+   */
   repair?(): Promise<boolean>;
 }
 

@@ -9,8 +9,10 @@
 /** A member's id: 1 to 4294967295. */
 export type NodeId = number;
 
-/** Where a transport reports. It never calls these from inside `send`, because the core is in the middle of its flush
- * then, nor after `stop` was called. */
+/**
+ * The callbacks of a transport. It never calls these from inside `send`, because the core is in the middle of its flush
+ * then, nor after `stop` was called.
+ */
 export interface TransportEvents {
   /** A whole message arrived. `bytes` is valid only during the call. */
   message(bytes: Uint8Array): void;

@@ -21,7 +21,7 @@ import { Progress } from "./progress.js";
 const DEFAULT_RUNS = 200;
 const MINUTE = 60_000;
 
-/** What `--json` prints. */
+/** The output of `--json`. */
 export const machineReportSchema = v.object({
   runs: v.number(),
   commands: v.number(),

@@ -66,7 +66,10 @@ export class SessionClient {
     return { kind: "register", envelope: encodeEnvelope({ kind: "register", time }), session: 0, sequence: 0 };
   }
 
-  /** Makes a command pending. @returns its sequence number */
+  /**
+   * Makes a command pending.
+   * @returns its sequence number
+   */
   begin(command: Uint8Array): number {
     const sequence = this.#open().begin();
     this.#pending.set(sequence, command);

@@ -97,7 +97,10 @@ export class SessionDriver {
     return this.#client.isOpen;
   }
 
-  /** Opens a session. @returns whether there is one now */
+  /**
+   * Opens a session.
+   * @returns whether there is one now
+   */
   async register(): Promise<boolean> {
     const { counts, now } = this.#options;
     const request = this.#client.register(now());

@@ -1,8 +1,9 @@
 /**
- * A space-time diagram of a run of the host world, in text: a column for each node, time (ms) downwards, a line for each
- * fault that was injected and for what changed in an event: who is up, who campaigns, who leads. A lane is "|" while its
- * node follows, ":" while it campaigns, "#" while it leads, and empty while it is down. "*" marks whom a fault befalls,
- * "o" the receiver of a message that it befalls. What is committed stands beside the lanes before each fault:
+ * A space-time diagram of a run of the host world, in text: a column for each node, time (ms) downwards, a line for
+ * each fault that was injected and for what changed in an event: who is up, who campaigns, who leads. A lane is "|"
+ * while its node follows, ":" while it campaigns, "#" while it leads, and empty while it is down. "*" marks the node
+ * that a fault hits, "o" the receiver of a message that it hits. The commit index stands beside the lanes before each
+ * fault:
  *
  *                     1      2      3
  *      1043.2         #17    |17    |16     committed
@@ -27,7 +28,7 @@ const GONE = { role: undefined, term: 0, commit: 0 };
 /** Most lines; the diagram says if later ones were left out. */
 const MAX_LINES = 20_000;
 
-/** What the diagram shows of a node. */
+/** The state of a node that the diagram shows. */
 interface Seen {
   readonly state: string;
   /** Undefined while it is down. */

@@ -45,7 +45,10 @@ export interface HostRunResult {
 const MAX_GROWTH = 4;
 const MAX_GROWN = 40_000;
 
-/** Runs a world to its end. @returns how long it took to recover, in election timeouts */
+/**
+ * Runs a world to its end.
+ * @returns how long it took to recover, in election timeouts
+ */
 async function live(world: World, steps: number, script: Script | undefined): Promise<number | undefined> {
   // From here on this is a microtask, as `step` requires.
   await Promise.resolve();

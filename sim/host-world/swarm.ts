@@ -24,7 +24,7 @@ const THINKING = [10, 40, 40, 200];
 const CHAOS = [80, 300, 300, 1000];
 /** How far clocks drift apart in a run with leases, in thousandths. */
 const DRIFTS = [0, 0, 50, 200];
-/** Rounds after which a group rests. */
+/** Rounds after which a group quiesces. */
 const QUIESCE_ROUNDS = [0, 0, 0, 3];
 const SESSIONS = [2, 1024, 1024];
 const CLIENTS = [1, 4, 4, 8];

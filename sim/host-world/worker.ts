@@ -8,7 +8,7 @@ import { drawServerSwarm } from "./servers/swarm.js";
 import { hostSimulator } from "./simulator.js";
 import { drawHostSwarm } from "./swarm.js";
 
-/** What a worker is started with, beside its task. */
+/** A worker's parameters, beside its task. */
 export interface HostCampaignData {
   readonly core: CoreModule;
   /** Whether every run is a world of servers. */

@@ -1,7 +1,7 @@
 /**
- * What must hold for running nodes at any speed: at most one leader per term (paper 5.2), the same command and result at the
- * same index on every node (paper 5.4.3), and reads that see everything that was applied before the request. The simulator's
- * other rules need a world that can be paused.
+ * The checker of the invariants that hold for running nodes at any speed: at most one leader per term (paper 5.2), the
+ * same command and result at the same index on every node (paper 5.4.3), and reads that see everything that was applied
+ * before the request. The simulator's other rules need a world that can be paused.
  */
 
 import { inspect } from "node:util";
@@ -49,7 +49,7 @@ export interface CheckerOptions {
 
 type Watchable<Result> = StateMachine<Result> & Partial<RestoresInPieces & AppliesInSteps<Result>>;
 
-/** What is left to do of a long command. */
+/** The remaining steps of a long command. */
 class Steps<Result> {
   readonly #inner: Watchable<Result>;
 
@@ -194,7 +194,7 @@ export class RealTimeChecker {
       compare(crc32c(state));
       return state;
     }
-    // What is neither is for the node to refuse.
+    // The node itself refuses any other value.
     return typeof state === "object" && state !== null && Symbol.iterator in state ? summed(state, compare) : state;
   }
 

@@ -19,7 +19,7 @@ import { commandOf, toldOf, type WriteCall } from "./calls.js";
 import type { ClientCounts, SessionCounts } from "./counts.js";
 import { type KvCluster, type KvIncarnation, Requester } from "./requester.js";
 
-/** What all clients of a run share. */
+/** The context that all clients of a run share. */
 export interface Crowd {
   readonly cluster: KvCluster;
   readonly random: Random;
@@ -79,7 +79,10 @@ export class KvClient {
     await this.#write(key(), manner, incarnation);
   }
 
-  /** Reads a key by a round. @returns whether it was answered */
+  /**
+   * Reads a key by a round.
+   * @returns whether it was answered
+   */
   async look(key: string): Promise<boolean> {
     const incarnation = this.#requester.target();
     return (
@@ -120,7 +123,10 @@ export class KvClient {
     return { kind: "cas", argument: { expected: valueAt(machine, key), value } };
   }
 
-  /** An operation in the history, from start to end. @returns whether it was answered */
+  /**
+   * An operation in the history, from start to end.
+   * @returns whether it was answered
+   */
   async #operate(call: Call, key: string, ask: () => Promise<Outcome<Result>>): Promise<boolean> {
     const { counts, history } = this.#crowd;
     const handle = history.begin(this.#id, { ...call, key });

@@ -13,13 +13,16 @@ export interface ClientCounts {
   unknown: number;
 }
 
-/** What clients always reach, whatever the faults: where sessions are kept, and where they are refused. */
+/** The paths that clients always reach, whatever the faults: where sessions are kept, and where they are refused. */
 const EXPECTED = {
   kept: ["opened", "reopened", "closed", "writes", "keyed", "retried", "moved", "replayed", "repeated"],
   refused: ["keyed", "retried", "refused"],
 } as const satisfies Record<string, readonly (keyof SessionCounts)[]>;
 
-/** What was never reached, by name. @param nodes a single one leaves no other to ask */
+/**
+ * The paths that were never reached, by name.
+ * @param nodes a single one leaves no other to ask
+ */
 export function missedBy(counts: SessionCounts, isKept: boolean, nodes: number): string[] {
   return EXPECTED[isKept ? "kept" : "refused"].filter((name) => counts[name] === 0 && (name !== "moved" || nodes > 1));
 }

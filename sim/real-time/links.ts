@@ -1,6 +1,6 @@
 /**
- * What is between running nodes in real time: links that can be cut in one or both directions and lose messages, and
- * the nodes' current addresses. It works above the transports, so it is the same for all of them.
+ * The network between running nodes in real time: links that can be cut in one or both directions and lose messages,
+ * and the nodes' current addresses. It works above the transports, so it is the same for all of them.
  *
  * Fault model. A cut link loses everything that is sent over it, and everything sent earlier that has not been
  * delivered yet. A lossy link loses each message with the same probability. Delay, order and repetition are those of
@@ -94,7 +94,10 @@ export class Directory {
     for (const listener of this.#listeners) listener(id, address);
   }
 
-  /** Calls back with every new address. @returns a function that ends this */
+  /**
+   * Calls back with every new address.
+   * @returns a function that ends this
+   */
   listen(listener: (id: NodeId, address: string) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);

@@ -1,5 +1,5 @@
 /**
- * Where a node keeps its durable data between two runs: in memory, or in a directory.
+ * The place where a node keeps its durable data between two runs: memory, or a directory.
  *
  * Fault model. A crash is that of a process: what was passed to the operating system stays, what was still in the
  * process is lost. In memory, every write is durable when it returns, so nothing is lost. Power failures and disks that

@@ -1,5 +1,7 @@
-/** How a client sends its requests: to which node, for how long, how often, and what it knows if nobody has
- * answered. */
+/**
+ * The sender of a client's requests: the choice of the node, the time limits, the retries, and the outcome if no node
+ * has answered.
+ */
 
 import type { KvResult } from "../../host/kv/machine.js";
 import { NotLeaderError, RaftError } from "../../host/node/errors.js";
@@ -69,7 +71,7 @@ export class Requester {
     return { kind: isUncertain ? "unknown" : "failed", isUncertain };
   }
 
-  /** What is known about an unanswered attempt, and the leader that was named. */
+  /** The outcome of an unanswered attempt, and the leader that was named. */
   #unanswered(attempt: { readonly kind: "late" } | { readonly kind: "error"; readonly error: unknown }) {
     if (attempt.kind === "late") return "unknown";
     const { error } = attempt;

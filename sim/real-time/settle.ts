@@ -1,5 +1,4 @@
-/** What must happen once the faults are over: the cluster commits one more command, and all nodes reach the same
- * state. */
+/** The final check after the faults: the cluster commits one more command, and all nodes reach the same state. */
 
 import { encodeCommand } from "../../host/kv/command.js";
 import type { KvCluster, KvIncarnation } from "./requester.js";

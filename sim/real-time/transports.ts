@@ -13,7 +13,7 @@ const LOOPBACK = "127.0.0.1";
 /** How long a TCP node waits before it connects again, in ms: nodes return within a few election timeouts here. */
 const BACKOFF = { backoffMinMs: 2, backoffMaxMs: 40 };
 
-/** What makes the transports of a cluster. */
+/** The factory of a cluster's transports. */
 export class Transports {
   readonly #name: TransportName;
   readonly #cluster: bigint;

@@ -37,7 +37,7 @@ export class Clients {
     this.#padding = new Uint8Array(padding).fill(0xa5);
   }
 
-  /** What the clients still wait for. */
+  /** The call that the clients still wait for. */
   pending(): string | undefined {
     return this.#open === 0 ? undefined : `${this.#open} calls have no response`;
   }

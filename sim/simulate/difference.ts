@@ -3,7 +3,7 @@
 import { inspect } from "node:util";
 import { dataKindOf } from "../../host/replica/machine/plain-data.js";
 
-/** The first place at which two values differ, and both values there, as text. */
+/** The first path at which two values differ, and both values there, as text. */
 export interface Difference {
   /** Such as `.jobs[3].token`; empty if the values themselves differ. */
   readonly path: string;

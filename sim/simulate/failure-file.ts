@@ -5,7 +5,7 @@ import * as v from "#included/valibot";
 export const failureSchema = v.object({
   machine: v.string(),
   seed: v.number(),
-  /** What went wrong. */
+  /** The description of the failure. */
   text: v.string(),
   /** The states of the steps as text, each one once. */
   states: v.array(v.string()),

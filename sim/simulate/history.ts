@@ -109,7 +109,10 @@ export class History {
     if (version < first.version) this.commands[from] = applied;
   }
 
-  /** Keeps a state, unless there is one for its position. @returns whether it is the first */
+  /**
+   * Keeps a state, unless there is one for its position.
+   * @returns whether it is the first
+   */
   keep(position: number, version: number, checkpoint: () => Checkpoint): boolean {
     if (this.checkpoint(position, version) !== undefined) return false;
     this.#checkpoints.set(`${position} ${version}`, checkpoint());

@@ -10,7 +10,10 @@ import { checkSimulation, type SimulateOptions, type Simulation } from "./option
 const FORM = "export machine and generate, and perhaps invariants, from a JavaScript module";
 const EXPORTS = ["generate", "invariants", "view", "members", "faults", "upgradeFrom"];
 
-/** @param overrides from the command line @throws {Error} that names the file */
+/**
+ * @param overrides from the command line
+ * @throws {Error} that names the file
+ */
 export async function loadSimulation(
   file: string,
   overrides: Pick<SimulateOptions, "faults" | "members">,

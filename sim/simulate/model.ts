@@ -79,7 +79,10 @@ class Model {
     }
   }
 
-  /** Sets up a store that holds nothing. @returns the position at which it goes on */
+  /**
+   * Sets up a store that holds nothing.
+   * @returns the position at which it goes on
+   */
   async #resume(store: StateStore): Promise<number> {
     const { initial, version } = this.#checked.machine;
     const index = (await store.durability?.appliedIndex()) ?? 0;

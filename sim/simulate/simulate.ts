@@ -23,7 +23,7 @@ const MIN_MEMBERS_FOR_ALL_FAULTS = 3;
 /** A bound on the default, far above what any seed needs. */
 const MAX_DEFAULT_RUNS = 200;
 
-/** What the runs of a simulation have done. */
+/** The totals of a simulation's runs. */
 export interface SimulationSummary {
   runs: number;
   /** Commands that took effect, and those of them that threw. */
@@ -147,7 +147,10 @@ export function addSummary(sum: SimulationSummary, more: SimulationSummary): Sim
   return sum;
 }
 
-/** Writes the file for the explorer. @returns its path; undefined if it cannot be written, which must not hide the failure */
+/**
+ * Writes the file for the explorer.
+ * @returns its path; undefined if it cannot be written, which must not hide the failure
+ */
 export function writeFailure({ file, seed }: Failure, directory: string): string | undefined {
   const path = join(directory, `metalraft-${file.machine.replace(/[^\w-]/g, "_")}-${seed}.json`);
   try {

@@ -5,7 +5,7 @@ import { StatusCode } from "../../host/core/abi.js";
 import { type CoreNode, statusName } from "../../host/core/node.js";
 
 const PAYLOAD = 16;
-/** Turns after which commands that are not applied never will be. */
+/** Ticks after which commands that are not applied never will be. */
 const MAX_TURNS = 8;
 
 /** Commits so many commands, `batch` of them before each flush. */

@@ -1,4 +1,4 @@
-/** What the comparisons share: programs in other languages, whose sources are under tests/bench/. */
+/** Builds the comparisons' programs in other languages, whose sources are under tests/bench/. */
 
 import { spawnSync } from "node:child_process";
 import { mkdirSync } from "node:fs";
@@ -31,7 +31,10 @@ export function expectTools(...tools: readonly Tool[]): void {
   throw new BenchError(`the comparison has to build its programs:\n${each.join("\n")}`);
 }
 
-/** @param directory under tests/bench/ @throws {BenchError} */
+/**
+ * @param directory under tests/bench/
+ * @throws {BenchError}
+ */
 export function build(directory: string, tool: Tool, args: readonly string[]): void {
   const sources = `tests/bench/${directory}`;
   process.stderr.write(`building ${sources} ...\n`);

@@ -1,6 +1,6 @@
 /**
- * Slow links. Where they carry few bytes, what is in flight must not keep heartbeats and their responses back for an
- * election timeout. Where they are long, acknowledgements are always about entries from before the latest heartbeat.
+ * Slow links. With little bandwidth, the bytes in flight must not hold heartbeats and their replies back for an
+ * election timeout. With a long latency, acknowledgements are always about entries from before the latest heartbeat.
  */
 
 import { describe, expect, it } from "vitest";

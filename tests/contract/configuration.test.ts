@@ -1,7 +1,4 @@
-/**
- * Whose votes and acknowledgements count (thesis chapter 4): voters, learners, joint configurations, and nodes that
- * are not members.
- */
+/** Quorums (thesis chapter 4): voters, learners, joint configurations, and nodes that are not members. */
 
 import { describe, expect, it } from "vitest";
 import { ConfigurationFlag, EntryKind, MemberRole } from "../../host/core/abi.js";

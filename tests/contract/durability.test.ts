@@ -1,4 +1,4 @@
-/** The durability contract (assembly/abi/imports/storage.ts; thesis 10.2.1): what must be on disk before what. */
+/** The durability contract (assembly/abi/imports/storage.ts; thesis 10.2.1): the order of writes and messages. */
 
 import { describe, expect, it } from "vitest";
 import { EntryKind, MemberRole } from "../../host/core/abi.js";

@@ -1,4 +1,4 @@
-/** Elections (paper 5.2, 5.4.1; thesis 4.2.3, 6.2, 9.6): who gets a vote, who does not campaign, who steps down. */
+/** Elections (paper 5.2, 5.4.1; thesis 4.2.3, 6.2, 9.6): granting votes, campaigning, and stepping down. */
 
 import { describe, expect, it } from "vitest";
 import { Role } from "../../host/core/abi.js";

@@ -23,7 +23,7 @@ import { CAPACITY, from, OK, Scenario } from "./support/scenario.js";
 const { LEARNER, OUTGOING, PROMOTE, VOTER, WITNESS } = MemberRole;
 const { AUTO_LEAVE, JOINT } = ConfigurationFlag;
 
-/** Idle rounds before a group rests. */
+/** Idle rounds before a group quiesces. */
 const ROUNDS = 3;
 /** A window that old entries leave soon. */
 const SMALL = { windowEntries: 16 };

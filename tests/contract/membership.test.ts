@@ -1,4 +1,6 @@
-/** Changes of one member at a time (thesis 4.1, 4.2, 4.4): what is refused, what is in force when, and who leads. */
+/**
+ * Changes of one member at a time (thesis 4.1, 4.2, 4.4): refused changes, the current configuration, and leadership.
+ */
 
 import { describe, expect, it } from "vitest";
 import { EntryKind, MemberRole } from "../../host/core/abi.js";

@@ -1,6 +1,6 @@
 /**
- * Rest: an idle group stops its heartbeats and its timers, and any input wakes it. A node that wakes is in the same
- * state as one that has just heard from its leader, so nothing depends on the rest.
+ * Quiescence: an idle group stops its heartbeats and its timers, and any input wakes it. A node that wakes is in the
+ * same state as one that has just heard from its leader, so nothing depends on the idle time.
  */
 
 import { describe, expect, it } from "vitest";
@@ -10,7 +10,7 @@ import { cores } from "./support/cores.js";
 import { CAPACITY, OK, Scenario, type ScenarioOptions } from "./support/scenario.js";
 
 const { LEARNER } = MemberRole;
-/** Idle rounds before a group rests. */
+/** Idle rounds before a group quiesces. */
 const ROUNDS = 3;
 /** Longer than any node waits for anything. */
 const LONG = 10 * CAPACITY.electionTimeout;

@@ -1,6 +1,6 @@
 /**
- * Replication and commit (paper 5.3, 5.4.2; thesis 10.2): what is sent, what a follower relies on, and when an entry
- * is committed.
+ * Replication and commit (paper 5.3, 5.4.2; thesis 10.2): the leader's messages, the follower's checks, and the commit
+ * rule.
  */
 
 import { describe, expect, it } from "vitest";

@@ -1,4 +1,4 @@
-/** Restarts: what a node reads from storage, and how it uses that. */
+/** Restarts: how a node restores its state from storage. */
 
 import { describe, expect, it } from "vitest";
 import { encodeAppend } from "../../sim/base/messages.js";

@@ -1,4 +1,4 @@
-/** A node is its bytes: what follows from all of a node's state lying in one relocatable arena of a size fixed at the start. */
+/** The arena: a node's whole state is one relocatable block of a fixed size. */
 
 import { describe, expect, it } from "vitest";
 import { StatusCode, TimerKind } from "../../host/core/abi.js";

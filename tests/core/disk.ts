@@ -1,7 +1,6 @@
 /**
- * What a node's storage holds, in memory, and the effects of a node that has one. The effects check the contract: that
- * appends continue the log, that truncations lie in it, that nothing compacted is asked for, that applies and reads
- * ascend.
+ * A node's storage in memory, and the effects of a node that has one. The effects check the contract: that appends
+ * continue the log, that truncations lie in it, that nothing compacted is asked for, that applies and reads ascend.
  */
 
 import { Entry, EntryKind, StorageResult } from "../../host/core/abi.js";

@@ -1,6 +1,6 @@
 /**
- * A node that can be put into any state of a harvest by copying that state's arena over its own, and that is watched: no
- * input may trap or break an invariant, a rejection changes nothing, and whatever it has been told, what it sends is
+ * A node that can be put into any state of a harvest by copying that state's arena over its own, with checks: no input
+ * may trap or break an invariant, a rejection changes nothing, and whatever it has been told, what it sends is
  * well-formed.
  */
 
@@ -89,7 +89,7 @@ export class Fork {
     return this.#node;
   }
 
-  /** Numbers by which the node judges messages. */
+  /** Numbers by which the node checks messages. */
   numbers(): number[] {
     const { node } = this;
     const now = this.instance.u64(node.handle + Node.now);

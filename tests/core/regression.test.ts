@@ -1,4 +1,4 @@
-/** What once went wrong in the core, each as the smallest case that shows it. */
+/** Regression tests of the core, each the smallest case that shows its bug. */
 
 import { describe, expect, it } from "vitest";
 import {

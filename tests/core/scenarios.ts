@@ -99,7 +99,7 @@ export const SCENARIOS: Readonly<Record<ImportName, (instance: CoreInstance) => 
 
 export const IMPORT_NAMES = Object.keys(SCENARIOS) as ImportName[];
 
-/** Has `intrude` called from inside an import, before the import does its work. Answers how often that was. */
+/** Has `intrude` called from inside an import, before the import does its work. Returns how often that was. */
 export function intercept(node: TestNode, name: ImportName, intrude: () => void): { readonly calls: number } {
   const { effects } = node;
   const original = effects[name].bind(effects) as (...values: number[]) => number | undefined;

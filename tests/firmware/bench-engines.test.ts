@@ -1,4 +1,4 @@
-/** `metalraft bench --core`: that what it prints was measured, and fits together; how fast anything is, is no matter here. */
+/** `metalraft bench --core`: its figures are measured and consistent. Their values are not asserted. */
 
 import { spawnSync } from "node:child_process";
 import { describe, expect, it } from "vitest";

@@ -1,7 +1,7 @@
 /**
- * Nodes that are told anything: messages as they were sent, mutated or made up; timers, proposals, changes, reads,
- * transfers, snapshots; storage that answers late or fails; restarts. No rule of Raft is judged and a cluster makes little
- * progress: this is for comparing engines on inputs that no world would give. Everything follows from the seed.
+ * Nodes with arbitrary inputs: messages as they were sent, mutated or made up; timers, proposals, changes, reads,
+ * transfers, snapshots; storage that answers late or fails; restarts. No rule of Raft is checked and a cluster makes
+ * little progress: this is for comparing engines on inputs that no world would give. Everything follows from the seed.
  */
 
 import { ConfigurationFlag, EventKind, StatusCode, StorageResult } from "../../host/core/abi.js";

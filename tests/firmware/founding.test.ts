@@ -1,4 +1,4 @@
-/** Boards as processes: who is admitted to a cluster, how a board joins, and a machine in C. */
+/** Boards as processes: admission to a cluster, joining, and a machine in C. */
 
 import { rmSync } from "node:fs";
 import { dirname, join } from "node:path";

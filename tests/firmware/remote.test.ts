@@ -1,4 +1,4 @@
-/** The driven protocol on the posix port: what it refuses, how it says so, and what is left of it afterwards. */
+/** The remote protocol on the posix port: refused requests, their errors, and the state afterwards. */
 
 import { createHash } from "node:crypto";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";

@@ -1,6 +1,6 @@
 /**
- * What the emulated board's images take stays within what the project allows itself. The figures are those that
- * `node firmware/ports/qemu-rv32/sizes.mjs` prints.
+ * The emulated board's images stay within their size limits. The figures are those that `node
+ * firmware/ports/qemu-rv32/sizes.mjs` prints.
  */
 
 import { readFileSync } from "node:fs";

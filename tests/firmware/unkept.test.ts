@@ -1,6 +1,6 @@
 /**
- * A cluster of a server and boards gets what asks to be kept for a client into its log: sessions, their commands, idempotency
- * keys. Every member refuses them alike, none stops, and their states stay one.
+ * A cluster of a server and boards with entries that need client state: sessions, their commands, idempotency keys.
+ * Every member refuses them alike, none stops, and their states stay one.
  */
 
 import { join } from "node:path";

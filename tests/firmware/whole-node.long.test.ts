@@ -5,7 +5,7 @@ import { whyNoBoards } from "../../host/cli/boards/emulated-board.js";
 import { boardOf } from "./lone-board.js";
 
 const LIVES = 25;
-/** The longest that a life lasts once the board leads, in ms: some ten writes. */
+/** The longest that an incarnation lasts once the board leads, in ms: some ten writes. */
 const LONGEST_MS = 100;
 /** A bound on hanging, in ms. */
 const TIMEOUT_MS = 600_000;

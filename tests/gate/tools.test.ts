@@ -1,6 +1,4 @@
-/**
- * The parts of the tools that decide whether a run of the tests has passed, and what they call style.
- */
+/** The parts of the tools that decide whether a run of the tests has passed, and their style checks. */
 
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

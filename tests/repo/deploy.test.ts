@@ -1,4 +1,6 @@
-/** What operators are given fits the program: alerts and panels ask for metrics that exist, and each alert says what to do. */
+/**
+ * The deployment files fit the program: alerts and panels ask for metrics that exist, and each alert says what to do.
+ */
 
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";

@@ -1,4 +1,4 @@
-/** Which files of the project import which others, read from the import declarations in their sources. */
+/** The project's import graph, read from the import declarations in its sources. */
 
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";

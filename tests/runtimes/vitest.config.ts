@@ -1,4 +1,4 @@
-/** How vitest runs the tests that need other runtimes, or SQLite: `npm run test:all -- runtimes`. */
+/** The vitest configuration for the tests that need other runtimes, or SQLite: `npm run test:all -- runtimes`. */
 
 import { serialConfig } from "../support/serial-config.js";
 

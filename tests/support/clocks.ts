@@ -18,7 +18,10 @@ export class Clock {
     return new Promise((resolve) => setTimeout(resolve, ms));
   }
 
-  /** Waits until the probe returns something. @param explain returns further lines for the error */
+  /**
+   * Waits until the probe returns something.
+   * @param explain returns further lines for the error
+   */
   async until<T>(probe: Probe<T>, explain: () => readonly unknown[] = () => []): Promise<T> {
     for (let waited = 0; waited <= TIMEOUT_MS; waited += this.pollMs) {
       const found = probe();

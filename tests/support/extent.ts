@@ -1,6 +1,6 @@
 /**
- * How much of what could go on for ever a run of the tests does. `npm test` takes a part that fits a few minutes; `npm run
- * test:all` takes all of it, and the files whose names end in `.long.test.ts` too.
+ * The extent of a test run, for tests that could go on for ever. `npm test` takes a part that fits a few minutes; `npm
+ * run test:all` takes all of it, and the files whose names end in `.long.test.ts` too.
  */
 
 import { type TestAPI, test } from "vitest";

@@ -1,4 +1,4 @@
-/** The garbage collector, for tests of what is let go. */
+/** The garbage collector, for tests of freed memory. */
 
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
@@ -18,7 +18,7 @@ export async function untilCollected(isDone: () => boolean): Promise<void> {
   for (let attempt = 0; !isDone(); attempt++) {
     if (attempt === 100) throw new Error(`this is still false after ${attempt} collections: ${isDone}`);
     collectGarbage();
-    // Node tells its observers two turns later.
+    // Node tells its observers two ticks later.
     for (let turn = 0; turn < 3; turn++) await new Promise((resolve) => setImmediate(resolve));
   }
 }

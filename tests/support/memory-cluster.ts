@@ -16,7 +16,7 @@ import { InProcessCluster } from "./in-process-cluster.js";
 
 export { until } from "./clocks.js";
 
-/** Remembers the commands it applied, and answers with each one's place. */
+/** Remembers the commands it applied, and answers with each one's position. */
 export class Recorder implements StateMachine<EntryPosition>, AppliesInSteps<EntryPosition> {
   applied: string[] = [];
   /** How often it was restored from a snapshot. */

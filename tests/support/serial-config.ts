@@ -3,7 +3,10 @@
 import { fileURLToPath } from "node:url";
 import { defineConfig } from "vitest/config";
 
-/** @param directory has the tests @param timeout for one test or hook, in ms: a bound on hanging */
+/**
+ * @param directory has the tests
+ * @param timeout for one test or hook, in ms: a bound on hanging
+ */
 export function serialConfig(directory: URL, timeout: number) {
   return defineConfig({
     test: {

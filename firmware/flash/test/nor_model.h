@@ -1,7 +1,8 @@
 /*
- * A model of raw NOR flash. Fault model: erasing sets all bits of a sector, programming only clears bits; before each of
- * them a watcher is called that may look at the cells as a loss of power would leave them; cells may be worn, so that
- * some of their bits no longer change. A program over a byte that is not blank is counted: the log never does that.
+ * A model of raw NOR flash. Fault model: erasing sets all bits of a sector, programming only clears bits; before each
+ * of them an observer is called that may look at the cells as a loss of power would leave them; cells may be worn, so
+ * that some of their bits no longer change. A program over a byte that is not blank is counted: the log never does
+ * that.
  */
 #ifndef NOR_MODEL_H
 #define NOR_MODEL_H

@@ -25,7 +25,7 @@
 
 #define METALRAFT_SHA256_BYTES 32
 
-/* What went wrong outside of the core's own rules. */
+/* The kinds of faults outside of the core's own rules. */
 typedef enum metalraft_fault_kind {
   METALRAFT_FAULT_NONE = 0,
   /* The module's sha256 is not the one that this firmware was built for. */
@@ -42,7 +42,7 @@ typedef enum metalraft_fault_kind {
   METALRAFT_FAULT_TRAP = 6,
   /* An invariant of the core is broken: as a trap. */
   METALRAFT_FAULT_INVARIANT = 7,
-  /* What is handed in is longer than the node's inbox. */
+  /* An input is longer than the node's inbox. */
   METALRAFT_FAULT_LENGTH = 8
 } metalraft_fault_kind;
 
@@ -52,12 +52,12 @@ typedef struct metalraft_fault {
   metalraft_fault_kind kind;
   /* Id of the node that it happened to; 0 if to none. */
   uint32_t node;
-  /* What the runtime says, or what is needed and what there is. */
+  /* The runtime's message, or the required and the available amount. */
   char detail[METALRAFT_FAULT_DETAIL];
 } metalraft_fault;
 
 /*
- * What a flush lets out, in the order of the durability contract: one function for each import. Pointers hold only
+ * The effects of a flush, in the order of the durability contract: one function for each import. Pointers hold only
  * during the call. No function may call into the same node. All functions have to be there.
  */
 typedef struct metalraft_effects {
@@ -135,11 +135,11 @@ typedef struct metalraft_core_node {
   /* Where the arena lies in linear memory, and its size in bytes. */
   uint32_t handle;
   uint32_t bytes;
-  /* The place for what goes into an input: `inbox_bytes` (the plan's maxMessage) at `inbox`. */
+  /* The buffer for an input's bytes: `inbox_bytes` (the plan's maxMessage) at `inbox`. */
   uint32_t inbox_address;
   uint32_t inbox_bytes;
   uint8_t *inbox;
-  /* All that the node says of itself, in place. */
+  /* The node's own state, without a copy. */
   const metalraft_node *state;
   /* The node's id, from the plan. */
   uint32_t id;
@@ -189,7 +189,7 @@ int32_t metalraft_flush(metalraft_core_node *node, uint64_t now);
 /* 0, or METALRAFT_FAULT with a METALRAFT_FAULT_INVARIANT that has the number of the broken rule. */
 int32_t metalraft_check(metalraft_core_node *node);
 
-/* What is wrong, with the node's id and the core's sha256, in at most `capacity` bytes with the closing 0. */
+/* The fault's message, with the node's id and the core's sha256, in at most `capacity` bytes with the closing 0. */
 #define METALRAFT_FAULT_TEXT 320
 void metalraft_fault_text(const metalraft_core *core, char *text, uint32_t capacity);
 

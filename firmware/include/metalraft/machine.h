@@ -70,7 +70,7 @@ typedef struct metalraft_machine {
 /* The name of the key-value store, the only machine that members without a hello run (node/hello.c). */
 #define METALRAFT_STORE_NAME "kv"
 
-/* What became of a command. */
+/* The outcome of a command. */
 typedef enum metalraft_outcome {
   /* It is committed and was applied, once. */
   METALRAFT_DONE = 0,

@@ -1,6 +1,6 @@
 /*
- * Remote mode: a core that is run by a driver on the other end of a byte stream. The same on every
- * port; a port supplies two functions that move bytes.
+ * Remote mode: a core that only carries out the requests of a driver at the other end of a byte stream. It
+ * is the same on every port; a port supplies two functions that move bytes.
  *
  * All numbers are little-endian. The driver sends requests, one at a time; each is followed by any number of effects
  * and then one reply. An effect that returns a value is followed by the driver's response.
@@ -74,7 +74,7 @@ typedef struct metalraft_remote_stream {
 
 struct metalraft_remote;
 
-/* A running digest of 32-bit words, that of sim/base/digest.ts; bytes are gathered to words, little-endian. */
+/* A running digest of 32-bit words, that of sim/base/digest.ts; bytes are packed into words, little-endian. */
 typedef struct metalraft_remote_digest {
   uint32_t a;
   uint32_t b;
@@ -100,7 +100,7 @@ typedef struct metalraft_remote {
   int is_broken;
   int is_taping;
   metalraft_remote_digest tape;
-  /* What was read and not taken yet lies from in_start to in_end; what is to be written, up to out_end. */
+  /* The unread input lies from in_start to in_end; the pending output, up to out_end. */
   uint32_t in_start;
   uint32_t in_end;
   uint32_t out_end;

@@ -51,7 +51,7 @@
    METALRAFT_CONFIGURATION_SIZE + METALRAFT_BOARD_NODES * (METALRAFT_MEMBER_SIZE + METALRAFT_BOARD_ADDRESS) + \
    2 * METALRAFT_BOARD_MESSAGE + METALRAFT_BOARD_WINDOW_ENTRIES * 4 + METALRAFT_BOARD_WINDOW_BYTES)
 
-/* What WAMR's allocator takes of linear memory for itself, and the place where a plan is handed over. */
+/* The linear memory that WAMR's allocator takes for itself, and the buffer in which a plan is handed over. */
 #ifndef METALRAFT_HEAP_BYTES
 #define METALRAFT_HEAP_BYTES 256
 #endif
@@ -62,8 +62,8 @@
 #endif
 
 /*
- * What WAMR takes for the loaded module itself, its instance and its environment: with the fast interpreter the
- * translated code is 3.5 times the module, with the classic one there is a copy of the module and its tables.
+ * The memory that WAMR takes for the loaded module itself, its instance and its environment: with the fast interpreter
+ * the translated code is 3.5 times the module, with the classic one there is a copy of the module and its tables.
  */
 #ifndef METALRAFT_RUNTIME_BYTES
 #define METALRAFT_RUNTIME_BYTES 131072

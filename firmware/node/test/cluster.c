@@ -38,7 +38,7 @@ typedef struct board {
   nor_model nor;
   uint8_t cells[SECTOR * CLUSTER_SECTORS];
   queue inbox;
-  /* Who sent the datagram taken last. */
+  /* The sender of the last datagram that was taken. */
   uint32_t source;
   mr_seal seal;
   uint32_t lives;

@@ -1,5 +1,5 @@
 /*
- * A leader's snapshot that comes too late: in the same turn as its last chunk, entries arrive that were sent before it and
+ * A leader's snapshot that comes too late: in the same tick as its last chunk, entries arrive that were sent before it and
  * overtaken by it, and bring the log as far or further. What the board has applied must stay, whether the entries tell it
  * that they are committed or only the snapshot does; and once it leads, it must be able to send the image that it keeps.
  * Three boards on the real core; the network holds messages up, and nothing else goes wrong.
@@ -16,8 +16,10 @@ enum { LEADER = 1, LATE = 2, OTHER = 3, ADDED = 4, MEMBERS = 3 };
  * 1 KiB may be in flight: five such messages. */
 #define BATCH 4u
 #define KEYS 8u
-/* How many entries are missing until the leader takes a snapshot when messages begin to be held up: more than those that are
- * kept after it and the two batches that its place may lie before; fewer than are held up. */
+/*
+ * How many entries are missing until the leader takes a snapshot when messages begin to be held up: more than those
+ * that are kept after it and the two batches that its index may lie before; fewer than are held up.
+ */
 #define MISSING (CLUSTER_KEPT + 2 * BATCH + 1)
 /* The leader's flash is so small that it takes a snapshot about every eighty entries, the others every 256. */
 #define LEADER_SECTORS 13u
@@ -103,7 +105,7 @@ static void miss_snapshot(void) {
   cluster_mend();
 }
 
-/* The leader finds out who is behind, and sends the snapshot, of one chunk. In the same turn arrives what was held up, but
+/* The leader finds out who is behind, and sends the snapshot, of one chunk. In the same tick arrives what was held up, but
  * for what tells of a commit index above `commit`. */
 static void deliver_late(uint64_t commit) {
   for (uint32_t i = 0; !cluster_waits(LATE, METALRAFT_MESSAGE_KIND_INSTALL_SNAPSHOT); i++) {

@@ -1,6 +1,6 @@
 /*
- * A cluster with a key, and a stranger who has recorded all that its boards ever sent: of 100,000 datagrams that were forged,
- * changed, cut, repeated, outdated or not sealed at all, none reaches a board's core, and the boards go on.
+ * A cluster with a key, and an outsider who has recorded all that its boards ever sent: of 100,000 datagrams that were
+ * forged, changed, cut, repeated, outdated or not sealed at all, none reaches a board's core, and the boards go on.
  */
 #include <stdio.h>
 #include <string.h>

@@ -12,7 +12,7 @@ enum { NODES = 3, LEADER = 1 };
 /* Bytes of the log that each node's storage keeps, as a ring: a benchmark reads nothing back. */
 enum { LOG_BYTES = 1 << 20 };
 
-/* Flushes that one turn of a node may take; one is enough, and another at most. */
+/* Flushes that one tick of a node may take; one is enough, and another at most. */
 enum { MAX_FLUSHES = 4 };
 
 /* Pre-vote, vote, probe and the first commit take a round each. */
@@ -90,7 +90,7 @@ static int32_t read_log(void *context, uint64_t index, uint32_t count, uint8_t *
   return METALRAFT_STORAGE_RESULT_FAILED;
 }
 
-/* What is sent is received at once: a message changes the receiver's arena and lets nothing out yet. */
+/* A message is received at once: a message changes the receiver's arena and lets nothing out yet. */
 static void send_message(void *context, uint32_t to, const uint8_t *message, uint32_t length, uint32_t barrier) {
   (void)context, (void)barrier;
   expect(metalraft_receive(&nodes[to - 1].node, now, message, length), "receive");

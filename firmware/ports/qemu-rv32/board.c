@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* What unused stack holds; also in start.S. */
+/* The filling of unused stack; also in start.S. */
 #define STACK_PAINT UINT32_C(0x5ac5ac5a)
 
 /* Longest line of a fault report. */
@@ -61,7 +61,9 @@ void board_report(size_t pool_used) {
   semihosting_print("\n");
 }
 
-/* Called by start.S when the hart faults; cause, place and address are those of the privileged specification. */
+/*
+ * Called by start.S when the hart faults; cause, program counter and address are those of the privileged specification.
+ */
 __attribute__((noreturn)) void board_fault(uint32_t cause, uint32_t place, uint32_t address);
 
 void board_fault(uint32_t cause, uint32_t place, uint32_t address) {

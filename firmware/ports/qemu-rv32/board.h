@@ -10,7 +10,7 @@
 /* Exit statuses of the emulation. */
 enum {
   BOARD_OK = 0,
-  /* What it was started with is wrong. */
+  /* Its arguments are wrong. */
   BOARD_USAGE = 2,
   /* The stream to the driver failed, or the driver did not hold to the protocol. */
   BOARD_STREAM = 3,
@@ -24,7 +24,7 @@ uint64_t board_instructions(void);
 /* The lowest address of the stack. */
 uint8_t *board_stack_bottom(void);
 
-/* What .data, .bss and the stack leave of RAM. */
+/* The RAM that .data, .bss and the stack leave free. */
 void *board_pool(void);
 size_t board_pool_size(void);
 

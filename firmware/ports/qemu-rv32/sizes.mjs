@@ -1,6 +1,6 @@
 /**
- * The sizes of the emulated board's images: flash by part, RAM in all for one node of a cluster of five, and instructions
- * for one committed proposal on a leader of three; and the cost of sealed datagrams.
+ * Prints the sizes of the emulated board's images: flash by part, total RAM for one node of a cluster of five,
+ * instructions for one committed proposal on a leader of three, and the cost of encrypted datagrams.
  *
  *   node firmware/ports/qemu-rv32/sizes.mjs [--json]
  *
@@ -16,7 +16,10 @@ const CLOCK_MHZ = 160;
 /** @param {number} bytes */
 const kib = (bytes) => `${(bytes / 1024).toFixed(1)} KiB`;
 
-/** @param {string} title @param {{ total: number, parts: Record<string, number> }} sizes */
+/**
+ * @param {string} title
+ * @param {{ total: number, parts: Record<string, number> }} sizes
+ */
 function table(title, { total, parts }) {
   const rows = [...Object.entries(parts).filter(([, bytes]) => bytes > 0), ["in all", total]];
   const lines = rows.map(([name, bytes]) => `  ${String(name).padEnd(48)} ${kib(Number(bytes)).padStart(10)}`);

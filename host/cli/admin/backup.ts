@@ -70,7 +70,7 @@ async function download(node: SocketAddress, file: string, timeoutMs: number): P
   const response = await ask(node, timeoutMs);
   const { [INDEX_HEADER]: index, [TERM_HEADER]: term } = response.headers;
   if (response.statusCode !== 200 || index === undefined || term === undefined) throw await errorOf(response);
-  // Its own, whatever else is there and whoever else makes a backup.
+  // A name of its own, even if other backups run at the same time.
   const partial = `${file}.${randomBytes(4).toString("hex")}.part`;
   const names = { folder: dirname(file), partial, final: file };
   const position = { index: Number(index), term: Number(term) };

@@ -24,7 +24,10 @@ import { UsageError } from "../process/output.js";
 const LOCK_PREFIX = "lock.";
 const CHUNK_BYTES = 1 << 20;
 
-/** Copies a directory durably, and unchanged except for sectors that the disk cannot read. @returns the copy's path. */
+/**
+ * Copies a directory durably, and unchanged except for sectors that the disk cannot read.
+ * @returns the copy's path.
+ */
 export function copyDirectory(directory: string, { lastIndex, term }: StoppedState): string {
   const target = `${directory.replace(/\/+$/, "")}.backup-${term}-${lastIndex}`;
   if (existsSync(target)) throw new UsageError(`${target} already exists from an earlier time: move it away`);

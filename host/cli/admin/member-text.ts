@@ -13,7 +13,7 @@ export function columns(rows: readonly (readonly string[])[]): string[] {
   );
 }
 
-/** What a member is, in a word or two. */
+/** A member's role in a word or two. */
 export function roleText({ promote, role, witness }: MemberBody): string {
   const parts = [role as string];
   if (witness) parts.push("witness");

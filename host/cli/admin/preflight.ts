@@ -43,7 +43,7 @@ export async function checkNewMembers(client: AdminClient, timeout: number, want
   );
 }
 
-/** Where a member will be, there may be nobody yet, but no other node. */
+/** A future member's address may be unused, but must not belong to another node. */
 async function checkAddress({ http, id }: Wanted): Promise<void> {
   const reply = http === undefined ? undefined : await askNode(parseAddress(http), STATUS, LOOK_MS);
   const status = reply?.kind === "done" ? v.safeParse(statusSchema, reply.body) : undefined;

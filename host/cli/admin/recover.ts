@@ -141,7 +141,7 @@ function describe({ configuration, isLogSuperseded, lastIndex, lastTerm, loss, s
   };
 }
 
-/** What will be so, what may be lost, and what must never happen afterwards. */
+/** The warning before a recovery: its result, the possible loss, and the action that must never follow. */
 function warning(own: number, { cluster, members }: RecoverFlags, state: StoppedState): string[] {
   const { configuration, damagedSnapshots, isLogSuperseded, lastIndex, lastTerm, snapshotIndex, term } = state;
   const wanted = members.map(({ id }) => id);
@@ -174,7 +174,7 @@ function warning(own: number, { cluster, members }: RecoverFlags, state: Stopped
   ];
 }
 
-/** What the damage in the directory costs. */
+/** The warning about data that is lost through damage. */
 function lossWarning({ lastIndex, loss, snapshotIndex }: StoppedState): string[] {
   if (loss === undefined) return [];
   const { damage, dropped, hasLostTail } = loss;

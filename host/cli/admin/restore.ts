@@ -25,7 +25,7 @@ Example:
 Then add further nodes with \`metalraft add\`. With --certs, the node speaks TLS from its first start on. Give the new cluster a name of its own, so that nodes of the old one never reach it.
 The file is read to its end before anything is written; if it is damaged or cut short, nothing is.`;
 
-/** What may be in a directory that is as good as empty. */
+/** The entries that the system may put into an otherwise empty directory. */
 const FROM_THE_SYSTEM = ["lost+found"];
 
 interface RestoreFlags extends TlsFlags {
@@ -74,7 +74,10 @@ async function runRestore(file: string, flags: RestoreFlags): Promise<void> {
   }
 }
 
-/** The certificate's files, for every start of the node; undefined without TLS. @throws {TransportError} when others would refuse it */
+/**
+ * The certificate's files, for every start of the node; undefined without TLS.
+ * @throws {TransportError} when others would refuse it
+ */
 function tlsOf(flags: TlsFlags, id: number): RestoreTarget["tls"] {
   const files = credentialFiles(flags, holderOf(id), holderOf("*"));
   if (files === undefined) return undefined;
@@ -83,7 +86,10 @@ function tlsOf(flags: TlsFlags, id: number): RestoreTarget["tls"] {
   return { ca: resolve(ca), cert: resolve(cert), key: resolve(key), anonymousClients: false };
 }
 
-/** Makes the directory of a new cluster's node from a backup. @param own which of the members it is */
+/**
+ * Makes the directory of a new cluster's node from a backup.
+ * @param own which of the members it is
+ */
 export async function restoreFile(file: string, target: RestoreTarget, own: MemberFlag): Promise<Restored> {
   const backup = openWhole(file);
   try {
@@ -95,7 +101,10 @@ export async function restoreFile(file: string, target: RestoreTarget, own: Memb
   }
 }
 
-/** Opens a backup that is sound to its end. @throws {UsageError} if it is damaged, or none */
+/**
+ * Opens a backup that is sound to its end.
+ * @throws {UsageError} if it is damaged, or none
+ */
 function openWhole(file: string): SnapshotFile {
   let backup: SnapshotFile | undefined;
   try {
@@ -104,7 +113,7 @@ function openWhole(file: string): SnapshotFile {
     return backup;
   } catch (error) {
     backup?.close();
-    // What the system refused has its way out already.
+    // The system's errors have their hints already.
     if (!(error instanceof StorageError) || error.cause !== undefined) throw error;
     throw new UsageError(`${error.message}. Nothing was written: give another file that metalraft backup wrote`);
   }

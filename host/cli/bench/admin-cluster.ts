@@ -89,7 +89,10 @@ export class AdminCluster {
     }
   }
 
-  /** Writes a value. @returns whether it was acknowledged. */
+  /**
+   * Writes a value.
+   * @returns whether it was acknowledged.
+   */
   async write(id: number, key: string): Promise<boolean> {
     const response = await this.#send(id, "PUT", `/v1/kv/${key}`, "x").catch(() => undefined);
     return response?.status === 200;

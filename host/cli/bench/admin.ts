@@ -1,8 +1,8 @@
 /**
- * What changes to the cluster cost, with processes on loopback: a single-server change, a joint change, a leadership
- * transfer, and a leader that is asked to stop. First on an idle cluster, for the time that each takes. Then with a
- * client that writes continuously, for the longest time without an acknowledged write, compared with an equally long
- * period without any change. That time includes the write itself, so it is an upper bound for the time without a
+ * The benchmark of changes to the cluster, with processes on loopback: a single-server change, a joint change, a
+ * leadership transfer, and a leader that is asked to stop. First on an idle cluster, for the time that each takes. Then
+ * with a client that writes continuously, for the longest time without an acknowledged write, compared with an equally
+ * long period without any change. That time includes the write itself, so it is an upper bound for the time without a
  * leader.
  */
 

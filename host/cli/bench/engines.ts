@@ -37,7 +37,7 @@ const BOARD_CLOCK = 160e6;
 /** Time limit for one process, in ms, so that it cannot hang. */
 const TIMEOUT = 300_000;
 
-/** What firmware/ports/posix/bench.c prints. */
+/** The output of firmware/ports/posix/bench.c. */
 interface PosixReport {
   readonly interpreter: string;
   readonly commits: number;
@@ -52,7 +52,10 @@ interface BoardReport {
   readonly instructions: number;
 }
 
-/** Measures an engine. @throws {UsageError} if it is not built, or cannot run */
+/**
+ * Measures an engine.
+ * @throws {UsageError} if it is not built, or cannot run
+ */
 export function runEngine(engine: BenchEngine, load = ENGINE_LOAD): BenchResult[] {
   if (engine === "rv32") return [boardRow("rv32"), boardRow("rv32-classic")];
   return load.batches.flatMap((batch) => compareWithV8(engine, batch, load));

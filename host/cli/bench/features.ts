@@ -27,7 +27,7 @@ const CATCH_UP_CAPACITY = {
 /** Bytes of the snapshot's image, and of a chunk with its header. */
 const IMAGE_BYTES = 256 << 20;
 const CHUNK_CAPACITY = { ...SERVER_CAPACITY, windowEntries: 1024, keepEntries: 0 };
-/** Turns after which a follower that has not caught up never will. */
+/** Rounds after which a follower that has not caught up never will. */
 const MAX_ROUNDS = 1_000_000;
 /** The follower that lags. */
 const BEHIND = 3;

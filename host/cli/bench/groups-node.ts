@@ -54,7 +54,7 @@ class GroupProcess {
     this.#emptyRssBytes = process.memoryUsage.rss();
     const { groups, members } = this.options;
     for (let group = 1; group <= groups; group++) {
-      // The processes take turns at being the preferred leader.
+      // The preferred leader rotates among the processes.
       const preferred = 1 + (group % members.length);
       const ranked = members.map((member) => ({ ...member, priority: member.id === preferred ? 1 : 0 }));
       await this.#host.add(group, { members: ranked, machine: new Counter() });

@@ -38,7 +38,7 @@ export interface Status {
   readonly arenaBytes: number;
   readonly memoryPages: number;
   readonly syncs: number;
-  /** Connections of this process, whoever opened them. */
+  /** Connections of this process, in both directions. */
   readonly connections: number;
 }
 

@@ -104,7 +104,10 @@ class GroupProcesses {
     return Promise.all(this.#children.map((child) => child.status()));
   }
 
-  /** Waits until all processes are in the wanted state. @returns the ms that it took */
+  /**
+   * Waits until all processes are in the wanted state.
+   * @returns the ms that it took
+   */
   async until(what: string, isSo: (status: Status) => boolean): Promise<number> {
     const begun = performance.now();
     for (;;) {

@@ -136,7 +136,7 @@ function bytesIn(directory: string): number {
   return sum;
 }
 
-/** The maximum in the second fifth, when everything is in place, and in the last. */
+/** The maximum in the second fifth, when everything has settled, and in the last. */
 function summary(looks: readonly Look[]): Record<string, number> {
   const fifth = looks.length / 5;
   const early = looks.slice(fifth, 2 * fifth);

@@ -18,7 +18,7 @@ const EMULATOR = "qemu-system-riscv32";
 const INNER = "10.0.2.15:7400";
 /** The flash bank, its blocks, and what the firmware uses of each: firmware/ports/qemu-rv32/node/nor_flash.h. */
 const FLASH = { bytes: 32 << 20, block: 256 << 10, blocks: 64, used: 4096 };
-/** The firmware's log lines once the node runs, and when it cannot run any more. */
+/** The firmware's log lines when the node runs, and when it cannot run any more. */
 const STARTED = /^metalraft: started in term /;
 const STOPPED = /^metalraft: stopped: (.*)$/;
 /** A response, which begins with the tag of its command. */
@@ -53,7 +53,10 @@ export interface EmulatedBoardOptions {
   readonly onLog?: (line: string) => void;
 }
 
-/** Why no board can be emulated here, and what to do about it. @returns undefined if one can */
+/**
+ * Why no board can be emulated here, and what to do about it.
+ * @returns undefined if one can
+ */
 export function whyNoBoards(interpreter?: Interpreter): string | undefined {
   if (findImage(interpreter) === undefined) {
     return `the boards' firmware is not built, or with another core: run \`${HOW_TO_BUILD}\` in a clone of MetalRaft`;
@@ -156,7 +159,7 @@ export class EmulatedBoard {
     // A group of its own: Ctrl-C is for who has started it.
     const started = spawn(program, args, { stdio: ["pipe", "pipe", "pipe"], detached: true, cwd });
     this.#process = started;
-    // What is typed when it has ended.
+    // Input after its end is ignored.
     started.stdin.on("error", () => undefined);
     this.#ended = new Promise((resolve) => {
       const ended = () => {

@@ -19,7 +19,10 @@ const TIMES = ["--election-timeout", "1000", "--election-jitter", "1000", "--hea
 export interface NodeMember {
   /** Its address in the configuration. */
   readonly address: string;
-  /** Whether it follows a leader. @throws {UsageError} if it has ended */
+  /**
+   * Whether it follows a leader.
+   * @throws {UsageError} if it has ended
+   */
   hasLeader(): boolean;
   /** Carries out a line as a board's console does. A server has no console. */
   ask?(line: string): Promise<string>;

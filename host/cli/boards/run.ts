@@ -1,4 +1,4 @@
-/** The boards and the server of `metalraft boards` while they run, and the commands that are typed for them. */
+/** The running boards and server of `metalraft boards`, and their console input. */
 
 import { LOOPBACK } from "../cluster/cluster-directory.js";
 import { clusterId } from "../flags/flags.js";
@@ -50,7 +50,7 @@ export class BoardsRun {
     await this.#addMember(this.#member);
   }
 
-  /** Who leads; undefined while nobody does. */
+  /** The leader; undefined while there is none. */
   async leader(): Promise<{ readonly id: number; readonly term: number } | undefined> {
     const statuses = [...this.#boards.values()].map(async (board) => ({ id: board.id, status: await board.status() }));
     const leaders = (await Promise.all(statuses)).flatMap(({ id, status }) =>
@@ -59,7 +59,10 @@ export class BoardsRun {
     return leaders.sort((a, b) => b.term - a.term)[0];
   }
 
-  /** Carries out a typed line. @returns the response */
+  /**
+   * Carries out a typed line.
+   * @returns the response
+   */
   async type(line: string): Promise<string> {
     const [, word = "", rest = ""] = /^\s*(\S*)\s*(.*?)\s*$/.exec(line) ?? [];
     if (word === "new" && rest === "") return this.#addOne();

@@ -4,7 +4,10 @@ import { createServer } from "node:http";
 import { listenError } from "../../server/net/listener.js";
 import { formatAddress, type SocketAddress } from "../../transport/address.js";
 
-/** @param probed where the node will serve its health. @returns what ends it */
+/**
+ * @param probed where the node will serve its health.
+ * @returns what ends it
+ */
 export async function serveProbes(probed: readonly SocketAddress[]): Promise<() => Promise<void>> {
   const closing = await Promise.all(probed.map(listenAt));
   return async () => void (await Promise.all(closing.map((close) => close())));

@@ -1,6 +1,6 @@
 /**
- * Takes lines and writes them as fast as somebody reads them. The process never waits for the reader: lines without
- * room are dropped and counted.
+ * A non-blocking sink for log lines. The process never waits for the reader: lines without room are dropped and
+ * counted.
  */
 
 import { codeOf } from "../../base/fs-errors.js";
@@ -24,7 +24,7 @@ export interface LineSinkOptions {
 export class LineSink {
   readonly #options: LineSinkOptions;
   readonly #lines: Buffer[] = [];
-  /** What is being written. */
+  /** The bytes that are being written. */
   #current: Uint8Array = new Uint8Array(0);
   /** Bytes of `#lines`. */
   #waiting = 0;
@@ -49,7 +49,10 @@ export class LineSink {
     if (!this.#isWriting) this.#next();
   }
 
-  /** Resolves when everything is written, or after `timeoutMs` ms. @returns whether everything is */
+  /**
+   * Resolves when everything is written, or after `timeoutMs` ms.
+   * @returns whether everything is
+   */
   async flush(timeoutMs: number): Promise<boolean> {
     if (!this.#isWriting) return true;
     return new Promise((resolve) => {

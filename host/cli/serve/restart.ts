@@ -10,7 +10,7 @@ import { UsageError } from "../process/output.js";
 import type { TransportFlags } from "./serve-boards.js";
 import { planServe, type ServeAddressFlags, type ServePlan } from "./serve-plan.js";
 
-/** What may be left out where the directory says it. */
+/** The flags that may be left out if the data directory records them. */
 export interface IdentityFlags extends Partial<TransportFlags>, TlsFlags, TracingFlags, MetricsFlags {
   readonly data: string;
   readonly id?: number;
@@ -18,7 +18,10 @@ export interface IdentityFlags extends Partial<TransportFlags>, TlsFlags, Tracin
   readonly anonymousClients?: boolean;
 }
 
-/** Who the node is, by its flags and else by its directory. @throws {UsageError} when neither says it */
+/**
+ * The node's identity, by its flags and else by its directory.
+ * @throws {UsageError} when neither says it
+ */
 export function identify(flags: IdentityFlags, said?: NodeIdentity) {
   const { cluster, data, id, datagramKey, maxDatagram, metrics, otlp, otlpRatio, storeBytes, transport } = flags;
   const missing = [...(id === undefined ? ["--id"] : []), ...(cluster === undefined ? ["--cluster"] : [])];
@@ -28,7 +31,7 @@ export function identify(flags: IdentityFlags, said?: NodeIdentity) {
       : `no node has run in ${data} that they could be taken from`;
     throw new UsageError(`${missing.join(" and ")} must be given: ${why}`);
   }
-  // What was said of one transport means nothing to another.
+  // The settings of one transport do not apply to another.
   const before = transport === undefined || transport === said?.transport ? said?.start : undefined;
   const datagram = maxDatagram ?? before?.maxDatagram;
   const sealedWith = datagramKey ?? before?.datagramKey;
@@ -48,8 +51,10 @@ export function identify(flags: IdentityFlags, said?: NodeIdentity) {
   };
 }
 
-/** A node that spoke TLS never speaks without because a flag was forgotten. With --certs or --ca, all of it is said anew: whoever
- * leaves --anonymous-clients out then wants none. */
+/**
+ * A node that spoke TLS never speaks without because a flag was forgotten. With --certs or --ca, all of it is said
+ * anew: a missing --anonymous-clients then means none.
+ */
 function tlsAgain({ anonymousClients, ca, cert, certs, key }: IdentityFlags, before: NodeStart["tls"]) {
   if (certs !== undefined || ca !== undefined || before === undefined) return {};
   return {
@@ -71,8 +76,10 @@ export interface StartPlan extends ServePlan {
   readonly isOverruled: boolean;
 }
 
-/** How to start a node, new or not, by its flags and its directory. @throws {UsageError} if they do not say it, or contradict each
- * other */
+/**
+ * How to start a node, new or not, by its flags and its directory.
+ * @throws {UsageError} if they do not say it, or contradict each other
+ */
 export function planStart(
   flags: ServeAddressFlags & { readonly moved?: boolean },
   directory: string,

@@ -60,7 +60,7 @@ export async function liveAsProcess(
   }
 }
 
-/** What else runs while a node serves. */
+/** Other work that runs while a node serves. */
 export interface Companion {
   /** Resolves when this requires the node to stop; the reason has been logged. */
   readonly failed: Promise<void>;

@@ -77,7 +77,7 @@ export function addTransportFlags(command: Command): Command {
     );
 }
 
-/** What to say of a cluster's name that may be meant as the boards' number; undefined if it cannot be one. */
+/** The warning about a cluster's name that may be meant as the boards' number; undefined if it cannot be one. */
 function warningOfName(name: string): string | undefined {
   const number = /^\d{1,20}$/.test(name) ? BigInt(name) : 0n;
   if (number === 0n || number > MAX_CLUSTER) return undefined;
@@ -90,7 +90,10 @@ function warningOfName(name: string): string | undefined {
 type PlannedFlags = TransportFlags &
   Pick<NodeFlags, "leaseDrift" | "quiesceRounds" | "electionTimeout" | "electionJitter" | "heartbeat">;
 
-/** Undefined for a cluster of servers. @throws {UsageError} if flags, members and boards do not fit together. */
+/**
+ * Undefined for a cluster of servers.
+ * @throws {UsageError} if flags, members and boards do not fit together.
+ */
 export function planBoards(flags: PlannedFlags, members: readonly MemberFlag[]): BoardPlan | undefined {
   const { maxDatagram, storeBytes = BOARD_STORE_BYTES, transport } = flags;
   if (transport === "tcp") {

@@ -1,6 +1,6 @@
 /**
- * What a `serve` process reports to the process that started it, over Node's channel between the two, if there is one.
- * If the channel closes, the starter is gone, and the node stops as it does on SIGTERM.
+ * The reports of a `serve` process to the process that started it, over Node's channel between the two, if there is
+ * one. If the channel closes, the starter is gone, and the node stops as it does on SIGTERM.
  */
 
 import * as v from "#included/valibot";

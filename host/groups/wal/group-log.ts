@@ -15,7 +15,7 @@ export class GroupLog {
     readonly origin: number,
     /** Bytes of log before that entry. */
     readonly position: number,
-    /** What the checkpoint says about whose log this is. */
+    /** The checkpoint's note on the owner of this log. */
     readonly note: Uint8Array,
   ) {
     this.#liveBytes = GROUP_BYTES + note.length;

@@ -28,7 +28,10 @@ export class RecoveredRuns {
     while (this.#bytes > MAX_BYTES) this.#bytes -= this.#runs.shift()?.bytes.length ?? 0;
   }
 
-  /** Copies the entry at `index` into `into`, which has room for it. @returns false if it was not kept */
+  /**
+   * Copies the entry at `index` into `into`, which has room for it.
+   * @returns false if it was not kept
+   */
   copy(index: number, into: Uint8Array): boolean {
     const run = this.#find(index);
     if (run === undefined) return false;

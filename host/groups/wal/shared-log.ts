@@ -48,7 +48,10 @@ export class SharedLog {
   /** Bytes that were cut off. */
   #cut = 0;
   #liveBytes = 0;
-  /** What was read when the log was opened, and the groups that may still need it because they have not written yet. */
+  /**
+   * The records that were read when the log was opened, and the groups that may still need it because they have not
+   * written yet.
+   */
   #recovered: RecoveredRuns | undefined;
   readonly #unread: Set<number>;
   /** Notes that a group's next checkpoint takes up. */
@@ -84,7 +87,7 @@ export class SharedLog {
     return this.#groups.get(group)?.state ?? new LogState();
   }
 
-  /** Whose log a group's is, as its owner noted; empty if nothing was noted. */
+  /** The note on the owner of a group's log; empty if there is none. */
   note(group: number): Uint8Array {
     return this.#notes.get(group) ?? this.#groups.get(group)?.note ?? NO_NOTE;
   }
@@ -200,7 +203,10 @@ export class SharedLog {
     return log;
   }
 
-  /** Writes everything that is left of a group again. @returns whether it could be read */
+  /**
+   * Writes everything that is left of a group again.
+   * @returns whether it could be read
+   */
   #checkpoint(log: GroupLog): boolean {
     const { group, locations, state } = log;
     const copy = new GroupLog(group, this.#next, this.#position, this.#takeNote(group));

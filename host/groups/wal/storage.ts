@@ -5,7 +5,7 @@ import { READ_COMPACTED, READ_FAILED, StorageError } from "../../traits/storage.
 import { encodeNote } from "./format.js";
 import type { SharedLog } from "./shared-log.js";
 
-/** What a group's storage needs from the shared log. */
+/** The part of the shared log that a group's storage uses. */
 export interface GroupOwner {
   /** The log while it is open. */
   readonly log: SharedLog | undefined;
@@ -109,7 +109,10 @@ export class GroupStorage implements Storage {
     return this.#closing;
   }
 
-  /** All writes to the shared log up to this one are durable. @returns whether all writes of this storage are */
+  /**
+   * All writes to the shared log up to this one are durable.
+   * @returns whether all writes of this storage are
+   */
   acknowledge(sequence: number): boolean {
     const reached = this.#waiting.findIndex((each) => each > sequence);
     const count = reached < 0 ? this.#waiting.length : reached;

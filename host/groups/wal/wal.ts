@@ -27,7 +27,7 @@ const CLEANING_STEP_BYTES = 1024 * 1024;
 export interface GroupWalOptions extends WalOptions {
   /** With less garbage than this in the log, in bytes, it is left alone. Default: one segment. */
   readonly garbageBytes?: number;
-  /** Runs a sync at the end of the turn, when the groups have written. Default: in the event loop's next round. */
+  /** Runs a sync at the end of the tick, when the groups have written. Default: in the event loop's next round. */
   readonly schedule?: (task: () => void) => void;
 }
 
@@ -38,6 +38,11 @@ export interface GroupWalStats extends WalStats {
   readonly liveBytes: number;
 }
 
+/**
+ * The write-ahead log that the groups of a host share.
+ * @example
+ * const host = new GroupHost({ cluster: 7n, id: 1, transport, wal: new GroupWal({ folder: "data/1" }) });
+ */
 export class GroupWal implements GroupOwner {
   readonly #directory: string;
   readonly #wal: WalStorage;
@@ -81,8 +86,10 @@ export class GroupWal implements GroupOwner {
     return { ...this.#wal.stats, logBytes, liveBytes };
   }
 
-  /** Recovers what all groups wrote. @throws StorageError like WalStorage.open, or if this is the log of a single
-   * node */
+  /**
+   * Recovers what all groups wrote.
+   * @throws StorageError like WalStorage.open, or if this is the log of a single node
+   */
   async open(): Promise<void> {
     if (this.#log !== undefined) throw new Error("the log of the groups is already open");
     this.#failure = undefined;

@@ -60,13 +60,16 @@ export type AuthChange =
   | { readonly kind: "enable"; readonly secret: Uint8Array }
   | { readonly kind: "addUser" | "changePassword"; readonly user: string; readonly password: string };
 
-/** The rules after a change. @throws {StoreError} when it cannot be made */
+/**
+ * The rules after a change.
+ * @throws {StoreError} when it cannot be made
+ */
 export function changedAuthStore(rules: AuthStore, change: AuthChange): AuthStore {
   const parts = partsAfter(rules, change);
   return parts === undefined ? rules : { ...rules, ...parts, revision: rules.revision + 1 };
 }
 
-/** What is different afterwards; undefined if all is as it should be. */
+/** The parts that a change replaces; undefined if it changes nothing. */
 function partsAfter(rules: AuthStore, change: AuthChange): Partial<AuthStore> | undefined {
   const { isEnabled, revision, roles, users } = rules;
   switch (change.kind) {
@@ -137,7 +140,10 @@ export function userOf({ users }: AuthStore, name: string): User {
   throw new StoreError("ErrUserNotFound", `there is no user ${quoted(name)}`);
 }
 
-/** What a role allows. @throws {StoreError} when there is no such role */
+/**
+ * The permissions of a role.
+ * @throws {StoreError} when there is no such role
+ */
 export function roleOf({ roles }: AuthStore, name: string): readonly Permission[] {
   const role = roles.get(name);
   if (role !== undefined) return role;

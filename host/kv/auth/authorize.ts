@@ -8,7 +8,7 @@ import { endOf, type KeyRange } from "../key-range.js";
 import { compareBytes } from "../mvcc/key-order.js";
 import { type AuthStore, ROOT } from "./auth-store.js";
 
-/** Who asks, as was found out. */
+/** The authenticated identity of a caller. */
 export type Identity =
   /** A node of the cluster, or this program itself. */
   | { readonly kind: "node" }
@@ -21,7 +21,7 @@ export type Identity =
   /** Nobody who is known, and why. */
   | { readonly kind: "stranger"; readonly problem: StoreError };
 
-/** What somebody needs to be allowed. */
+/** A permission that a request requires. */
 export type RequiredPermission =
   /** All keys of a range. */
   | (KeyRange & { readonly kind: "read" | "write" })
@@ -44,7 +44,7 @@ interface Span {
   readonly to: Uint8Array | undefined;
 }
 
-/** What all roles of a user allow together: spans in their order that do not touch. */
+/** The union of the permissions of a user's roles: sorted spans that do not touch. */
 interface Grants {
   readonly read: readonly Span[];
   readonly write: readonly Span[];
@@ -79,7 +79,7 @@ export function authorize(
   }
   return undefined;
 
-  /** What of it the user does not have. */
+  /** The part of a required permission that the user lacks. */
   function missingOf(permission: RequiredPermission): RequiredPermission | undefined {
     switch (permission.kind) {
       case "login":

@@ -7,8 +7,8 @@ export interface Allocator {
   /**
    * Takes `length` bytes with any content. They begin at a multiple of 8.
    *
-   * @param make makes their owner. They may be reused once nothing refers to the owner, although not in the same turn of the event
-   * loop. A view of them does not prevent that, so whatever outlives the turn must keep the owner or have a copy.
+   * @param make makes their owner. They may be reused once nothing refers to the owner, although not in the same tick of the event
+   * loop. A view of them does not prevent that, so whatever outlives the tick must keep the owner or have a copy.
    */
   take<Owner extends object>(use: Use, length: number, make: (buffer: ArrayBuffer, offset: number) => Owner): Owner;
 }

@@ -1,6 +1,6 @@
 /**
  * Keys with their history. Changes are numbered. A read at any change that is not compacted finds the keys as they
- * were then, whatever changes meanwhile. So snapshots, long reads and watches may take any number of turns of the
+ * were then, whatever changes meanwhile. So snapshots, long reads and watches may take any number of ticks of the
  * event loop.
  *
  * Compacted history is freed in small steps, see {@link clean}. First, each compacted change drops its link to the
@@ -221,8 +221,8 @@ export class KeyHistory {
   }
 
   /**
-   * Visits the complete changes from a position on until `visit` returns false. @returns the position of the first one that
-   * was not accepted
+   * Visits the complete changes from a position on until `visit` returns false.
+   * @returns the position of the first one that was not accepted
    */
   follow({ segment, at }: Position, visit: (address: Address, position: Position) => boolean): Position {
     const latest = this.#isOpen ? this.revision : Number.POSITIVE_INFINITY;
@@ -243,14 +243,17 @@ export class KeyHistory {
     this.#limit = Math.max(this.#limit, revision);
   }
 
-  /** Keeps the state at a change, for a read that takes several turns. */
+  /** Keeps the state at a change, for a read that takes several ticks. */
   pin(revision: number): Pin {
     const pin = { revision, end: () => void this.#pins.delete(pin) };
     this.#pins.add(pin);
     return pin;
   }
 
-  /** Does up to `steps` small steps to free memory. @returns whether there is more to do now */
+  /**
+   * Does up to `steps` small steps to free memory.
+   * @returns whether there is more to do now
+   */
   clean(steps: number): boolean {
     let limit = this.#limit;
     for (const { revision } of this.#pins) limit = Math.min(limit, revision);
@@ -291,7 +294,10 @@ export class KeyHistory {
     return address;
   }
 
-  /** The next change up to `limit` drops its link to the record before. @returns false if there is none */
+  /**
+   * The next change up to `limit` drops its link to the record before.
+   * @returns false if there is none
+   */
   #mark(limit: number): boolean {
     const segment = this.#first;
     if (segment === undefined) return false;
@@ -315,7 +321,10 @@ export class KeyHistory {
     return true;
   }
 
-  /** Moves the next record out of a sparse segment, or frees the segment. @returns false if there is none */
+  /**
+   * Moves the next record out of a sparse segment, or frees the segment.
+   * @returns false if there is none
+   */
   #clear(): boolean {
     const [segment] = this.#sparse;
     if (segment === undefined) return false;

@@ -19,7 +19,7 @@ class Branch {
   live: number;
   /** How many bytes all bounds share. */
   #shared = 0;
-  /** Those of all bounds but the first. */
+  /** The heads of all bounds but the first. */
   readonly #heads = new Uint32Array(WIDTH + 1);
 
   constructor(
@@ -176,7 +176,10 @@ export class KeyIndex {
     this.#root = new Branch([this.#root, split.node], [split.bound, split.bound]);
   }
 
-  /** Adds a key to an index from which none was removed. @returns false if it is not above all others: it is not added then */
+  /**
+   * Adds a key to an index from which none was removed.
+   * @returns false if it is not above all others: it is not added then
+   */
   append(key: Uint8Array, address: Address): boolean {
     let node = this.#root;
     let depth = 0;
@@ -276,7 +279,7 @@ export class KeyIndex {
 
   /** Makes the heads of a leaf for the keys that belong there. */
   #align(leaf: Leaf, { end, from }: Span): void {
-    // What lies between two keys begins with all that they share.
+    // Every key between two keys begins with their common prefix.
     leaf.shared = from === undefined || end === undefined ? 0 : sharedBytes(from, end);
     for (let at = 0; at < leaf.size; at++) {
       const address = leaf.address(at);

@@ -84,7 +84,7 @@ export class Leaf {
 
 /** Makes the leaves of an index. */
 export class Leaves {
-  /** Those that are not part of the index. */
+  /** Leaves that are not part of the index. */
   readonly #unused: Leaf[] = [];
   #made = 0;
 

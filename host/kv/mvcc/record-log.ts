@@ -73,8 +73,8 @@ export class RecordLog {
   }
 
   /**
-   * Appends to `segment`, or to another one if there is no room. @returns the address; {@link segmentOf} gives its
-   * segment
+   * Appends to `segment`, or to another one if there is no room.
+   * @returns the address; {@link segmentOf} gives its segment
    */
   append(segment: Segment | undefined, fields: RecordFields, previous: Address): Address {
     const { key, lease, revision, value } = fields;
@@ -148,7 +148,7 @@ export class RecordLog {
     return copyOf(this.peekValue(address));
   }
 
-  /** The key without a copy, only for this turn of the event loop: afterwards, the memory may be reused. */
+  /** The key without a copy, only for this tick of the event loop: afterwards, the memory may be reused. */
   peekKey(address: Address): Uint8Array {
     return keyIn(this.segmentOf(address), offsetOf(address));
   }

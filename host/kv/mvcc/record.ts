@@ -103,7 +103,7 @@ export function writeRecord({ bytes, view }: Block, at: number, fields: RecordFi
   bytes.set(value, data + key.length);
 }
 
-/** The key without a copy, only for this turn of the event loop: afterwards, the memory may be reused. */
+/** The key without a copy, only for this tick of the event loop: afterwards, the memory may be reused. */
 export function keyIn({ bytes, view }: Block, at: number): Uint8Array {
   const data = keyOffset(view, at);
   return bytes.subarray(data, data + keyLength(view, at));

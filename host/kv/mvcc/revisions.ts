@@ -1,6 +1,7 @@
 /**
- * How clients see the numbers of changes. A cluster that was founded without revisions begins to count them after a change, the
- * origin. Earlier changes have the first revision, and a key that one of them has set counts as set once.
+ * Maps the numbers of changes to the revisions that clients see. A cluster that was founded without revisions begins to
+ * count them after a change, the origin. Earlier changes have the first revision, and a key that one of them has set
+ * counts as set once.
  */
 
 import { type Block, revisionIn, versionIn } from "./record.js";

@@ -3,7 +3,7 @@
  * 80 ms for a GiB. Here the collector only finds out which blocks have lost their owner. They are reused, and a slab that has become
  * empty goes back to the system, one at a time.
  *
- * Blocks only come back between turns of the event loop. So this is not for a program that fills and compacts a store without a pause.
+ * Blocks only come back between ticks of the event loop. So this is not for a program that fills and compacts a store without a pause.
  */
 
 import { constants, type NodeGCPerformanceDetail, type PerformanceEntry, PerformanceObserver } from "node:perf_hooks";

@@ -31,7 +31,10 @@ export class Sorter<Value> {
     this.#stepValues = Math.min(this.#stepValues, Math.ceil(STEP_BYTES / bytes));
   }
 
-  /** Continues for a short time, once all values are there. @returns whether there is more to do */
+  /**
+   * Continues for a short time, once all values are there.
+   * @returns whether there is more to do
+   */
   step(): boolean {
     this.#merging ??= this.#merge();
     return this.#merging.next().done !== true;

@@ -54,7 +54,7 @@ export class StoredKeyValue implements KeyValue {
     return dataBytesIn(this.#block, this.#at);
   }
 
-  /** The key without a copy, only for this turn of the event loop. */
+  /** The key without a copy, only for this tick of the event loop. */
   peekKey(): Uint8Array {
     return keyIn(this.#block, this.#at);
   }

@@ -27,7 +27,7 @@ export class Table {
     return this.history.size;
   }
 
-  /** The value without a copy, only for this turn of the event loop. */
+  /** The value without a copy, only for this tick of the event loop. */
   peek(key: Uint8Array): Uint8Array | undefined {
     const address = this.history.find(key);
     return address === 0 ? undefined : this.history.log.peekValue(address);

@@ -1,4 +1,4 @@
-/** Why the core refuses a configuration. It says only that it does. */
+/** Explains why the core refuses a configuration, which the core itself does not say. */
 
 import type { MemberInfo } from "../../core/configuration.js";
 import type { Plan } from "../../core/plan.js";

@@ -1,5 +1,5 @@
 /**
- * Which configuration leads from the current one to another (thesis 4.1, 4.3). If the voters differ by at most one, it
+ * Plans the step from the current configuration to another (thesis 4.1, 4.3). If the voters differ by at most one, it
  * is the other configuration itself. Otherwise it is a joint one, which the leader leaves automatically.
  */
 

@@ -18,7 +18,7 @@ import { EVENT_LOOP, type Runtime } from "../runtime.js";
 import { errorOf } from "../status-errors.js";
 import { type ChangePlan, isVoter } from "./change-plan.js";
 
-/** What completes a change besides its own commit. */
+/** The condition that completes a change, besides its own commit. */
 type Completion = (configuration: ConfigurationInfo) => boolean;
 
 interface Waiting {

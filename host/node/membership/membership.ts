@@ -105,8 +105,10 @@ export class Membership {
     );
   }
 
-  /** Replaces a voter that is dead or is to be retired. The new one catches up first, and then both change in one step,
-   * so that the cluster never lacks a voter. */
+  /**
+   * Replaces a voter that is dead or is to be removed. The new one catches up first, and then both change in one step,
+   * so that the cluster never lacks a voter.
+   */
   async replace(
     dead: NodeId,
     by: NewMember,

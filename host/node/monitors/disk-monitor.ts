@@ -39,7 +39,10 @@ export class DiskMonitor {
     return this.waiting >= this.#timeoutMs;
   }
 
-  /** Checks the disk. @returns whether the node falls silent, or speaks again */
+  /**
+   * Checks the disk.
+   * @returns whether the node falls silent, or speaks again
+   */
   look(): boolean {
     const { durable, written } = this.#storage;
     if (written <= durable) this.#since = undefined;

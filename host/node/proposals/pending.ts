@@ -1,7 +1,7 @@
 /**
  * Proposals that wait for their outcome, by their position in the log. Entries are applied in order, and terms never
  * fall along a log. So once an entry of a later term is applied, all waiting proposals of earlier terms are lost for
- * good. Nothing less proves that (see fate.ts).
+ * good. Nothing less proves that (see proposal-outcome.ts).
  */
 
 import type { EntryPosition } from "../../traits/machine.js";

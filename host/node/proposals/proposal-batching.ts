@@ -18,7 +18,7 @@ export class ProposalBatching {
   readonly #scheduleTick: () => void;
   /** Index of the last entry that has gone to the disk and to the followers. */
   #gone = 0;
-  /** Cancels the turn that ends the wait. */
+  /** Cancels the tick that ends the wait. */
   #cancel: (() => void) | undefined;
 
   constructor(
@@ -31,7 +31,7 @@ export class ProposalBatching {
     this.#scheduleTick = scheduleTick;
   }
 
-  /** There is a proposal, or news of entries in flight: has a turn follow, now or a little later. */
+  /** There is a proposal, or news of entries in flight: schedules a tick, now or a little later. */
   noteEntries(): void {
     const { applied, commit, durable, role } = this.#core;
     const done = Math.min(commit, durable);
@@ -45,7 +45,7 @@ export class ProposalBatching {
     });
   }
 
-  /** In a turn, everything has gone out that was there. */
+  /** A tick has sent all pending proposals. */
   endTick(): void {
     this.#gone = this.#core.last;
     this.#cancel?.();

@@ -1,5 +1,5 @@
 /**
- * The outcome of an entry that this node appended as the leader of `term`, judged by what is committed.
+ * The outcome of an entry that this node appended as the leader of `term`, derived from the committed log.
  *
  * An entry is lost only when no log that can still become the committed one contains it. If this node's own log has
  * another entry at its index, that proves nothing: another member may still have the entry, be elected, and commit it.

@@ -1,23 +1,23 @@
 /**
- * Reads old entries for followers that lag, a part in each turn. The core would take as many as a follower's credit allows: several MiB,
+ * Reads old entries for followers that lag, a part in each tick. The core would take as many as a follower's credit allows: several MiB,
  * which hold up the event loops of both nodes.
  */
 
 import { READ_LATER, type Storage } from "../../traits/storage.js";
 
-/** When a turn has read so many bytes, the rest waits for the next one. */
+/** When a tick has read so many bytes, the rest waits for the next one. */
 export const TICK_BYTES = 512 << 10;
 
 export interface NodeTicks {
-  /** The number of the present turn. */
+  /** The number of the present tick. */
   readonly tick: () => number;
-  /** Asks for another turn. */
+  /** Asks for another tick. */
   readonly flushAgain: () => void;
 }
 
 export class FollowerReads {
   #tick = 0;
-  /** Read in that turn. */
+  /** Read in that tick. */
   #bytes = 0;
 
   constructor(
@@ -45,7 +45,7 @@ export class FollowerReads {
     return length;
   }
 
-  /** How many entries are about one turn's bytes, if they are as long as the first. */
+  /** How many entries are about one tick's bytes, if they are as long as the first. */
   #entriesPerTick(index: number, count: number, into: Uint8Array): number {
     const first = this.storage.read(index, 1, into);
     return first > 0 ? Math.min(count, Math.ceil(TICK_BYTES / first)) : 1;

@@ -1,5 +1,5 @@
 /**
- * Linearizable reads. All reads of one turn share one ticket of the core and one promise, so any number of them costs
+ * Linearizable reads. All reads of one tick share one ticket of the core and one promise, so any number of them costs
  * one round of heartbeats.
  */
 
@@ -28,10 +28,10 @@ const NEVER = -1;
 
 export class Reads {
   readonly #context: NodeContext;
-  /** What reads of each kind join in this turn. */
+  /** The batches that reads of each kind join in this tick. */
   #indexBatch: Batch | undefined;
   #leaseBatch: Batch | undefined;
-  /** In ascending order of tickets, at most one of each kind per turn. The core answers or refuses each. */
+  /** In ascending order of tickets, at most one of each kind per tick. The core answers or refuses each. */
   readonly #waiting: Batch[] = [];
   /** Until the next input, and within this ms, a lease is known to be valid. */
   #leaseAt = NEVER;

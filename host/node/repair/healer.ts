@@ -1,4 +1,7 @@
-/** Puts together the parts that keep a node's data intact, and runs them: the repair at the start, the repair while it runs, the comparison. */
+/**
+ * The assembly of the parts that keep a node's data intact: the repair at the start, the repair while it runs, and the
+ * comparison of states.
+ */
 
 import { allowManyListeners } from "../../base/system.js";
 import type { TimeSlicer } from "../../base/time-slicer.js";
@@ -44,7 +47,10 @@ export interface HealerOptions
   /** Whether the machine's state is exactly that after the core's last applied entry. */
   readonly isSettled: () => boolean;
   readonly handOver: () => Promise<void>;
-  /** Has the node leave Raft and call {@link Healer.repair}. @returns false if that must wait */
+  /**
+   * Has the node leave Raft and call {@link Healer.repair}.
+   * @returns false if that must wait
+   */
   readonly restart: (cause: DamageError) => boolean;
   /** Gives the transport these members' addresses. */
   readonly dial: (members: readonly MemberInfo[]) => void;
@@ -141,7 +147,10 @@ export class Healer {
     if (peers !== undefined && from !== id && peers.size < 2 * core.plan.nodes) peers.add(from);
   }
 
-  /** Damage in an open log, or in the snapshot of this index. @returns whether it will be repaired */
+  /**
+   * Damage in an open log, or in the snapshot of this index.
+   * @returns whether it will be repaired
+   */
   found(error: StorageError, snapshot?: number): boolean {
     this.#live?.found(error, snapshot);
     return this.#live !== undefined;
@@ -212,7 +221,10 @@ export class Healer {
       });
   }
 
-  /** @param timeouts in election timeouts @throws {StoppedError} */
+  /**
+   * @param timeouts in election timeouts
+   * @throws {StoppedError}
+   */
   #sleep(timeouts: number): Promise<void> {
     const { context, runtime } = this.#options;
     return new Promise((resolve, reject) => {

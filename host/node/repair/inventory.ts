@@ -1,4 +1,4 @@
-/** A node's response to the question which entries and snapshots it has, and which it may have had. */
+/** A node's inventory: the entries and snapshots that it has, and those that it may have had. */
 
 import { MemberRole } from "../../core/abi.js";
 import type { MemberInfo } from "../../core/configuration.js";

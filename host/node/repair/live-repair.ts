@@ -217,7 +217,7 @@ export class LiveRepair implements Holdings {
     notice("repaired", `the damaged files were replaced ${how}`);
   }
 
-  /** Any snapshot from its index on takes the place of the damaged file. */
+  /** Any snapshot from its index on replaces the damaged file. */
   #replaceSkipped(): void {
     const { notice, snapshots } = this.#options;
     const skipped = this.#skipped;

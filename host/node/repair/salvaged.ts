@@ -52,7 +52,10 @@ export class Salvaged implements Holdings {
     };
   }
 
-  /** Reads all files. @param stored the indexes of the snapshots, newest first */
+  /**
+   * Reads all files.
+   * @param stored the indexes of the snapshots, newest first
+   */
   static async read(
     salvage: Pick<Salvage, "survey">,
     store: SnapshotStore | undefined,
@@ -71,7 +74,7 @@ export class Salvaged implements Holdings {
     return this.own.term === this.log.term ? this.log.vote : 0;
   }
 
-  /** One sentence for each damaged place. */
+  /** One sentence for each damaged region. */
   get damage(): string[] {
     return [...this.log.damage, ...this.snapshots.damaged.values()];
   }
@@ -103,7 +106,10 @@ export class Salvaged implements Holdings {
     return concat(runs);
   }
 
-  /** Runs of exactly these entries. @throws {DamageError} if they have gone bad */
+  /**
+   * Runs of exactly these entries.
+   * @throws {DamageError} if they have gone bad
+   */
   *read({ first, last, term }: IndexRange & { readonly term: number }): Generator<Uint8Array> {
     const span = this.log.spans.findLast((one) => one.term === term && contains(one, first) && contains(one, last));
     for (let index = first; index <= last; ) {
@@ -135,7 +141,7 @@ export class Salvaged implements Holdings {
 
 interface Snapshots {
   readonly intact: KeptSnapshot[];
-  /** Those whose header is intact, whatever the rest is. */
+  /** The snapshots with an intact header, even if the rest is damaged. */
   readonly headers: SnapshotInfo[];
   /** The reason for each damaged one, by index. */
   readonly damaged: Map<number, string>;

@@ -54,7 +54,10 @@ export class StartupRepair {
     this.#options = options;
   }
 
-  /** Resolves when log and snapshots are intact. @throws {StorageError} if the disk fails, or the only member has lost entries */
+  /**
+   * Resolves when log and snapshots are intact.
+   * @throws {StorageError} if the disk fails, or the only member has lost entries
+   */
   async run(): Promise<void> {
     const { cause, notice, sleep } = this.#options;
     let salvaged = await this.#survey();

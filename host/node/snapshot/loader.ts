@@ -38,7 +38,10 @@ export class StatePreparation {
     private readonly isWanted = () => true,
   ) {}
 
-  /** Reads all of a snapshot without loading it. @throws {StorageError} if it is damaged */
+  /**
+   * Reads all of a snapshot without loading it.
+   * @throws {StorageError} if it is damaged
+   */
   async check(info: SnapshotInfo): Promise<KeptSnapshot> {
     const piece = new Uint8Array(Math.min(PIECE_BYTES, info.bytes));
     const configuration = splitImage(await this.#read(info, 0, piece))?.configuration.slice();

@@ -27,7 +27,7 @@ const PIECE_BYTES = 1 << 20;
 
 /** The response to a chunk that is not accepted. */
 const CHUNK_REFUSED = 1;
-/** What to do if the newest snapshot turns out to be damaged while it is sent to a follower. */
+/** The hint for when the newest snapshot turns out to be damaged while it is sent to a follower. */
 const DAMAGE_HINT =
   "Start the node again: it will use the previous snapshot and the log after that one. If that is impossible, it says what to do";
 
@@ -38,9 +38,12 @@ export interface SnapshotsOptions {
   /** Term of the entry at an index of the log, undefined if it is not known now. */
   readonly termAt: (index: number) => number | undefined;
   readonly applier: Pick<Applier<unknown>, "isAt" | "replaced" | "resume" | "suspend">;
-  /** A snapshot took the place of the commands up to this entry: they are not applied here. */
+  /** A snapshot replaced the commands up to this entry: they are not applied here. */
   readonly onCovered: (last: EntryPosition) => void;
-  /** The snapshot of this index is damaged. @returns whether it will be replaced */
+  /**
+   * The snapshot of this index is damaged.
+   * @returns whether it will be replaced
+   */
   readonly onDamage: (error: DamageError, index: number) => boolean;
   readonly promises: PromiseMonitor;
   /** For reading and writing them. */
@@ -305,7 +308,7 @@ export class Snapshots {
       await writer.write(configuration);
       for await (const piece of state) {
         expectBytes("a piece of the state machine's snapshot", piece);
-        // The log would be removed, and nothing could take its place.
+        // The log would be removed, and nothing could replace it.
         if (piece.length > 0 && !isRestorable(machine)) {
           throw new TypeError("the state machine has no method restore() to load it again");
         }
@@ -448,7 +451,10 @@ function takesSnapshots(machine: SnapshotsOptions["machine"]): boolean {
   return machine.snapshot !== undefined || machine.snapshotStream !== undefined;
 }
 
-/** Reads a piece of a snapshot. @throws {StorageError} that says what to do if it is damaged */
+/**
+ * Reads a piece of a snapshot.
+ * @throws {StorageError} that says what to do if it is damaged
+ */
 function readFrom(
   store: SnapshotStore,
   index: number,
@@ -466,8 +472,10 @@ function readFrom(
   }
 }
 
-/** What `snapshot()` of a state machine returned, as pieces. An empty state is one of no bytes, never nothing. @throws
- * {TypeError} if it is something else */
+/**
+ * The result of a state machine's `snapshot()`, as pieces. An empty state is one of no bytes, never nothing.
+ * @throws {TypeError} if it is something else
+ */
 function piecesOf(state: unknown): Iterable<Uint8Array> {
   if (isBytes(state)) return [state];
   if (typeof state === "object" && state !== null && Symbol.iterator in state) return state as Iterable<Uint8Array>;

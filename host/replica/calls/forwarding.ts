@@ -1,5 +1,5 @@
 /**
- * The way of entries into the leader's log, from the leader itself or by a peer request.
+ * The path of entries into the leader's log, from the leader itself or by a peer request.
  *
  *   request    u64 term, then each entry as a u32 length and its bytes
  *   response   u32 number of entries that were appended, from the first on
@@ -31,7 +31,10 @@ export class Forwarding {
     node.requests.handle(RequestKind.FORWARD, (request, from) => this.#receive(request, from));
   }
 
-  /** Stamps entries and appends them to this node's log. @returns how many were appended */
+  /**
+   * Stamps entries and appends them to this node's log.
+   * @returns how many were appended
+   */
   append(term: number, entries: readonly Uint8Array[]): number {
     const node = this.#node;
     if (node.term !== term) return 0;

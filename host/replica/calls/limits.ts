@@ -55,7 +55,10 @@ export class CallLimits {
     this.#maxPending = maxPending;
   }
 
-  /** Counts a call until {@link release}. @throws {OverloadedError | NotAppliedError} */
+  /**
+   * Counts a call until {@link release}.
+   * @throws {OverloadedError | NotAppliedError}
+   */
   admit(options: CallOptions | undefined, bytes: number, expire: Admission["expire"]): Admission {
     const { signal, timeout = this.#timeout } = options ?? {};
     if (signal?.aborted === true)

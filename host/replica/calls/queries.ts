@@ -49,7 +49,7 @@ export interface QueriesOptions {
 export class QueryRunner {
   readonly #options: QueriesOptions;
   readonly #pending = new Set<Pending>();
-  /** Those of them that wait for the next attempt. */
+  /** The queries that wait for the next attempt. */
   readonly #waiting = new Set<Pending>();
   #cancelRetry: (() => void) | undefined;
   #isClosed = false;

@@ -253,7 +253,10 @@ export class Submitter implements SessionClient {
     return batch;
   }
 
-  /** The leader has taken the first `count` entries of a batch. @param commands undefined if it was the registration */
+  /**
+   * The leader has taken the first `count` entries of a batch.
+   * @param commands undefined if it was the registration
+   */
   #appended(commands: readonly Pending[] | undefined, count: number): void {
     if (commands === undefined) this.#isRegistering = count > 0;
     else if (count > 0) this.#cursor = (commands[count - 1]?.sequence ?? 0) + 1;

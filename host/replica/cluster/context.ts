@@ -1,4 +1,4 @@
-/** The parts that a replica's dealings with the other members share. */
+/** The context that a replica's cluster components share. */
 
 import type { RaftNode } from "../../node/raft-node.js";
 import type { NodeId } from "../../traits/transport.js";
@@ -20,7 +20,10 @@ export interface ClusterContext {
   readonly signal: AbortSignal;
 }
 
-/** Sends a peer request of plain data. @returns undefined if there is no response */
+/**
+ * Sends a peer request of plain data.
+ * @returns undefined if there is no response
+ */
 export function ask<Response>(
   { electionTimeout, node }: ClusterContext,
   peer: NodeId,

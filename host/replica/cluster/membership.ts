@@ -57,7 +57,10 @@ export class Membership {
     return (this.#context.node.roles() & MemberRole.VOTER) !== 0;
   }
 
-  /** Resolves when this replica is a voter. @param admit called before each attempt; resolves with whether the replica may take part */
+  /**
+   * Resolves when this replica is a voter.
+   * @param admit called before each attempt; resolves with whether the replica may take part
+   */
   async join(
     contact: Member,
     request: JoinRequest,

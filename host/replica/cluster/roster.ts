@@ -59,7 +59,10 @@ export class Roster {
     });
   }
 
-  /** @param isNew whether the log is empty. @throws {LostDataError} */
+  /**
+   * @param isNew whether the log is empty.
+   * @throws {LostDataError}
+   */
   async begin(isNew: boolean): Promise<void> {
     const { id, record, runtime, transport } = this.#context;
     this.#isNew = isNew;
@@ -84,7 +87,10 @@ export class Roster {
     if (2 * (this.#confirmed.size + 1) > peers.length + 1) this.#context.transport.isOpen = true;
   }
 
-  /** Repeats rounds until all members have confirmed and the log has begun, or the replica stops. @throws {LostDataError} */
+  /**
+   * Repeats rounds until all members have confirmed and the log has begun, or the replica stops.
+   * @throws {LostDataError}
+   */
   async complete(): Promise<void> {
     const { electionTimeout, heartbeat, record, runtime, signal } = this.#context;
     for (let ms = heartbeat; !signal.aborted; ms = Math.min(2 * ms, electionTimeout)) {

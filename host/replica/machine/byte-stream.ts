@@ -74,7 +74,10 @@ export class BytePipe implements AsyncIterable<Uint8Array> {
     if (!this.#isDiscarding) this.#pieces.push(new Uint8Array(piece));
   }
 
-  /** Passes the written pieces on. @returns a promise that resolves when the reader has taken them */
+  /**
+   * Passes the written pieces on.
+   * @returns a promise that resolves when the reader has taken them
+   */
   ready(): Promise<void> | undefined {
     if (this.#pieces.length === 0) return undefined;
     this.#wakeReader?.();

@@ -35,8 +35,10 @@ export interface BaseDefinition<C, Q> {
   readonly name: string;
   /** A whole number from 1 on; default 1. The cluster moves to a higher version when all members have it. */
   readonly version?: number;
-  /** The machine of the version before. It runs until the cluster moves to this version, and for the older part of the log. Without it, this
-   * version takes its place, and must treat the older commands alike. */
+  /**
+   * The machine of the version before. It runs until the cluster moves to this version, and for the older part of the
+   * log. Without it, this version replaces it, and must treat the older commands alike.
+   */
   readonly previous?: Machine;
   readonly commands: C;
   readonly queries?: Q;
@@ -51,7 +53,10 @@ export interface Machine<State = unknown, C = Commands<State>, Q = Queries<State
   readonly previous: Machine | undefined;
   readonly commands: C;
   readonly queries: Q;
-  /** Called when a cluster is founded with this version. @returns the state from then on */
+  /**
+   * Called when a cluster is founded with this version.
+   * @returns the state from then on
+   */
   initial?(state: State): MaybePromise<State>;
   /** Turns the state of an older version into one of this version. */
   migrate?(state: unknown, fromVersion: number): MaybePromise<State>;
@@ -131,7 +136,10 @@ export function expectMachine(what: string, value: unknown): void {
   throw new TypeError(`${what} is ${kindOf(value)}: give a machine, as defineMachine returns it`);
 }
 
-/** A mistyped field would be ignored otherwise. @throws {TypeError} */
+/**
+ * A mistyped field would be ignored otherwise.
+ * @throws {TypeError}
+ */
 export function expectKnownFields(what: string, value: object, fields: readonly string[]): void {
   for (const field of Object.keys(value)) {
     if (!fields.includes(field)) throw new TypeError(`${what} has no field ${field}: there are ${fields.join(", ")}`);

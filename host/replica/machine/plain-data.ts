@@ -28,7 +28,10 @@ export interface WalkOptions {
   readonly root: string;
   /** The value is a state: its copy must also behave alike, so Buffers, getters and hidden properties are refused. */
   readonly isState: boolean;
-  /** Called for each object. @returns whether to check its contents; or why it is refused */
+  /**
+   * Called for each object.
+   * @returns whether to check its contents; or why it is refused
+   */
   enter(object: object, depth: number): boolean | string;
 }
 
@@ -39,7 +42,10 @@ interface Level {
   next: number;
 }
 
-/** Checks a value and everything in it, without recursion. It yields now and then. @throws {DataError} */
+/**
+ * Checks a value and everything in it, without recursion. It yields now and then.
+ * @throws {DataError}
+ */
 export function* walk(root: unknown, options: WalkOptions): Generator<undefined, void> {
   const levels: Level[] = [];
   for (let value = root, count = 1; ; count++) {

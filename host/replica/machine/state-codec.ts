@@ -100,7 +100,10 @@ export function* encodeState(state: unknown, shared: ReadonlySet<object>, sortsK
   }
 }
 
-/** Reads frames until the stream ends. @param pause called after each frame */
+/**
+ * Reads frames until the stream ends.
+ * @param pause called after each frame
+ */
 export async function decodeState(reader: ByteReader, pause: () => Promise<void> | undefined): Promise<unknown> {
   const root: unknown[] = [];
   const containers: unknown[] = [root];

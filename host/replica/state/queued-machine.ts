@@ -1,6 +1,7 @@
 /**
- * The state machine that a replica gives to its node. Entries, queries, snapshots and restorations share one queue, so each sees the state that
- * its place in the log gives it, however long the work before it takes. While the queue is empty, a machine in memory skips it.
+ * The state machine that a replica gives to its node. Entries, queries, snapshots and restorations share one queue, so
+ * each sees the state that its position in the log gives it, however long the work before it takes. While the queue is
+ * empty, a machine in memory skips it.
  */
 
 import { FieldWriter } from "../../base/bytes.js";

@@ -88,7 +88,10 @@ export class Versions {
     };
   }
 
-  /** Loads a snapshot. @param restore replaces the store's state */
+  /**
+   * Loads a snapshot.
+   * @param restore replaces the store's state
+   */
   async load({ commands, stateVersion, version }: SavedVersions, restore: () => Promise<void>): Promise<void> {
     const needed = Math.max(version, stateVersion);
     this.#find(needed);

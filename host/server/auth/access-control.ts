@@ -6,7 +6,7 @@ import type { Header } from "../../kv/types.js";
 import type { Caller } from "../net/caller.js";
 
 export interface CallOptions {
-  /** Who asks. Where the cluster has users, nobody is served without it. */
+  /** The caller. Where the cluster has users, nobody is served without it. */
   readonly caller?: Caller | undefined;
   /** The deadline for the response, by the runtime's `now()`. By default, the service's own limit. */
   readonly deadline?: number | undefined;
@@ -23,7 +23,7 @@ export interface Permit {
   readonly identity: Identity;
 }
 
-/** Who may do what: the one place where that is decided, for requests of the store and for all others. */
+/** Access control: the only decision on permissions, for requests of the store and for all others. */
 export interface AccessControl {
   /** Whether the caller may do all of this: there is a response at once where the cluster has no users, and usually also where it
    * has. Rejects with a {@link StoreError} if they may not. */

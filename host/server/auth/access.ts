@@ -20,7 +20,7 @@ export interface AccessOptions {
   readonly remoteAuthorizer?: Pick<RemoteAuthorizer, "allow" | "isDoubtful"> | undefined;
 }
 
-/** Where there are no users: what lasts ends when there are some, and clients then log in. */
+/** Ends the streams of a cluster without users when it gets some. Clients then log in. */
 const LOG_IN = new StoreError("ErrInvalidAuthToken", "this cluster has users by now: log in");
 const OPEN: Permit = { revision: 0, identity: { kind: "stranger", problem: LOG_IN } };
 

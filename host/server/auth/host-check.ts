@@ -34,7 +34,7 @@ export function checkHostPattern(pattern: string): string | undefined {
   return `${JSON.stringify(pattern)} is no host name: give one without a scheme or port, *.example.org, or *`;
 }
 
-/** @throws {HttpError} if a request names a host that a stranger may control */
+/** @throws {HttpError} if a request names a host that another party may control */
 export function expectKnownHost(options: HostCheckOptions, request: CheckedRequest): void {
   const { allowed = [], isProtected, listen, memberHosts } = options;
   const header = request.header("host");

@@ -34,7 +34,7 @@ const KEY_BYTES = 32;
 const HASH = /^\$scrypt\$ln=(\d{1,2}),r=(\d{1,2}),p=(\d{1,2})\$([\w+/=]+)\$([\w+/=]+)$/;
 /** Different passwords that may wait. After a restart all users log in at once, and clients take an error as final. */
 export const MAX_WAITING = 1024;
-/** Those of them from one subnet. */
+/** The limit for one subnet. */
 export const MAX_WAITING_PER_SUBNET = 512;
 /** Passwords that are known to be right, so that many clients with one password cost one hash. */
 const MAX_KNOWN = 2 * MAX_WAITING;

@@ -36,7 +36,7 @@ export function requiredPermissions(
   }
 
   function permissionsForPut({ key, lease = 0n, prevKv }: PutRequest): RequiredPermission[] {
-    // Who attaches a key to a lease may end it, and so delete all that it has.
+    // A caller that attaches a key to a lease may end the lease, and so delete all its keys.
     const attached = lease === 0n ? [] : [writesAll(lease)];
     return [{ kind: "write", key }, ...(prevKv === true ? [{ kind: "read", key } as const] : []), ...attached];
   }

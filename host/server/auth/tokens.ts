@@ -26,12 +26,18 @@ export function tokenOf({ secret }: AuthStore, { name, since }: Pick<User, "name
   return sign(secret, [name, since, now + TOKEN_SECONDS]);
 }
 
-/** How a node of the cluster calls another one; nobody in particular before there are rules. @param now seconds since 1970 */
+/**
+ * How a node of the cluster calls another one; nobody in particular before there are rules.
+ * @param now seconds since 1970
+ */
 export function nodeCaller({ isEnabled, secret }: AuthStore, now = seconds()): Caller {
   return isEnabled ? { authorization: `Bearer ${sign(secret, [NODE_NAME, 0, now + NODE_SECONDS])}` } : {};
 }
 
-/** Who the bearer of a token is. @param now seconds since 1970 */
+/**
+ * The identity that a token proves.
+ * @param now seconds since 1970
+ */
 export function verifyToken({ secret }: AuthStore, token: string, now = seconds()): Identity {
   const [content = "", mac = ""] = token.split(".");
   const expected = macOf(secret, content);

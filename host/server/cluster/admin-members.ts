@@ -11,7 +11,7 @@ type Row = Required<MemberInfo>;
 /** The members after the change; undefined if nothing changes. */
 export type Edited = readonly Row[] | undefined;
 
-/** What a node knows of the members; only the leader knows the progress of each. */
+/** The members as a node knows them; only the leader knows the progress of each. */
 export function membersBody(node: AdministeredNode): MembersBody {
   const { index, joint, pending } = node.configuration();
   const { id: own, lastIndex, leader, members, term } = node.report();

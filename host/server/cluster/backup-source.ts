@@ -54,7 +54,7 @@ export class BackupSource {
     }
   }
 
-  /** The current state. Two backups that are taken in the same turn have the same bytes. */
+  /** The current state. Two backups that are taken in the same tick have the same bytes. */
   take(): Backup {
     const { machine, node } = this.options;
     const { applied, term } = node.status;

@@ -138,8 +138,8 @@ export class Boards {
   }
 
   /**
-   * Lets the leading board propose a command; resolves with its outcome there. @throws {RaftError | Error} if it did
-   * not
+   * Lets the leading board propose a command; resolves with its outcome there.
+   * @throws {RaftError | Error} if it did not
    */
   async propose(command: Uint8Array, decoded: KvCommand, timeout: number): Promise<KvStoreResult> {
     const { code: result, index } = await this.#request({ kind: RpcKind.PROPOSE, payload: command, timeout });
@@ -203,7 +203,10 @@ export class Boards {
     return { leader, term };
   }
 
-  /** The status of a board. @throws {SilentBoardError | StoppedError} */
+  /**
+   * The status of a board.
+   * @throws {SilentBoardError | StoppedError}
+   */
   async status(id: number, timeout: number): Promise<BoardBody> {
     const { rpc, cluster } = this.#options;
     const outcome = await rpc.request({
@@ -290,7 +293,10 @@ function stays(member: MemberInfo): boolean {
   return (rolesOf(member) & (MemberRole.VOTER | MemberRole.LEARNER)) !== 0;
 }
 
-/** Reads a board's status line. @throws {StoppedError} if it has another format */
+/**
+ * Reads a board's status line.
+ * @throws {StoppedError} if it has another format
+ */
 function readLine(id: number, text: string): v.InferOutput<typeof lineSchema> {
   try {
     return v.parse(lineSchema, JSON.parse(text));

@@ -56,7 +56,7 @@ export interface ForwardedRequest {
 
 const NO_BYTES = new Uint8Array(0);
 
-/** What this node itself wants to know from another one. */
+/** A request of this node itself to another one. */
 export function question(target: string): ForwardedRequest {
   return { method: "GET", target, body: NO_BYTES, idempotencyKey: undefined };
 }
@@ -136,7 +136,10 @@ export function errorOf({ body, status }: MemberResponse): HttpError {
   }
 }
 
-/** The JSON result of a forwarded request. @throws {HttpError} the other node's error */
+/**
+ * The JSON result of a forwarded request.
+ * @throws {HttpError} the other node's error
+ */
 export function resultIn<Result>(response: ForwardedResponse): Result {
   if (response.status !== 200) throw errorOf(response);
   return JSON.parse(response.body.toString()) as Result;

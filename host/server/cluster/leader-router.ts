@@ -52,7 +52,7 @@ export interface Origin {
   readonly deadline: number;
   /** Whether no further attempt is wanted: the client has disconnected, or had better ask another node. */
   readonly isGone: boolean;
-  /** Who asks: a node that does it instead decides whether they may. */
+  /** The caller. A node that serves the request instead authorizes it. */
   readonly caller?: Caller | undefined;
 }
 
@@ -68,7 +68,7 @@ export interface Work<Result> {
   isDoneHere(): boolean;
   /** The effect of carrying it out twice: none, the same as once, or the same again. */
   readonly effect: "none" | "once" | "again";
-  /** What to do if the outcome is unknown. */
+  /** The hint for an unknown outcome. */
   readonly hint: string;
   /** The original request, to be forwarded. */
   readonly request: ForwardedRequest;
@@ -240,9 +240,9 @@ export class LeaderRouter {
 }
 
 /**
- * Judges the response to an attempt if an earlier one may have taken effect. The earlier one may be the reason for a
- * error now, so the error does not say that nothing happened. A conflict may be temporary, and then shows the
- * outcome of the first attempt.
+ * Interprets the response to an attempt if an earlier one may have taken effect. The earlier one may be the reason for
+ * a error now, so the error does not say that nothing happened. A conflict may be temporary, and then shows the outcome
+ * of the first attempt.
  */
 async function afterUncertain<Result>(
   { request, hint }: Work<Result>,
@@ -268,7 +268,7 @@ function retry(error: HttpErrorName, reason: string, uncertain = false): Retry {
   return { kind: "retry", error, reason, uncertain };
 }
 
-/** What an error of the node means for the request; undefined if it is the request's error. */
+/** The retry decision for an error of the node; undefined if it is the request's error. */
 function retryAfter(error: unknown, effect: Work<unknown>["effect"]): Retry | undefined {
   if (!(error instanceof RaftError) || error instanceof TooLargeError) return undefined;
   if (error instanceof StoppedError) {

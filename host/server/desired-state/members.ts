@@ -71,7 +71,7 @@ export function replaced(old: number, wanted: Wanted): DesiredState {
     }
     before = votersOf(found);
     if (coming?.role !== "voter") {
-      // A learner's place is none among the voters: nothing has to change at once.
+      // A learner is no voter, so nothing has to change at once.
       const isMarked = coming?.promote === true || leaving.role === "learner";
       const first = stepTowards({ ...wanted, role: isMarked ? "voter" : "learner" }, found);
       if (first.kind !== "done") return first;
@@ -84,7 +84,7 @@ export function replaced(old: number, wanted: Wanted): DesiredState {
 }
 
 /**
- * The old member left before the new one could take its place.
+ * The old member left before the new one could replace it.
  * @param before the voters while it was there; undefined if it was gone from the beginning
  * @throws {UsageError} if another one may have taken it: the new one would be a voter too many
  */

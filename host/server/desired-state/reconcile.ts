@@ -35,7 +35,10 @@ export type Step =
   | { readonly kind: "wait"; readonly why: string; readonly isUsualAtFirst?: boolean }
   | { readonly kind: "ask"; readonly what: string; readonly request: AdminRequest };
 
-/** What is missing, given the current members. @throws {UsageError} if it is impossible. */
+/**
+ * The next step, given the current members.
+ * @throws {UsageError} if it is impossible.
+ */
 export type DesiredState = (members: MembersBody) => Step;
 
 export interface Reconciled {
@@ -44,7 +47,10 @@ export interface Reconciled {
   readonly changes: number;
 }
 
-/** The current members. @throws {UsageError} if no leader lists them while the attempts last. */
+/**
+ * The current members.
+ * @throws {UsageError} if no leader lists them while the attempts last.
+ */
 export async function readMembers(client: AdminClient, attempts: Retrier): Promise<MembersBody> {
   for (;;) {
     const found = await look(client, attempts.remaining());
@@ -53,7 +59,10 @@ export async function readMembers(client: AdminClient, attempts: Retrier): Promi
   }
 }
 
-/** Requests changes until the goal is reached. @throws {UsageError} if it cannot be reached, or was not while the attempts lasted */
+/**
+ * Requests changes until the goal is reached.
+ * @throws {UsageError} if it cannot be reached, or was not while the attempts lasted
+ */
 export async function reconcile(client: AdminClient, desired: DesiredState, attempts: Retrier): Promise<Reconciled> {
   for (let changes = 0; ; ) {
     const found = await look(client, attempts.remaining());
@@ -90,7 +99,7 @@ export class Retrier {
   #obstacle = "no node was asked";
   #begun = "";
   #begunAt = Number.NEGATIVE_INFINITY;
-  /** What was told last, and when, by its kind. */
+  /** The last progress message of each kind, and its time. */
   readonly #told = new Map<string, { readonly what: string; readonly at: number }>();
   #pause = PAUSE_MIN_MS;
 
@@ -103,7 +112,10 @@ export class Retrier {
     this.#deadline = this.#runtime.now() + timeout * 1000;
   }
 
-  /** ms that are left. @throws {UsageError} if there are no more than `min`. */
+  /**
+   * ms that are left.
+   * @throws {UsageError} if there are no more than `min`.
+   */
   remaining(min = 0): number {
     this.options.signal?.throwIfAborted();
     const left = this.#deadline - this.#runtime.now();
@@ -163,13 +175,19 @@ async function look(client: AdminClient, timeoutMs: number): Promise<MembersBody
     : obstacleOf(found);
 }
 
-/** Requests a change. @returns undefined once it is accepted, otherwise why it was not. */
+/**
+ * Requests a change.
+ * @returns undefined once it is accepted, otherwise why it was not.
+ */
 async function ask(client: AdminClient, request: AdminRequest, timeoutMs: number): Promise<string | undefined> {
   const reply = await client.send(request, Math.max(1, timeoutMs));
   return reply.kind === "done" ? undefined : obstacleOf(reply);
 }
 
-/** Why a request failed for now. @throws {UsageError} for a permanent error. */
+/**
+ * Why a request failed for now.
+ * @throws {UsageError} for a permanent error.
+ */
 export function obstacleOf(reply: Exclude<AdminReply, { kind: "done" }>): string {
   if (reply.kind === "silent") return reply.reason;
   const { error, message } = reply.refusal;

@@ -12,7 +12,10 @@ export interface ServerRuntime extends Runtime {
   now(): number;
   /** The time of day, in ms since 1970. It can jump in both directions: never measure a duration with it. */
   timeOfDay(): number;
-  /** Runs a task every `ms` ms, without keeping the process alive. @returns a function that cancels it */
+  /**
+   * Runs a task every `ms` ms, without keeping the process alive.
+   * @returns a function that cancels it
+   */
   every(ms: number, task: () => void): () => void;
   /** Unpredictable bytes, for identities and secrets. */
   randomBytes(length: number): Uint8Array;

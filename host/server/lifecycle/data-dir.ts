@@ -71,17 +71,20 @@ const identitySchema = v.object({
   start: v.optional(startSchema),
 });
 
-/** What stands there while a command fills the directory. */
+/** The contents of node.json while a command fills the directory. */
 const unfinishedSchema = v.object({ unfinished: v.string() });
 
-/** Whose directory it is. */
+/** The node that owns the directory. */
 export type NodeIdentity = v.InferOutput<typeof identitySchema>;
 
 /** The contents of a file that existed when power failed but was not on disk yet. Earlier versions could leave
  * node.json like that. It counts as missing. */
 const isEmptied = (bytes: Uint8Array) => bytes.every((byte) => byte === 0);
 
-/** Undefined if the directory does not exist or does not say. @throws {UsageError} if the file cannot be read. */
+/**
+ * Undefined if the directory does not exist or does not say.
+ * @throws {UsageError} if the file cannot be read.
+ */
 export function readIdentity(directory: string, fileSystem = SYSTEM_FILES): NodeIdentity | undefined {
   const file = join(directory, FILE);
   const { isFromCopy, text = "" } = readCopies(file, fileSystem);
@@ -160,7 +163,10 @@ export function hasLog(directory: string, fileSystem = SYSTEM_FILES): boolean {
   }
 }
 
-/** The bytes of a small file; undefined if there is no such file. @throws {TextError} if it cannot be read */
+/**
+ * The bytes of a small file; undefined if there is no such file.
+ * @throws {TextError} if it cannot be read
+ */
 export function readIfThere(file: string, fileSystem: FileSystem): Uint8Array | undefined {
   try {
     const opened = fileSystem.open(file, "read");
@@ -180,8 +186,11 @@ function isMissing(error: unknown): boolean {
   return ["ENOENT", "ENOTDIR"].includes(codeOf(error) ?? "");
 }
 
-/** A node has had a log since before its directory says who it is. Started without, it would have forgotten what it acknowledged and
- * whom it voted for. @throws {UsageError} if the log is missing */
+/**
+ * A node has had a log since before its directory says who it is. Started without, it would have forgotten what it
+ * acknowledged and whom it voted for.
+ * @throws {UsageError} if the log is missing
+ */
 export function expectLog(directory: string, fileSystem = SYSTEM_FILES): void {
   const found = readIdentity(directory, fileSystem);
   if (found === undefined || hasLog(directory, fileSystem)) return;

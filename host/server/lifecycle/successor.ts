@@ -6,7 +6,10 @@
 import { MemberRole } from "../../core/abi.js";
 import type { NodeReport } from "../../node/raft-node.js";
 
-/** @param connected the members with a connection. @returns 0 if the core may choose from all of them */
+/**
+ * @param connected the members with a connection.
+ * @returns 0 if the core may choose from all of them
+ */
 export function successor(report: NodeReport, connected: readonly number[]): number {
   const { commit } = report;
   const others = candidatesOf(report);

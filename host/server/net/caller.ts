@@ -6,7 +6,10 @@ import type { TLSSocket } from "node:tls";
 import { isNodeCertificate } from "../../transport/tls/node-name.js";
 import { isTrustedPeer } from "../../transport/tls/trust.js";
 
-/** Whom a certificate names that this node's authority has signed: an {@link Identity}, which no password has to prove. */
+/**
+ * The subject of a certificate that this node's authority has signed: an {@link Identity}, which no password has to
+ * prove.
+ */
 export type Certified =
   | { readonly kind: "node" }
   | { readonly kind: "user"; readonly name: string; readonly since: undefined };

@@ -1,24 +1,24 @@
 /**
- * The maximum number of clients' connections. A process may open only so many descriptors, and Raft, the disk and
- * forwarded requests need some. Clients get the rest. When all places are taken, the connection that has been idle
- * for the longest time is closed. So clients with unused connections lock out no others.
+ * The connection limiter for clients. A process may open only so many descriptors, and Raft, the disk and forwarded
+ * requests need some. Clients get the rest. When all slots are taken, the connection that has been idle for the longest
+ * time is closed. So clients with unused connections lock out no others.
  */
 
 import { readFileSync } from "node:fs";
 import type { Socket } from "node:net";
 import { isLoopback, subnetOf } from "./client-subnet.js";
 
-/** The maximum number of places, whatever the process may open: a connection costs memory, too. */
+/** The maximum number of slots, whatever the process may open: a connection costs memory, too. */
 const MAX_SLOTS = 8192;
 /** Reserved for files, for the peers of Raft and for requests forwarded to a leader (forwarder.ts). */
 const RESERVED_DESCRIPTORS = 400;
 /** The assumed limit of a process, if the system does not say it. */
 const USUAL_DESCRIPTORS = 1024;
 
-/** The share of the places for clients of gRPC: these keep their connections, whether they use them or not. */
+/** The share of the slots for clients of gRPC: these keep their connections, whether they use them or not. */
 const GRPC_SHARE = 0.75;
 
-/** Places for clients in a process that may open this many descriptors. */
+/** Slots for clients in a process that may open this many descriptors. */
 export function maxConnectionsFor(descriptors: number): number {
   const left = Math.max(descriptors - RESERVED_DESCRIPTORS, Math.floor(descriptors / 2));
   return Math.min(MAX_SLOTS, left);
@@ -40,7 +40,7 @@ interface Use {
   readonly isIdle: boolean;
 }
 
-/** A connection that has a place. */
+/** A connection that has a slot. */
 interface Slot {
   /** The address that it came from: a closed connection no longer tells it. */
   readonly address: string;
@@ -51,7 +51,9 @@ interface Slot {
   used: number;
 }
 
-/** The part of the places that one address may take, so that it cannot lock out all others. This machine may take all. */
+/**
+ * The part of the slots that one address may take, so that it cannot lock out all others. This machine may take all.
+ */
 const ADDRESS_SHARE = 0.5;
 
 export class ConnectionLimiter {
@@ -65,7 +67,10 @@ export class ConnectionLimiter {
 
   constructor(private readonly most = maxConnectionsFor(descriptorLimit())) {}
 
-  /** Adds a connection. @returns false if all places are in use */
+  /**
+   * Adds a connection.
+   * @returns false if all slots are in use
+   */
   take(socket: Socket): boolean {
     const address = subnetOf(socket.remoteAddress);
     const share = isLoopback(socket.remoteAddress) ? this.most : this.most * ADDRESS_SHARE;
@@ -95,7 +100,10 @@ export class ConnectionLimiter {
     if (slot !== undefined) slot.use = connection;
   }
 
-  /** It uses gRPC. @returns false if too many do */
+  /**
+   * It uses gRPC.
+   * @returns false if too many do
+   */
   admitGrpc(socket: Socket): boolean {
     if (this.#grpc >= this.most * GRPC_SHARE) return false;
     const slot = this.#slots.get(socket);

@@ -4,7 +4,10 @@ import { StringDecoder } from "node:string_decoder";
 
 const PIECE_BYTES = 24 << 10;
 
-/** @param encoding "utf8" only for bytes that are valid in it. @returns the string with its quotes */
+/**
+ * @param encoding "utf8" only for bytes that are valid in it.
+ * @returns the string with its quotes
+ */
 export function* jsonString(bytes: Uint8Array, encoding: "utf8" | "base64"): Generator<string> {
   // The decoder holds back a character that is split between two pieces.
   const decoder = new StringDecoder(encoding);

@@ -100,7 +100,10 @@ export class ClientListener {
     );
   }
 
-  /** Begins to listen. @throws {ServiceError} that says what to do when the port is taken. */
+  /**
+   * Begins to listen.
+   * @throws {ServiceError} that says what to do when the port is taken.
+   */
   listen({ host, port }: SocketAddress): Promise<void> {
     const problem = checkBrackets(host);
     if (problem !== undefined) return Promise.reject(new ServiceError(problem));
@@ -159,7 +162,7 @@ export class ClientListener {
   }
 
   #serveLater(socket: Socket, admitted: Promise<boolean>): void {
-    // What follows is "close".
+    // A "close" event follows.
     socket.on("error", () => undefined);
     const decided = (isAdmitted: boolean) => {
       if (socket.destroyed) return;
@@ -202,7 +205,7 @@ export class ClientListener {
     else this.#limiter.attach(socket, (protocol === "http/2" ? this.#http2 : this.#http1).accept(socket));
   }
 
-  /** Strangers have no calls: theirs are refused like all their requests. */
+  /** Untrusted clients have no calls: theirs are refused like all their requests. */
   #callsOf(socket: Socket): CallHandler | undefined {
     const { onCall, security } = this.#options;
     if (onCall === undefined || !isTrusted(security, socket)) return undefined;

@@ -11,7 +11,7 @@ export const DEFAULT_CLIENT_RATE = 10_000;
 /** An address may make the requests of this many seconds at once. */
 const BURST_S = 2;
 
-/** What an address may still ask at once. */
+/** The tokens that an address has left. */
 interface Allowance {
   readonly requests: number;
   /** In ms. */
@@ -21,7 +21,10 @@ interface Allowance {
 export class RateLimiter {
   readonly #allowances = new RecentAddresses<Allowance>();
 
-  /** @param rate requests a second; 0: no limit. @param now ms of a clock that never goes back */
+  /**
+   * @param rate requests a second; 0: no limit.
+   * @param now ms of a clock that never goes back
+   */
   constructor(
     readonly rate: number,
     private readonly now = () => performance.now(),
@@ -33,7 +36,10 @@ export class RateLimiter {
     return this.rate === 0 || isLoopback(address) || isFromNode(socket, headers) || this.take(address);
   }
 
-  /** Counts a request. @returns false if it is one too many */
+  /**
+   * Counts a request.
+   * @returns false if it is one too many
+   */
   take(address: string | undefined): boolean {
     const name = subnetOf(address);
     const at = this.now();

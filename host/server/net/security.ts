@@ -1,4 +1,4 @@
-/** Which clients may use the port, by certificate. */
+/** The check of clients' certificates on the port for clients. */
 
 import type { Socket } from "node:net";
 import type { TLSSocket } from "node:tls";

@@ -10,9 +10,15 @@ import type { HttpRequest } from "./http/message.js";
 /** Traces requests. Each method returns undefined for a request that is not part of a recorded trace. */
 export interface Tracer {
   readonly stats: TracerStats;
-  /** A request has arrived that is no call of gRPC. @param route the path of its route, without anything that a client chooses */
+  /**
+   * A request has arrived that is no call of gRPC.
+   * @param route the path of its route, without anything that a client chooses
+   */
   http(request: HttpRequest, route: string): ServedSpan | undefined;
-  /** A call has arrived over gRPC. @param method "/package.Service/Method" */
+  /**
+   * A call has arrived over gRPC.
+   * @param method "/package.Service/Method"
+   */
   rpc(method: string, headers: IncomingHttpHeaders): ServedSpan | undefined;
   /** This node sends the request that it serves on to another node. */
   forward(scheme: "http" | "https", to: SocketAddress, method: string, target: string): ForwardedSpan | undefined;
@@ -27,7 +33,7 @@ export interface TracerStats {
 
 /** A request that this node serves. */
 export interface ServedSpan {
-  /** Whatever `serve` does until its promise is settled belongs to this request. */
+  /** All work of `serve` until its promise is settled belongs to this request. */
   run<T>(serve: () => Promise<T>): Promise<T>;
   /** The request has been answered, with this HTTP status or gRPC code. */
   end(status: number): void;
@@ -44,7 +50,7 @@ export interface ForwardedSpan {
 /** The ms that a message to a member and its response take on the line, as last measured; undefined if nobody knows. */
 export type RoundTrip = (member: NodeId) => number | undefined;
 
-/** What a request can change about a node, other than its store. */
+/** The parts of a node that a request can change, other than its store. */
 export type Change = "members" | "leader" | "snapshot";
 
 /** Traces requests, and writes through the log. */

@@ -36,7 +36,7 @@ export interface PodStatus extends v.InferOutput<typeof statusSchema> {
   readonly address: SocketAddress;
 }
 
-/** What a pod's node knows of its cluster. */
+/** The cluster as a pod's node knows it. */
 export interface OwnView {
   readonly identity: bigint;
   /** The members in its log; none before it is added, or before the log is read. */

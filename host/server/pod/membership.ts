@@ -233,7 +233,10 @@ export class PodMembership {
       await sleep(runtime, STOP_POLL_MS);
   }
 
-  /** Reconciles the members among the pods of this node's own cluster. @returns the members then, and the identity of that cluster */
+  /**
+   * Reconciles the members among the pods of this node's own cluster.
+   * @returns the members then, and the identity of that cluster
+   */
   async #reconcile(statuses: readonly PodStatus[], desired: DesiredState, timeout: number, signal?: AbortSignal) {
     const { log, runtime, self, server } = this.#options;
     const own = this.#ownView();
@@ -330,7 +333,7 @@ export function rivalError({ address }: PodStatus): UsageError {
   );
 }
 
-/** The pod's node is a voter, in the place of what the pod was before. */
+/** The desired state in which the pod's node is a voter, and has replaced the pod's earlier node. */
 export function joined(own: NewMember): DesiredState {
   return (found) => {
     const before = found.members.find(

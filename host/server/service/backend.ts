@@ -21,7 +21,10 @@ export interface StoreBackend {
   take(request: Uint8Array): Promise<unknown>;
   /** The log time for an entry that this node appends now. A node has one such clock. */
   stamp(): number;
-  /** The seconds that a lease has left on the leader's clock; undefined if it has no timer there. @param own the same on this node */
+  /**
+   * The seconds that a lease has left on the leader's clock; undefined if it has no timer there.
+   * @param own the same on this node
+   */
   leaseLeft(id: bigint, own: () => number | undefined, limits: CallLimits): Promise<number | undefined>;
   /** Resolves when this node has applied everything that was written before. Rejects like {@link propose}. */
   read(kind: "linearizable" | "lease", limits: CallLimits): Promise<void>;

@@ -10,7 +10,7 @@ import { StoreError } from "../../kv/errors.js";
 
 const MIB = 2 ** 20;
 const GIB = 2 ** 30;
-/** What a server takes without any keys, under load. */
+/** The memory of a server without any keys, under load. */
 const PROGRAM_BYTES = 256 * MIB;
 /** However little memory there is, the quota may be this large. */
 const MIN_QUOTA_BYTES = 16 * MIB;
@@ -54,7 +54,10 @@ function quotaIn(memory: number, memoryPerByte: number): number {
   return Math.max(MIN_QUOTA_BYTES, Math.floor((memory - PROGRAM_BYTES) / memoryPerByte));
 }
 
-/** The error when the budget for clients has no room. @param isUnchanged false if the request has written something already */
+/**
+ * The error when the budget for clients has no room.
+ * @param isUnchanged false if the request has written something already
+ */
 export function memoryBusy(isUnchanged = true): StoreError {
   const reason = "this node holds as much memory for clients as it may";
   if (isUnchanged) return new StoreError("ErrTooManyRequests", `${reason}: try again later`);

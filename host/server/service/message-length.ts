@@ -6,10 +6,13 @@
 import { SERVER_CAPACITY } from "../../core/plan.js";
 import { LONG_MESSAGE_VERSION } from "../../kv/request.js";
 
-/** What this program takes: room for the longest request of etcd, 1.5 MiB, with all that belongs to its command. */
+/**
+ * The longest message that this program accepts: room for the longest request of etcd, 1.5 MiB, with all that belongs
+ * to its command.
+ */
 export const MAX_MESSAGE_BYTES = 2 << 20;
 
-/** What all members take that understand requests of a cluster version. */
+/** The longest message that all members of a cluster version accept. */
 export function longestMessage(version: number): number {
   return version >= LONG_MESSAGE_VERSION ? MAX_MESSAGE_BYTES : SERVER_CAPACITY.maxMessage;
 }

@@ -18,7 +18,10 @@ export class RangeReader {
     private readonly budget: MemoryBudget,
   ) {}
 
-  /** Reads for as long as there is time in this tick. @returns whether there is more to read */
+  /**
+   * Reads for as long as there is time in this tick.
+   * @returns whether there is more to read
+   */
   begin(read: RangeRead): boolean {
     // A few keys take no time worth a look at the clock.
     let isLeft = !read.isShort || read.step();
@@ -26,7 +29,10 @@ export class RangeReader {
     return isLeft;
   }
 
-  /** Reads to the end, while other work continues. @throws {StoreError} if there is no memory for the result */
+  /**
+   * Reads to the end, while other work continues.
+   * @throws {StoreError} if there is no memory for the result
+   */
   async finish({ history }: KeySpace, read: RangeRead): Promise<void> {
     const pin = history.pin(read.change);
     const memory = new Reservation(this.budget);

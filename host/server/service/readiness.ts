@@ -76,7 +76,10 @@ export class Readiness {
     this.#barrier.stop();
   }
 
-  /** Resolves when this node can serve clients. @throws {StoreError} if only another node can, or if that is not so by the deadline */
+  /**
+   * Resolves when this node can serve clients.
+   * @throws {StoreError} if only another node can, or if that is not so by the deadline
+   */
   async ready(needsState: boolean, deadline: number): Promise<void> {
     this.#expectHere(needsState);
     if (this.#backend.isCorrupt === true) {

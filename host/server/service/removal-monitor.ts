@@ -15,7 +15,7 @@ const LOOK_MS = 500;
 /** The time limit for a member's response, in ms. */
 const RESPONSE_MS = 900;
 
-/** What a member answers that has a leader: whether this node belongs to the configuration with that index. */
+/** The response of a member that has a leader: whether this node belongs to the configuration with that index. */
 const responseSchema = v.object({ member: v.boolean(), index: v.number() });
 type Reply = v.InferOutput<typeof responseSchema>;
 

@@ -458,7 +458,10 @@ export class StoreService {
     return this.#machine.space.whole();
   }
 
-  /** Makes a list of about `count` items, in time slices. @throws {StoreError} if there is no memory for it */
+  /**
+   * Makes a list of about `count` items, in time slices.
+   * @throws {StoreError} if there is no memory for it
+   */
   async #list<Item>(count: number, steps: Iterator<undefined, readonly Item[]>): Promise<readonly Item[]> {
     const memory = new Reservation(this.budget);
     if (!memory.resize(count * LIST_ITEM_BYTES)) throw memoryBusy();
@@ -523,7 +526,7 @@ export class StoreService {
     this.#watches.endForbidden();
   }
 
-  /** Frees the memory of compacted history, in turns. */
+  /** Frees the memory of compacted history, in time slices. */
   #clean(): Promise<void> {
     const steps = async () => {
       while (this.#machine.space.history.clean(CLEANING_STEPS)) {

@@ -43,7 +43,7 @@ export interface VersionMonitorOptions {
   readonly record: Pick<ClusterRecord, "keepVersion">;
   readonly runtime: Pick<ServerRuntime, "after">;
   readonly forwarder: Forwarder;
-  /** The level that the log records; 0 for none. */
+  /** The cluster version that the log records; 0 for none. */
   readonly version: () => number;
   /** Whether no key was ever written, as far as this node has applied. */
   readonly isUnwritten: () => boolean;
@@ -69,7 +69,7 @@ export class VersionMonitor {
   #isAsking = false;
   /** Whether the entry was still missing when the node began to lead or follow. */
   #hasAsked = false;
-  /** The level after the last round. */
+  /** The cluster version after the last round. */
   #known = 0;
   #rounds = 0;
   /** Whether the cluster was new in the first round, and no member has shown an older release since. */
@@ -84,7 +84,7 @@ export class VersionMonitor {
     });
   }
 
-  /** Why requests of a level are not carried out yet; undefined if they are. */
+  /** Why requests of a cluster version are not carried out yet; undefined if they are. */
   checkVersion(version: number): string | undefined {
     return this.#options.version() >= version ? undefined : this.#reason;
   }
@@ -94,8 +94,11 @@ export class VersionMonitor {
     return this.#options.version() < version && this.#reason === UNASKED;
   }
 
-  /** An older release would pass over requests that the log has already, and its state would lack them. One that does not answer may not
-   * have started yet. @throws {HttpError} if one of these nodes is of an older release */
+  /**
+   * An older release would pass over requests that the log has already, and its state would lack them. One that does
+   * not answer may not have started yet.
+   * @throws {HttpError} if one of these nodes is of an older release
+   */
   async expectCapable(newMembers: readonly Pick<MemberInfo, "id" | "address">[]): Promise<void> {
     const needed = this.#options.version();
     if (needed === 0) return;
@@ -180,7 +183,7 @@ export class VersionMonitor {
     ]);
   }
 
-  /** What a member understands, and why that is not all. */
+  /** The cluster version that a member understands, and the reason if it is not the newest. */
   async #versionOf(id: number): Promise<MemberVersion> {
     const { node } = this.#options;
     if (id === node.status.id) return { version: CLUSTER_VERSION };

@@ -29,7 +29,7 @@ const METHODS = new Set(["GET", "HEAD", "PUT", "POST", "DELETE"]);
 /** A route that takes whatever follows it. */
 const DIRECTORY = /^(\/v1\/\w+\/|\/v3(?:beta)?\/)(.+)$/s;
 const FIXED_PATHS = new Set([REQUESTS_PATH, ...Object.keys(JSON_PATHS).map((name) => `${ETCD_PREFIX}${name}`)]);
-/** What stands for something that is left out. */
+/** The placeholder for a value that is left out. */
 const REDACTED = "REDACTED";
 
 /** The route as a template, such as /v1/kv/{key}; undefined for requests that are not traced. */

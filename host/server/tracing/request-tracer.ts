@@ -96,7 +96,7 @@ export class RequestTracer implements Tracer {
       ...(socket?.remoteAddress === undefined ? {} : { "client.address": socket.remoteAddress }),
     };
     return this.#serve(headers, `${method === "_OTHER" ? "HTTP" : method} ${name}`, attributes, (status) =>
-      // What is the client's mistake is no failure here.
+      // A client's mistake is no failure here.
       answered(status, 500),
     );
   }

@@ -62,7 +62,10 @@ export class Span {
     );
   }
 
-  /** Has no effect the second time. @param failure why it failed, if it did */
+  /**
+   * Has no effect the second time.
+   * @param failure why it failed, if it did
+   */
   end(end: number, attributes: Attributes = {}, failure?: string): void {
     if (this.hasEnded) return;
     this.hasEnded = true;

@@ -13,7 +13,7 @@ export class TracedNode<Result> extends RaftNode<Result> {
 
   constructor(options: RaftNodeOptions<Result>, tracer: RequestTracer, trail: WriteTrail) {
     const { runtime = EVENT_LOOP } = options;
-    // A turn serves many requests, and belongs to none of them.
+    // A tick serves many requests, and belongs to none of them.
     super({ ...options, runtime: { ...runtime, nextTurn: (task) => tracer.apart(() => runtime.nextTurn(task)) } });
     this.#tracer = tracer;
     this.#trail = trail;
@@ -166,7 +166,7 @@ export class TracedTransport implements Transport {
   }
 }
 
-/** What a follower says to have on disk. */
+/** The index that a follower acknowledges as durable. */
 function acknowledgementIn(bytes: Uint8Array) {
   if (bytes[Header.kind] !== MessageKind.APPEND_REPLY || bytes.length < Header.size + AppendReply.rejected)
     return undefined;

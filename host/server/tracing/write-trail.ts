@@ -1,5 +1,5 @@
 /**
- * The way of each write through the log, as the leader sees it:
+ * The trace of each write through the log, as the leader sees it:
  *
  *   raft.propose                      from the proposal to its outcome
  *     raft.batch                      waits for the proposals that go along with it
@@ -80,7 +80,7 @@ export class WriteTrail {
     const now = performance.now();
     for (const write of this.#writes.values()) {
       if (write.index < first) continue;
-      // The entries of a turn may take two writes, of which the second has the later ones.
+      // The entries of a tick may take two writes, of which the second has the later ones.
       write.sequence = sequence;
       if (write.commit !== undefined) continue;
       write.batch.end(now);
@@ -147,7 +147,7 @@ export class WriteTrail {
     write.apply = write.proposal.child("raft.apply", now);
   }
 
-  /** What the leader can tell of a follower's time: the line, as far as pings show it, and the rest. */
+  /** The parts of a follower's time that the leader can measure: the network, as far as pings show it, and the rest. */
   #delays(follower: NodeId, total: number) {
     const line = this.#options.roundTrip(follower);
     if (line === undefined) return {};
@@ -182,7 +182,7 @@ export class WriteTrail {
     return isDone;
   }
 
-  /** Whatever has not ended by now is said to be missing. */
+  /** Spans that have not ended by now are reported as missing. */
   #forget(write: Write | undefined): void {
     if (write === undefined || this.#writes.get(write.index) !== write) return;
     const now = performance.now();

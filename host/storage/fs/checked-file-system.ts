@@ -21,7 +21,10 @@ export class CheckedFileSystem implements FileSystem {
   readonly lull?: () => Promise<void>;
   private readonly counters: Counters = { syncs: 0, bytes: 0 };
 
-  /** @param onSync is told how long it took to write and sync, in ms. @param next what to do once the cause of an error is removed */
+  /**
+   * @param onSync is told how long it took to write and sync, in ms.
+   * @param next what to do once the cause of an error is removed
+   */
   constructor(
     private readonly inner: FileSystem,
     private readonly onSync: (duration: number) => void = () => undefined,
@@ -151,7 +154,10 @@ async function attemptLater<T>(action: string, file: string, call: () => Promise
   }
 }
 
-/** A call of the file system failed. @param next what to do once the cause is removed */
+/**
+ * A call of the file system failed.
+ * @param next what to do once the cause is removed
+ */
 function ioFailure(action: string, file: string, cause: unknown, next?: string): StorageError {
   if (cause instanceof StorageError) return cause;
   return new StorageError(describeFileError(action, file, cause, next), file, undefined, { cause });

@@ -13,7 +13,10 @@ export type OpenMode = "read" | "update" | "create";
 export interface WalFile {
   /** Size in bytes. */
   size(): number;
-  /** Reads from byte `at` until `into` is full or the file ends. @returns the bytes read. */
+  /**
+   * Reads from byte `at` until `into` is full or the file ends.
+   * @returns the bytes read.
+   */
   read(into: Uint8Array, at: number): number;
   /** Writes all of `bytes` at byte `at`. They must not change until the promise settles. */
   write(bytes: Uint8Array, at: number): Promise<void>;

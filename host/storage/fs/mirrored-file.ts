@@ -41,7 +41,10 @@ export function readMirrored(file: string, read: (file: string) => string | unde
   return { text: isFromCopy ? copy : found, isFromCopy, isIntact: false };
 }
 
-/** Like {@link replaceFile}. @param text a JSON object with at least one field; anything else gets no checksum */
+/**
+ * Like {@link replaceFile}.
+ * @param text a JSON object with at least one field; anything else gets no checksum
+ */
 export async function writeMirrored(file: string, text: string, fileSystem?: FileSystem): Promise<void> {
   const sealed = text.replace(/^\{(\s*)(?=")/, (start, space) => `${start}"crc32c": "${checksumOf(text)}",${space}`);
   await replaceFile(file + COPY, sealed, fileSystem);

@@ -22,7 +22,7 @@ const WRITE_THROUGH = fs.constants.O_RDWR | fs.constants.O_DSYNC;
 /** Data, hashes of passwords and the key that signs tokens are for the user alone who runs the node. */
 const PRIVATE_FILE = 0o600;
 const PRIVATE_DIRECTORY = 0o700;
-/** What the process's umask leaves of it. */
+/** The mode before the process's umask. */
 export const SHARED_DIRECTORY = 0o777;
 /** The moment for which what is not urgent waits, in ms. */
 const LULL_MS = 50;

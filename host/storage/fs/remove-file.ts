@@ -18,7 +18,7 @@ export async function removeFile(file: string): Promise<void> {
   }
 }
 
-/** What may be removed need not be writable. */
+/** A file that may be removed need not be writable. */
 function openIfPossible(file: string): Promise<FileHandle | undefined> {
   return open(file, "r+").catch(() => undefined);
 }

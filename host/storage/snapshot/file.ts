@@ -26,7 +26,10 @@ export class SnapshotFile {
     private readonly file: WalFile,
   ) {}
 
-  /** @param index that of its name; any unless stated. @throws {StorageError} if it cannot be opened, or its header is damaged */
+  /**
+   * @param index that of its name; any unless stated.
+   * @throws {StorageError} if it cannot be opened, or its header is damaged
+   */
   static open(fs: FileSystem, name: string, index?: number): SnapshotFile {
     const file = fs.open(name, "read");
     try {
@@ -43,8 +46,11 @@ export class SnapshotFile {
     this.file.close();
   }
 
-  /** Copies bytes of the image from `offset` on into `into`. @returns how many; fewer than fit only where the image ends
-   * @throws {StorageError} if they are damaged */
+  /**
+   * Copies bytes of the image from `offset` on into `into`.
+   * @returns how many; fewer than fit only where the image ends
+   * @throws {StorageError} if they are damaged
+   */
   read(offset: number, into: Uint8Array): number {
     const wanted = Math.min(into.length, this.info.bytes - offset);
     let done = 0;
@@ -52,7 +58,10 @@ export class SnapshotFile {
     return done;
   }
 
-  /** Reads all of it. @throws {StorageError} if any of it is damaged */
+  /**
+   * Reads all of it.
+   * @throws {StorageError} if any of it is damaged
+   */
   check(): void {
     const pieces = this.pieces();
     while (pieces.next().done !== true);
@@ -64,8 +73,11 @@ export class SnapshotFile {
     for (let at = 0; at < this.info.bytes; at += piece.length) yield piece.subarray(0, this.read(at, piece));
   }
 
-  /** Reads the blocks from the one that holds `offset` on, as many as the scratch buffer takes, and copies what belongs
-   * into `into`. @returns how many bytes, at least one */
+  /**
+   * Reads the blocks from the one that holds `offset` on, as many as the scratch buffer takes, and copies what belongs
+   * into `into`.
+   * @returns how many bytes, at least one
+   */
   #readBlocks(offset: number, into: Uint8Array): number {
     const { file, info, name } = this;
     this.#scratch ??= new Uint8Array(BLOCKS_PER_READ * BLOCK_STRIDE);
@@ -92,7 +104,10 @@ export class SnapshotFile {
   }
 }
 
-/** Like {@link WalFile.read}. @throws {DamageError} if a sector is unreadable */
+/**
+ * Like {@link WalFile.read}.
+ * @throws {DamageError} if a sector is unreadable
+ */
 function readAll(file: WalFile, name: string, into: Uint8Array, at: number): number {
   const { badSectors, length } = readSectors(file, into, at);
   if (badSectors[0] !== undefined) throw damage(name, badSectors[0], describeBadSector(badSectors[0]));

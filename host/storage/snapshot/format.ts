@@ -10,8 +10,8 @@
  *         36   u32  0
  *         40        the blocks: u32 CRC32C, then bytes of the image
  *
- * A block's checksum starts with the index, the term and the block's number, so a block of another snapshot, or in the
- * wrong place, is not valid. Blocks are checked whenever they are read, so a damaged one is never sent to others.
+ * A block's checksum starts with the index, the term and the block's number, so a block of another snapshot, or at the
+ * wrong offset, is not valid. Blocks are checked whenever they are read, so a damaged one is never sent to others.
  *
  * `etcdctl snapshot save` writes the same, followed by zeros up to a multiple of 512 bytes and the SHA-256 of all that: etcdctl
  * expects these.
@@ -90,7 +90,10 @@ export function damage(file: string, offset: number, what: string): DamageError 
   return new DamageError(`${file} is damaged at byte ${offset}: ${what}`, file, offset);
 }
 
-/** Reads a header; `size` is the file's length. @throws StorageError if it is damaged */
+/**
+ * Reads a header; `size` is the file's length.
+ * @throws StorageError if it is damaged
+ */
 export function decodeHeader(header: Uint8Array, size: number, index: number | undefined, file: string): SnapshotInfo {
   if (header.length < SNAPSHOT_HEADER_BYTES) throw damage(file, header.length, "it ends inside its header");
   const view = new DataView(header.buffer, header.byteOffset, header.byteLength);

@@ -13,7 +13,8 @@ export interface SnapshotImage {
 }
 
 /**
- * Splits an image without copying it. @returns undefined if it does not begin with a complete configuration.
+ * Splits an image without copying it.
+ * @returns undefined if it does not begin with a complete configuration.
  * @example
  * const members = splitImage(image)?.members;
  */

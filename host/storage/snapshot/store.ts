@@ -50,8 +50,9 @@ export interface SnapshotStore {
    * @returns the indexes of the snapshots, newest first; loading one shows whether it is valid
    */
   open(): Promise<readonly number[]>;
-  /** What a snapshot says about itself. Without this method, a node loads each snapshot as a whole. Rejects like {@link
-   * load}. */
+  /**
+   * The header of a snapshot. Without this method, a node loads each snapshot as a whole. Rejects like {@link load}.
+   */
   info?(index: number): Promise<SnapshotInfo>;
   /** The image of a snapshot, checked as a whole. Rejects with a {@link StorageError} if it is damaged or missing. */
   load(index: number): Promise<LoadedSnapshot>;

@@ -80,7 +80,7 @@ export class FileWriter implements SnapshotWriter {
   async abort(): Promise<void> {
     if (this.ended) return;
     this.end();
-    // Whatever failed was told to those who called; what a failure leaves is thrown away at the next start.
+    // Callers have got any error already. The next start removes the files that a failure leaves.
     await this.tail.catch(() => undefined);
     try {
       this.closeFile();

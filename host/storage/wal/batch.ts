@@ -104,7 +104,10 @@ export class Batch {
     this.shared = NONE;
   }
 
-  /** Adds a record without its body. @returns the position of the body. */
+  /**
+   * Adds a record without its body.
+   * @returns the position of the body.
+   */
   private add(kind: number, length: number, index: number): number {
     this.reserve(RECORD_HEADER_BYTES + length);
     const at = this.end;

@@ -21,7 +21,7 @@
  *                                                    truncate, compact, mark: nothing
  *
  * The salt is a random number. It distinguishes a segment's own records from bytes that an earlier file, or a value
- * stored by a client, left in the same place. The durable offset distinguishes a torn tail from damage, see tail.ts.
+ * stored by a client, left at the same offset. The durable offset distinguishes a torn tail from damage, see tail.ts.
  */
 
 import { crc32c } from "../../base/crc32c.js";
@@ -143,14 +143,17 @@ export function beginRecord(view: DataView, at: number, kind: number, length: nu
   putInteger(view, at + RECORD_INDEX, index);
 }
 
-/** Where a record is, and what was durable before it. */
+/** The position of a record, and the durable offset before it. */
 export interface RecordLocation {
   readonly salt: number;
   readonly offset: number;
   readonly durable: number;
 }
 
-/** Completes the record at `at` once its position in a segment is known. @returns its size. */
+/**
+ * Completes the record at `at` once its position in a segment is known.
+ * @returns its size.
+ */
 export function sealRecord(bytes: Uint8Array, view: DataView, at: number, location: RecordLocation): number {
   view.setUint32(at + RECORD_SALT, location.salt, true);
   view.setUint32(at + RECORD_OFFSET, location.offset, true);

@@ -37,8 +37,11 @@ export class LogReader {
     this.window = new FileWindow(fs.sectorBytes);
   }
 
-  /** Copies up to `count` entries, starting with `index`, which is in the log, as many as fit. Throws a StorageError if
-   * they cannot be read. @returns the bytes copied. */
+  /**
+   * Copies up to `count` entries, starting with `index`, which is in the log, as many as fit. Throws a StorageError if
+   * they cannot be read.
+   * @returns the bytes copied.
+   */
   read(index: number, count: number, into: Uint8Array): number {
     const end = Math.min(index + count, this.log.state.last + 1);
     let copied = 0;

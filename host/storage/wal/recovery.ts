@@ -29,7 +29,7 @@ export interface TornTail {
   readonly bytes: number;
 }
 
-/** What was found in a directory with segments. */
+/** The log that was found in a directory with segments. */
 export interface RecoveredLog {
   readonly replay: Replay;
   readonly last: Segment;
@@ -100,7 +100,10 @@ async function rewrite(file: WalFile, from: number, to: number): Promise<void> {
   }
 }
 
-/** The headers of the log's segments, in order. @param known the number of a segment that is known to have existed */
+/**
+ * The headers of the log's segments, in order.
+ * @param known the number of a segment that is known to have existed
+ */
 async function readHeaders(fs: FileSystem, directory: string, known: number): Promise<SegmentHeader[]> {
   const { numbers } = listSegments(fs, directory);
   const headers: SegmentHeader[] = [];

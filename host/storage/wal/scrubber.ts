@@ -44,7 +44,10 @@ export class Scrubber {
     return false;
   }
 
-  /** Verifies the records that begin in [from, to). @returns the offset after them */
+  /**
+   * Verifies the records that begin in [from, to).
+   * @returns the offset after them
+   */
   #verify(segment: Segment, from: number, to: number): number {
     let file: WalFile | undefined;
     try {

@@ -43,7 +43,7 @@ export function listSegments(fs: FileSystem, directory: string): { numbers: numb
 
 export class Segment {
   readonly file: string;
-  /** The records that hold entries of the log; offsets are places in the file. */
+  /** The records that hold entries of the log; offsets count from the start of the file. */
   readonly index = new RecordIndex();
   /** Index of the highest entry ever written to this segment, even if it was truncated later; 0 if there is none. */
   highest = 0;

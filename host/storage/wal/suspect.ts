@@ -21,7 +21,7 @@ export interface RecordLocation {
   readonly size: number;
 }
 
-/** The bytes at a place; zeros where the file has none. */
+/** The bytes at a location; zeros where the file has none. */
 export function readLocation(fs: FileSystem, { file, offset, size }: RecordLocation): Uint8Array {
   const opened = fs.open(file, "read");
   try {
@@ -75,7 +75,10 @@ export class Suspect implements SuspectRecord {
   }
 }
 
-/** A depth-first search over the versions of each entry. @returns a record whose checksum is right */
+/**
+ * A depth-first search over the versions of each entry.
+ * @returns a record whose checksum is right
+ */
 function combine(damaged: Uint8Array, copies: readonly (readonly Uint8Array[])[]): Uint8Array | undefined {
   const record = damaged.slice();
   const view = new DataView(record.buffer);

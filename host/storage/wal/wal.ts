@@ -64,7 +64,7 @@ export interface WalOptions {
   readonly onSync?: (duration: number) => void;
 }
 
-/** What exists only while the storage is open. */
+/** The parts that exist only while the storage is open. */
 interface Parts {
   readonly log: Log;
   readonly writer: Writer;
@@ -76,6 +76,11 @@ interface Parts {
   isDamaged: boolean;
 }
 
+/**
+ * A write-ahead log in a directory.
+ * @example
+ * const node = new RaftNode({ ...options, storage: new WalStorage({ folder: "data/1" }) });
+ */
 export class WalStorage implements Storage {
   readonly repair: LogRepair = this.makeRepair();
   readonly owner: OwnerNote | undefined;
@@ -239,7 +244,11 @@ export class WalStorage implements Storage {
     for (const number of replaced) await fs.remove(segmentFile(directory, number));
   }
 
-  /** Notes damage in an open log. @param index an entry of the damaged record @returns whether the node repairs it */
+  /**
+   * Notes damage in an open log.
+   * @param index an entry of the damaged record
+   * @returns whether the node repairs it
+   */
   private found(error: DamageError, index?: number): boolean {
     const { parts } = this;
     if (parts?.events.damaged === undefined) return false;

@@ -145,7 +145,7 @@ export class Writer {
   }
 
   private async run(): Promise<void> {
-    // Writes in the rest of this turn should share the first sync.
+    // Writes in the rest of this tick should share the first sync.
     await Promise.resolve();
     try {
       while ((this.requested > this.durable || this.rewritten !== undefined) && this.failure === undefined)
@@ -207,7 +207,10 @@ export class Writer {
     if (isNew) await this.save(this.reached);
   }
 
-  /** Makes the committing batch durable as part of a rewrite. @returns false if the old segments are still the log */
+  /**
+   * Makes the committing batch durable as part of a rewrite.
+   * @returns false if the old segments are still the log
+   */
   private async replaceSegments(lastTerm: number): Promise<boolean> {
     const { log, options, state } = this;
     const reader = new LogReader(options.fs, log.clone());

@@ -19,7 +19,10 @@ const C_KEYWORDS = new Set(
   ).split(" "),
 );
 
-/** @param {string} name @returns {string} The name as part of a macro; a status code is a METALRAFT_STATUS. */
+/**
+ * @param {string} name
+ * @returns {string} The name as part of a macro; a status code is a METALRAFT_STATUS.
+ */
 function macro(name) {
   return `METALRAFT_${snakeCase(name.replace(/Code$/, "")).toUpperCase()}`;
 }
@@ -43,7 +46,10 @@ function aliasLines(former, name) {
   return former === name ? [] : [`#define ${former} ${name} /* deprecated */`];
 }
 
-/** @param {Group} group @returns {string[]} */
+/**
+ * @param {Group} group
+ * @returns {string[]}
+ */
 function groupLines({ name, doc, formerly, constants }) {
   return [
     ...blockComment([doc === "" ? `${name}.` : `${name}. ${doc}`], "", "/*"),
@@ -59,7 +65,10 @@ function groupLines({ name, doc, formerly, constants }) {
   ];
 }
 
-/** @param {Struct} struct @returns {string[]} */
+/**
+ * @param {Struct} struct
+ * @returns {string[]}
+ */
 function structLines({ name, doc, fields, size }) {
   const tag = `metalraft_${snakeCase(name)}`;
   const member = (/** @type {string} */ field) => {
@@ -96,13 +105,19 @@ function structLines({ name, doc, fields, size }) {
   ];
 }
 
-/** @param {Func} func @returns {string} As WAMR's native symbols want it: parameters, then the result. */
+/**
+ * @param {Func} func
+ * @returns {string} As WAMR's native symbols want it: parameters, then the result.
+ */
 function wamrSignature(func) {
   const parameters = func.parameters.map(({ type }) => WAMR_TYPES[scalar(type).wasm]).join("");
   return `(${parameters})${func.result === undefined ? "" : WAMR_TYPES[scalar(func.result).wasm]}`;
 }
 
-/** @param {Func} func @returns {string} */
+/**
+ * @param {Func} func
+ * @returns {string}
+ */
 function prototype(func) {
   const parameters = func.parameters.map(({ name, type }) => `${scalar(type).c} ${snakeCase(name)}`);
   const result = func.result === undefined ? "void" : scalar(func.result).c;
@@ -121,7 +136,10 @@ function functionList(name, functions) {
   return [...prototypes, [`#define ${name}(X)`, ...entries].join(" \\\n"), ""];
 }
 
-/** @param {Trait} trait @returns {string[]} */
+/**
+ * @param {Trait} trait
+ * @returns {string[]}
+ */
 function traitLines({ module, doc, functions }) {
   return [
     ...blockComment([`Imports from the module "${module}". ${doc}`], "", "/*"),

@@ -37,7 +37,10 @@ const OPERATORS = new Map([
   [ts.SyntaxKind.CaretToken, (left, right) => left ^ right],
 ]);
 
-/** @param {bigint} value @param {string} type */
+/**
+ * @param {bigint} value
+ * @param {string} type
+ */
 function wrapTo(value, type) {
   const { bytes, signed } = scalar(type);
   return signed ? BigInt.asIntN(bytes * 8, value) : BigInt.asUintN(bytes * 8, value);
@@ -55,7 +58,11 @@ export function evaluate(constant, scope, complain, depth = 0) {
   if (depth > LONGEST_CHAIN) complain(constant.value, "this constant is defined by itself");
   const { type } = constant;
 
-  /** @param {string | undefined} group @param {string} name @param {ts.Node} node */
+  /**
+   * @param {string | undefined} group
+   * @param {string} name
+   * @param {ts.Node} node
+   */
   function reference(group, name, node) {
     const found = scope.constant(group, name, constant.file);
     if (found === undefined) {
@@ -80,7 +87,10 @@ export function evaluate(constant, scope, complain, depth = 0) {
     );
   }
 
-  /** @param {ts.Expression} node @returns {bigint} */
+  /**
+   * @param {ts.Expression} node
+   * @returns {bigint}
+   */
   function value(node) {
     if (ts.isParenthesizedExpression(node)) return value(node.expression);
     if (ts.isAsExpression(node) || ts.isTypeAssertionExpression(node)) {

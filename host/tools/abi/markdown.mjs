@@ -6,7 +6,10 @@ import { literal } from "./model.mjs";
 
 /** @import { Abi, Func, Group, Section, Struct, Trait } from "./model.mjs" */
 
-/** @param {string} text @returns {string} Fit for a cell of a table. */
+/**
+ * @param {string} text
+ * @returns {string} Fit for a cell of a table.
+ */
 function cell(text) {
   return text.replace(/\s+/g, " ").replaceAll("|", "\\|");
 }
@@ -22,12 +25,19 @@ function table(head, rows) {
   return [line(head), line(head.map(() => "---")), ...rows.map(line), ""];
 }
 
-/** @param {string} text @returns {string[]} */
+/**
+ * @param {string} text
+ * @returns {string[]}
+ */
 function paragraph(text) {
   return text === "" ? [] : [text, ""];
 }
 
-/** @param {Func} func @param {string} level @returns {string[]} */
+/**
+ * @param {Func} func
+ * @param {string} level
+ * @returns {string[]}
+ */
 function functionLines(func, level) {
   const parameters = func.parameters.map(({ name, shown }) => `${name}: ${shown}`).join(", ");
   const rows = func.parameters.map(({ name, shown, doc }) => [`\`${name}\``, shown, doc]);
@@ -44,7 +54,10 @@ function functionLines(func, level) {
   ];
 }
 
-/** @param {Trait} trait @returns {string[]} */
+/**
+ * @param {Trait} trait
+ * @returns {string[]}
+ */
 function traitLines({ module, doc, functions }) {
   if (functions.length === 0) return [];
   return [`### ${module}`, "", ...paragraph(doc), ...functions.flatMap((func) => functionLines(func, "####"))];
@@ -58,7 +71,10 @@ function meaningOf({ doc, formerly }) {
   return formerly === "" ? doc : `${doc} Formerly \`${formerly}\`, which still works.`;
 }
 
-/** @param {Struct} struct @returns {string[]} */
+/**
+ * @param {Struct} struct
+ * @returns {string[]}
+ */
 function structLines({ name, doc, fields, size }) {
   const rows = fields.map((field) => [String(field.offset), `\`${field.name}\``, field.type, meaningOf(field)]);
   return [
@@ -69,14 +85,20 @@ function structLines({ name, doc, fields, size }) {
   ];
 }
 
-/** @param {Group} group @returns {string[]} */
+/**
+ * @param {Group} group
+ * @returns {string[]}
+ */
 function groupLines(group) {
   const { name, constants } = group;
   const rows = constants.map((constant) => [literal(constant), `\`${constant.name}\``, meaningOf(constant)]);
   return [`### ${name}`, "", ...paragraph(meaningOf(group)), ...table(["value", "name", "meaning"], rows)];
 }
 
-/** @param {Section} section @returns {string[]} */
+/**
+ * @param {Section} section
+ * @returns {string[]}
+ */
 function sectionLines({ title, doc, items }) {
   const body = items.flatMap((item) => (item.form === "group" ? groupLines(item) : structLines(item)));
   return [`## ${title}`, "", ...paragraph(doc), ...body];

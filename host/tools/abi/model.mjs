@@ -1,6 +1,4 @@
-/**
- * What the generator knows of the core's ABI, and how AssemblyScript lays out the fields of an unmanaged class.
- */
+/** The generator's model of the core's ABI, and how AssemblyScript lays out the fields of an unmanaged class. */
 
 /** Longest line of a generated file, where the text allows. */
 export const LINE_WIDTH = 120;
@@ -101,8 +99,8 @@ export function scalar(type) {
  */
 
 /**
- * Places fields as AssemblyScript does in an unmanaged class: in order of declaration, each at the next multiple of its
- * own size. `offsetof<T>()` is the end of the last field; unlike C, nothing is added after it.
+ * Lays out fields as AssemblyScript does in an unmanaged class: in order of declaration, each at the next multiple of
+ * its own size. `offsetof<T>()` is the end of the last field; unlike C, nothing is added after it.
  * @param {readonly Omit<Field, "offset">[]} fields
  * @param {number} [start] Where the first field may lie: the end of the base class.
  * @returns {{ fields: Field[], size: number }}
@@ -118,7 +116,10 @@ export function layOut(fields, start = 0) {
   return { fields: placed, size: end };
 }
 
-/** @param {Constant} constant @returns {string} Its value as a literal, without a suffix. */
+/**
+ * @param {Constant} constant
+ * @returns {string} Its value as a literal, without a suffix.
+ */
 export function literal(constant) {
   return constant.hex && constant.value >= 0n ? `0x${constant.value.toString(16)}` : constant.value.toString();
 }

@@ -25,13 +25,20 @@ import { firstLine, hasModifier, isExported } from "./syntax.mjs";
 /** The values, not functions, that the core exports. */
 const EXPORTED_GLOBALS = ["__heap_base", "__data_end"];
 
-/** @param {string} path @returns {string} "status-code" becomes "Status code". */
+/**
+ * @param {string} path
+ * @returns {string} "status-code" becomes "Status code".
+ */
 function titleOf(path) {
   const words = path.replace(/^.*\//, "").replace(/\.ts$/, "").replaceAll("-", " ");
   return words.charAt(0).toUpperCase() + words.slice(1);
 }
 
-/** Reads the structs first: constants and signatures speak of them. @param {Reader} reader @param {ts.SourceFile} file */
+/**
+ * Reads the structs first: constants and signatures speak of them.
+ * @param {Reader} reader
+ * @param {ts.SourceFile} file
+ */
 function readStructs(reader, file) {
   for (const statement of file.statements) {
     if (!ts.isClassDeclaration(statement) || !isExported(statement)) continue;
@@ -44,7 +51,7 @@ function readStructs(reader, file) {
 }
 
 /**
- * What one file of assembly/abi/ declares.
+ * The declarations of one file of assembly/abi/.
  * @param {Reader} reader
  * @param {ts.SourceFile} file
  * @param {Map<string, { doc: string, functions: Func[] }>} traits Filled with the imports found.
@@ -99,7 +106,11 @@ function readExports(reader, file) {
   });
 }
 
-/** Names must be unique: they become top-level names in the generated files. @param {Reader} reader @param {readonly Section[]} sections */
+/**
+ * Names must be unique: they become top-level names in the generated files.
+ * @param {Reader} reader
+ * @param {readonly Section[]} sections
+ */
 function checkNames(reader, sections) {
   /** @type {Map<string, string>} */
   const seen = new Map();

@@ -14,7 +14,7 @@ import { bodyOf, decoratorCalls, decoratorNames, firstLine, hasModifier, isBehav
 /** The core's import modules, in the order in which they are documented. */
 export const TRAIT_MODULES = ["transport", "storage", "timer", "machine", "observer"];
 
-/** What is wrong with the sources, one line each, every line beginning with `file:line: `. */
+/** The errors in the sources, one line each, every line beginning with `file:line: `. */
 export class AbiError extends Error {
   /** @param {readonly string[]} problems */
   constructor(problems) {
@@ -27,7 +27,7 @@ export class AbiError extends Error {
 /** Ends the reading of one declaration; its message is already among the problems. */
 class Abandoned extends Error {}
 
-/** Reads single declarations, and gathers what is wrong with them. */
+/** Reads single declarations, and collects their errors. */
 export class Reader {
   /** @type {string[]} */
   problems = [];
@@ -36,7 +36,11 @@ export class Reader {
   /** @type {Map<string, Declared>} */
   constants = new Map();
 
-  /** @param {ts.Node} node @param {string} message @returns {never} */
+  /**
+   * @param {ts.Node} node
+   * @param {string} message
+   * @returns {never}
+   */
   complain = (node, message) => {
     const file = node.getSourceFile();
     const { line } = file.getLineAndCharacterOfPosition(node.getStart());
@@ -68,14 +72,21 @@ export class Reader {
     },
   };
 
-  /** @param {ts.TypeNode | undefined} type @param {ts.Node} owner @returns {string} A key of SCALARS. */
+  /**
+   * @param {ts.TypeNode | undefined} type
+   * @param {ts.Node} owner
+   * @returns {string} A key of SCALARS.
+   */
   scalarType(type, owner) {
     if (type === undefined) return this.complain(owner, `${owner.getText()} needs a type`);
     const name = type.getText();
     return SCALARS.has(name) ? name : this.complain(type, `${name} is none of ${[...SCALARS.keys()].join(", ")}`);
   }
 
-  /** @param {ts.ClassDeclaration} node @returns {Struct} */
+  /**
+   * @param {ts.ClassDeclaration} node
+   * @returns {Struct}
+   */
   struct(node) {
     const name = node.name?.text ?? this.complain(node, "a struct needs a name");
     const decorators = decoratorNames(node);
@@ -89,7 +100,10 @@ export class Reader {
     return { form: "struct", name, doc: text, fields: [...(base?.fields ?? []), ...fields], size };
   }
 
-  /** @param {ts.ClassDeclaration} node @returns {Struct | undefined} */
+  /**
+   * @param {ts.ClassDeclaration} node
+   * @returns {Struct | undefined}
+   */
   baseOf(node) {
     const clause = node.heritageClauses?.[0]?.types[0];
     if (clause === undefined) return undefined;
@@ -97,7 +111,10 @@ export class Reader {
     return base ?? this.complain(clause, `${clause.getText()} is no struct declared above`);
   }
 
-  /** @param {ts.ClassElement} member @returns {Omit<Field, "offset">} */
+  /**
+   * @param {ts.ClassElement} member
+   * @returns {Omit<Field, "offset">}
+   */
   field(member) {
     if (!ts.isPropertyDeclaration(member) || !ts.isIdentifier(member.name)) {
       return this.complain(member, `"${firstLine(member)}" is not understood in a struct`);
@@ -111,7 +128,10 @@ export class Reader {
     return { name, type: this.scalarType(member.type, member), doc: text, formerly };
   }
 
-  /** Makes the constants of a file known by name. @param {ts.SourceFile} file */
+  /**
+   * Makes the constants of a file known by name.
+   * @param {ts.SourceFile} file
+   */
   declareConstants(file) {
     for (const statement of file.statements) {
       if (ts.isModuleDeclaration(statement)) {
@@ -120,7 +140,11 @@ export class Reader {
     }
   }
 
-  /** @param {ts.Statement} statement @param {string | undefined} group @param {string} file */
+  /**
+   * @param {ts.Statement} statement
+   * @param {string | undefined} group
+   * @param {string} file
+   */
   declareStatement(statement, group, file) {
     if (!ts.isVariableStatement(statement)) return;
     for (const { name, type, initializer } of statement.declarationList.declarations) {
@@ -130,7 +154,10 @@ export class Reader {
     }
   }
 
-  /** @param {ts.ModuleDeclaration} node @returns {Group} */
+  /**
+   * @param {ts.ModuleDeclaration} node
+   * @returns {Group}
+   */
   group(node) {
     const name = node.name.text;
     const constants = bodyOf(node).flatMap((statement) => {
@@ -141,7 +168,11 @@ export class Reader {
     return { form: "group", name, doc: text, formerly, constants };
   }
 
-  /** @param {ts.Statement} statement @param {string} group @returns {Constant[]} */
+  /**
+   * @param {ts.Statement} statement
+   * @param {string} group
+   * @returns {Constant[]}
+   */
   constant(statement, group) {
     const declaration = ts.isVariableStatement(statement) ? statement.declarationList.declarations[0] : undefined;
     if (declaration === undefined || !ts.isVariableStatement(statement)) {
@@ -161,7 +192,11 @@ export class Reader {
     return [{ name, type, doc: text, formerly, value: evaluate(declared, this.scope, this.complain), hex }];
   }
 
-  /** @param {ts.FunctionDeclaration} node @param {string} name @returns {Func} */
+  /**
+   * @param {ts.FunctionDeclaration} node
+   * @param {string} name
+   * @returns {Func}
+   */
   func(node, name) {
     const { text, parameters, returns } = docComment(node);
     if (text === "") this.complain(node, `the function ${name} has no doc comment`);
@@ -192,7 +227,10 @@ export class Reader {
     return this.structs.has(node.type.getText()) ? "usize" : this.scalarType(node.type, node);
   }
 
-  /** @param {ts.FunctionDeclaration} node @returns {{ module: string, func: Func }} */
+  /**
+   * @param {ts.FunctionDeclaration} node
+   * @returns {{ module: string, func: Func }}
+   */
   imported(node) {
     const [module, name, ...more] = decoratorCalls(node).get("external") ?? [];
     if (module === undefined || name === undefined || more.length > 0) {

@@ -1,15 +1,19 @@
-/**
- * Small questions to a syntax tree of AssemblyScript, in which decorators may stand before any declaration.
- */
+/** Small queries on a syntax tree of AssemblyScript, in which decorators may stand before any declaration. */
 
 import ts from "typescript";
 
-/** @param {ts.Node} node @returns {readonly ts.ModifierLike[]} */
+/**
+ * @param {ts.Node} node
+ * @returns {readonly ts.ModifierLike[]}
+ */
 export function modifiersOf(node) {
   return "modifiers" in node && Array.isArray(node.modifiers) ? node.modifiers : [];
 }
 
-/** @param {ts.Node} node @param {ts.SyntaxKind} kind */
+/**
+ * @param {ts.Node} node
+ * @param {ts.SyntaxKind} kind
+ */
 export function hasModifier(node, kind) {
   return modifiersOf(node).some((modifier) => modifier.kind === kind);
 }
@@ -19,7 +23,10 @@ export function isExported(node) {
   return hasModifier(node, ts.SyntaxKind.ExportKeyword);
 }
 
-/** The string arguments of a declaration's decorators, by name. @param {ts.Node} node */
+/**
+ * The string arguments of a declaration's decorators, by name.
+ * @param {ts.Node} node
+ */
 export function decoratorCalls(node) {
   /** @type {Map<string, string[]>} */
   const calls = new Map();
@@ -44,7 +51,10 @@ export function isBehaviour(member) {
   return ts.isMethodDeclaration(member) || ts.isAccessor(member) || ts.isSemicolonClassElement(member);
 }
 
-/** @param {ts.ModuleDeclaration} node @returns {readonly ts.Statement[]} */
+/**
+ * @param {ts.ModuleDeclaration} node
+ * @returns {readonly ts.Statement[]}
+ */
 export function bodyOf(node) {
   return node.body !== undefined && ts.isModuleBlock(node.body) ? node.body.statements : [];
 }

@@ -9,7 +9,10 @@ import { blockComment, LINE_WIDTH, literal, scalar } from "./model.mjs";
 /** How the types of the boundary show in JavaScript; an i64 comes out signed. */
 const JS_TYPES = { i32: "number", i64: "bigint", f32: "number", f64: "number" };
 
-/** @param {Constant} constant @returns {string} A number where one is exact, else a bigint. */
+/**
+ * @param {Constant} constant
+ * @returns {string} A number where one is exact, else a bigint.
+ */
 function jsValue(constant) {
   const exact = Number.isSafeInteger(Number(constant.value));
   return exact ? literal(constant) : `${literal(constant)}n`;
@@ -54,7 +57,10 @@ function hasNames({ constants }) {
   return values.size === constants.length && constants.every((constant) => !jsValue(constant).endsWith("n"));
 }
 
-/** @param {Group} group @returns {string[]} */
+/**
+ * @param {Group} group
+ * @returns {string[]}
+ */
 function groupLines(group) {
   const { name, doc, constants } = group;
   const lines = [
@@ -84,7 +90,10 @@ function groupLines(group) {
   ];
 }
 
-/** @param {Struct} struct @returns {string[]} */
+/**
+ * @param {Struct} struct
+ * @returns {string[]}
+ */
 function structLines({ name, doc, fields, size }) {
   return [
     ...blockComment([doc, "Byte offsets of the fields; `size` is where the last one ends."], ""),
@@ -121,7 +130,10 @@ function signatureLines(func, indent) {
   return [...comment, `${indent}${func.name}(`, ...broken, `${indent}): ${result};`];
 }
 
-/** @param {Trait} trait @returns {string[]} */
+/**
+ * @param {Trait} trait
+ * @returns {string[]}
+ */
 function traitLines({ module, doc, functions }) {
   if (functions.length === 0) return [];
   return [

@@ -28,7 +28,8 @@ export async function crateDirectory(manifest, name) {
 }
 
 /**
- * The directory of mbedTLS's sources: the one that the user names, or the pinned crate's. @returns {Promise<string>}
+ * The directory of mbedTLS's sources: the one that the user names, or the pinned crate's.
+ * @returns {Promise<string>}
  */
 export async function findMbedtls() {
   const given = process.env["MBEDTLS_ROOT"] ?? "";

@@ -33,12 +33,18 @@ const RULES = {
   suspicious: { noDuplicateCase: "error", noFallthroughSwitchClause: "error", noVar: "error" },
 };
 
-/** @param {string} source AssemblyScript. @returns {string} The same with decorators as comments. */
+/**
+ * @param {string} source AssemblyScript.
+ * @returns {string} The same with decorators as comments.
+ */
 export function hideDecorators(source) {
   return source.replace(ALONE, "$1//$2").replace(BEFORE_CODE, "$1/*$2*/ ");
 }
 
-/** @param {string} copy @returns {string} */
+/**
+ * @param {string} copy
+ * @returns {string}
+ */
 export function showDecorators(copy) {
   return copy
     .replace(new RegExp(`^([ \\t]*)//(${DECORATORS})$`, "gm"), "$1$2")

@@ -4,7 +4,10 @@ import { accessSync, constants } from "node:fs";
 import { delimiter, join } from "node:path";
 import { missingOf } from "../packages.mjs";
 
-/** Path of a Chromium: that of METALRAFT_CHROMIUM, else the one on the PATH. @returns {string | undefined} */
+/**
+ * Path of a Chromium: that of METALRAFT_CHROMIUM, else the one on the PATH.
+ * @returns {string | undefined}
+ */
 export function chromiumPath() {
   const stated = process.env["METALRAFT_CHROMIUM"];
   if (stated !== undefined && stated !== "") return stated;

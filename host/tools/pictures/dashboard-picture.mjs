@@ -25,7 +25,11 @@ const STYLE = `text{font:11px system-ui,sans-serif;fill:#3a4250}.title{font-weig
 /** @param {string} text */
 const escaped = (text) => text.replace(/[&<>"]/g, (sign) => `&#${sign.charCodeAt(0)};`);
 
-/** A number as people read it. @param {number} value @param {string | undefined} unit */
+/**
+ * A number as people read it.
+ * @param {number} value
+ * @param {string | undefined} unit
+ */
 function format(value, unit) {
   if (unit === "percentunit") return `${Math.round(value * 100)} %`;
   if (unit === "s") return value >= 1 ? `${round(value)} s` : `${round(value * 1000)} ms`;
@@ -37,7 +41,10 @@ function format(value, unit) {
 /** @param {number} value */
 const round = (value) => (value >= 100 ? Math.round(value) : Number(value.toPrecision(2)));
 
-/** The next number above that people like to see on an axis. @param {number} value */
+/**
+ * The next number above that people like to see on an axis.
+ * @param {number} value
+ */
 function ceiling(value) {
   if (value <= 0) return 1;
   const power = 10 ** Math.floor(Math.log10(value));
@@ -47,7 +54,11 @@ function ceiling(value) {
 /** @param {Series} series */
 const highest = ({ points }) => Math.max(0, ...points.map(([, value]) => value));
 
-/** @param {Panel} panel @param {readonly Series[]} series @param {number} seconds */
+/**
+ * @param {Panel} panel
+ * @param {readonly Series[]} series
+ * @param {number} seconds
+ */
 function drawChart({ fieldConfig, gridPos }, series, seconds) {
   const unit = fieldConfig?.defaults.unit;
   const [width, height] = [gridPos.w * COLUMN - GAP, gridPos.h * ROW - GAP];
@@ -83,14 +94,20 @@ function drawChart({ fieldConfig, gridPos }, series, seconds) {
   return [...lines, ...paths, ...legend].join("\n");
 }
 
-/** @param {Panel} panel @param {readonly Series[]} series */
+/**
+ * @param {Panel} panel
+ * @param {readonly Series[]} series
+ */
 function drawStat({ fieldConfig, gridPos }, series) {
   const value = series[0]?.points.at(-1)?.[1] ?? Number.NaN;
   const text = Number.isNaN(value) ? "–" : format(Math.round(value * 100) / 100, fieldConfig?.defaults.unit);
   return `<text class="stat" x="${(gridPos.w * COLUMN - GAP) / 2}" y="${gridPos.h * ROW - 36}" text-anchor="middle">${text}</text>`;
 }
 
-/** @param {ReadonlyMap<Panel, readonly Series[]>} responses @param {number} seconds that the picture covers */
+/**
+ * @param {ReadonlyMap<Panel, readonly Series[]>} responses
+ * @param {number} seconds that the picture covers
+ */
 export function drawDashboard(responses, seconds) {
   const panels = [...responses].map(([panel, series]) => {
     const { gridPos, title, type } = panel;

@@ -27,7 +27,10 @@ const STEP = 1;
 /** Processes that end with this one. @type {Set<ChildProcess>} */
 const running = new Set();
 
-/** @param {string} program @param {readonly string[]} args */
+/**
+ * @param {string} program
+ * @param {readonly string[]} args
+ */
 function start(program, args) {
   const child = spawn(program, args, { cwd: ROOT, stdio: ["ignore", "ignore", "ignore"] });
   running.add(child);
@@ -36,7 +39,10 @@ function start(program, args) {
   return child;
 }
 
-/** @param {string} directory @param {number} id */
+/**
+ * @param {string} directory
+ * @param {number} id
+ */
 function startNode(directory, id) {
   const members = NODES.flatMap((one) => ["--member", `${one}=${HOST}:${RAFT + one},http=${HOST}:${HTTP + one}`]);
   const args = ["--id", `${id}`, "--cluster", "picture", "--data", join(directory, `node-${id}`)];
@@ -46,7 +52,11 @@ function startNode(directory, id) {
 /** @param {number} seconds */
 const pause = (seconds) => new Promise((resolve) => setTimeout(resolve, seconds * 1000));
 
-/** Writes and reads at one node, and at the next when that does not answer. @param {{ isOver: boolean }} time @param {number} client */
+/**
+ * Writes and reads at one node, and at the next when that does not answer.
+ * @param {{ isOver: boolean }} time
+ * @param {number} client
+ */
 async function serveClient(time, client) {
   let at = client;
   for (let i = 0; !time.isOver; i++) {
@@ -74,7 +84,12 @@ async function leader() {
   }
 }
 
-/** What Prometheus answers to a panel's queries. @param {Panel} panel @param {number} from @param {number} to */
+/**
+ * Prometheus' responses to a panel's queries.
+ * @param {Panel} panel
+ * @param {number} from
+ * @param {number} to
+ */
 async function ask(panel, from, to) {
   /** @type {Series[]} */
   const series = [];

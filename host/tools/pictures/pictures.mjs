@@ -17,12 +17,18 @@ const PHONE = { width: 390, height: 844 };
 /** Ports that hardly anybody uses. */
 const PORTS = ["--http-port", "28101", "--raft-port", "28201"];
 
-/** @param {Page} page @param {string} name */
+/**
+ * @param {Page} page
+ * @param {string} name
+ */
 function press(page, name) {
   return page.getByRole("button", { name, exact: true }).first().click();
 }
 
-/** Until somebody leads; then time stands still. @param {Page} page */
+/**
+ * Until somebody leads; then time stands still.
+ * @param {Page} page
+ */
 async function elect(page) {
   await page.getByLabel("Speed").selectOption("20");
   const leader = page.getByRole("button", { name: /^Node \d: leader/ });
@@ -31,7 +37,10 @@ async function elect(page) {
   return leader;
 }
 
-/** Some writes in flight. @param {Page} page */
+/**
+ * Some writes in flight.
+ * @param {Page} page
+ */
 async function write(page) {
   for (const text of ["x=5", "y=7", "x=6"]) {
     await page.getByLabel("Command").fill(text);

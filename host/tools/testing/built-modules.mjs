@@ -1,6 +1,6 @@
 /**
- * Has tests that vitest runs import the built modules in place of their sources. So they test what is shipped, and Node runs it faster than
- * what vitest makes of the sources.
+ * A vitest plugin that makes tests import the built modules in place of their sources. So they test the shipped code,
+ * which Node also runs faster than vitest's transformed sources.
  */
 
 import { existsSync } from "node:fs";

@@ -71,7 +71,10 @@ const CONSUMER_TSCONFIG = {
   files: ["consumer.ts"],
 };
 
-/** @param {string} directory Where to leave the package. @returns {Promise<{ archive: string, files: string[] }>} */
+/**
+ * @param {string} directory Where to leave the package.
+ * @returns {Promise<{ archive: string, files: string[] }>}
+ */
 async function pack(directory) {
   const { status, output } = await runNpm(
     ["pack", "--json", "--ignore-scripts", "--loglevel=error", "--pack-destination", directory],
@@ -84,7 +87,10 @@ async function pack(directory) {
   return { archive: filename, files: files.map((/** @type {{ path: string }} */ file) => file.path) };
 }
 
-/** @param {readonly string[]} files @returns {string | undefined} What is wrong with the list of packed files. */
+/**
+ * @param {readonly string[]} files
+ * @returns {string | undefined} What is wrong with the list of packed files.
+ */
 export function checkFiles(files) {
   const missing = REQUIRED_FILES.filter((file) => !files.includes(file));
   const excess = files.filter((file) => !ALLOWED_FILES.test(file) || FORBIDDEN_FILES.test(file));
@@ -143,7 +149,12 @@ export async function packageChecks() {
   try {
     const { archive, files } = await pack(project);
     await installInto(project, join(project, archive));
-    /** @param {string} name @param {string} file @param {readonly string[]} args @returns {Promise<Check>} */
+    /**
+     * @param {string} name
+     * @param {string} file
+     * @param {readonly string[]} args
+     * @returns {Promise<Check>}
+     */
     const use = async (name, file, args) => {
       const { status, output } = await runNode(file, args, { capture: true, cwd: project });
       return { name, problem: status === 0 ? undefined : output };

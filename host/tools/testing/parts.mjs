@@ -32,13 +32,21 @@ import { runVitest } from "./vitest.mjs";
  * @typedef {"quick" | "all"} Extent How much of what could go on for ever is run.
  */
 
-/** A check without tests of its own counts as one. @param {boolean} ok @param {string} output @returns {Tally} */
+/**
+ * A check without tests of its own counts as one.
+ * @param {boolean} ok
+ * @param {string} output
+ * @returns {Tally}
+ */
 function verdict(ok, output) {
   if (!ok && output !== "") process.stderr.write(`${output.trimEnd()}\n`);
   return ok ? { passed: 1, failed: 0 } : { passed: 0, failed: 1 };
 }
 
-/** @param {readonly Tally[]} tallies @returns {Tally} */
+/**
+ * @param {readonly Tally[]} tallies
+ * @returns {Tally}
+ */
 export function sum(tallies) {
   const total = (/** @type {(tally: Tally) => number} */ of) => tallies.reduce((count, tally) => count + of(tally), 0);
   return {
@@ -102,7 +110,10 @@ async function runExplorer(/** @type {Extent} */ extent) {
   return runVitest(extent, "--config", "tests/sim/explorer/browser/vitest.config.ts");
 }
 
-/** The command lines of several, as one. @param {readonly (string | undefined)[]} lines */
+/**
+ * The command lines of several, as one.
+ * @param {readonly (string | undefined)[]} lines
+ */
 function together(lines) {
   const missing = lines.filter((line) => line !== undefined);
   return missing.length === 0 ? undefined : missing.join(" && ");
@@ -177,8 +188,11 @@ const CAMPAIGN_RUNS = { quick: 150, all: 6000 };
 /** Bound on the campaign, in minutes, against hanging: its seeds are the same however long they take. */
 const CAMPAIGN_MINUTES = 30;
 
-/** The same seeds on every machine. A broken rule fails it and, unless it is quick, a rare path that no seed reaches.
- * @param {Extent} extent @returns {Promise<Tally>} */
+/**
+ * The same seeds on every machine. A broken rule fails it and, unless it is quick, a rare path that no seed reaches.
+ * @param {Extent} extent
+ * @returns {Promise<Tally>}
+ */
 async function runCampaign(extent) {
   const directory = mkdtempSync(join(tmpdir(), "metalraft-campaign-"));
   try {
@@ -221,7 +235,7 @@ export const PARTS = [
     name: "vitest",
     title: "unit, contract, simulation and integration tests",
     cores: 2,
-    // What these parts build and fetch is used by tests.
+    // Tests use the files that these parts build and fetch.
     after: ["firmware", "spec"],
     run: runVitest,
   },

@@ -31,7 +31,7 @@ export const RUNTIMES = {
   workerd: join(MODULES, ".bin/workerd"),
 };
 
-/** Written when all is in place. better-sqlite3 is compiled for one version of Node. */
+/** Written when the installation is complete. better-sqlite3 is compiled for one version of Node. */
 const STAMP = join(RUNTIMES_DIRECTORY, "installed.txt");
 const STAMPED = `${process.versions.modules} ${MANIFEST}`;
 
@@ -44,7 +44,7 @@ export async function missing() {
   mkdirSync(RUNTIMES_DIRECTORY, { recursive: true });
   writeFileSync(join(RUNTIMES_DIRECTORY, "package.json"), MANIFEST);
   const npm = (/** @type {string[]} */ ...args) => runNpm([...args, "--prefix", RUNTIMES_DIRECTORY], { capture: true });
-  // Without their links, the two other Nodes do not take the place of this one in the scripts of the installation.
+  // Without their links, the two other Nodes do not replace this one in the scripts of the installation.
   let outcome = await npm("install", "--no-audit", "--no-fund", "--no-bin-links", "--ignore-scripts");
   if (outcome.status === 0)
     outcome = await npm("rebuild", "prebuild-install", "better-sqlite3", "bun", "deno", "workerd");

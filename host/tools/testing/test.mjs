@@ -22,7 +22,11 @@ const BUILD = "build";
  * @property {number} seconds How long it took.
  */
 
-/** @param {Part} part @param {Extent} extent @returns {Promise<Result>} */
+/**
+ * @param {Part} part
+ * @param {Extent} extent
+ * @returns {Promise<Result>}
+ */
 async function runPart(part, extent) {
   const { name } = part;
   const begun = performance.now();
@@ -41,7 +45,11 @@ async function runPart(part, extent) {
   }
 }
 
-/** @param {readonly string[]} names @param {Extent} extent @returns {readonly Part[]} */
+/**
+ * @param {readonly string[]} names
+ * @param {Extent} extent
+ * @returns {readonly Part[]}
+ */
 function chosenParts(names, extent) {
   const known = PARTS.map(({ name }) => name);
   const unknown = names.find((name) => !known.includes(name));
@@ -51,7 +59,10 @@ function chosenParts(names, extent) {
   return PARTS.filter(({ isLong }) => isLong !== true || extent === "all");
 }
 
-/** @param {Result} result @returns {string} */
+/**
+ * @param {Result} result
+ * @returns {string}
+ */
 function summaryLine({ name, tally, leftOut, seconds }) {
   if (leftOut !== undefined) return `left out: ${name}: install with ${leftOut}`;
   const skipped = (tally.skipped ?? 0) > 0 ? `, ${tally.skipped} skipped` : "";
@@ -65,7 +76,7 @@ function underCi() {
 }
 
 /**
- * What is said at the end, and whether the run has passed.
+ * The final summary, and whether the run has passed.
  * @param {readonly Result[]} results
  * @param {boolean} ci Whether a part left out is a failure.
  * @param {readonly string[]} [notRun] The parts that only `npm run test:all` runs.
@@ -84,7 +95,10 @@ export function conclude(results, ci, notRun = []) {
   return { text, ok: failed === 0 && !(leftOut && ci) };
 }
 
-/** Says which programs the parts lack, before any of them is installed. @param {readonly Part[]} parts */
+/**
+ * Says which programs the parts lack, before any of them is installed.
+ * @param {readonly Part[]} parts
+ */
 async function announceInstalling(parts) {
   /** @type {Set<string>} */
   const lines = new Set();

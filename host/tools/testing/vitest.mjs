@@ -101,7 +101,11 @@ function temporaryRoot() {
   return bavail * bsize >= MIN_TEMPORARY_BYTES ? SHARED_MEMORY : tmpdir();
 }
 
-/** @param {Extent} extent @param {readonly string[]} args @returns {Promise<{ report: string | undefined, status: number }>} */
+/**
+ * @param {Extent} extent
+ * @param {readonly string[]} args
+ * @returns {Promise<{ report: string | undefined, status: number }>}
+ */
 async function attempt(extent, args) {
   // The suites with a configuration of their own run other programs, which may need much room.
   const root = args.includes("--config") ? tmpdir() : temporaryRoot();

@@ -1,6 +1,6 @@
 /**
- * The models of docs/spec/models.json: the specification within bounds that TLC can search to the end, and, with one rule
- * left out at a time, what it has to find.
+ * The models of docs/spec/models.json: the specification within bounds that TLC can search completely, and variants
+ * with one rule left out, in which it must find a violation.
  */
 
 import { readFileSync } from "node:fs";
@@ -42,7 +42,12 @@ export const MODELS = JSON.parse(readFileSync(join(SPECIFICATION, "models.json")
 
 const NAME = "BoundedRaft";
 
-/** Searches a model to the end. @param {Model} model @param {number} [workers] @returns {Promise<Result>} */
+/**
+ * Searches a model to the end.
+ * @param {Model} model
+ * @param {number} [workers]
+ * @returns {Promise<Result>}
+ */
 export async function checkModel(model, workers = 2) {
   const { ok, output } = await runTlc({ ...jobOf(model, []), workers, isQuick: model.isQuick });
   const found = /([\d,]+) states generated, ([\d,]+) distinct states found, 0 states left/.exec(output);
@@ -52,7 +57,11 @@ export async function checkModel(model, workers = 2) {
   return { line, problem: undefined };
 }
 
-/** Searches a model with one rule left out, once for each such rule. @param {Model} model @returns {Promise<readonly Result[]>} */
+/**
+ * Searches a model with one rule left out, once for each such rule.
+ * @param {Model} model
+ * @returns {Promise<readonly Result[]>}
+ */
 export async function checkWeakened(model, workers = 2) {
   /** @type {Result[]} */
   const results = [];
@@ -79,7 +88,10 @@ export async function checkQuickModels() {
   return results;
 }
 
-/** @param {Bounds} bounds @param {readonly string[]} weakened */
+/**
+ * @param {Bounds} bounds
+ * @param {readonly string[]} weakened
+ */
 function jobOf(bounds, weakened) {
   const { campaigns, changes = [], crashes = {}, maxLog, nodes, preVotes = false, refusals = false } = bounds;
   const ids = Array.from({ length: nodes }, (_, i) => i + 1);

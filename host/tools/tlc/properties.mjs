@@ -1,4 +1,4 @@
-/** What has to hold of the specification, whether it is searched within bounds or held against a run. */
+/** The properties of the specification, for bounded searches and for the check of a run. */
 
 /** Of every state. */
 export const INVARIANTS = [

@@ -18,7 +18,11 @@ function entry({ configuration: members, kind, term }) {
   return kind === "noop" ? `Noop(${term})` : `Command(${term})`;
 }
 
-/** A value of JSON: an object is a record, but for configurations and entries. @param {unknown} json @returns {string} */
+/**
+ * A value of JSON: an object is a record, but for configurations and entries.
+ * @param {unknown} json
+ * @returns {string}
+ */
 export function value(json) {
   if (typeof json === "boolean") return json ? "TRUE" : "FALSE";
   if (typeof json === "number" || typeof json === "string") return JSON.stringify(json);

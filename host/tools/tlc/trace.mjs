@@ -24,14 +24,21 @@ const RUN_PROPERTIES = [...PROPERTIES, "MemoryRises"];
  * @property {string | undefined} problem What is wrong; undefined if the trace is accepted.
  */
 
-/** @param {string} file @returns {Promise<Verdict>} */
+/**
+ * @param {string} file
+ * @returns {Promise<Verdict>}
+ */
 export async function checkTraceFile(file) {
   const reader = new URL("../../../dist/host/base/text-file.js", import.meta.url);
   const { readTextFile } = await import(reader.href);
   return checkTrace(readTextFile(file), file);
 }
 
-/** @param {string} text @param {string} name What it is called. @returns {Promise<Verdict>} */
+/**
+ * @param {string} text
+ * @param {string} name What it is called.
+ * @returns {Promise<Verdict>}
+ */
 export async function checkTrace(text, name) {
   const [header, ...lines] = text.trimEnd().split("\n").map(parse(name));
   if (header?.["metalraftSpecTrace"] !== FORMAT) {
@@ -48,7 +55,10 @@ export async function checkTrace(text, name) {
   return { lines: lines.length, explained, problem: describeFailure({ ok, output, explained, name }, lines) };
 }
 
-/** @param {string} name @returns {(line: string, i: number) => Record<string, unknown>} */
+/**
+ * @param {string} name
+ * @returns {(line: string, i: number) => Record<string, unknown>}
+ */
 function parse(name) {
   return (line, i) => {
     try {
@@ -73,7 +83,10 @@ function describeFailure({ explained, name, ok, output }, lines) {
   return `${name}, line ${explained + 2}: no step of the specification explains ${JSON.stringify(lines[explained])}${was}`;
 }
 
-/** @param {Record<string, unknown>} header @param {readonly Record<string, unknown>[]} lines */
+/**
+ * @param {Record<string, unknown>} header
+ * @param {readonly Record<string, unknown>[]} lines
+ */
 function moduleOf(header, lines) {
   const ids = Array.from({ length: Number(header["nodes"]) }, (_, i) => i + 1);
   const rows = lines.map((line, i) => `L${i + 1} == ${value(line)}`);

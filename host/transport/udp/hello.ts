@@ -50,7 +50,10 @@ export class Hellos {
     if (isRequest) send(hello.from, encodeResponse(hello, id, { payload: this.#payload }));
   }
 
-  /** Whether messages may be exchanged with a peer. If not, it is asked for its hello. @param needsHello even with the store */
+  /**
+   * Whether messages may be exchanged with a peer. If not, it is asked for its hello.
+   * @param needsHello even with the store
+   */
   admits(peer: NodeId, needsHello = false): boolean {
     const { cluster, id, machine, send } = this.#options;
     if (this.#matches.get(peer) ?? (machine === undefined && !needsHello)) return true;

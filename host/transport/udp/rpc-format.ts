@@ -70,7 +70,7 @@ export interface RpcResponse extends RpcRequest {
   readonly leader: number;
 }
 
-/** What a responder decides. The rest of the response follows from the request. */
+/** The fields that a responder sets. The rest of the response follows from the request. */
 export type RpcResult = Partial<Pick<RpcResponse, "status" | "code" | "index" | "leader" | "term" | "payload">>;
 
 function encode(rpc: RpcRequest, kind: number, headBytes: number): Uint8Array {

@@ -69,7 +69,10 @@ const DEFAULTS = {
   lookupIntervalMs: 2000,
 };
 
-/** The given options, and the defaults of the others. @throws TransportError that names an option out of its range. */
+/**
+ * The given options, and the defaults of the others.
+ * @throws TransportError that names an option out of its range.
+ */
 export function resolveUdpOptions({
   keys,
   onNotice: _,

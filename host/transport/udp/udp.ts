@@ -360,7 +360,7 @@ export class UdpTransport implements Transport {
     return found.find(({ family }) => family === 6)?.address ?? (v4 === undefined ? undefined : `::ffff:${v4}`);
   }
 
-  /** A message was not sent. The operator is told now, but the core only when the turn ends, because it is the core
+  /** A message was not sent. The operator is told now, but the core only when the tick ends, because it is the core
    * that calls `send`. */
   #drop(peer: NodeId, reason: string, kind: "oversized" | "queue-full" | "connect-failed"): void {
     this.#stats.dropped += 1;
@@ -373,7 +373,7 @@ function viewOf(bytes: Uint8Array): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
 }
 
-/** What went wrong on listening, and what to do about it. */
+/** The hint for an error on listening. */
 function hint(error: NodeJS.ErrnoException, port: number): string {
   switch (error.code) {
     case "EADDRINUSE":

@@ -1,6 +1,6 @@
 /**
  * Clients of a replicated register with several keys, and the state machine that serves them. With them, the
- * linearizability checker can judge a random run. Reads and writes both go through the log. Every write has a unique
+ * linearizability checker can verify a random run. Reads and writes both go through the log. Every write has a unique
  * value.
  *
  * A client gets its response from the node that it asked. If that node crashes, or the client gives up, the client does
@@ -90,7 +90,7 @@ class OpenRequests {
 
 /** All clients of a run. */
 export class Clients {
-  /** Those with sessions; null in a run without any. */
+  /** The clients with sessions; null in a run without any. */
   sessions: SessionClients | null = null;
   readonly #requests: Request[] = [];
   /** Each client's open request. */
@@ -207,7 +207,7 @@ export class Clients {
     if (request !== undefined && request !== null) this.#end(request, Outcome.UNKNOWN, 0);
   }
 
-  /** What clients are waiting for. */
+  /** The requests that clients are waiting for. */
   *waiting(): Generator<WaitingRequest> {
     for (const request of this.#open) if (request !== null) yield request;
   }

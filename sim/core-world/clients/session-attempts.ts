@@ -1,6 +1,6 @@
 /**
- * What nodes know of clients with sessions: the envelopes that they accepted, by their index in the log, and the
- * clocks for their time stamps. A crash loses both.
+ * The volatile state of nodes for clients with sessions: the envelopes that they accepted, by their index in the log,
+ * and the clocks for their time stamps. A crash loses both.
  */
 
 import { LogClock } from "../../../host/session/log-clock.js";

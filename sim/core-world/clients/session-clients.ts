@@ -23,7 +23,7 @@ const MAX_OPEN = 3;
 /** How many envelopes of a client may reach a node again, like late copies of a request. */
 const MAX_RECENT = 4;
 
-/** What a client does, and on which node. */
+/** A client's action, and its node. */
 export type SessionStep = Extract<Step, { do: "REGISTER" | "BEGIN" | "RETRY" | "KEEP_ALIVE" | "CLOSE" | "ECHO" }>;
 
 interface Client {

@@ -1,4 +1,4 @@
-/** The page. */
+/** The page of a simulated cluster. */
 
 import { useCallback, useEffect, useState } from "preact/hooks";
 import { reasonOf } from "../../../host/base/fs-errors.js";
@@ -44,7 +44,7 @@ export function App({ core, player }: Props) {
       setLesson(tour === null ? null : Number(tour[1]) - 1);
       opened = undefined;
       await (tour === null ? openAddress(player, hash) : beginLesson(player, Number(tour[1]) - 1));
-      // What is done of a lesson is not kept: it begins anew.
+      // A lesson's progress is not kept: it begins anew.
       if (tour === null) opened = hash;
     };
     onDo(async () => {

@@ -1,4 +1,4 @@
-/** The branches of a run: how it went, and how else it might have gone. */
+/** The list of a run's branches, and the comparison of two. */
 
 import type { Divergence } from "../divergence.js";
 import type { Player, PlayerState } from "./player.js";

@@ -1,4 +1,4 @@
-/** The worker that runs the world, as the page calls it. */
+/** The page's client for the worker that runs the world. */
 
 import coreUrl from "../../../build/metalraft.wasm?url";
 import type { Call, Method, Remote, Reply } from "../rpc.js";

@@ -1,4 +1,4 @@
-/** Where things stand in the picture of the cluster. */
+/** The layout of the cluster's picture. */
 
 import type { NodeView } from "../scene/scene.js";
 
@@ -15,7 +15,7 @@ export interface NodePosition extends Point {
   readonly aside: 1 | -1;
 }
 
-/** Height of the picture, in its own units; its width follows from the place that it has. */
+/** Height of the picture, in its own units; its width follows from the space that it has. */
 export const HEIGHT = 600;
 const MIN_WIDTH = 560;
 const MAX_WIDTH = 1100;
@@ -29,7 +29,7 @@ const TEXT = 19;
 const MIN_TEXT = 13;
 const MAX_GROWTH = 1.45;
 
-/** What follows from the room that the picture has. */
+/** The dimensions that follow from the picture's space. */
 export interface Frame {
   readonly width: number;
   /** By how much words are larger than the rest: where the picture is small, they are still to be read. */

@@ -1,4 +1,4 @@
-/** What stands above everything: where one is, and which core runs. */
+/** The page's header: the navigation, and the core that runs. */
 
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";

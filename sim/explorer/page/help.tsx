@@ -1,4 +1,4 @@
-/** What the signs of the picture mean, and what keys do. */
+/** The help dialog: the picture's legend, and the keyboard shortcuts. */
 
 import { useRef, useState } from "preact/hooks";
 import type { MessageName } from "../text/message-fields.js";

@@ -1,4 +1,4 @@
-/** All logs side by side: what each node has at an index, whether it is on disk, and whether it is committed. */
+/** All logs side by side: each node's entry at an index, whether it is on disk, and whether it is committed. */
 
 import { memo } from "preact/compat";
 import { useEffect, useRef } from "preact/hooks";
@@ -21,7 +21,7 @@ interface Props {
   readonly onScroll: (lastIndex: number | undefined) => void;
 }
 
-/** What an entry is, for those who do not see it. */
+/** An entry's description for screen readers. */
 function describe({ applied, committed, durable, index, kind, term, text }: EntryView): string {
   const what = kind === "start" ? "beginning of the term" : kind === "members" ? "members" : text;
   const how = applied ? "applied" : committed ? "committed" : durable ? "on disk" : "not on disk yet";

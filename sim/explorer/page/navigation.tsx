@@ -1,4 +1,4 @@
-/** The parts of the page, and the way from one to the other. */
+/** The navigation between the parts of the page. */
 
 /** Whether a node of a running cluster serves this page: it says so in it. */
 export const servedByNode = document.querySelector('meta[name="metalraft-node"]') !== null;

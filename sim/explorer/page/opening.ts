@@ -1,4 +1,6 @@
-/** What a page shows at first, and what is opened in it later: a new cluster, a trace, the run of a seed, a story of a link. */
+/**
+ * Opens runs in the page, at its start and later: a new cluster, a trace, the run of a seed, or the scenario of a link.
+ */
 
 import { decodeText } from "../../../host/base/text.js";
 import type { Remote } from "../rpc.js";

@@ -1,6 +1,6 @@
 /**
- * Where the page stands, and how it goes on: a place in a branch, whether time runs, and how fast. Each frame asks the worker
- * for the scene of its moment; there is never more than one such question in flight.
+ * The player: the current point in a branch, whether time runs, and its speed. Each frame asks the worker for the scene
+ * of its moment. At most one such request is in flight.
  */
 
 import type { Action } from "../actions.js";
@@ -10,7 +10,7 @@ import type { Remote } from "../rpc.js";
 import type { Scene } from "../scene/scene.js";
 import type { Explanation, Topic } from "../why/explanation.js";
 
-/** What is selected: the page shows more of it. */
+/** The selection, which the page shows in detail. */
 export type Selection =
   | { readonly node: number }
   | { readonly message: number }
@@ -35,7 +35,7 @@ export interface PlayerState {
   readonly speed: number;
   readonly selection: Selection;
   readonly why: Explanation | null;
-  /** What could not be done, or what has just been. */
+  /** The message about the last action, failed or done. */
   readonly notice: string | null;
 }
 
@@ -78,7 +78,7 @@ export class Player {
   /** Whether time goes on where the branch ends: a trace stops there until it is asked to go on. */
   #goesOn = false;
   #timer = 0;
-  /** What a person does, one thing after the other: each begins where the one before has led, however fast they come. */
+  /** The queue of the user's actions. Each begins where the previous one has led, however fast they come. */
   #doing: Promise<unknown> = Promise.resolve();
   readonly #listeners = new Set<() => void>();
 
@@ -89,14 +89,14 @@ export class Player {
     return () => this.#listeners.delete(listener);
   }
 
-  /** Where one is: without a position at the end of a run that goes on, as that may have moved already. */
+  /** The current point. At the end of a live run it has no position, because that may have moved already. */
   get cursor(): Cursor {
     const { branch, isPlaying, scene } = this.state;
     const isGoingOn = isPlaying && this.#goesOn && scene?.position === scene?.length;
     return { branch, tick: this.#tick, position: isGoingOn ? undefined : scene?.position };
   }
 
-  // Where one is.
+  // Navigation.
 
   /**
    * Lets the worker open another run, and shows it. If that fails, all is as it was.
@@ -116,7 +116,7 @@ export class Player {
     }
   }
 
-  /** Shows a run of the worker, from its beginning or from a place. */
+  /** Shows a run of the worker, from its beginning or from a point. */
   async enter(cursor: Cursor = { branch: 0, tick: 0 }): Promise<void> {
     const branches = await this.remote.branches();
     this.#tick = cursor.tick;
@@ -159,7 +159,7 @@ export class Player {
     return done;
   }
 
-  // How time goes on.
+  // Time.
 
   play(on = !this.state.isPlaying): void {
     if (on === this.state.isPlaying) return;
@@ -201,7 +201,7 @@ export class Player {
     requestAnimationFrame(this.#frame);
   };
 
-  // What is done.
+  // Actions.
 
   /** Does something here and now; where it is not the end of a branch, a new branch begins. */
   act(action: Action): Promise<void> {
@@ -241,7 +241,7 @@ export class Player {
     if (this.state.isPlaying) this.#position = undefined;
   }
 
-  // What is shown.
+  // The view.
 
   select(selection: Selection): void {
     this.#set({ selection, why: null });

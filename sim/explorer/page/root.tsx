@@ -1,4 +1,4 @@
-/** What the page shows: the running cluster, if a node of one serves it, or a simulated one. */
+/** The root component: the running cluster if one of its nodes serves the page, else a simulated one. */
 
 import { useEffect, useState } from "preact/hooks";
 import { App } from "./app.js";

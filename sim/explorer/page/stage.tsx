@@ -1,4 +1,4 @@
-/** The picture, what is known of what is selected, the logs, and time. */
+/** The main view: the picture, the panel of the selection, the logs, and the timeline. */
 
 import { useCallback, useState } from "preact/hooks";
 import type { Action } from "../actions.js";

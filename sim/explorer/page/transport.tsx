@@ -1,4 +1,4 @@
-/** Runs time, stops it, and goes through it step by step. */
+/** The playback controls: play, pause and single steps. */
 
 import type { Scene } from "../scene/scene.js";
 import { type Player, SPEEDS } from "./player.js";

@@ -15,7 +15,7 @@ import type { LogRecord } from "./log-record.js";
 
 /** The snapshots that were created on a disk; outlives the processes. */
 export class SnapshotRecord {
-  /** Those that the node took itself. */
+  /** The snapshots that the node took itself. */
   readonly own = new Set<number>();
   /** The configuration in each snapshot that ever existed, in base64, by index. */
   readonly configurations = new Map<number, string>();

@@ -1,2 +1,2 @@
-/** Where a node keeps its files. */
+/** The directory of a node's files. */
 export const DIRECTORY = "/node";

@@ -14,7 +14,7 @@ export function isSimulated(error: unknown): boolean {
   return false;
 }
 
-/** What is wrong with a storage error: it must name the file or directory, and say what to do. */
+/** Checks a storage error: it must name the file or directory, and say what to do. */
 export function checkErrorMessage(error: unknown, directory: string): string | undefined {
   if (!(error instanceof StorageError)) return `not a StorageError: ${describeError(error)}`;
   if (error.message.includes(directory) && /\. [A-Z].*\.$/s.test(error.message)) return undefined;

@@ -134,7 +134,10 @@ export class Inode {
     for (const write of [...this.#started]) this.finish(write, write.bytes.length);
   }
 
-  /** Power fails. @returns whether something is lost that a sync had reported as durable */
+  /**
+   * Power fails.
+   * @returns whether something is lost that a sync had reported as durable
+   */
   powerLoss(outcomes: Outcomes): boolean {
     const { faults, site, random } = outcomes;
     const inFlight = [...this.#started].map((write) => ({ ...write, serial: ++this.#serial, lied: false }));

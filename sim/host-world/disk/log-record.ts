@@ -1,6 +1,6 @@
 /**
- * What a node's log must contain: everything written to its storage, and how far that was reported durable. It is
- * compared with what is found when the log is opened again. It belongs to a disk, and outlives the processes.
+ * The expected contents of a node's log: everything written to its storage, and how far that was reported durable. It
+ * is compared with what is found when the log is opened again. It belongs to a disk, and outlives the processes.
  */
 
 import { Entry, EntryKind } from "../../../host/core/abi.js";

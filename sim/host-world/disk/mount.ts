@@ -103,7 +103,10 @@ export class Mount implements FileSystem {
     }
   }
 
-  /** Records a call, which may be made to fail. @param isSpared from a random error */
+  /**
+   * Records a call, which may be made to fail.
+   * @param isSpared from a random error
+   */
   call(name: string, file?: string, isSpared = false): void {
     this.process.onCall(name, file);
     if (!this.process.alive) throw new DiskError("EBADF");

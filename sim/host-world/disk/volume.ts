@@ -57,7 +57,7 @@ export class Volume {
   /** Counts power failures. */
   #epoch = 0;
 
-  /** The places at which its faults can happen. */
+  /** The site of its faults. */
   readonly site: Site;
 
   constructor(readonly options: VolumeOptions) {
@@ -166,7 +166,10 @@ export class Volume {
     for (const inode of this.#inodes()) inode.sync(inode.serial);
   }
 
-  /** Power fails: a random part of the unsynced data survives. @param outage its number */
+  /**
+   * Power fails: a random part of the unsynced data survives.
+   * @param outage its number
+   */
   powerLoss(outage: number, { faults, random }: Pick<VolumeOptions, "faults" | "random"> = this.options): void {
     const { sectorBytes } = this;
     const site = { ...this.site, outage };
@@ -194,7 +197,10 @@ export class Volume {
     for (const inode of this.#inodes()) inode.kill();
   }
 
-  /** Data at rest is damaged, if there is enough of it. @returns whether there was */
+  /**
+   * Data at rest is damaged, if there is enough of it.
+   * @returns whether there was
+   */
   rot(): boolean {
     const drawn = this.drawRot();
     drawn?.inode.rot(drawn.rot);
@@ -210,7 +216,7 @@ export class Volume {
     return { name, inode, rot: inode.drawRot(random) };
   }
 
-  /** Where a write lands by mistake; undefined if it goes to the right place. */
+  /** Where a write lands by mistake; undefined if it goes to the right offset. */
   stray(own: Inode, at: number): { readonly inode: Inode; readonly at: number } | undefined {
     const { faults, mayDamage, random } = this.options;
     if (!faults.draws("misdirect", random, this.site) || !mayDamage()) return undefined;

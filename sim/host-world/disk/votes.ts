@@ -10,7 +10,7 @@ import type { HardState } from "../../../host/traits/storage.js";
 const MAX_TERMS = 256;
 
 export class Votes {
-  /** Who asked for a vote, by term. */
+  /** The nodes that asked for a vote, by term. */
   readonly #asked = new Map<number, Set<number>>();
   /** Votes that are durable, by term. */
   readonly #given = new Map<number, number>();
@@ -31,15 +31,21 @@ export class Votes {
     if (this.#asked.size > MAX_TERMS) this.#asked.delete(Math.min(...this.#asked.keys()));
   }
 
-  /** A process starts with this vote. @returns what is wrong with it */
+  /**
+   * A process starts with this vote.
+   * @returns what is wrong with it
+   */
   found(state: HardState): string | undefined {
     this.#waiting = [];
     this.#newest = state;
     return this.#keep(state);
   }
 
-  /** A vote is written. @param starts whether the process has not started taking part yet. @returns what is wrong with
-   * it */
+  /**
+   * A vote is written.
+   * @param starts whether the process has not started taking part yet.
+   * @returns what is wrong with it
+   */
   written(sequence: number, state: HardState, starts: boolean): string | undefined {
     const { term, vote } = state;
     const before = this.#newest;
@@ -51,7 +57,10 @@ export class Votes {
     return `votes for ${vote} in term ${term}, who has not asked it`;
   }
 
-  /** Writes up to this one are durable. @returns what is wrong with them */
+  /**
+   * Writes up to this one are durable.
+   * @returns what is wrong with them
+   */
   durable(sequence: number): string | undefined {
     let problem: string | undefined;
     while (this.#waiting[0] !== undefined && this.#waiting[0].sequence <= sequence) {

@@ -23,7 +23,7 @@ const LAST_ROOM = 600;
 const MAX_CALLS = 40;
 const MAX_TEARABLE_CALLS = 3;
 
-/** What can happen to one node. */
+/** The faults of one node. */
 const OF_A_NODE: readonly ChaosFault[] = [
   "power",
   "kill",
@@ -70,7 +70,10 @@ export interface ChaosOperator {
   transfer(): void;
   /** Changes the members. */
   replaceAny(): void;
-  /** A majority is lost for good. @param outage its number */
+  /**
+   * A majority is lost for good.
+   * @param outage its number
+   */
   meetDisaster(outage: number): Promise<void>;
   /** Left out in a world without names, or without a time of day that matters. */
   misroute?(): void;
@@ -88,7 +91,10 @@ export interface ChaosWorld {
   leaderId(): number | undefined;
   /** Whether durable data on a host's disk may be destroyed: only if a quorum of the voters does not need it. */
   mayDamage(host: ChaosTarget): boolean;
-  /** Damages a file of a host, if a copy of everything remains. @returns what it did; undefined if nothing */
+  /**
+   * Damages a file of a host, if a copy of everything remains.
+   * @returns what it did; undefined if nothing
+   */
   scatterRot(host: ChaosTarget): string | undefined;
 }
 

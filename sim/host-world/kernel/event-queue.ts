@@ -3,7 +3,7 @@
  * which they were requested.
  */
 
-/** What happens, for reports and digests. */
+/** The kinds of events, for reports and digests. */
 export const EventLabel = {
   TURN: 0,
   ALARM: 1,

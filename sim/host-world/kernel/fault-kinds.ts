@@ -20,7 +20,7 @@ export const DISK_FAULTS = [
   "bit-rot",
   /** The same on any number of nodes, while one copy of everything remains. */
   "scattered-rot",
-  /** A write lands at the wrong place in its file, or in another file. */
+  /** A write lands at the wrong offset in its file, or in another file. */
   "misdirect",
   /** Any call fails with EIO. */
   "eio",
@@ -43,8 +43,10 @@ export const PROCESS_FAULTS = [
 ] as const;
 /** `unheard`: for a while, hardly any member hears a new leader. */
 export const NETWORK_FAULTS = ["drop", "duplicate", "delay", "partition", "unheard"] as const;
-/** What operators do. `disaster`: a majority is lost for good, and the operator recovers a cluster from a remaining
- * node. */
+/**
+ * The operators' actions. `disaster`: a majority is lost for good, and the operator recovers a cluster from a remaining
+ * node.
+ */
 export const OPERATOR_ACTIONS = ["snapshot", "transfer", "membership", "disaster"] as const;
 
 export const HOST_FAULTS = [...DISK_FAULTS, ...PROCESS_FAULTS, ...NETWORK_FAULTS, ...OPERATOR_ACTIONS] as const;

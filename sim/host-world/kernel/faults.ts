@@ -1,6 +1,6 @@
 /**
- * What can go wrong in the host world, how often, and how often it did. Each fault has a switch (whether a run has it),
- * a rate (below, times a factor that a run may choose), and a counter.
+ * The faults of the host world. Each fault has a switch (whether a run has it), a rate (below, times a factor that a
+ * run may choose), and a counter.
  */
 
 import { type FaultMix, type FaultWords, formatFaultList, parseFaultList } from "../../base/fault-list.js";
@@ -11,7 +11,7 @@ import type { Script, Site } from "./script.js";
 
 /** How often each comes: out of a million calls, messages or writes; those of CHAOS, among what chaos brings. */
 export const RATES: Readonly<Record<HostFault, number>> = {
-  // Fates of what was not synced, out of a million power failures that find some.
+  // Outcomes of unsynced writes, out of a million power failures that find some.
   lost: 900_000,
   "torn-sector": 500_000,
   "torn-page": 500_000,
@@ -57,7 +57,10 @@ const WORDS: FaultWords<HostFault> = {
   unknown: (name) => `there is no fault "${name}" of hosts: choose among ${HOST_FAULTS.join(", ")}`,
 };
 
-/** Reads "all", "none", or names with commas between, each perhaps with a factor: "eio:10,power". @throws {FaultListError} */
+/**
+ * Reads "all", "none", or names with commas between, each perhaps with a factor: "eio:10,power".
+ * @throws {FaultListError}
+ */
 export function parseHostFaults(list: string): HostFaultMix {
   return parseFaultList(list, WORDS);
 }
@@ -95,7 +98,10 @@ export class Faults {
     return this.random.below(MILLION) < RATES[fault] * factor;
   }
 
-  /** Whether it happens now, drawn or planned. @param rng the source from which it draws its details */
+  /**
+   * Whether it happens now, drawn or planned.
+   * @param rng the source from which it draws its details
+   */
   befalls(fault: HostFault, drawn: boolean, rng: Rng, site: Site): boolean {
     if (!this.has(fault)) return false;
     return this.script === undefined ? drawn : this.script.decide(fault, drawn, rng, site, this.queue.now);

@@ -9,7 +9,7 @@ import { EventLabel, type EventQueue, type SimEvent } from "./event-queue.js";
 import type { Process } from "./process.js";
 import type { Rng } from "./rng.js";
 
-/** Longest time between requesting a turn and that turn, in microseconds. */
+/** Longest time between requesting a tick and that tick, in microseconds. */
 const TICK_TIME = 60;
 /** Longest delay of a timer, in microseconds. */
 const LATENESS = 500;

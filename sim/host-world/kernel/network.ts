@@ -67,7 +67,7 @@ export class Network {
   }
 
   /**
-   * Draws the fate of data on a connection, which is never duplicated.
+   * Draws the outcome of data on a connection, which is never duplicated.
    * @param what describes the data
    * @returns the microseconds that it takes; undefined if it is dropped
    */

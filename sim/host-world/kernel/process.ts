@@ -5,6 +5,9 @@ export interface Process {
   readonly alive: boolean;
   /** Schedules an event for this process after some microseconds, if it still exists then. */
   later(microseconds: number, task: () => void): void;
-  /** A call of this name takes effect, and power may fail at this point. @param file the file that it opens */
+  /**
+   * A call of this name takes effect, and power may fail at this point.
+   * @param file the file that it opens
+   */
   onCall(call: string, file?: string): void;
 }

@@ -2,16 +2,16 @@
  * The faults of a run, one by one: recorded as they are drawn, or injected again as recorded, perhaps without some of
  * them.
  *
- * A fault in a call, a message or a write is identified by its place, and by its number among the chances there: the
- * 7th sync of node 2, the 12th message from 1 to 3, the 2nd write that a certain power failure finds. A fault that
- * chaos injects is identified by its time. So each fault keeps its meaning when others are removed, as long as the run
- * stays the same up to there. It draws its details (which bytes, how long) again, see rng.ts.
+ * A fault in a call, a message or a write is identified by its site, and by its number among the chances there: the 7th
+ * sync of node 2, the 12th message from 1 to 3, the 2nd write that a certain power failure finds. A fault that chaos
+ * injects is identified by its time. So each fault keeps its meaning when others are removed, as long as the run stays
+ * the same up to there. It draws its details (which bytes, how long) again, see rng.ts.
  */
 
 import { type HostFault, isChaos } from "./fault-kinds.js";
 import type { Rng } from "./rng.js";
 
-/** Where a fault can happen. */
+/** A site at which a fault can happen. */
 export interface Site {
   /** The node; 0 for none, or for all. */
   readonly node: number;
@@ -26,8 +26,10 @@ export interface Injection extends Site {
   readonly fault: HostFault;
   /** When, in microseconds of virtual time. */
   readonly at: number;
-  /** The number of this chance for its kind at its place, from 0 on; for chaos, the number among all its faults, from 1
-   * on. */
+  /**
+   * The number of this chance for its kind at its site, from 0 on; for chaos, the number among all its faults, from 1
+   * on.
+   */
   readonly nth: number;
   /** Numbers that had been drawn from its rng before. */
   readonly draw: number;
@@ -42,14 +44,14 @@ export interface End {
   readonly at: number;
 }
 
-/** What to inject instead of drawing faults. */
+/** The faults to inject instead of drawn ones. */
 export interface Plan {
   readonly end: End;
   readonly injections: readonly Injection[];
 }
 
 export class Script {
-  /** What was injected, in order. */
+  /** The injected faults, in order. */
   readonly taken: Injection[] = [];
   /** When faults stopped, or a rule was broken before that. */
   end: End = { steps: 0, at: 0 };
@@ -87,7 +89,10 @@ export class Script {
     return this.#chaos[this.#nextChaos++];
   }
 
-  /** Chaos injects a fault. @returns its record, planned or not */
+  /**
+   * Chaos injects a fault.
+   * @returns its record, planned or not
+   */
   bring(fault: HostFault, node: number, rng: Rng, now: number, planned: Injection | undefined): Injection {
     if (planned !== undefined) rng.moveTo(planned.draw);
     const nth = planned?.nth ?? ++this.#brought;

@@ -35,7 +35,7 @@ type ReadKind = "log" | "index" | "lease" | "local";
 const READS: readonly ReadKind[] = ["log", "index", "index", "lease", "local"];
 
 export class Client {
-  /** What the client is doing, for reports; undefined if it waits for nothing. */
+  /** The client's current request, for reports; undefined if it waits for nothing. */
   doing: string | undefined;
   private readonly world: NodeContext;
   readonly #random: Rng;

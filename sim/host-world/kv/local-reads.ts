@@ -32,8 +32,8 @@ export function readLocally(kv: KvContext, host: SimulatedHost, key: string): vo
 }
 
 /**
- * The reported age is never below the time for which the node has really heard from nobody, even while its group rests,
- * and when nodes other than its leader wake it.
+ * The reported age is never below the time for which the node has really heard from nobody, even while its group is
+ * quiescent, and when nodes other than its leader wake it.
  */
 export function checkAge(world: NodeContext, { id, rate, up }: SimulatedHost): void {
   if (up === undefined) return;

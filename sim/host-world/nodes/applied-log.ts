@@ -28,7 +28,7 @@ export class AppliedLog {
 
   constructor(protected readonly violate: Violate) {}
 
-  /** What remains up to but excluding an index: everything that a cluster which begins with that much data knows. */
+  /** The log up to but excluding an index: everything that a cluster which begins with that much data knows. */
   upTo(end: number): AppliedLog {
     return this.copyInto(new AppliedLog(this.violate), end);
   }
@@ -49,8 +49,11 @@ export class AppliedLog {
     return kept;
   }
 
-  /** The first index whose command a log lacks; undefined if it has all. @param termAt returns the term of an entry of
-   * the log; undefined if there is none, "snapshot" if a snapshot covers it */
+  /**
+   * The first index whose command a log lacks; undefined if it has all.
+   * @param termAt returns the term of an entry of the log; undefined if there is none, "snapshot" if a snapshot covers
+   *   it
+   */
   firstLost(termAt: (index: number) => number | "snapshot" | undefined): number | undefined {
     const indexes = [...this.#chain.keys()].sort((a, b) => a - b);
     for (const index of indexes) {
@@ -60,8 +63,10 @@ export class AppliedLog {
     return undefined;
   }
 
-  /** @param behind indexes, one of which is that of the previous command. @returns whether this is the first machine to
-   * apply this index */
+  /**
+   * @param behind indexes, one of which is that of the previous command.
+   * @returns whether this is the first machine to apply this index
+   */
   apply(node: number, { index, term }: EntryPosition, behind: ReadonlySet<number>, command: Uint8Array): boolean {
     const text = Buffer.from(command).toString("base64");
     const known = this.#chain.get(index);

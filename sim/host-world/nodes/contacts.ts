@@ -1,6 +1,6 @@
 /**
- * Which senders a process has heard from, and when. The reported age of its state (`RaftNode.staleness`) is compared
- * with that.
+ * The time at which a process last heard from each sender. The reported age of its state (`RaftNode.staleness`) is
+ * compared with that.
  */
 
 import { Header, MemberRole, MessageKind } from "../../../host/core/abi.js";

@@ -24,7 +24,9 @@ export interface Application {
   begin(): void;
   /** After a disaster, a recovered cluster has replaced the previous one. */
   generationBegins(generation: Generation): void;
-  /** What a client still waits for; undefined if none waits. After faults stop, this must become undefined. */
+  /**
+   * The request that a client still waits for; undefined if none waits. After faults stop, this must become undefined.
+   */
   pending(): string | undefined;
   /** Commits one more command, so that a further snapshot can be taken. */
   write(): Promise<void>;
@@ -39,7 +41,7 @@ export interface ApplicationFactory {
   create(world: NodeContext): Application;
 }
 
-/** What the world gives a process. */
+/** The parts that the world gives a process. */
 export interface ProcessParts {
   /** Everything for a node but its machine: checked storage and snapshots, transport, timers and runtime. */
   readonly options: Omit<RaftNodeOptions<unknown>, "machine">;
@@ -74,7 +76,7 @@ export interface Running extends ApplicationProcess {
   isUp: boolean;
 }
 
-/** What belongs to a node's disk, and outlives its processes. */
+/** The state that belongs to a node's disk, and outlives its processes. */
 export interface DiskState {
   readonly id: number;
   readonly joins: boolean;

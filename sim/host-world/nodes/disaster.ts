@@ -198,7 +198,10 @@ export class Disaster {
     else this.world.probe("recoveries that met an error of the disk");
   }
 
-  /** Runs an operation of the tool on a directory. @throws {Interrupted} if power fails meanwhile */
+  /**
+   * Runs an operation of the tool on a directory.
+   * @throws {Interrupted} if power fails meanwhile
+   */
   #once<T>(host: SimulatedHost, act: (node: StoppedNode) => Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       const incarnation = this.#process(host, () => {

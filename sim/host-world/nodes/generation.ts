@@ -50,7 +50,10 @@ export class Generation {
     return Buffer.from(encodeConfiguration(this.initialMembers)).toString("base64");
   }
 
-  /** A node is the leader of a term. @returns whether it is the first one, or which node was */
+  /**
+   * A node is the leader of a term.
+   * @returns whether it is the first one, or which node was
+   */
   leads(id: number, term: number): "first" | number {
     const known = this.#leaders.get(term);
     if (known !== undefined) return known;

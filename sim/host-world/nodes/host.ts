@@ -1,5 +1,5 @@
 /**
- * A node's place in the host world: its disk, and the processes that run on it, one after the other. It restarts them
+ * A node's machine in the host world: its disk, and the processes that run on it, one after the other. It restarts them
  * when they end, and checks why they ended. A process may fail because of an injected disk error, but for no other
  * reason. It must repair a damaged disk, and keep all committed entries that it had.
  */
@@ -215,7 +215,7 @@ export class Host implements SimulatedHost {
     if (kind === "repaired" && this.#running?.isUp === true) this.world.probe("repairs while running");
   }
 
-  /** What a repaired log lacks of the log before it; undefined if nothing that matters. */
+  /** Checks a repaired log against the log before it. Returns the loss, or undefined if none matters. */
   #checkRepair(before: LogView, after: LogView): string | undefined {
     if (after.term < before.term) return `its term fell from ${before.term} to ${after.term}`;
     const [had, has] = [before, after].map((log) =>

@@ -49,7 +49,10 @@ export class Operator {
     this.replaceLost(host);
   }
 
-  /** Loses a quorum for good, as soon as that is allowed. @param outage its number */
+  /**
+   * Loses a quorum for good, as soon as that is allowed.
+   * @param outage its number
+   */
   async meetDisaster(outage: number): Promise<void> {
     if (this.#awaitsDisaster) return;
     this.#awaitsDisaster = true;
@@ -150,8 +153,11 @@ export class Operator {
     else queue.at(queue.now + random.below(LEFT_ALONE), EventLabel.OPERATOR, old.id, () => old.retire());
   }
 
-  /** The next change towards the goal. @param old the member to be removed, if it still exists @param roles those of
-   * the new one */
+  /**
+   * The next change towards the goal.
+   * @param old the member to be removed, if it still exists
+   * @param roles those of the new one
+   */
   #step({ incarnation, node }: Running, old: number | undefined, by: number, roles: number | undefined): Promise<void> {
     const { random } = this.world;
     const member = { id: by, address: addressOf(by) };

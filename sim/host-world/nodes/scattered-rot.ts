@@ -26,7 +26,10 @@ interface EntryRecord extends IndexRange {
   readonly to: number;
 }
 
-/** Damages a file of a host, if a copy of everything remains. @returns what it did; undefined if nothing */
+/**
+ * Damages a file of a host, if a copy of everything remains.
+ * @returns what it did; undefined if nothing
+ */
 export function scatterRot(world: NodeContext, host: SimulatedHost): string | undefined {
   if (Math.floor(world.milliseconds / PERIOD_MS) % 3 !== 0) return;
   const members = world.hosts.filter(({ id }) => world.members.includes(id));
@@ -56,8 +59,9 @@ export function scatterRot(world: NodeContext, host: SimulatedHost): string | un
 }
 
 /**
- * Restarts a node whose log is longer than its window, and cuts it off. It cannot apply that log without a leader, so further rot hits entries
- * that are only on its disk. @returns whether it did so
+ * Restarts a node whose log is longer than its window, and cuts it off. It cannot apply that log without a leader, so
+ * further rot hits entries that are only on its disk.
+ * @returns whether it did so
  */
 function isolate(world: NodeContext, host: SimulatedHost): boolean {
   const { faults, hosts, milliseconds, network, queue, settings } = world;

@@ -40,7 +40,7 @@ export interface MemberHost {
   state: "member" | "leaving" | "retired";
   /** The replica, while it takes calls. */
   readonly up: RunningReplica | undefined;
-  /** Its disk is beyond repair, so another member must take its place. */
+  /** Its disk is beyond repair, so another member must replace it. */
   readonly isLost: boolean;
   /** The error of its time of day, in ms. */
   skew: number;

@@ -13,7 +13,7 @@ type Image = ReadonlyMap<string, Buffer | null>;
 
 export class MachineDirectory {
   #path: string | undefined;
-  /** What the next process finds; undefined if that is what is there. */
+  /** The files that the next process finds; undefined if they are the present ones. */
   #crashed: Image | undefined;
   #durable: Image = new Map();
 

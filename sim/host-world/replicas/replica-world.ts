@@ -48,7 +48,10 @@ export class ReplicaWorld extends World implements ReplicaContext {
     return this.violation === undefined;
   }
 
-  /** Stops the faults, and waits until all members have applied everything. @param pending what the clients still wait for */
+  /**
+   * Stops the faults, and waits until all members have applied everything.
+   * @param pending what the clients still wait for
+   */
   async finish(pending: () => string | undefined = () => undefined): Promise<number | undefined> {
     const { electionJitter, electionTimeout } = this.settings.capacity;
     const timeout = (electionTimeout + electionJitter) * MICROSECONDS;

@@ -1,4 +1,6 @@
-/** A client's way to a cluster: requests of `/v1` and of etcd's JSON gateway, each to a member drawn at random. */
+/**
+ * A client's connection to a cluster: requests of `/v1` and of etcd's JSON gateway, each to a member drawn at random.
+ */
 
 import { authorization, type Login } from "../../../host/client/admin-client.js";
 import type { MemberOutcome } from "../../../host/server/environment/member-client.js";
@@ -65,7 +67,10 @@ export class ApiClient {
     return outcome;
   }
 
-  /** Calls a method of etcd's API once. @returns undefined if it failed, or if the outcome is unknown */
+  /**
+   * Calls a method of etcd's API once.
+   * @returns undefined if it failed, or if the outcome is unknown
+   */
   async etcd(path: string, body: object, options: RequestOptions = {}): Promise<EtcdJson | undefined> {
     const outcome = await this.request("POST", `/v3/${path}`, { ...options, body: JSON.stringify(body) });
     if (outcome.kind !== "answer" || outcome.response.status !== 200) return undefined;

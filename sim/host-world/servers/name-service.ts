@@ -11,7 +11,10 @@ export class NameService {
     this.#records.set(name, host);
   }
 
-  /** Lets a name lead to a machine of another cluster. @returns a function that corrects the name */
+  /**
+   * Lets a name lead to a machine of another cluster.
+   * @returns a function that corrects the name
+   */
   misroute(name: string, to: Addressee): () => void {
     this.#stale.set(name, to);
     return () => this.#stale.delete(name);

@@ -16,7 +16,7 @@ export type Order =
   /** Waits until the store's memory has gone back to the system. */
   | { readonly kind: "shrink" }
   | { readonly kind: "watch" }
-  /** Ends the watch, and tells the longest turn and the memory. */
+  /** Ends the watch, and tells the longest tick and the memory. */
   | { readonly kind: "report" };
 
 // Before the server's modules are loaded, as in the bundled command.

@@ -50,7 +50,10 @@ class Member {
     if (!response.ok) throw new Error(`node ${this.place.id} took no snapshot: ${await response.text()}`);
   }
 
-  /** Takes its files out of the page cache. That needs GNU's dd. @returns whether it has worked */
+  /**
+   * Takes its files out of the page cache. That needs GNU's dd.
+   * @returns whether it has worked
+   */
   evict(): boolean {
     const { directory } = this.place;
     const evict = (name: string) => spawnSync("dd", [`if=${join(directory, name)}`, "iflag=nocache", "count=0"]).status;

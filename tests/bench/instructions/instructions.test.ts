@@ -1,3 +1,5 @@
+/** The instruction counter of the benchmarks. */
+
 import { describe, expect, it } from "vitest";
 import { counterName, withCounters } from "./counting-module.js";
 import { profileCommits } from "./instructions.js";

@@ -39,7 +39,10 @@ const ROWS: readonly Row[] = [
   { name: "etcd/raft 3.6.0, messages not encoded", command: [ETCD_RAFT, "moved"], commits: 64 * 500 },
 ];
 
-/** Builds the others' programs, measures all, and returns a table. @throws {BenchError} */
+/**
+ * Builds the others' programs, measures all, and returns a table.
+ * @throws {BenchError}
+ */
 function comparePeers(): string {
   expectTools("cargo", "protoc", "go");
   build("peers/raft-rs", "cargo", ["build", "--release", "--locked", "--quiet", "--target-dir", BUILT]);

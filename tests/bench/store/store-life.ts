@@ -1,6 +1,6 @@
 /**
  * A large store on a node as `metalraft serve` runs it, alone in its cluster, with its log on the
- * disk. For each kind of work it prints the CPU time of the thread with the event loop, and how long the longest turn of the event
+ * disk. For each kind of work it prints the CPU time of the thread with the event loop, and how long the longest tick of the event
  * loop took, without what others did on the machine meanwhile. Unless stated, clients are in the same
  * process, and speak to the store directly.
  */
@@ -48,7 +48,7 @@ const { values } = parseArgs({
     bytes: { type: "string", default: "100" },
     leases: { type: "string", default: "100000" },
     watchers: { type: "string", default: "10000" },
-    /** For the processes that start again: where, and whether without watching the turns, which takes a tenth of the time. */
+    /** For the processes that start again: where, and whether without watching the ticks, which takes a tenth of the time. */
     restart: { type: "string" },
     unwatched: { type: "boolean", default: false },
   },
@@ -95,7 +95,7 @@ async function measureClient(what: string, client: ChildProcess): Promise<void> 
   for (const report of reports) print("", String(report));
 }
 
-/** Resolves when the watch knows all about the present turn. The collector's pauses are reported a turn later. */
+/** Resolves when the watch knows all about the present tick. The collector's pauses are reported a tick later. */
 async function endOfTurn(): Promise<void> {
   await nextTurn();
   await nextTurn();

@@ -1,4 +1,7 @@
-/** What the benchmarks of a large store share: nodes as `metalraft serve` runs them, and clients in their process. */
+/**
+ * The common base of the benchmarks of a large store: nodes as `metalraft serve` runs them, and clients in their
+ * process.
+ */
 
 import { join } from "node:path";
 import { pino } from "#included/pino";
@@ -19,12 +22,12 @@ export const KEPT_ENTRIES = 1000;
 export const PREFIX = { key: Buffer.from("key/"), end: Buffer.from("key0") } as const;
 
 const FIRST_PORT = 24_100;
-/** Changes in a transaction, and transactions in flight at a time: the disk is not what is measured, and neither is a turn with more changes than
+/** Changes in a transaction, and transactions in flight at a time: the disk is not what is measured, and neither is a tick with more changes than
  * many clients would send at once. */
 const CHANGES = 100;
 const CLIENTS = 4;
 
-/** Clients far away would not all come in the same turn. */
+/** Clients far away would not all come in the same tick. */
 const clients = new TimeSlicer();
 
 export interface Place {
@@ -77,7 +80,10 @@ export async function fill(store: StoreService, count: number, putAt: (number: n
   await Promise.all(Array.from({ length: CLIENTS }, client));
 }
 
-/** Resolves when the store answers. @returns the number of its keys */
+/**
+ * Resolves when the store answers.
+ * @returns the number of its keys
+ */
 export async function answering(store: StoreService): Promise<number> {
   for (;;) {
     try {

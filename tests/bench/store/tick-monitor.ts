@@ -1,9 +1,9 @@
 /**
- * Finds the longest turn of the event loop, and says how much of it was spent on the garbage collector.
+ * Finds the longest tick of the event loop, and says how much of it was spent on the garbage collector.
  *
- * What others do on the machine does not count: the time in which other threads had the processor, and that in which a virtual machine
- * had none. Linux tells only the first. It also tells whether the thread gave up its processor to wait for something. If it did not, its
- * CPU time is all that the turn needed.
+ * Other load on the machine does not count: the time in which other threads had the processor, and that in which a
+ * virtual machine had none. Linux tells only the first. It also tells whether the thread gave up its processor to wait
+ * for something. If it did not, its CPU time is all that the tick needed.
  *
  * The watch lets the event loop sleep. Otherwise it would keep a processor from the threads that work for the event loop.
  */
@@ -15,7 +15,7 @@ const NS_PER_MS = 1e6;
 /** The position of the steal time in the first line of /proc/stat. */
 const STEAL_COLUMN = 8;
 const MS_PER_TICK = 10;
-/** No turn should take longer. */
+/** No tick should take longer. */
 const LIMIT_MS = 10;
 
 /** What the system knows of a thread, in ms. */
@@ -74,14 +74,14 @@ export interface TickReport {
   readonly turns: number;
   /** How many of them took longer than the limit. */
   readonly late: number;
-  /** How long the longest turn took, without what others did meanwhile. */
+  /** How long the longest tick took, without what others did meanwhile. */
   readonly longest: number;
-  /** Of that turn: its CPU time, and for how long the garbage collector paused it, by the clock. */
+  /** Of that tick: its CPU time, and for how long the garbage collector paused it, by the clock. */
   readonly cpu: number;
   readonly collector: number;
-  /** CPU time of all turns. */
+  /** CPU time of all ticks. */
   readonly total: number;
-  /** Steal time of the machine during all turns. If there is much of it, some is in the longest turn, too. */
+  /** Steal time of the machine during all ticks. If there is much of it, some is in the longest tick, too. */
   readonly stolen: number;
 }
 
@@ -119,7 +119,7 @@ export class TickMonitor {
     setImmediate(this.#next).unref();
   }
 
-  /** What has happened since the last call. The collector's pauses are known a turn later. */
+  /** What has happened since the last call. The collector's pauses are known a tick later. */
   take(): TickReport {
     const { begun, cpu, ended, length } = this.#longest;
     const within = this.#pauses.filter(({ at }) => at >= begun && at < ended);
@@ -164,7 +164,7 @@ export class TickMonitor {
     setImmediate(this.#next).unref();
   };
 
-  /** How often the thread waited for something in this turn. A thread that was not scheduled again has not waited. */
+  /** How often the thread waited for something in this tick. A thread that was not scheduled again has not waited. */
   #waitsUntil({ resumed }: ThreadTimes): number {
     if (resumed === this.#times.resumed) return 0;
     const before = this.#waits;

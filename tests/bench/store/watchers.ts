@@ -25,7 +25,7 @@ const [key, rangeEnd, watchers] = [Buffer.from(first), Buffer.from(end), Number(
 /** Told how many messages have arrived together. */
 let onMessages: (messages: number) => void = () => undefined;
 
-/** Resolves when there was a message for each place, which gets the ms from now to its arrival. */
+/** Resolves when there was a message for each slot, which gets the ms from now to its arrival. */
 function arrivals(delays: Float64Array): Promise<void> {
   const begun = performance.now();
   let arrived = 0;

@@ -1,6 +1,6 @@
 /**
- * `npm run bench -- --tls`: how much of the throughput TLS leaves. Two durable clusters of three run side by side, one with
- * certificates on all ports. The clients in load/ measure them in turn.
+ * `npm run bench -- --tls`: how much of the throughput TLS leaves. Two durable clusters of three run side by side, one
+ * with certificates on all ports. The clients in load/ measure them alternately.
  */
 
 import { execFile } from "node:child_process";
@@ -27,7 +27,10 @@ const TIMEOUT_MS = 300_000;
 const pairSchema = v.object({ name: v.string(), plain: v.number(), secure: v.number() });
 type Pair = v.InferOutput<typeof pairSchema>;
 
-/** Builds the clients, measures, and returns a table. @throws {BenchError} */
+/**
+ * Builds the clients, measures, and returns a table.
+ * @throws {BenchError}
+ */
 async function compareTls(): Promise<string> {
   expectTools("go");
   build("tls/load", "go", ["build", "-o", LOAD, "."]);

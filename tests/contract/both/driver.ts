@@ -140,10 +140,10 @@ export function newRequest(node: number, term: number): Settled<Request> {
 }
 
 const REFUSED: Request = { ...newRequest(0, 0), state: "refused" };
-/** What a leader refuses only temporarily. */
+/** The temporary errors of a leader. */
 const PASSING: readonly string[] = ["NOT_READY", "CHANGE_PENDING", "TRANSFERRING"];
 
-/** What both realizations share. */
+/** The base of both drivers. */
 export abstract class Driver implements ClusterDriver {
   /** Cut off from the others by `isolate`. */
   readonly #isolated = new Set<number>();

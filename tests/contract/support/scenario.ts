@@ -104,7 +104,7 @@ export class Scenario {
     }
   }
 
-  /** Time passes on all nodes, so that none is loyal to a leader any more. Then the node campaigns and wins. */
+  /** Time passes on all nodes, so that none sticks to a leader any more. Then the node campaigns and wins. */
   elect(id: number): void {
     this.forgetLeaders();
     this.expire(id);
@@ -295,7 +295,7 @@ export class Scenario {
       .join(" ");
   }
 
-  /** Whether a node rests, which means that no timer runs. */
+  /** Whether a node is quiescent, which means that no timer runs. */
   isQuiescent(id: number): boolean {
     return this.state(id).quiet !== 0;
   }

@@ -1,4 +1,4 @@
-/** Changes of membership: why each is refused, and what follows from one that is taken. */
+/** Changes of membership: the reasons for refusing one, and the effects of an accepted one. */
 
 import { describe, expect, it } from "vitest";
 import { ConfigurationFlag, MemberRole, MessageKind, Role, StatusCode, StorageResult } from "../../../host/core/abi.js";

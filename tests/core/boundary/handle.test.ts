@@ -1,6 +1,6 @@
 /**
- * What every export refuses whatever its arguments are: an address where no node lies, a node whose flush is running, one
- * that is not in the stage the export is meant for, and one that has stopped.
+ * The handles that every export refuses: an address where no node lies, a node whose flush is running, one that is not
+ * in the stage the export is meant for, and one that has stopped.
  */
 
 import { describe, expect, it } from "vitest";

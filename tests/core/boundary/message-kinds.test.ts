@@ -1,5 +1,5 @@
 /**
- * Messages of the kinds beside votes and Appends that are refused, each for one reason, and what is taken; see
+ * Messages of the kinds beside votes and Appends that are refused, each for one reason, and accepted ones; see
  * boundary-message.test.ts.
  */
 

@@ -1,4 +1,4 @@
-/** Capacity plans and arenas that the core refuses, and what the host says of them. */
+/** Capacity plans and arenas that the core refuses, and the host's error messages. */
 
 import { describe, expect, it } from "vitest";
 import { Plan as Layout, PlanLimit, StatusCode } from "../../../host/core/abi.js";

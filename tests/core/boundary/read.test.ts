@@ -1,4 +1,4 @@
-/** Reads: what is refused, what may be answered at once, and what the host is told later. */
+/** Reads: refused ones, immediate ones, and later reports to the host. */
 
 import { describe, expect, it } from "vitest";
 import { MessageFlag, MessageKind, ReadKind, Role, StatusCode } from "../../../host/core/abi.js";

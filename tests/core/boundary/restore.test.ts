@@ -1,4 +1,4 @@
-/** What a node refuses to take over from storage. */
+/** Stored state that a node refuses to restore. */
 
 import { describe, expect, it } from "vitest";
 import { EntryFrame, EntryKind, PlanLimit, StatusCode } from "../../../host/core/abi.js";

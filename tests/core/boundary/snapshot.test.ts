@@ -1,4 +1,4 @@
-/** Snapshots and compaction: what a host may report, what the log is afterwards, and how chunks come in and go out. */
+/** Snapshots and compaction: the host's reports, the log afterwards, and incoming and outgoing chunks. */
 
 import { describe, expect, it } from "vitest";
 import { MessageFlag, MessageKind, Role, StatusCode, StorageResult } from "../../../host/core/abi.js";

@@ -1,4 +1,4 @@
-/** Handing over leadership: who may be asked, what is refused meanwhile, and when the leader resumes. */
+/** Leadership transfer: valid targets, requests that are refused meanwhile, and when the leader resumes. */
 
 import { describe, expect, it } from "vitest";
 import { MemberRole, MessageKind, Role, StatusCode, TimerKind } from "../../../host/core/abi.js";
@@ -28,7 +28,7 @@ function beat(node: TestNode): void {
   expect(node.node.timer(node.now, TimerKind.HEARTBEAT)).toBe(OK);
 }
 
-/** A leader whose group rests. */
+/** A leader whose group is quiescent. */
 function restingLeader(): TestNode {
   const node = leader();
   for (let i = 0; !node.node.quiet; i++) {

@@ -1,6 +1,6 @@
 /**
- * Structural mutations of messages: each is data, so that a failing case can be shrunk and printed. Places are given as
- * any natural number and taken modulo what the message at hand has.
+ * Structural mutations of messages: each is data, so that a failing case can be shrunk and printed. Offsets are given
+ * as any natural number and taken modulo what the message at hand has.
  */
 
 import fc from "fast-check";
@@ -66,7 +66,7 @@ export type Mutation =
   | { readonly kind: "flip"; readonly bit: number }
   | { readonly kind: "dropEntry"; readonly entry: number }
   | { readonly kind: "repeatEntry"; readonly entry: number }
-  /** Puts the entries of another message after this one's, or in their place. */
+  /** Puts the entries of another message after this one's, or replaces them. */
   | { readonly kind: "splice"; readonly other: number; readonly replace: boolean };
 
 const place = fc.nat(0xffff);

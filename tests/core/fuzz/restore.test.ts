@@ -1,6 +1,6 @@
 /**
- * What a host hands over from its disk, damaged in every way: logs for `restoreEntries`, and bytes that may be a
- * configuration. Whether a configuration is taken is compared with a second reading of the rules in docs/reference/abi.md.
+ * Fuzzing of restored state, damaged in every way: logs for `restoreEntries`, and bytes that may be a configuration.
+ * Whether a configuration is taken is compared with a second reading of the rules in docs/reference/abi.md.
  */
 
 import fc from "fast-check";

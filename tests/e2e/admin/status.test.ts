@@ -1,4 +1,4 @@
-/** What `metalraft status` makes of members that answer. */
+/** The output of `metalraft status` for members that respond. */
 
 import { expect, test } from "vitest";
 import { HOST, startService } from "../../host/server/api/v1/http-fixture.js";

@@ -1,4 +1,4 @@
-/** What a firmware node makes of what servers ask over UDP: each ask is done once, however often it arrives. */
+/** A firmware node's handling of servers' RPCs over UDP: each takes effect once, however often it arrives. */
 
 import { createSocket, type Socket } from "node:dgram";
 import { join } from "node:path";

@@ -1,4 +1,4 @@
-/** A firmware node as a process: what it says and does about flags, flash and datagrams that are not right. */
+/** A firmware node as a process: its handling of wrong flags, flash and datagrams. */
 
 import { spawnSync } from "node:child_process";
 import { randomFillSync } from "node:crypto";

@@ -207,7 +207,7 @@ class MixedCluster {
     }
   }
 
-  /** Asks the leader, whoever that is, until it says ok. */
+  /** Asks the current leader until it says ok. */
   async change(line: string): Promise<void> {
     while (!(await (await this.leader()).ask(line)).startsWith("ok")) await pause();
   }

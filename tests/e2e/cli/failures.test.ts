@@ -1,4 +1,4 @@
-/** How a command fails: what it says, to people and to programs. */
+/** The errors of commands, for people and for programs. */
 
 import { spawn } from "node:child_process";
 import { mkdirSync, writeFileSync } from "node:fs";

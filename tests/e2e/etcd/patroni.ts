@@ -79,7 +79,10 @@ export class PatroniNode {
     });
   }
 
-  /** Nothing runs yet. @param store the addresses of its nodes */
+  /**
+   * Nothing runs yet.
+   * @param store the addresses of its nodes
+   */
   static async plan(name: string, store: readonly string[]): Promise<PatroniNode> {
     return new PatroniNode(name, store, await freePort(), await freePort());
   }

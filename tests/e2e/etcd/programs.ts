@@ -13,7 +13,10 @@ const INSTALL = {
 
 const run = promisify(execFile);
 
-/** Runs a program to its end. @returns what it wrote to standard output */
+/**
+ * Runs a program to its end.
+ * @returns what it wrote to standard output
+ */
 export async function runProgram(
   program: string,
   args: readonly string[],

@@ -61,6 +61,6 @@ test("etcdctl and openssl speak TLS with a cluster, and the certificate says who
     expect(response).toMatch(/HTTP\/1\.1 200 OK[\s\S]*\r\n\r\n1$/);
     expect(ask(flag)).toContain("HTTP/1.1 401 Unauthorized");
   }
-  // Whoever is older than that gets no connection.
+  // An older client gets no connection.
   expect(ask("-tls1_1", "-cipher", "DEFAULT@SECLEVEL=0", ...asRoot)).not.toContain("HTTP/1.1");
 });

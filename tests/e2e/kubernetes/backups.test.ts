@@ -17,7 +17,10 @@ const FOREIGN = ["0-manual", "2020-01-01T00-00-00Z", "2020-01-01T00-00-00Z.other
   .concat(`2020-01-01T00-00-00Z.default.${NAME}.0123456789abcdef`)
   .map((name) => `${name}.backup`);
 
-/** Makes two backups beside foreign ones in a directory, of which one is to stay. @returns its name */
+/**
+ * Makes two backups beside foreign ones in a directory, of which one is to stay.
+ * @returns its name
+ */
 async function backUpTwice({ plane, pods }: Release, directory: string): Promise<string> {
   mkdirSync(directory, { recursive: true });
   for (const name of FOREIGN) writeFileSync(join(directory, name), "not the job's");
@@ -34,7 +37,10 @@ async function backUpTwice({ plane, pods }: Release, directory: string): Promise
   return names.at(-1) ?? "";
 }
 
-/** Installs the release anew on empty volumes. @returns the value that it then has */
+/**
+ * Installs the release anew on empty volumes.
+ * @returns the value that it then has
+ */
 async function reinstall(release: Release, ...values: readonly string[]): Promise<string> {
   const { plane, pods } = release;
   await plane.helm("uninstall", "demo");

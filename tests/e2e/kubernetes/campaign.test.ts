@@ -17,7 +17,10 @@ interface JobPod extends KubeObject {
   readonly spec: { readonly containers: readonly { readonly args: readonly string[] }[] };
 }
 
-/** Runs the pod's container as a kubelet would, for fewer runs. @returns its log */
+/**
+ * Runs the pod's container as a kubelet would, for fewer runs.
+ * @returns its log
+ */
 async function runPod(plane: ControlPlane, { metadata, spec }: JobPod): Promise<string> {
   const index = metadata.annotations[INDEX] ?? "";
   const args = (spec.containers[0]?.args ?? []).map((argument) => argument.replace("$(JOB_COMPLETION_INDEX)", index));

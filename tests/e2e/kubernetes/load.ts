@@ -14,7 +14,10 @@ export class Load {
     this.#ended = this.#run();
   }
 
-  /** Stops writing. @returns the acknowledged writes that can no longer be read, and how many there were. */
+  /**
+   * Stops writing.
+   * @returns the acknowledged writes that can no longer be read, and how many there were.
+   */
   async stop(): Promise<{ readonly written: number; readonly lost: readonly number[] }> {
     this.#isStopping = true;
     await this.#ended;

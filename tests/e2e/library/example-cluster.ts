@@ -13,7 +13,10 @@ import { freePorts } from "../../support/processes/ports.js";
 
 const WAIT = { timeout: EXAMPLE_TIMEOUT, interval: 20 };
 
-/** A project that is removed when the test ends. @param packages paths, by name */
+/**
+ * A project that is removed when the test ends.
+ * @param packages paths, by name
+ */
 export function makeProject(packages: Readonly<Record<string, string>> = {}): string {
   const directory = mkdtempSync(join(tmpdir(), "metalraft-project-"));
   onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
@@ -52,7 +55,10 @@ export class ExampleProcess {
     onTestFinished(() => this.kill());
   }
 
-  /** Types a line. @returns the next line that it prints */
+  /**
+   * Types a line.
+   * @returns the next line that it prints
+   */
   type(line: string): Promise<string | undefined> {
     const count = this.lines.length;
     this.#child.stdin?.write(`${line}\n`);

@@ -9,7 +9,7 @@ import { HOST, HttpClient } from "../../support/processes/http-client.js";
 /** A bound on hanging, in ms. */
 vi.setConfig({ testTimeout: 60_000 });
 
-/** With so few, a node has places for 150 clients. */
+/** With so few, a node has slots for 150 clients. */
 const FEW = { descriptors: 300 };
 const CONNECTIONS = 250;
 

@@ -1,4 +1,4 @@
-/** What an operator reads in the log of a node. */
+/** The log of a node, as an operator reads it. */
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,4 +1,4 @@
-/** Requests that concern many keys take several turns on each node, while it frees memory, and while nodes are killed. All have the same data in the end. */
+/** Requests that concern many keys take several ticks on each node, while it frees memory, and while nodes are killed. All have the same data in the end. */
 
 import fc from "fast-check";
 import { expect, test } from "vitest";

@@ -1,4 +1,4 @@
-/** What users of `metalraft serve` meet: small clusters of real processes. */
+/** `metalraft serve` in small clusters of real processes. */
 
 import { readFileSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";

@@ -1,4 +1,4 @@
-/** Clusters that speak TLS: what clients notice while certificates are replaced, and what strangers get from any kind of cluster. */
+/** Clusters with TLS: clients during the replacement of certificates, and the responses to unauthenticated clients. */
 
 import { connect } from "node:tls";
 import { expect, onTestFinished, test, vi } from "vitest";

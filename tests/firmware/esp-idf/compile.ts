@@ -38,7 +38,7 @@ export interface Compilation {
   readonly prelude?: string;
 }
 
-/** Lets the compiler read the port's own sources, which depend on settings and target; answers what it complains about. */
+/** Lets the compiler read the port's own sources, which depend on settings and target; returns what it complains about. */
 export function compile({ after = [], before = [], directory, prelude, settings, target }: Compilation): string {
   const place = mkdtempSync(join(directory, `${target}-`));
   writeSdkconfig(place, target, settings);

@@ -1,4 +1,4 @@
-/** Writers share memory, and nobody notices. */
+/** Writers share memory without affecting each other. */
 
 import { expect, test } from "vitest";
 import { FieldReader, FieldWriter } from "../../../host/base/bytes.js";

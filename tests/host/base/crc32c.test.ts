@@ -1,3 +1,5 @@
+/** CRC-32C, native and in JavaScript. */
+
 import { crc32c as native } from "@node-rs/crc32";
 import fc from "fast-check";
 import { expect, it } from "vitest";

@@ -1,4 +1,4 @@
-/** The forms in which text comes. */
+/** The accepted encodings and forms of text. */
 
 import { expect, test } from "vitest";
 import { decodeText, linesOf, TextError } from "../../../host/base/text.js";

@@ -1,4 +1,4 @@
-/** How much a node does before the event loop continues. */
+/** The time slicer: the amount of work before the event loop continues. */
 
 import { expect, onTestFinished, test } from "vitest";
 import { LONG_WORK_MS, TimeSlicer } from "../../../host/base/time-slicer.js";
@@ -41,7 +41,7 @@ test("commands that take long to apply are spread over several turns", async () 
   await expect.poll(() => node.isLeader).toBe(true);
   await Promise.all(Array.from({ length: COMMANDS }, () => node.propose(Uint8Array.of(1))));
   expect(applied).toBe(COMMANDS);
-  // A turn has two milliseconds, and does not stop in the middle of a command.
+  // A tick has two milliseconds, and does not stop in the middle of a command.
   expect(most).toBeLessThan(10);
 });
 
@@ -131,7 +131,7 @@ test("all long work together takes a fixed time of a turn, and whoever waits get
   };
   await Promise.all([work("long", 100), work("short", 5), work("other", 100)]);
   isOver = true;
-  // Each of the three begins with a step; from then on, four steps take the time of a turn.
+  // Each of the three begins with a step; from then on, four steps take the time of a tick.
   expect(Math.max(...perTurn)).toBeLessThanOrEqual(3 + 4);
   expect(Math.max(...perTurn.slice(2))).toBe(4);
   expect(order[0]).toBe("short");

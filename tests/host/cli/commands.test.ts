@@ -1,3 +1,5 @@
+/** The list of commands. */
+
 import { describe, expect, it } from "vitest";
 import { COMMANDS, calledCommand, loadCommand } from "../../../host/cli/commands.js";
 

@@ -4,7 +4,7 @@ import { expect, vi } from "vitest";
 import { runCommand } from "../../../host/cli/program.js";
 import { identifyAs, logInAs } from "../../../host/client/admin-client.js";
 
-/** A port at which nobody answers, and no patience. */
+/** A port at which nobody answers, and a short timeout. */
 export const NOBODY = ["--node", "127.0.0.1:1", "--timeout", "1"];
 
 /** What a command that fails writes: to standard error, unless stated. */

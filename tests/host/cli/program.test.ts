@@ -1,4 +1,4 @@
-/** What the command line says before any command runs, or when none can. */
+/** The output of the command line before a command runs, or when none can. */
 
 import { expect, onTestFinished, test, vi } from "vitest";
 import { complaintOf, NOBODY, responseOf } from "./complaint.js";

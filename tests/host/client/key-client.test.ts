@@ -1,4 +1,4 @@
-/** How commands for keys try again. */
+/** The retries of the commands for keys. */
 
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";

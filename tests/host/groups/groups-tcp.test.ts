@@ -1,4 +1,7 @@
-/** Many groups over TCP and on real disks: what connects two hosts, and what tells a resting group that its leader is gone. */
+/**
+ * Many groups over TCP and on real disks: the connection of two hosts, and how a quiescent group learns that its leader
+ * is gone.
+ */
 
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -27,7 +27,7 @@ import { byExtent } from "../../support/extent.js";
 import { type Draw, drawFrom, FaultyDisk } from "../storage/faulty-disk.js";
 
 const DIRECTORY = "/groups";
-/** More turns of the microtask queue than any of the log's promises needs to move on by one call of the disk. */
+/** More ticks of the microtask queue than any of the log's promises needs to move on by one call of the disk. */
 const TIME_SLICER = 40;
 
 async function turns(): Promise<void> {

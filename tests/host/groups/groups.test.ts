@@ -1,4 +1,4 @@
-/** Many groups in three hosts: they elect, commit, rest, wake, and survive a crash; and what they share is shared. */
+/** Many groups in three hosts: they elect, commit, quiesce, wake, survive a crash, and share their resources. */
 
 import { afterEach, describe, expect, test } from "vitest";
 import { abi } from "../../../host/index.js";

@@ -1,4 +1,4 @@
-/** What cluster version 4 changes in the state machine, and that lower versions stay as older releases apply them. */
+/** The changes of cluster version 4 in the state machine. Lower versions stay as older releases apply them. */
 
 import { expect, test } from "vitest";
 import { KvMachine } from "../../../host/kv/machine.js";

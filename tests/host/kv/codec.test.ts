@@ -1,4 +1,4 @@
-/** The bytes of commands, to the last one: what a log holds must be read the same by every later version. */
+/** The exact bytes of commands: every later version must read a log the same way. */
 
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";

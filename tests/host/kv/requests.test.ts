@@ -1,4 +1,7 @@
-/** Requests of the log: whoever starts from a snapshot comes to the same state, history included, as who applied all. */
+/**
+ * Requests of the log: a member that starts from a snapshot reaches the same state, history included, as one that
+ * applied all entries.
+ */
 
 import fc from "fast-check";
 import { expect, test } from "vitest";

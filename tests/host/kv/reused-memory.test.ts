@@ -165,7 +165,7 @@ test.each<[string, (store: Store) => void]>([
   const slabs = new Slabs();
   const store = new Store(slabs);
   store.put(1000, 130_000);
-  // Until the turn ends, a new weak reference keeps its target.
+  // Until the tick ends, a new weak reference keeps its target.
   await new Promise((resolve) => setImmediate(resolve));
   const full = bufferBytes();
   free(store);

@@ -1,4 +1,4 @@
-/** What the key-value machine has, as a whole: its snapshot, its digest, and the order of its keys. */
+/** The whole state of the key-value machine: its snapshot, its digest, and the order of its keys. */
 
 import { createHash } from "node:crypto";
 import fc from "fast-check";

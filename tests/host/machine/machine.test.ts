@@ -1,4 +1,4 @@
-/** Machines as `.wasm`: from the source to a replica, and what is refused on the way. */
+/** Machines as `.wasm`: from the source to a replica, and the errors on the way. */
 
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,4 +1,4 @@
-/** The durability contract on the host's side: what leaves when, and what the core is told. */
+/** The durability contract on the host's side: when messages leave, and when the core learns of durable writes. */
 
 import { describe, expect, it } from "vitest";
 import { Barrier } from "../../../host/node/barrier.js";

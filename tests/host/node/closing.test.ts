@@ -1,4 +1,6 @@
-/** Nodes whose disks give errors when they start and when they stop: what can be closed is closed, and all is told. */
+/**
+ * Nodes whose disks give errors when they start and when they stop: all stores are closed, and all errors are reported.
+ */
 
 import { describe, expect, it } from "vitest";
 import {

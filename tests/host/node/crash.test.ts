@@ -52,7 +52,7 @@ class Life {
     await until(() => this.node.isLeader);
   }
 
-  /** Nobody hears of this life any more. */
+  /** Nobody hears of this incarnation any more. */
   end(): void {
     this.#ended = true;
   }

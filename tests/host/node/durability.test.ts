@@ -1,6 +1,6 @@
 /**
- * What a node says waits for its disk: with disks that stand still, nothing is acknowledged and nobody is elected that
- * would rest on them.
+ * A node's messages wait for its disk. While disks hang, nothing is acknowledged and no election succeeds that would
+ * rely on them.
  */
 
 import { afterEach, describe, expect, it } from "vitest";
@@ -15,7 +15,7 @@ import type { Snapshots } from "../../../host/node/snapshot/snapshots.js";
 import { MemoryCluster, text, until } from "../../support/memory-cluster.js";
 import { drawFrom, FaultyDisk } from "../storage/faulty-disk.js";
 
-/** Turns, a millisecond each, in which a cluster of memory transports elects and commits several times over; fewer than
+/** Ticks, a millisecond each, in which a cluster of memory transports elects and commits several times over; fewer than
  * make an election timeout, as who cannot answer is given up then. */
 const MANY_TURNS = 40;
 

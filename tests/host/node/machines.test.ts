@@ -1,4 +1,4 @@
-/** State machines that do not do what a node needs of them, and work all the same, or seem to. */
+/** State machines that break their contract, and still work or seem to. */
 
 import { afterEach, expect, it } from "vitest";
 import type { EntryPosition, NodeNotice, StateMachine } from "../../../host/index.js";

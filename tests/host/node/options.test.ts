@@ -1,4 +1,6 @@
-/** What a node is given by mistake: it says so at once, instead of starting and never working, or storing something else. */
+/**
+ * Wrong options of a node: it reports them at once, instead of starting and never working, or storing something else.
+ */
 
 import { afterEach, describe, expect, test } from "vitest";
 import {

@@ -1,4 +1,4 @@
-/** Whose log it is, and with whom its cluster began: what a node notes at its first start. */
+/** The owner record that a node writes at its first start: its id, and the initial members. */
 
 import { writeFileSync } from "node:fs";
 import { afterEach, expect, test } from "vitest";
@@ -15,7 +15,7 @@ afterEach(async () => {
 
 const members = (...ids: number[]) => ids.map((id) => ({ id, address: `memory:${id}` }));
 
-/** In a real directory, and in real time, because disks are slower than turns of the event loop. */
+/** In a real directory, and in real time, because disks are slower than ticks of the event loop. */
 const inDirectory = (directory: string) => ({
   storage: new WalStorage({ folder: directory }),
   timers: new RealTimers(),

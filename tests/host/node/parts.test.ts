@@ -189,7 +189,7 @@ describe("dialing", () => {
         { id: 2, address: "new:2" },
       ]),
     ).toEqual(["+2 new:2"]);
-    // It rolls back, and another comes to stand at its place.
+    // It rolls back, and another takes its index.
     expect(inForce(3, [{ id: 1 }, { id: 2 }, { id: 3 }])).toEqual(["+2 given:2"]);
     expect(inForce(4, [{ id: 1 }, { id: 2 }])).toEqual([]);
     state.configuration = encodeConfiguration([{ id: 1 }, { id: 4, address: "a:4" }]);

@@ -1,4 +1,4 @@
-/** Commands that take the state machine several turns: the node goes on, and nothing overtakes them. */
+/** Commands that take the state machine several ticks: the node goes on, and nothing overtakes them. */
 
 import { afterEach, expect, it } from "vitest";
 import { TimeSlicer } from "../../../host/base/time-slicer.js";

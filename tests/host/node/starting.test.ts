@@ -122,7 +122,7 @@ describe("a node that is stopped while it starts", () => {
     await started;
     expect(node.status.running).toBe(false);
     expect(() => storage.sync()).toThrow("not open");
-    // The network has a place for it again.
+    // The network has an inbox for it again.
     await made().start();
   });
 

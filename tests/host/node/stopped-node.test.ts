@@ -70,8 +70,8 @@ async function save(index: number, term: number, command: string): Promise<void>
 }
 
 /**
- * Starts the node of the directory, as one of three if nothing there says otherwise. @returns what it applied once it
- * leads
+ * Starts the node of the directory, as one of three if nothing there says otherwise.
+ * @returns what it applied once it leads
  */
 async function commandsOfLeader() {
   const machine = new Recorder();

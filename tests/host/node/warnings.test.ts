@@ -1,3 +1,5 @@
+/** A node's warnings. */
+
 import { afterEach, expect, it, onTestFinished, vi } from "vitest";
 import { MemoryCluster } from "../../support/memory-cluster.js";
 

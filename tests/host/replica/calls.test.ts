@@ -1,3 +1,5 @@
+/** The commands and queries of a replica. */
+
 import { describe, expect, expectTypeOf, it } from "vitest";
 import { defineMachine, type Replica } from "../../../host/index.js";
 import { isPacket } from "../../../host/transport/requests/format.js";

@@ -1,3 +1,5 @@
+/** Replicas in a cluster. */
+
 import { describe, expect, it } from "vitest";
 import type { ChangeEvent, LeaderEvent } from "../../../host/index.js";
 import { journal } from "./machines.js";

@@ -1,3 +1,5 @@
+/** The codecs of inputs, results and states. */
+
 import { deepStrictEqual } from "node:assert";
 import { runInNewContext } from "node:vm";
 import fc from "fast-check";

@@ -1,3 +1,5 @@
+/** Durable machines. */
+
 import { expect, it } from "vitest";
 import { defineDurableMachine, type Machine } from "../../../host/index.js";
 import { durableJournal, ledgers } from "./machines.js";

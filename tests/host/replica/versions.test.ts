@@ -1,3 +1,5 @@
+/** Versions of a machine, and their migration. */
+
 import { expect, it } from "vitest";
 import { defineMachine, type Replica } from "../../../host/index.js";
 import { VirtualCluster } from "./virtual-cluster.js";

@@ -92,7 +92,10 @@ export class VirtualCluster extends InProcessCluster<Replica, VirtualClock> {
     return this.settle(this.open(machine, id, more));
   }
 
-  /** Starts all members. @returns them, the leader first */
+  /**
+   * Starts all members.
+   * @returns them, the leader first
+   */
   async startAll<State, C, Q>(machine: Machine<State, C, Q>, more: (id: number) => Partial<ReplicaParts> = () => ({})) {
     const replicas = await this.settle(Promise.all(this.ids.map((id) => this.open(machine, id, more(id)))));
     await this.until(() => replicas.every(({ version }) => version > 0) && replicas.some(({ isLeader }) => isLeader));

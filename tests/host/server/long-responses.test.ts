@@ -1,4 +1,4 @@
-/** No request reads much of the store in one turn of the event loop, whether it has many keys or long values, in any protocol. */
+/** No request reads much of the store in one tick of the event loop, whether it has many keys or long values, in any protocol. */
 
 import { request } from "node:http";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
@@ -25,7 +25,10 @@ const keyOf = (number: number) => `key/${String(number).padStart(5, "0")}`;
 const keysOf = (kvs: readonly (KeyValue | undefined)[]) => kvs.map((kv) => String(Buffer.from(kv?.key ?? [])));
 const keysInJson = (kvs: readonly { key: string }[]) => kvs.map(({ key }) => String(Buffer.from(key, "base64")));
 
-/** From now on a turn has time for a few steps. @returns a function that tells the most reads in one turn */
+/**
+ * From now on a tick has time for a few steps.
+ * @returns a function that tells the most reads in one tick
+ */
 function countReads(read: Read): () => number {
   let [steps, reads, most] = [0, 0, 0];
   const original = StoredKeyValue.prototype[read];
@@ -59,7 +62,10 @@ class Client {
     return JSON.parse(await response.text());
   }
 
-  /** Deletes all keys under several watches. @returns for each of them the previous keys that it has been told of */
+  /**
+   * Deletes all keys under several watches.
+   * @returns for each of them the previous keys that it has been told of
+   */
   async watchDeletion(count: number, watches: number, fragment: boolean): Promise<string[][]> {
     const stream = this.grpc.open(WatchService, "Watch");
     const seen = Array.from({ length: watches }, (): string[] => []);
@@ -72,7 +78,10 @@ class Client {
     return seen;
   }
 
-  /** The same over HTTP. @returns what follows the first piece, once that is complete */
+  /**
+   * The same over HTTP.
+   * @returns what follows the first piece, once that is complete
+   */
   followDeletion(path: string, body: object | undefined, isComplete: (text: string) => boolean): Promise<string> {
     return new Promise((resolve, reject) => {
       const asking = request(this.url + path, { method: body === undefined ? "GET" : "POST" }, (response) => {

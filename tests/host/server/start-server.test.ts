@@ -1,3 +1,5 @@
+/** `startServer`. */
+
 import { expect, it, onTestFinished } from "vitest";
 import { pino } from "#included/pino";
 import { type ServerMember, type ServerOptions, startServer } from "../../../host/server/index.js";

@@ -1,6 +1,4 @@
-/**
- * What MemoryStorage promises beyond the contract of every storage.
- */
+/** The guarantees of MemoryStorage beyond the contract of every storage. */
 
 import { expect, test } from "vitest";
 import { MemoryStorage } from "../../../host/storage/memory.js";

@@ -1,6 +1,4 @@
-/**
- * ManualTimers: time that moves only when told, in an order that can be told again.
- */
+/** ManualTimers: time that moves only on request, in a repeatable order. */
 
 import { describe, expect, it } from "vitest";
 import { ManualTimers, type ManualTimersOptions } from "../../../host/timer/manual.js";

@@ -1,4 +1,4 @@
-/** Files with certificates and keys: what fits together, and what is wrong with the rest. */
+/** Files with certificates and keys: valid sets, and the errors for all others. */
 
 import { createPrivateKey, generateKeyPairSync } from "node:crypto";
 import { readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";

@@ -1,5 +1,5 @@
 /**
- * MemoryTransport: delivery in a later turn, bounds, the filter, coming and going.
+ * MemoryTransport: delivery in a later tick, bounds, the filter, coming and going.
  */
 
 import { beforeEach, describe, expect, it } from "vitest";
@@ -7,14 +7,14 @@ import { TransportError } from "../../../host/traits/transport.js";
 import { MemoryNetwork, type MemoryNetworkOptions, MemoryTransport } from "../../../host/transport/memory.js";
 import { bytesOf, Recorder, turn } from "./peers.js";
 
-/** Tasks the network wants run in a later turn. */
+/** Tasks the network wants run in a later tick. */
 let tasks: (() => void)[];
 
 beforeEach(() => {
   tasks = [];
 });
 
-/** Runs the turns that are due now, not those they bring about. */
+/** Runs the ticks that are due now, not those they bring about. */
 function runTurn(): void {
   for (const task of tasks.splice(0)) task();
 }

@@ -1,6 +1,6 @@
 /**
- * What the transport tests share: a recorder of all that a transport reports, nodes that are stopped after each test, and
- * bare sockets that speak as much of the protocol as a test wants them to.
+ * The helpers of the transport tests: a recorder of all that a transport reports, nodes that are stopped after each
+ * test, and bare sockets that speak as much of the protocol as a test wants them to.
  */
 
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
@@ -116,12 +116,12 @@ export async function link(from: TestNode, to: NodeId, address: string): Promise
   await from.recorder.until(() => from.transport.connected.includes(to));
 }
 
-/** Lets turns pass until something holds that no event of a test tells of. */
+/** Lets ticks pass until something holds that no event of a test tells of. */
 export async function untilHolds(condition: () => boolean): Promise<void> {
   while (!condition()) await turn();
 }
 
-/** Lets what has been sent in this turn be handed over, or reported. */
+/** Lets what has been sent in this tick be handed over, or reported. */
 export const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 export const portOf = (address: string): number => Number(address.slice(address.lastIndexOf(":") + 1));
@@ -193,7 +193,7 @@ export class BareSocket extends Happenings {
   }
 }
 
-/** A bare listening socket in the place of a peer. */
+/** A bare listening socket in place of a peer. */
 export class BareServer extends Happenings {
   readonly accepted: BareSocket[] = [];
   readonly #server: Server;

@@ -140,7 +140,10 @@ export class Network {
     return wanted.map((end) => this.#diallers.get(end)).filter((id) => id !== undefined);
   }
 
-  /** Has something that waits happen. @returns whether there was anything */
+  /**
+   * Has something that waits happen.
+   * @returns whether there was anything
+   */
   async step(): Promise<boolean> {
     const busy = this.#ends.filter(({ waiting }) => waiting.length > 0);
     const end = busy[Math.floor(this.#random() * busy.length)];

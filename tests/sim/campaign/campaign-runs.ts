@@ -5,7 +5,10 @@ import { runSeeds } from "../../../sim/campaign/runner.js";
 import { sharedWords } from "../../../sim/campaign/seeds.js";
 import type { Simulator, Sums } from "../../../sim/campaign/simulator.js";
 
-/** What so many seeds come to. @param seed the first one */
+/**
+ * What so many seeds come to.
+ * @param seed the first one
+ */
 export async function runSome<Tally extends Sums, Trace>(
   simulator: Simulator<Tally, Trace>,
   runs: number,

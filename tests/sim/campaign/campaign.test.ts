@@ -1,4 +1,4 @@
-/** Campaigns: the same seeds come to the same, what fails is shrunk and told. */
+/** Campaigns: the same seeds give the same results, and failures are shrunk and reported. */
 
 import { describe, expect, it } from "vitest";
 import { MessageKind } from "../../../host/core/abi.js";

@@ -1,6 +1,7 @@
 /**
- * What once failed does not fail again, and is still the run that failed. METALRAFT_RECORD_CORPUS=1 writes down what the
- * runs come to now: after a change on purpose of what a run with the same settings does, and for a new entry.
+ * The regression corpus: each run that once failed passes now, and is still the same run. METALRAFT_RECORD_CORPUS=1
+ * writes down what the runs come to now: after a change on purpose of what a run with the same settings does, and for a
+ * new entry.
  */
 
 import { describe, expect, it } from "vitest";

@@ -1,7 +1,7 @@
 /**
- * What once failed: a file for each run in sim/corpus/, with all that the run follows from beside its core, so that it stays
- * the same run whatever campaigns draw, and with the digest that shows that it did. What a run draws from its seed when it
- * is opened (who votes, and of some the sizes) is drawn again; the digest shows that, too.
+ * The regression corpus: a file for each run in sim/corpus/, with all that the run follows from beside its core, so
+ * that it stays the same run whatever campaigns draw, and with the digest that shows that it did. What a run draws from
+ * its seed when it is opened (who votes, and of some the sizes) is drawn again; the digest shows that, too.
  */
 
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";

@@ -210,7 +210,7 @@ describe("a worker that dies", () => {
   });
 
   it("before it takes a seed has no place any more, and what was found before is reported", async () => {
-    // One that does nothing, and one that does not even begin when it takes the place of another.
+    // One that does nothing, and one that does not even begin when it replaces another.
     const workers = start(`
       if (worker === 0) {
         if (Atomics.load(words, 0) > 0) throw new Error("no thread");

@@ -1,6 +1,7 @@
 /**
- * The rules of conduct are checked: each gets a history that breaks it and has to fire, and one that keeps it. Then cores
- * that misbehave have to be caught by them in whole runs, so that each is known to be told of what it judges.
+ * The behavioural invariants are checked: each gets a history that breaks it and has to fire, and one that keeps it.
+ * Then cores that misbehave have to be caught by them in whole runs, so that each is known to get the events that it
+ * checks.
  */
 
 import { beforeAll, describe, expect, it } from "vitest";

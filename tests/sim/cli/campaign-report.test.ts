@@ -1,4 +1,4 @@
-/** What a campaign tells of its failures, and what it keeps of them. */
+/** A campaign's report of its failures, and the files that it keeps. */
 
 import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

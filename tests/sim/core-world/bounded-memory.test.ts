@@ -1,4 +1,4 @@
-/** What a node keeps for others stays within bounds: a core, or a node, that keeps more and more is found. */
+/** A host's memory for a node stays within bounds: a core, or a node, that keeps more and more is found. */
 
 import { describe, expect, it } from "vitest";
 import { MessageKind, ReadKind } from "../../../host/core/abi.js";

@@ -1,6 +1,6 @@
 /**
  * The world notices when a core breaks its contract: the shipped core after effects that are falsified one at a time.
- * So every rule is known to be wired to what it judges.
+ * So every rule is known to be wired to the effects that it checks.
  */
 
 import { describe, expect, it } from "vitest";

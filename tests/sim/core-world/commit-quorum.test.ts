@@ -1,6 +1,6 @@
 /**
- * By whose voters the rule "commit quorum" judges: those of the configuration by which the leader committed. That need not be
- * the one in force when the simulator looks: a commit can bring about the next one.
+ * The voters that the rule "commit quorum" counts: those of the configuration by which the leader committed. That need
+ * not be the one in force when the simulator looks: a commit can bring about the next one.
  */
 
 import { expect, it } from "vitest";

@@ -1,4 +1,4 @@
-/** The simulated disk: what is durable when, what a crash keeps, and what may be reported. */
+/** The simulated disk: durability, the state after a crash, and the errors that it may report. */
 
 import { beforeEach, describe, expect, it } from "vitest";
 import { EMPTY_LOG, type LogPath, LogTree } from "../../../sim/base/log-tree.js";

@@ -1,4 +1,4 @@
-/** The shipped core after effects that are falsified: what the simulator has to catch. */
+/** The shipped core with falsified effects, which the simulator must catch. */
 
 import { Header } from "../../../host/core/abi.js";
 import type { CoreEffects, CoreUnderTest, NodeUnderTest, Region } from "../../../sim/engines/core-under-test.js";
@@ -35,7 +35,7 @@ export class FalsifiedCore implements CoreUnderTest {
   }
 }
 
-/** The kind of the message at a place. */
+/** The kind of the message at an offset. */
 export function kindAt(memory: Region, offset: number): number {
   return memory.bytes[offset + Header.kind] ?? 0;
 }

@@ -1,4 +1,4 @@
-/** Clients with sessions: what they ask for several times is applied once, and a table that forgets is found. */
+/** Clients with sessions: a repeated command is applied once, and a table that forgets is found. */
 
 import { afterEach, describe, expect, it, vi } from "vitest";
 import { decodeEnvelope } from "../../../host/session/envelope.js";
@@ -181,7 +181,7 @@ describe("a client with a session", () => {
     expect(decodeEnvelope(again.envelope)).toEqual(decodeEnvelope(begun.envelope));
     expect(decodeEnvelope(again.envelope)).toMatchObject({ kind: "command", session: 8, sequence: 1, lowest: 1 });
     expect(sessions.open).toBe(1);
-    // An entry of another term stands at its place: no response.
+    // An entry of another term stands at its index: no response.
     sessions.taken(1, 9, 1, client, again);
     sessions.applied(1, 9, 2, { kind: "applied", result: 5, replayed: false });
     expect(sessions.open).toBe(1);

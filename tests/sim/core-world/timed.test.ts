@@ -1,3 +1,5 @@
+/** Timed runs of the core's simulator. */
+
 import { describe, expect, it } from "vitest";
 import { coreSimulator } from "../../../sim/campaign/core-simulator.js";
 import { ROOMY_CAPACITY } from "../../../sim/core-world/settings.js";

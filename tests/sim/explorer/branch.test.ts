@@ -1,3 +1,5 @@
+/** Branches of the explorer: the scheduler, forks and scenarios. */
+
 import { expect, test } from "vitest";
 import { V8Core } from "../../../sim/engines/v8-core.js";
 import { Branch } from "../../../sim/explorer/branch.js";

@@ -1,4 +1,4 @@
-/** What the page writes can be read, in light and dark colours (WCAG 2, contrast of at least 4.5). */
+/** The page's text is readable in light and dark colours (WCAG 2, contrast of at least 4.5). */
 
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";

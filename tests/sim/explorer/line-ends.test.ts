@@ -1,3 +1,5 @@
+/** Line ends of values that are edited in the key browser. */
+
 import { expect, test } from "vitest";
 import { withLineEndsOf } from "../../../sim/explorer/line-ends.js";
 

@@ -1,3 +1,5 @@
+/** The explorer's session: opening runs, and actions on them. */
+
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { shippedCore } from "../../../host/core/module.js";
 import { LINEARIZABILITY } from "../../../sim/core-world/checks/verdict.js";

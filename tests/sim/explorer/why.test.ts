@@ -1,3 +1,5 @@
+/** The explorer's explanations. */
+
 import { beforeAll, expect, test } from "vitest";
 import { V8Core } from "../../../sim/engines/v8-core.js";
 import { Branch } from "../../../sim/explorer/branch.js";

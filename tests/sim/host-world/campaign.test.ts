@@ -1,4 +1,7 @@
-/** Campaigns of the host world: the same seeds come to the same, what fails is shrunk and drawn, and errors are failures, too. */
+/**
+ * Campaigns of the host world: the same seeds give the same results, failures are shrunk and drawn, and errors are
+ * failures, too.
+ */
 
 import { describe, expect, it } from "vitest";
 import { shippedCore } from "../../../host/core/module.js";

@@ -1,4 +1,7 @@
-/** What the host world judges beside the log: votes, snapshots, local reads, and what disks and clients do for it. */
+/**
+ * The host world's checks beside the log: votes, snapshots and local reads, and the parts of disks and clients that
+ * they need.
+ */
 
 import { describe, expect, it } from "vitest";
 import { Node } from "../../../host/core/abi.js";

@@ -12,7 +12,10 @@ const DISASTERS: Partial<HostSettings> = {
   thinking: 10,
 };
 
-/** Runs seeds, which keep every rule, until all these rare paths were reached. @returns those that were not */
+/**
+ * Runs seeds, which keep every rule, until all these rare paths were reached.
+ * @returns those that were not
+ */
 async function missedOf(awaited: readonly string[], settings: Partial<HostSettings>): Promise<string[]> {
   const missed = new Set(awaited);
   for (let seed = 1; seed <= MAX_SEEDS && missed.size > 0; seed++) {

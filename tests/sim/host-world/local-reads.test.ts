@@ -1,4 +1,4 @@
-/** The age that nodes say their state has, where groups rest: held against whom they have really heard of, after every event. */
+/** The staleness that nodes report while groups are quiescent, against their real contacts after every event. */
 
 import { describe, expect, it } from "vitest";
 import { Node } from "../../../host/core/abi.js";
@@ -21,7 +21,9 @@ const RESTFUL = {
   capacity: { ...HOST_CAPACITY, quiesceRounds: 3 },
 } as const;
 
-/** Hides from the host that a node rests, so that it takes the time of the waking for that of a leader's message. */
+/**
+ * Hides from the host that a node is quiescent, so that it takes the time of the waking for that of a leader's message.
+ */
 function sleepwalking(instance: CoreInstance): void {
   const { init } = instance.exports;
   const u32 = instance.u32.bind(instance);
@@ -33,8 +35,10 @@ function sleepwalking(instance: CoreInstance): void {
   instance.u32 = (address) => (address === quiet ? 0 : u32(address));
 }
 
-/** Runs a world in which the age of every node is judged after every event. @returns which rule is broken, and how often a
- * node was judged in its rest */
+/**
+ * Runs a world in which the age of every node is checked after every event.
+ * @returns which rule is broken, and how often a node was checked while quiescent
+ */
 async function checked(settings: Partial<HostSettings>, sabotage: Sabotage = {}) {
   const rested = { LEADER: 0, FOLLOWER: 0 };
   const look = (world: World) => {

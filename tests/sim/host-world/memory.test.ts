@@ -1,4 +1,4 @@
-/** A campaign runs for hours in one process: what a run leaves behind is let go. */
+/** A campaign runs for hours in one process: each run's memory is freed. */
 
 import { expect, test } from "vitest";
 import { Mount } from "../../../sim/host-world/disk/mount.js";
@@ -20,7 +20,7 @@ test("nothing holds what waits for the disk of a process that is gone", async ()
   };
   const held = new WeakRef({});
   void waiter(held.deref() ?? {});
-  // References are kept until the turn that looked at them is over.
+  // References are kept until the tick that looked at them is over.
   await new Promise((resolve) => setImmediate(resolve));
   collectGarbage();
   expect(held.deref()).toBeUndefined();

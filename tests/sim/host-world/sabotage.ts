@@ -1,4 +1,4 @@
-/** Parts of hosts that are worse than those that are shipped: what the simulator of hosts has to notice. */
+/** Deliberately faulty parts of hosts, which the host simulator must notice. */
 
 import type { FileSystem, WalFile } from "../../../host/storage/fs/file-system.js";
 import { type HostSettings, runHostWorld } from "../../../sim/host-world/index.js";

@@ -1,4 +1,4 @@
-/** Commands that take several turns: nothing overtakes them, whatever happens to the nodes. */
+/** Commands that take several ticks: nothing overtakes them, whatever happens to the nodes. */
 
 import { expect, test } from "vitest";
 import { parseHostFaults, runHostWorld } from "../../../sim/host-world/index.js";

@@ -1,4 +1,4 @@
-/** A machine on which some commands take several turns. */
+/** A machine on which some commands take several ticks. */
 
 import type { KvResult } from "../../../host/kv/machine.js";
 import type { AppliesInSteps, EntryPosition } from "../../../host/traits/machine.js";

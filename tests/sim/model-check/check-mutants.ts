@@ -109,7 +109,7 @@ export const FOUND: readonly (Mutant & { readonly world: object; readonly rule: 
     file: "assembly/raft/change.ts",
     text: "  if (n.configurationIndex > n.commit) return StatusCode.CHANGE_PENDING;\n",
     instead: "",
-    // A leader that votes again before it was out is judged by what it knows of itself, which is not kept.
+    // A leader that votes again before it was out is checked by what it knows of itself, which is not kept.
     world: { nodes: 3, maxTerm: 1, maxLog: 3, storage: "sync", membership: "single", changes: 2, selfCheck: false },
     rule: "one change at a time",
     steps: 9,
@@ -173,7 +173,10 @@ export const UNFIT: readonly (Mutant & { readonly message: RegExp })[] = [
   },
 ];
 
-/** The source that a mutant changes. @throws if its text is not there exactly once */
+/**
+ * The source that a mutant changes.
+ * @throws if its text is not there exactly once
+ */
 export function sourceOf({ file, name, text }: Mutant): string {
   const source = readFileSync(join(ROOT, file), "utf8");
   if (source.split(text).length !== 2) throw new Error(`mutant "${name}": the text is not in ${file} exactly once`);
@@ -203,7 +206,7 @@ export async function compileMutant(mutant: Mutant): Promise<CoreModule> {
   return compileCore(wasm);
 }
 
-/** Compiles one of the mutants that are hunted. Only such as remove one piece of text can be named here. */
+/** Compiles one of the core's mutants. Only such as remove one piece of text can be named here. */
 export function compileNamed(name: string): Promise<CoreModule> {
   const mutant = CORE_MUTANTS.find((known) => known.name === name);
   if (mutant === undefined || mutant.also !== undefined) throw new Error(`there is no mutant ${name} of one edit`);

@@ -1,6 +1,6 @@
 /**
- * The model checker at length: larger worlds are searched completely, removed rules are found with a shortest way to the
- * damage, and a core that breaks what the search rests on is not searched.
+ * The model checker at length: larger worlds are searched completely, removed rules are found with a shortest path to
+ * the violation, and a core that breaks an assumption of the search is not searched.
  */
 
 import { describe, expect, it } from "vitest";

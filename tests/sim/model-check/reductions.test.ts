@@ -1,6 +1,6 @@
 /**
- * What the model checker leaves out changes nothing of what is found: a search in the order of progress, with nodes that ask
- * for pre-votes at once, finds what one in the order of steps finds, in which every step is taken by itself.
+ * The model checker's reductions do not change its findings: a search in the order of progress, with nodes that ask for
+ * pre-votes at once, finds what one in the order of steps finds, in which every step is taken by itself.
  */
 
 import { describe, expect, it } from "vitest";

@@ -1,4 +1,4 @@
-/** The mutants fit the sources: a rule that has moved is noticed here, not when it is hunted in vain. */
+/** The mutants fit the sources: a rule that has moved is noticed here, not in a mutation run. */
 
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";

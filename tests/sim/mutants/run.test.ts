@@ -1,4 +1,4 @@
-/** The hunt of mutants: which checks are asked, what runs of whole hosts there are, and what is said of it all. */
+/** The mutation run: the selection of checks, the runs of whole hosts, and the report. */
 
 import { afterEach, describe, expect, it, vi } from "vitest";
 import type { HostMachine } from "../../../sim/host-world/kv/checked-kv-machine.js";
@@ -55,7 +55,7 @@ describe("figures", () => {
 describe("arguments", () => {
   afterEach(() => void vi.restoreAllMocks());
 
-  /** What the hunt writes, and its status. */
+  /** The output of a mutation run, and its status. */
   async function runMutants(...args: string[]): Promise<{ status: number; text: string }> {
     let text = "";
     const write = (chunk: unknown) => {

@@ -1,4 +1,4 @@
-/** The harness for clusters in real time: what its faults do, what it notices, and short random runs. */
+/** The harness for clusters in real time: its faults, its checks, and short random runs. */
 
 import { existsSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

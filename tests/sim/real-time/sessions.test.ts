@@ -1,4 +1,6 @@
-/** Clients with sessions on running nodes: what they have to have been through, and that a worse session machine is noticed. */
+/**
+ * Clients with sessions on running nodes: the paths that they must reach, and that a worse session machine is noticed.
+ */
 
 import { describe, expect, it } from "vitest";
 import { KvMachine, type KvResult } from "../../../host/kv/machine.js";

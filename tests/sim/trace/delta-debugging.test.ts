@@ -1,4 +1,4 @@
-/** Delta debugging on traces that are words: what it says of the one that is left. */
+/** Delta debugging on traces that are words, and its report on the result. */
 
 import { describe, expect, it } from "vitest";
 import { DeltaDebugging, runSearch, type Search } from "../../../sim/base/delta-debugging.js";

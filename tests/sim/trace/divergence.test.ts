@@ -1,4 +1,4 @@
-/** Where two runs part, and how a trace is drawn. */
+/** The divergence of two runs, and the diagram of a trace. */
 
 import { describe, expect, it } from "vitest";
 import { MessageKind } from "../../../host/core/abi.js";

@@ -1,4 +1,4 @@
-/** Traces: what was recorded happens again, and what breaks a rule shrinks to something that a person can read. */
+/** Traces: a recorded run repeats, and a violation shrinks to a trace that a person can read. */
 
 import { describe, expect, it } from "vitest";
 import { MessageKind } from "../../../host/core/abi.js";

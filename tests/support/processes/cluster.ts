@@ -232,7 +232,10 @@ export class ServeCluster {
     return runCli([...args, ...this.running.flatMap((id) => ["--node", `${HOST}:${this.port(id)}`])]);
   }
 
-  /** Runs a command that must succeed. @returns its result as JSON */
+  /**
+   * Runs a command that must succeed.
+   * @returns its result as JSON
+   */
   async done<T>(...args: readonly string[]): Promise<T> {
     return jsonOf(args, await this.run(...args, "--json"));
   }

@@ -38,7 +38,7 @@ export interface Ended {
 }
 
 export interface CliOptions {
-  /** File for standard error; gathered here unless stated. */
+  /** File for standard error; collected here unless stated. */
   readonly log?: string;
   readonly cwd?: string;
   /** Variables beside those of this process. */
@@ -214,7 +214,10 @@ function capture(stream: NodeJS.WriteStream): { text(): string; end(): void } {
   };
 }
 
-/** The object that a command ends with under `--json`; it has to have succeeded. @param args what it was, for the report */
+/**
+ * The object that a command ends with under `--json`; it has to have succeeded.
+ * @param args what it was, for the report
+ */
 export function jsonOf<T>(args: readonly string[], { code, stderr, stdout }: Ran): T {
   expect(code, `metalraft ${args.join(" ")}\n${stdout}${stderr}`).toBe(0);
   return JSON.parse(stdout.trimEnd().split("\n").at(-1) ?? "");

@@ -1,4 +1,4 @@
-/** How long something lives that a test starts: until the test has ended, or until the last of those that share it has. */
+/** The lifetime of a resource that a test starts: until the end of the test, or of the last test that shares it. */
 
 import { afterAll, beforeAll, onTestFinished } from "vitest";
 

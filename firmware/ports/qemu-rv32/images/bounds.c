@@ -34,7 +34,7 @@ static const access ACCESSES[] = {
     {0x3b, 2, I32_CONST}, /* i32.store16 */
 };
 
-/* What an instruction adds to the address that it is given. */
+/* The offsets that an instruction adds to its address. */
 static const uint32_t OFFSETS[] = {0, 1, 4096, 0x7fffffff, 0xfffffff8, 0xffffffff};
 
 /* A module with a page of memory, and a function that does one access at the address that it is given. */

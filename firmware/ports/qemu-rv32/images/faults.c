@@ -9,7 +9,7 @@
 #include <stddef.h>
 #include <string.h>
 
-/* What a call takes of the stack, at least, and more calls than a stack of a board holds. */
+/* The least stack that a call takes, and more calls than a stack of a board holds. */
 enum { FRAME_BYTES = 128, MAX_CALLS = 1 << 20 };
 
 static const uint8_t in_flash[] = "a constant";

@@ -103,7 +103,7 @@ void devices_wait(uint32_t ms) {
   set_timer(ticks() + ms * TICKS_PER_MS);
   __asm__ volatile("wfi" ::: "memory");
   set_timer(UINT64_MAX);
-  /* What has woken the hart is taken back, and may wake it again. */
+  /* The interrupt that woke the hart is completed, and may wake it again. */
   for (uint32_t source; (source = *devices_register(INTERRUPT_CLAIM)) != 0;) {
     *devices_register(INTERRUPT_CLAIM) = source;
   }
@@ -145,7 +145,7 @@ void console_finish(void) {
   while (!let_out() && devices_now() < until) continue;
 }
 
-/* What printf and its like write to: only what is wrong with the settings, before the node runs. */
+/* The output of printf and its like: only errors in the settings, before the node runs. */
 static int put_byte(char byte, FILE *file) {
   const char text[2] = {byte, '\0'};
   (void)file;

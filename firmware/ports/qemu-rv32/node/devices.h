@@ -15,7 +15,7 @@ static inline volatile uint32_t *devices_register(uint32_t address) {
   return (volatile uint32_t *)(uintptr_t)address;
 }
 
-/* All that was written to memory is there before what is written next. */
+/* Orders all earlier writes to memory before the next one. */
 static inline void devices_fence(void) {
   __asm__ volatile("fence" ::: "memory");
 }
@@ -38,8 +38,10 @@ __attribute__((noreturn)) void devices_restart(void);
 /* The next byte typed on the console; -1 if none waits. */
 int console_read(void);
 
-/* Writes a line made of two parts. It goes out while the machine sleeps; one for which there is no room is dropped, because a
- * node must not wait for whoever reads its console. */
+/*
+ * Writes a line made of two parts. It goes out while the machine sleeps; one for which there is no room is dropped,
+ * because a node must not wait for the reader of its console.
+ */
 void console_write(const char *start, const char *text);
 
 /* Waits until all lines are out, within bounds: before the machine stops. */

@@ -117,7 +117,7 @@ static void send_there(uint32_t to, uint16_t at_port, const uint8_t *datagram, u
   struct pbuf *packet = pbuf_alloc(PBUF_TRANSPORT, (u16_t)length, PBUF_REF);
   if (packet == NULL) return;
   packet->payload = (void *)(uintptr_t)datagram;
-  /* What does not fit the buffers is lost, as on any network. */
+  /* A datagram that does not fit the buffers is lost, as on any network. */
   (void)udp_sendto(port_of_node, packet, &host, at_port);
   pbuf_free(packet);
 }

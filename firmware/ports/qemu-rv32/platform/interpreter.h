@@ -10,10 +10,10 @@
 #include "wasm_runtime.h"
 
 /*
- * Finds the place of some bytes in linear memory, or traps. WAMR asks here before its own check, which adds and compares 64 bits:
- * on a processor of 32 that takes three times as long. Its own is left with the instructions for any number of bytes. The
- * subtraction cannot wrap around: core.c refuses a module without memory, and no memory has less than 8 bytes. The assembly does
- * nothing but keep what only a trap needs out of the usual way.
+ * Finds the address of some bytes in linear memory, or traps. WAMR asks here before its own check, which adds and
+ * compares 64 bits: on a processor of 32 that takes three times as long. Its own is left with the instructions for any
+ * number of bytes. The subtraction cannot wrap around: core.c refuses a module without memory, and no memory has less
+ * than 8 bytes. The assembly does nothing but keep what only a trap needs out of the usual way.
  */
 #undef CHECK_SHARED_HEAP_OVERFLOW
 #define CHECK_SHARED_HEAP_OVERFLOW(address, bytes, place)                                    \
@@ -38,8 +38,8 @@
 #endif
 
 /*
- * A call's arguments, and what it returns, where all are words (interpreter.cmake). The arguments' places are in the code, the
- * last one first.
+ * A call's arguments, and what it returns, where all are words (interpreter.cmake). The arguments' offsets are in the
+ * code, the last one first.
  */
 #define PASS_WORDS()                                                              \
   if (cur_func->param_cell_num == cur_func->param_count) {                        \

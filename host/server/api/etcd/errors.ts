@@ -6,7 +6,7 @@ import { DecodeError } from "../../net/protobuf/codec.js";
 
 const { FAILED_PRECONDITION, INVALID_ARGUMENT, NOT_FOUND, OUT_OF_RANGE, RESOURCE_EXHAUSTED, UNAVAILABLE } = Code;
 
-/** What another node can do. */
+/** The errors after which another node may serve the request. */
 type ElsewhereName = "ErrUnhealthy" | "ErrNotSupportedForLearner";
 
 const STORE_ERRORS: Readonly<

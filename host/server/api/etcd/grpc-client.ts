@@ -39,11 +39,14 @@ export class GrpcClient {
   /** Sent with every call. */
   #headers: Readonly<Record<string, string>>;
 
-  /** @param url "http://host:port", or with "https" @param headers sent with every call */
+  /**
+   * @param url "http://host:port", or with "https"
+   * @param headers sent with every call
+   */
   constructor(url: string, tls: SecureClientSessionOptions = {}, headers: Readonly<Record<string, string>> = {}) {
     this.#headers = headers;
     this.#session = connect(url, tls);
-    // Whoever has a call in flight is told by that, and whoever makes one later.
+    // Calls in flight get the error, and so do later ones.
     this.#session.on("error", (error) => {
       this.#loss = error.message;
     });
@@ -54,14 +57,21 @@ export class GrpcClient {
     return this.#session.destroyed || this.#session.closed;
   }
 
-  /** From now on, the connection is given up if nothing comes for as long while a call is in flight. @param timeoutMs in ms */
+  /**
+   * From now on, the connection is given up if nothing comes for as long while a call is in flight.
+   * @param timeoutMs in ms
+   */
   endIfSilent(timeoutMs: number): void {
     this.#session.setTimeout(timeoutMs, () => {
       if (this.#calls > 0) this.#session.destroy(new Error(`no answer for ${timeoutMs / 1000} s`));
     });
   }
 
-  /** All calls from now on are those of a user; of nobody if it is left out. @param user "name:password" @throws {RpcError} */
+  /**
+   * All calls from now on are those of a user; of nobody if it is left out.
+   * @param user "name:password"
+   * @throws {RpcError}
+   */
   async logIn(user: string | undefined): Promise<void> {
     if (user === undefined) return;
     const [name = "", ...password] = user.split(":");
@@ -69,7 +79,10 @@ export class GrpcClient {
     this.#headers = { token };
   }
 
-  /** A call with one request and one response. @throws {RpcError} */
+  /**
+   * A call with one request and one response.
+   * @throws {RpcError}
+   */
   async call<Service extends DescService, Name extends MethodName<Service>>(
     service: Service,
     name: Name,

@@ -16,7 +16,10 @@ const REPLAYED_HEADER = "metalraft-replayed";
 /** Seconds after which there may be room for a new key again. */
 const RETRY_AFTER_SECONDS = 5;
 
-/** The idempotency key of a request; undefined if it has none. @throws {HttpError} if it is not a valid key */
+/**
+ * The idempotency key of a request; undefined if it has none.
+ * @throws {HttpError} if it is not a valid key
+ */
 export function idempotencyKeyOf({ request }: Pick<RequestContext, "request">): string | undefined {
   const given = request.headers[IDEMPOTENCY_HEADER];
   if (given === undefined) return undefined;

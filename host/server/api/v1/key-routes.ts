@@ -116,7 +116,10 @@ class KeyReads {
     }
   }
 
-  /** At once, if possible. @throws {HttpError} when the client may not read the key */
+  /**
+   * At once, if possible.
+   * @throws {HttpError} when the client may not read the key
+   */
   #admitReader({ caller, deadline }: RequestContext, key: string): Permit | Promise<Permit> {
     const { store } = this.options;
     return permit(store.access, () => [{ kind: "read", key: Buffer.from(key) }], { caller, deadline });

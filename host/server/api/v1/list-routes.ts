@@ -92,8 +92,10 @@ function lastKeyOf(query: URLSearchParams): Buffer | undefined {
   return base64 === null ? undefined : bytesIn(base64);
 }
 
-/** In a query, a plus sign that is not percent-encoded stands for a space. @throws {HttpError} for what is no base64, of which Node would
- * read a part */
+/**
+ * In a query, a plus sign that is not percent-encoded stands for a space.
+ * @throws {HttpError} for what is no base64, of which Node would read a part
+ */
 function bytesIn(base64: string): Buffer {
   const bytes = Buffer.from(base64.replaceAll(" ", "+"), "base64");
   if (bytes.toString("base64url") === base64.replace(/[ +]/g, "-").replaceAll("/", "_").replace(/=+$/, ""))

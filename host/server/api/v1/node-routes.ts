@@ -34,7 +34,7 @@ interface NodeRoutesOptions extends NodeSources {
   readonly local: Pick<LocalState, "isPartial">;
 }
 
-/** What probes made for etcd may ask for: the checks one by one, and to leave some out. Here is only one. */
+/** The parameters of probes made for etcd: to list the checks, and to leave some out. There is only one check here. */
 const PROBE_PARAMETERS = ["verbose", "exclude"];
 
 /** The response to `GET /v1/status`. */
@@ -129,9 +129,9 @@ export function statusBody({
 }
 
 /**
- * Ready: the disk accepts writes, and the node knows a leader, has caught up with it since its start, and has applied nearly everything
- * that it knows to be committed. A future voter is one by then: whoever replaces nodes one after the other waits until each is ready, and
- * the cluster has to bear the loss of the next.
+ * Ready: the disk accepts writes, and the node knows a leader, has caught up with it since its start, and has applied
+ * nearly everything that it knows to be committed. A future voter is one by then: a rolling replacement waits until
+ * each node is ready, and the cluster has to bear the loss of the next.
  */
 function readiness({ local, node, status }: NodeRoutesOptions, isVerbose: boolean): BufferedResponse {
   const { applied, commit, diskHangs, leader } = status();

@@ -20,8 +20,8 @@ const TYPES: Readonly<Record<string, string>> = {
 };
 
 /**
- * What the page may do, whatever the keys or traces that it shows contain: run its own code, and connect to its own
- * server.
+ * The page's content security policy. Whatever the keys or traces contain, it may only run its own code, and connect to
+ * its own server.
  */
 const POLICY = [
   "default-src 'none'",

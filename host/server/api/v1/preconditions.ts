@@ -36,7 +36,10 @@ function tagsOf(context: Pick<RequestContext, "header">, name: string, counts: "
     .filter((index) => Number.isSafeInteger(index));
 }
 
-/** What a write requires of its key. @throws {HttpError} if no key could meet it, or the header is malformed */
+/**
+ * The conditions of a write on its key.
+ * @throws {HttpError} if no key could meet it, or the header is malformed
+ */
 export function comparisonsOf(context: Pick<RequestContext, "header">, key: string): KvCompare[] {
   const match = tagsOf(context, "if-match", "strong");
   const noneMatch = tagsOf(context, "if-none-match", "weak");

@@ -73,7 +73,10 @@ const transaction = v.strictObject({
 /** Fields that only these transactions have, at any level. */
 const RICH = /"(?:else|get|list|lease|prefix|revision)"\s*:/;
 
-/** The transaction in a body; undefined if it is one of the first release, or none at all. @throws {Error} */
+/**
+ * The transaction in a body; undefined if it is one of the first release, or none at all.
+ * @throws {Error}
+ */
 export function richTransaction(body: Uint8Array): TxnRequest | undefined {
   let json: unknown;
   try {
@@ -86,7 +89,10 @@ export function richTransaction(body: Uint8Array): TxnRequest | undefined {
   return requestIn(json);
 }
 
-/** What a transaction asks for, whether or not it has fields of its own. @throws {Error} */
+/**
+ * The request of a transaction, whether or not it has fields of its own.
+ * @throws {Error}
+ */
 export function requestIn(json: unknown): TxnRequest {
   const result = v.safeParse(transaction, json);
   if (!result.success) throw badRequest(describeIssue(result.issues[0]));

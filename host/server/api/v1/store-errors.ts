@@ -26,7 +26,10 @@ const UNAVAILABLE: Readonly<Partial<Record<StoreErrorName, HttpErrorName>>> = {
 /** Browsers ask for name and password, and send them from then on. Tokens are taken, too. */
 const CHALLENGE = 'Basic realm="metalraft", charset="UTF-8"';
 
-/** Does something with the store. @throws {HttpError} in place of a StoreError */
+/**
+ * Does something with the store.
+ * @throws {HttpError} in place of a StoreError
+ */
 export async function withStore<T>(act: () => Promise<T>): Promise<T> {
   try {
     return await act();
@@ -35,7 +38,10 @@ export async function withStore<T>(act: () => Promise<T>): Promise<T> {
   }
 }
 
-/** {@link AccessControl.allow}, which usually answers at once. @throws {HttpError} in place of a StoreError */
+/**
+ * {@link AccessControl.allow}, which usually answers at once.
+ * @throws {HttpError} in place of a StoreError
+ */
 export function permit(
   access: AccessControl,
   required: () => readonly RequiredPermission[],

@@ -72,7 +72,10 @@ export interface Transaction {
   readonly then: readonly KvOperation[];
 }
 
-/** Reads a transaction. @throws {Error} that says where it is wrong */
+/**
+ * Reads a transaction.
+ * @throws {Error} that says where it is wrong
+ */
 export function parseTransaction(body: Uint8Array): Transaction {
   let json: unknown;
   try {

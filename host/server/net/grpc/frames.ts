@@ -23,7 +23,10 @@ export function frameOf<Type extends DescMessage>(type: Type, message: DraftOf<T
   return Buffer.concat([headOf(bytes.length), bytes]);
 }
 
-/** The same for a long message, in pieces that are made in several time slices. @throws {RpcError} if it is too long for a frame */
+/**
+ * The same for a long message, in pieces that are made in several time slices.
+ * @throws {RpcError} if it is too long for a frame
+ */
 export async function piecesOfFrame(
   type: DescMessage,
   message: Fields,
@@ -45,7 +48,10 @@ export async function piecesOfFanOut(
   return all();
 }
 
-/** @param first encoded fields that go before the others. @throws {RpcError} */
+/**
+ * @param first encoded fields that go before the others.
+ * @throws {RpcError}
+ */
 function framed(binary: LongBinary, first: Uint8Array = NO_BYTES): Iterable<Uint8Array> {
   const length = first.length + binary.length;
   if (length > MAX_LENGTH) {
@@ -113,7 +119,10 @@ export class FrameReader {
     this.#end += chunk.length;
   }
 
-  /** The next message, if all of it has arrived. @throws {RpcError} as soon as it is known to be too long or malformed */
+  /**
+   * The next message, if all of it has arrived.
+   * @throws {RpcError} as soon as it is known to be too long or malformed
+   */
   next(): Uint8Array | undefined {
     if (this.held < HEAD_BYTES) return undefined;
     const [flag = 0, ...digits] = this.#buffer.subarray(this.#start, this.#start + HEAD_BYTES);

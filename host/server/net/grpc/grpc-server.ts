@@ -53,7 +53,7 @@ export class GrpcServer {
     this.#runtime = options.runtime ?? SYSTEM_RUNTIME;
   }
 
-  /** Ends the streaming calls, so that their clients turn to another node. */
+  /** Ends the streaming calls, so that their clients move to another node. */
   close(reason: RpcError): void {
     for (const call of this.#streaming) call.end(reason);
   }
@@ -138,7 +138,10 @@ export class GrpcServer {
     }
   }
 
-  /** The timer may not have fired yet. @throws {RpcError} */
+  /**
+   * The timer may not have fired yet.
+   * @throws {RpcError}
+   */
   #checkDeadline({ deadline }: Call): void {
     if (deadline !== undefined && this.#runtime.now() >= deadline) throw DEADLINE_EXCEEDED;
   }

@@ -117,7 +117,10 @@ export class GrpcStream {
     }
   }
 
-  /** Ends the call, unless it has ended. @param last the frame of a last message */
+  /**
+   * Ends the call, unless it has ended.
+   * @param last the frame of a last message
+   */
   end(status: Status, last?: Uint8Array): void {
     const { response } = this;
     if (this.hasEnded) return;

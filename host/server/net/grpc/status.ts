@@ -50,7 +50,7 @@ export class RpcError extends Error {
     readonly code: Code,
     /** Clients tell errors apart by it. */
     message: string,
-    /** What exactly is wrong, where many mistakes have the same message. */
+    /** The exact error, where many mistakes have the same message. */
     readonly reason?: string,
   ) {
     super(message);

@@ -6,7 +6,7 @@ export const REQUESTS_PATH = "/v1/store/requests";
 export const ACCESS_PATH = "/v1/store/access";
 /** The seconds that the lease with the `id` has left on the leader's clock. */
 export const LEASE_PATH = "/v1/store/lease";
-/** Which requests a node understands. */
+/** The cluster version that a node understands. */
 export const VERSION_PATH = "/v1/store/level";
 /** Whether the node with the `id` belongs to the cluster: for nodes that hear from nobody. */
 export const MEMBER_PATH = "/v1/store/member";

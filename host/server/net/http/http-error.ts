@@ -80,7 +80,10 @@ export function cutShort(): HttpError {
   return badRequest("the body was cut short");
 }
 
-/** 503: the memory for clients is used up. @param held its size in bytes */
+/**
+ * 503: the memory for clients is used up.
+ * @param held its size in bytes
+ */
 export function noRoom(held: number): HttpError {
   return unavailable("busy", `requests under way hold ${held} bytes already, as much as is allowed`);
 }
@@ -104,7 +107,10 @@ export function unavailable(error: HttpErrorName, message: string): HttpError {
 
 const DOUBT = ". It may or may not have taken effect: ";
 
-/** 504: it may have happened, or still may. @param reason may be the message of such an error, of this node or another one */
+/**
+ * 504: it may have happened, or still may.
+ * @param reason may be the message of such an error, of this node or another one
+ */
 export function outcomeUnknown(reason: string, hint: string): HttpError {
   const [cause] = reason.split(DOUBT);
   return new HttpError(504, "outcome unknown", `${cause}${DOUBT}${hint}`, false);

@@ -4,7 +4,7 @@ import * as v from "#included/valibot";
 
 type Issue = v.BaseIssue<unknown>;
 
-/** Where it is, and what. */
+/** The path and the reason of a schema error. */
 export function describeIssue(issue: Issue): string {
   const wrong = wrongValueIn(issue);
   const path = [issue, ...(wrong === undefined ? [] : [wrong])].flatMap((one) => v.getDotPath(one) ?? []).join(".");

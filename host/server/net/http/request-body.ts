@@ -29,7 +29,10 @@ export class RequestBody {
     return this.#isUnread;
   }
 
-  /** Reads all of it. @throws {HttpError} if it is longer than allowed, cut short, or there is no room for it now */
+  /**
+   * Reads all of it.
+   * @throws {HttpError} if it is longer than allowed, cut short, or there is no room for it now
+   */
   async read({ maxBytes, what }: BodyLimits): Promise<Buffer> {
     const { body, headers } = this.request;
     if (body === undefined || !this.#isUnread) return Buffer.alloc(0);

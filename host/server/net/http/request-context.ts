@@ -27,7 +27,7 @@ export class RequestContext {
   readonly forwardedBy: string | undefined;
   /** The deadline for the response, by the runtime's `now()`. */
   readonly deadline: number;
-  /** What the client says of who it is. */
+  /** The credentials that the client presents. */
   readonly caller: Caller;
   readonly #body: RequestBody;
   #gone: AbortController | undefined;
@@ -49,7 +49,10 @@ export class RequestContext {
     this.#body = new RequestBody(request, budget);
   }
 
-  /** Begins a response whose length is not known. @returns whether its body may follow: HEAD wants none */
+  /**
+   * Begins a response whose length is not known.
+   * @returns whether its body may follow: HEAD wants none
+   */
   begin(headers: Readonly<Record<string, string>>): boolean {
     const { response } = this;
     response.writeHead(200, headers);

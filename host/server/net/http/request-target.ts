@@ -24,7 +24,11 @@ export function splitTarget(url: string): Target {
   return { path: url.slice(0, mark), query: new URLSearchParams(url.slice(mark + 1)) };
 }
 
-/** The key in the path of a request for one key. @param max its longest form, in bytes @throws {HttpError} if it is not a valid key */
+/**
+ * The key in the path of a request for one key.
+ * @param max its longest form, in bytes
+ * @throws {HttpError} if it is not a valid key
+ */
 export function keyOf(path: string, max = MAX_KEY_BYTES): string {
   let key: string;
   try {
@@ -40,7 +44,10 @@ export function keyOf(path: string, max = MAX_KEY_BYTES): string {
 /** For keys that are read: clients of etcd may have written longer ones than can be written here. */
 export const ANY_LENGTH = Number.POSITIVE_INFINITY;
 
-/** What is wrong with a key, or undefined. @param max its longest form, in bytes */
+/**
+ * Checks a key. Returns the error message, or undefined.
+ * @param max its longest form, in bytes
+ */
 export function checkKey(key: string, max = MAX_KEY_BYTES): string | undefined {
   // Half a surrogate pair has no UTF-8 form, so it would be stored as a different key.
   if (/\p{Surrogate}/u.test(key)) return "the key is not well-formed Unicode";
@@ -49,14 +56,20 @@ export function checkKey(key: string, max = MAX_KEY_BYTES): string | undefined {
   return `the key has ${bytes} bytes: a key has 1 to ${MAX_KEY_BYTES} bytes of UTF-8`;
 }
 
-/** The member's id in the rest of a path. @throws {HttpError} if it is not a valid id */
+/**
+ * The member's id in the rest of a path.
+ * @throws {HttpError} if it is not a valid id
+ */
 export function memberId(digits: string): number {
   const id = /^\d{1,10}$/.test(digits) ? Number(digits) : 0;
   if (id >= 1 && id === id >>> 0) return id;
   throw badRequest(`${JSON.stringify(digits)} is no id of a node: give a whole number from 1 to 4294967295`);
 }
 
-/** The requested freshness of a read. @throws {HttpError} for any other parameter or value */
+/**
+ * The requested freshness of a read.
+ * @throws {HttpError} for any other parameter or value
+ */
 export function consistencyOf(query: URLSearchParams): Consistency {
   expectParameters(query, ["consistency"]);
   const asked = query.get("consistency") ?? "linearizable";

@@ -8,7 +8,7 @@ export type { RequestContext } from "./request-context.js";
 
 export type Handler = (context: RequestContext) => Promise<BufferedResponse> | BufferedResponse;
 
-/** Who may use a resource where the cluster has users. */
+/** The users who may use a resource, if the cluster has users. */
 export type RouteAccess =
   /** Also those who do not log in. */
   | "everybody"
@@ -42,7 +42,10 @@ function isDirectory({ path }: Route): boolean {
   return path.length > 1 && path.endsWith("/");
 }
 
-/** The handler for a method. @throws {HttpError} when there is none. */
+/**
+ * The handler for a method.
+ * @throws {HttpError} when there is none.
+ */
 export function findHandler(routes: readonly Route[], route: Route | undefined, method: string): Handler {
   if (route === undefined) {
     const known = routes.map((one) => (isDirectory(one) ? `${one.path}<key>` : one.path)).join(", ");

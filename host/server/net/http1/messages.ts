@@ -34,7 +34,10 @@ export class Http1Request implements HttpRequest {
   }
 }
 
-/** A request has exactly one `Host` (RFC 9112, 3.2); `node:http` keeps the first of several. @returns the error, if any */
+/**
+ * A request has exactly one `Host` (RFC 9112, 3.2); `node:http` keeps the first of several.
+ * @returns the error, if any
+ */
 export function checkHost({ httpVersion, rawHeaders }: IncomingMessage): HttpError | undefined {
   const count = rawHeaders.filter((text, at) => at % 2 === 0 && text.toLowerCase() === "host").length;
   if (count > 1) return badRequest("the header Host is there more than once: give it once");

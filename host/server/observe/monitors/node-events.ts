@@ -44,7 +44,7 @@ const NOTICE_LEVELS: Partial<Record<NodeNotice["kind"], "info" | "error">> = {
 
 export class NodeEvents {
   readonly #options: NodeEventsOptions;
-  /** Those of the configuration that was in effect last; undefined until the node has started. */
+  /** The members of the configuration that was in effect last; undefined until the node has started. */
   #members: ReadonlyMap<number, MemberInfo> | undefined;
   #isJoint = false;
   #slowSyncs = { from: Number.NEGATIVE_INFINITY, withheld: 0 };
@@ -161,7 +161,7 @@ export class NodeEvents {
     } else if (kind === "connected") {
       this.#reasons.delete(peer);
     } else {
-      // Without certificates, strangers can connect under any number of ids.
+      // Without certificates, unknown peers can connect under any number of ids.
       if (this.#reasons.size >= MAX_REASONS) this.#reasons.clear();
       this.#reasons.set(peer, message);
     }

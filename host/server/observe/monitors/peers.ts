@@ -1,6 +1,6 @@
 /**
- * Notices when this node loses the connection to another member, and when it is back. Connections may break and be replaced
- * within moments; that is no event. So it looks at them once a second, and has some patience.
+ * Notices when this node loses the connection to another member, and when it is back. Connections may break and be
+ * replaced within moments; that is no event. So it looks at them once a second, and tolerates short gaps.
  */
 
 import { PeriodicMonitor } from "./periodic-monitor.js";
@@ -12,7 +12,7 @@ const GRACE_CHECKS = 3;
 export interface PeerMonitorOptions {
   /** The other members. */
   readonly members: () => readonly number[];
-  /** Those with a connection to this node. */
+  /** The members with a connection to this node. */
   readonly connected: () => readonly number[];
   readonly onLost: (peer: number) => void;
   readonly onConnected: (peer: number) => void;

@@ -1,5 +1,5 @@
 /**
- * The lessor: the one place where a lease expires.
+ * The lessor, which alone decides when a lease expires.
  *
  * Each node measures every lease on its own monotonic clock, from when it applied the last renewal or loaded the state. Nothing in the
  * log shortens that time. When the leader has seen the whole time pass, it appends an entry that names the lease and that renewal. The

@@ -40,7 +40,10 @@ export class RangeIndex<Item extends Range> {
     if (prefixes?.size === 0) this.#byLength.delete(prefix.length);
   }
 
-  /** All ranges that contain a key, and some that do not. @param key in Latin-1 */
+  /**
+   * All ranges that contain a key, and some that do not.
+   * @param key in Latin-1
+   */
   *candidates(key: string): Generator<Item, void> {
     for (const [length, prefixes] of this.#byLength) {
       const items = length <= key.length ? prefixes.get(key.slice(0, length)) : undefined;

@@ -15,7 +15,10 @@ const CHANGES_PER_STEP = 250;
 
 /** The hub's interface for a batch. */
 export interface EventSource {
-  /** The event for a record. @param previous the record before it; 0 if there is none, or if it is not wanted */
+  /**
+   * The event for a record.
+   * @param previous the record before it; 0 if there is none, or if it is not wanted
+   */
   event(space: KeySpace, address: Address, previous: Address): WatchEvent;
   /** The watch has read all changes: from now on, it is told when there is something to read. */
   markSynced(watch: Watch): void;
@@ -44,7 +47,10 @@ export class Batch {
     this.#next = { from, taken, position };
   }
 
-  /** Reads for a short time. @returns whether the message is complete */
+  /**
+   * Reads for a short time.
+   * @returns whether the message is complete
+   */
   read(space: KeySpace): boolean {
     const { watch } = this;
     const { history } = space;

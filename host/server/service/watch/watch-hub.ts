@@ -23,7 +23,7 @@ const SHARED_BATCHES = 16;
 export interface WatchHubOptions {
   /** The keys; replaced when a snapshot is restored. */
   readonly space: () => KeySpace;
-  /** Calls a function in a later turn. */
+  /** Calls a function in a later tick. */
   readonly later: (action: () => void) => void;
   /** Calls the next step when the watches that were told have sent their messages. */
   readonly next: (action: () => void) => void;
@@ -191,8 +191,8 @@ export class WatchHub implements EventSource {
   }
 
   /**
-   * Checks new changes, for a short time. @returns whether it has checked all: then every watch that does not lag has
-   * received all events
+   * Checks new changes, for a short time.
+   * @returns whether it has checked all: then every watch that does not lag has received all events
    */
   catchUp(): boolean {
     if (this.#size === 0) return true;
@@ -254,7 +254,10 @@ export class WatchHub implements EventSource {
     return undefined;
   }
 
-  /** Tells up to `max` watches that a snapshot replaced the keys. @returns how many more could be told */
+  /**
+   * Tells up to `max` watches that a snapshot replaced the keys.
+   * @returns how many more could be told
+   */
   #wakeAfterSnapshot(max: number): number {
     let left = max;
     for (; left > 0 && this.#toWake.length > 0; left--) {
@@ -265,7 +268,10 @@ export class WatchHub implements EventSource {
     return left;
   }
 
-  /** Tells up to `max` watches of a change, whose revision begins at a position. @returns how many more could be told */
+  /**
+   * Tells up to `max` watches of a change, whose revision begins at a position.
+   * @returns how many more could be told
+   */
   #notify(space: KeySpace, address: Address, begin: Position, max: number): number {
     const { log } = space.history;
     const revision = space.shown(log.revision(address));
@@ -303,7 +309,10 @@ function hasWatchFor({ due, from }: Group, revision: number): boolean {
   return due.first !== undefined || from <= revision;
 }
 
-/** Tells up to `max` watches that there is something to read. @returns how many more could be told */
+/**
+ * Tells up to `max` watches that there is something to read.
+ * @returns how many more could be told
+ */
 function wake(group: Group, begin: Position, revision: number, max: number): number {
   let left = max;
   while (left > 0 && hasWatchFor(group, revision)) {

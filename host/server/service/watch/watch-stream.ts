@@ -55,9 +55,9 @@ export class KeyWatchStream implements WatchStream {
   readonly #authorizing = new Set<number>();
   /** Messages that are ready without reading the history. */
   readonly #ready: WatchMessage[] = [];
-  /** Watches that may have events, in the order of their turns. */
+  /** Watches that may have events, in the order in which they are served. */
   readonly #unsynced = new Queue<Watch>();
-  /** What the first of them has read so far, if it needs several turns. */
+  /** The events that the first of them has read so far, if it needs several ticks. */
   #batch: Batch | undefined;
   /** The batch whose fragments are being sent, and how many of its events are. */
   #fragments: { readonly message: EventsMessage; sent: number } | undefined;
@@ -331,7 +331,7 @@ export class KeyWatchStream implements WatchStream {
     return { kind: "progress", id: ALL, header };
   }
 
-  /** Reads for the watches that lag, until there is a message. If a batch remains, it continues in another turn. */
+  /** Reads for the watches that lag, until there is a message. If a batch remains, it continues in another tick. */
   #read(): WatchMessage | undefined {
     for (let watch = this.#unsynced.first; watch !== undefined; watch = this.#unsynced.first) {
       const message = this.#readFor(watch);
@@ -353,8 +353,8 @@ export class KeyWatchStream implements WatchStream {
     const space = this.#options.space();
     const { compacted, revision } = space;
     if (watch.from < compacted) {
-      // What was read before the compaction is dropped, too: clients take the header's revision, or that of the last event, as
-      // the end of what they have seen.
+      // Events that were read before the compaction are dropped, too: clients take the header's revision, or that of
+      // the last event, as the end of what they have seen.
       this.#drop(watch);
       return { kind: "canceled", id: watch.id, compactRevision: compacted, header: header(revision) };
     }
@@ -381,7 +381,10 @@ export class KeyWatchStream implements WatchStream {
     return message;
   }
 
-  /** Reads one step of a batch. Other work runs between two steps, a compaction too. @returns whether the batch is complete */
+  /**
+   * Reads one step of a batch. Other work runs between two steps, a compaction too.
+   * @returns whether the batch is complete
+   */
   #fill(batch: Batch, space: KeySpace): boolean {
     this.#batch = undefined;
     if (!this.#reserve(batch)) {

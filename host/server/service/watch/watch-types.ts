@@ -1,4 +1,4 @@
-/** Watches, as protocols see them: requests, messages, and the stream that carries both. */
+/** The types of watches for protocols: requests, messages, and the stream that carries both. */
 
 import type { StoreError } from "../../../kv/errors.js";
 import type { Header, KeyRange, KeyValue } from "../../../kv/types.js";
@@ -65,7 +65,10 @@ export interface WatchStream {
   requestProgress(): void;
   /** The next message, as soon as there is one; undefined once the stream is closed. Only one call at a time. */
   next(): Promise<WatchMessage | undefined>;
-  /** Takes the next messages, as long as they differ from this one only in their id. @returns its id, and theirs */
+  /**
+   * Takes the next messages, as long as they differ from this one only in their id.
+   * @returns its id, and theirs
+   */
   alike(message: WatchMessage): number[];
   /** Ends all watches; pending calls return undefined. */
   close(): void;

@@ -23,7 +23,7 @@ export class Watch {
   end: Uint8Array | undefined;
   /** The watches of the same range, while the hub has this one. */
   group: Group | undefined;
-  /** Its place among the watches of its stream that are unsynced, and among the synced ones of its group. */
+  /** Its links among the watches of its stream that are unsynced, and among the synced ones of its group. */
   readonly inStream: Link<Watch> = new Link(this);
   readonly inGroup: Link<Watch> = new Link(this);
   /** The permission to watch the range. */

@@ -11,7 +11,7 @@ import { KeyWatchStream } from "./watch-stream.js";
 import type { WatchStream } from "./watch-types.js";
 import { withinTicks } from "./within-ticks.js";
 
-/** For how many ms watches are told of events in one turn: they need not wait for long work to end. Their sockets take about as long again. */
+/** For how many ms watches are told of events in one tick: they need not wait for long work to end. Their sockets take about as long again. */
 const FAN_OUT_MS = 1;
 
 export interface WatchesOptions {

@@ -55,7 +55,10 @@ export class CommandWriter {
     });
   }
 
-  /** The length of a command's entry. @throws like {@link write} */
+  /**
+   * The length of a command's entry.
+   * @throws like {@link write}
+   */
   lengthOf(command: KvCommand, idempotencyKey: string | undefined): number {
     return this.#lengthWith(this.#encode(command), idempotencyKey);
   }

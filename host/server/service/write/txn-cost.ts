@@ -23,7 +23,10 @@ const MAX_RESULT_BYTES = 256 << 20;
 const MAX_COMPARED_BYTES = 2 ** 32;
 const KEYS_PER_STEP = 1000;
 
-/** Pauses between its steps. @throws {StoreError} if the transaction may take too long */
+/**
+ * Pauses between its steps.
+ * @throws {StoreError} if the transaction may take too long
+ */
 export function* checkCost(txn: TxnRequest, space: KeySpace, allowedVisits = MAX_VISITS): Generator<undefined, void> {
   yield* checkVisits(txn, space.history, allowedVisits);
   yield* checkResultBytes(txn, space);

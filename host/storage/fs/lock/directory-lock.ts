@@ -4,8 +4,8 @@
  *
  * A process that wants the directory looks for the lock files of others. If the owner's process has ended, it removes
  * the file. If that process runs here, this is an error. For a process in another container or on another host, and for
- * a worker thread, only the lock file can tell. While the file keeps changing, its owner runs, and the newcomer waits.
- * If it has not changed for STILL_MS by the newcomer's clock, the newcomer removes it. Then the newcomer creates its
+ * a worker thread, only the lock file can tell. While the file keeps changing, its owner runs, and the contender waits.
+ * If it has not changed for STILL_MS by the contender's clock, the contender removes it. Then the contender creates its
  * own lock file and looks again. Everyone creates its file before that second look, so if two come at once, at least
  * one sees the other. Both may step back and start again, but they never both own the directory.
  *
@@ -41,8 +41,11 @@ export interface LockWaiting {
   readonly signal?: AbortSignal;
 }
 
-/** Locks the directory. It waits only to find out whether an owner elsewhere still runs, and blocks this thread for up to
- * five seconds meanwhile. @throws {StorageError} if an owner is running */
+/**
+ * Locks the directory. It waits only to find out whether an owner elsewhere still runs, and blocks this thread for up
+ * to five seconds meanwhile.
+ * @throws {StorageError} if an owner is running
+ */
 export function lockFolder(directory: string, self: ProcessIdentity = identify(process.pid)): FolderLock {
   const taking = take(directory, self, { timeout: 0 });
   const sleeper = new Int32Array(new SharedArrayBuffer(4));
@@ -111,7 +114,10 @@ class Rivals {
     private readonly self: ProcessIdentity,
   ) {}
 
-  /** Looks at all of them, and removes those whose owners have ended. @returns one that is left */
+  /**
+   * Looks at all of them, and removes those whose owners have ended.
+   * @returns one that is left
+   */
   watch(): FoundLock | undefined {
     let left: FoundLock | undefined;
     for (const lock of findLocks(this.directory)) {

@@ -17,12 +17,13 @@ import type { FolderLock } from "../file-system.js";
 import { isLocal } from "../local-disk.js";
 import { removeLock } from "./lock-file.js";
 
-/** ms from one sign of life to the next. */
+/** ms from one heartbeat to the next. */
 const BEAT_MS = 1000;
-/** An owner without a sign of life for this many ms counts as gone. */
+/** An owner without a heartbeat for this many ms counts as gone. */
 export const STILL_MS = 5000;
-/** For this many ms after a sign of life, nobody else can have the directory yet: half of STILL_MS, because clocks
- * differ. */
+/**
+ * For this many ms after a heartbeat, nobody else can have the directory yet: half of STILL_MS, because clocks differ.
+ */
 const PROVEN_MS = STILL_MS / 2;
 
 export class Lease implements FolderLock {
@@ -36,7 +37,7 @@ export class Lease implements FolderLock {
   #lose: (error: StorageError) => void = () => undefined;
   #loss: StorageError | undefined;
   #released = false;
-  /** When the newest successful sign of life was started. */
+  /** When the newest successful heartbeat was started. */
   #proven = performance.now();
   #beating: Promise<void> | undefined;
 
@@ -102,7 +103,10 @@ export class Lease implements FolderLock {
     this.#proven = begun;
   }
 
-  /** The file is gone, or it is unknown whether it exists. @returns the error to throw */
+  /**
+   * The file is gone, or it is unknown whether it exists.
+   * @returns the error to throw
+   */
   #failed(cause: unknown): StorageError {
     if (this.#loss !== undefined) return this.#loss;
     const code = cause instanceof Error && "code" in cause ? String(cause.code) : undefined;

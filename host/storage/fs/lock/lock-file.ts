@@ -29,7 +29,10 @@ export function lockFile(directory: string, { bootId, pid, startTime, thread }: 
   return `${directory}/lock.${pid}.${startTime}.${bootId}${thread === 0 ? "" : `-${thread.toString(16)}`}`;
 }
 
-/** Creates the file. @returns its inode; undefined if a file with this name exists. */
+/**
+ * Creates the file.
+ * @returns its inode; undefined if a file with this name exists.
+ */
 export function writeLock(file: string, { host, namespace }: ProcessIdentity): number | undefined {
   let descriptor: number;
   try {

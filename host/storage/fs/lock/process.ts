@@ -1,5 +1,5 @@
 /**
- * Which process owns a directory, and whether it still runs.
+ * Identifies the process that owns a directory, and checks whether it still runs.
  *
  * A process id alone is not enough: ids are reused, and each container has its own. Together with the start time, boot
  * id and process-id namespace it identifies a process that this one can see. Nobody here can tell whether a process in

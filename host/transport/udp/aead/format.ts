@@ -1,5 +1,6 @@
 /**
- * Sealed datagrams, little-endian. A holder of the cluster's key can be any of its nodes; nobody else can make, read or change one.
+ * The format of AEAD-encrypted datagrams, little-endian. A holder of the cluster's key can act as any of its nodes;
+ * nobody else can make, read or change a datagram.
  *
  * Two nodes agree on a session first. Its keys depend on a random number of either side, so that nothing recorded earlier fits
  * it, not even if a node has forgotten all its sessions.
@@ -29,7 +30,7 @@ import type { ClusterKey } from "./keys.js";
 
 export const KIND = { request: 1, agree: 2, message: 3 } as const;
 export const RANDOM_BYTES = 16;
-/** What sealing adds to a message. */
+/** The bytes that encryption adds to a message. */
 export const SEAL_BYTES = 36;
 
 const MAGIC = 0x0153524d;

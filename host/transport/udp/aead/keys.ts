@@ -1,7 +1,7 @@
 /**
- * The keys with which a cluster seals its datagrams: a file with one key a line, 64 hexadecimal digits each. The first is used to
- * begin; all are accepted, so that a new one can be handed out before the old one is given up. The file is read again when it
- * has changed.
+ * The AEAD keys of a cluster's datagrams: a file with one key a line, 64 hexadecimal digits each. The first key opens
+ * new sessions. All are accepted, so that a new one can be handed out before the old one is removed. The file is read
+ * again when it has changed.
  */
 
 import { createHash } from "node:crypto";
@@ -16,7 +16,7 @@ export interface ClusterKey {
   readonly bytes: Uint8Array;
 }
 
-/** Where the keys come from: {@link KeyFile}, or another place. */
+/** A source of keys: {@link KeyFile}, or one without a file. */
 export interface KeySource {
   /** At least one. The same array for as long as nothing changes. */
   readonly current: readonly ClusterKey[];

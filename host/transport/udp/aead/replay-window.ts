@@ -1,4 +1,7 @@
-/** Which numbers of a session have come: each counts once, and one that is far behind the newest counts no more (RFC 6479). */
+/**
+ * The replay window of a session: each sequence number counts once, and one that is far behind the newest is refused
+ * (RFC 6479).
+ */
 
 const WORDS = 8;
 const BITS = 32 * WORDS;

@@ -1,7 +1,7 @@
 /**
- * Seals the datagrams of a node and opens those of others (format.ts). A node with a message and no session requests one;
- * the newest message waits for that, earlier ones are lost, as datagrams may be. Of a session that others agreed to, nothing is
- * believed before a message has come over it: only then is it certain that the other side is there now.
+ * The AEAD layer of a node: it seals its datagrams and opens those of others (format.ts). A sender without a session
+ * requests one. The newest message waits for it, and earlier ones are lost, as datagrams may be. A session that a peer
+ * requested counts only after a message has arrived over it, which proves that the peer is there now.
  */
 
 import { randomBytes } from "node:crypto";
@@ -30,7 +30,7 @@ export interface SealerOptions {
   readonly random?: (length: number) => Uint8Array;
 }
 
-/** What a datagram came to. */
+/** The result of opening a datagram. */
 export type Opened =
   | {
       readonly kind: "message";
@@ -73,9 +73,9 @@ interface Peer {
 
 /** ms from one request for a session to the next. */
 const REQUEST_INTERVAL_MS = 100;
-/** ms for which the challenge stays the same, so that a slow answer still fits it; then another key has its turn. */
+/** ms for which a request stays the same, so that a slow response still fits it. Then the next key is tried. */
 const REQUEST_LIFETIME_MS = 1000;
-/** One in use, one that takes its place, and one that both sides began at once. */
+/** One in use, one that replaces it, and one that both sides began at once. */
 const MAX_SESSIONS = 3;
 const NOTHING = new Uint8Array(0);
 
@@ -187,7 +187,10 @@ export class Sealer {
     return { kind: "handshake", reply: this.#begin(peer, session) ?? seal(session, NOTHING) };
   }
 
-  /** Messages leave over this session from now on. @returns the one that waited, sealed */
+  /**
+   * Messages leave over this session from now on.
+   * @returns the one that waited, sealed
+   */
   #begin(peer: Peer, session: Session): Uint8Array | undefined {
     session.proven = true;
     peer.current = session;
@@ -211,7 +214,7 @@ export class Sealer {
     if (peer.current === session) peer.current = undefined;
   }
 
-  /** What was agreed under a key that is given up ends with it. */
+  /** Sessions end when their key is removed. */
   #lookForKeys(): void {
     const { current } = this.#options.keys;
     if (current === this.#keys) return;

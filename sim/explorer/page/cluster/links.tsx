@@ -1,4 +1,4 @@
-/** The links between nodes: faint where they are well, broken where they are cut. */
+/** The links between nodes: faint if they work, broken if they are cut. */
 
 import type { LinkView, NodeView } from "../../scene/scene.js";
 import { between, type Point } from "../geometry.js";

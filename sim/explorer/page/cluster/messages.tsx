@@ -1,4 +1,4 @@
-/** Messages in flight: a shape for each kind, so that none is told by its colour alone. */
+/** Messages in flight. Each kind has a shape, so that colour is not the only difference. */
 
 import type { MessageView } from "../../scene/scene.js";
 import type { MessageName } from "../../text/message-fields.js";

@@ -1,4 +1,4 @@
-/** A node in the picture: who it is, what it does, and how long its patience lasts. */
+/** A node in the picture: its id, its role, and the time left of its election timeout. */
 
 import type { NodeView } from "../../scene/scene.js";
 import { type NodePosition, RADIUS } from "../geometry.js";
@@ -12,7 +12,7 @@ const SPARE = 26;
 /** From one line of text to the next. */
 const LINE = 20;
 
-/** What a node is, in a word or two. */
+/** A node's role in a word or two. */
 export function wordFor(node: NodeView): string {
   if (node.lost) return "lost";
   if (!node.up) return "down";
@@ -104,7 +104,7 @@ interface NameProps {
   readonly from: number;
 }
 
-/** What a node is, and its term below: on the side where no messages pass. */
+/** A node's role, and its term below: on the side where no messages pass. */
 function Name({ from, isUp, term, word }: NameProps) {
   const first = isUp ? -LINE - 4 : LINE - 3;
   return (

@@ -9,7 +9,10 @@ const CHANGED = "It has changed meanwhile. Look at it again first.";
 const EDITED = "It has changed since you opened it. Copy what you need, close the key, and open it again.";
 const MIXED = "Not saved: its lines end in different ways, and this form would make them alike. Use metalraft put.";
 
-/** Changes the store. @returns the message for the user; null after a success */
+/**
+ * Changes the store.
+ * @returns the message for the user; null after a success
+ */
 async function attempt(act: () => Promise<boolean>, refused: string): Promise<string | null> {
   try {
     return (await act()) ? null : refused;
@@ -33,7 +36,7 @@ export function EntryForm({ name, onEdit, revision }: EntryProps) {
   const [remark, setRemark] = useState<string | null>(null);
   const [problem, setProblem] = useState<string | null>(null);
   useEffect(() => {
-    // What somebody is writing here is not overwritten.
+    // Text that is being edited is not overwritten.
     if (text !== null) return undefined;
     const show = (found: Entry | null) => {
       setEntry(found);

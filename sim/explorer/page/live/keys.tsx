@@ -1,4 +1,4 @@
-/** The key browser: what the store holds, kept up to date, and changed here if one likes. */
+/** The key browser: a live view of the store, in which keys can be edited. */
 
 import { useEffect, useState } from "preact/hooks";
 import { NewEntry } from "./entry-form.js";

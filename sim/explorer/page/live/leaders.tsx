@@ -1,4 +1,4 @@
-/** Who has led lately, as the node that serves the page noticed it. */
+/** The latest leaders, as the node that serves the page noticed them. */
 
 import type { LeaderChange } from "../../../../host/server/cluster/cluster-body.js";
 

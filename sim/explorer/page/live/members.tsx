@@ -1,4 +1,4 @@
-/** The members: each one's address and role, how far its log lags, and what it does in a second. */
+/** The table of members: each one's address, role, lag and rates. */
 
 import type { ClusterBody } from "../../../../host/server/cluster/cluster-body.js";
 import { faultLabelOf } from "../../health.js";

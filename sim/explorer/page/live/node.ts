@@ -1,4 +1,4 @@
-/** Asks the node that serves the page, as the user who has signed in here. */
+/** The client for the node that serves the page, with the user who has signed in. */
 
 import * as v from "#included/valibot";
 import { reasonOf } from "../../../../host/base/fs-errors.js";
@@ -17,7 +17,7 @@ const errorSchema = v.object({
 export class Refused extends Error {
   constructor(
     readonly status: number,
-    /** What the node calls the reason. */
+    /** The node's name for the error. */
     readonly reason: string,
     message: string,
     /** Whether the node promises that the request changed nothing. */
@@ -102,7 +102,7 @@ export function askUntilAnswered<Reply>(
   };
 }
 
-/** What went wrong, in words that follow a colon. */
+/** An error in words that follow a colon. */
 export function describeError(error: unknown): string {
   if (error instanceof TypeError) return "it does not answer";
   if (error instanceof DOMException && error.name === "TimeoutError") return "it takes too long to answer";

@@ -1,4 +1,4 @@
-/** A running cluster as the picture shows one. Nobody sees its messages and timers, so it has none. */
+/** Converts a running cluster to the picture's form. Its messages and timers cannot be observed, so it has none. */
 
 import type { ClusterBody } from "../../../../host/server/cluster/cluster-body.js";
 import type { NodeView, RoleWord } from "../../scene/scene.js";

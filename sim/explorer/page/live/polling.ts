@@ -1,4 +1,4 @@
-/** Asks the node that serves the page how the cluster is, once a second while somebody looks. */
+/** Polls the cluster's state from the node that serves the page, once a second while the page is visible. */
 
 import { useEffect, useState } from "preact/hooks";
 import * as v from "#included/valibot";
@@ -20,7 +20,7 @@ export interface Polled {
   readonly looks: readonly Look[];
   /** Why nothing new is known. */
   readonly problem: string | null;
-  /** What the node says that answers only users; then it is not asked again until somebody signs in. */
+  /** The error of a node that serves only users. It is not asked again until somebody signs in. */
   readonly refusal: string | null;
 }
 
@@ -31,7 +31,7 @@ async function look(): Promise<Look> {
   return { at: performance.now(), cluster: v.parse(clusterSchema, body) };
 }
 
-/** Who has signed in; each attempt is another turn. */
+/** The user who has signed in, with the number of the attempt. */
 export interface User {
   readonly name: string | null;
   readonly attempt: number;

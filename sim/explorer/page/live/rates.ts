@@ -1,4 +1,4 @@
-/** What a cluster does in a second, from two looks at it. */
+/** A cluster's rates per second, from two samples. */
 
 import type { ClusterBody, MemberStatus } from "../../../../host/server/cluster/cluster-body.js";
 import { leaderOf } from "../../health.js";
@@ -16,7 +16,7 @@ export function commitRates(looks: readonly Look[]): number[] {
   });
 }
 
-/** What a member does in a second; null where that is not known yet. */
+/** A member's rate per second; null where that is not known yet. */
 export function rateOf(looks: readonly Look[], id: number, count: (status: MemberStatus) => number): number | null {
   const [before, now] = looks.slice(-2);
   if (before === undefined || now === undefined) return null;

@@ -1,10 +1,10 @@
-/** Asks who is there, where the node answers only users that it knows. */
+/** The sign-in form, for a cluster with users. */
 
 import { useState } from "preact/hooks";
 import type { Login } from "./node.js";
 
 interface Props {
-  /** What the node says. */
+  /** The node's message. */
   readonly reason: string;
   readonly onSignIn: (login: Login) => void;
 }

@@ -1,4 +1,4 @@
-/** The store of the cluster, as the key browser asks for it; docs/reference/http.md has the JSON. */
+/** The key browser's client for the store; docs/reference/http.md has the JSON. */
 
 import * as v from "#included/valibot";
 import { toText } from "../../../base/bytes.js";
@@ -104,7 +104,7 @@ type Change =
   | { readonly delete: { readonly key: string } };
 
 /**
- * Changes a key unless somebody else has since it was read; answers whether it was changed. Not through the key's own
+ * Changes a key unless somebody else has since it was read; returns whether it was changed. Not through the key's own
  * address, in which a browser would resolve ".." before it asks.
  * @param revision that it was read at; null if there was no such key
  */

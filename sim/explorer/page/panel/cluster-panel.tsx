@@ -1,4 +1,4 @@
-/** How the cluster is, in a sentence, and what can be done to all of it. */
+/** The cluster's panel: its state in a sentence, and the actions on the whole cluster. */
 
 import { useState } from "preact/hooks";
 import type { Action } from "../../actions.js";
@@ -10,7 +10,7 @@ interface Props {
   readonly onAct: (action: Action) => void;
 }
 
-/** Who leads; the one of the latest term, if an old leader does not know yet. */
+/** The leader; the one of the latest term, if an old leader does not know yet. */
 export function leaderOf(scene: Scene): number {
   const leaders = scene.nodes.filter((node) => node.up && node.role === "leader" && node.failure === null);
   return leaders.sort((a, b) => b.term - a.term)[0]?.id ?? 0;
@@ -77,7 +77,7 @@ export function ClusterPanel({ onAct, scene }: Props) {
   );
 }
 
-/** Who belongs to the cluster: a change of several at once goes through a joint configuration. */
+/** The members of the cluster: a change of several at once goes through a joint configuration. */
 function Members({ onAct, scene }: Props) {
   const now = scene.nodes.filter((node) => node.member && !node.learner).map(({ id }) => id);
   const learners = scene.nodes.filter((node) => node.member && node.learner).map(({ id }) => id);

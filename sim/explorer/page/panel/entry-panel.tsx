@@ -1,4 +1,4 @@
-/** What there is to know of an entry: what it says, and who has it. */
+/** An entry's panel: its contents, and the nodes that have it. */
 
 import { listOf } from "../../lists.js";
 import type { EntryView, Scene } from "../../scene/scene.js";

@@ -1,4 +1,4 @@
-/** Brings what has just appeared into sight: on a phone it may be above or below what is. */
+/** Scrolls a new element into view. On a phone it may appear outside the visible area. */
 
 import { useEffect, useRef } from "preact/hooks";
 

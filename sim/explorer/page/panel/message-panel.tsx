@@ -1,4 +1,4 @@
-/** What there is to know of a message, and what can befall it. */
+/** A message's panel: its fields, and the actions on it. */
 
 import type { Action } from "../../actions.js";
 import type { Scene } from "../../scene/scene.js";

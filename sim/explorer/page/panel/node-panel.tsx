@@ -1,4 +1,4 @@
-/** What there is to know of a node, and what can be done to it. */
+/** A node's panel: its state, and the actions on it. */
 
 import type { ComponentChildren } from "preact";
 import type { Action } from "../../actions.js";

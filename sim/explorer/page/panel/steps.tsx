@@ -1,4 +1,4 @@
-/** All that happened, a line each: however much it is, only what is in sight is drawn. */
+/** The list of events, one per line. Only the visible lines are drawn. */
 
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { Told } from "../../api.js";
@@ -56,7 +56,7 @@ class Lines {
   }
 }
 
-/** Where the list is scrolled to: what happened last stays in its middle, unless somebody reads elsewhere. */
+/** The list's scroll position: the last event stays in the middle, unless the user scrolls elsewhere. */
 function useScrolling(here: number, all: number) {
   const frame = useRef<HTMLDivElement>(null);
   const [height, setHeight] = useState(FIRST_HEIGHT);

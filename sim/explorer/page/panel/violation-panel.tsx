@@ -1,4 +1,4 @@
-/** A broken rule: what it says, what contradicts it, and what can be done now. */
+/** The panel of a broken rule: the rule, the facts that contradict it, and the possible next actions. */
 
 import { sentenceOf } from "../../rules.js";
 import type { ViolationView } from "../../scene/scene.js";

@@ -1,4 +1,4 @@
-/** Asks why something is so. */
+/** The button that asks for an explanation. */
 
 import type { Topic } from "../../why/explanation.js";
 

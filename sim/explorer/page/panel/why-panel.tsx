@@ -1,4 +1,4 @@
-/** The response to a "why?": a chain of what happened, each link a place to go to. */
+/** The panel for an explanation: a chain of events, each a link to its position. */
 
 import type { Explanation } from "../../why/explanation.js";
 import type { Player } from "../player.js";

@@ -1,4 +1,4 @@
-/** Draws the time line: a lane for each node, and what happened, at any scale. */
+/** Draws the timeline: a lane for each node, and marks for events, at any scale. */
 
 import { Lane, Mark, type Overview } from "../../scene/overview.js";
 
@@ -25,7 +25,7 @@ export interface Frame {
   /** The ticks at both ends. */
   readonly from: number;
   readonly to: number;
-  /** What the scale counts in. */
+  /** The unit of the scale. */
   readonly unit: { readonly ticks: number; readonly name: string };
   readonly colours: Colours;
 }
@@ -127,8 +127,10 @@ function drawLane(context: CanvasRenderingContext2D, lanes: readonly number[], f
   }
 }
 
-/** Who leads is a full bar, who campaigns a hollow one, who is down a thin line: no colour is needed to tell them apart.
- * Answers where the bars of a lane begin, and how tall they are. */
+/**
+ * A leader is a full bar, a candidate an outlined one, and a node that is down a thin one, so no colour is needed to
+ * tell them apart. Returns where the bars of a lane begin, and how tall they are.
+ */
 function barsOf(lane: number, height: number): readonly (readonly [from: number, tall: number])[] {
   const edge = Math.max(1, height * 0.28);
   const tall = lane === Lane.DOWN ? 1.5 : height * 0.45;

@@ -1,18 +1,18 @@
-/** Which part of a run the time line shows: the wheel, two fingers and keys look closer. */
+/** The visible range of the timeline, and zooming by the wheel, two fingers or keys. */
 
 import { useEffect, useRef, useState } from "preact/hooks";
 import { isTyping } from "../keys.js";
 
 /** The least time that can be looked at, in ms. */
 const MIN_VIEW = 500;
-/** How much closer one looks after one turn of the wheel. */
+/** The zoom factor of one notch of the wheel. */
 export const ZOOM_STEP = 1.25;
 
 /** Two fingers on the line: how far apart they are, and where between them the line is held. */
 export class Fingers {
   readonly #fingers = new Map<number, number>();
 
-  /** Notes where a finger is; answers how much closer one looks by that, and where: null with another number of fingers. */
+  /** Records a finger's position. Returns the zoom factor and its centre; null with another number of fingers. */
   move({ clientX, pointerId }: PointerEvent): { readonly by: number; readonly x: number } | null {
     const before = this.#apart;
     this.#fingers.set(pointerId, clientX);

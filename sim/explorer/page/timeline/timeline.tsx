@@ -1,4 +1,4 @@
-/** The time line: where the run stands, and any other moment a touch away. */
+/** The timeline: it shows the current position, and moves to any other on a touch. */
 
 import { useEffect, useRef, useState } from "preact/hooks";
 import { type Scene, STEP_TICKS } from "../../scene/scene.js";
@@ -26,7 +26,7 @@ function coloursOf(element: Element): Colours {
   };
 }
 
-/** What the line shows, as it grows. */
+/** The timeline's data, as it grows. */
 function useTrack(player: Player, branch: number, length: number): Track {
   const [track, setTrack] = useState(new Track());
   const known = useRef({ branch: -1, track });

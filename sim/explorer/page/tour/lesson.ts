@@ -1,4 +1,4 @@
-/** What a scene of the tour is made of. */
+/** The type of a lesson of the tour. */
 
 import type { Preset } from "../../scenario/preset.js";
 import type { NodeView, Scene } from "../../scene/scene.js";
@@ -14,10 +14,10 @@ export interface Task {
 
 export interface Lesson {
   readonly title: string;
-  /** What it is about, a paragraph each. */
+  /** Its introduction, in paragraphs. */
   readonly text: readonly string[];
   readonly tasks: readonly Task[];
-  /** What there is to take along. */
+  /** Its conclusion. */
   readonly end: string;
   readonly preset: Preset;
   /** It begins once somebody leads. */
@@ -25,7 +25,7 @@ export interface Lesson {
   readonly speed: number;
 }
 
-/** Who leads, by the latest term. */
+/** The leader of the latest term. */
 export function leaderIn(scene: Scene): NodeView | undefined {
   const leaders = scene.nodes.filter((node) => node.up && node.role === "leader");
   return leaders.sort((a, b) => b.term - a.term)[0];

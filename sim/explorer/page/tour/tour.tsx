@@ -8,7 +8,7 @@ import { LESSONS } from "./lessons.js";
 interface Props {
   readonly player: Player;
   readonly scene: Scene;
-  /** The place of the lesson, from 0 on. */
+  /** The index of the lesson, from 0 on. */
   readonly at: number;
   readonly onGo: (lesson: number | null) => void;
   /** Gets the text of the task that is due; null if there is none. */

@@ -38,7 +38,10 @@ abstract class LeaseHolder extends Workload {
     return !this.seen.isOver && (await this.api.etcd("lease/revoke", { ID: id })) !== undefined;
   }
 
-  /** A linearizable read. @returns undefined if it fails */
+  /**
+   * A linearizable read.
+   * @returns undefined if it fails
+   */
   protected async exists(encodedKey: string): Promise<boolean | undefined> {
     const response = this.seen.isOver ? undefined : await this.api.etcd("kv/range", { key: encodedKey });
     return response && (response.kvs ?? []).length > 0;
@@ -94,7 +97,10 @@ export class LockClient extends LeaseHolder {
     await this.revoke(lease);
   }
 
-  /** Retries with the same lease, often before the last call has ended at its member. @returns the lock's key, in base64 */
+  /**
+   * Retries with the same lease, often before the last call has ended at its member.
+   * @returns the lock's key, in base64
+   */
   async #acquire({ claim, id }: Lease): Promise<string | undefined> {
     const { api, random, world } = this;
     while (this.isActive && world.milliseconds + MAX_HOLD_MS < claim.until) {

@@ -30,7 +30,7 @@ export abstract class Workload {
     this.random = api.random;
   }
 
-  /** What it still waits for. After faults stop, this must become undefined. */
+  /** The request that it still waits for. After faults stop, this must become undefined. */
   get pending(): string | undefined {
     return this.#isBusy ? `client ${this.id} (${this.constructor.name}) waits for a response` : undefined;
   }

@@ -1,4 +1,4 @@
-/** Which node leads, and which one no longer does. */
+/** Elections and the end of leadership. */
 
 import { expect } from "vitest";
 import type { Story } from "../story.js";

@@ -1,4 +1,4 @@
-/** How the log reaches every node. */
+/** Log replication. */
 
 import { expect } from "vitest";
 import { many, type Story } from "../story.js";

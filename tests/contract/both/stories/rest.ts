@@ -1,4 +1,4 @@
-/** Groups that rest when nothing happens. */
+/** Quiescence of idle groups. */
 
 import { expect } from "vitest";
 import type { Story } from "../story.js";

@@ -1,4 +1,4 @@
-/** What nodes find when they restart. */
+/** Restarts. */
 
 import { expect } from "vitest";
 import { many, type Story } from "../story.js";

@@ -1,4 +1,4 @@
-/** What `metalraft backup` says when no node gives one. */
+/** The errors of `metalraft backup` when no node provides one. */
 
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";

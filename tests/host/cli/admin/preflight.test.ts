@@ -1,4 +1,4 @@
-/** What is found out about a node before it is added. */
+/** The preflight check of a node that is to be added. */
 
 import { expect, test } from "vitest";
 import { checkNewMembers } from "../../../../host/cli/admin/preflight.js";

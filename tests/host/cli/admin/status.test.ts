@@ -1,4 +1,4 @@
-/** What `metalraft status` says of members that answer, and do not say how they are. */
+/** The output of `metalraft status` for members that respond without a status. */
 
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";

@@ -1,4 +1,4 @@
-/** Which members the boards of `metalraft boards` begin with. */
+/** The initial members of `metalraft boards`. */
 
 import { expect, test } from "vitest";
 import { firstMembers } from "../../../../host/cli/boards/plan.js";

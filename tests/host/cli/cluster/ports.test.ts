@@ -1,4 +1,4 @@
-/** Where a node listens if nobody says where. */
+/** The default ports of a local cluster. */
 
 import { Server } from "node:net";
 import { afterEach, expect, test, vi } from "vitest";

@@ -1,4 +1,4 @@
-/** What the values of flags may be, and what is said of others. */
+/** The parsing of flag values, and its errors. */
 
 import { describe, expect, test } from "vitest";
 import { InvalidArgumentError } from "#included/commander";

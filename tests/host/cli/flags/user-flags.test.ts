@@ -1,4 +1,4 @@
-/** As which user a command speaks, and where its password comes from. */
+/** A command's user, and the sources of its password. */
 
 import { mkdtempSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

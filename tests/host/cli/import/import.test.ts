@@ -1,4 +1,4 @@
-/** What `metalraft import` says when one of the two servers refuses. */
+/** The errors of `metalraft import` when one of the two servers refuses. */
 
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import type { AddressInfo } from "node:net";

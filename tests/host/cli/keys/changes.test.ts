@@ -1,4 +1,4 @@
-/** How the changes of keys end. */
+/** The end of a stream of key changes. */
 
 import { expect, onTestFinished, test, vi } from "vitest";
 import { httpAddress } from "../../../../host/cli/flags/flags.js";

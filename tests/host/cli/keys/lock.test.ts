@@ -1,4 +1,4 @@
-/** How long `metalraft lock` waits. */
+/** The time limit of `metalraft lock`. */
 
 import { expect, onTestFinished, test } from "vitest";
 import { startServer } from "../../../../host/server/start-server.js";

@@ -1,4 +1,4 @@
-/** What a command needs only while it runs is gone afterwards, however it ends. */
+/** A command's temporary files are removed, however it ends. */
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -34,7 +34,7 @@ test("a run in real time that is interrupted leaves no files", async () => {
 test("a backup that is interrupted leaves no files", async () => {
   const directory = temporaryDirectory();
   const node = createServer((_, response) => {
-    // More than is gathered before the file is made.
+    // More than is buffered before the file is made.
     response.writeHead(200, { [INDEX_HEADER]: "1", [TERM_HEADER]: "1" }).write(Buffer.alloc(4 << 20));
   });
   await once(node.listen(0, "127.0.0.1"), "listening");

@@ -1,4 +1,4 @@
-/** What `serve --transport udp` plans, against what boards are built with. */
+/** The plan of `serve --transport udp`, against the boards' build settings. */
 
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";

@@ -1,4 +1,4 @@
-/** How the flags of `serve` say what a node is to the cluster, and whose data a directory holds. */
+/** A node's origin from the flags of `serve`, and the owner of a data directory. */
 
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

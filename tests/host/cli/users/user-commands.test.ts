@@ -1,4 +1,4 @@
-/** What the commands about users say when something is refused, or when they do not learn the outcome. */
+/** The errors of the user commands, for refused requests and unknown outcomes. */
 
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";

@@ -1,4 +1,4 @@
-/** The rules of a cluster: how they change, what they allow, and that every member keeps the same. */
+/** The auth store: its changes, its permissions, and that it is equal on every member. */
 
 import { randomBytes } from "node:crypto";
 import { describe, expect, test } from "vitest";

@@ -1,3 +1,5 @@
+/** The slab allocator. */
+
 import fc from "fast-check";
 import { expect, onTestFinished, test } from "vitest";
 import type { Use } from "../../../../host/kv/mvcc/allocator.js";

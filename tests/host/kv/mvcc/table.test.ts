@@ -1,3 +1,5 @@
+/** The ordered table outside of the heap. */
+
 import { describe, expect, it, vi } from "vitest";
 import { packed } from "../../../../host/kv/mvcc/packed.js";
 import { Table } from "../../../../host/kv/mvcc/table.js";

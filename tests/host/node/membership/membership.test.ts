@@ -1,4 +1,4 @@
-/** Changes of membership through the running node: what each does, and what it can run into. */
+/** Changes of membership through the running node: their effects and their errors. */
 
 import { afterEach, describe, expect, it } from "vitest";
 import {
@@ -28,7 +28,7 @@ async function started(size: number, options: MemoryCluster["options"] = {}): Pr
   return cluster;
 }
 
-/** Proposes a command at whoever leads, until it is committed. */
+/** Proposes a command at the current leader, until it is committed. */
 async function propose(it: MemoryCluster, command: string): Promise<void> {
   for (;;) {
     const { node } = await it.leader();

@@ -10,7 +10,7 @@ import {
 } from "../../../../host/index.js";
 import { MemoryCluster, QUICK, text, until } from "../../../support/memory-cluster.js";
 
-/** Patient enough that nobody campaigns by itself within a test, once somebody leads. */
+/** Timeouts so long that nobody campaigns by itself within a test, once somebody leads. */
 const PATIENT = { ...QUICK, electionTimeout: 20_000, electionJitter: 2000 };
 
 let cluster: MemoryCluster | undefined;

@@ -1,4 +1,4 @@
-/** When a leader's proposals go out. */
+/** Proposal batching on a leader. */
 
 import { expect, test } from "vitest";
 import { Role } from "../../../../host/core/abi.js";
@@ -18,7 +18,7 @@ function setUp(role: number = Role.LEADER) {
     alarms,
     core,
     gathering,
-    /** How many turns were asked for since the last call. */
+    /** How many ticks were asked for since the last call. */
     takeTurns: () => {
       const asked = turns;
       turns = 0;

@@ -1,4 +1,4 @@
-/** What a node answers about an entry that its own log has lost, while another member may still commit it. */
+/** The outcome that a node reports for an entry that its own log has lost, while another member may still commit it. */
 
 import { afterEach, describe, expect, it } from "vitest";
 import {

@@ -1,4 +1,7 @@
-/** The age that a follower says its state has, where its group rests: one node, which is sent what others would send it. */
+/**
+ * The staleness that a follower reports while its group is quiescent. One node gets the messages that others would send
+ * it.
+ */
 
 import { afterEach, beforeEach, expect, it } from "vitest";
 import { EventKind, Header, MessageFlag } from "../../../../host/core/abi.js";
@@ -15,13 +18,13 @@ const LONG = 5000;
 let node: RaftNode<EntryPosition>;
 let timers: ManualTimers;
 let transport: TransportEvents;
-/** What the node says of its age when it is told of the end of its rest, which is in the midst of a flush. */
+/** The staleness that the node reports when it is told that it woke, which is in the midst of a flush. */
 let saidInTheFlush: number | undefined;
 
 /** Lets the node flush. */
 const turn = () => new Promise((resolve) => setImmediate(resolve));
 
-/** The leader of a log without entries is heard from; perhaps it says that the group rests. */
+/** The leader of a log without entries is heard from; perhaps it says that the group quiesces. */
 function hear(flags = 0): void {
   const message = encodeAppend({ from: LEADER, to: 1, term: 1, cluster: CLUSTER }, {});
   new DataView(message.buffer).setUint32(Header.flags, flags, true);
@@ -124,7 +127,7 @@ it("is overstated when the leader wakes the node, until its next message", async
 });
 
 it("is counted from the leader's last word in each rest", async () => {
-  // Another word of the leader's while the node rests.
+  // Another word of the leader's while the node is quiescent.
   await rest();
   expect(node.staleness()).toBe(0);
   timers.advance(30);

@@ -121,7 +121,10 @@ export class DiskCluster extends InProcessCluster<Member, VirtualClock> {
     return [leader, ...this.ids.filter((id) => id !== leader)] as [number, number, number];
   }
 
-  /** Commits further commands. @param atOnce how many share a batch */
+  /**
+   * Commits further commands.
+   * @param atOnce how many share a batch
+   */
   async write(count: number, atOnce = 1): Promise<void> {
     const { node } = this.member((await this.roles())[0]);
     for (let left = count; left > 0; left -= atOnce) {
@@ -150,7 +153,7 @@ export class DiskCluster extends InProcessCluster<Member, VirtualClock> {
     return [...this.disk(id).names.keys()].filter((name) => pattern.test(name)).sort();
   }
 
-  /** The last place in a node's log that holds a command. */
+  /** The last location in a node's log that holds a command. */
   find(id: number, number: number): { file: string; at: number } {
     const contents = this.disk(id).contents();
     const places = this.files(id, LOG).map((file) => ({
@@ -168,7 +171,7 @@ export class DiskCluster extends InProcessCluster<Member, VirtualClock> {
       bytes.fill((bytes[at] ?? 0) ^ 1, at, at + 1);
   }
 
-  /** Fills the sector around a place with zeros. */
+  /** Fills the sector around a location with zeros. */
   wipe(id: number, { at, file }: { file: string; at: number }): void {
     const inode = this.disk(id).names.get(file);
     const from = at - (at % SECTOR);

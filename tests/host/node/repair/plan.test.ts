@@ -36,7 +36,10 @@ function log(terms: string, more: Partial<Inventory> = {}): Inventory {
   };
 }
 
-/** The verdict for node 1. @param inventories by id; undefined for a silent node */
+/**
+ * The verdict for node 1.
+ * @param inventories by id; undefined for a silent node
+ */
 function plan(inventories: readonly (Inventory | undefined)[], more: Partial<Situation> = {}) {
   const answered = inventories.flatMap((inventory, i) =>
     inventory === undefined ? [] : [[i + 1, inventory] as const],

@@ -1,3 +1,5 @@
+/** The chunks of a snapshot that a leader sends. */
+
 import { expect, it, onTestFinished } from "vitest";
 import { Header, InstallSnapshot, MessageFlag, MessageFormat, MessageKind } from "../../../../host/core/abi.js";
 import { MemoryCluster, SMALL, text, until } from "../../../support/memory-cluster.js";

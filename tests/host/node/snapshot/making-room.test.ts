@@ -53,7 +53,7 @@ class LargeRecorder extends Recorder implements MakesRoom {
   }
 }
 
-/** Holds up whoever reads or commits, while the test says so. */
+/** Holds up reads and commits, while the test says so. */
 class HeldStore extends MemorySnapshotStore {
   holdsReads = (_index: number) => false;
   holdsCommit = (_index: number) => false;
@@ -103,7 +103,10 @@ async function lead(id: number): Promise<void> {
   await until(() => cluster.member(id).node.isLeader);
 }
 
-/** Node 3 misses commands. Then node 1 takes a snapshot of them, while node 2 keeps its log. @returns the snapshot's index */
+/**
+ * Node 3 misses commands. Then node 1 takes a snapshot of them, while node 2 keeps its log.
+ * @returns the snapshot's index
+ */
 async function leaveBehind(): Promise<number> {
   const leader = cluster.member(1);
   cluster.network.filter = (from, to) => from !== 3 && to !== 3;
@@ -112,7 +115,10 @@ async function leaveBehind(): Promise<number> {
   return healAfterSnapshot(leader);
 }
 
-/** Lets node 3 back in once a leader has compacted its log. @returns the index of its snapshot */
+/**
+ * Lets node 3 back in once a leader has compacted its log.
+ * @returns the index of its snapshot
+ */
 async function healAfterSnapshot({ node }: Part): Promise<number> {
   const { index } = await node.snapshot();
   await until(() => node.status.snapshotIndex === index);

@@ -1,4 +1,4 @@
-/** Snapshots of a running node: taken, sent, installed, recovered from, and what they allow to forget. */
+/** Snapshots of a running node: taken, sent, installed, recovered from, and the compaction that they allow. */
 
 import { afterEach, describe, expect, it } from "vitest";
 import {
@@ -62,7 +62,7 @@ describe("taking snapshots", () => {
     await propose(one, 400, "command");
     const { node, snapshots, storage } = one.member(1);
     await until(() => node.status.applied - node.status.snapshotIndex <= 50);
-    // The log is compacted with the next turn.
+    // The log is compacted with the next tick.
     await propose(one, 1, "last");
     const kept = await snapshots.open();
     expect(kept).toHaveLength(2);
@@ -201,7 +201,7 @@ describe("taking snapshots", () => {
     const before = await propose(one, 30, "before");
     const { node, snapshots } = one.member(1);
     const taking = node.snapshot();
-    // Each piece takes a turn, and so does a commit on one node.
+    // Each piece takes a tick, and so does a commit on one node.
     const meanwhile = propose(one, 30, "meanwhile");
     const { index } = await taking;
     await meanwhile;
@@ -500,7 +500,7 @@ describe("recovery", () => {
     await until(() => machine.applied.length === commands.length);
     expect(machine.applied).toEqual(commands);
     expect(notices).toEqual([{ kind: "snapshot-damaged", message: expect.stringContaining(`index ${older.index}`) }]);
-    // The damaged one goes when there is another to take its place.
+    // The damaged one goes when there is another to replace it.
     snapshots.load = load;
     await propose(one, 1, "again");
     const { index } = await node.snapshot();

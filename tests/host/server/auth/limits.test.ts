@@ -1,4 +1,4 @@
-/** What keeps strangers from guessing passwords, and one client from taking everything. */
+/** The login throttle, and the limits on one client's share of a server. */
 
 import { describe, expect, test, vi } from "vitest";
 import { type AuthStore, EMPTY_AUTH_STORE, type User } from "../../../../host/kv/auth/auth-store.js";
@@ -247,7 +247,7 @@ test("one password is hashed at a time, and only so many wait: the disk needs th
   expect(hashed.filter(({ status }) => status === "fulfilled")).toHaveLength(MAX_WAITING);
   expect(hashed.at(-1)).toMatchObject({ reason: { code: "ErrTooManyRequests" } });
   expect(await passwords.hash("later")).toContain("$scrypt$");
-  // An address has half of the places.
+  // An address has half of the slots.
   const attempt = { subnet: "10.0.0.1", expectTime: () => undefined, fail: () => undefined };
   const tried = await Promise.allSettled(
     Array.from({ length: MAX_WAITING }, (_, i) => passwords.fits(`${i}`, "", attempt)),

@@ -54,7 +54,10 @@ export class ServedUsers {
     await root.call(AuthService, "UserGrantRole", { user: name, role: name });
   }
 
-  /** Over HTTP. @returns the status and the body */
+  /**
+   * Over HTTP.
+   * @returns the status and the body
+   */
   async ask(method: string, path: string, headers: Readonly<Record<string, string>>, body?: string): Promise<string> {
     const response = await fetch(`${this.url}${path}`, { method, headers, ...(body === undefined ? {} : { body }) });
     return `${response.status} ${await response.text()}`;

@@ -1,4 +1,4 @@
-/** What a server makes of what boards answer: what was done, what may be tried again, and what nobody knows. */
+/** A server's handling of boards' responses: done, safe to retry, or unknown. */
 
 import { describe, expect, it } from "vitest";
 import { MemberRole, StatusCode } from "../../../../host/core/abi.js";

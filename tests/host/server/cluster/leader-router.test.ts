@@ -1,4 +1,4 @@
-/** Who does what a client asks for: this node, or the leader. */
+/** The leader router: whether this node or the leader serves a request. */
 
 import { createServer, type RequestListener } from "node:http";
 import { expect, onTestFinished, test } from "vitest";
@@ -35,7 +35,7 @@ test("a node that was removed does not wait for a leader", async () => {
   let looks = 0;
   const done = gatewayOf(0, { isRemoved: () => true }).run({
     act: () => Promise.resolve("read"),
-    // Whoever looks again has waited.
+    // A caller that looks again has waited.
     isDoneHere: () => ++looks > 1,
     ...{ effect: "none", hint: "", request },
     origin: { forwardedBy: undefined, deadline: performance.now() + 60_000, isGone: false },

@@ -1,4 +1,4 @@
-/** Which changes the commands ask for, one after the other, until the members are as they were asked to be. */
+/** The sequences of changes that lead to a desired state of the members. */
 
 import { expect, test } from "vitest";
 import type { MemberBody, MembersBody, NewMember } from "../../../../host/client/admin-body.js";

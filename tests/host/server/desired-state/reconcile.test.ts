@@ -1,4 +1,4 @@
-/** How the commands ask a cluster: which node, how often, and what they make of the responses. */
+/** The reconciliation loop of the commands: the choice of the node, retries, and the handling of responses. */
 
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";

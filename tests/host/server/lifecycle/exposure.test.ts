@@ -1,4 +1,4 @@
-/** Which open ports a node warns of when it starts. */
+/** The exposure warning for open ports at a node's start. */
 
 import { expect, test } from "vitest";
 import { warnOfExposure } from "../../../../host/server/lifecycle/exposure.js";

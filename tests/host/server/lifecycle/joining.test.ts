@@ -1,4 +1,4 @@
-/** A node that waits to be added, and what it says meanwhile. */
+/** A node that waits to be added, and its log meanwhile. */
 
 import { expect, test } from "vitest";
 import type { Logger } from "#included/pino";

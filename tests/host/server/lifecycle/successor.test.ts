@@ -1,4 +1,4 @@
-/** Who leads next when a leader stops. */
+/** The choice of a successor when a leader stops. */
 
 import { expect, test } from "vitest";
 import { MemberRole } from "../../../../host/core/abi.js";

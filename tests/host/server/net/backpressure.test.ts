@@ -1,4 +1,4 @@
-/** What a slow reader may cost. */
+/** Backpressure: the limits on slow readers. */
 
 import { PassThrough } from "node:stream";
 import { expect, onTestFinished, test, vi } from "vitest";

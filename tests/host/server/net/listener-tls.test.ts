@@ -1,4 +1,4 @@
-/** The port for clients with TLS: who is served, and what the others are told. */
+/** The port for clients with TLS: accepted clients, and the errors for the others. */
 
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
@@ -59,8 +59,8 @@ test("tells a client without a certificate what is missing, and lets it look whe
 });
 
 /**
- * Connects and asks several times, each time resuming the session of the time before. @returns the responses, as they
- * begin
+ * Connects and asks several times, each time resuming the session of the time before.
+ * @returns the responses, as they begin
  */
 async function askAgain(options: ConnectionOptions, times: readonly (() => void)[]): Promise<string[]> {
   let session: Buffer | undefined;

@@ -1,4 +1,4 @@
-/** Which addresses are remembered, and which are forgotten. */
+/** The eviction of addresses from the bounded map. */
 
 import { expect, test } from "vitest";
 import { RecentAddresses } from "../../../../host/server/net/recent-addresses.js";

@@ -1,4 +1,4 @@
-/** Which events of a node become lines of its log, and what these say. */
+/** The log lines for a node's events. */
 
 import { X509Certificate } from "node:crypto";
 import { readdirSync, readFileSync } from "node:fs";

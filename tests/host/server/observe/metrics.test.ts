@@ -1,3 +1,5 @@
+/** The metrics of a server. */
+
 import { tmpdir } from "node:os";
 import { expect, test } from "vitest";
 import { type MetricSources, Metrics } from "../../../../host/server/observe/metrics.js";

@@ -1,4 +1,4 @@
-/** When a node says that the members look for it where it is not. */
+/** The warning of a node whose members have a wrong address for it. */
 
 import { expect, test } from "vitest";
 import { OwnAddressMonitor, type OwnAddressOptions } from "../../../../host/server/observe/monitors/own-address.js";

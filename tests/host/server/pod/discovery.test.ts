@@ -1,4 +1,4 @@
-/** Which pods a pod believes. */
+/** A pod's discovery of its cluster among other pods. */
 
 import { expect, test } from "vitest";
 import { Discovery, expectSameCluster } from "../../../../host/server/pod/discovery.js";

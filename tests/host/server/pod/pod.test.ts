@@ -1,4 +1,4 @@
-/** Which node a pod becomes. */
+/** The choice of a pod's node. */
 
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

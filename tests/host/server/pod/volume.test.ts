@@ -1,4 +1,4 @@
-/** A pod's volume: which node it holds, and what may be deleted from it. */
+/** A pod's volume: its current node, and the deletion of earlier ones. */
 
 import { randomBytes } from "node:crypto";
 import { mkdirSync, readdirSync, writeFileSync } from "node:fs";

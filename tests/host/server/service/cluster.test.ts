@@ -1,4 +1,4 @@
-/** The store in a cluster: any node takes any request, and nobody who watches notices who leads. */
+/** The store in a cluster: any node takes any request, and no watch notices a change of leader. */
 
 import { createServer } from "node:http";
 import { describe, expect, onTestFinished, test } from "vitest";

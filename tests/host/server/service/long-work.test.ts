@@ -12,10 +12,10 @@ const ALL = { key: Buffer.from("key/"), end: prefixEnd(Buffer.from("key/")) };
 
 const COMPARISON = { ...ALL, target: "version", result: "greater", operand: 0 } as const;
 
-/** Time passes only when somebody looks at it: half a millisecond for each step. So a turn has time for two. */
+/** Time passes only when somebody looks at it: half a millisecond for each step. So a tick has time for two. */
 let looks = 0;
 let store: StoreService;
-/** Turns of the event loop so far. */
+/** Ticks of the event loop so far. */
 let turns = 0;
 let isOver = false;
 

@@ -8,7 +8,7 @@ async function startedStore() {
   const { backend, catchUp, store } = startingStore();
   await catchUp();
   const { propose } = backend;
-  /** The leader ends with the next request; whoever reads then hears from its successor. */
+  /** The leader ends with the next request; a later read hears from its successor. */
   const endLeader = () => {
     backend.propose = async () => {
       throw new StoreError("ErrTimeout", "the leader has ended", false);

@@ -1,4 +1,4 @@
-/** How long the messages between servers may be while some of them are of an older release. */
+/** The maximum length of messages between servers while some of them are of an older release. */
 
 import { expect, onTestFinished, test } from "vitest";
 import { abi } from "../../../../host/index.js";

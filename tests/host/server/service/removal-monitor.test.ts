@@ -34,7 +34,10 @@ describe("a node without a leader", () => {
   const address = formatMemberAddress({ raft: "127.0.0.1:1", http: "127.0.0.1:2" });
   const members = [1, 2, 3].map((id) => ({ id, roles: MemberRole.VOTER, priority: 0, address }));
 
-  /** @param answers of the nodes 2 and 3 @returns whether node 1 takes itself for removed */
+  /**
+   * @param answers of the nodes 2 and 3
+   * @returns whether node 1 takes itself for removed
+   */
   async function judge(...responses: readonly { readonly status?: number; readonly body: object }[]): Promise<boolean> {
     const left = [...responses];
     let count = 0;

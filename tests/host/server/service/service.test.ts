@@ -1,4 +1,4 @@
-/** The store as protocols see it, in memory: what each request means. */
+/** The store as protocols see it, in memory: the semantics of each request. */
 
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import type { StoreError } from "../../../../host/kv/errors.js";

@@ -30,7 +30,7 @@ test("does not keep compacted changes in memory", async () => {
 });
 
 test("sends nothing of what a compaction interrupts: the header would say that the client has seen all", async () => {
-  // Without a clock, a turn has time for a single step.
+  // Without a clock, a tick has time for a single step.
   const store = memoryStore({ runtime: { ...SYSTEM_RUNTIME, turns: new TimeSlicer() } });
   const put = (key: string) => store.put({ key: Buffer.from(key), value: new Uint8Array(1) });
   await put("a");

@@ -1,4 +1,4 @@
-/** What happens to spans when the collector is slow, out of reach, or refuses them. */
+/** The export of spans when the collector is slow, out of reach, or refuses them. */
 
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { BasicTracerProvider, ExportResultCode, type SpanExporter } from "#included/opentelemetry";

@@ -1,4 +1,4 @@
-/** Which requests are traced, what they are called, and what the environment says about it. */
+/** The selection of traced requests, their span names, and the environment's settings. */
 
 import { afterEach, expect, test, vi } from "vitest";
 import { redactedPath, routeName } from "../../../../host/server/tracing/request-names.js";

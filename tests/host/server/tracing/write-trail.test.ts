@@ -1,4 +1,4 @@
-/** The way of a write through the log, told by the events that a leader sees. */
+/** The trace of a write through the log, from the events that a leader sees. */
 
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { BasicTracerProvider, type ReadableSpan, ROOT_CONTEXT } from "#included/opentelemetry";

@@ -1,3 +1,5 @@
+/** Small JSON files with a checksum and a copy. */
+
 import { expect, test } from "vitest";
 import { readMirrored, writeMirrored } from "../../../../host/storage/fs/mirrored-file.js";
 import { DiskError, FaultyDisk } from "../faulty-disk.js";

@@ -1,4 +1,4 @@
-/** How files are removed: others that use the disk hardly notice, and what else has a name stays. */
+/** The removal of files: it hardly delays other users of the disk, and keeps files with another link. */
 
 import {
   closeSync,

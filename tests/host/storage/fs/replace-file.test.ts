@@ -1,3 +1,5 @@
+/** The atomic replacement of small files. */
+
 import { expect, test } from "vitest";
 import { replaceFile } from "../../../../host/storage/fs/replace-file.js";
 import { drawFrom, FaultyDisk } from "../faulty-disk.js";

@@ -1,4 +1,4 @@
-/** The snapshot store: what every realization owes its caller, and what the one on disk does under damage and crashes. */
+/** The snapshot store: the contract of every implementation, and the one on disk under damage and crashes. */
 
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -14,7 +14,7 @@ import { drawFrom, FaultyDisk } from "../faulty-disk.js";
 /** Sizes around the borders of blocks, and of what is written at a time. */
 const SIZES = [8, BLOCK_BYTES - 1, BLOCK_BYTES, BLOCK_BYTES + 1, 16 * BLOCK_BYTES, 17 * BLOCK_BYTES + 5];
 const DIRECTORY = "/node";
-/** More turns of the microtask queue than any of the store's promises needs to move on by one call of the disk. */
+/** More ticks of the microtask queue than any of the store's promises needs to move on by one call of the disk. */
 const TIME_SLICER = 40;
 
 let directory: string;

@@ -24,7 +24,7 @@ import { byExtent } from "../../../support/extent.js";
 import { type Draw, drawFrom, FaultyDisk } from "../faulty-disk.js";
 
 const DIRECTORY = "/log";
-/** More turns of the microtask queue than any of the log's promises needs to move on by one call of the disk. */
+/** More ticks of the microtask queue than any of the log's promises needs to move on by one call of the disk. */
 const TIME_SLICER = 30;
 
 type Step =
@@ -66,14 +66,14 @@ async function turns(): Promise<void> {
 /** A node's storage through its lives, and what it should hold. */
 class World {
   private readonly disk = new FaultyDisk();
-  /** Up to which write what was written in this life is durable, when it has ended. */
+  /** Up to which write what was written in this incarnation is durable, when it has ended. */
   private durable = 0;
-  /** Whether a call was made to fail in this life. */
+  /** Whether a call was made to fail in this incarnation. */
   private disturbed = false;
   private readonly salt: Draw = drawFrom(12345);
   private storage = this.make();
   private reports = new Reports();
-  /** history[s] is the log after the write with sequence number s of this life. */
+  /** history[s] is the log after the write with sequence number s of this incarnation. */
   private history: LogModel[] = [EMPTY];
 
   constructor(private readonly segmentBytes: number) {}
@@ -190,7 +190,7 @@ class World {
     this.storage = this.make();
   }
 
-  /** Takes note of what was reported; what a storage reports after its life has ended does not count. */
+  /** Takes note of what was reported; what a storage reports after its incarnation has ended does not count. */
   private endReports(): void {
     if (!this.disturbed) expect(this.reports.failures).toEqual([]);
     this.durable = Math.max(this.durable, this.reports.sequences.at(-1) ?? 0);

@@ -120,7 +120,10 @@ async function build(salt = SALT): Promise<Built> {
   return { closed, unmarked, history, beforeLast, lastBatch };
 }
 
-/** Opens a log of these files. @returns what it holds, or the error it was refused with. */
+/**
+ * Opens a log of these files.
+ * @returns what it holds, or the error it was refused with.
+ */
 async function open(files: Files): Promise<{ found?: string; error?: StorageError; notices: TornTail[] }> {
   const notices: TornTail[] = [];
   const disk = FaultyDisk.of(files, 512);

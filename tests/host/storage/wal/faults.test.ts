@@ -1,6 +1,4 @@
-/**
- * The write-ahead log on a disk that fails: every call in turn, with what each kind of failure must lead to.
- */
+/** The write-ahead log on a disk that fails: each call fails once, and each kind of failure has its required result. */
 
 import { describe, expect, test } from "vitest";
 import { WalStorage } from "../../../../host/storage/wal/wal.js";

@@ -1,6 +1,4 @@
-/**
- * The write-ahead log on the file system of Node: what the disk of the other tests cannot show.
- */
+/** The write-ahead log on the file system of Node: the cases that the simulated disk cannot show. */
 
 import fs, {
   chmodSync,
@@ -155,7 +153,7 @@ test("what is new is for the user who runs the node alone; a folder that exists 
     expect(readdirSync(path).map((name) => modeOf(join(path, name)))).toEqual([0o600, 0o600, 0o600]);
   }
   expect([own, given].map(modeOf)).toEqual([0o700, 0o750]);
-  // Whoever owns a directory of the node may have to get there.
+  // The owner of a directory of the node may have to get there.
   expect(modeOf(join(directory, "above"))).toBe(0o777 & ~process.umask());
 });
 

@@ -1,3 +1,5 @@
+/** Peer requests. */
+
 import { randomBytes } from "node:crypto";
 import fc from "fast-check";
 import { afterEach, describe, expect, it, onTestFinished, vi } from "vitest";

@@ -37,7 +37,7 @@ function streamOf(list: readonly Frame[]): Uint8Array {
 /** A frame as a string: quicker to compare than as an array. */
 const label = ({ kind, payload }: Frame) => `${kind}:${Buffer.from(payload).toString("latin1")}`;
 
-/** Cuts a stream at the given places, taken modulo its length. */
+/** Cuts a stream at the given offsets, taken modulo its length. */
 function cut(stream: Uint8Array, places: readonly number[]): Uint8Array[] {
   const cuts = [...new Set(places.map((place) => place % stream.length))].sort((a, b) => a - b);
   const ends = [...cuts, stream.length];

@@ -1,3 +1,5 @@
+/** The socket that reads and writes a part in each tick. */
+
 import { Duplex } from "node:stream";
 import { describe, expect, it, vi } from "vitest";
 import { PacedSocket, TICK_BYTES } from "../../../../host/transport/tcp/paced-socket.js";
@@ -26,7 +28,10 @@ function paced() {
   return { socket, taken, pace: new PacedSocket(socket, (chunk) => taken.push(chunk)) };
 }
 
-/** Waits until a count has reached `total`. @returns the most that it grew in one turn */
+/**
+ * Waits until a count has reached `total`.
+ * @returns the most that it grew in one tick
+ */
 async function maxPerTick(count: () => number, total: number): Promise<number> {
   let most = 0;
   for (let before = 0; before < total; await turn()) {

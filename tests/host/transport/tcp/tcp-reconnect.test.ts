@@ -179,7 +179,7 @@ describe("pings", () => {
 
 const STUCK_MESSAGE = "x".repeat(32 << 10);
 
-/** Sends to node 2, which does not read, until the kernel takes no more: batches wait that no turn hands over. */
+/** Sends to node 2, which does not read, until the kernel takes no more: batches wait that no tick hands over. */
 async function sendUntilStuck({ transport }: TestNode): Promise<void> {
   for (let idle = 0, writes = -1; idle < 20; idle = transport.stats.writes === writes ? idle + 1 : 0) {
     writes = transport.stats.writes;

@@ -1,5 +1,5 @@
 /**
- * Which of two connections stays: both nodes have to come to the same response, whatever the order of hellos.
+ * The tie-break between two connections: both nodes have to come to the same response, whatever the order of hellos.
  */
 
 import { describe, expect, it } from "vitest";

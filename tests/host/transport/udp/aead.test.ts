@@ -1,4 +1,4 @@
-/** Sealed datagrams: what gets through, and what never does. The vectors are for other implementations too. */
+/** AEAD for datagrams: accepted and rejected ones. The vectors are for other implementations too. */
 
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";

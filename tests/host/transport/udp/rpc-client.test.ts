@@ -1,5 +1,7 @@
-/** Asks over UDP against a board that keeps of each lane the newest ask, as the firmware does, on a network that loses and
- * repeats. Time is the test's. */
+/**
+ * RPCs over UDP against a board that keeps each lane's newest request, as the firmware does, on a network that loses
+ * and repeats. The test controls time.
+ */
 
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { Header } from "../../../../host/core/abi.js";

@@ -1,4 +1,4 @@
-/** A long run can be dragged through. How smoothly is told, not judged: it depends on the machine. */
+/** A long run can be dragged through. The smoothness is reported, not asserted: it depends on the machine. */
 
 import type { Page } from "playwright-core";
 import { expect, test } from "vitest";

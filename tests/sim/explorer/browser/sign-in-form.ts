@@ -1,4 +1,4 @@
-/** What a person does who signs in on the page of a cluster with users. */
+/** Signs in on the page of a cluster with users. */
 
 import type { Locator, Page } from "playwright-core";
 

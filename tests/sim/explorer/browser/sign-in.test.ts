@@ -52,7 +52,7 @@ test("over TLS the page asks for name and password, and shows the cluster to who
     await ask("POST", "/v3/auth/role/grant", JSON.stringify({ name: "ann", perm }));
   }
   for (const key of ["app/a", "inbox", "other"]) await ask("PUT", `/v1/kv/${key}`, `value of ${key}`);
-  // The keys may be refused first. Only one form asks who is there: a second one would take its place, and what is typed.
+  // The keys may be refused first. Only one form asks who is there: a second one would replace it, and what is typed.
   let respond: () => void = () => undefined;
   const held = new Promise<void>((resolve) => {
     respond = resolve;

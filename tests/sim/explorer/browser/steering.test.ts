@@ -1,4 +1,4 @@
-/** What a person does to the cluster in the picture. */
+/** A person's actions on the cluster in the picture. */
 
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";

@@ -1,4 +1,4 @@
-/** Going back, going on otherwise, and asking why. */
+/** Rewinding, branching, and explanations. */
 
 import { expect, test } from "vitest";
 import { elect, pause, useExplorer } from "./browser.js";

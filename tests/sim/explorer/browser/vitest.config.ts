@@ -1,4 +1,4 @@
-/** How vitest runs the tests of the explorer's page, which need it built, and a Chromium. */
+/** The vitest configuration for the explorer's page, which needs its build and a Chromium. */
 
 import { fileURLToPath } from "node:url";
 import { configDefaults, defineConfig } from "vitest/config";

@@ -158,7 +158,7 @@ static void run_line(replica_call *call, mr_console *console) {
 }
 
 void metalraft_replica_console(const char *line, char response[METALRAFT_RESPONSE_BYTES]) {
-  /* One line at a time: the console has one place for its responses. */
+  /* One line at a time: the console has one buffer for its responses. */
   static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
   metalraft_reply reply = {.result = response, .capacity = METALRAFT_RESPONSE_BYTES};
   request own = {.call = {.run = run_line}, .bytes = line, .length = (uint32_t)strlen(line), .reply = &reply};

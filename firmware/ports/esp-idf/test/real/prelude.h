@@ -1,4 +1,4 @@
-/* What the headers in the crate esp-wifi-sys need of other headers of ESP-IDF, which it lacks. */
+/* The declarations that the headers in the crate esp-wifi-sys need from ESP-IDF headers which it lacks. */
 #pragma once
 #include <stdint.h>
 #define IDF_DEPRECATED(reason)

@@ -35,7 +35,7 @@ export function authMethods(context: Context): Method[] {
     },
     AuthDisable: (_, call) => change({ kind: "disable" }, call),
     AuthStatus: async (_, call) => {
-      // Whoever wants to log in may ask first.
+      // A client may ask this before it logs in.
       const { header, rules } = await users.rules(LOGIN, { ...context.limits(call), caller: THIS_NODE });
       return { header: context.header(header), enabled: rules.isEnabled, authRevision: rules.revision };
     },

@@ -32,7 +32,7 @@ interface Limits extends ServiceOptions {
 export class Context {
   readonly store: StoreService;
   readonly isSecure: boolean;
-  /** What the URLs of members begin with. */
+  /** The scheme of the members' URLs. */
   readonly scheme: "http" | "https";
   readonly #cluster: bigint;
   readonly #requestTimeout: number;
@@ -49,14 +49,14 @@ export class Context {
     return { clusterId: this.#cluster, memberId: member, revision, raftTerm: term };
   }
 
-  /** Who asks, and until when. The node may be cut off at any time while a call waits. */
+  /** The caller and the deadline. The node may be cut off at any time while a call waits. */
   limits({ caller, deadline = Number.POSITIVE_INFINITY }: Call): Limits {
     const begun = this.store.runtime.now();
     const givesUp = () => this.store.isCutOff && this.store.runtime.now() - begun >= CUT_OFF_PAUSE_MS;
     return { caller, deadline: Math.min(deadline, begun + this.#requestTimeout), givesUp };
   }
 
-  /** What a call ends with. If this node found no leader for it, and nothing happened, another one may. */
+  /** The error with which a call ends. If this node found no leader for it, and nothing happened, another one may. */
   reasonOf(error: unknown): unknown {
     const isWithoutLeader = error instanceof StoreError && error.code === "ErrNoLeader" && error.definite;
     return isWithoutLeader && this.store.isCutOff ? new StoreError("ErrUnhealthy", error.message) : error;

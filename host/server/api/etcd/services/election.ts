@@ -51,7 +51,7 @@ async function proclaim(context: Context, leader: Candidate, value: Uint8Array, 
   return done.header;
 }
 
-/** Who is elected, as of a revision if one is named. */
+/** The elected leader, as of a revision if one is named. */
 async function leaderOf(context: Context, name: Uint8Array, call: Call, revision = 0) {
   const { range } = new WaitQueue(context, name);
   const sort = { target: "create", descending: false } as const;

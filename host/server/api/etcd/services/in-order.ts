@@ -26,7 +26,7 @@ export async function* inOrder<Item, Result>(
   }
 }
 
-/** It may fail before its turn comes: whoever waits for it then is told. */
+/** It may fail before it is awaited. The error is then delivered at that point. */
 function handled<T>(promise: Promise<T>): Promise<T> {
   promise.catch(() => undefined);
   return promise;

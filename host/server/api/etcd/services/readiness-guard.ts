@@ -6,9 +6,9 @@ import type { Method, Streaming, Unary } from "../../../net/grpc/method.js";
 import { NOT_SUPPORTED } from "../errors.js";
 import type { Context } from "./context.js";
 
-/** How this node is, it can always say. */
+/** A node can always report its own status. */
 const ALWAYS = "/etcdserverpb.Maintenance/Status";
-/** These are about one node. Others cannot answer in its place. */
+/** These are about one node. Others cannot answer for it. */
 const ABOUT_ONE_NODE = "/etcdserverpb.Maintenance/";
 /** The leader does these, whichever node is asked, or there is nothing to do. */
 const WITHOUT_STATE = /^\/etcdserverpb\.(Cluster\/|Maintenance\/(Alarm|Defragment|Downgrade|MoveLeader)$)/;

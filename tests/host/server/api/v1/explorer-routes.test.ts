@@ -1,4 +1,4 @@
-/** What the explorer asks of a node: its page, and the state of the whole cluster. */
+/** The routes that the explorer uses: its page, and the state of the whole cluster. */
 
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,4 +1,4 @@
-/** The administration over HTTP: what is asked of the node, what is refused, and what is left alone. */
+/** The administration over HTTP: the calls to the node, refused requests, and requests without effect. */
 
 import { describe, expect, test } from "vitest";
 import { MemberRole } from "../../../../../host/core/abi.js";

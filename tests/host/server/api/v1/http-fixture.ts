@@ -210,7 +210,7 @@ export function transaction(compare: readonly object[], operations: readonly obj
   return { method: "POST", body: JSON.stringify({ compare, then: operations }) };
 }
 
-/** Sends bytes as they are and gathers what comes back until the connection closes. */
+/** Sends bytes as they are and collects the response until the connection closes. */
 export function raw(port: number, ...parts: readonly string[]): Promise<string> {
   return new Promise((resolve) => {
     let text = "";

@@ -1,4 +1,4 @@
-/** `Idempotency-Key`: writes that are sent again, and what the service itself sends again because of it. */
+/** `Idempotency-Key`: writes that are sent again, and the service's own retries with it. */
 
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { createServer } from "node:http";

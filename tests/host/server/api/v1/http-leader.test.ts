@@ -1,4 +1,4 @@
-/** Where requests go and what becomes of them: forwarding, waiting for a leader, and what is told of the outcome. */
+/** The routing of requests: forwarding, waiting for a leader, and the reported outcome. */
 
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";

@@ -1,4 +1,4 @@
-/** The HTTP interface of a node that leads: resources, limits and what is refused. */
+/** The HTTP interface of a node that leads: resources, limits and errors. */
 
 import { describe, expect, test } from "vitest";
 import { MemberRole } from "../../../../../host/core/abi.js";

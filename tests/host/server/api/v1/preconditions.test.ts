@@ -1,4 +1,4 @@
-/** If-Match and If-None-Match: who reads a value and then writes does not undo what came between. */
+/** If-Match and If-None-Match: a client that reads a value and then writes does not undo a change in between. */
 
 import { describe, expect, test } from "vitest";
 import { CLUSTER_VERSION, encodeRequest } from "../../../../../host/kv/request.js";

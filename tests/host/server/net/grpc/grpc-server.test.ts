@@ -1,4 +1,4 @@
-/** Calls over gRPC, whatever their methods do: how requests arrive, and what becomes of those who no longer wait. */
+/** Calls over gRPC, whatever their methods do: the arrival of requests, and cancelled calls. */
 
 import { once } from "node:events";
 import { type ClientHttp2Stream, connect } from "node:http2";

@@ -1,4 +1,4 @@
-/** What an error says. */
+/** The body of an HTTP error. */
 
 import { expect, test } from "vitest";
 import { outcomeUnknown } from "../../../../../host/server/net/http/http-error.js";

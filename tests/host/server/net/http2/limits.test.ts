@@ -85,7 +85,10 @@ test("a client that sends no settings loses the connection, and one that has sen
   expect(greeted.socket.destroyed).toBe(false);
 });
 
-/** Opens and cancels streams, in batches. @param isAnswered whether each is cancelled only after its response began */
+/**
+ * Opens and cancels streams, in batches.
+ * @param isAnswered whether each is cancelled only after its response began
+ */
 async function cancel(client: RawClient, first: number, count: number, isAnswered: boolean): Promise<void> {
   for (let done = 0; done < count; done += 1000) {
     const ids = Array.from({ length: Math.min(1000, count - done) }, (_, at) => 2 * (first + done + at) + 1);

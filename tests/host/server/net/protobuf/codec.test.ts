@@ -1,4 +1,4 @@
-/** What this project adds to the protobuf library: drafts, long messages in pieces, and stricter decoding. */
+/** This project's additions to the protobuf library: drafts, long messages in pieces, and stricter decoding. */
 
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";

@@ -1,4 +1,4 @@
-/** When leases expire. */
+/** The expiry of leases. */
 
 import { expect, test } from "vitest";
 import { TimeSlicer } from "../../../../../host/base/time-slicer.js";

@@ -1,4 +1,4 @@
-/** Many watches are told over several turns. */
+/** Many watches are told over several ticks. */
 
 import { expect, test } from "vitest";
 import { KeySpace } from "../../../../../host/kv/key-space.js";

@@ -1,3 +1,5 @@
+/** The queue of watches. */
+
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { Link, Queue } from "../../../../../host/server/service/watch/watch-queue.js";

@@ -1,10 +1,13 @@
-/** Urgent work continues in the same turn of the event loop while there is time. */
+/** Urgent work continues in the same tick of the event loop while there is time. */
 
 import { expect, test } from "vitest";
 import { SYSTEM_RUNTIME } from "../../../../../host/server/environment/runtime.js";
 import { withinTicks } from "../../../../../host/server/service/watch/within-ticks.js";
 
-/** Does three steps of which each takes `ms`, and wakes somebody. @returns in which turns they were, and what happened in which order */
+/**
+ * Does three steps of which each takes `ms`, and wakes somebody.
+ * @returns in which ticks they were, and what happened in which order
+ */
 async function threeSteps(
   ms: number,
 ): Promise<{ readonly turns: readonly number[]; readonly events: readonly string[] }> {
@@ -20,7 +23,7 @@ async function threeSteps(
   await new Promise<void>((resolve) => {
     const step = () => {
       events.push(`step ${turns.length}`);
-      // Whoever is woken needs some microtasks until it has sent its message.
+      // A task that is woken needs some microtasks until it has sent its message.
       void Promise.resolve()
         .then(() => undefined)
         .then(() => events.push("sent"));
