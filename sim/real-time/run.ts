@@ -225,7 +225,7 @@ function resultOf(parts: Parts, settings: Settings, recovered: Recovered, wallMs
   const { carried, lost } = cluster.links.counts;
   return {
     mode: "timefull",
-    ...{ seed, nodes, transport, seconds, keepsSessions },
+    seed, nodes, transport, seconds, keepsSessions,
     storage: directory === undefined ? "memory" : "disk",
     faults: operator.counts,
     elections: cluster.checker.elections,

@@ -67,7 +67,7 @@ class Server {
     const { id } = this;
     this.machine = new KvMachine();
     this.node = new RaftNode({
-      ...{ cluster: CLUSTER, id, members: this.#members, joins: this.#joins },
+      cluster: CLUSTER, id, members: this.#members, joins: this.#joins,
       transport: new UdpTransport({ id, cluster: CLUSTER, host: HOST, port: this.#port, maxMessageBytes: 1400 }),
       storage: this.#storage,
       snapshots: this.#snapshots,

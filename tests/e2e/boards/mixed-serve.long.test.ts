@@ -111,7 +111,7 @@ describe.skipIf(!boardIsBuilt)("a server and two boards", () => {
       await Promise.all([1, 2, 3].map((id) => cluster.start(id, { first: [1, 2, 3] })));
       const ask = async (method: string, key: string, body = "", headers = {}) => {
         const reply = await fetch(`http://${HOST}:${cluster.port(1)}${path(key)}`, {
-          ...{ method, headers },
+          method, headers,
           ...(body === "" ? {} : { body }),
         });
         return [reply.status, ((await reply.json()) as { error?: string }).error];

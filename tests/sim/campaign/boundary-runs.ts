@@ -38,7 +38,7 @@ export const SHORT_RUNS: readonly ShortRun[] = [
     about: "leaders that change, and logs that part",
     reaches: { LEADER: 2, COMMIT: 3, truncations: 2 },
     options: {
-      ...{ nodes: 3, membership: "voters", capacity: HASTY, faults: ["crash", "timer", "oneway", "durability"] },
+      nodes: 3, membership: "voters", capacity: HASTY, faults: ["crash", "timer", "oneway", "durability"],
       weights: often({ timer: 30, oneway: 30, heal: 60, propose: 300, crash: 10, restart: 100 }),
     },
   },
@@ -56,7 +56,7 @@ export const SHORT_RUNS: readonly ShortRun[] = [
     about: "changes of members, simple and joint, and promotions",
     reaches: { changesTaken: 3, jointsEntered: 1, jointsLeft: 1, promotions: 1 },
     options: {
-      ...{ nodes: 3, membership: "voters", capacity: HASTY, faults: ["membership", "crash", "drop", "durability"] },
+      nodes: 3, membership: "voters", capacity: HASTY, faults: ["membership", "crash", "drop", "durability"],
       weights: often({ membership: 80, propose: 60, crash: 5, restart: 100 }),
     },
   },
@@ -64,7 +64,7 @@ export const SHORT_RUNS: readonly ShortRun[] = [
     about: "two sets of voters from the beginning",
     reaches: { COMMIT: 3, jointsLeft: 1 },
     options: {
-      ...{ nodes: 4, membership: "joint", capacity: HASTY, faults: ["membership", "crash", "drop", "durability"] },
+      nodes: 4, membership: "joint", capacity: HASTY, faults: ["membership", "crash", "drop", "durability"],
       weights: often({ membership: 40, propose: 100, crash: 5, restart: 100 }),
     },
   },
@@ -72,7 +72,7 @@ export const SHORT_RUNS: readonly ShortRun[] = [
     about: "transfers of leadership",
     reaches: { transfersTaken: 3, transfersCompleted: 2 },
     options: {
-      ...{ nodes: 3, membership: "voters", capacity: HASTY, faults: ["transfer", "crash", "drop", "durability"] },
+      nodes: 3, membership: "voters", capacity: HASTY, faults: ["transfer", "crash", "drop", "durability"],
       weights: often({ transfer: 40, propose: 100, crash: 5, restart: 100 }),
     },
   },
@@ -80,7 +80,7 @@ export const SHORT_RUNS: readonly ShortRun[] = [
     about: "reads, by round and by lease, answered and refused",
     reaches: { readsAnswered: 3, readsByLease: 1, readsRefused: 1 },
     options: {
-      ...{ nodes: 3, membership: "voters", capacity: { ...ROOMY_CAPACITY, leaseDrift: 200 } },
+      nodes: 3, membership: "voters", capacity: { ...ROOMY_CAPACITY, leaseDrift: 200 },
       faults: ["query", "alone", "drop", "durability"],
       weights: often({ query: 200, alone: 5, propose: 60 }),
     },
@@ -89,7 +89,7 @@ export const SHORT_RUNS: readonly ShortRun[] = [
     about: "clients with sessions",
     reaches: { "sessions opened": 1, "sessions answered": 2, "sessions replayed": 1, "sessions abandoned": 1 },
     options: {
-      ...{ nodes: 3, membership: "voters", capacity: ROOMY_CAPACITY, sessions: true },
+      nodes: 3, membership: "voters", capacity: ROOMY_CAPACITY, sessions: true,
       faults: ["drop", "duplicate", "crash", "durability"],
       weights: often({ session: 400, propose: 20, crash: 10, restart: 100, abandon: 20 }),
     },
@@ -98,7 +98,7 @@ export const SHORT_RUNS: readonly ShortRun[] = [
     about: "entries that are read back, at once or later, and storage that fails",
     reaches: { reads: 3, READ_BACK: 1, readsLater: 1, effectsFailed: 1 },
     options: {
-      ...{ nodes: 3, membership: "voters", capacity: { ...NARROW, keepEntries: 1000 } },
+      nodes: 3, membership: "voters", capacity: { ...NARROW, keepEntries: 1000 },
       faults: ["alone", "read", "storage", "crash"],
       weights: often({ alone: 30, crash: 10, restart: 100, propose: 400, read: 20, storage: 5, heal: 30 }),
     },
@@ -107,7 +107,7 @@ export const SHORT_RUNS: readonly ShortRun[] = [
     about: "a group that rests",
     reaches: { QUIET: 1, COMMIT: 3, readsAnswered: 1 },
     options: {
-      ...{ nodes: 3, membership: "voters", capacity: { ...ROOMY_CAPACITY, quiesceRounds: 1 } },
+      nodes: 3, membership: "voters", capacity: { ...ROOMY_CAPACITY, quiesceRounds: 1 },
       faults: ["drop", "crash", "query", "durability"],
       weights: often({ propose: 20, time: 200, drop: 10, query: 20 }),
     },
