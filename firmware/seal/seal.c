@@ -20,7 +20,7 @@ enum { AT_SESSION = 8, AT_NUMBER = 12, AT_MESSAGE = 20 };
 
 /* ms from one question for a session to the next. */
 #define REQUEST_INTERVAL 100u
-/* ms for which the challenge stays the same, so that a slow response still fits it; then another key has its tick. */
+/* ms for which the challenge stays the same, so that a slow response still fits it; then the next key is tried. */
 #define REQUEST_LIFETIME 1000u
 /* Numbers that may be late by so much, less one. */
 #define WINDOW 64u

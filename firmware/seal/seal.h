@@ -66,7 +66,7 @@ typedef struct mr_seal_peer {
   uint8_t is_wanted;
   uint8_t is_requested;
   uint8_t requested_key;
-  /* Requests since the last response: keys take turns. */
+  /* Requests since the last response: the keys are tried in rotation. */
   uint16_t attempts;
   uint16_t ages;
   uint64_t requested_since;

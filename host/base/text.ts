@@ -3,7 +3,7 @@
  * of any system, and with lines in quotes. What would be a guess is refused.
  */
 
-/** Bytes that are no text. The message names them and the way out. */
+/** Bytes that are no text. The message names them, with a hint. */
 export class TextError extends Error {
   override readonly name = "TextError";
 }

@@ -33,7 +33,7 @@ export type StoreErrorName =
   | "ErrNotSupportedForLearner"
   /** The time limit was reached: a write may or may not take effect. */
   | "ErrTimeout"
-  /** The node or the cluster cannot do this: the message says which member prevents it, and the way out. */
+  /** The node or the cluster cannot do this: the message says which member prevents it, with a hint. */
   | "ErrNotCapable"
   /** Nobody said who asks, or a change names no user. */
   | "ErrUserEmpty"

@@ -1,6 +1,6 @@
 /**
  * Programs that npm does not install: finds out which are missing, and installs them where that is known to work (Debian, as
- * root). `npm test` ticks installing off. Node built-ins only: runs before any dependency is installed.
+ * root). `npm test` disables installing. Node built-ins only: runs before any dependency is installed.
  */
 
 import { existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";

@@ -38,8 +38,12 @@ const MAX_AFTER = 20_000;
 export class Operator {
   /** How often each fault had an effect: refused transfers and snapshots do not count. */
   readonly counts: Record<RealTimeFault, number> = {
-    crash: 0, drop: 0, partition: 0, transfer: 0,
-    snapshot: 0, membership: 0,
+    crash: 0,
+    drop: 0,
+    partition: 0,
+    transfer: 0,
+    snapshot: 0,
+    membership: 0,
   };
   readonly #cluster: KvCluster;
   readonly #random: Random;

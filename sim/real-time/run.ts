@@ -146,7 +146,7 @@ function partsOf(settings: Settings): Parts {
     folder: directory,
     keepsSessions,
     nodes,
-    timeout = options.patience,
+    timeout = settings.patience,
     seed,
     transport,
   } = settings;
@@ -225,7 +225,11 @@ function resultOf(parts: Parts, settings: Settings, recovered: Recovered, wallMs
   const { carried, lost } = cluster.links.counts;
   return {
     mode: "timefull",
-    seed, nodes, transport, seconds, keepsSessions,
+    seed,
+    nodes,
+    transport,
+    seconds,
+    keepsSessions,
     storage: directory === undefined ? "memory" : "disk",
     faults: operator.counts,
     elections: cluster.checker.elections,

@@ -11,7 +11,12 @@ export async function boardOf(options: Partial<EmulatedBoardOptions> = {}) {
   const said: string[] = [];
   const flash = join(temporaryDirectory(), "flash");
   const board = new EmulatedBoard({
-    id: 1, cluster: 1n, port, flash, members: `1=127.0.0.1:${port}`, electionTimeout: 100,
+    id: 1,
+    cluster: 1n,
+    port,
+    flash,
+    members: `1=127.0.0.1:${port}`,
+    electionTimeout: 100,
     ...options,
     onLog: (line) => said.push(line),
   });

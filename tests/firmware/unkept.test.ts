@@ -49,9 +49,14 @@ async function mixedCluster() {
   });
   const machine = new KvMachine(NO_SESSIONS);
   const node = new RaftNode({
-    cluster: CLUSTER, id: SERVER, members: rows,
+    cluster: CLUSTER,
+    id: SERVER,
+    members: rows,
     transport: new UdpTransport({
-      id: SERVER, cluster: CLUSTER, host: HOST, port: ports[0] ?? 0,
+      id: SERVER,
+      cluster: CLUSTER,
+      host: HOST,
+      port: ports[0] ?? 0,
       maxMessageBytes: CAPACITY.maxMessage,
     }),
     storage: new MemoryStorage(),

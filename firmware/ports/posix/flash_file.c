@@ -1,6 +1,6 @@
 /*
- * A file in the place of flash. Programming clears bits, as on a chip, so a write that would fail there fails
- * here. Writes are durable once the device has been synced.
+ * A file in place of flash. Programming clears bits, as on a chip, so a write that would fail there fails here. Writes
+ * are durable once the device has been synced.
  */
 #include "flash_file.h"
 

@@ -57,7 +57,7 @@ export function copyDirectory(directory: string, { lastIndex, term }: StoppedSta
   return target;
 }
 
-/** Copies a file with bad sectors. Their places in the copy fail their checksums. */
+/** Copies a file with bad sectors. Their ranges in the copy fail their checksums. */
 function copyReadable(from: string, to: string): void {
   const source = new NodeFileSystem().open(from, "read");
   try {

@@ -132,7 +132,7 @@ function storeOf<Store>(definition: DurableDefinition<Store, unknown, unknown>, 
   return store;
 }
 
-/** A snapshot cannot take the digest's place: equal databases differ in their bytes. */
+/** A snapshot cannot replace the digest: equal databases differ in their bytes. */
 async function* digestOf<Store>(
   definition: DurableDefinition<Store, unknown, unknown>,
   store: Store,
@@ -148,7 +148,7 @@ async function* digestOf<Store>(
     [Symbol.iterator, Symbol.asyncIterator].some((key) => key in Object(digest));
   for await (const item of isIterable ? (digest as AsyncIterable<unknown>) : [digest]) {
     checkData(item, subject, "item");
-    // Members may cut a stream of bytes at different places.
+    // Members may cut a stream of bytes at different offsets.
     yield isBytes(item) ? item : encodeData(item);
   }
 }

@@ -5,8 +5,8 @@ import { RealTimers } from "../../timer/real.js";
 import type { SocketAddress } from "../../transport/address.js";
 import { MemoryNetwork, MemoryTransport } from "../../transport/memory.js";
 import { emptyStats } from "../../transport/tcp/context.js";
-import { RpcClient } from "../../transport/udp/rpc-client.js";
 import { KeyFile } from "../../transport/udp/aead/keys.js";
+import { RpcClient } from "../../transport/udp/rpc-client.js";
 import { MemberTransport, MemberUdpTransport } from "../cluster/member-address.js";
 import type {
   DatagramOptions,

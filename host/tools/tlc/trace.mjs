@@ -48,7 +48,9 @@ export async function checkTrace(text, name) {
     throw new Error(`${name} has ${lines.length} lines after the header, and may have 1 to ${MAX_LINES}`);
   }
   const { ok, output } = await runTlc({
-    name: NAME, module: moduleOf(header, lines), config: configOf(header),
+    name: NAME,
+    module: moduleOf(header, lines),
+    config: configOf(header),
     isQuick: true,
   });
   const explained = Math.max(0, ...[...output.matchAll(/<<"explained", (\d+)>>/g)].map(([, line]) => Number(line)));

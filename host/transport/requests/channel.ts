@@ -22,7 +22,7 @@ export interface ChannelOptions extends Endpoint {
   };
 }
 
-/** A request or a response on its way out. */
+/** An outgoing request or response. */
 export interface Outgoing {
   readonly type: number;
   readonly code: number;

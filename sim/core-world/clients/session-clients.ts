@@ -183,8 +183,8 @@ export class SessionClients {
   }
 
   /**
-   * The requests that must be repeated on a node so that every command is answered. Those in its log are still under
-   * way.
+   * The requests that must be repeated on a node so that every command is answered. Those in its log are still in
+   * flight.
    */
   *unasked(node: SimNode): Generator<Extract<Step, { do: "RETRY" }>> {
     const inFlight = new Set<string>();

@@ -5,8 +5,8 @@ import { App } from "./app.js";
 import { type Client, startWorker } from "./client.js";
 import { FailurePage, failureFileIn } from "./failure.js";
 import { LiveCluster } from "./live/live-cluster.js";
-import { coreOf } from "./opening.js";
 import { isLive } from "./navigation.js";
+import { coreOf } from "./opening.js";
 import { Player } from "./player.js";
 
 interface Simulator {

@@ -269,7 +269,10 @@ export class Disaster {
       random: () => random.next(),
     });
     return new CheckedStorage(wal, {
-      record: log, votes, process: incarnation, starts: () => true,
+      record: log,
+      votes,
+      process: incarnation,
+      starts: () => true,
       found: ({ detail, kind }) => {
         if (kind !== "whole") world.violate("durability", `recovery of node ${id}: ${detail}`);
       },

@@ -50,15 +50,29 @@ export async function findPlaces(directory: string, count: number): Promise<Plac
 
 export function makeNode(own: Place, members: readonly Place[] = [own]): Server {
   return new Server({
-    id: own.id, cluster: 0xbe7cn, data: own.directory, origin: "first", join: [], boards: undefined,
+    id: own.id,
+    cluster: 0xbe7cn,
+    data: own.directory,
+    origin: "first",
+    join: [],
+    boards: undefined,
     members: members.map(({ http, id, priority = 0, raft, witness = false }) => {
       return { id, priority, witness, raft: `${HOST}:${raft}`, http: `${HOST}:${http}` };
     }),
-    listen: { host: HOST, port: own.raft }, http: { host: HOST, port: own.http },
+    listen: { host: HOST, port: own.raft },
+    http: { host: HOST, port: own.http },
     log: pino({ level: "error" }),
-    electionTimeout: 1000, electionJitter: 100, heartbeat: 100, requestTimeout: 600_000,
-    snapshotEntries: DEFAULT_SNAPSHOT_ENTRIES, snapshotBytes: DEFAULT_SNAPSHOT_BYTES, keepEntries: KEPT_ENTRIES,
-    leaseDrift: 0, quiesceRounds: 0, historyBytes: DEFAULT_HISTORY_BYTES, quotaBytes: DEFAULT_QUOTA_BYTES,
+    electionTimeout: 1000,
+    electionJitter: 100,
+    heartbeat: 100,
+    requestTimeout: 600_000,
+    snapshotEntries: DEFAULT_SNAPSHOT_ENTRIES,
+    snapshotBytes: DEFAULT_SNAPSHOT_BYTES,
+    keepEntries: KEPT_ENTRIES,
+    leaseDrift: 0,
+    quiesceRounds: 0,
+    historyBytes: DEFAULT_HISTORY_BYTES,
+    quotaBytes: DEFAULT_QUOTA_BYTES,
   });
 }
 

@@ -48,8 +48,10 @@ function endOfFrame(bytes: Buffer, at: number): number {
 async function watch(watches: number): Promise<() => void> {
   const session = connect(url);
   const stream = session.request({
-    ":method": "POST", ":path": `/${WatchService.typeName}/Watch`,
-    "content-type": "application/grpc", te: "trailers",
+    ":method": "POST",
+    ":path": `/${WatchService.typeName}/Watch`,
+    "content-type": "application/grpc",
+    te: "trailers",
   });
   let isOver = false;
   let rest = Buffer.alloc(0);

@@ -55,7 +55,7 @@ export class RealTimeDriver extends Driver {
       strangers: strangersOf(setting).map(({ id }) => id),
       machine: () => new StoryMachine(),
       capacity: { ...STORY_CAPACITY, ...setting.capacity },
-      patience: TIMEOUT,
+      timeout: TIMEOUT,
       node: { proposalTimeout: TIMEOUT, changeTimeout: TIMEOUT, transferTimeout: TIMEOUT },
       ...(directory === undefined ? {} : { folder: directory }),
     });

@@ -1,6 +1,6 @@
 /**
- * Stories without time: a simulated world in which the driver takes every step, always the same ones. Messages under
- * way are delivered round by round. Only when there are none does time pass, until the next timer. Every rule of the
+ * Stories without time: a simulated world in which the driver takes every step, always the same ones. Messages in
+ * flight are delivered round by round. Only when there are none does time pass, until the next timer. Every rule of the
  * simulator is checked after every step. A wait is limited by steps.
  */
 

@@ -1,6 +1,6 @@
 /**
- * One cluster of different kinds: a Node process and firmware nodes under WAMR, over UDP on loopback. What was
- * acknowledged by whoever led is there after each of them has been killed.
+ * One cluster of different kinds: a Node process and firmware nodes under WAMR, over UDP on loopback. Every
+ * acknowledged write is there after each leader has been killed.
  */
 
 import { join } from "node:path";
@@ -67,7 +67,10 @@ class Server {
     const { id } = this;
     this.machine = new KvMachine();
     this.node = new RaftNode({
-      cluster: CLUSTER, id, members: this.#members, joins: this.#joins,
+      cluster: CLUSTER,
+      id,
+      members: this.#members,
+      joins: this.#joins,
       transport: new UdpTransport({ id, cluster: CLUSTER, host: HOST, port: this.#port, maxMessageBytes: 1400 }),
       storage: this.#storage,
       snapshots: this.#snapshots,

@@ -1,6 +1,6 @@
 /**
- * One cluster of `metalraft serve` processes and firmware nodes over UDP: clients write through the servers' HTTP, whoever
- * leads, the administration commands change it, and nothing that was acknowledged is lost.
+ * One cluster of `metalraft serve` processes and firmware nodes over UDP: clients write through the servers' HTTP,
+ * whichever member leads, the administration commands change it, and nothing that was acknowledged is lost.
  */
 
 import { createSocket } from "node:dgram";
@@ -111,7 +111,8 @@ describe.skipIf(!boardIsBuilt)("a server and two boards", () => {
       await Promise.all([1, 2, 3].map((id) => cluster.start(id, { first: [1, 2, 3] })));
       const ask = async (method: string, key: string, body = "", headers = {}) => {
         const reply = await fetch(`http://${HOST}:${cluster.port(1)}${path(key)}`, {
-          method, headers,
+          method,
+          headers,
           ...(body === "" ? {} : { body }),
         });
         return [reply.status, ((await reply.json()) as { error?: string }).error];

@@ -80,9 +80,12 @@ describe("inspect", () => {
     expect({ code, stderr }).toEqual({ code: 0, stderr: "" });
     expect(lastLine(stdout)).toMatchObject({
       sha256: expect.stringMatching(/^[0-9a-f]{64}$/),
-        bytes: expect.any(Number),
-        memoryPages: expect.any(Number),
-      mutableGlobals: 0, indirectCalls: 0, memoryGrow: 0, violations: [],
+      bytes: expect.any(Number),
+      memoryPages: expect.any(Number),
+      mutableGlobals: 0,
+      indirectCalls: 0,
+      memoryGrow: 0,
+      violations: [],
       imports: expect.arrayContaining(["storage.append", "transport.send"]),
       exports: expect.arrayContaining(["flush", "planBytes"]),
       plans: [
@@ -131,8 +134,14 @@ describe("sim", () => {
     const runs = await Promise.all([runCli([...args, "--json"]), runCli([...args, "--json"])]);
     const [first, second] = runs.map(({ stdout }) => lastLine(stdout));
     expect(first).toMatchObject({
-      seed: 7, digest: expect.any(String), events: expect.any(Number), commits: expect.any(Number),
-      elections: expect.any(Number), violations: 0, linearizable: true, wallMs: expect.any(Number),
+      seed: 7,
+      digest: expect.any(String),
+      events: expect.any(Number),
+      commits: expect.any(Number),
+      elections: expect.any(Number),
+      violations: 0,
+      linearizable: true,
+      wallMs: expect.any(Number),
     });
     expect({ ...first, wallMs: 0 }).toEqual({ ...second, wallMs: 0 });
     expect(runs.map(({ code }) => code)).toEqual([0, 0]);

@@ -17,7 +17,7 @@ import { runProgram } from "./programs.js";
  */
 const TIMES = { ttl: 10, loop_wait: 1, retry_timeout: 4 };
 /** A change of roles can take longer than a lease, and each response of Patroni costs it a query. */
-const WAITING = { patience: 60_000, pause: 250 };
+const WAITING = { timeout: 60_000, pause: 250 };
 
 /** Runs Patroni until it ends or its standard input closes, as it does when this process is killed. Patroni then stops its server. */
 const UNTIL_INPUT_ENDS = 'exec 3<&0 </dev/null; (read -r _ <&3; kill $$) >/dev/null 2>&1 & exec "$0" "$@" 3<&-';

@@ -64,7 +64,10 @@ export class RandomRequests {
     return {
       key: this.#key(),
       value: ignoreValue && this.#below(4) > 0 ? Buffer.alloc(0) : Buffer.from(String(this.#below(4))),
-      lease, ignoreValue, ignoreLease: this.#below(10) === 0, prevKv: this.#below(2) === 0,
+      lease,
+      ignoreValue,
+      ignoreLease: this.#below(10) === 0,
+      prevKv: this.#below(2) === 0,
     };
   }
 
@@ -76,12 +79,15 @@ export class RandomRequests {
       limit: this.#below(3) === 0 ? this.#below(4) : 0,
       revision: this.#below(4) === 0 ? Math.max(0, this.revision - this.#below(20) + 1) : 0,
       // With a target and no order, etcd cuts the result before it sorts it.
-      sortOrder, sortTarget: sortOrder === 0 ? 0 : this.#below(5),
+      sortOrder,
+      sortTarget: sortOrder === 0 ? 0 : this.#below(5),
       serializable: this.#below(4) === 0,
       keysOnly: this.#below(5) === 0,
       countOnly: this.#below(8) === 0,
-      minModRevision: bound(), maxModRevision: bound(),
-      minCreateRevision: bound(), maxCreateRevision: bound(),
+      minModRevision: bound(),
+      maxModRevision: bound(),
+      minCreateRevision: bound(),
+      maxCreateRevision: bound(),
     };
   }
 
@@ -99,7 +105,8 @@ export class RandomRequests {
     const operations = () => Array.from({ length: this.#below(4) }, () => this.#operation(depth));
     return {
       compare: Array.from({ length: this.#below(3) }, () => this.#compare()),
-      success: operations(), failure: operations(),
+      success: operations(),
+      failure: operations(),
     };
   }
 

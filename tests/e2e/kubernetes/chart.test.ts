@@ -11,7 +11,7 @@ import { Load } from "./load.js";
 import { NAME, Release } from "./release.js";
 
 /** The next pod is replaced half a minute after the one before is ready. */
-const UPGRADE = { patience: 120_000 };
+const UPGRADE = { timeout: 120_000 };
 
 test("members follow the StatefulSet through scaling, an upgrade, a lost volume and a pause, and no write is lost", async () => {
   const release = await Release.install("replicas=1");

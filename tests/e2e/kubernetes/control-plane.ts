@@ -102,7 +102,8 @@ export class ControlPlane {
   async ask<T>(method: string, path: string, body?: object): Promise<T | undefined> {
     const type = method === "PATCH" ? "application/merge-patch+json" : "application/json";
     const reply = await fetch(`${this.url}${path}`, {
-      method, headers: { "content-type": type },
+      method,
+      headers: { "content-type": type },
       ...(body === undefined ? {} : { body: JSON.stringify(body) }),
     });
     const text = await reply.text();
@@ -136,7 +137,9 @@ export class ControlPlane {
   #writeKubeconfig(): void {
     const cluster = { server: `https://${HOST}:${this.port}`, "insecure-skip-tls-verify": true };
     const config = {
-      apiVersion: "v1", kind: "Config", "current-context": "test",
+      apiVersion: "v1",
+      kind: "Config",
+      "current-context": "test",
       clusters: [{ name: "test", cluster }],
       users: [{ name: "test", user: { token: TOKEN } }],
       contexts: [{ name: "test", context: { cluster: "test", user: "test" } }],

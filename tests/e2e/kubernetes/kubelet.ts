@@ -187,7 +187,12 @@ export class Kubelet {
     const now = new Date().toISOString();
     const status = isReady ? "True" : "False";
     const containers = spec.containers.map(({ name }) => ({
-      name, ready: isReady, started: true, restartCount: 0, image: "metalraft", imageID: "metalraft",
+      name,
+      ready: isReady,
+      started: true,
+      restartCount: 0,
+      image: "metalraft",
+      imageID: "metalraft",
       state: { running: { startedAt: now } },
     }));
     const conditions = ["Ready", "ContainersReady"].map((type) => ({ type, status, lastTransitionTime: now }));

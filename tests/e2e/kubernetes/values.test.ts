@@ -16,10 +16,15 @@ const SETS: Readonly<Record<string, object>> = {
     monitoring: { serviceMonitor: true, alerts: true, dashboard: true, interval: "30s" },
   },
   "five nodes in zones, with certificates, backups and a state to begin with": {
-    replicas: 5, cluster: "orders", antiAffinity: "hard", priorityClassName: "system-cluster-critical",
-    tls: { secret: "orders-tls" }, auth: { secret: "orders-root" },
+    replicas: 5,
+    cluster: "orders",
+    antiAffinity: "hard",
+    priorityClassName: "system-cluster-critical",
+    tls: { secret: "orders-tls" },
+    auth: { secret: "orders-root" },
     backup: { schedule: "0 3 * * *", claim: "backups", keep: 7 },
-    restore: { bucket: "backups", file: "first.backup" }, s3: { secret: "bucket", region: "eu-central-1" },
+    restore: { bucket: "backups", file: "first.backup" },
+    s3: { secret: "bucket", region: "eu-central-1" },
     topologySpreadConstraints: [
       { maxSkew: 1, topologyKey: "topology.kubernetes.io/zone", whenUnsatisfiable: "ScheduleAnyway" },
     ],
@@ -37,11 +42,13 @@ const SETS: Readonly<Record<string, object>> = {
   "an image of one's own, on chosen machines, reachable from outside": {
     image: { repository: "registry.test/metalraft", tag: "1", pullPolicy: "Always" },
     imagePullSecrets: [{ name: "registry" }],
-      nodeSelector: { disk: "fast", local: true },
-      podAnnotations: { team: "storage", floor: 2 },
+    nodeSelector: { disk: "fast", local: true },
+    podAnnotations: { team: "storage", floor: 2 },
     tolerations: [{ key: "dedicated", operator: "Exists" }],
-    service: { type: "LoadBalancer", port: 443 }, networkPolicy: { from: [{ namespaceSelector: {} }] },
-    extraArgs: ["--election-timeout", "2000"], tracing: { otlp: "http://collector:4318", ratio: 0.1 },
+    service: { type: "LoadBalancer", port: 443 },
+    networkPolicy: { from: [{ namespaceSelector: {} }] },
+    extraArgs: ["--election-timeout", "2000"],
+    tracing: { otlp: "http://collector:4318", ratio: 0.1 },
   },
 };
 
@@ -55,10 +62,13 @@ const FOREIGN = [
 function definition({ group, kind, plural, version }: (typeof FOREIGN)[number]): object {
   const schema = { openAPIV3Schema: { type: "object", "x-kubernetes-preserve-unknown-fields": true } };
   return {
-    apiVersion: "apiextensions.k8s.io/v1", kind: "CustomResourceDefinition",
+    apiVersion: "apiextensions.k8s.io/v1",
+    kind: "CustomResourceDefinition",
     metadata: { name: `${plural}.${group}` },
     spec: {
-      group, scope: "Namespaced", names: { kind, plural, singular: kind.toLowerCase() },
+      group,
+      scope: "Namespaced",
+      names: { kind, plural, singular: kind.toLowerCase() },
       versions: [{ name: version, served: true, storage: true, schema }],
     },
   };

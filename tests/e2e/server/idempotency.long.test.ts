@@ -31,7 +31,8 @@ async function send(cluster: ServeCluster, id: number, request: Request): Promis
   const { body, key, method, path } = request;
   const headers = { "idempotency-key": key };
   const sent = fetch(`http://${HOST}:${cluster.port(id)}${path}`, {
-    method, headers,
+    method,
+    headers,
     ...(body === undefined ? {} : { body }),
   });
   const reply = await sent.catch(() => undefined);

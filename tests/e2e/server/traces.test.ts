@@ -64,7 +64,8 @@ test("a write through a follower explains itself", async () => {
   );
   const [first] = spans.filter(({ parentSpanId }) => parentSpanId === CALLER);
   expect(first).toMatchObject({
-    kind: 2, traceState: "vendor=1",
+    kind: 2,
+    traceState: "vendor=1",
     attributes: { "http.response.status_code": 200, "http.route": "/v1/kv/{key}", "http.request.method": "PUT" },
     resource: { "service.name": "metalraft", "metalraft.node": follower },
   });
@@ -113,7 +114,9 @@ test("a call by gRPC is followed in the same way", async () => {
   ]);
   expect(collector.spans.filter(({ traceId }) => traceId !== TRACE)).toEqual([]);
   expect(named(spans, "etcdserverpb.KV/Put")[0]?.attributes).toEqual({
-    "rpc.system.name": "grpc", "rpc.method": "etcdserverpb.KV/Put", "rpc.status_code": "OK",
+    "rpc.system.name": "grpc",
+    "rpc.method": "etcdserverpb.KV/Put",
+    "rpc.status_code": "OK",
   });
 });
 

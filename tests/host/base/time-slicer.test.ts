@@ -20,7 +20,9 @@ test("commands that take long to apply are spread over several turns", async () 
     }
   }
   const node = new RaftNode<number>({
-    cluster: 1n, id: 1, members: [{ id: 1 }],
+    cluster: 1n,
+    id: 1,
+    members: [{ id: 1 }],
     machine: { apply: () => ++applied },
     transport: new MemoryTransport(new MemoryNetwork(), 1),
     storage: new MemoryStorage(),
@@ -68,7 +70,10 @@ test("after a restart, entries are not read again and again because a turn has t
   for (let index = 1; index <= count; index++) storage.append(index, bytes);
   await storage.close();
   const node = new RaftNode<number>({
-    cluster: 1n, id: 1, members: [{ id: 1 }], storage,
+    cluster: 1n,
+    id: 1,
+    members: [{ id: 1 }],
+    storage,
     machine: { apply: () => ++applied },
     transport: new MemoryTransport(new MemoryNetwork(), 1),
     timers: new Clock(),
@@ -88,7 +93,9 @@ test("a long log is read in several turns when a node starts", async () => {
   await storage.close();
   let turns = 0;
   const node = new RaftNode<number>({
-    cluster: 1n, id: 1, members: [{ id: 1 }],
+    cluster: 1n,
+    id: 1,
+    members: [{ id: 1 }],
     machine: { apply: () => 0 },
     transport: new MemoryTransport(new MemoryNetwork(), 1),
     storage,

@@ -66,7 +66,9 @@ test("the event loop does not wait for the disk while the log and the snapshot a
   };
   const start = async (fileSystem: NodeFileSystem) => {
     const node = new RaftNode<number>({
-      cluster: 1n, id: 1, members: [{ id: 1 }],
+      cluster: 1n,
+      id: 1,
+      members: [{ id: 1 }],
       machine,
       storage: new WalStorage({ folder: directory, fileSystem }),
       snapshots: new DiskSnapshotStore({ folder: directory, fileSystem }),

@@ -67,7 +67,12 @@ describe("a recovery that takes longer than an election timeout", () => {
       return open();
     });
     const node = new RaftNode({
-      cluster: 7n, id: 1, members, timers, machine, snapshots,
+      cluster: 7n,
+      id: 1,
+      members,
+      timers,
+      machine,
+      snapshots,
       transport: new MemoryTransport(new MemoryNetwork(), 1),
       storage: new MemoryStorage(),
       capacity: { electionTimeout: 1000, electionJitter: 100 },

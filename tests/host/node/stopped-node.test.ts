@@ -78,7 +78,11 @@ async function commandsOfLeader() {
   const timers = new ManualTimers();
   const notices: NodeNotice[] = [];
   const node = new RaftNode({
-    cluster: 8n, id: 1, members: THREE, machine, timers,
+    cluster: 8n,
+    id: 1,
+    members: THREE,
+    machine,
+    timers,
     transport: new MemoryTransport(new MemoryNetwork(), 1),
     storage: new WalStorage({ folder: directory }),
     snapshots: new DiskSnapshotStore({ folder: directory }),
@@ -116,8 +120,13 @@ describe("a cluster goes on from the folder of one of three nodes", () => {
   test("which has a log", async () => {
     await log(5);
     expect(await read()).toEqual({
-      term: 4, lastIndex: 5, lastTerm: 3, snapshotIndex: 0, isLogSuperseded: false,
-      configuration: undefined, damagedSnapshots: undefined,
+      term: 4,
+      lastIndex: 5,
+      lastTerm: 3,
+      snapshotIndex: 0,
+      isLogSuperseded: false,
+      configuration: undefined,
+      damagedSnapshots: undefined,
     });
     expect(await recover()).toEqual({ term: 4 + LEAP, index: 6 });
     const { applied, members } = await commandsOfLeader();
@@ -144,7 +153,11 @@ describe("a cluster goes on from the folder of one of three nodes", () => {
     await log(length);
     await save(6, 5, "of the leader");
     expect(await read()).toMatchObject({
-      term: 5, lastIndex: 6, lastTerm: 5, snapshotIndex: 6, isLogSuperseded: true,
+      term: 5,
+      lastIndex: 6,
+      lastTerm: 5,
+      snapshotIndex: 6,
+      isLogSuperseded: true,
       configuration: { members: [{ id: 1 }, { id: 2 }, { id: 3 }] },
     });
     expect(await recover()).toEqual({ term: 5 + LEAP, index: 7 });

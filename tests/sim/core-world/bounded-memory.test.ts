@@ -36,7 +36,12 @@ function settled() {
 describe("bounded memory", () => {
   const run = (falsify: Falsify) =>
     runSimulation({
-      seed: 5, nodes: 3, steps: 20_000, faults: FAULTS, membership: "voters", capacity: TINY_CAPACITY,
+      seed: 5,
+      nodes: 3,
+      steps: 20_000,
+      faults: FAULTS,
+      membership: "voters",
+      capacity: TINY_CAPACITY,
       core: new FalsifiedCore(falsify),
     });
 

@@ -15,7 +15,7 @@ it("what a leader commits is on the voters before, when it promotes a learner wi
   const w = new Scenario(new V8Core(), { nodes, members: [{ id: 1 }, { id: 2 }] });
   w.elect(1);
   w.rounds(1);
-  // The leader on its way out looks at each commit what is to follow; node 3 has caught up by then.
+  // The departing leader looks at each commit what is to follow; node 3 has caught up by then.
   const members = [{ id: 1, roles: LEARNER }, { id: 2 }, { id: 3, roles: LEARNER | PROMOTE }];
   expect(w.reconfigure(1, members)).toBe(OK);
   w.deliverAmong(1, 3);

@@ -390,7 +390,12 @@ describe("damaged messages", () => {
       const weights = { ...WEIGHTS, corrupt: 100 };
       const faults: Fault[] = ["corrupt", "query", "snapshot", "crash", "durability"];
       const { violation } = runSimulation({
-        seed, nodes: 3, steps: 6000, faults, weights, capacity: { ...TINY_CAPACITY, keepEntries: 0 },
+        seed,
+        nodes: 3,
+        steps: 6000,
+        faults,
+        weights,
+        capacity: { ...TINY_CAPACITY, keepEntries: 0 },
         tap: (step) => {
           if (step.do === "CORRUPT") seen.add(`${DAMAGE_NAMES[step.way]} of kind ${step.kind}`);
         },
@@ -440,7 +445,12 @@ describe("processes", () => {
       const heard: number[] = [];
       const capacity = { ...TINY_CAPACITY, leaseDrift: 200 };
       const { violation } = runSimulation({
-        seed: 5, nodes: 3, steps: 12_000, membership: "voters", capacity, faults,
+        seed: 5,
+        nodes: 3,
+        steps: 12_000,
+        membership: "voters",
+        capacity,
+        faults,
         tap: (step) => {
           if (step.do === "ADVANCE" && step.node === 0) now += step.ms;
           const to = step.do === "DELIVER" ? step.to : step.do === "TIMER" ? step.node : 0;

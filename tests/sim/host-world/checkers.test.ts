@@ -72,7 +72,10 @@ describe("a snapshot's configuration", () => {
     expect(record.configurationAt(3)).toBe(text(members(1, 2)));
     const broken: string[] = [];
     const store = new CheckedSnapshots(new MemorySnapshotStore(), {
-      record, takes: () => true, isAlive: () => true, committed: () => undefined,
+      record,
+      takes: () => true,
+      isAlive: () => true,
+      committed: () => undefined,
       broken: (detail) => broken.push(detail),
     });
     const take = async (index: number, configuration: Uint8Array) => {

@@ -26,7 +26,11 @@ const OUTCOMES = [
 describe("figures", () => {
   it("count what each check caught, and the times to the first catch", () => {
     expect(figuresOf(OUTCOMES)).toEqual({
-      mutants: 4, caught: 3, medianMs: 3000, longestMs: 7000, survivors: ["three"],
+      mutants: 4,
+      caught: 3,
+      medianMs: 3000,
+      longestMs: 7000,
+      survivors: ["three"],
       checks: [
         { check: "world", asked: 4, caught: 2, undecided: 1, medianMs: 2000, longestMs: 3000 },
         { check: "tests", asked: 3, caught: 2, undecided: 0, medianMs: 7500, longestMs: 8000 },

@@ -222,7 +222,7 @@ describe("a run in real time notices", () => {
     async (_, rule, options) => {
       const faults = new Map([["drop", 1] as const]);
       const timeoutMs = MAX_SECONDS * 1000;
-      const run = { nodes: 3, seconds: MAX_SECONDS, patience: timeoutMs, seed: 1, faults, ...options };
+      const run = { nodes: 3, seconds: MAX_SECONDS, timeout: timeoutMs, seed: 1, faults, ...options };
       const { recovered, violation } = await runRealTime(run);
       expect(violation).toMatch(rule);
       expect(recovered).toBeNull();

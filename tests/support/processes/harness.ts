@@ -226,7 +226,7 @@ export function jsonOf<T>(args: readonly string[], { code, stderr, stdout }: Ran
 /** How to wait, in ms. */
 export interface Waiting {
   /** A bound on a hang. */
-  readonly patience?: number;
+  readonly timeout?: number;
   /** Between two questions. */
   readonly pause?: number;
 }
@@ -235,7 +235,7 @@ export interface Waiting {
 export async function eventually<T>(
   what: string,
   ask: () => Promise<T | undefined> | T | undefined,
-  { patience: timeoutMs = TIMEOUT_MS, pause = POLL_MS }: Waiting = {},
+  { timeout: timeoutMs = TIMEOUT_MS, pause = POLL_MS }: Waiting = {},
 ): Promise<T> {
   const deadline = performance.now() + timeoutMs;
   for (;;) {

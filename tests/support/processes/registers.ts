@@ -36,7 +36,7 @@ export class Registers {
     await eventually(`${more} more writes`, () => (this.#writes >= enough ? true : undefined));
   }
 
-  /** Ends the clients, and judges all that they were told. */
+  /** Ends the clients, and checks their history. */
   async finish(): Promise<void> {
     this.#finished = true;
     await Promise.all(this.#clients);

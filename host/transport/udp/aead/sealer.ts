@@ -64,7 +64,7 @@ interface Peer {
   current: Session | undefined;
   /** This node's open request: since when, and when it was last sent. */
   request: { readonly random: Uint8Array; readonly key: ClusterKey; readonly since: number; at: number } | undefined;
-  /** Requests since there was a response: keys take turns. */
+  /** Requests since there was a response: the keys are tried in rotation. */
   attempts: number;
   /** The last agreement: a repeated request gets the same response. */
   agreed: { readonly challenge: Uint8Array; readonly reply: Uint8Array } | undefined;

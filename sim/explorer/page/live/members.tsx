@@ -2,8 +2,8 @@
 
 import type { ClusterBody } from "../../../../host/server/cluster/cluster-body.js";
 import { faultLabelOf } from "../../health.js";
-import { rateOf } from "./rates.js";
 import type { Look } from "./polling.js";
+import { rateOf } from "./rates.js";
 
 type Member = ClusterBody["members"][number];
 

@@ -20,7 +20,13 @@ function nodeOf({ id, role, status, witness }: Member): NodeView {
   const { applied = 0, commit = 0, lastIndex = 0, leader = 0, snapshotIndex = 0, term = 0 } = status ?? {};
   const durable = status?.durable ?? lastIndex;
   return {
-    id, term, leader, commit, applied, durable, witness,
+    id,
+    term,
+    leader,
+    commit,
+    applied,
+    durable,
+    witness,
     up: status !== null,
     role: ROLES[status?.role ?? ""] ?? "follower",
     member: true,
@@ -30,6 +36,13 @@ function nodeOf({ id, role, status, witness }: Member): NodeView {
     first: snapshotIndex + 1,
     writes: durable < lastIndex ? 1 : 0,
     transferTarget: status?.transferTarget ?? 0,
-    lost: false, paused: false, failure: null, vote: 0, reads: 0, timer: null, entries: [], state: [],
+    lost: false,
+    paused: false,
+    failure: null,
+    vote: 0,
+    reads: 0,
+    timer: null,
+    entries: [],
+    state: [],
   };
 }

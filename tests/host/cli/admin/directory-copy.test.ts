@@ -7,8 +7,13 @@ import { expect, onTestFinished, test } from "vitest";
 import { copyDirectory } from "../../../../host/cli/admin/directory-copy.js";
 
 const STATE = {
-  term: 3, lastIndex: 7, lastTerm: 3, snapshotIndex: 0, isLogSuperseded: false,
-  configuration: undefined, damagedSnapshots: undefined,
+  term: 3,
+  lastIndex: 7,
+  lastTerm: 3,
+  snapshotIndex: 0,
+  isLogSuperseded: false,
+  configuration: undefined,
+  damagedSnapshots: undefined,
 };
 
 test.each(["folder", "link"])("a %s is copied, but for its lock, for this user alone", (name) => {

@@ -16,7 +16,7 @@ const STARTED: ProcessToReplace = {
   platform: "linux",
 };
 
-/** What runs in its place; undefined if it goes on as it is. */
+/** The command that replaces the process; undefined if it goes on as it is. */
 function replaced(current: Partial<ProcessToReplace>): unknown[] | undefined {
   let call: unknown[] | undefined;
   const execve: ProcessToReplace["execve"] = (...all) => {

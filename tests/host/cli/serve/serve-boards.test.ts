@@ -44,7 +44,8 @@ describe("a node among boards", () => {
     const planned = planBoards(UDP, members(SERVER, ...boards(2)));
     expect(planned).toMatchObject({ capacity: BOARD_CAPACITY, storeBytes: BOARD_STORE_BYTES });
     expect(planBoards({ ...UDP, maxDatagram: 819, storeBytes: 100 }, [])).toMatchObject({
-      capacity: { ...BOARD_CAPACITY, maxMessage: 800 }, storeBytes: 100,
+      capacity: { ...BOARD_CAPACITY, maxMessage: 800 },
+      storeBytes: 100,
     });
     expect(planBoards({ ...TIMES, transport: "tcp" }, members(SERVER))).toBeUndefined();
   });

@@ -31,7 +31,11 @@ describe("a node", () => {
 
   test("is the first of all", () => {
     expect(planServe({ id: 1, bootstrap: true, listen: LISTEN, http: HTTP, priority: 3 })).toEqual({
-      origin: "first", members: [{ ...OWN, priority: 3 }], join: [], listen: LISTEN, http: HTTP,
+      origin: "first",
+      members: [{ ...OWN, priority: 3 }],
+      join: [],
+      listen: LISTEN,
+      http: HTTP,
     });
     const listen = { host: "0.0.0.0", port: 8201 };
     const advertise = "10.0.0.1:8201,http=10.0.0.1:8101";
@@ -41,7 +45,11 @@ describe("a node", () => {
   test("is added later", () => {
     const join = [{ host: "10.0.0.9", port: 8101 }];
     expect(planServe({ id: 1, join, listen: LISTEN, http: HTTP })).toEqual({
-      origin: "joined", members: [], join, listen: LISTEN, http: HTTP,
+      origin: "joined",
+      members: [],
+      join,
+      listen: LISTEN,
+      http: HTTP,
     });
   });
 
@@ -166,8 +174,13 @@ describe("a node that has run before", () => {
 
   test("is started as the last time, or at other addresses", () => {
     const plan = {
-      origin: "first", members: [OWN], join: [], listen: { host: "0.0.0.0", port: 8201 }, http: HTTP,
-      moved: [], isOverruled: false,
+      origin: "first",
+      members: [OWN],
+      join: [],
+      listen: { host: "0.0.0.0", port: 8201 },
+      http: HTTP,
+      moved: [],
+      isOverruled: false,
     };
     expect(planStart({ id: 1 }, "d", said)).toEqual(plan);
     expect(planStart({ id: 1, listen: LISTEN }, "d", said)).toEqual({ ...plan, listen: LISTEN });
@@ -184,7 +197,11 @@ describe("a node that has run before", () => {
   });
 
   const at = (id: number, host: number) => ({
-    id, raft: `10.0.0.${host}:8201`, http: `10.0.0.${host}:8101`, witness: false, priority: 0,
+    id,
+    raft: `10.0.0.${host}:8201`,
+    http: `10.0.0.${host}:8101`,
+    witness: false,
+    priority: 0,
   });
   const trio = [at(1, 1), at(2, 2), { ...at(3, 3), witness: true }];
 
@@ -206,8 +223,13 @@ describe("a node that has run before", () => {
   test("moves with all others, whether it founded the cluster or was added later", () => {
     const member = [at(1, 4), at(2, 5), at(3, 6)];
     expect(planStart({ id: 1, member, moved: true }, "d", said)).toEqual({
-      origin: "first", members: [at(1, 4)], join: [], moved: member, isOverruled: true,
-      listen: { host: "10.0.0.4", port: 8201 }, http: { host: "10.0.0.4", port: 8101 },
+      origin: "first",
+      members: [at(1, 4)],
+      join: [],
+      moved: member,
+      isOverruled: true,
+      listen: { host: "10.0.0.4", port: 8201 },
+      http: { host: "10.0.0.4", port: 8101 },
     });
     const added: NodeIdentity = {
       ...said,
@@ -216,9 +238,13 @@ describe("a node that has run before", () => {
       start: { ...start, members: [], join: ["10.0.0.1:8101"] },
     };
     expect(planStart({ id: 2, member, moved: true }, "d", added)).toEqual({
-      origin: "joined", members: [], moved: member, isOverruled: false,
+      origin: "joined",
+      members: [],
+      moved: member,
+      isOverruled: false,
       join: [4, 6].map((host) => ({ host: `10.0.0.${host}`, port: 8101 })),
-      listen: { host: "10.0.0.5", port: 8201 }, http: { host: "10.0.0.5", port: 8101 },
+      listen: { host: "10.0.0.5", port: 8201 },
+      http: { host: "10.0.0.5", port: 8101 },
     });
     expect(() => planStart({ id: 2, moved: true }, "d", added)).toThrow("--moved needs the new addresses");
   });

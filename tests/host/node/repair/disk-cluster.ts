@@ -179,7 +179,7 @@ export class DiskCluster extends InProcessCluster<Member, VirtualClock> {
       bytes.fill(0, from, from + SECTOR);
   }
 
-  /** Makes reads of the sector around a place fail with EIO. */
+  /** Makes reads of the sector around a location fail with EIO. */
   makeUnreadable(id: number, { at, file }: { file: string; at: number }): void {
     const inode = this.disk(id).names.get(file);
     const from = at - (at % SECTOR);

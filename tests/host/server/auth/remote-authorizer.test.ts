@@ -143,7 +143,7 @@ test("a learner that has not caught up lets the leader decide, and decides itsel
       configuration: () => ({ index: 1, committed: true, joint: false, pending: false, members }) as never,
     },
     forwarder: {
-      send: async (_to, { target }, _patience, caller) => {
+      send: async (_to, { target }, _timeout, caller) => {
         asked.push(target);
         const status = caller?.authorization === undefined ? 401 : 200;
         return { kind: "answer", response: { status, headers: {}, body: Buffer.from('{"message":"log in"}') } };

@@ -8,8 +8,17 @@ import type { RequestOptions, RequestOutcome } from "../../../../host/transport/
 import { RpcKind, type RpcResponse, RpcStatus } from "../../../../host/transport/udp/rpc-format.js";
 
 const LINE = {
-  id: 2, role: "LEADER", term: 5, leader: 2, commit: 9, applied: 9, last: 9, snapshot: 4, keys: 3,
-  digest: "ab", core: "cd",
+  id: 2,
+  role: "LEADER",
+  term: 5,
+  leader: 2,
+  commit: 9,
+  applied: 9,
+  last: 9,
+  snapshot: 4,
+  keys: 3,
+  digest: "ab",
+  core: "cd",
 };
 const PUT = { kind: "put", key: "k", value: new Uint8Array(1) } as const;
 const TIMEOUT = 300;

@@ -24,7 +24,9 @@ test("a node that learns only now that it is a member reads by itself, and needs
   const outcome = await gatewayOf(2).run({
     act: () => Promise.resolve("read"),
     isDoneHere: () => ++looks > 2,
-    effect: "none", hint: "", request,
+    effect: "none",
+    hint: "",
+    request,
     origin: { forwardedBy: undefined, deadline: performance.now() + 60_000, isGone: false },
   });
   expect(outcome).toMatchObject({ kind: "applied", result: "read" });
@@ -37,7 +39,9 @@ test("a node that was removed does not wait for a leader", async () => {
     act: () => Promise.resolve("read"),
     // A caller that looks again has waited.
     isDoneHere: () => ++looks > 1,
-    effect: "none", hint: "", request,
+    effect: "none",
+    hint: "",
+    request,
     origin: { forwardedBy: undefined, deadline: performance.now() + 60_000, isGone: false },
   });
   await expect(done).rejects.toMatchObject({ status: 503, error: "no leader" });
@@ -80,7 +84,9 @@ test.each([
     const done = router.run({
       act: () => Promise.reject(new Error("only a leader can do it")),
       isDoneHere: () => false,
-      effect, hint: "", request,
+      effect,
+      hint: "",
+      request,
       origin: { forwardedBy: undefined, deadline: performance.now() + 60_000, isGone: false },
     });
     expect(await done.catch((error: unknown) => error)).toMatchObject(end);

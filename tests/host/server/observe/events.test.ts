@@ -27,7 +27,7 @@ test("a change of members says who was added, removed and changed, and which req
   events.configuration({ joint: false, autoLeave: false, members: [member(1)] });
   events.started([member(1), member(2)], {});
   events.configuration({ joint: false, autoLeave: false, members: [member(1), member(2)] });
-  // Node 1 stays a voter, and node 2 is on its way out.
+  // Node 1 stays a voter, and node 2 is leaving.
   events.configuration({ joint: true, autoLeave: true, members: [member(1, 3), member(2, 2), member(4)] });
   events.configuration({ joint: false, autoLeave: false, members: [member(1), member(4)] });
   expect(lines.map(({ event }) => event)).toEqual(["started", "members-changed", "members-changed"]);

@@ -17,7 +17,11 @@ async function told(
   const lines: string[] = [];
   let now: string | undefined;
   const watch = new OwnAddressMonitor({
-    id: 3, cluster: formatCluster(0xabcn), listen: at(HOST, 8213), http: at(HOST, 8113), ...own,
+    id: 3,
+    cluster: formatCluster(0xabcn),
+    listen: at(HOST, 8213),
+    http: at(HOST, 8113),
+    ...own,
     configured: () => now,
     onWrong: (address, command) => lines.push(`${address}: ${command}`),
   });

@@ -10,7 +10,12 @@ const PORTS = { raftPort: 8201, httpPort: 8101 };
 test("a pod that lost its volume replaces what it was, even in a cluster without room for another member", () => {
   const set = new StatefulSet({ pod: "m-8", host: "m-{n}", ...PORTS });
   const at = (ordinal: number): MemberBody => ({
-    id: ordinal + 1, role: "voter", witness: false, promote: false, priority: 0, match: 5,
+    id: ordinal + 1,
+    role: "voter",
+    witness: false,
+    promote: false,
+    priority: 0,
+    match: 5,
     ...set.addressOf(ordinal),
   });
   const own = { id: 77, ...set.addressOf(8), role: "voter", witness: false, priority: 0 } as const;

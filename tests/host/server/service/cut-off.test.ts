@@ -41,9 +41,14 @@ test("a node counts as cut off after 3 s without a leader, until it has one agai
     take: () => Promise.resolve(),
     stamp: () => 0,
     leaseLeft: async (_, own) => own(),
-    member: 1, term: 1, progress: () => ({ leader, applied: 1, committed: 1, isLearner: false }),
-    propose: () => Promise.resolve(), read: () => Promise.resolve(),
-    checkMember: () => undefined, checkVersion: () => undefined, isVersionPending: () => false,
+    member: 1,
+    term: 1,
+    progress: () => ({ leader, applied: 1, committed: 1, isLearner: false }),
+    propose: () => Promise.resolve(),
+    read: () => Promise.resolve(),
+    checkMember: () => undefined,
+    checkVersion: () => undefined,
+    isVersionPending: () => false,
   };
   const readiness = new Readiness(backend, SYSTEM_RUNTIME);
   await readiness.ready(true, AN_HOUR);

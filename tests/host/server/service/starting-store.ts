@@ -20,7 +20,10 @@ export function startingStore(options: Partial<StoreBackend> = {}) {
     machine.apply(encodeEnvelope({ kind: "plain", time: 0, command }), { index, term: 1 });
   };
   const backend: { -readonly [Key in keyof StoreBackend]: StoreBackend[Key] } = {
-    member: 1, term: 1, propose, take: propose,
+    member: 1,
+    term: 1,
+    propose,
+    take: propose,
     progress: () => ({ leader, applied: index, committed: index, isLearner: false }),
     read: () => catchingUp,
     stamp: () => 0,

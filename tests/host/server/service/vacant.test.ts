@@ -33,16 +33,22 @@ async function following(allocator?: Allocator) {
     take: () => Promise.resolve(),
     stamp: () => 0,
     leaseLeft: async (_, own) => own(),
-    member: 1, term: 1, propose: async (command) => apply(command),
+    member: 1,
+    term: 1,
+    propose: async (command) => apply(command),
     progress: () => ({ leader: 2, applied: index, committed: index, isLearner: false }),
     read: () => eventually("the state", () => !machine.space.isVacant || undefined).then(() => undefined),
-    checkMember: () => undefined, checkVersion: () => undefined, isVersionPending: () => false,
+    checkMember: () => undefined,
+    checkVersion: () => undefined,
+    isVersionPending: () => false,
   };
   const store = new StoreService({ machine, backend });
   onTestFinished(() => store.close());
   await store.ready(true);
   return {
-    leader, machine, store,
+    leader,
+    machine,
+    store,
     /** A put that the follower does not get. */
     miss: (value: string) => ask({ kind: "put", request: { key: KEY, value: Buffer.from(value) } }, [leader]),
     load: () => machine.restore(Buffer.concat([...leader.snapshot()])),

@@ -80,7 +80,7 @@ describe("one owner at a time", () => {
     for (const order of orders.filter((one) => one.replaceAll("0", "").length === 3)) {
       writeFileSync(stale, "");
       utimesSync(stale, 1, 1);
-      const takings = takers.map((taker) => take(directory, taker, { patience: 0 }));
+      const takings = takers.map((taker) => take(directory, taker, { timeout: 0 }));
       const owners: FolderLock[] = [];
       for (const taker of [...order].map(Number)) {
         try {
@@ -166,7 +166,7 @@ describe("an owner in another container or on another host", () => {
   ])("that shows no sign of life for long enough has ended: %s", (_, difference) => {
     const dead = { ...otherIdentity(), ...difference };
     writeLock(lockFile(directory, dead), dead);
-    const taking = take(directory, identify(process.pid), { patience: 0 });
+    const taking = take(directory, identify(process.pid), { timeout: 0 });
     let waited = 0;
     let step = taking.next();
     for (; step.done !== true; step = taking.next()) waited += step.value;

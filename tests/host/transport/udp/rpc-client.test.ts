@@ -250,7 +250,12 @@ it("an answer is read field by field", () => {
   view.setUint32(48, 1, true);
   view.setUint32(52, 2, true);
   expect(decodeResponse(responseTo(ask, { status: -32, result: 3, index: 4, text: "{}" }))).toEqual({
-    kind: RpcKind.STATUS, from: BOARD, term: 8, incarnation: 9, lane: 1, number: 2,
+    kind: RpcKind.STATUS,
+    from: BOARD,
+    term: 8,
+    incarnation: 9,
+    lane: 1,
+    number: 2,
     status: -32,
     code: 3,
     index: 4,

@@ -186,7 +186,9 @@ describe("watches", () => {
     expect(await next()).toMatchObject({ created: true, watchId: 7n });
     exchange.send({ createRequest: { ...ALL, watchId: 7n } });
     expect(await next()).toMatchObject({
-      created: true, canceled: true, watchId: -1n,
+      created: true,
+      canceled: true,
+      watchId: -1n,
       cancelReason: "mvcc: duplicate watch ID provided on the WatchStream",
     });
     await client.call(KVService, "DeleteRange", { key: bytes("a") });
@@ -211,7 +213,8 @@ describe("watches", () => {
     expect((await messages.next()).value).toMatchObject({ canceled: true, compactRevision: 3n });
     api.close();
     await expect(messages.next()).rejects.toMatchObject({
-      code: Code.UNAVAILABLE, message: "etcdserver: server stopped",
+      code: Code.UNAVAILABLE,
+      message: "etcdserver: server stopped",
     });
   });
 });

@@ -74,7 +74,8 @@ test("a witness sends clients to another node, and says how it is", async () => 
   await expect(client.call(KVService, "Put", { key })).rejects.toMatchObject(ASK_ANOTHER);
   await expect(client.call(WatchService, "Watch", { createRequest: { key } })).rejects.toMatchObject(ASK_ANOTHER);
   await expect(client.call(MaintenanceService, "HashKV", {})).rejects.toMatchObject({
-    code: Code.FAILED_PRECONDITION, message: "etcdserver: rpc not supported for learner",
+    code: Code.FAILED_PRECONDITION,
+    message: "etcdserver: rpc not supported for learner",
   });
   expect((await client.call(MaintenanceService, "Alarm", {})).alarms).toEqual([]);
   // etcdctl divides by the size.

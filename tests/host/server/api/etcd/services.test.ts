@@ -120,7 +120,8 @@ describe("members", () => {
     expect(updated.members.find((one) => one.ID === ID)?.clientURLs).toEqual(["http://127.0.0.1:4"]);
     expect((await client.call(ClusterService, "MemberRemove", { ID })).members).toHaveLength(1);
     await expect(client.call(ClusterService, "MemberRemove", { ID })).rejects.toMatchObject({
-      code: Code.NOT_FOUND, message: "etcdserver: member not found",
+      code: Code.NOT_FOUND,
+      message: "etcdserver: member not found",
     });
     await expect(client.call(ClusterService, "MemberAdd", { peerURLs: ["x"] })).rejects.toThrow("URLs are invalid");
   });

@@ -19,7 +19,8 @@ test("any node takes a write over TLS, and names the others with https", async (
   const follower = members.find(({ id }) => id !== leader);
   const { context } = authority.credentials(CLIENT).current;
   const client = new GrpcClient(`https://127.0.0.1:${follower?.http}`, {
-    secureContext: context, checkServerIdentity: checkNodeIdentity,
+    secureContext: context,
+    checkServerIdentity: checkNodeIdentity,
   });
   onTestFinished(() => client.close());
   const put = () => client.call(KVService, "Put", { key: bytes("a"), value: bytes("1") });

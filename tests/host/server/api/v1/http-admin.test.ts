@@ -40,9 +40,18 @@ describe("members", () => {
     const { node, url } = await startService({ members: THREE });
     node.pending = true;
     expect(await (await fetch(`${url}/v1/members`)).json()).toEqual({
-      index: 0, committed: false, joint: false, leader: 1, term: 3,
+      index: 0,
+      committed: false,
+      joint: false,
+      leader: 1,
+      term: 3,
       members: THREE.map((member) => ({
-        ...member, role: "voter", witness: false, promote: false, priority: 0, match: member.id === 1 ? 0 : null,
+        ...member,
+        role: "voter",
+        witness: false,
+        promote: false,
+        priority: 0,
+        match: member.id === 1 ? 0 : null,
       })),
     });
   });
@@ -60,7 +69,10 @@ describe("members", () => {
     const add = (body: unknown) => fetch(`${url}/v1/members`, json("POST", body));
     expect((await add(FOURTH)).status).toBe(200);
     expect(node.changes.at(-1)?.at(-1)).toEqual({
-      id: 4, roles: LEARNER | PROMOTE, priority: 0, address: "h4:1,http=h4:2",
+      id: 4,
+      roles: LEARNER | PROMOTE,
+      priority: 0,
+      address: "h4:1,http=h4:2",
     });
     expect((await add({ id: 5, raft: "h5:1", role: "learner", witness: true, priority: 9 })).status).toBe(200);
     expect(node.changes.at(-1)?.at(-1)).toEqual({ id: 5, roles: LEARNER | WITNESS, priority: 9, address: "h5:1" });

@@ -54,7 +54,9 @@ export class FakeNode implements ServedNode<KvResult>, AdministeredNode {
   ) {
     this.leader = id;
     this.members = members.map((member) => ({
-      id: member.id, roles: MemberRole.VOTER, priority: 0,
+      id: member.id,
+      roles: MemberRole.VOTER,
+      priority: 0,
       address: formatMemberAddress(member),
     }));
   }
@@ -71,15 +73,25 @@ export class FakeNode implements ServedNode<KvResult>, AdministeredNode {
   get status(): NodeStatus {
     const { applied, commit, configurationIndex, id, joint, leader, pending } = this;
     return {
-      id, role: this.isLeader ? "LEADER" : "FOLLOWER", term: 3, leader, commit, applied,
-      lastIndex: commit, durable: commit, snapshotIndex: 0, configurationIndex, changePending: pending, joint,
+      id,
+      role: this.isLeader ? "LEADER" : "FOLLOWER",
+      term: 3,
+      leader,
+      commit,
+      applied,
+      lastIndex: commit,
+      durable: commit,
+      snapshotIndex: 0,
+      configurationIndex,
+      changePending: pending,
+      joint,
       transferTarget: 0,
-        quiet: false,
-        running: true,
-        pendingProposals: 0,
-        diskHangs: false,
-        core: "c0de",
-        abiVersion: 1,
+      quiet: false,
+      running: true,
+      pendingProposals: 0,
+      diskHangs: false,
+      core: "c0de",
+      abiVersion: 1,
     };
   }
 

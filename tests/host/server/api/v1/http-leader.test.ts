@@ -87,7 +87,9 @@ describe("on the leader", () => {
     const { node, url } = await startService();
     node.troubles.push(new StoppedError());
     expect(await errorOf(await fetch(`${url}/v1/kv/a`, put()))).toEqual({
-      status: 503, error: "shutting down", definite: true,
+      status: 503,
+      error: "shutting down",
+      definite: true,
     });
   });
 });
@@ -176,7 +178,9 @@ describe("on a follower", () => {
     const hasty = await startService({ members: peer.members, ...HASTY });
     hasty.node.leader = 2;
     expect(await errorOf(await fetch(`${hasty.url}/v1/kv/a`, put()))).toEqual({
-      status: 503, error: "unreachable leader", definite: true,
+      status: 503,
+      error: "unreachable leader",
+      definite: true,
     });
     const { node, url } = await startService({ members: peer.members });
     node.leader = 2;
@@ -190,7 +194,9 @@ describe("on a follower", () => {
     const { node, url } = await startService({ members: peer.members });
     node.leader = 2;
     expect(await errorOf(await fetch(`${url}/v1/kv/a`, put()))).toEqual({
-      status: 504, error: "outcome unknown", definite: false,
+      status: 504,
+      error: "outcome unknown",
+      definite: false,
     });
     expect(peer.requests).toHaveLength(1);
   });

@@ -259,8 +259,14 @@ describe("what a node tells of itself", () => {
       cluster: "0x0000000000000abc",
       members: [
         {
-          id: 1, role: "voter", witness: false, promote: false, priority: 0,
-          raft: "127.0.0.1:1", http: "127.0.0.1:2", match: 1,
+          id: 1,
+          role: "voter",
+          witness: false,
+          promote: false,
+          priority: 0,
+          raft: "127.0.0.1:1",
+          http: "127.0.0.1:2",
+          match: 1,
         },
       ],
       keys: 1,

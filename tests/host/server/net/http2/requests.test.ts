@@ -139,7 +139,8 @@ test("requests over HTTP/2 get the answers that they get over HTTP/1.1", async (
     if (["/v1/watch", "/v1/backup"].includes(asked.path)) expect(headers).not.toHaveProperty("content-length");
     const expected = Object.entries(headers).filter(([name]) => !OF_CONNECTIONS.includes(name));
     expect({ asked, ...(await ask2(asked)) }).toEqual({
-      asked, ...response,
+      asked,
+      ...response,
       headers: { ...Object.fromEntries(expected), date: expect.stringMatching(/GMT$/) },
     });
   }
