@@ -102,8 +102,8 @@ export const NODE_MUTANTS: readonly HostMutant[] = [
     name: "reads-join-a-round-that-is-under-way",
     rule: "A read does not join those whose round has begun.",
     file: "host/node/reads/reads.ts",
-    text: "  endTurn(): void {\n    this.#indexBatch = undefined;\n",
-    instead: "  endTurn(): void {\n",
+    text: "  endTick(): void {\n    this.#indexBatch = undefined;\n",
+    instead: "  endTick(): void {\n",
     tests: READ_TESTS,
   },
   {
@@ -142,9 +142,9 @@ export const NODE_MUTANTS: readonly HostMutant[] = [
     name: "change-lost-when-truncated",
     rule: "A change of membership is lost only when what is committed proves it, not when this node's log loses it.",
     file: "host/node/membership/changes.ts",
-    text: "    const fate = waiting.committed ?",
+    text: "    const outcome = waiting.committed ?",
     instead: `    const isGone = this.#context.core.configurationIndex < waiting.index;
-    const fate = isGone ? "lost" : waiting.committed ?`,
+    const outcome = isGone ? "lost" : waiting.committed ?`,
     tests: [...NODE_TESTS, RESPONSES],
   },
   {

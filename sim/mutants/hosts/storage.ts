@@ -157,9 +157,9 @@ export const STORAGE_MUTANTS: readonly HostMutant[] = [
     name: "hard-state-in-two-records",
     rule: "Term and vote are one record: after a crash both are there, or neither.",
     file: "host/storage/wal/log.ts",
-    text: "    this.index.gathering.addHardState(term, vote);\n",
+    text: "    this.index.collecting.addHardState(term, vote);\n",
     instead:
-      "    this.index.gathering.addHardState(this.state.term, vote);\n    this.index.gathering.addHardState(term, vote);\n",
+      "    this.index.collecting.addHardState(this.state.term, vote);\n    this.index.collecting.addHardState(term, vote);\n",
     tests: [CRASH],
   },
   {
