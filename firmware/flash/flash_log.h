@@ -43,7 +43,7 @@ typedef uint32_t mr_flash_location;
 /* The longest image: 32 * 512 = 16 KiB. */
 #define MR_FLASH_IMAGE_BYTES (MR_FLASH_PIECE * MR_FLASH_PIECES)
 /*
- * RAM in all, with the numbers above: 512 * 4 entries + 2 * 32 * 4 pieces + 512 gathering + about 190 of state
+ * RAM in all, with the numbers above: 512 * 4 entries + 2 * 32 * 4 pieces + 512 of buffer + about 190 of state
  *   = 2048 + 256 + 512 + 190, about 3 KiB; no function takes more than 600 bytes of stack.
  */
 

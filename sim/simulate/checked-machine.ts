@@ -25,7 +25,7 @@ import { checkSharing } from "./shared-objects.js";
 
 export type Envelope = readonly [id: number, input: unknown, padding?: Uint8Array];
 
-/** What a process has done, for the explorer. */
+/** An action of a process, for the explorer. */
 export interface Observation {
   /** The number of commands in the state. */
   readonly position: number;
@@ -81,7 +81,10 @@ export class CheckedMachine {
     this.machine = this.#wrap(machine);
   }
 
-  /** The state was set up, migrated or restored. @returns a promise if the checks take one */
+  /**
+   * The state was set up, migrated or restored.
+   * @returns a promise if the checks take one
+   */
   replaced(index: number, state: unknown, version: number): unknown {
     if (!this.process.isAlive()) return undefined;
     const { history } = this.run;
@@ -223,7 +226,7 @@ export class CheckedMachine {
         return outcome.result;
       });
     };
-    const watched = () => {
+    const observed = () => {
       const result = withOutside(outside, handler);
       if (isPromise(result) && !isDurable)
         this.run.report({
@@ -232,7 +235,7 @@ export class CheckedMachine {
         });
       return result;
     };
-    return settle(watched, checked);
+    return settle(observed, checked);
   }
 
   #copyOf({ kind, name }: Call, outcome: Outcome): Outcome {
@@ -298,7 +301,7 @@ export class CheckedMachine {
 
   #checkInvariants(state: unknown, where: string): MaybePromise<unknown> {
     return Object.entries(this.run.simulation.invariants).reduce<unknown>((earlier, [name, invariant]) => {
-      const judge = (outcome: Outcome) => {
+      const checkOutcome = (outcome: Outcome) => {
         if ("result" in outcome && (outcome.result === undefined || outcome.result)) return;
         const who =
           this.#runner.origin === undefined || this.#isPlain ? "" : `: ${causeOf(this.#runner, this.#runner)}`;
@@ -314,7 +317,7 @@ export class CheckedMachine {
         const text = `the invariant "${name}" returns a promise, which only those of a durable machine may do.`;
         return this.run.report({ rule: `invariant "${name}"`, text });
       };
-      return andThen(earlier, () => settle(evaluate, judge));
+      return andThen(earlier, () => settle(evaluate, checkOutcome));
     }, undefined);
   }
 

@@ -10,7 +10,7 @@ import { type Outside, withOutside } from "./outside-reads.js";
 const BIAS = 3;
 
 /**
- * Call it within `watchOutside`.
+ * Call it within `interceptOutsideReads`.
  * @returns a copy, so that a generator may return the same object twice
  * @throws {TypeError} if the generator reads a clock, or any randomness but its own
  */

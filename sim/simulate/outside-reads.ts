@@ -34,7 +34,7 @@ let watchers = 0;
 let restorers: (() => void)[] = [];
 
 /** Replaces the sources until the returned function is called. Calls may overlap. */
-export function watchOutside(): () => void {
+export function interceptOutsideReads(): () => void {
   if (watchers++ === 0) {
     restorers = [...SOURCES.map(replace), replacePid()];
     syncBuiltinESMExports();

@@ -9,7 +9,7 @@ import { HOST_CAPACITY } from "../host-world/settings.js";
 import { drawFaultMix, focusOf, needsLongWrites } from "./focus.js";
 import { drawInput } from "./inputs.js";
 import type { Simulation } from "./options.js";
-import { watchOutside } from "./outside-reads.js";
+import { interceptOutsideReads } from "./outside-reads.js";
 
 /** A client calls a member. */
 export interface Call {
@@ -123,7 +123,7 @@ function drawCalls({ generate, machine }: Simulation, random: Random, moment: ()
     times.push(...Array<number>(random.between(1, burst)).fill(moment()));
   // Inputs are drawn in the order of their calls, for generators that count.
   times.sort((one, other) => one - other);
-  const stopWatching = watchOutside();
+  const stopIntercepting = interceptOutsideReads();
   try {
     return times.map((at, id) => {
       const { generator, kind, name } = random.pick(choices);
@@ -131,7 +131,7 @@ function drawCalls({ generate, machine }: Simulation, random: Random, moment: ()
       return { kind, at, id, member, name, input: drawInput(name, generator, random) };
     });
   } finally {
-    stopWatching();
+    stopIntercepting();
   }
 }
 

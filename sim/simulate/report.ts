@@ -27,7 +27,7 @@ const UNITS = [
   ["ms", 1],
 ] as const;
 
-/** What went wrong, and the steps that lead there. */
+/** The failure, and the steps that lead to it. */
 export function explain(machine: string, finding: Finding, result: RunResult): string {
   const { injections, settings, steps } = result.plan;
   const listed = listSteps(result);

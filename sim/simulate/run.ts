@@ -10,7 +10,7 @@ import { Clients } from "./clients.js";
 import { type Completion, type Finding, History } from "./history.js";
 import { runModels } from "./model.js";
 import type { Simulation } from "./options.js";
-import { watchOutside } from "./outside-reads.js";
+import { interceptOutsideReads } from "./outside-reads.js";
 import { type Call, isCall, type Plan, type Step } from "./plan.js";
 
 export interface Moment extends Observation {
@@ -45,11 +45,11 @@ const FINAL_QUERIES = 6;
 
 export async function runPlan(simulation: Simulation, plan: Plan): Promise<RunResult> {
   const run = new Run(simulation, plan);
-  const stopWatching = watchOutside();
+  const stopIntercepting = interceptOutsideReads();
   try {
     return await run.execute();
   } finally {
-    stopWatching();
+    stopIntercepting();
   }
 }
 

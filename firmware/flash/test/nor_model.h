@@ -21,7 +21,7 @@ typedef void nor_observer(void *context, nor_model *nor, uint32_t address, const
 struct nor_model {
   mr_flash_device device;
   uint8_t *cells;
-  /* Whether the cells hold ciphertext, with a key for each address. The watcher sees the ciphertext. */
+  /* Whether the cells hold ciphertext, with a key for each address. The observer sees the ciphertext. */
   int is_encrypted;
   nor_observer *observer;
   void *observer_context;

@@ -25,7 +25,10 @@ export class RealWork {
     return this.#pending.size > 0;
   }
 
-  /** Waits for all work, and for the work that it starts. @returns false if some of it hangs */
+  /**
+   * Waits for all work, and for the work that it starts.
+   * @returns false if some of it hangs
+   */
   async finish(): Promise<boolean> {
     const { promise: timeout, cancel } = deadline(MAX_WAIT);
     try {

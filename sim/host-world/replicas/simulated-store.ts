@@ -3,7 +3,7 @@
 import { type Durability, isPromise, type StateStore } from "../../../host/replica/machine/machine.js";
 import type { RealWork } from "./real-work.js";
 
-export interface StoreSurroundings {
+export interface StoreContext {
   readonly realWork: RealWork;
   isAlive(): boolean;
   /** The process may crash here. */
@@ -25,7 +25,7 @@ export class SimulatedStore implements StateStore {
   constructor(
     private readonly inner: StateStore,
     durability: Durability,
-    private readonly process: StoreSurroundings,
+    private readonly process: StoreContext,
   ) {
     const { crashPoint } = process;
     const comparedState = inner.comparedState?.bind(inner);
