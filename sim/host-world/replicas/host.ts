@@ -2,6 +2,7 @@
 
 import { reasonOf } from "../../../host/base/fs-errors.js";
 import { RaftError } from "../../../host/node/errors.js";
+import { LostDataError } from "../../../host/replica/cluster/roster.js";
 import { openDataDirectory } from "../../../host/replica/data-directory.js";
 import { Events } from "../../../host/replica/events.js";
 import type { Machine, StateStore } from "../../../host/replica/machine/machine.js";
@@ -53,6 +54,8 @@ export class ReplicaHost implements MemberHost, ChaosTarget {
   #ending: { readonly kind: Ending; readonly outage: number } = { kind: "kill", outage: 0 };
   /** A repair may replace the damaged file, and the process still fail for it. */
   #wasDamaged = false;
+  /** A process has replaced a damaged record. With an empty log it draws a new storage id, which may stop only a later process. */
+  #hasLostRecord = false;
 
   constructor(
     private readonly world: ReplicaContext,
@@ -157,6 +160,7 @@ export class ReplicaHost implements MemberHost, ChaosTarget {
     const events = new Events();
     events.on("notice", ({ kind, message }) => {
       world.probe(`notice: ${kind}`);
+      if (kind === "record-damaged" && this.#wasDamaged) this.#hasLostRecord = true;
       // A state in memory is compared by value after each command.
       if (process.store === undefined || !incarnation.alive) return;
       if (kind === "digest-failed") world.violate("digests", `${message}.`);
@@ -224,7 +228,7 @@ export class ReplicaHost implements MemberHost, ChaosTarget {
     if (!process.incarnation.alive) return;
     const isJoining = process.replica !== undefined && !process.isUp && this.id > this.world.settings.members;
     if (isSimulated(error) || this.state === "leaving") this.world.probe("processes that failed");
-    else if (this.#wasDamaged || this.volume.isDamaged) {
+    else if (this.#wasDamaged || this.volume.isDamaged || (this.#hasLostRecord && error instanceof LostDataError)) {
       this.isLost = true;
       this.world.lose(this);
     } else if (!isJoining || !(error instanceof RaftError))

@@ -112,6 +112,11 @@ describe("a correct machine", TIMEOUT, () => {
     expect(Object.keys(counts)).toEqual(expect.arrayContaining([...MACHINE_FAULTS, ...rare]));
   });
 
+  it("is not blamed when a member loses its record before its first entry, and restarts", async () => {
+    const machine = defineMachine({ name: "c", initial: () => ({ n: 0 }), commands: { add: (state) => ++state.n } });
+    await simulate(machine, { generate: { add: () => undefined }, seed: 112536368333468, runs: 1 });
+  });
+
   it("does not wait for a fault that cannot occur", async () => {
     const summary = await simulate(counter, { generate: { add: () => 1 }, members: 1, faults: "torn-page,drop" });
     expect(summary).toMatchObject({ runs: 20, counts: {} });
