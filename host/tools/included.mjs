@@ -27,6 +27,7 @@ export const INCLUDED = {
   cborg: [{ from: "cborg" }, { from: "cborg/taglib" }],
   commander: [{ from: "commander", types: "commander/typings/index.d.ts" }],
   "eventsource-parser": [{ from: "eventsource-parser", types: "eventsource-parser/dist/index.d.ts" }],
+  "lru-cache": [{ from: "lru-cache", names: ["LRUCache"] }],
   opentelemetry: [
     {
       from: "@opentelemetry/api",

@@ -11,11 +11,11 @@
  * guesser: a user who has logged in from there before stays admitted, until the guesses are for that user's own password.
  */
 
+import { LRUCache } from "#included/lru-cache";
 import { StoreError } from "../../kv/errors.js";
 import { SYSTEM_RUNTIME } from "../environment/runtime.js";
 import type { Caller } from "../net/caller.js";
-import { subnetOf } from "../net/client-subnet.js";
-import { RecentAddresses } from "../net/recent-addresses.js";
+import { MAX_ADDRESSES, subnetOf } from "../net/client-subnet.js";
 import { Digests } from "./digests.js";
 
 /** Wrong passwords that cost nothing: people mistype. */
@@ -61,7 +61,7 @@ export class LoginThrottle {
   readonly #addresses: FailureCounts;
   readonly #subnets: FailureCounts;
   readonly #wrong = new Digests(MAX_RECOGNIZED);
-  readonly #known = new RecentAddresses<KnownLogin>();
+  readonly #known = new LRUCache<string, KnownLogin>({ max: MAX_ADDRESSES });
 
   /** @param now ms of a monotonic clock */
   constructor(private readonly now = SYSTEM_RUNTIME.now) {
@@ -122,7 +122,7 @@ function sourceOf({ address = UNKNOWN_ADDRESS, via }: Origin): string {
 
 /** The wrong passwords of each source that are not forgotten yet. */
 class FailureCounts {
-  readonly #failures = new RecentAddresses<{ readonly count: number; readonly last: number }>();
+  readonly #failures = new LRUCache<string, { readonly count: number; readonly last: number }>({ max: MAX_ADDRESSES });
 
   constructor(
     private readonly free: number,

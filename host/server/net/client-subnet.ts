@@ -1,11 +1,13 @@
 /** The subnet by which limits count a client: its IPv4 address, or its IPv6 network of 64 bits. */
 
-import { RecentAddresses } from "./recent-addresses.js";
+import { LRUCache } from "#included/lru-cache";
 
+/** The number of addresses that a limit remembers. The least recently used one is forgotten first. */
+export const MAX_ADDRESSES = 10_000;
 const GROUPS = 4;
 
 /** Every request asks for one, and most come from a few addresses. */
-const known = new RecentAddresses<string>();
+const known = new LRUCache<string, string>({ max: MAX_ADDRESSES });
 
 export function subnetOf(address = "unknown"): string {
   const before = known.get(address);

@@ -2,9 +2,9 @@
 
 import type { IncomingHttpHeaders } from "node:http";
 import type { Socket } from "node:net";
+import { LRUCache } from "#included/lru-cache";
 import { isFromNode } from "./caller.js";
-import { isLoopback, subnetOf } from "./client-subnet.js";
-import { RecentAddresses } from "./recent-addresses.js";
+import { isLoopback, MAX_ADDRESSES, subnetOf } from "./client-subnet.js";
 
 /** Requests a second from one address. A client needs several connections to get there. */
 export const DEFAULT_CLIENT_RATE = 10_000;
@@ -19,7 +19,7 @@ interface Allowance {
 }
 
 export class RateLimiter {
-  readonly #allowances = new RecentAddresses<Allowance>();
+  readonly #allowances = new LRUCache<string, Allowance>({ max: MAX_ADDRESSES });
 
   /**
    * @param rate requests a second; 0: no limit.
