@@ -5,7 +5,7 @@ import { createServer } from "node:net";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { ServeCluster } from "../../support/processes/cluster.js";
-import { eventually, runCli, temporaryDirectory } from "../../support/processes/harness.js";
+import { eventually, runCli, STEADY, temporaryDirectory } from "../../support/processes/harness.js";
 import { HOST, type Reply } from "../../support/processes/http-client.js";
 import { sharedByTests } from "../../support/processes/lifetime.js";
 import { freePort } from "../../support/processes/ports.js";
@@ -22,7 +22,7 @@ async function ask(cluster: ServeCluster, id: number, method: string, path: stri
 }
 
 describe("three nodes", () => {
-  const nodes = sharedByTests((lifetime) => ServeCluster.start(3, [], lifetime));
+  const nodes = sharedByTests((lifetime) => ServeCluster.start(3, STEADY, lifetime));
 
   test("every node takes every request, and passes it to the leader", async () => {
     const cluster = nodes();
@@ -53,7 +53,7 @@ describe("three nodes", () => {
     const put = await ask(cluster, 1, "PUT", "/v1/kv/kept", "still here");
     for (const id of cluster.ids) expect(await cluster.end(id, "SIGTERM")).toEqual({ code: 0, signal: null });
     for (const id of cluster.ids) cluster.startNode(id);
-    await cluster.leader();
+    await cluster.leader(cluster.ids);
     const got = await ask(cluster, 3, "GET", "/v1/kv/kept");
     expect(got).toMatchObject({ status: 200, text: "still here" });
     expect(got.headers["metalraft-mod-index"]).toBe(put.headers["metalraft-index"]);
@@ -61,7 +61,7 @@ describe("three nodes", () => {
 });
 
 test("without a quorum nothing is acknowledged, and every answer comes in time", async () => {
-  const cluster = await ServeCluster.start(3, ["--request-timeout", "800"]);
+  const cluster = await ServeCluster.start(3, [...STEADY, "--request-timeout", "800"]);
   const leader = await cluster.leader();
   expect((await ask(cluster, leader, "PUT", "/v1/kv/a", "1")).status).toBe(200);
   for (const id of cluster.ids) if (id !== leader) await cluster.end(id, "SIGKILL");

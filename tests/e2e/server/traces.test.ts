@@ -9,7 +9,7 @@ import { loadedWith } from "../../repo/import-graph.js";
 import { longTest } from "../../support/extent.js";
 import { ServeCluster } from "../../support/processes/cluster.js";
 import { type TakenSpan, TestCollector, treeOf } from "../../support/processes/collector.js";
-import { CliProcess, eventually, runCli, temporaryDirectory } from "../../support/processes/harness.js";
+import { CliProcess, eventually, runCli, STEADY, temporaryDirectory } from "../../support/processes/harness.js";
 import { HOST } from "../../support/processes/http-client.js";
 import { freePort } from "../../support/processes/ports.js";
 
@@ -36,7 +36,7 @@ async function identified(cluster: ServeCluster): Promise<void> {
 
 test("a write through a follower explains itself", async () => {
   const collector = await TestCollector.start();
-  const cluster = await ServeCluster.start(3, ["--otlp", collector.url]);
+  const cluster = await ServeCluster.start(3, [...STEADY, "--otlp", collector.url]);
   const leader = await cluster.leader();
   await identified(cluster);
   const [follower = 0, other = 0] = cluster.ids.filter((id) => id !== leader);
@@ -81,7 +81,7 @@ test("a write through a follower explains itself", async () => {
 
 test("a call by gRPC is followed in the same way", async () => {
   const collector = await TestCollector.start();
-  const cluster = await ServeCluster.start(2, ["--otlp", `${collector.url}/`, "--otlp-ratio", "0"]);
+  const cluster = await ServeCluster.start(2, [...STEADY, "--otlp", `${collector.url}/`, "--otlp-ratio", "0"]);
   const leader = await cluster.leader();
   await identified(cluster);
   const follower = cluster.ids.find((id) => id !== leader) ?? 0;

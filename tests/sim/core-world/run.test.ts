@@ -59,7 +59,7 @@ describe("a run", () => {
       truncations: 8,
       REJECTED: 500,
       QUORUM_LOST: 20,
-      STICKY: 300,
+      LOYAL: 300,
       INFLIGHT_FULL: 200,
       reads: 200,
     });

@@ -19,6 +19,8 @@ const POLL_MS = 20;
 
 /** Short election times: the tests wait for elections. */
 export const QUICK = ["--election-timeout", "300", "--election-jitter", "300", "--heartbeat", "50"];
+/** Overrides {@link QUICK} for tests that count on their leader: a busy machine pauses a process for longer than its timeout. */
+export const STEADY = ["--election-timeout", "2500", "--election-jitter", "1000"];
 
 export function assertBuilt(): void {
   if (!existsSync(MAIN)) throw new Error(`${MAIN} is missing: run \`npm run build\` before these tests`);
