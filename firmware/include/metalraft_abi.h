@@ -809,7 +809,7 @@ METALRAFT_ABI_ASSERT(metalraft_node_size, offsetof(metalraft_node, room) + sizeo
 #define METALRAFT_NODE_FORMAT_ABI_VERSION 2
 
 /* Stage. The stage of a node, which decides the calls that it accepts. */
-/* Initialized: accepts what was recovered from storage. */
+/* Initialized: accepts the state that was recovered from storage. */
 #define METALRAFT_STAGE_RESTORING UINT32_C(0)
 /* Started: accepts inputs. */
 #define METALRAFT_STAGE_RUNNING UINT32_C(1)
@@ -1241,7 +1241,7 @@ METALRAFT_ABI_ASSERT(metalraft_plan_size, offsetof(metalraft_plan, reserved1) + 
  * acknowledges what was never sent.
  */
 #define METALRAFT_STATUS_CONTRADICTION (-20)
-/* The node is not the leader; the field `leader` says who is, if known. */
+/* The node is not the leader; the field `leader` names the leader, if known. */
 #define METALRAFT_STATUS_NOT_LEADER (-32)
 /* The window is full, or the limit on uncommitted bytes is reached: try again when entries have been committed. */
 #define METALRAFT_STATUS_BUSY (-33)

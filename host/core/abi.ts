@@ -674,7 +674,7 @@ export const NodeFormatName: Readonly<Record<number, string>> = {
 
 /** The stage of a node, which decides the calls that it accepts. */
 export const Stage = {
-  /** Initialized: accepts what was recovered from storage. */
+  /** Initialized: accepts the state that was recovered from storage. */
   RESTORING: 0,
   /** Started: accepts inputs. */
   RUNNING: 1,
@@ -1096,7 +1096,7 @@ export const StatusCode = {
    * acknowledges what was never sent.
    */
   CONTRADICTION: -20,
-  /** The node is not the leader; the field `leader` says who is, if known. */
+  /** The node is not the leader; the field `leader` names the leader, if known. */
   NOT_LEADER: -32,
   /** The window is full, or the limit on uncommitted bytes is reached: try again when entries have been committed. */
   BUSY: -33,
