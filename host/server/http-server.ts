@@ -271,10 +271,11 @@ export class HttpServer {
   };
 
   async #serve(request: HttpRequest, response: HttpResponse, routes: readonly Route[]): Promise<void> {
-    const context = new RequestContext(request, response, {
+    const context: RequestContext = new RequestContext(request, response, {
       budget: this.#store.budget,
       runtime: this.#runtime,
       timeout: this.#requestTimeout,
+      admit: () => this.#admit(context, route?.access),
     });
     const route = findRoute(routes, context.target.path);
     const span = route === undefined ? undefined : this.#tracer?.http(request, route.path);
@@ -308,7 +309,7 @@ export class HttpServer {
       expectOwnCluster(this.#cluster(), context);
       const handle = findHandler(routes, route, context.method);
       if (context.method !== "GET") refuseForeignPage(context.request);
-      if (route?.access !== "store") await this.#admit(context, route?.access);
+      if (route?.access !== "store") await context.admit();
       if (route?.isConditional !== true && context.method !== "GET") refusePreconditions(context);
       return await handle(context);
     } catch (thrown) {

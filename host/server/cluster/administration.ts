@@ -43,6 +43,8 @@ type Rows = ReturnType<AdministeredNode["configuration"]>["members"];
 export interface Asked {
   readonly request: ForwardedRequest;
   readonly origin: Origin;
+  /** Checks the sender again before this node acts: it may have become the leader since it let the request in. */
+  readonly admit?: () => Promise<void>;
 }
 
 /** The members after the change. */
@@ -101,14 +103,17 @@ export class Administration {
   }
 
   #lead<Result>(
-    asked: Asked,
+    { admit, ...asked }: Asked,
     effect: "none" | "once" | "again",
     act: (remaining: number) => Promise<Result>,
     ask: (boards: Boards, remaining: number) => Promise<Result>,
   ): Promise<Outcome<Result>> {
     const { router, kind } = this.options;
     return router.run({
-      act,
+      act: async (remaining) => {
+        await admit?.();
+        return act(remaining);
+      },
       ask: kind.viaBoard(ask),
       isDoneHere: () => false,
       effect,

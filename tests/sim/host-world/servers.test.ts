@@ -68,6 +68,10 @@ describe("no rule is broken in runs that reach", () => {
   ])("%j, with %s", expectToReach);
 });
 
+longTest("a node that joins while a backup is requested does not give it to a stranger", async () => {
+  expect((await runHostWorld(drawServerSwarm(315))).detail).toBeNull();
+});
+
 it.each(byExtent<ServerScenario["deployment"][]>({ quick: ["pods"], all: ["serve", "pods"] }))(
   "a run of %s is the same when its trace is replayed",
   async (deployment) => {

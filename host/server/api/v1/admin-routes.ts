@@ -151,7 +151,11 @@ class AdminRoutes {
 
 function asked(context: RequestContext, body: Uint8Array = new Uint8Array(0)): Asked {
   const { method, url } = context;
-  return { request: { method, target: url, body, idempotencyKey: undefined }, origin: context };
+  return {
+    request: { method, target: url, body, idempotencyKey: undefined },
+    origin: context,
+    admit: () => context.admit(),
+  };
 }
 
 async function answered(outcome: Promise<Outcome<unknown>>): Promise<BufferedResponse> {

@@ -21,6 +21,7 @@ export function backupRoute(source: BackupSource): Route {
 async function backup(context: RequestContext, source: BackupSource): Promise<BufferedResponse> {
   expectParameters(context.target.query, []);
   await source.ready(context.deadline);
+  await context.admit();
   const { image, index, term } = source.take();
   const headers = {
     "content-type": "application/octet-stream",

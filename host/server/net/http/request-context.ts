@@ -14,6 +14,8 @@ export interface RequestContextOptions {
   readonly runtime?: Pick<ServerRuntime, "now"> | undefined;
   /** The time limit, in ms. */
   readonly timeout: number;
+  /** Rejects if the caller may not use the resource; by default everybody may. */
+  readonly admit?: (context: RequestContext) => Promise<void>;
 }
 
 export class RequestContext {
@@ -30,13 +32,14 @@ export class RequestContext {
   /** The credentials that the client presents. */
   readonly caller: Caller;
   readonly #body: RequestBody;
+  readonly #admit: RequestContextOptions["admit"];
   #gone: AbortController | undefined;
 
   constructor(
     readonly request: HttpRequest,
     /** Closed when the client disconnects. */
     readonly response: HttpResponse,
-    { budget, runtime = SYSTEM_RUNTIME, timeout }: RequestContextOptions,
+    { admit, budget, runtime = SYSTEM_RUNTIME, timeout }: RequestContextOptions,
   ) {
     const { method, url } = request;
     this.started = runtime.now();
@@ -47,6 +50,16 @@ export class RequestContext {
     this.deadline = this.started + Math.min(timeout, statedTimeout(this.header(TIMEOUT_HEADER)));
     this.caller = callerOf(request.socket, request.headers, request.address);
     this.#body = new RequestBody(request, budget);
+    this.#admit = admit;
+  }
+
+  /**
+   * Checks the caller's access to the resource. A handler that has waited for the cluster checks again, because the node
+   * may have learned of users meanwhile.
+   * @throws {HttpError} if the caller may not use the resource
+   */
+  async admit(): Promise<void> {
+    await this.#admit?.(this);
   }
 
   /**
