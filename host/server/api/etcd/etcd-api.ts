@@ -59,7 +59,7 @@ export class EtcdApi {
     const { administration, onCall, onError, onRefused, rates, store, tracer } = options;
     const context = new Context(options);
     const guard = new LeaderGuard(store);
-    const charged = (method: Method) => guardMemory(method, store.budget);
+    const charged = (method: Method) => guardMemory(method, context);
     const methods = [
       ...kvMethods(context),
       ...watchMethods(context),

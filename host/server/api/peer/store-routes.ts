@@ -90,7 +90,10 @@ async function take(
   checkRequest(body);
   const { method, url } = context;
   const outcome = await router.run({
-    act: () => backend.take(body),
+    act: async () => {
+      await context.admit();
+      return backend.take(body);
+    },
     effect: "again",
     isDoneHere: () => false,
     hint: WRITE_HINT,

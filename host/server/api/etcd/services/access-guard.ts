@@ -15,9 +15,8 @@ const FOR_ALL_USERS = [
 
 export function guardAccess(method: Method, context: Context): Method {
   if (DECIDED_BY_SERVICE.test(method.path)) return method;
-  const { access } = context.store;
   const permission = FOR_ALL_USERS.includes(method.path) ? LOGIN : ROOT_ROLE;
-  const admit = async (call: Call) => access.allow(() => [permission], context.limits(call));
+  const admit = (call: Call) => context.admit(call, permission);
   return method.kind === "unary"
     ? { ...method, run: unary(method.run, admit) }
     : { ...method, run: streaming(method.run, admit) };

@@ -1,8 +1,10 @@
 /** The state that all etcd services share: the store, response headers, and the limits of a call. */
 
+import type { RequiredPermission } from "../../../../kv/auth/authorize.js";
 import { StoreError } from "../../../../kv/errors.js";
 import type { Header } from "../../../../kv/types.js";
 import type { CallOptions as ServiceOptions } from "../../../auth/access-control.js";
+import { LOGIN, ROOT_ROLE } from "../../../auth/required-permissions.js";
 import type { Asked } from "../../../cluster/administration.js";
 import type { Call } from "../../../net/grpc/call.js";
 import type { Draft } from "../../../net/protobuf/codec.js";
@@ -56,6 +58,11 @@ export class Context {
     return { caller, deadline: Math.min(deadline, begun + this.#requestTimeout), givesUp };
   }
 
+  /** @throws {StoreError} if the caller lacks the permission */
+  async admit(call: Call, permission: RequiredPermission): Promise<void> {
+    await this.store.access.allow(() => [permission], this.limits(call));
+  }
+
   /** The error with which a call ends. If this node found no leader for it, and nothing happened, another one may. */
   reasonOf(error: unknown): unknown {
     const isWithoutLeader = error instanceof StoreError && error.code === "ErrNoLeader" && error.definite;
@@ -76,6 +83,7 @@ export class Context {
           return givesUp();
         },
       },
+      admit: () => this.admit(call, method === "GET" ? LOGIN : ROOT_ROLE),
     };
   }
 }

@@ -1,37 +1,49 @@
 /** The memory guard charges each call that can stay open to the one total for clients. A connection may carry thousands of them. */
 
-import type { MemoryBudget } from "../../../../base/memory-budget.js";
+import { LOGIN } from "../../../auth/required-permissions.js";
+import type { Call } from "../../../net/grpc/call.js";
 import type { Method, Streaming, Unary } from "../../../net/grpc/method.js";
 import { memoryBusy } from "../../../service/limits.js";
+import type { Context } from "./context.js";
 import { WAITING } from "./leader-guard.js";
 
 /** Bytes of memory for an open call: its HTTP/2 stream, and the state of its handler. */
 export const CALL_BYTES = 12 << 10;
 /** Renewals may use the share for small requests, so that other clients' watches cannot end a lease. */
 const KEEP_ALIVE = "/etcdserverpb.Lease/LeaseKeepAlive";
+/** Open calls of one method beyond which a caller has to log in first. An idle stream is otherwise never authorized. */
+export const MAX_UNCHECKED_CALLS = 128;
 
-export function guardMemory(method: Method, budget: MemoryBudget): Method {
-  const take = () => {
+export function guardMemory(method: Method, context: Context): Method {
+  const { budget } = context.store;
+  let open = 0;
+  const take = async (call: Call) => {
+    if (open >= MAX_UNCHECKED_CALLS) await context.admit(call, LOGIN);
     if (!budget.tryTake(CALL_BYTES, method.path !== KEEP_ALIVE)) throw memoryBusy();
+    open++;
+  };
+  const give = () => {
+    open--;
+    budget.give(CALL_BYTES);
   };
   if (method.kind === "streaming") {
     const run: Streaming = async function* (requests, call) {
-      take();
+      await take(call);
       try {
         yield* method.run(requests, call);
       } finally {
-        budget.give(CALL_BYTES);
+        give();
       }
     };
     return { ...method, run };
   }
   if (!WAITING.has(method.path)) return method;
   const run: Unary = async (request, call) => {
-    take();
+    await take(call);
     try {
       return await method.run(request, call);
     } finally {
-      budget.give(CALL_BYTES);
+      give();
     }
   };
   return { ...method, run };

@@ -2,6 +2,7 @@
 
 import { sealedBytes } from "../../../../storage/snapshot/format.js";
 import { sealedFile } from "../../../../storage/snapshot/stream.js";
+import { ROOT_ROLE } from "../../../auth/required-permissions.js";
 import type { BackupSource } from "../../../cluster/backup-source.js";
 import type { Call } from "../../../net/grpc/call.js";
 import type { Draft } from "../../../net/protobuf/codec.js";
@@ -16,6 +17,8 @@ export async function* snapshot(
   call: Call,
 ): AsyncGenerator<Draft<SnapshotResponse>> {
   await refusedAs(source.ready(context.limits(call).deadline));
+  // The node may have learned of users while it waited.
+  await context.admit(call, ROOT_ROLE);
   const { signal } = call;
   const { turns } = context.store.runtime;
   // The length comes first in the file, so the image is read twice. Both are of this moment.
