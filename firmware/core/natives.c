@@ -25,7 +25,7 @@ static metalraft_core_node *flushing(void *environment, uint32_t handle) {
 }
 
 /* Where bytes of linear memory lie; NULL, and a trap, if they do not. Reading no bytes needs no address. */
-static uint8_t *place(void *environment, uint32_t address, uint32_t length) {
+static uint8_t *host_pointer(void *environment, uint32_t address, uint32_t length) {
   metalraft_core *core = core_of(environment);
   const uint32_t size = core->instance.memory_bytes;
   if (address <= size && length <= size - address) return core->instance.memory + address;
@@ -50,7 +50,7 @@ int32_t mr_import_storage_append(void *environment, uint32_t handle, uint32_t fi
                                  uint32_t count, uint32_t term_low, uint32_t term_high, uint32_t entries,
                                  uint32_t length) {
   metalraft_core_node *node = flushing(environment, handle);
-  const uint8_t *bytes = place(environment, entries, length);
+  const uint8_t *bytes = host_pointer(environment, entries, length);
   if (node == NULL || bytes == NULL) return METALRAFT_STORAGE_RESULT_FAILED;
   uint64_t first = join(first_low, first_high);
   return node->effects->append(node->context, first, count, join(term_low, term_high), bytes, length);
@@ -65,7 +65,7 @@ int32_t mr_import_storage_compact(void *environment, uint32_t handle, uint32_t i
 int32_t mr_import_storage_read(void *environment, uint32_t handle, uint32_t index_low, uint32_t index_high,
                                uint32_t count, uint32_t into, uint32_t capacity) {
   metalraft_core_node *node = flushing(environment, handle);
-  uint8_t *bytes = place(environment, into, capacity);
+  uint8_t *bytes = host_pointer(environment, into, capacity);
   if (node == NULL || bytes == NULL) return METALRAFT_STORAGE_RESULT_FAILED;
   return node->effects->read(node->context, join(index_low, index_high), count, bytes, capacity);
 }
@@ -73,7 +73,7 @@ int32_t mr_import_storage_read(void *environment, uint32_t handle, uint32_t inde
 void mr_import_transport_send(void *environment, uint32_t handle, uint32_t to, uint32_t message, uint32_t length,
                               uint32_t barrier) {
   metalraft_core_node *node = flushing(environment, handle);
-  const uint8_t *bytes = place(environment, message, length);
+  const uint8_t *bytes = host_pointer(environment, message, length);
   if (node != NULL && bytes != NULL) node->effects->send(node->context, to, bytes, length, barrier);
 }
 
@@ -90,7 +90,7 @@ void mr_import_timer_cancel(void *environment, uint32_t handle, uint32_t kind) {
 int32_t mr_import_machine_apply(void *environment, uint32_t handle, uint32_t index_low, uint32_t index_high,
                                 uint32_t term_low, uint32_t term_high, uint32_t command, uint32_t length) {
   metalraft_core_node *node = flushing(environment, handle);
-  const uint8_t *bytes = place(environment, command, length);
+  const uint8_t *bytes = host_pointer(environment, command, length);
   if (node == NULL || bytes == NULL) return -1;
   uint64_t index = join(index_low, index_high);
   return node->effects->apply(node->context, index, join(term_low, term_high), bytes, length);
@@ -100,7 +100,7 @@ int32_t mr_import_machine_readSnapshot(void *environment, uint32_t handle, uint3
                                        uint32_t offset_low, uint32_t offset_high, uint32_t into, uint32_t capacity,
                                        uint32_t witness) {
   metalraft_core_node *node = flushing(environment, handle);
-  uint8_t *bytes = place(environment, into, capacity);
+  uint8_t *bytes = host_pointer(environment, into, capacity);
   if (node == NULL || bytes == NULL) return METALRAFT_SNAPSHOT_RESULT_FAILED;
   uint64_t offset = join(offset_low, offset_high);
   return node->effects->read_snapshot(node->context, join(index_low, index_high), offset, bytes, capacity, witness);
@@ -110,7 +110,7 @@ int32_t mr_import_machine_writeSnapshot(void *environment, uint32_t handle, uint
                                         uint32_t term_low, uint32_t term_high, uint32_t offset_low,
                                         uint32_t offset_high, uint32_t bytes, uint32_t length, uint32_t last) {
   metalraft_core_node *node = flushing(environment, handle);
-  const uint8_t *chunk = place(environment, bytes, length);
+  const uint8_t *chunk = host_pointer(environment, bytes, length);
   if (node == NULL || chunk == NULL) return METALRAFT_SNAPSHOT_RESULT_FAILED;
   uint64_t index = join(index_low, index_high);
   uint64_t offset = join(offset_low, offset_high);

@@ -86,7 +86,7 @@ static inline uint32_t flash_round_up(uint32_t length, uint32_t unit) { return (
 
 /* Records begin at whole units. */
 static inline mr_flash_location flash_location(uint32_t address) { return (mr_flash_location)(address / FLASH_UNIT); }
-static inline uint32_t flash_address(mr_flash_location place) { return (uint32_t)place * FLASH_UNIT; }
+static inline uint32_t flash_address(mr_flash_location location) { return (uint32_t)location * FLASH_UNIT; }
 
 /* Bytes that a record with a body of this length takes. */
 static inline uint32_t flash_record_size(uint32_t length) {

@@ -115,16 +115,16 @@ static int find_newest(mr_flash_log *log, flash_header *newest) {
   newest->number = 0;
   int other = MR_FLASH_OK;
   int has_encrypted_mark = 0;
-  for (uint32_t place = 0; place < log->device->sector_count; place++) {
+  for (uint32_t sector = 0; sector < log->device->sector_count; sector++) {
     uint8_t bytes[FLASH_FIRST_RECORD];
     flash_header header;
-    const int result = mr_flash_read(log, place * log->device->sector_size, bytes, sizeof bytes);
+    const int result = mr_flash_read(log, sector * log->device->sector_size, bytes, sizeof bytes);
     if (result != MR_FLASH_OK) return result;
     has_encrypted_mark |= memcmp(bytes, mr_flash_encrypted_mark, FLASH_MARK_BYTES) == 0;
     const enum flash_header_result found = mr_flash_decode_header(bytes + FLASH_MARK_BYTES, log, &header);
     if (found == FLASH_HEADER_OTHER_NODE) other = MR_FLASH_OTHER_NODE;
     if (found == FLASH_HEADER_OTHER_FORMAT) other = MR_FLASH_BAD_GEOMETRY;
-    if (found != FLASH_HEADER_SOUND || header.number % log->device->sector_count != place) continue;
+    if (found != FLASH_HEADER_SOUND || header.number % log->device->sector_count != sector) continue;
     if (header.number > newest->number) *newest = header;
   }
   log->is_encrypted = log->device->is_encrypted || has_encrypted_mark;

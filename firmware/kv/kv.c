@@ -272,7 +272,7 @@ void mr_kv_digest(const mr_kv *kv, uint8_t digest[MR_SHA256_BYTES]) {
   mr_sha256_finish(&hash, digest);
 }
 
-/* Version, limit, kind and key. What does not fit this store must be refused by all: a limit says so. */
+/* Version, limit, kind and key. Every node must refuse a command that does not fit this store: a limit says so. */
 static uint32_t encode_head(uint8_t *into, uint32_t capacity, uint32_t kind, const char *key) {
   const size_t length = strlen(key);
   if (length == 0 || length > MR_KV_KEY_BYTES || 8 + length > capacity) return 0;

@@ -144,18 +144,18 @@ static void call(metalraft_remote *remote, const frame *request) {
 }
 
 static void peek(metalraft_remote *remote, const frame *request) {
-  uint32_t place[2];
+  uint32_t range[2];
   metalraft_core_node *node = node_of(remote, request->node);
   if (node == NULL) return;
-  stream_take(remote, place, sizeof place);
-  if (request->length != sizeof place || place[0] > node->bytes || place[1] > node->bytes - place[0]) {
+  stream_take(remote, range, sizeof range);
+  if (request->length != sizeof range || range[0] > node->bytes || range[1] > node->bytes - range[0]) {
     stream_break(remote);
     return;
   }
   const reply response = {METALRAFT_STATUS_OK, 0, {0, 0}};
-  put_reply(remote, request->node, &response, place[1]);
-  stream_put(remote, node->core->instance.memory + node->handle + place[0], place[1]);
-  stream_put_padding(remote, place[1]);
+  put_reply(remote, request->node, &response, range[1]);
+  stream_put(remote, node->core->instance.memory + node->handle + range[0], range[1]);
+  stream_put_padding(remote, range[1]);
 }
 
 static void release(metalraft_remote *remote, const frame *request) {

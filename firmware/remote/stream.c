@@ -33,10 +33,10 @@ static uint32_t take_some(metalraft_remote *remote, uint8_t *into, uint32_t leng
 }
 
 void stream_take(metalraft_remote *remote, void *into, uint32_t length) {
-  uint8_t *place = into;
+  uint8_t *bytes = into;
   uint32_t done = 0;
-  while (done < length && !remote->is_over) done += take_some(remote, place + done, length - done);
-  if (done < length) memset(place + done, 0, length - done);
+  while (done < length && !remote->is_over) done += take_some(remote, bytes + done, length - done);
+  if (done < length) memset(bytes + done, 0, length - done);
 }
 
 void stream_skip(metalraft_remote *remote, uint32_t length) {

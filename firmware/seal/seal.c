@@ -135,11 +135,11 @@ static mr_seal_session *add_session(const mr_seal *seal, mr_seal_peer *peer, int
   uint8_t *initiator = is_initiator ? made.sends_with : made.receives_with;
   uint8_t *other = is_initiator ? made.receives_with : made.sends_with;
   if (!mr_seal_make_session(seal, agreement, initiator, other, &made.id)) return NULL;
-  mr_seal_session *place = session_for(peer, state);
+  mr_seal_session *slot = session_for(peer, state);
   made.state = (uint16_t)state;
   made.age = ++peer->ages;
-  *place = made;
-  return place;
+  *slot = made;
+  return slot;
 }
 
 /* Messages leave over this session from now on. */

@@ -13,7 +13,7 @@
  *                CALL     u32 export, u32 count of words, the words, padding to 8, bytes
  *                         The node's handle goes before the words. Bytes, if there are any, go to the node's inbox, and
  *                         where they lie and their length follow the words.
- *                CALL_BYTES  as CALL, with the bytes' place and length after the words even if there are none
+ *                CALL_BYTES  as CALL, with the bytes' address and length after the words even if there are none
  *                PEEK     u32 offset, u32 length                               a part of the node's arena
  *                RELEASE  nothing
  *                TAPE     u32 0 END, 1 BEGIN or 2 MARK, u32 0

@@ -68,10 +68,10 @@ static board *board_of(uint32_t id) {
 
 static void put(queue *into, uint32_t from, const uint8_t *bytes, uint32_t length) {
   if (into->count == WAITING || length > DATAGRAM) cluster_give_up("a queue is full");
-  datagram *place = &into->datagrams[into->count++];
-  place->from = from;
-  place->length = length;
-  memcpy(place->bytes, bytes, length);
+  datagram *slot = &into->datagrams[into->count++];
+  slot->from = from;
+  slot->length = length;
+  memcpy(slot->bytes, bytes, length);
 }
 
 static uint64_t tell_time(void *context) {

@@ -1,8 +1,8 @@
 /*
- * A leader's snapshot that comes too late: in the same tick as its last chunk, entries arrive that were sent before it and
- * overtaken by it, and bring the log as far or further. What the board has applied must stay, whether the entries tell it
- * that they are committed or only the snapshot does; and once it leads, it must be able to send the image that it keeps.
- * Three boards on the real core; the network holds messages up, and nothing else goes wrong.
+ * A leader's snapshot that comes too late: in the same tick as its last chunk, entries arrive that were sent before it
+ * and overtaken by it, and bring the log as far or further. The board's applied state must stay, whether the entries
+ * tell it that they are committed or only the snapshot does; and once it leads, it must be able to send the image that
+ * it keeps. Three boards on the real core; the network holds messages up, and nothing else goes wrong.
  */
 #include <stdio.h>
 #include <string.h>

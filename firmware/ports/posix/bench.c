@@ -134,7 +134,7 @@ static const metalraft_effects EFFECTS = {
 };
 
 /* Flushes every node once, the leader first. */
-static void turn(void) {
+static void tick(void) {
   for (int i = 0; i < NODES; i++) {
     int32_t status = METALRAFT_STATUS_MORE;
     for (int j = 0; j < MAX_FLUSHES && status == METALRAFT_STATUS_MORE; j++) {
@@ -162,7 +162,7 @@ static void elect(void) {
   }
   now += PLAN.election_timeout + PLAN.election_jitter;
   expect(metalraft_timer(&nodes[LEADER - 1].node, now, METALRAFT_TIMER_KIND_ELECTION), "timer");
-  for (int round = 0; round < ELECTION_ROUNDS; round++) turn();
+  for (int round = 0; round < ELECTION_ROUNDS; round++) tick();
   if (nodes[LEADER - 1].node.state->role != METALRAFT_ROLE_LEADER) fail("no leader was elected");
 }
 
@@ -177,9 +177,9 @@ static uint64_t commit(const posix_bench *bench, uint32_t commits) {
     for (uint32_t i = 0; i < bench->batch; i++) {
       if (metalraft_propose(leader, command, bench->payload) != METALRAFT_STATUS_OK) fail("a proposal was refused");
     }
-    turn();
+    tick();
   }
-  turn();
+  tick();
   clock_gettime(CLOCK_MONOTONIC, &to);
   if (leader->state->commit - first != commits) fail("not all was committed");
   return (uint64_t)((int64_t)(to.tv_sec - from.tv_sec) * 1000000000 + (to.tv_nsec - from.tv_nsec));

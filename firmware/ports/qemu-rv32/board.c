@@ -64,11 +64,11 @@ void board_report(size_t pool_used) {
 /*
  * Called by start.S when the hart faults; cause, program counter and address are those of the privileged specification.
  */
-__attribute__((noreturn)) void board_fault(uint32_t cause, uint32_t place, uint32_t address);
+__attribute__((noreturn)) void board_fault(uint32_t cause, uint32_t pc, uint32_t address);
 
-void board_fault(uint32_t cause, uint32_t place, uint32_t address) {
+void board_fault(uint32_t cause, uint32_t pc, uint32_t address) {
   char line[FAULT_BYTES];
-  snprintf(line, sizeof line, "metalraft: fault %u at 0x%08x, address 0x%08x\n", (unsigned)cause, (unsigned)place,
+  snprintf(line, sizeof line, "metalraft: fault %u at 0x%08x, address 0x%08x\n", (unsigned)cause, (unsigned)pc,
            (unsigned)address);
   semihosting_print(line);
   semihosting_exit(BOARD_FAULT);

@@ -57,7 +57,7 @@ SECTIONS {
   data_load = LOADADDR(.data);
   flash_end = data_load + SIZEOF(.data);
 
-  /* What the C library keeps for each thread, such as errno: there is one thread, and start.S points to this. The linker
+  /* The C library's thread-local data, such as errno: there is one thread, and start.S points to this. The linker
    * gives .tbss no room of its own. */
   .tbss (NOLOAD) : ALIGN(8) {
     thread_start = .;
@@ -81,7 +81,7 @@ SECTIONS {
 
   network_length = network_end - network_start;
 
-  /* What is left of RAM: the interpreter, the module's instance and the node's arena are made in it. */
+  /* The rest of RAM: the interpreter, the module's instance and the node's arena are made in it. */
   .pool (NOLOAD) : ALIGN(16) {
     pool_start = .;
     . = ORIGIN(RAM) + RAM_LENGTH + network_length;

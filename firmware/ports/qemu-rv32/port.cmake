@@ -44,7 +44,7 @@ set(RIG_ARENAS 12582912)
 # RAM for a whole page of linear memory, of 64 KiB.
 set(BOUNDS_RAM 128K)
 
-# Stacks of C and of the interpreter, in bytes. What was used of the first is printed with the sizes. Of the second,
+# Stacks of C and of the interpreter, in bytes. The usage of the first is printed with the sizes. Of the second,
 # simulated worlds take up to 2 KiB with the fast interpreter and 2.5 with the classic one; an overflow stops the node.
 set(NATIVE_STACK 4096)
 if(METALRAFT_INTERPRETER STREQUAL fast)
@@ -126,7 +126,7 @@ function(metalraft_lwip)
   target_include_directories(lwip SYSTEM PUBLIC ${BOARD}/lwip ${LWIP_ROOT}/include)
 endfunction()
 
-# A whole node: the portable parts, and what the board has in the place of Wi-Fi, flash and a serial line.
+# A whole node: the portable parts, and the board's substitutes for Wi-Fi, flash and a serial line.
 function(metalraft_node)
   metalraft_node_parts()
   metalraft_lwip()

@@ -5,7 +5,7 @@
 
   .option arch, +zicsr
 
-/* What unused stack holds, so that its high-water mark can be read; also in board.c. */
+/* The pattern in unused stack, so that its high-water mark can be read; also in board.c. */
 #define STACK_PAINT 0x5ac5ac5a
 
 /* pmpcfg bytes (privileged specification 3.7.1): locked, so that they bind machine mode too; top of range (TOR). */

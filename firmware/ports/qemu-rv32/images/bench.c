@@ -58,7 +58,7 @@ typedef struct bench_world {
   metalraft_core core;
   metalraft_core_node node;
   uint32_t members;
-  /* What a follower needs of the newest message to it, by id; kind 0 once it has responded. */
+  /* The fields that a follower needs of the newest message to it, by id; kind 0 once it has responded. */
   struct {
     metalraft_header header;
     metalraft_append append;

@@ -101,11 +101,11 @@ static bool try_access(wasm_module_inst_t instance, uint32_t offset, const acces
   if (environment == NULL || function == NULL || !wasm_runtime_get_app_addr_range(instance, 0, NULL, &size)) {
     return complain("not to be run", 0, offset, made);
   }
-  const uint32_t places[] = {0, 0 - offset, (uint32_t)size - offset};
+  const uint32_t edges[] = {0, 0 - offset, (uint32_t)size - offset};
   bool is_right = true;
-  for (size_t i = 0; i < sizeof places / sizeof places[0]; i++) {
-    for (uint32_t place = places[i] - AROUND; place != places[i] + AROUND; place++) {
-      is_right = try_address(environment, function, place, offset, made, size) && is_right;
+  for (size_t i = 0; i < sizeof edges / sizeof edges[0]; i++) {
+    for (uint32_t address = edges[i] - AROUND; address != edges[i] + AROUND; address++) {
+      is_right = try_address(environment, function, address, offset, made, size) && is_right;
     }
   }
   wasm_runtime_destroy_exec_env(environment);

@@ -14,8 +14,8 @@ enum { FRAME_BYTES = 128, MAX_CALLS = 1 << 20 };
 
 static const uint8_t in_flash[] = "a constant";
 
-static void write_to(volatile uint8_t *place) {
-  *place = 1;
+static void write_to(volatile uint8_t *target) {
+  *target = 1;
 }
 
 /* Calls itself until the stack ends. */
@@ -26,9 +26,9 @@ static int sink(int depth) {
 }
 
 /* Jumps to data. */
-static void run(void *place) {
+static void run(void *target) {
   void (*code)(void);
-  memcpy(&code, &place, sizeof code);
+  memcpy(&code, &target, sizeof code);
   code();
 }
 

@@ -114,7 +114,7 @@ static const metalraft_machine *choose_machine(const char *file) {
   return metalraft_wasm_machine(memmove(pool + board_pool_size() - machine_bytes, pool, machine_bytes), (uint32_t)length);
 }
 
-/* Reads the settings. What is wrong with them ends the emulation: nobody can change them while it runs. */
+/* Reads the settings. An invalid setting ends the emulation: nobody can change them while it runs. */
 __attribute__((noinline)) static void read_settings(mr_flags *options) {
   char text[COMMAND_LINE_BYTES];
   char *words[MAX_WORDS] = {"metalraft-board", "--listen", "0.0.0.0:" TEXT(PORT), "--flash", "pflash"};

@@ -33,24 +33,24 @@ enum { QUERY_AT = 0x55, LETTERS = 0x10, BUFFER_SIZE = 0x2a };
 /* The longest that a chip may take, in ms. */
 #define TIMEOUT 5000u
 
-static uint32_t place_of(uint32_t address) {
+static uint32_t bus_address_of(uint32_t address) {
   return BANK + address / NOR_FLASH_SECTOR * BLOCK + address % NOR_FLASH_SECTOR;
 }
 
 /* Waits until both chips are done. Returns 0, or -1 if one failed. */
-static int wait_at(uint32_t place) {
+static int wait_at(uint32_t bus_address) {
   const uint64_t until = devices_now() + TIMEOUT;
   for (;;) {
-    const uint32_t status = *devices_register(place);
+    const uint32_t status = *devices_register(bus_address);
     if ((status & BOTH(DONE)) == BOTH(DONE)) return (status & BOTH(FAILED)) == 0 ? 0 : -1;
     if (devices_now() > until) return -1;
   }
 }
 
 /* The chips go back to being read as memory. */
-static void end(uint32_t place, int result) {
-  if (result != 0) *devices_register(place) = BOTH(CLEAR_STATUS);
-  *devices_register(place) = BOTH(READ_ARRAY);
+static void end(uint32_t bus_address, int result) {
+  if (result != 0) *devices_register(bus_address) = BOTH(CLEAR_STATUS);
+  *devices_register(bus_address) = BOTH(READ_ARRAY);
 }
 
 static int read_at(void *context, uint32_t address, void *into, uint32_t length) {
@@ -59,7 +59,7 @@ static int read_at(void *context, uint32_t address, void *into, uint32_t length)
   while (length > 0) {
     const uint32_t room = NOR_FLASH_SECTOR - address % NOR_FLASH_SECTOR;
     const uint32_t part = length < room ? length : room;
-    memcpy(to, (const void *)(uintptr_t)place_of(address), part);
+    memcpy(to, (const void *)(uintptr_t)bus_address_of(address), part);
     to += part;
     address += part;
     length -= part;
@@ -67,30 +67,30 @@ static int read_at(void *context, uint32_t address, void *into, uint32_t length)
   return 0;
 }
 
-static int program_piece(uint32_t place, const uint8_t *from, uint32_t length) {
-  *devices_register(place) = BOTH(PROGRAM_BUFFER);
-  if (wait_at(place) != 0) return -1;
-  *devices_register(place) = BOTH(length / 4 - 1);
+static int program_piece(uint32_t bus_address, const uint8_t *from, uint32_t length) {
+  *devices_register(bus_address) = BOTH(PROGRAM_BUFFER);
+  if (wait_at(bus_address) != 0) return -1;
+  *devices_register(bus_address) = BOTH(length / 4 - 1);
   for (uint32_t at = 0; at < length; at += 4) {
     uint32_t word;
     memcpy(&word, from + at, sizeof word);
-    *devices_register(place + at) = word;
+    *devices_register(bus_address + at) = word;
   }
-  *devices_register(place) = BOTH(CONFIRM);
-  return wait_at(place);
+  *devices_register(bus_address) = BOTH(CONFIRM);
+  return wait_at(bus_address);
 }
 
 /* The log programs whole units of 16 bytes within a sector. */
 static int program(void *context, uint32_t address, const void *bytes, uint32_t length) {
   const uint8_t *from = bytes;
-  const uint32_t start = place_of(address);
+  const uint32_t start = bus_address_of(address);
   int result = 0;
   (void)context;
-  for (uint32_t place = start; result == 0 && length > 0;) {
-    const uint32_t room = PIECE - place % PIECE;
+  for (uint32_t bus_address = start; result == 0 && length > 0;) {
+    const uint32_t room = PIECE - bus_address % PIECE;
     const uint32_t part = length < room ? length : room;
-    result = program_piece(place, from, part);
-    place += part;
+    result = program_piece(bus_address, from, part);
+    bus_address += part;
     from += part;
     length -= part;
   }
@@ -99,12 +99,12 @@ static int program(void *context, uint32_t address, const void *bytes, uint32_t 
 }
 
 static int erase(void *context, uint32_t sector) {
-  const uint32_t place = place_of(sector * NOR_FLASH_SECTOR);
+  const uint32_t bus_address = bus_address_of(sector * NOR_FLASH_SECTOR);
   (void)context;
-  *devices_register(place) = BOTH(ERASE);
-  *devices_register(place) = BOTH(CONFIRM);
-  const int result = wait_at(place);
-  end(place, result);
+  *devices_register(bus_address) = BOTH(ERASE);
+  *devices_register(bus_address) = BOTH(CONFIRM);
+  const int result = wait_at(bus_address);
+  end(bus_address, result);
   return result;
 }
 

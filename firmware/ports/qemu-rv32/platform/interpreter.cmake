@@ -11,7 +11,7 @@
 set(KNOWN_INTERPRETER a0ac6b9378fe0c8c5205b028bfbad567628c3365861edc255f56b9b43a6ca51d)
 set(KNOWN_LOADER 8d4433bd2adb100cfbec86e64876e9b5bb53e60e5d5ab21933c18ecda50b4452)
 
-# Gives a target that compiles WAMR's files the copies in their place. OPTIONS are the interpreter's.
+# Gives a target that compiles WAMR's files the copies instead. OPTIONS are the interpreter's.
 function(metalraft_interpreter TARGET OPTIONS)
   set(WAMR ${WAMR_ROOT}/core/iwasm/interpreter)
   set(COPIES ${CMAKE_BINARY_DIR}/wamr)

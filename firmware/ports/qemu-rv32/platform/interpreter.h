@@ -16,7 +16,7 @@
  * than 8 bytes. The assembly does nothing but keep what only a trap needs out of the usual way.
  */
 #undef CHECK_SHARED_HEAP_OVERFLOW
-#define CHECK_SHARED_HEAP_OVERFLOW(address, bytes, place)                                    \
+#define CHECK_SHARED_HEAP_OVERFLOW(address, bytes, ptr)                                      \
   if (__builtin_constant_p(bytes)) {                                                         \
     if (__builtin_expect((address) >> 32 != 0 ||                                             \
                              (uint32)(address) > (uint32)linear_mem_size - (uint32)(bytes),  \
@@ -24,7 +24,7 @@
       __asm__ volatile("");                                                                  \
       goto out_of_bounds;                                                                    \
     }                                                                                        \
-    place = memory->memory_data + (uint32)(address);                                         \
+    ptr = memory->memory_data + (uint32)(address);                                           \
   } else
 
 /*
@@ -32,7 +32,7 @@
  * a difference of pointers it divides by 4 without a remainder, so the compiler leaves out the division, and the multiplication
  * of what follows. A byte's number has 16 bits: a frame of that size does not fit the interpreter's stack.
  */
-#define OPERAND(place) ((uint32 *)(uintptr_t)*(const int16 *)(place) - (uint32 *)0)
+#define OPERAND(ptr) ((uint32 *)(uintptr_t)*(const int16 *)(ptr) - (uint32 *)0)
 #if METALRAFT_STACK_BYTES > 65536
 #error "a function's operands have to lie within 32 KiB: METALRAFT_STACK_BYTES may be 65536"
 #endif
@@ -59,10 +59,10 @@
 static void word_copy(uint32 *into, uint32 *from, unsigned words) __attribute__((noinline, optimize("unroll-loops")));
 
 /* Its locals, which begin as 0: a few words, for which the C library's function takes longer to begin than to end. */
-static inline void clear_words(void *place, uint32 bytes) {
-  for (uint32 *word = place, *end = word + bytes / sizeof *word; word < end; word++) *word = 0;
+static inline void clear_words(void *ptr, uint32 bytes) {
+  for (uint32 *word = ptr, *end = word + bytes / sizeof *word; word < end; word++) *word = 0;
 }
-#define memset(place, value, bytes) \
-  (__builtin_constant_p(value) ? clear_words(place, bytes) : (void)(memset)(place, value, bytes))
+#define memset(ptr, value, bytes) \
+  (__builtin_constant_p(value) ? clear_words(ptr, bytes) : (void)(memset)(ptr, value, bytes))
 
 #endif

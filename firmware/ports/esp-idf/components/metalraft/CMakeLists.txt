@@ -1,4 +1,4 @@
-# The component: the portable firmware, and its thread and partition. It works from its place in a built clone of MetalRaft.
+# The component: the portable firmware, and its thread and partition. It works from its directory in a built clone of MetalRaft.
 
 include(${CMAKE_CURRENT_LIST_DIR}/../../../../cmake/sources.cmake)
 

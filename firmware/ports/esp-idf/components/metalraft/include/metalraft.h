@@ -1,9 +1,9 @@
 /*
  * MetalRaft for ESP-IDF: one member of a cluster that replicates a state machine (metalraft/machine.h).
  *
- * The member runs on a thread of its own, keeps its log in a partition, and speaks UDP. The application keeps app_main, the network
- * and the console. Any task may call these functions, but no interrupt. Those that ask the cluster block for at most five election
- * timeouts or five seconds, whichever is longer.
+ * The member runs on a thread of its own, keeps its log in a partition, and speaks UDP. The application keeps app_main,
+ * the network and the console. Any task may call these functions, but no interrupt. Calls that ask the cluster block
+ * for at most five election timeouts or five seconds, whichever is longer.
  *
  *   metalraft_replica_config config = METALRAFT_REPLICA_CONFIG_DEFAULT();
  *   config.machine = metalraft_configured_machine();
