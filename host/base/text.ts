@@ -1,6 +1,6 @@
 /**
  * Text in the forms in which people, editors and spreadsheets save it: with a byte-order mark, in UTF-16, with the line ends
- * of any system, and with lines in quotes. What would be a guess is refused.
+ * of any system, and with lines in quotes. Ambiguous input is refused.
  */
 
 /** Bytes that are no text. The message names them, with a hint. */

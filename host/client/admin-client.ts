@@ -212,7 +212,7 @@ export function usable(http: string | null): SocketAddress[] {
   }
 }
 
-/** Why a node gave no response. What OpenSSL says of TLS is not for people. */
+/** Why a node gave no response. OpenSSL's error texts are not meant for users. */
 export function whyUnanswered(error: unknown): string {
   const code = codeOf(error instanceof UnsentError ? error.cause : error) ?? "";
   if (code === "EPROTO")

@@ -42,7 +42,7 @@ export type StoreErrorName =
   /** The name or the password is wrong. */
   | "ErrAuthFailed"
   | "ErrPermissionDenied"
-  /** The rules have changed since the request was allowed: it is decided anew. */
+  /** The auth store has changed since the request was allowed: it is decided anew. */
   | "ErrAuthOldRevision"
   /** Somebody logs in although there are no users yet. */
   | "ErrAuthNotEnabled"

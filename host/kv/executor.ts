@@ -151,7 +151,7 @@ export class Executor {
         this.#space.raise(Math.max(1, asked.version));
         return { kind: "clusterVersion" };
       case "rules":
-        this.#space.rules = changedAuthStore(this.#space.rules, asked.change);
+        this.#space.authStore = changedAuthStore(this.#space.authStore, asked.change);
         return { kind: "rules" };
       case "identify":
         if (this.#space.identity === asked.replaces) this.#space.identity = asked.identity;

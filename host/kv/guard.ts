@@ -10,7 +10,7 @@ const MARK = 4;
 /** Bytes that a guard adds. */
 export const GUARD_BYTES = 9;
 
-/** @param revision of the rules; 0 where there are no users: the entry stays as it is */
+/** @param revision of the auth store; 0 where there are no users: the entry stays as it is */
 export function guarded(entry: Uint8Array, revision: number): Uint8Array {
   if (revision === 0) return entry;
   const writer = new FieldWriter();
@@ -20,7 +20,7 @@ export function guarded(entry: Uint8Array, revision: number): Uint8Array {
   return writer.finish();
 }
 
-/** The entry without its guard, and the revision of the rules, 0 if it has none. */
+/** The entry without its guard, and the revision of the auth store, 0 if it has none. */
 export function unguarded(bytes: Uint8Array): { readonly entry: Uint8Array; readonly revision: number } {
   if (bytes[0] !== MARK) return { entry: bytes, revision: 0 };
   const reader = new FieldReader(bytes);
@@ -34,7 +34,7 @@ export function guardOf({ isEnabled, revision }: AuthStore): number {
   return isEnabled ? revision : 0;
 }
 
-/** Whether an entry may take effect that was allowed by rules of this revision. */
+/** Whether an entry may take effect that was allowed by an auth store of this revision. */
 export function isCurrent({ isEnabled, revision: present }: AuthStore, revision: number): boolean {
   return !isEnabled || revision === present;
 }

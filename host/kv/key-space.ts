@@ -6,7 +6,7 @@
  * on every member, whichever of them the member has seen.
  */
 
-import { EMPTY_AUTH_STORE } from "./auth/auth-store.js";
+import { type AuthStore, EMPTY_AUTH_STORE } from "./auth/auth-store.js";
 import { StoreError } from "./errors.js";
 import { Leases } from "./leases.js";
 import type { Allocator } from "./mvcc/allocator.js";
@@ -21,7 +21,7 @@ export class KeySpace {
   /** The lowest revision that can be read; 0 before the first compaction. */
   compacted = 0;
   /** The users, roles and permissions. */
-  rules = EMPTY_AUTH_STORE;
+  authStore = EMPTY_AUTH_STORE;
   /** The random identity of the cluster, as the log says; 0n for none. */
   identity = 0n;
   #clusterVersion = 0;
@@ -36,13 +36,16 @@ export class KeySpace {
     this.history.origin = Number.POSITIVE_INFINITY;
   }
 
-  /** The stand-in for this key space while a snapshot is loaded. It has the same cluster version, rules and revision, but no keys and leases. */
+  /**
+   * The stand-in for this key space while a snapshot is loaded. It has the same cluster version, auth store and
+   * revision, but no keys and leases.
+   */
   vacated(): KeySpace {
     const vacant = new KeySpace(this.history.log.allocator, true);
     vacant.history.origin = this.history.origin;
     vacant.history.reach(this.history.revision);
     vacant.compacted = this.compacted;
-    vacant.rules = this.rules;
+    vacant.authStore = this.authStore;
     vacant.identity = this.identity;
     vacant.#clusterVersion = this.#clusterVersion;
     return vacant;
@@ -55,6 +58,11 @@ export class KeySpace {
   whole(): KeySpace {
     if (!this.isVacant) return this;
     throw new StoreError("ErrUnhealthy", "this node is loading a snapshot from the leader: ask another");
+  }
+
+  /** @deprecated Use {@link KeySpace.authStore}. */
+  get rules(): AuthStore {
+    return this.authStore;
   }
 
   /** The version that all members have, as the log says (request.ts). */

@@ -110,7 +110,7 @@ export class KvMachine implements Required<StateMachine<KvResult>>, MakesRoom, A
   apply(guardedBytes: Uint8Array, position: EntryPosition): KvResult {
     const { entry: bytes, revision } = unguarded(guardedBytes);
     // Before the sessions: a client that sends it again must not get this for a response.
-    if (!isCurrent(this.space.rules, revision)) return this.#store.passOver(commandIn(bytes), position);
+    if (!isCurrent(this.space.authStore, revision)) return this.#store.passOver(commandIn(bytes), position);
     const { logTime } = this.#machine;
     const response = this.#machine.apply(bytes, position);
     this.#checkKept(bytes);

@@ -76,19 +76,19 @@ function changeHead(image: Uint8Array, options: RestoreOptions): Changed | undef
   if (reader.fault === undefined && format < REVISION_FORMAT) return UNCHANGED;
   // The revision, and the compacted revision.
   const revisions = reader.view(16);
-  const rules = format >= AUTH_FORMAT ? authStoreIn(reader) : undefined;
+  const authStore = format >= AUTH_FORMAT ? authStoreIn(reader) : undefined;
   if (reader.fault !== undefined) return undefined;
-  rules?.secret.set(options.randomBytes(rules.secret.length));
+  authStore?.secret.set(options.randomBytes(authStore.secret.length));
   const view = new DataView(revisions.buffer, revisions.byteOffset, revisions.length);
   let revision = Number(view.getBigUint64(0, true));
   if (options.keepsRevisions !== true) {
     revision = revisionAfter(revision, options.timeOfDay);
     for (const at of [0, 8]) view.setBigUint64(at, BigInt(revision), true);
   }
-  return { revision, hasUsers: rules?.isEnabled ?? false };
+  return { revision, hasUsers: authStore?.isEnabled ?? false };
 }
 
-/** Reads the cluster version and the beginning of the rules. The secret shares the reader's memory. */
+/** Reads the cluster version and the beginning of the auth store. The secret shares the reader's memory. */
 function authStoreIn(reader: FieldReader): { readonly isEnabled: boolean; readonly secret: Uint8Array } {
   reader.u32();
   const isEnabled = reader.u8() === 1;

@@ -16,9 +16,9 @@
  * Here keys have a length of 32 bits, and numbers have 8 bytes.
  *
  * Format 4, once all members understand it: as format 3, with two more fields before the leases, the u32 cluster version
- * and the rules (auth/format.ts).
+ * and the auth store (auth/format.ts).
  *
- * Format 5, from cluster version 4 on: as format 4, with the cluster's u64 identity after the rules.
+ * Format 5, from cluster version 4 on: as format 4, with the cluster's u64 identity after the auth store.
  */
 
 import { FieldWriter } from "../base/bytes.js";
@@ -111,7 +111,7 @@ function formatOf(version: number): number {
 }
 
 function* withRevisions(space: KeySpace, pin: Pin, leasesPin: Pin): Generator<Uint8Array> {
-  const { compacted, history, leases, clusterVersion, revision, rules } = space;
+  const { compacted, history, leases, clusterVersion, revision, authStore } = space;
   const latest = history.revision;
   const position = history.position(pin.revision + 1);
   const head = new FieldWriter();
@@ -121,7 +121,7 @@ function* withRevisions(space: KeySpace, pin: Pin, leasesPin: Pin): Generator<Ui
   head.u64(compacted);
   if (format >= AUTH_FORMAT) {
     head.u32(clusterVersion);
-    head.bytes(encodeAuthStore(rules));
+    head.bytes(encodeAuthStore(authStore));
   }
   if (format >= IDENTITY_FORMAT) head.i64(BigInt.asIntN(64, space.identity));
   head.u32(leases.size);

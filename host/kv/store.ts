@@ -52,7 +52,7 @@ export type KvStoreResult =
   | { readonly kind: "rejected"; readonly index: number; readonly reason: string }
   /** A request was carried out or refused; its client has been answered. */
   | { readonly kind: "request"; readonly index: number; readonly done: boolean }
-  /** The rules by which the entry was allowed no longer apply: nothing changed. */
+  /** The auth store that allowed the entry is out of date: nothing changed. */
   | { readonly kind: "outdated"; readonly index: number };
 
 /** Receives the responses to requests, and changes, on this node. */
@@ -174,7 +174,7 @@ export class KvStore implements InnerMachine<KvStoreResult> {
     this.listener?.changed();
   }
 
-  /** Passes over a command that was allowed by rules which no longer apply, and tells its client. */
+  /** Passes over a command that was allowed by an outdated auth store, and tells its client. */
   passOver(command: Uint8Array, { index }: EntryPosition): KvStoreResult {
     if (isRequest(command) && this.listener !== undefined) {
       const { requestId } = decodeRequest(command);

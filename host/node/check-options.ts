@@ -1,5 +1,7 @@
-/** Checks whether a node can be created from these options. What only its log can show is checked when it starts
- * (recovery). */
+/**
+ * Checks whether a node can be created from these options. Conditions that depend on its log are checked when it starts
+ * (recovery).
+ */
 
 import { expectFunction, expectNodeId, expectNumber, expectObject, expectTime, kindOf } from "../base/checks.js";
 import { warn } from "../base/warning.js";

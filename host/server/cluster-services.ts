@@ -106,7 +106,7 @@ export class ClusterServices {
     const backend = new NodeBackend({ node, machine, router, runtime, isRemoved, checkVersion, isVersionPending });
     if (withoutVersions === undefined) {
       const version = () => machine.space.clusterVersion;
-      const take = (request: Uint8Array) => backend.take(guarded(request, guardOf(machine.space.rules)));
+      const take = (request: Uint8Array) => backend.take(guarded(request, guardOf(machine.space.authStore)));
       const isUnwritten = () => machine.space.history.revision === 0 && machine.size === 0;
       const onRaised = () => {
         this.#identity?.check();
@@ -130,7 +130,7 @@ export class ClusterServices {
         join,
         runtime,
         memory: usersMemory,
-        rules: () => machine.space.rules,
+        authStore: () => machine.space.authStore,
         refresh: ({ deadline = runtime.now() + timeout, givesUp, signal }) =>
           backend.read("linearizable", { deadline, givesUp, signal }),
       });

@@ -144,11 +144,14 @@ export class Server {
     return this.#services.service;
   }
 
-  /** The headers with which this node proves to other members that it is one; undefined until it has the rules of a cluster with users. */
+  /**
+   * The headers with which this node proves to other members that it is one; undefined until it has the auth store of a
+   * cluster with users.
+   */
   nodeLogin(): Readonly<Record<string, string>> | undefined {
-    const { rules } = this.#machine.space;
-    if (!rules.isEnabled || !this.store.isReady) return undefined;
-    return callerHeaders(nodeCaller(rules, Math.floor(this.#environment.runtime.timeOfDay() / 1000)));
+    const { authStore } = this.#machine.space;
+    if (!authStore.isEnabled || !this.store.isReady) return undefined;
+    return callerHeaders(nodeCaller(authStore, Math.floor(this.#environment.runtime.timeOfDay() / 1000)));
   }
 
   /** The port on which the API listens. */
@@ -335,7 +338,7 @@ export class Server {
       hosts: {
         listen: this.#config.http.host,
         allowed: this.#config.allowedHosts,
-        isProtected: () => credentials !== undefined || machine.space.rules.isEnabled,
+        isProtected: () => credentials !== undefined || machine.space.authStore.isEnabled,
         memberHosts: () => node.members().flatMap(({ address }) => httpAddressIn(address)?.host ?? []),
       },
       storeStats: () => ({

@@ -19,7 +19,7 @@ import { progress, ROOT, runNode } from "./process.mjs";
  * @property {RegExp} matching The files in those directories that count.
  * @property {readonly string[]} outputs
  * @property {string} stamp File that remembers what the outputs were made from.
- * @property {(source: string) => readonly string[]} outputsOf What is made of one source alone: removed with it.
+ * @property {(source: string) => readonly string[]} outputsOf The outputs of one source alone: removed with it.
  * @property {readonly [string, ...string[]]} command
  * @property {readonly string[]} afresh Further arguments to make all outputs anew.
  */
@@ -28,7 +28,7 @@ import { progress, ROOT, runNode } from "./process.mjs";
  * @typedef {object} StepOutcome
  * @property {string} name
  * @property {boolean} ok
- * @property {string} output What the compiler said; empty when it was not run.
+ * @property {string} output The compiler's output; empty when it was not run.
  */
 
 /** The bundled packages, which the other steps of the build read. @type {BuildStep} */

@@ -10,7 +10,10 @@ import { ROOT } from "./process.mjs";
 
 /** @typedef {"fast" | "classic" | "wasm2c"} Engine */
 
-/** @typedef {"board" | "rig" | "bench" | "node" | "seal" | "faults" | "bounds"} Image What they are: see port.cmake. */
+/**
+ * @typedef {"board" | "rig" | "bench" | "node" | "seal" | "faults" | "bounds"} Image The images are described in
+ *   port.cmake.
+ */
 
 /** @type {readonly Engine[]} */
 export const ENGINES = ["fast", "classic", "wasm2c"];

@@ -34,7 +34,7 @@ import { progress, ROOT } from "./process.mjs";
  * @typedef {object} Outcome
  * @property {string} name
  * @property {boolean} ok
- * @property {string} output What the compilers said; empty when they were not run.
+ * @property {string} output The compilers' output; empty when they were not run.
  */
 
 /** WAMR's crate is of Rust's edition 2024, which cargo understands from here on. */

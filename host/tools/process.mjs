@@ -12,7 +12,7 @@ export const ROOT = fileURLToPath(new URL("../../", import.meta.url));
 /**
  * @typedef {object} Outcome
  * @property {number} status Exit status; 128 plus the signal's number when a signal ended the program.
- * @property {string} output What it wrote to both streams, in order of arrival; empty unless captured.
+ * @property {string} output Its output on both streams, in order of arrival; empty unless captured.
  */
 
 /**

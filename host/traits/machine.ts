@@ -59,7 +59,7 @@ export interface MakesRoom extends RestoresInPieces {
  * lets nobody read and takes no snapshot.
  */
 export interface AppliesInSteps<Result> {
-  /** Whether something is left to do for the latest command. What `apply` returned for it is ignored then. */
+  /** Whether something is left to do for the latest command. The result of `apply` for it is ignored then. */
   readonly isBusy: boolean;
   /**
    * Does some of it, for a fraction of a millisecond.

@@ -4,8 +4,8 @@
  * faults stop, and the cluster must recover. Every rule is checked all the time.
  *
  * A random crash happens between two flushes, or after a random number of effects (the fault "boundary"). Here, no
- * boundary is left out. What the disk keeps of the writes in flight is random for each: usually nothing, otherwise
- * all or a part.
+ * boundary is left out. The part of the writes in flight that the disk keeps is random for each: usually nothing,
+ * otherwise all or a part.
  *
  * A run of S steps costs S * S / 2 steps for each boundary of a step, because each crash starts from the beginning; a
  * step has two or three boundaries. The core's invariants are checked only from the crash on: the recorded run has

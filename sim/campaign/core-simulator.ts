@@ -12,7 +12,7 @@ import { addRun, addTally, addTimedRun, emptyTally, type Tally } from "./tally.j
 /** Actions that may be spent on shrinking a failure. There may be more to find, and a failure can be shrunk further
  * later. */
 const SHRINKING = 1_000_000;
-/** One seed in this many has a timed run too. Those take about a fifth of a campaign's time. */
+/** One seed in this many has a timed run too. Timed runs take about a fifth of a campaign's time. */
 const SEEDS_PER_TIMED_RUN = 16;
 
 /**

@@ -23,7 +23,7 @@ export type Insisted<T> = Outcome<T> & {
 export interface SessionCounts {
   /** Sessions that clients opened. */
   opened: number;
-  /** Those that replaced an earlier session of the same client, which was closed or had expired. */
+  /** Sessions that replaced an earlier session of the same client, which was closed or had expired. */
   reopened: number;
   closed: number;
   /** Writes in a session, and under an idempotency key. */

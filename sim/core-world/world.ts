@@ -164,7 +164,7 @@ export class World extends Cluster {
   }
 
   /**
-   * The node stops and its disk is lost with it; it never returns. What was durable there still counts for the rules,
+   * The node stops and its disk is lost with it; it never returns. Its durable state still counts for the rules,
    * because no node can know otherwise.
    */
   loseDisk(node: SimNode): void {

@@ -141,7 +141,7 @@ export class History {
   links = new Table(LinkColumn.size);
   /** The positions that an event led to: all except those at which only time passed. */
   told = new Table(1);
-  /** Those of them that changed something, so no routine heartbeats. */
+  /** The positions in `told` that changed something, so no routine heartbeats. */
   news = new Table(1);
   /** Terms of entries by their id, as they were when they were made. */
   terms: number[] = [];

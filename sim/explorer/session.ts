@@ -41,7 +41,7 @@ export interface BranchEntry {
 }
 
 export class Session {
-  /** Those of the run that was opened last. */
+  /** The branches of the run that was opened last. */
   readonly branches: BranchEntry[] = [];
   /** How many runs were opened. */
   runs = 0;

@@ -7,6 +7,7 @@ import { writeFileSync } from "node:fs";
 import * as v from "#included/valibot";
 import { linesOf } from "../../host/base/text.js";
 import { FaultListError } from "../base/fault-list.js";
+import { readTraceFile } from "../trace/file.js";
 import {
   capacitySchema,
   digest,
@@ -18,7 +19,6 @@ import {
   version,
   whole,
 } from "../trace/json-lines.js";
-import { readTraceFile } from "../trace/text-file.js";
 import { ALL_FAULTS, formatHostFaults, parseHostFaults } from "./kernel/faults.js";
 import type { Plan } from "./kernel/script.js";
 import { DEPLOYMENTS } from "./servers/settings.js";

@@ -19,7 +19,7 @@ import type { StateMachine } from "../../host/traits/machine.js";
 import type { NodeId } from "../../host/traits/transport.js";
 import { type CheckerOptions, RealTimeChecker } from "./checker.js";
 import { type LinkedTransport, Links, nameOf } from "./links.js";
-import { type Keeping, makePlace, type Place } from "./place.js";
+import { type NodeStorage, type OpenStorage, storageOpener } from "./node-storage.js";
 import { TRANSPORTS, type TransportName, Transports } from "./transports.js";
 import { pause } from "./waiting.js";
 
@@ -81,7 +81,7 @@ export interface NodeIncarnation<Result, Machine> {
 
 interface Running<Result, Machine> extends NodeIncarnation<Result, Machine> {
   readonly transport: LinkedTransport;
-  readonly keeping: Keeping;
+  readonly stores: NodeStorage;
 }
 
 /** The awaited condition did not become true. */
@@ -110,7 +110,7 @@ export class RealTimeCluster<Result, Machine extends StateMachine<Result>> {
   readonly #members: readonly MemberInfo[];
   readonly #transports: Transports;
   readonly #ids: NodeId[];
-  readonly #places = new Map<NodeId, Place>();
+  readonly #openers = new Map<NodeId, OpenStorage>();
   readonly #incarnations = new Map<NodeId, Running<Result, Machine>>();
   readonly #starting = new Map<NodeId, Promise<void>>();
 
@@ -126,7 +126,7 @@ export class RealTimeCluster<Result, Machine extends StateMachine<Result>> {
     this.capacity = { ...REAL_TIME_CAPACITY, ...options.capacity };
     this.links = new Links(options.random);
     this.#transports = new Transports(transport, this.#cluster, this.capacity.maxMessage, this.links);
-    for (const id of this.ids) this.#makePlace(id);
+    for (const id of this.ids) this.#addStorage(id);
   }
 
   /** Whether a rule was broken, or a node could not continue. */
@@ -156,8 +156,8 @@ export class RealTimeCluster<Result, Machine extends StateMachine<Result>> {
 
   /** Starts a new node, which is not a member yet, under an id that no node has had. */
   async add(): Promise<NodeId> {
-    const id = 1 + Math.max(...this.#places.keys());
-    this.#makePlace(id);
+    const id = 1 + Math.max(...this.#openers.keys());
+    this.#addStorage(id);
     await this.restart(id);
     this.#ids.push(id);
     return id;
@@ -171,17 +171,17 @@ export class RealTimeCluster<Result, Machine extends StateMachine<Result>> {
 
   /** Starts a node that is down, with the data that it kept. */
   async restart(id: NodeId): Promise<void> {
-    const place = this.#places.get(id);
-    if (place === undefined) throw new RangeError(`there is no node ${id}`);
+    const open = this.#openers.get(id);
+    if (open === undefined) throw new RangeError(`there is no node ${id}`);
     if (this.#incarnations.has(id) || this.#starting.has(id)) throw new Error(`node ${id} is up`);
     // Nobody may find it before it runs, and it must not be started twice.
-    const started = this.#begin(id, place()).finally(() => this.#starting.delete(id));
+    const started = this.#begin(id, open()).finally(() => this.#starting.delete(id));
     this.#starting.set(id, started);
     await started;
   }
 
   /** One more run of a node. */
-  async #begin(id: NodeId, keeping: Keeping): Promise<void> {
+  async #begin(id: NodeId, stores: NodeStorage): Promise<void> {
     const { core, machine: makeMachine, node: more } = this.#options;
     const machine = makeMachine(id);
     expectObject(`the state machine that machine(${id}) returned`, machine, ["apply"]);
@@ -194,8 +194,8 @@ export class RealTimeCluster<Result, Machine extends StateMachine<Result>> {
       members: this.#members,
       joins: !this.#members.some((member) => member.id === id),
       transport,
-      storage: keeping.storage,
-      snapshots: keeping.snapshots,
+      storage: stores.storage,
+      snapshots: stores.snapshots,
       timers: new RealTimers(),
       machine: this.checker.machine(id, machine),
       observer: this.checker.observer(id),
@@ -203,7 +203,7 @@ export class RealTimeCluster<Result, Machine extends StateMachine<Result>> {
       onFailure: (error) => this.failures.push(error),
     });
     await node.start();
-    this.#incarnations.set(id, { node, machine, transport, keeping });
+    this.#incarnations.set(id, { node, machine, transport, stores });
   }
 
   /** Crashes a node: nobody hears from it any more, and nothing more reaches its disk. */
@@ -211,12 +211,12 @@ export class RealTimeCluster<Result, Machine extends StateMachine<Result>> {
     const incarnation = this.#incarnations.get(id);
     if (incarnation === undefined) throw new Error(`node ${id} is down`);
     incarnation.transport.silence();
-    incarnation.keeping.halt();
+    incarnation.stores.halt();
     this.#incarnations.delete(id);
     await incarnation.node.stop();
   }
 
-  /** Stops all nodes cleanly. Those that are starting finish that first; their callers learn if it fails. */
+  /** Stops all nodes cleanly. Nodes that are starting finish that first; their callers learn if it fails. */
   async stop(): Promise<void> {
     await Promise.allSettled(this.#starting.values());
     const incarnations = [...this.#incarnations.values()];
@@ -290,9 +290,9 @@ export class RealTimeCluster<Result, Machine extends StateMachine<Result>> {
     return [...nodes, ...failures, ...this.checker.broken.map((rule) => `broken: ${rule}`)].join("\n");
   }
 
-  #makePlace(id: NodeId): void {
+  #addStorage(id: NodeId): void {
     const { folder: directory } = this.#options;
-    this.#places.set(id, makePlace(directory === undefined ? undefined : join(directory, `node-${id}`)));
+    this.#openers.set(id, storageOpener(directory === undefined ? undefined : join(directory, `node-${id}`)));
   }
 }
 

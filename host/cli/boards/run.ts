@@ -85,7 +85,7 @@ export class BoardsRun {
     return [`there is no board ${id}: there are ${[...this.#boards.keys()].join(", ")}`];
   }
 
-  /** Ends all. What was acknowledged stays. */
+  /** Ends all. Acknowledged writes stay. */
   async stop(): Promise<void> {
     await Promise.all([this.#member?.stop(), ...[...this.#boards.values()].map((board) => board.kill())]);
   }

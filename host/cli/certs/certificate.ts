@@ -51,7 +51,7 @@ const SLACK_MS = 3_600_000;
 
 /**
  * An authority that signs for itself.
- * @param privateKey on an elliptic curve. What it signed before stays valid
+ * @param privateKey on an elliptic curve. Certificates that it signed before stay valid
  */
 export function makeAuthority(name: string, days: number, privateKey = newKeys().privateKey): Issued {
   const publicKey = createPublicKey(privateKey);

@@ -1,5 +1,5 @@
 /**
- * The auth store: a cluster's users, roles and permissions, together called its rules. They are part of the replicated state. A `AuthStore`
+ * The auth store: a cluster's users, roles and permissions. It is part of the replicated state. An `AuthStore`
  * object is immutable, so a reader may keep it.
  */
 
@@ -20,7 +20,7 @@ export interface User {
   readonly name: string;
   /** A hash of it (passwords.ts); "" for a user who is known by a certificate alone. */
   readonly password: string;
-  /** The revision of the rules that brought the user, or the password: earlier tokens are no longer valid. */
+  /** The revision of the auth store that brought the user, or the password: earlier tokens are no longer valid. */
   readonly since: number;
   /** In their order. */
   readonly roles: readonly string[];
@@ -31,7 +31,7 @@ export interface AuthStore {
   readonly isEnabled: boolean;
   /** Rises with every change, from 1. */
   readonly revision: number;
-  /** Signs tokens; empty before the rules applied for the first time. */
+  /** Signs tokens; empty before authentication was enabled for the first time. */
   readonly secret: Uint8Array;
   readonly users: ReadonlyMap<string, User>;
   readonly roles: ReadonlyMap<string, readonly Permission[]>;
@@ -61,20 +61,20 @@ export type AuthChange =
   | { readonly kind: "addUser" | "changePassword"; readonly user: string; readonly password: string };
 
 /**
- * The rules after a change.
+ * The auth store after a change.
  * @throws {StoreError} when it cannot be made
  */
-export function changedAuthStore(rules: AuthStore, change: AuthChange): AuthStore {
-  const parts = partsAfter(rules, change);
-  return parts === undefined ? rules : { ...rules, ...parts, revision: rules.revision + 1 };
+export function changedAuthStore(authStore: AuthStore, change: AuthChange): AuthStore {
+  const parts = partsAfter(authStore, change);
+  return parts === undefined ? authStore : { ...authStore, ...parts, revision: authStore.revision + 1 };
 }
 
 /** The parts that a change replaces; undefined if it changes nothing. */
-function partsAfter(rules: AuthStore, change: AuthChange): Partial<AuthStore> | undefined {
-  const { isEnabled, revision, roles, users } = rules;
+function partsAfter(authStore: AuthStore, change: AuthChange): Partial<AuthStore> | undefined {
+  const { isEnabled, revision, roles, users } = authStore;
   switch (change.kind) {
     case "enable":
-      expectRoot(rules);
+      expectRoot(authStore);
       return isEnabled ? undefined : { isEnabled: true, secret: new Uint8Array(change.secret) };
     case "disable":
       return isEnabled ? { isEnabled: false } : undefined;
@@ -85,25 +85,25 @@ function partsAfter(rules: AuthStore, change: AuthChange): Partial<AuthStore> | 
       return { users: withEntry(users, name, { name, password, since: revision + 1, roles: [] }) };
     }
     case "deleteUser":
-      userOf(rules, change.user);
-      if (change.user === ROOT) expectDisabled(rules, "the user root");
+      userOf(authStore, change.user);
+      if (change.user === ROOT) expectDisabled(authStore, "the user root");
       return { users: without(users, change.user) };
     case "changePassword": {
-      const user = { ...userOf(rules, change.user), password: change.password, since: revision + 1 };
+      const user = { ...userOf(authStore, change.user), password: change.password, since: revision + 1 };
       return { users: withEntry(users, user.name, user) };
     }
     case "grantRole": {
-      const user = userOf(rules, change.user);
-      if (change.role !== ROOT) roleOf(rules, change.role);
+      const user = userOf(authStore, change.user);
+      if (change.role !== ROOT) roleOf(authStore, change.role);
       if (user.roles.includes(change.role)) return undefined;
       return { users: withEntry(users, user.name, { ...user, roles: [...user.roles, change.role].sort() }) };
     }
     case "revokeRole": {
-      const user = userOf(rules, change.user);
+      const user = userOf(authStore, change.user);
       if (!user.roles.includes(change.role)) {
         throw new StoreError("ErrRoleNotGranted", `${quoted(user.name)} does not have the role ${quoted(change.role)}`);
       }
-      if (user.name === ROOT && change.role === ROOT) expectDisabled(rules, "the role root of the user root");
+      if (user.name === ROOT && change.role === ROOT) expectDisabled(authStore, "the role root of the user root");
       return { users: withEntry(users, user.name, withoutRole(user, change.role)) };
     }
     case "addRole":
@@ -113,16 +113,18 @@ function partsAfter(rules: AuthStore, change: AuthChange): Partial<AuthStore> | 
       }
       return { roles: withEntry(roles, change.role, []) };
     case "deleteRole":
-      roleOf(rules, change.role);
-      if (change.role === ROOT) expectDisabled(rules, "the role root");
+      roleOf(authStore, change.role);
+      if (change.role === ROOT) expectDisabled(authStore, "the role root");
       return {
         roles: without(roles, change.role),
         users: new Map([...users].map(([name, user]) => [name, withoutRole(user, change.role)])),
       };
     case "grantPermission":
-      return { roles: withEntry(roles, change.role, withPermission(roleOf(rules, change.role), change.permission)) };
+      return {
+        roles: withEntry(roles, change.role, withPermission(roleOf(authStore, change.role), change.permission)),
+      };
     case "revokePermission": {
-      const permissions = roleOf(rules, change.role);
+      const permissions = roleOf(authStore, change.role);
       const left = permissions.filter((one) => orderOf(one, change.range) !== 0);
       if (left.length < permissions.length) return { roles: withEntry(roles, change.role, left) };
       throw new StoreError(
@@ -150,7 +152,7 @@ export function roleOf({ roles }: AuthStore, name: string): readonly Permission[
   throw new StoreError("ErrRoleNotFound", `there is no role ${quoted(name)}`);
 }
 
-/** Somebody has to be able to change the rules again. */
+/** Somebody has to be able to change the auth store again. */
 function expectRoot({ users }: AuthStore): void {
   const root = users.get(ROOT);
   if (root === undefined) throw new StoreError("ErrRootUserNotExist", "there is no user root: add it first");

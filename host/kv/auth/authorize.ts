@@ -15,7 +15,10 @@ export type Identity =
   | {
       readonly kind: "user";
       readonly name: string;
-      /** The rules' revision that brought the password which was shown; undefined for a certificate, which needs none. */
+      /**
+       * The auth store's revision that brought the password which was shown; undefined for a certificate, which needs
+       * none.
+       */
       readonly since: number | undefined;
     }
   /** Nobody who is known, and why. */
@@ -52,19 +55,19 @@ interface Grants {
 
 const NO_KEY = new Uint8Array(0);
 
-/** Made when they are first asked for; rules never change. */
+/** Made when they are first asked for; an auth store never changes. */
 const grantsOfStore = new WeakMap<AuthStore, Map<string, Grants>>();
 
 /** Why somebody may not do all of this; undefined if they may. */
 export function authorize(
-  rules: AuthStore,
+  authStore: AuthStore,
   identity: Identity,
   required: readonly RequiredPermission[],
 ): StoreError | undefined {
-  if (!rules.isEnabled || identity.kind === "node") return undefined;
+  if (!authStore.isEnabled || identity.kind === "node") return undefined;
   if (identity.kind === "stranger") return identity.problem;
   const { name, since } = identity;
-  const user = rules.users.get(name);
+  const user = authStore.users.get(name);
   if (since !== undefined && user?.since !== since) {
     return new StoreError("ErrInvalidAuthToken", "the user or the password has changed since: log in again");
   }
@@ -91,11 +94,11 @@ export function authorize(
       case "role":
         return user?.roles.includes(permission.name) === true ? undefined : permission;
       case "each":
-        return firstOutside(grantsOf(rules, name)[permission.access], permission.from) === undefined
+        return firstOutside(grantsOf(authStore, name)[permission.access], permission.from) === undefined
           ? undefined
           : permission;
       default:
-        return covers(grantsOf(rules, name)[permission.kind], permission) ? undefined : permission;
+        return covers(grantsOf(authStore, name)[permission.kind], permission) ? undefined : permission;
     }
   }
 }
@@ -149,15 +152,15 @@ function firstOutside(
   return key;
 }
 
-function grantsOf(rules: AuthStore, name: string): Grants {
-  let known = grantsOfStore.get(rules);
+function grantsOf(authStore: AuthStore, name: string): Grants {
+  let known = grantsOfStore.get(authStore);
   if (known === undefined) {
     known = new Map();
-    grantsOfStore.set(rules, known);
+    grantsOfStore.set(authStore, known);
   }
   let grants = known.get(name);
   if (grants === undefined) {
-    const permissions = (rules.users.get(name)?.roles ?? []).flatMap((role) => rules.roles.get(role) ?? []);
+    const permissions = (authStore.users.get(name)?.roles ?? []).flatMap((role) => authStore.roles.get(role) ?? []);
     grants = {
       read: joined(permissions.filter(({ kind }) => kind !== "write")),
       write: joined(permissions.filter(({ kind }) => kind !== "read")),

@@ -1,11 +1,12 @@
 /**
- * The encoding of the rules and their changes, in snapshots and in the log. Texts are values in UTF-8; lists have a u32 length.
+ * The encoding of the auth store and its changes, in snapshots and in the log. Texts are values in UTF-8; lists have a
+ * u32 length.
  *
  *   change       u8 kind, and then of user, role, password, secret, permission and range what the kind has, in this order
  *   permission   u8 kind, and its range
  *   range        the key, a u8 that says whether there is an end, and the end
- *   rules        u8 whether they apply, u64 revision, the secret; the users, by name: name, password, u64 since, roles; the
- *                roles, by name: name, permissions
+ *   auth store   u8 whether it is enabled, u64 revision, the secret; the users, by name: name, password, u64 since,
+ *                roles; the roles, by name: name, permissions
  */
 
 import { type FieldReader, FieldWriter } from "../../base/bytes.js";
@@ -59,7 +60,7 @@ export function readChange(reader: FieldReader): AuthChange {
   }
 }
 
-/** Equal rules have equal bytes. */
+/** Equal auth stores have equal bytes. */
 export function encodeAuthStore({ isEnabled, revision, roles, secret, users }: AuthStore): Uint8Array {
   const writer = new FieldWriter();
   writer.u8(Number(isEnabled));

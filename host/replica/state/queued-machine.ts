@@ -133,9 +133,9 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
 
   /** Reads the state as of the call. Later work waits until `read` resumes it. */
   #stream(read: (resume: () => void) => AsyncIterable<Uint8Array> | Uint8Array[]): AsyncIterableIterator<Uint8Array> {
-    const [turn, pause] = [deferred(), deferred()];
+    const [dequeued, pause] = [deferred(), deferred()];
     this.#push(() => {
-      turn.resolve();
+      dequeued.resolve();
       return pause.promise;
     });
     const end = () => {
@@ -145,7 +145,7 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
     const isClosed = () => this.#isClosed;
     const pieces = (async function* () {
       try {
-        await turn.promise;
+        await dequeued.promise;
         if (isClosed()) throw new Abandoned("the replica has stopped");
         yield* read(pause.resolve);
       } finally {
@@ -154,7 +154,7 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
     })();
     const abandon = () => pieces.return(undefined).finally(end);
     const close = () => {
-      turn.resolve();
+      dequeued.resolve();
       abandon().catch(() => undefined);
     };
     this.#streams.add(close);

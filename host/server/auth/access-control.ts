@@ -18,7 +18,7 @@ export interface CallOptions {
 
 /** Somebody was allowed something. */
 export interface Permit {
-  /** That of the rules, 0 where there are no users. What is written to the log says it: see kv/guard.ts. */
+  /** The auth store's revision, 0 where there are no users. Log entries carry it: see kv/guard.ts. */
   readonly revision: number;
   readonly identity: Identity;
 }
@@ -40,11 +40,11 @@ export type UserOrder =
 /** Users, their roles, and what the roles allow. */
 export interface UserService {
   change(order: UserOrder, options?: CallOptions): Promise<{ readonly header: Header }>;
-  /** The present rules, for who may see them. */
-  rules(
+  /** The present auth store, for a caller with the required permission. */
+  authStore(
     required: RequiredPermission,
     options?: CallOptions,
-  ): Promise<{ readonly header: Header; readonly rules: AuthStore }>;
+  ): Promise<{ readonly header: Header; readonly authStore: AuthStore }>;
   /** A token that says who its bearer is, for a while, to any node. */
   logIn(
     name: string,

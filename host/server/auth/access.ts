@@ -1,6 +1,6 @@
 /**
- * Access control on one node: authentication, then authorization (kv/auth/authorize.ts) by the node's own rules. Before it refuses a
- * caller, the node catches up with the leader, so a permission that was just granted always works.
+ * Access control on one node: authentication, then authorization (kv/auth/authorize.ts) by the node's own auth store.
+ * Before it refuses a caller, the node catches up with the leader, so a permission that was just granted always works.
  */
 
 import type { AuthStore } from "../../kv/auth/auth-store.js";
@@ -11,12 +11,12 @@ import type { Authenticator } from "./authenticator.js";
 import type { RemoteAuthorizer } from "./remote-authorizer.js";
 
 export interface AccessOptions {
-  /** The rules that this node has. */
-  readonly rules: () => AuthStore;
+  /** This node's auth store. */
+  readonly authStore: () => AuthStore;
   /** Resolves when they are as new as any that somebody was told of before. */
   readonly refresh: (options: CallOptions) => Promise<unknown>;
   readonly authenticator: Authenticator;
-  /** Decides while this node may not know the rules. */
+  /** Decides while this node's auth store may be out of date. */
   readonly remoteAuthorizer?: Pick<RemoteAuthorizer, "allow" | "isDoubtful"> | undefined;
 }
 
@@ -32,12 +32,12 @@ export class Access implements AccessControl {
     if (remoteAuthorizer?.isDoubtful === true && options.caller?.certified?.kind !== "node") {
       return this.#allowRemotely(remoteAuthorizer, permissions, options);
     }
-    const rules = this.options.rules();
-    if (!rules.isEnabled) return openTo(options);
-    const identity = this.options.authenticator.identify(options.caller ?? {}, rules);
+    const authStore = this.options.authStore();
+    if (!authStore.isEnabled) return openTo(options);
+    const identity = this.options.authenticator.identify(options.caller ?? {}, authStore);
     const isKnown = !(identity instanceof Promise);
-    if (isKnown && authorize(rules, identity, permissions()) === undefined)
-      return { revision: rules.revision, identity };
+    if (isKnown && authorize(authStore, identity, permissions()) === undefined)
+      return { revision: authStore.revision, identity };
     return this.#allowLater(permissions, options);
   }
 
@@ -53,20 +53,20 @@ export class Access implements AccessControl {
 
   /** Why somebody who was allowed something may no longer do it; undefined if they may. */
   checkPermit({ identity }: Permit, required: RequiredPermission): StoreError | undefined {
-    return authorize(this.options.rules(), identity, [required]);
+    return authorize(this.options.authStore(), identity, [required]);
   }
 
   async #allowLater(permissions: () => readonly RequiredPermission[], options: CallOptions): Promise<Permit> {
-    const { authenticator, refresh, rules } = this.options;
+    const { authenticator, refresh, authStore } = this.options;
     for (let isFresh = false; ; isFresh = true) {
-      const before = rules();
+      const before = authStore();
       const identity = await authenticator.identify(options.caller ?? {}, before);
-      const present = rules();
+      const present = authStore();
       const problem = authorize(present, identity, permissions());
       if (problem === undefined) return present.isEnabled ? { revision: present.revision, identity } : openTo(options);
       if (isFresh) throw problem;
       await refresh(options);
-      if (rules() === before) throw problem;
+      if (authStore() === before) throw problem;
     }
   }
 }

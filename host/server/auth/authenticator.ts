@@ -28,28 +28,29 @@ export class Authenticator {
   }
 
   /** At once, except for the first password from an address. A password or a token takes precedence over a certificate. */
-  identify(caller: Caller, rules: AuthStore): Identity | Promise<Identity> {
+  identify(caller: Caller, authStore: AuthStore): Identity | Promise<Identity> {
     const { authorization, certified } = caller;
     if (authorization !== undefined) {
       const [, scheme = "", rest = ""] = /^(Basic|Bearer) +(.*)$/i.exec(authorization) ?? [];
-      if (scheme.toLowerCase() !== "basic") return this.#tokens.of(rules, rest === "" ? authorization : rest, caller);
+      if (scheme.toLowerCase() !== "basic")
+        return this.#tokens.of(authStore, rest === "" ? authorization : rest, caller);
       const [name = "", ...password] = Buffer.from(rest, "base64").toString().split(":");
-      return this.logIn({ name, password: password.join(":") }, caller, rules);
+      return this.logIn({ name, password: password.join(":") }, caller, authStore);
     }
     return certified ?? unauthenticated("ErrUserEmpty", "this cluster has users: say who you are");
   }
 
-  logIn(login: Login, caller: Caller, rules: AuthStore): Identity | Promise<Identity> {
+  logIn(login: Login, caller: Caller, authStore: AuthStore): Identity | Promise<Identity> {
     const { name, password } = login;
-    const user = rules.users.get(name);
+    const user = authStore.users.get(name);
     if (user !== undefined && this.#throttle.admits(caller, [name, password, user.password])) {
       return { kind: "user", name, since: user.since };
     }
-    return this.#check(login, caller, rules);
+    return this.#check(login, caller, authStore);
   }
 
-  issueToken(rules: AuthStore, user: User): string {
-    return tokenOf(rules, user, Math.floor(this.runtime.timeOfDay() / 1000));
+  issueToken(authStore: AuthStore, user: User): string {
+    return tokenOf(authStore, user, Math.floor(this.runtime.timeOfDay() / 1000));
   }
 
   async #check({ name, password }: Login, caller: Caller, { users }: AuthStore): Promise<Identity> {

@@ -1,6 +1,6 @@
 /**
- * Authorization on a node whose rules may be out of date: a witness, a node that joins, one that has started and not caught up yet, and
- * one that was removed. The members that know the rules decide for it.
+ * Authorization on a node whose auth store may be out of date: a witness, a node that joins, one that has started and
+ * not caught up yet, and one that was removed. The members with a current auth store decide for it.
  *
  * If none of them responds, the node refuses. The exception is a request that names no key, in a cluster that had no users when this
  * node last knew: operators need the status of a node without a quorum. A witness knows only what it has been told since its start.
@@ -32,8 +32,8 @@ export interface RemoteAuthorizerOptions {
   readonly memory: UsersMemory;
   /** The HTTP addresses to ask while this node has no configuration. */
   readonly join?: readonly SocketAddress[] | undefined;
-  /** The rules that this node has. */
-  readonly rules: () => AuthStore;
+  /** This node's auth store. */
+  readonly authStore: () => AuthStore;
   /** Resolves when this node has applied all that was committed before. */
   readonly refresh: (options: CallOptions) => Promise<unknown>;
   readonly runtime?: ServerRuntime;
@@ -67,7 +67,7 @@ export class RemoteAuthorizer {
     this.#stopPolling = this.#runtime.every(POLL_MS, () => this.leaderChanged());
   }
 
-  /** Whether this node's rules may be out of date. */
+  /** Whether this node's auth store may be out of date. */
   get isDoubtful(): boolean {
     return !this.#isCaughtUp || isWitness(this.options.node);
   }
@@ -86,11 +86,11 @@ export class RemoteAuthorizer {
     if (isWitness(node) && !memory.hasUsers) void this.#ask([], {});
   }
 
-  /** Call this when there are other rules. */
+  /** Call this when the auth store has changed. */
   changed(): void {
-    const { memory, rules } = this.options;
+    const { memory, authStore } = this.options;
     // Entries from before a restart are applied again: their lack of users is no news.
-    if (rules().isEnabled || !this.isDoubtful) memory.keep(rules().isEnabled);
+    if (authStore().isEnabled || !this.isDoubtful) memory.keep(authStore().isEnabled);
   }
 
   /** Call this when the node was removed from the cluster: it hears of no further changes. */
@@ -103,7 +103,7 @@ export class RemoteAuthorizer {
   }
 
   /**
-   * Resolves if the caller may do all of this, or if this node knows the rules by now.
+   * Resolves if the caller may do all of this, or if this node's auth store is current by now.
    * @throws {StoreError} if the caller may not, or nobody can tell
    */
   async allow(permissions: readonly RequiredPermission[], { caller = {}, deadline }: CallOptions): Promise<void> {
@@ -131,8 +131,8 @@ export class RemoteAuthorizer {
 
   /** A voter from before this start has applied the users, unless it is a witness. A node with an empty log has nothing to show. */
   #assumesNoUsers(): boolean {
-    const { memory, node, rules } = this.options;
-    if (memory.hasUsers || rules().isEnabled) return false;
+    const { memory, node, authStore } = this.options;
+    if (memory.hasUsers || authStore().isEnabled) return false;
     const hadState = !this.#isNew && (node.roles() & MemberRole.VOTER) !== 0 && !isWitness(node);
     return this.#wasToldOpen || hadState || node.status.lastIndex === 0;
   }

@@ -2,7 +2,7 @@
  * The token cache. Clients send the same token with every request, so its signature is checked once a second.
  *
  * A stream keeps the token with which it was opened, and its client cannot renew that. So a token does not expire during a call. A new
- * password or a deleted user still ends it, because `authorize` compares the identity with the present rules.
+ * password or a deleted user still ends it, because `authorize` compares the identity with the present auth store.
  */
 
 import type { AuthStore } from "../../kv/auth/auth-store.js";
@@ -24,9 +24,9 @@ export class TokenCache {
 
   constructor(private readonly runtime: Pick<ServerRuntime, "now" | "timeOfDay"> = SYSTEM_RUNTIME) {}
 
-  of(rules: AuthStore, token: string, caller: Caller): Identity {
-    if (rules.secret !== this.#secret) this.#changeSecret(rules.secret);
-    const identity = this.#ofCalls.get(caller) ?? this.#verify(rules, token);
+  of(authStore: AuthStore, token: string, caller: Caller): Identity {
+    if (authStore.secret !== this.#secret) this.#changeSecret(authStore.secret);
+    const identity = this.#ofCalls.get(caller) ?? this.#verify(authStore, token);
     if (identity.kind !== "stranger") this.#ofCalls.set(caller, identity);
     return identity;
   }
@@ -40,13 +40,14 @@ export class TokenCache {
     this.#ofCalls = new WeakMap();
   }
 
-  #verify(rules: AuthStore, token: string): Identity {
+  #verify(authStore: AuthStore, token: string): Identity {
     const now = this.runtime.now();
     if (now >= this.#until || this.#recent.size >= MAX_TOKENS) {
       this.#recent.clear();
       this.#until = now + REMEMBER_MS;
     }
-    const identity = this.#recent.get(token) ?? verifyToken(rules, token, Math.floor(this.runtime.timeOfDay() / 1000));
+    const identity =
+      this.#recent.get(token) ?? verifyToken(authStore, token, Math.floor(this.runtime.timeOfDay() / 1000));
     if (identity.kind !== "stranger") this.#recent.set(token, identity);
     return identity;
   }

@@ -1,6 +1,6 @@
 /**
- * Signed tokens. The secret is part of the rules, so every node accepts every other node's tokens, also after a restart, and none stores
- * them. A token ends after an hour, and at once when its user or the password changes.
+ * Signed tokens. The secret is part of the auth store, so every node accepts every other node's tokens, also after a
+ * restart, and none stores them. A token ends after an hour, and at once when its user or the password changes.
  *
  * A token is a JSON list in base64url, [name, since, end in seconds since 1970], a dot, and its HMAC-SHA256 in base64url. Nodes
  * prove in the same way that they belong to the cluster, with the name "", which no user has.
@@ -27,7 +27,7 @@ export function tokenOf({ secret }: AuthStore, { name, since }: Pick<User, "name
 }
 
 /**
- * How a node of the cluster calls another one; nobody in particular before there are rules.
+ * How a node of the cluster calls another one; nobody in particular before authentication is enabled.
  * @param now seconds since 1970
  */
 export function nodeCaller({ isEnabled, secret }: AuthStore, now = seconds()): Caller {

@@ -20,7 +20,7 @@ export interface UsersOptions {
   readonly authenticator: Authenticator;
   readonly passwords: Passwords;
   readonly present: () => AuthStore;
-  /** Resolves when the rules here are as new as any that somebody was told of before. */
+  /** Resolves when the auth store here is as new as any that somebody was told of before. */
   readonly refresh: (options: CallOptions) => Promise<unknown>;
   /** Has a request applied. */
   readonly submit: (request: StoreRequest, options: CallOptions) => Promise<unknown>;
@@ -42,14 +42,14 @@ export class Users implements UserService {
     return { header: header() };
   }
 
-  async rules(
-    required: Parameters<UserService["rules"]>[0],
+  async authStore(
+    required: Parameters<UserService["authStore"]>[0],
     options: CallOptions = {},
-  ): Promise<{ readonly header: Header; readonly rules: AuthStore }> {
+  ): Promise<{ readonly header: Header; readonly authStore: AuthStore }> {
     const { access, header, present, refresh } = this.options;
     await refresh(options);
     await access.allow(() => [required], options);
-    return { header: header(), rules: present() };
+    return { header: header(), authStore: present() };
   }
 
   async logIn(
@@ -59,11 +59,12 @@ export class Users implements UserService {
   ): Promise<{ readonly header: Header; readonly token: string }> {
     const { header, authenticator, present, refresh } = this.options;
     await refresh(options);
-    const rules = present();
-    if (!rules.isEnabled) throw new StoreError("ErrAuthNotEnabled", "nobody has to log in: this cluster has no users");
-    const identity = await authenticator.logIn({ name, password }, options.caller ?? {}, rules);
+    const authStore = present();
+    if (!authStore.isEnabled)
+      throw new StoreError("ErrAuthNotEnabled", "nobody has to log in: this cluster has no users");
+    const identity = await authenticator.logIn({ name, password }, options.caller ?? {}, authStore);
     if (identity.kind === "stranger") throw identity.problem;
-    return { header: header(), token: authenticator.issueToken(rules, userOf(rules, name)) };
+    return { header: header(), token: authenticator.issueToken(authStore, userOf(authStore, name)) };
   }
 
   /** The change with all that is random or costs time: members only copy it. */

@@ -9,7 +9,7 @@ const DONE: Step = { kind: "done" };
 /** Entries that a node which keeps up may lack at the moment of the check. */
 const CLOSE_ENTRIES = 10_000;
 
-/** A member as a command wants it. What it leaves out stays as it is. */
+/** A member as a command wants it. Omitted fields keep their values. */
 export type Wanted = Omit<NewMember, "priority" | "witness"> & Partial<Pick<NewMember, "priority" | "witness">>;
 
 /** All of these are members with the given properties. */

@@ -133,7 +133,7 @@ export class NodeBackend implements StoreBackend {
 
   readonly #caller = (): Caller => {
     const { machine, runtime = SYSTEM_RUNTIME } = this.#options;
-    return nodeCaller(machine.space.rules, Math.floor(runtime.timeOfDay() / 1000));
+    return nodeCaller(machine.space.authStore, Math.floor(runtime.timeOfDay() / 1000));
   };
 }
 
@@ -199,7 +199,7 @@ function codeOf(name: HttpErrorName): StoreErrorName {
       return "ErrStopped";
     case "outcome unknown":
       return "ErrTimeout";
-    // The leader has rules by now that this node lacks.
+    // The leader has a newer auth store than this node by now.
     case "not logged in":
     case "no permission":
       return "ErrAuthOldRevision";

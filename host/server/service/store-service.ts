@@ -118,7 +118,7 @@ export class StoreService {
   readonly access: Access;
   readonly users: Users;
   /** The users and roles under which all watches were allowed. */
-  #rules: AuthStore;
+  #authStore: AuthStore;
   /** Resolves when the memory of compacted history is free; undefined while there is none. */
   #cleaning: Promise<void> | undefined;
 
@@ -136,7 +136,7 @@ export class StoreService {
     this.#pending = new PendingRequests(backend.member, Math.floor(runtime.random() * 2 ** 52), runtime);
     this.#renewals = new Renewals(runtime, (ids, limits) => this.#renew(ids, limits));
     const space = () => machine.space;
-    this.#rules = machine.space.rules;
+    this.#authStore = machine.space.authStore;
     const { passwords = new Passwords() } = options;
     const authenticator = new Authenticator(passwords, runtime);
     const authentication = {
@@ -145,7 +145,7 @@ export class StoreService {
     };
     const { remoteAuthorizer } = options;
     this.#remoteAuthorizer = remoteAuthorizer;
-    this.access = new Access({ ...authentication, remoteAuthorizer, rules: () => machine.space.rules });
+    this.access = new Access({ ...authentication, remoteAuthorizer, authStore: () => machine.space.authStore });
     const submitter = new Submitter({
       checkVersion: (version, deadline) => this.#readiness.checkVersion(version, deadline),
       checkSpace: () => this.checkSpace(),
@@ -161,7 +161,7 @@ export class StoreService {
       access: this.access,
       passwords,
       runtime,
-      present: () => machine.space.rules,
+      present: () => machine.space.authStore,
       submit: (request, limits) => this.#submit(request, limits),
       header: () => this.#header(machine.space.revision),
     });
@@ -178,7 +178,7 @@ export class StoreService {
       space,
       hasLeader: () => backend.progress().leader !== 0,
       leaderTerm: () => (leads() ? backend.term : 0),
-      propose: (request) => backend.take(guarded(encodeRequest(request, NOBODY), guardOf(machine.space.rules))),
+      propose: (request) => backend.take(guarded(encodeRequest(request, NOBODY), guardOf(machine.space.authStore))),
       now: () => runtime.now(),
       slicer: this.#slicer,
     });
@@ -519,9 +519,9 @@ export class StoreService {
 
   /** Ends the watches that are no longer allowed. */
   #endForbidden(): void {
-    const { rules } = this.#machine.space;
-    if (rules === this.#rules) return;
-    this.#rules = rules;
+    const { authStore } = this.#machine.space;
+    if (authStore === this.#authStore) return;
+    this.#authStore = authStore;
     this.#remoteAuthorizer?.changed();
     this.#watches.endForbidden();
   }

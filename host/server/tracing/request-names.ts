@@ -43,8 +43,8 @@ export function routeName(route: string, target: string): string | undefined {
 }
 
 /**
- * The path of a request, without its query. What follows a directory may be a user's text, unless it is a known name or
- * a number.
+ * The path of a request, without its query. The segment after a directory may be a user's text, unless it is a known
+ * name or a number.
  */
 export function redactedPath(target: string): string {
   const path = pathOf(target);

@@ -55,7 +55,7 @@ export class RequestTracer implements Tracer {
     return this.#options.stats();
   }
 
-  /** The span of the request that is being served right here. What goes on after its response belongs to no request. */
+  /** The span of the request that is being served right here. Work after its response belongs to no request. */
   get current(): Span | undefined {
     const span = this.#serving.getStore();
     return span?.hasEnded === false ? span : undefined;

@@ -85,7 +85,7 @@ export function encodeHeader({ index, term, bytes }: SnapshotInfo): Uint8Array {
   return header;
 }
 
-/** A snapshot that cannot be trusted. What to do depends on what else there is, so the caller adds that. */
+/** A snapshot that cannot be trusted. The remedy depends on the other files, so the caller adds the hint. */
 export function damage(file: string, offset: number, what: string): DamageError {
   return new DamageError(`${file} is damaged at byte ${offset}: ${what}`, file, offset);
 }

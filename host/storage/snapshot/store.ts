@@ -41,8 +41,10 @@ export interface SnapshotWriter {
 export interface SnapshotStore {
   /** Where the snapshots are stored, for messages. */
   readonly place: string;
-  /** A node that starts takes the place for itself, until `close`. Throws a {@link StorageError} if another node of this
-   * process has it: each would load and remove the snapshots of both. */
+  /**
+   * A node that starts reserves the store for itself, until `close`. Throws a {@link StorageError} if another node of
+   * this process has it: each would load and remove the snapshots of both.
+   */
   reserve?(): void;
   /**
    * Finds the stored snapshots, and deletes those that were never committed. Call it after the log's storage was

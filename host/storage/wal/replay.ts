@@ -69,7 +69,7 @@ export class Replay {
   private compact(index: number): void {
     this.state.compact(index);
     if (this.state.lastIndex > 0) return;
-    // All entries are gone. Those after a snapshot may have lower terms than what it replaced.
+    // All entries are gone. Entries after a snapshot may have lower terms than the entries that it replaced.
     this.index.clear();
   }
 

@@ -13,7 +13,7 @@ import { SCALARS, scalar } from "./model.mjs";
  * @property {string | undefined} group
  * @property {string} file
  *
- * @typedef {object} Scope What an expression may refer to.
+ * @typedef {object} Scope The names that an expression may refer to.
  * @property {(group: string | undefined, name: string, file: string) => Declared | undefined} constant
  *   A constant of a group, or, without one, of the file itself.
  * @property {(struct: string, field: string | undefined) => number | undefined} offsetOf

@@ -81,7 +81,7 @@ export function scalar(type) {
  * @property {string | undefined} result A key of SCALARS, or undefined for void.
  * @property {string} resultDoc
  *
- * @typedef {object} Section What one file of assembly/abi/ declares.
+ * @typedef {object} Section The declarations of one file of assembly/abi/.
  * @property {string} path The file.
  * @property {string} title
  * @property {string} doc The file's opening comment.

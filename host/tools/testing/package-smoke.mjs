@@ -89,7 +89,7 @@ async function pack(directory) {
 
 /**
  * @param {readonly string[]} files
- * @returns {string | undefined} What is wrong with the list of packed files.
+ * @returns {string | undefined} The error in the list of packed files.
  */
 export function checkFiles(files) {
   const missing = REQUIRED_FILES.filter((file) => !files.includes(file));

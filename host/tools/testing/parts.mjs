@@ -20,7 +20,7 @@ import { runVitest } from "./vitest.mjs";
  * @property {number} [skipped]
  *
  * @typedef {object} Part
- * @property {string} name What it is called on the command line and in the summary.
+ * @property {string} name Its name on the command line and in the summary.
  * @property {string} title
  * @property {number} cores How many it keeps busy. With 0, it runs beside whatever does.
  * @property {readonly string[]} [after] Parts that it waits for, beside the build.

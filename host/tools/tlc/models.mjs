@@ -23,7 +23,7 @@ import { configuration, set, value } from "./text.mjs";
  * @property {number[]} [slowDisks]
  * @property {number[]} [snapshots] Who saves them.
  * @property {boolean} [preVotes]
- * @property {boolean} [refusals] What comes from an earlier term is answered.
+ * @property {boolean} [refusals] Messages of an earlier term get a response.
  *
  * @typedef {Bounds & {
  *   name: string,
@@ -33,7 +33,7 @@ import { configuration, set, value } from "./text.mjs";
  * }} Model
  *
  * @typedef {object} Result
- * @property {string} line What came of it.
+ * @property {string} line The outcome.
  * @property {string | undefined} problem
  */
 

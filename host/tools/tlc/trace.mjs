@@ -21,7 +21,7 @@ const RUN_PROPERTIES = [...PROPERTIES, "MemoryRises"];
  * @typedef {object} Verdict
  * @property {number} lines Of the trace, the header not counted.
  * @property {number} explained How many of them, from the first on, are explained.
- * @property {string | undefined} problem What is wrong; undefined if the trace is accepted.
+ * @property {string | undefined} problem The error; undefined if the trace is accepted.
  */
 
 /**
@@ -36,7 +36,7 @@ export async function checkTraceFile(file) {
 
 /**
  * @param {string} text
- * @param {string} name What it is called.
+ * @param {string} name The name of the trace.
  * @returns {Promise<Verdict>}
  */
 export async function checkTrace(text, name) {

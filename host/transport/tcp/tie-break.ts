@@ -7,8 +7,8 @@
  *   the earlier one, because nodes connect only to peers that they have no connection to. The later one stays.
  * - A node connects again only after it has given up its previous connection: of two that the same node opened, its
  *   later one stays.
- * - What remains is two nodes that connected to each other at once. The connection that the node with the lower id
- *   opened stays.
+ * - The remaining case is two nodes that connected to each other at once. The connection that the node with the lower
+ *   id opened stays.
  */
 
 /** A connection on which both hellos have been exchanged. */

@@ -7,7 +7,7 @@ const CERTIFICATE = /-----BEGIN ((?:X509 |TRUSTED )?CERTIFICATE)-----.*?-----END
 /** In the two forms of keys that have a passphrase. */
 const ENCRYPTED = /-----BEGIN ENCRYPTED PRIVATE KEY-----|^Proc-Type: 4,ENCRYPTED/m;
 
-/** All certificates of a text, in their order. What cannot be read is passed over, as OpenSSL does. */
+/** All certificates of a text, in their order. Unreadable blocks are skipped, as OpenSSL does. */
 export function certificatesIn(text: string): X509Certificate[] {
   return [...text.matchAll(CERTIFICATE)].flatMap(([pem]) => {
     try {

@@ -1,6 +1,6 @@
 /**
  * Transport over UDP, for clusters with microcontrollers in them: one message a datagram, in the frames of the firmware
- * (udp-frame.ts). With keys they are encrypted and authenticated (seal/); without, nothing is.
+ * (udp-frame.ts). With keys they are encrypted and authenticated (aead/); without, nothing is.
  *
  * Members also exchange requests (rpc-format.ts) and hellos (hello.ts), in the same frames.
  *
@@ -303,7 +303,7 @@ export class UdpTransport implements Transport {
     return undefined;
   }
 
-  /** Why a message cannot be for this node. What is wrong beyond that, the core will say. */
+  /** Why a message cannot be for this node. The core reports all other errors. */
   #foreign(message: Uint8Array): string | undefined {
     if (message.length < Header.size) return `${message.length} bytes are not a message`;
     const view = viewOf(message);

@@ -7,9 +7,9 @@
  * - A step that fits and changes nothing may as well come first: it is linearized at once and for good.
  * - Of certain steps with the same effect that may come next, the one that must return first may as well come first. A
  *   possible step may as well swap with a certain one of the same effect.
- * - What follows a possible step depends on the state that it sets; otherwise it could be left out.
+ * - The step after a possible step depends on the state that it sets; otherwise it could be left out.
  * - A value is not overwritten while a certain step still requires it, unless a step that can set it again remains.
- * - What the step that must return first requires is set by a step that may come before it.
+ * - The value required by the step that must return first is set by a step that may come before it.
  */
 import { ConfigurationCache } from "./cache.js";
 import { Configuration, type Mark } from "./configuration.js";

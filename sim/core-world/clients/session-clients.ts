@@ -183,7 +183,7 @@ export class SessionClients {
   }
 
   /**
-   * The requests that must be repeated on a node so that every command is answered. Those in its log are still in
+   * The requests that must be repeated on a node so that every command is answered. Requests in its log are still in
    * flight.
    */
   *unasked(node: SimNode): Generator<Extract<Step, { do: "RETRY" }>> {

@@ -152,7 +152,7 @@ export class NodeSnapshots {
     return status;
   }
 
-  /** Loses the snapshot that is being received. What is durable stays, and the core must still be told of it. */
+  /** Loses the snapshot that is being received. A durable snapshot stays, and the core must still be told of it. */
   lost(): void {
     this.#incoming = null;
   }

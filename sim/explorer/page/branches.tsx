@@ -35,7 +35,7 @@ export function Branches({ player, state }: { player: Player; state: PlayerState
 function Difference({ divergence, player }: { divergence: Divergence; player: Player }) {
   const [here, there] = divergence.next;
   return (
-    <p class="parting">
+    <p class="divergence">
       <button type="button" onClick={() => player.seekPosition(divergence.position)}>
         They part here
       </button>

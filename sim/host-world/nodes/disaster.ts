@@ -34,7 +34,7 @@ const MAX_PRESENCE = 6_000_000;
 class Interrupted extends Error {}
 
 /** A remaining node, and the contents of its directory. */
-interface Survivor {
+interface RemainingNode {
   readonly host: SimulatedHost;
   readonly state: StoppedState;
 }
@@ -94,8 +94,8 @@ export class Disaster {
   }
 
   /** The node whose last entry has the highest term and, among those, the highest index. */
-  async #choose(): Promise<Survivor> {
-    let best: Survivor | undefined;
+  async #choose(): Promise<RemainingNode> {
+    let best: RemainingNode | undefined;
     for (const host of this.#left) {
       const state = await this.#atLast(host, (node) => node.read());
       const isBetter =

@@ -85,7 +85,7 @@ function headOf(length: number): Uint8Array {
 
 /** Puts messages together from the chunks in which they arrive. */
 export class FrameReader {
-  /** The bytes from `#start` to `#end` are unread. Those before belong to messages that were handed out. */
+  /** The bytes from `#start` to `#end` are unread. Earlier bytes belong to messages that were handed out. */
   #buffer: Uint8Array = NO_BYTES;
   #start = 0;
   #end = 0;

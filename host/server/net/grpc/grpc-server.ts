@@ -128,13 +128,13 @@ export class GrpcServer {
   }
 
   async *#requests({ request }: Method, stream: GrpcStream, call: Call): AsyncGenerator<unknown> {
-    const { turns } = this.#runtime;
+    const { turns: slicer } = this.#runtime;
     for await (const message of stream.messages(this.#options.maxMessageBytes)) {
       this.#checkDeadline(call);
       if (call.signal.aborted) return;
       yield decode(request, message);
       // A client that reconnects creates all its watches at once.
-      if (!turns.hasTime()) await turns.next();
+      if (!slicer.hasTime()) await slicer.next();
     }
   }
 

@@ -78,7 +78,7 @@ export class OwnAddressMonitor extends PeriodicMonitor {
   }
 }
 
-/** Whether this can be the address of who listens there. What a name stands for is not looked up. */
+/** Whether this can be the address of the listener there. Host names are not resolved. */
 function isAt(listening: SocketAddress, text: string | undefined): boolean {
   const [address] = usable(text ?? null);
   if (address === undefined || address.port !== listening.port) return false;

@@ -109,7 +109,7 @@ export class KeyWatchStream implements WatchStream {
     this.#queueControl({ kind: "canceled", id, header: this.#header() });
   }
 
-  /** Ends the watches that other rules no longer allow. */
+  /** Ends the watches that the changed auth store no longer allows. */
   endForbidden(): void {
     for (const watch of [...this.#watches.values()]) {
       const { permit, request } = watch;

@@ -67,7 +67,7 @@ export class Watches {
     this.#hub.restored();
   }
 
-  /** Ends those that the rules no longer allow. */
+  /** Ends the watches that the auth store no longer allows. */
   endForbidden(): void {
     for (const stream of this.#streams) stream.endForbidden();
   }

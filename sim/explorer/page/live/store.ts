@@ -20,7 +20,7 @@ export type Entry = v.InferOutput<typeof entrySchema>;
 const listSchema = v.object({ revision: v.number(), more: v.boolean(), keys: v.array(entrySchema) });
 type Page = v.InferOutput<typeof listSchema>;
 
-/** The keys with a prefix. Those with a further "/" stand together as a folder. */
+/** The keys with a prefix. Keys with a further "/" stand together as a folder. */
 export interface Listing {
   readonly folders: readonly string[];
   readonly keys: readonly Entry[];

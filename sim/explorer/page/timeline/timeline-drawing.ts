@@ -57,7 +57,10 @@ const LANE_COLOURS: Readonly<Record<number, keyof Colours | undefined>> = {
   [Lane.FOLLOWS]: "faint",
 };
 
-/** Marks that stand above the lanes, a row for each sort: elections, faults, commits. Those of a kind and pixel are one. */
+/**
+ * Marks that stand above the lanes, a row for each sort: elections, faults, commits. Marks of the same kind and pixel
+ * are merged.
+ */
 const SHOWN: Readonly<Record<number, { readonly colour: keyof Colours; readonly row: number }>> = {
   [Mark.ELECTION]: { colour: "leads", row: 0 },
   [Mark.MEMBERS]: { colour: "campaigns", row: 0 },

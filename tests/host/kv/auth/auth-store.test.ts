@@ -24,7 +24,7 @@ import { snapshotOf } from "../../session/session-tape.js";
 const SECRET = bytes("secret");
 const prefix = (text: string) => ({ key: bytes(text), end: prefixEnd(bytes(text)) });
 
-const rulesAfter = (...changes: AuthChange[]): AuthStore => changes.reduce(changedAuthStore, EMPTY_AUTH_STORE);
+const storeAfter = (...changes: AuthChange[]): AuthStore => changes.reduce(changedAuthStore, EMPTY_AUTH_STORE);
 
 const ROOT: AuthChange[] = [
   { kind: "addUser", user: "root", password: "hash" },
@@ -37,9 +37,9 @@ const ANN: AuthChange[] = [
   { kind: "grantRole", user: "ann", role: "app" },
 ];
 
-function errorOf(rules: AuthStore, change: AuthChange): string {
+function errorOf(authStore: AuthStore, change: AuthChange): string {
   try {
-    changedAuthStore(rules, change);
+    changedAuthStore(authStore, change);
     return "none";
   } catch (error) {
     if (error instanceof StoreError) return error.code;
@@ -48,7 +48,7 @@ function errorOf(rules: AuthStore, change: AuthChange): string {
 }
 
 describe("a change", () => {
-  const rules = rulesAfter(...ROOT, ...ANN, ENABLE);
+  const authStore = storeAfter(...ROOT, ...ANN, ENABLE);
 
   test.each([
     ["ErrUserAlreadyExist", { kind: "addUser", user: "ann", password: "" }],
@@ -67,20 +67,20 @@ describe("a change", () => {
       { kind: "grantPermission", role: "app", permission: { kind: "read", key: bytes("b"), end: bytes("a") } },
     ],
   ] as const)("is refused with %s when it is %o", (code, change) => {
-    expect(errorOf(rules, change)).toBe(code);
+    expect(errorOf(authStore, change)).toBe(code);
   });
 
   test("users cannot be made to log in while nobody could let them out again", () => {
     expect(errorOf(EMPTY_AUTH_STORE, ENABLE)).toBe("ErrRootUserNotExist");
-    expect(errorOf(rulesAfter(...ROOT.slice(0, 1)), ENABLE)).toBe("ErrRootRoleNotExist");
+    expect(errorOf(storeAfter(...ROOT.slice(0, 1)), ENABLE)).toBe("ErrRootRoleNotExist");
   });
 
   test("a role that is deleted is taken from its users", () => {
-    expect(changedAuthStore(rules, { kind: "deleteRole", role: "app" }).users.get("ann")?.roles).toEqual([]);
+    expect(changedAuthStore(authStore, { kind: "deleteRole", role: "app" }).users.get("ann")?.roles).toEqual([]);
   });
 
   test("what is so already makes no new revision", () => {
-    expect(changedAuthStore(rules, { kind: "grantRole", user: "ann", role: "app" })).toBe(rules);
+    expect(changedAuthStore(authStore, { kind: "grantRole", user: "ann", role: "app" })).toBe(authStore);
   });
 });
 
@@ -93,10 +93,10 @@ describe("a user", () => {
     { kind: "readwrite", key: bytes("n"), end: bytes("o") },
   ] as const;
   const grants = permissions.map((permission): AuthChange => ({ kind: "grantPermission", role: "app", permission }));
-  const rules = rulesAfter(...ROOT, ...ANN, ...grants, ENABLE);
-  const ann: Identity = { kind: "user", name: "ann", since: rules.users.get("ann")?.since };
+  const authStore = storeAfter(...ROOT, ...ANN, ...grants, ENABLE);
+  const ann: Identity = { kind: "user", name: "ann", since: authStore.users.get("ann")?.since };
   const may = (required: RequiredPermission, identity: Identity = ann) =>
-    authorize(rules, identity, [required])?.code ?? "yes";
+    authorize(authStore, identity, [required])?.code ?? "yes";
 
   test.each([
     ["yes", { kind: "read", key: bytes("r/1") }],
@@ -133,7 +133,7 @@ describe("a user", () => {
         const found = sorted.find((one) => one >= Buffer.from(key).toString());
         return found === undefined ? undefined : bytes(found);
       };
-      const problem = authorize(rules, ann, [{ kind: "each", access: "write", from }])?.message ?? "yes";
+      const problem = authorize(authStore, ann, [{ kind: "each", access: "write", from }])?.message ?? "yes";
       expect(looks).toBeLessThan(6);
       return problem;
     };
@@ -148,7 +148,7 @@ describe("a user", () => {
   });
 
   test("with the role root may do everything, and so may a node", () => {
-    const root = { kind: "user", name: "root", since: rules.users.get("root")?.since } as const;
+    const root = { kind: "user", name: "root", since: authStore.users.get("root")?.since } as const;
     for (const identity of [root, { kind: "node" } as const]) {
       expect(may({ kind: "root" }, identity)).toBe("yes");
       expect(may({ kind: "write", key: NO_END, end: NO_END }, identity)).toBe("yes");
@@ -156,7 +156,7 @@ describe("a user", () => {
   });
 
   test("is nobody any more after a new password, except by certificate", () => {
-    const changed = changedAuthStore(rules, { kind: "changePassword", user: "ann", password: "new" });
+    const changed = changedAuthStore(authStore, { kind: "changePassword", user: "ann", password: "new" });
     const read: RequiredPermission[] = [{ kind: "read", key: bytes("k") }];
     expect(authorize(changed, ann, read)?.code).toBe("ErrInvalidAuthToken");
     expect(authorize(changed, { kind: "user", name: "ann", since: undefined }, read)).toBeUndefined();
@@ -168,8 +168,8 @@ describe("a user", () => {
 });
 
 test("tokens end when users are turned off and on again", () => {
-  const rules = rulesAfter(...ROOT, ENABLE);
-  const again = changedAuthStore(changedAuthStore(rules, { kind: "disable" }), {
+  const authStore = storeAfter(...ROOT, ENABLE);
+  const again = changedAuthStore(changedAuthStore(authStore, { kind: "disable" }), {
     kind: "enable",
     secret: bytes("other"),
   });
@@ -185,7 +185,7 @@ describe("members", () => {
     const apply = (entry: Uint8Array) => machine.apply(entry, { index: ++index, term: 1 });
     apply(encodeRequest({ kind: "clusterVersion", version: 2 }, requestId));
     for (const request of requests) {
-      const { isEnabled, revision } = machine.space.rules;
+      const { isEnabled, revision } = machine.space.authStore;
       apply(guarded(encodeRequest(request, requestId), isEnabled ? revision : 0));
     }
     return { machine, apply };
@@ -196,7 +196,7 @@ describe("members", () => {
   test("have the same rules from a snapshot as from the log", () => {
     const { machine } = machineWith(...all);
     const restored = KvMachine.restore(snapshotOf(machine));
-    expect(restored.space.rules).toEqual(machine.space.rules);
+    expect(restored.space.authStore).toEqual(machine.space.authStore);
     expect(restored.space.clusterVersion).toBe(2);
     expect(restored.digest()).toBe(machine.digest());
   });
@@ -204,8 +204,10 @@ describe("members", () => {
   test("take no token of the cluster whose backup they began with, wherever the pieces of it end", () => {
     const { apply, machine } = machineWith(...all);
     const put = encodeCommand({ kind: "put", key: "a", value: bytes("1") });
-    apply(guarded(encodeEnvelope({ kind: "keyed", time: 1, key: "once", command: put }), machine.space.rules.revision));
-    const { secret, ...others } = machine.space.rules;
+    apply(
+      guarded(encodeEnvelope({ kind: "keyed", time: 1, key: "once", command: put }), machine.space.authStore.revision),
+    );
+    const { secret, ...others } = machine.space.authStore;
     const configuration = encodeConfiguration([{ id: 1 }]);
     const image = Buffer.concat([configuration, snapshotOf(machine)]);
     for (const size of [1, 100, image.length]) {
@@ -217,9 +219,9 @@ describe("members", () => {
       const renewed = Buffer.concat([...pieces]);
       expect(renewed).toHaveLength(image.length);
       const restored = KvMachine.restore(renewed.subarray(configuration.length));
-      expect(restored.space.rules).toMatchObject(others);
-      expect(restored.space.rules.secret).toHaveLength(secret.length);
-      expect(restored.space.rules.secret).not.toEqual(secret);
+      expect(restored.space.authStore).toMatchObject(others);
+      expect(restored.space.authStore.secret).toHaveLength(secret.length);
+      expect(restored.space.authStore.secret).not.toEqual(secret);
       expect(restored.get("a")).toEqual(machine.get("a"));
     }
   });
@@ -237,7 +239,7 @@ describe("members", () => {
     const { apply, machine } = machineWith(...all);
     const put = encodeCommand({ kind: "put", key: "a", value: bytes("1") });
     const keyed = encodeEnvelope({ kind: "keyed", time: 1, key: "once", command: put });
-    const { revision } = machine.space.rules;
+    const { revision } = machine.space.authStore;
     for (const entry of [put, keyed]) {
       expect(apply(entry)).toMatchObject({ kind: "outdated" });
       expect(apply(guarded(entry, revision - 1))).toMatchObject({ kind: "outdated" });
@@ -252,7 +254,7 @@ describe("members", () => {
     machine.apply(encodeRequest({ kind: "clusterVersion", version: 1 }, requestId), { index: 1, term: 1 });
     const [first] = all;
     if (first !== undefined) machine.apply(encodeRequest(first, requestId), { index: 2, term: 1 });
-    expect(machine.space.rules).toBe(EMPTY_AUTH_STORE);
+    expect(machine.space.authStore).toBe(EMPTY_AUTH_STORE);
     // The format that they read.
     expect(Buffer.from(snapshotOf(machine)).includes(Buffer.of(3, 1, 0, 0, 0, 0, 0, 0, 0))).toBe(true);
   });

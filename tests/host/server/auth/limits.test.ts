@@ -50,7 +50,7 @@ test.each([
 });
 
 /** Users whose passwords cost little to check. */
-async function rulesOf(passwords: Passwords, ...names: readonly string[]): Promise<AuthStore> {
+async function authStoreOf(passwords: Passwords, ...names: readonly string[]): Promise<AuthStore> {
   const users = names.map(async (name): Promise<[string, User]> => {
     return [name, { name, password: await passwords.hash(name), since: 1, roles: [] }];
   });
@@ -61,9 +61,9 @@ test("the same wrong password counts once, is not hashed again, and may be right
   const passwords = new Passwords(CHEAP);
   const hashed = vi.spyOn(passwords, "fits");
   const authenticator = new Authenticator(passwords);
-  const [before, after] = [await rulesOf(passwords, "ann"), await rulesOf(passwords, "ann", "bob")];
-  const logIn = (name: string, password: string, rules = before) =>
-    authenticator.logIn({ name, password }, { address: "10.0.0.1" }, rules);
+  const [before, after] = [await authStoreOf(passwords, "ann"), await authStoreOf(passwords, "ann", "bob")];
+  const logIn = (name: string, password: string, authStore = before) =>
+    authenticator.logIn({ name, password }, { address: "10.0.0.1" }, authStore);
   for (let i = 0; i < 20; i++) expect(await logIn("bob", "bob")).toMatchObject({ problem: { code: "ErrAuthFailed" } });
   expect(hashed).toHaveBeenCalledTimes(1);
   expect(await logIn("ann", "ann")).toMatchObject({ name: "ann" });
@@ -75,9 +75,9 @@ test("a right password keeps nobody waiting, however many come at a time, and af
   const passwords = new Passwords(CHEAP);
   const authenticator = new Authenticator(passwords, { now: () => now, timeOfDay: Date.now });
   const names = Array.from({ length: 8 }, (_, i) => `user-${i}`);
-  const rules = await rulesOf(passwords, ...names);
+  const authStore = await authStoreOf(passwords, ...names);
   const logIn = (name: string, password = name) =>
-    authenticator.logIn({ name, password }, { address: "10.0.0.1" }, rules);
+    authenticator.logIn({ name, password }, { address: "10.0.0.1" }, authStore);
   for (let i = 0; i < 5; i++) await logIn("user-0", `wrong-${i}`);
   expect(await logIn("user-0")).toMatchObject({ problem: { code: "ErrTooManyRequests" } });
   now += 1000;
@@ -99,9 +99,9 @@ describe("a password that the node has accepted before", () => {
     const clock = { now: 0 };
     const passwords = new Passwords(CHEAP);
     const authenticator = new Authenticator(passwords, { now: () => clock.now, timeOfDay: Date.now });
-    const rules = await rulesOf(passwords, "ann", "bob");
+    const authStore = await authStoreOf(passwords, "ann", "bob");
     const logIn = async (address: string, name: string, password = name) =>
-      authenticator.logIn({ name, password }, { address }, rules);
+      authenticator.logIn({ name, password }, { address }, authStore);
     const guess = async (address: string, name: string, count: number) => {
       for (let i = 0; i < count; i++) await logIn(address, name, `guess-${i}`);
     };
@@ -143,10 +143,10 @@ describe("a password that the node has accepted before", () => {
 test("thousands of clients with one password, and a hundred users at one address, log in at once", async () => {
   const passwords = new Passwords(CHEAP);
   const names = Array.from({ length: 100 }, (_, i) => `user-${i}`);
-  const rules = await rulesOf(passwords, "service", ...names);
+  const authStore = await authStoreOf(passwords, "service", ...names);
   const authenticator = new Authenticator(passwords);
   const logIn = async (name: string, address: string) =>
-    authenticator.logIn({ name, password: name }, { address }, rules);
+    authenticator.logIn({ name, password: name }, { address }, authStore);
   const instances = Array.from({ length: 2 * MAX_WAITING }, (_, i) => logIn("service", `10.1.${i >> 8}.${i & 255}`));
   const all = await Promise.all([...instances, ...names.map((name) => logIn(name, "10.0.0.1"))]);
   expect(all.filter(({ kind }) => kind !== "user")).toEqual([]);
@@ -155,13 +155,15 @@ test("thousands of clients with one password, and a hundred users at one address
 test("a token does not expire during the call that it opened, unless the secret changes", () => {
   let now = 0;
   const authenticator = new Authenticator(new Passwords(CHEAP), { now: () => now, timeOfDay: () => now });
-  const rules = { ...EMPTY_AUTH_STORE, secret: Buffer.from("secret") };
-  const stream = { authorization: tokenOf(rules, { name: "ann", since: 7 }, 0) };
-  expect(authenticator.identify(stream, rules)).toMatchObject({ name: "ann" });
+  const authStore = { ...EMPTY_AUTH_STORE, secret: Buffer.from("secret") };
+  const stream = { authorization: tokenOf(authStore, { name: "ann", since: 7 }, 0) };
+  expect(authenticator.identify(stream, authStore)).toMatchObject({ name: "ann" });
   now += 7_200_000;
-  expect(authenticator.identify(stream, { ...rules, secret: Buffer.from("secret") })).toMatchObject({ name: "ann" });
-  expect(authenticator.identify({ ...stream }, rules)).toMatchObject({ kind: "stranger" });
-  expect(authenticator.identify(stream, { ...rules, secret: Buffer.from("other") })).toMatchObject({
+  expect(authenticator.identify(stream, { ...authStore, secret: Buffer.from("secret") })).toMatchObject({
+    name: "ann",
+  });
+  expect(authenticator.identify({ ...stream }, authStore)).toMatchObject({ kind: "stranger" });
+  expect(authenticator.identify(stream, { ...authStore, secret: Buffer.from("other") })).toMatchObject({
     kind: "stranger",
   });
 });
@@ -194,27 +196,30 @@ test("a network of IPv6 counts as one address, and so does IPv4 in either form",
 });
 
 test("a token ends after an hour, and is worth nothing with another secret", () => {
-  const rules = { ...EMPTY_AUTH_STORE, secret: Buffer.from("secret") };
-  const token = tokenOf(rules, { name: "ann", since: 7 }, 1000);
-  expect(verifyToken(rules, token, 4600)).toEqual({ kind: "user", name: "ann", since: 7 });
-  expect(verifyToken(rules, token, 4601)).toMatchObject({ kind: "stranger", problem: { code: "ErrInvalidAuthToken" } });
-  expect(verifyToken({ ...rules, secret: Buffer.from("other") }, token, 1000).kind).toBe("stranger");
+  const authStore = { ...EMPTY_AUTH_STORE, secret: Buffer.from("secret") };
+  const token = tokenOf(authStore, { name: "ann", since: 7 }, 1000);
+  expect(verifyToken(authStore, token, 4600)).toEqual({ kind: "user", name: "ann", since: 7 });
+  expect(verifyToken(authStore, token, 4601)).toMatchObject({
+    kind: "stranger",
+    problem: { code: "ErrInvalidAuthToken" },
+  });
+  expect(verifyToken({ ...authStore, secret: Buffer.from("other") }, token, 1000).kind).toBe("stranger");
   expect(verifyToken(EMPTY_AUTH_STORE, token, 1000).kind).toBe("stranger");
   for (const bad of ["", ".", "a.b", `${token}x`, `x${token}`])
-    expect(verifyToken(rules, bad, 1000).kind).toBe("stranger");
+    expect(verifyToken(authStore, bad, 1000).kind).toBe("stranger");
 });
 
 test("a token that was just checked is not checked again, unless the secret is another", () => {
   let now = 0;
   const tokens = new TokenCache({ now: () => now, timeOfDay: Date.now });
-  const rules = { ...EMPTY_AUTH_STORE, secret: Buffer.from("secret") };
-  const token = tokenOf(rules, { name: "ann", since: 7 });
-  const first = tokens.of(rules, token, {});
+  const authStore = { ...EMPTY_AUTH_STORE, secret: Buffer.from("secret") };
+  const token = tokenOf(authStore, { name: "ann", since: 7 });
+  const first = tokens.of(authStore, token, {});
   expect(first).toMatchObject({ name: "ann" });
-  expect(tokens.of(rules, token, {})).toBe(first);
-  expect(tokens.of({ ...rules, secret: Buffer.from("other") }, token, {}).kind).toBe("stranger");
+  expect(tokens.of(authStore, token, {})).toBe(first);
+  expect(tokens.of({ ...authStore, secret: Buffer.from("other") }, token, {}).kind).toBe("stranger");
   now += 1000;
-  expect(tokens.of(rules, token, {})).not.toBe(first);
+  expect(tokens.of(authStore, token, {})).not.toBe(first);
 });
 
 test("a password fits its own hash alone, and is not hashed twice", async () => {

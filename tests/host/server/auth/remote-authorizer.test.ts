@@ -150,7 +150,7 @@ test("a learner that has not caught up lets the leader decide, and decides itsel
       },
     },
     memory,
-    rules: () => EMPTY_AUTH_STORE,
+    authStore: () => EMPTY_AUTH_STORE,
     refresh: () => caughtUp,
   });
   onTestFinished(() => unknown.stop());
@@ -187,7 +187,7 @@ test.each([
     },
     forwarder: { send: async () => (isReachable ? open : { kind: "unreachable", reason: "down" }) },
     memory: { hasUsers: false, keep: () => undefined },
-    rules: () => EMPTY_AUTH_STORE,
+    authStore: () => EMPTY_AUTH_STORE,
     refresh: async () => undefined,
   });
   onTestFinished(() => witness.stop());

@@ -89,7 +89,7 @@ test("users stay in force, and nobody may end a lease because its keys seem to b
   await store.users.change({ kind: "enable" });
   machine.vacate();
   const caller = { certified: { kind: "user", name: "ann", since: undefined } } as const;
-  expect(machine.space.rules.isEnabled).toBe(true);
+  expect(machine.space.authStore.isEnabled).toBe(true);
   await expect(store.leaseRevoke(id, { caller })).rejects.toEqual(ELSEWHERE);
   const renewal = store.leaseKeepAlive(id, { caller });
   load();

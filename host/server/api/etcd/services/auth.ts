@@ -28,16 +28,16 @@ export function authMethods(context: Context): Method[] {
   };
   return implement(AuthService, {
     AuthEnable: async (_, call) => {
-      const { rules } = await users.rules(LOGIN, context.limits(call));
-      if (!context.isSecure && rules.users.get(ROOT)?.password === "")
+      const { authStore } = await users.authStore(LOGIN, context.limits(call));
+      if (!context.isSecure && authStore.users.get(ROOT)?.password === "")
         throw etcdError(Code.FAILED_PRECONDITION, SHUT_OUT);
       return change({ kind: "enable" }, call);
     },
     AuthDisable: (_, call) => change({ kind: "disable" }, call),
     AuthStatus: async (_, call) => {
       // A client may ask this before it logs in.
-      const { header, rules } = await users.rules(LOGIN, { ...context.limits(call), caller: THIS_NODE });
-      return { header: context.header(header), enabled: rules.isEnabled, authRevision: rules.revision };
+      const { header, authStore } = await users.authStore(LOGIN, { ...context.limits(call), caller: THIS_NODE });
+      return { header: context.header(header), enabled: authStore.isEnabled, authRevision: authStore.revision };
     },
     Authenticate: async ({ name, password }, call) => {
       const { header, token } = await users.logIn(name, password, context.limits(call));
@@ -46,12 +46,12 @@ export function authMethods(context: Context): Method[] {
     UserAdd: ({ name: user, options, password }, call) =>
       change({ kind: "addUser", user, password: options?.noPassword === true ? undefined : password }, call),
     UserGet: async ({ name }, call) => {
-      const { header, rules } = await users.rules({ kind: "user", name }, context.limits(call));
-      return { header: context.header(header), roles: userOf(rules, name).roles };
+      const { header, authStore } = await users.authStore({ kind: "user", name }, context.limits(call));
+      return { header: context.header(header), roles: userOf(authStore, name).roles };
     },
     UserList: async (_, call) => {
-      const { header, rules } = await users.rules(ROOT_ROLE, context.limits(call));
-      return { header: context.header(header), users: [...rules.users.keys()].sort() };
+      const { header, authStore } = await users.authStore(ROOT_ROLE, context.limits(call));
+      return { header: context.header(header), users: [...authStore.users.keys()].sort() };
     },
     UserDelete: ({ name: user }, call) => change({ kind: "deleteUser", user }, call),
     UserChangePassword: ({ name: user, password }, call) => change({ kind: "changePassword", user, password }, call),
@@ -59,13 +59,13 @@ export function authMethods(context: Context): Method[] {
     UserRevokeRole: ({ name: user, role }, call) => change({ kind: "revokeRole", user, role }, call),
     RoleAdd: ({ name: role }, call) => change({ kind: "addRole", role }, call),
     RoleGet: async ({ role: name }, call) => {
-      const { header, rules } = await users.rules({ kind: "role", name }, context.limits(call));
-      const permissions = name === ROOT ? [ALL] : roleOf(rules, name);
+      const { header, authStore } = await users.authStore({ kind: "role", name }, context.limits(call));
+      const permissions = name === ROOT ? [ALL] : roleOf(authStore, name);
       return { header: context.header(header), perm: permissions.map(permissionMessage) };
     },
     RoleList: async (_, call) => {
-      const { header, rules } = await users.rules(ROOT_ROLE, context.limits(call));
-      return { header: context.header(header), roles: [...rules.roles.keys()].sort() };
+      const { header, authStore } = await users.authStore(ROOT_ROLE, context.limits(call));
+      return { header: context.header(header), roles: [...authStore.roles.keys()].sort() };
     },
     RoleDelete: ({ role }, call) => change({ kind: "deleteRole", role }, call),
     RoleGrantPermission: async ({ name: role, perm }, call) => {

@@ -20,7 +20,7 @@ export async function* snapshot(
   // The node may have learned of users while it waited.
   await context.admit(call, ROOT_ROLE);
   const { signal } = call;
-  const { turns } = context.store.runtime;
+  const { turns: slicer } = context.store.runtime;
   // The length comes first in the file, so the image is read twice. Both are of this moment.
   const { image: counted } = source.take();
   const { image, index, term } = source.take();
@@ -28,7 +28,7 @@ export async function* snapshot(
     let bytes = 0;
     for (const piece of counted) {
       bytes += piece.length;
-      if (!turns.hasTime()) await turns.next();
+      if (!slicer.hasTime()) await slicer.next();
       if (signal.aborted) return;
     }
     let remainingBytes = sealedBytes(bytes);
@@ -36,7 +36,7 @@ export async function* snapshot(
     for (const blob of sealedFile({ index, term, bytes }, image)) {
       remainingBytes -= blob.length;
       yield { header, remainingBytes, blob, version: ETCD_CLUSTER_VERSION };
-      if (!turns.hasTime()) await turns.next();
+      if (!slicer.hasTime()) await slicer.next();
       if (signal.aborted) return;
     }
   } catch (error) {

@@ -1,5 +1,5 @@
 /**
- * The place where a node keeps its durable data between two runs: memory, or a directory.
+ * A node's durable storage, which outlasts its runs: memory, or a directory.
  *
  * Fault model. A crash is that of a process: what was passed to the operating system stays, what was still in the
  * process is lost. In memory, every write is durable when it returns, so nothing is lost. Power failures and disks that
@@ -15,26 +15,26 @@ import type { SnapshotStore } from "../../host/storage/snapshot/store.js";
 import { WalStorage } from "../../host/storage/wal/wal.js";
 import type { Storage } from "../../host/traits/storage.js";
 
-/** Where one run of a node writes. */
-export interface Keeping {
+/** The log and the snapshots of one run of a node. */
+export interface NodeStorage {
   readonly storage: Storage;
   readonly snapshots: SnapshotStore;
   /** The node crashes: nothing more is written. */
   halt(): void;
 }
 
-/** Opens the place again for each run. */
-export type Place = () => Keeping;
+/** Opens the storage again for each run. */
+export type OpenStorage = () => NodeStorage;
 
 /** @param directory created if it does not exist; without one, everything is in memory */
-export function makePlace(directory: string | undefined): Place {
-  if (directory !== undefined) return () => keepOnDisk(directory);
+export function storageOpener(directory: string | undefined): OpenStorage {
+  if (directory !== undefined) return () => openOnDisk(directory);
   const storage = new MemoryStorage();
   const snapshots = new MemorySnapshotStore();
   return () => ({ storage, snapshots, halt: () => undefined });
 }
 
-function keepOnDisk(directory: string): Keeping {
+function openOnDisk(directory: string): NodeStorage {
   const fileSystem = new HaltingFileSystem();
   const storage = new WalStorage({ folder: directory, fileSystem });
   return {
