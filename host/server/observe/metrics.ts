@@ -92,8 +92,19 @@ function snakeCase(name: string): string {
   return name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
 }
 
+let processRegistry: Registry | undefined;
+
+/** Node's own metrics. They exist once, because their observers cannot be stopped and would keep a stopped server in memory. */
+function processMetrics(): Registry {
+  if (processRegistry === undefined) {
+    processRegistry = new Registry();
+    collectDefaultMetrics({ register: processRegistry });
+  }
+  return processRegistry;
+}
+
 export class Metrics {
-  readonly #registry = new Registry();
+  readonly #registry = Registry.merge([processMetrics()]);
   readonly #requests: Histogram<"method" | "route" | "status">;
   readonly #syncs: Histogram;
   readonly #leaderChanges: Counter;
@@ -103,7 +114,6 @@ export class Metrics {
 
   constructor(sources: MetricSources) {
     const registers = [this.#registry];
-    collectDefaultMetrics({ register: this.#registry });
     for (const [field, help] of entries(RAFT_GAUGES)) {
       this.#gauge(`metalraft_raft_${snakeCase(field)}`, help, () => sources.status()[field]);
     }
