@@ -59,6 +59,8 @@ class Run {
   readonly #clients: Clients;
   readonly #context: CheckContext;
   readonly #calls: Map<number, Call>;
+  /** A member has a state, so the log has decided the first version. */
+  #isFounded = false;
   readonly #taken: Step[] = [];
   readonly #moments: Moment[] = [];
 
@@ -124,12 +126,17 @@ class Run {
   #programOf(process: MemberProcess): Program {
     const { machine, previous } = this.simulation;
     const checked = new CheckedMachine(process.isUpgraded ? machine : (previous ?? machine), process, this.#context);
-    const replaced = (index: number, state: unknown, version: number) => void checked.replaced(index, state, version);
+    const replaced = (index: number, state: unknown, version: number) => {
+      this.#isFounded = true;
+      void checked.replaced(index, state, version);
+    };
     return { machine: checked.machine, observer: { replaced } };
   }
 
   #take(step: Step): void {
     const world = this.#world;
+    // A new member would found the cluster with its version, and the others rightly stop. That is no rolling upgrade.
+    if (step.kind === "upgrade" && !this.#isFounded) return;
     this.#taken.push(step);
     if (isCall(step)) {
       world.spawn(this.#clients.call(step));

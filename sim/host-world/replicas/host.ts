@@ -71,6 +71,11 @@ export class ReplicaHost implements MemberHost, ChaosTarget {
     return this.#process?.isUp === true ? this.#process.replica : undefined;
   }
 
+  /** Whether the member may be beyond repair, although its disk may look whole again. */
+  get isDamaged(): boolean {
+    return this.volume.isDamaged || this.#hasLostRecord;
+  }
+
   get ended(): Promise<void> {
     return this.#process?.ended ?? Promise.resolve();
   }
@@ -160,7 +165,7 @@ export class ReplicaHost implements MemberHost, ChaosTarget {
     const events = new Events();
     events.on("notice", ({ kind, message }) => {
       world.probe(`notice: ${kind}`);
-      if (kind === "record-damaged" && this.#wasDamaged) this.#hasLostRecord = true;
+      if (kind === "record-damaged" && (this.#wasDamaged || this.volume.isDamaged)) this.#hasLostRecord = true;
       // A state in memory is compared by value after each command.
       if (process.store === undefined || !incarnation.alive) return;
       if (kind === "digest-failed") world.violate("digests", `${message}.`);

@@ -1,5 +1,6 @@
 /** The operator of a cluster of replicas. It takes snapshots, transfers leadership, and replaces members by joining and leaving. */
 
+import { StoppedError } from "../../../host/node/errors.js";
 import type { ChaosOperator, ChaosTarget } from "../kernel/chaos.js";
 import type { MemberHost, ReplicaContext } from "./context.js";
 
@@ -57,15 +58,24 @@ export class ReplicaOperator implements ChaosOperator {
       while (world.isRunning && next.up === undefined) await world.sleep(PAUSE);
       old.state = "leaving";
       while (world.isRunning && !this.#isRemoved(old)) {
-        await world.within(TIMEOUT, async () =>
-          old?.up === undefined ? world.leader()?.node.removeMember(old?.id ?? 0) : old.up.leave(),
-        );
+        const leaving = old;
+        await world.within(TIMEOUT, () => this.#remove(leaving));
         await world.sleep(PAUSE);
       }
       old.retire();
       world.probe("members replaced");
       this.#leaving.shift();
     }
+  }
+
+  /** The member leaves, or the leader removes it. A late copy of its request to join may add a member again that has left. */
+  async #remove({ id, up }: MemberHost): Promise<void> {
+    try {
+      if (up !== undefined) return await up.leave();
+    } catch (error) {
+      if (!(error instanceof StoppedError)) throw error;
+    }
+    await this.world.leader()?.node.removeMember(id);
   }
 
   #isRemoved({ id }: MemberHost): boolean {

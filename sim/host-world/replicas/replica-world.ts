@@ -86,7 +86,7 @@ export class ReplicaWorld extends World implements ReplicaContext {
 
   mayDamage({ id }: { readonly id: number }): boolean {
     if (!this.faults.on || this.operator.isBusy || this.members.length < MIN_MEMBERS_FOR_DAMAGE) return false;
-    return this.members.every((host) => host.id === id || !host.volume.isDamaged);
+    return this.members.every((host) => host.id === id || !host.isDamaged);
   }
 
   addHost(): ReplicaHost {
