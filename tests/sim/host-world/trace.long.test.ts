@@ -57,7 +57,10 @@ describe("a trace", () => {
     expect(Object.values(none.result.faults).every((count) => count === 0)).toBe(true);
     expect(none.result).toMatchObject({ rule: null, elections: 1 });
     expect(none.trace.injections).toEqual([]);
-    const kills = trace.injections.filter(({ fault, what }) => fault === "kill" && what !== undefined);
+    // Without the other faults, no node joins.
+    const kills = trace.injections.filter(
+      ({ fault, node, what }) => fault === "kill" && what !== undefined && node <= none.result.nodes,
+    );
     // The first, and the last: with fewer faults more happens until then, and faults stop no sooner for that.
     const kept = [...kills.slice(0, 1), ...kills.slice(-1)];
     expect(kept).toHaveLength(2);
