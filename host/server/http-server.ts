@@ -275,7 +275,7 @@ export class HttpServer {
       budget: this.#store.budget,
       runtime: this.#runtime,
       timeout: this.#requestTimeout,
-      admit: () => this.#admit(context, route?.access),
+      admit: () => (route?.access === "store" ? undefined : this.#admit(context, route?.access)),
     });
     const route = findRoute(routes, context.target.path);
     const span = route === undefined ? undefined : this.#tracer?.http(request, route.path);
@@ -309,7 +309,8 @@ export class HttpServer {
       expectOwnCluster(this.#cluster(), context);
       const handle = findHandler(routes, route, context.method);
       if (context.method !== "GET") refuseForeignPage(context.request);
-      if (route?.access !== "store") await context.admit();
+      const admitted = context.admit();
+      if (admitted !== undefined) await admitted;
       if (route?.isConditional !== true && context.method !== "GET") refusePreconditions(context);
       return await handle(context);
     } catch (thrown) {

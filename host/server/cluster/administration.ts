@@ -43,8 +43,6 @@ type Rows = ReturnType<AdministeredNode["configuration"]>["members"];
 export interface Asked {
   readonly request: ForwardedRequest;
   readonly origin: Origin;
-  /** Checks the sender again before this node acts: it may have become the leader since it let the request in. */
-  readonly admit?: () => Promise<void>;
 }
 
 /** The members after the change. */
@@ -103,22 +101,20 @@ export class Administration {
   }
 
   #lead<Result>(
-    { admit, ...asked }: Asked,
+    { origin, request }: Asked,
     effect: "none" | "once" | "again",
     act: (remaining: number) => Promise<Result>,
     ask: (boards: Boards, remaining: number) => Promise<Result>,
   ): Promise<Outcome<Result>> {
     const { router, kind } = this.options;
     return router.run({
-      act: async (remaining) => {
-        await admit?.();
-        return act(remaining);
-      },
+      act,
       ask: kind.viaBoard(ask),
       isDoneHere: () => false,
       effect,
       hint: HINT,
-      ...asked,
+      request,
+      origin,
     });
   }
 }

@@ -54,6 +54,11 @@ export interface Origin {
   readonly isGone: boolean;
   /** The caller. A node that serves the request instead authorizes it. */
   readonly caller?: Caller | undefined;
+  /**
+   * Checks the caller before each attempt on this node, which may have learned of users since it let the request in.
+   * There is no promise if the work needs no such check, because it authorizes the caller itself.
+   */
+  admit?(): Promise<void> | undefined;
 }
 
 export interface Work<Result> {
@@ -160,13 +165,13 @@ export class LeaderRouter {
 
   #attempt<Result>(work: Work<Result>, remaining: number): Promise<Outcome<Result> | Retry> {
     const isHere = this.#options.node.isLeader || work.isDoneHere();
-    return isHere ? this.#act(work.act, work.effect, remaining) : this.#forward(work, remaining);
+    return isHere ? this.#act(work.act, work, remaining) : this.#forward(work, remaining);
   }
 
   /** The outcome, if it is known in time. A proposal cannot be withdrawn. */
   #act<Result>(
     act: Work<Result>["act"],
-    effect: Work<Result>["effect"],
+    { effect, origin }: Work<Result>,
     remaining: number,
   ): Promise<Outcome<Result> | Retry> {
     return new Promise((resolve, reject) => {
@@ -175,7 +180,7 @@ export class LeaderRouter {
         if (again !== undefined) resolve(again);
         else reject(error instanceof TooLargeError ? tooLarge("the command", error.limit) : error);
       };
-      const outcome = act(remaining);
+      const outcome = origin.admit?.()?.then(() => act(remaining)) ?? act(remaining);
       const cancel = this.#runtime.after(Math.max(0, Math.ceil(remaining)), () => {
         fail(new OutcomeUnknownError(`no outcome within ${Math.ceil(remaining)} ms`));
       });
@@ -202,7 +207,7 @@ export class LeaderRouter {
     }
     if (leader === 0) return retry("no leader", "no leader is known: is a quorum up?");
     const address = httpAddressOf(node, leader);
-    if (address === undefined && work.ask !== undefined) return this.#act(work.ask, work.effect, remaining);
+    if (address === undefined && work.ask !== undefined) return this.#act(work.ask, work, remaining);
     if (address === undefined) {
       const reason = `the HTTP address of node ${leader}, the leader, is not known here: has it one in the configuration?`;
       return retry("unreachable leader", reason);

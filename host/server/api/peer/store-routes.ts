@@ -90,10 +90,7 @@ async function take(
   checkRequest(body);
   const { method, url } = context;
   const outcome = await router.run({
-    act: async () => {
-      await context.admit();
-      return backend.take(body);
-    },
+    act: () => backend.take(body),
     effect: "again",
     isDoneHere: () => false,
     hint: WRITE_HINT,

@@ -151,11 +151,7 @@ class AdminRoutes {
 
 function asked(context: RequestContext, body: Uint8Array = new Uint8Array(0)): Asked {
   const { method, url } = context;
-  return {
-    request: { method, target: url, body, idempotencyKey: undefined },
-    origin: context,
-    admit: () => context.admit(),
-  };
+  return { request: { method, target: url, body, idempotencyKey: undefined }, origin: context };
 }
 
 async function answered(outcome: Promise<Outcome<unknown>>): Promise<BufferedResponse> {

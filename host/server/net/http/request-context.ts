@@ -14,8 +14,8 @@ export interface RequestContextOptions {
   readonly runtime?: Pick<ServerRuntime, "now"> | undefined;
   /** The time limit, in ms. */
   readonly timeout: number;
-  /** Rejects if the caller may not use the resource; by default everybody may. */
-  readonly admit?: (context: RequestContext) => Promise<void>;
+  /** Rejects if the caller may not use the resource; returns no promise if the resource needs no check. */
+  readonly admit?: () => Promise<void> | undefined;
 }
 
 export class RequestContext {
@@ -54,12 +54,12 @@ export class RequestContext {
   }
 
   /**
-   * Checks the caller's access to the resource. A handler that has waited for the cluster checks again, because the node
+   * Checks the caller's access to the resource. The check is repeated after a wait for the cluster, because the node
    * may have learned of users meanwhile.
    * @throws {HttpError} if the caller may not use the resource
    */
-  async admit(): Promise<void> {
-    await this.#admit?.(this);
+  admit(): Promise<void> | undefined {
+    return this.#admit?.();
   }
 
   /**

@@ -2,12 +2,13 @@
 
 import { createServer, type RequestListener } from "node:http";
 import { expect, onTestFinished, test } from "vitest";
+import { BusyError } from "../../../../host/node/errors.js";
 import { Forwarder } from "../../../../host/server/cluster/forwarder.js";
 import { LeaderRouter, type LeaderRouterOptions } from "../../../../host/server/cluster/leader-router.js";
 
 const request = { method: "GET", target: "/", body: new Uint8Array(0), idempotencyKey: undefined };
 
-function gatewayOf(leader: number, options: Partial<LeaderRouterOptions> = {}): LeaderRouter {
+function routerOf(leader: number, options: Partial<LeaderRouterOptions> = {}): LeaderRouter {
   return new LeaderRouter({
     node: {
       status: { id: 4, leader },
@@ -21,7 +22,7 @@ function gatewayOf(leader: number, options: Partial<LeaderRouterOptions> = {}): 
 
 test("a node that learns only now that it is a member reads by itself, and needs no address of the leader", async () => {
   let looks = 0;
-  const outcome = await gatewayOf(2).run({
+  const outcome = await routerOf(2).run({
     act: () => Promise.resolve("read"),
     isDoneHere: () => ++looks > 2,
     effect: "none",
@@ -35,7 +36,7 @@ test("a node that learns only now that it is a member reads by itself, and needs
 
 test("a node that was removed does not wait for a leader", async () => {
   let looks = 0;
-  const done = gatewayOf(0, { isRemoved: () => true }).run({
+  const done = routerOf(0, { isRemoved: () => true }).run({
     act: () => Promise.resolve("read"),
     // A caller that looks again has waited.
     isDoneHere: () => ++looks > 1,
@@ -45,6 +46,29 @@ test("a node that was removed does not wait for a leader", async () => {
     origin: { forwardedBy: undefined, deadline: performance.now() + 60_000, isGone: false },
   });
   await expect(done).rejects.toMatchObject({ status: 503, error: "no leader" });
+});
+
+test("the caller is checked before each attempt on this node, and a denial ends the request", async () => {
+  const steps: string[] = [];
+  const denial = new Error("the cluster has users by now");
+  const done = routerOf(4).run({
+    act: () => {
+      steps.push("act");
+      return Promise.reject(new BusyError());
+    },
+    isDoneHere: () => true,
+    effect: "again",
+    hint: "",
+    request,
+    origin: {
+      forwardedBy: undefined,
+      deadline: performance.now() + 60_000,
+      isGone: false,
+      admit: () => (steps.push("admit") === 1 ? Promise.resolve() : Promise.reject(denial)),
+    },
+  });
+  await expect(done).rejects.toBe(denial);
+  expect(steps).toEqual(["admit", "act", "admit"]);
 });
 
 /** The port of a node that answers, or does not. */
@@ -80,7 +104,7 @@ test.each([
       isLeader: false,
       configuration: () => ({ members }),
     } as unknown as LeaderRouterOptions["node"];
-    const router = gatewayOf(2, { node, forwarder });
+    const router = routerOf(2, { node, forwarder });
     const done = router.run({
       act: () => Promise.reject(new Error("only a leader can do it")),
       isDoneHere: () => false,

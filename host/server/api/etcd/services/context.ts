@@ -82,8 +82,8 @@ export class Context {
         get isGone() {
           return givesUp();
         },
+        admit: () => this.admit(call, method === "GET" ? LOGIN : ROOT_ROLE),
       },
-      admit: () => this.admit(call, method === "GET" ? LOGIN : ROOT_ROLE),
     };
   }
 }
