@@ -73,6 +73,8 @@ export interface LogSurvey {
 
 /** A damaged log that is locked but not open. */
 export interface Salvage {
+  /** How to go on without lost entries, if not with `metalraft recover`. */
+  readonly lossHint?: string;
   /**
    * Reads all files, and changes nothing.
    * @param snapshotIndex the index of the newest snapshot, intact or not
@@ -105,6 +107,11 @@ export interface LogRepair {
    * @returns whether a pass is complete
    */
   scrub(bytes: number): Promise<boolean>;
+  /**
+   * Only for a log that many nodes share. Its owner paces the scrubbing of them all, so an idle node needs no timer.
+   * @param scrub verifies the next chunk of the node's snapshots, and resolves with whether a pass is complete
+   */
+  paceScrubbing?(scrub: () => Promise<boolean>): void;
   /** Provides copies of lost entries. They stay in memory until the log is rewritten. */
   patch(first: number, entries: Uint8Array): void;
   /** Copies the log into new files. Rejects, and the log goes on, if an entry is lost or the disk is full. */

@@ -169,7 +169,8 @@ export class Healer {
 
   /** The node runs. */
   start(): void {
-    if (this.#live !== undefined || this.comparison !== undefined) this.#schedule(STEP_MS);
+    this.#options.storage.repair?.paceScrubbing?.(() => this.#scrubChunk());
+    if (this.#needsSteps) this.#schedule(STEP_MS);
   }
 
   stop(): void {
@@ -198,6 +199,21 @@ export class Healer {
     });
   }
 
+  get #needsSteps(): boolean {
+    if (this.comparison !== undefined || this.#live?.isDamaged === true) return true;
+    return this.#live !== undefined && this.#options.storage.repair?.paceScrubbing === undefined;
+  }
+
+  async #scrubChunk(): Promise<boolean> {
+    const { context } = this.#options;
+    if (!context.running || this.#live === undefined) return true;
+    if (this.#live.isDamaged) this.#schedule(0);
+    return this.#live.scrubChunk().catch((error: unknown) => {
+      context.fail(`node ${context.id} stopped while it checked its data`, error);
+      return true;
+    });
+  }
+
   #schedule(ms: number): void {
     if (this.#stopping.signal.aborted) return;
     this.#cancelStep();
@@ -206,7 +222,7 @@ export class Healer {
 
   #step(): void {
     const { context, storage } = this.#options;
-    this.#schedule(STEP_MS);
+    if (this.#needsSteps) this.#schedule(STEP_MS);
     if (!context.running) return;
     const fail = (error: unknown) => context.fail(`node ${context.id} stopped while it checked its data`, error);
     storage.repair?.committed(context.core.commit);

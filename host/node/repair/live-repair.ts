@@ -104,7 +104,7 @@ export class LiveRepair implements Holdings {
     try {
       if (this.#reported.size > 0) await this.#repair();
       else if (this.#skipped > 0 && this.#options.context.core.applied >= this.#skipped) this.#replaceSkipped();
-      else await this.#scrub();
+      else if (this.#options.log.paceScrubbing === undefined) await this.#scrub();
     } catch (error) {
       // The damage stays as it is, and reads of intact entries still work.
       if (!(error instanceof StorageError) && !(error instanceof SnapshotError)) throw error;
@@ -167,14 +167,19 @@ export class LiveRepair implements Holdings {
     });
   }
 
+  /** @returns whether a pass is complete */
+  async scrubChunk(): Promise<boolean> {
+    this.#pass ??= this.#verifyAll();
+    const { done = false } = await this.#pass.next();
+    if (done) this.#pass = undefined;
+    return done;
+  }
+
   async #scrub(): Promise<void> {
-    const pass = this.#pass ?? this.#verifyAll();
-    this.#pass = pass;
     this.#passSteps++;
     for (let chunks = 0; chunks < CHUNKS_PER_STEP; chunks++) {
-      if ((await pass.next()).done !== true) continue;
+      if (!(await this.scrubChunk())) continue;
       this.#rest = this.#reported.size > 0 ? 0 : REST_STEPS + REST_PER_STEP * (this.#passSteps - 1);
-      this.#pass = undefined;
       this.#passSteps = 0;
       return;
     }

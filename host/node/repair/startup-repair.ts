@@ -160,11 +160,11 @@ export class StartupRepair {
   }
 
   #report(verdict: Exclude<Verdict, { kind: "repair" }>, round: number): void {
-    const { cause, notice, onWaiting, peers } = this.#options;
+    const { cause, notice, onWaiting, peers, salvage } = this.#options;
     const message =
       verdict.kind === "lost"
         ? `no member has an intact copy of ${describeRanges(verdict.entries)}, which may have been committed. To go on ` +
-          "without, stop all members and run metalraft recover"
+          `without, ${salvage.lossHint ?? "stop all members and run metalraft recover"}`
         : `the repair needs an answer from ${verdict.silent.length === 0 ? "a member" : `node ${verdict.silent.join(", ")}`}`;
     if (peers.size === 0) {
       if (round < LONELY_ROUNDS) return;

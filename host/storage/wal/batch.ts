@@ -29,7 +29,7 @@ const RETAINED_BYTES = 8 * 1024 * 1024;
 export const MAX_BATCH_BYTES = 1024 * 1024 * 1024;
 /** Consecutive runs of entries share a record until it has this size. That saves headers and checksums, while a read of
  * one entry, which checks its whole record, stays cheap. */
-const SHARED_RECORD_BYTES = 64 * 1024;
+export const SHARED_RECORD_BYTES = 64 * 1024;
 
 const NONE = -1;
 
@@ -85,6 +85,11 @@ export class Batch {
     this.end = body + entries.length;
     this.highest = Math.max(this.highest, first + count - 1);
     return count;
+  }
+
+  /** The next run of entries begins a record. */
+  endRecord(): void {
+    this.shared = NONE;
   }
 
   /** Fills in the position of each record: the batch is written at `offset` of the segment with this salt, which is

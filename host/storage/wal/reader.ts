@@ -3,17 +3,18 @@
  * checked each time it is read from a file.
  */
 
-import { entrySizeAt } from "../../core/entry.js";
-import { DamageError, type EntryRun } from "../../traits/storage.js";
+import { entriesIn, entrySizeAt } from "../../core/entry.js";
+import { DamageError, type EntryRun, StorageError } from "../../traits/storage.js";
 import type { FileSystem, WalFile } from "../fs/file-system.js";
 import { both, type Prefetcher } from "../fs/prefetcher.js";
-import { Batch } from "./batch.js";
+import { Batch, SHARED_RECORD_BYTES } from "./batch.js";
 import { damage } from "./errors.js";
 import { FileWindow, WINDOW_BYTES } from "./file-window.js";
 import { RECORD_HEADER_BYTES } from "./format.js";
 import type { Log } from "./log.js";
 import type { RecordLocation } from "./log-index.js";
 import type { Segment } from "./segment.js";
+import { readLocation } from "./suspect.js";
 import { locateRecord } from "./tail.js";
 
 /** Entries in memory: `count` of them from index `first` on, in bytes[from, to). */
@@ -61,6 +62,22 @@ export class LogReader {
     }
     if (copied === 0) throw new Error(`read of entry ${index}: it does not fit into ${into.length} bytes`);
     return copied;
+  }
+
+  /** Up to `length` bytes of a segment from the entry at `index` on, without a check of its record. Empty if they cannot be read. */
+  readUnverified(index: number, length: number): Uint8Array {
+    const { first, offset, source } = this.log.index.find(index, this.log.state.last);
+    if (source instanceof Batch) return new Uint8Array(0);
+    const size = length + (index > first ? SHARED_RECORD_BYTES : 0);
+    try {
+      const bytes = readLocation(this.fs, { file: source.file, offset: offset + RECORD_HEADER_BYTES, size });
+      const skipped = [...entriesIn(bytes)].slice(0, index - first);
+      const from = skipped.reduce((sum, entry) => sum + entry.length, 0);
+      return bytes.subarray(from, skipped.length < index - first ? from : from + length);
+    } catch (error) {
+      if (error instanceof StorageError) return new Uint8Array(0);
+      throw error;
+    }
   }
 
   /** Fetches what {@link read} needs from the files for `length` bytes from `index` on, which is in the log. */

@@ -64,6 +64,16 @@ export interface WalOptions {
   readonly onSync?: (duration: number) => void;
 }
 
+/** Control of records and segments, for a log whose entries carry the logs of many groups. */
+export interface LogLayout {
+  /** The next append gets a record, and so a checksum, of its own. */
+  endRecord(): void;
+  /** The next batch begins a segment, so that a compaction can remove all present ones. */
+  endSegment(): void;
+  /** Up to `length` bytes from the entry at `index` on, although its record is damaged. */
+  readUnverified(index: number, length: number): Uint8Array;
+}
+
 /** The parts that exist only while the storage is open. */
 interface Parts {
   readonly log: Log;
@@ -84,6 +94,14 @@ interface Parts {
 export class WalStorage implements Storage {
   readonly repair: LogRepair = this.makeRepair();
   readonly owner: OwnerNote | undefined;
+  /** @internal */
+  readonly layout: LogLayout = {
+    endRecord: () => this.writable().index.collecting.endRecord(),
+    endSegment: () => {
+      this.openParts().writer.isRollDue = true;
+    },
+    readUnverified: (index, length) => this.openParts().reader.readUnverified(index, length),
+  };
   private readonly folder: string;
   private readonly segmentBytes: number;
   private readonly held: FolderLock | undefined;

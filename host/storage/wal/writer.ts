@@ -43,6 +43,8 @@ export class Writer {
   durable = 0;
   /** Set once a write or sync has failed. */
   failure: Error | undefined;
+  /** Whether the next batch begins a segment, even if the current one has room. */
+  isRollDue = false;
   /** Sequence number up to which writes should become durable. */
   private requested = 0;
   private running: Promise<void> | undefined;
@@ -188,7 +190,7 @@ export class Writer {
     const batch = this.log.index.swap();
     if ((this.rewritten !== undefined && (await this.replaceSegments(lastTerm))) || batch.end === 0) return;
     const isFull = this.active.end + batch.end > this.options.segmentBytes;
-    if (isFull && this.active.end > SEGMENT_HEADER_BYTES) await this.roll(before);
+    if (this.isRollDue || (isFull && this.active.end > SEGMENT_HEADER_BYTES)) await this.roll(before);
 
     const { active, file } = this;
     const offset = active.end;
@@ -272,6 +274,7 @@ export class Writer {
 
   /** Continues in a new segment; `state` is the log before the batch that will be its first. */
   private async roll(state: LogState): Promise<void> {
+    this.isRollDue = false;
     await this.mark;
     // Another owner may have a segment with that number.
     await this.confirm();
