@@ -7,7 +7,7 @@ import type { KvMachine } from "../../kv/machine.js";
 import type { EntryPosition } from "../../traits/machine.js";
 import { type ServerRuntime, SYSTEM_RUNTIME } from "../environment/runtime.js";
 import { HttpError } from "../net/http/http-error.js";
-import { IdleLimit } from "../net/http/idle-limit.js";
+import { IdleLimit } from "./idle-limit.js";
 import { type AdministeredNode, isWitness } from "./served-node.js";
 
 export interface BackupSourceOptions {

@@ -10,7 +10,7 @@ import type { Route } from "../../net/http/route.js";
 import type { CallHandler } from "../../net/http2/server.js";
 import type { RateLimiter } from "../../net/rate-limiter.js";
 import type { Tracer } from "../../net/tracer.js";
-import { toHttpError } from "../v1/store-errors.js";
+import { toHttpError } from "../v1/errors.js";
 import { STOPPED, toRpcError } from "./errors.js";
 import { JsonGateway } from "./json-gateway.js";
 import { guardAccess } from "./services/access-guard.js";

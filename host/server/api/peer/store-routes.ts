@@ -13,8 +13,8 @@ import { expectParameters, memberId } from "../../net/http/request-target.js";
 import { type BufferedResponse, jsonResponse } from "../../net/http/response.js";
 import type { RequestContext, Route } from "../../net/http/route.js";
 import type { NodeBackend } from "../../service/node-backend.js";
+import { permit } from "../v1/errors.js";
 import { leaseIdOf } from "../v1/lease-routes.js";
-import { permit } from "../v1/store-errors.js";
 
 interface StoreRoutesOptions {
   readonly node: Pick<AdministeredNode, "configuration" | "status">;

@@ -9,10 +9,10 @@ import type { RequestContext } from "../../net/http/request-context.js";
 import { ANY_LENGTH, type Consistency, consistencyOf, KEY_PREFIX, keyOf } from "../../net/http/request-target.js";
 import type { BufferedResponse } from "../../net/http/response.js";
 import type { Route } from "../../net/http/route.js";
+import { permit, refuse } from "./errors.js";
 import { KeyWrites, type KeyWritesOptions, TRANSACTION_PATH } from "./key-writes.js";
 import type { LocalState } from "./local-state.js";
 import { conditionalRead, entityTag, MOD_INDEX_HEADER } from "./preconditions.js";
-import { permit, refuse } from "./store-errors.js";
 
 /** The methods of the state machine that the routes call directly. */
 export type ReadableMachine = Pick<KvMachine, "get" | "size" | "logTime" | "space">;

@@ -14,10 +14,10 @@ import { expectParameters, keyOf } from "../../net/http/request-target.js";
 import { type BufferedResponse, errorResponse, jsonResponse } from "../../net/http/response.js";
 import type { StoreService } from "../../service/store-service.js";
 import { CommandWriter, type CommandWriterOptions } from "../../service/write/command-writer.js";
+import { refuse, withStore } from "./errors.js";
 import { idempotencyKeyOf, idempotentResponse, refuseIdempotencyKey } from "./idempotency.js";
 import { comparisonsOf, entityTag, preconditionFailed } from "./preconditions.js";
 import { requestIn, resultJson, richTransaction } from "./rich-transaction.js";
-import { refuse, withStore } from "./store-errors.js";
 import { formatTransaction, hasLongKey, parseTransaction } from "./txn-json.js";
 
 export const TRANSACTION_PATH = "/v1/txn";

@@ -13,8 +13,8 @@ import { expectParameters, KEY_PREFIX, keyOf } from "../../net/http/request-targ
 import { type BufferedResponse, jsonResponse } from "../../net/http/response.js";
 import type { RequestContext, Route } from "../../net/http/route.js";
 import type { StoreService } from "../../service/store-service.js";
+import { withStore } from "./errors.js";
 import { refuseIdempotencyKey } from "./idempotency.js";
-import { withStore } from "./store-errors.js";
 
 const PREFIX = "/v1/leases/";
 /** The longest JSON of a request for a lease, in bytes. */

@@ -14,8 +14,8 @@ import type { RequestContext, Route } from "../../net/http/route.js";
 import type { StoreService } from "../../service/store-service.js";
 import type { WatchEvent, WatchMessage, WatchStream } from "../../service/watch/watch-types.js";
 import { entryTexts } from "./entry-json.js";
+import { toHttpError, withStore } from "./errors.js";
 import type { LocalState } from "./local-state.js";
-import { toHttpError, withStore } from "./store-errors.js";
 
 const DEFAULT_LIMIT = 1000;
 const MAX_LIMIT = 10_000;

@@ -1,7 +1,7 @@
 /** The pieces of a backup, for a client that may stop reading. */
 
-import { type ServerRuntime, SYSTEM_RUNTIME } from "../../environment/runtime.js";
-import { HttpError } from "./http-error.js";
+import { type ServerRuntime, SYSTEM_RUNTIME } from "../environment/runtime.js";
+import { HttpError } from "../net/http/http-error.js";
 
 /** A client that takes longer for one piece has stopped. */
 const MAX_IDLE_MINUTES = 5;

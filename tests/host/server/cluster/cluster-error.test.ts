@@ -1,7 +1,7 @@
 /** The body of an HTTP error. */
 
 import { expect, test } from "vitest";
-import { outcomeUnknown } from "../../../../../host/server/net/http/http-error.js";
+import { outcomeUnknown } from "../../../../host/server/net/http/http-error.js";
 
 test("however many parts pass on that an outcome is unknown, it is said once", () => {
   const first = outcomeUnknown("the leader is gone", "read the key");

@@ -1,8 +1,8 @@
 /** Backups for clients that stop reading. */
 
 import { afterEach, expect, test, vi } from "vitest";
-import { IdleLimit } from "../../../../../host/server/net/http/idle-limit.js";
-import { collectGarbage } from "../../../../support/garbage.js";
+import { IdleLimit } from "../../../../host/server/cluster/idle-limit.js";
+import { collectGarbage } from "../../../support/garbage.js";
 
 const MINUTE = 60_000;
 
