@@ -10,7 +10,7 @@ import type { SocketAddress } from "../transport/address.js";
 import { type ClusterIds, NO_IDENTITY } from "../transport/cluster-identity.js";
 import { adminRoutes } from "./api/v1/admin-routes.js";
 import { clusterRoute } from "./api/v1/cluster-routes.js";
-import { permit } from "./api/v1/errors.js";
+import { fromCluster, permit } from "./api/v1/errors.js";
 import { keyRoutes, type ReadableMachine } from "./api/v1/key-routes.js";
 import { leaseRoutes } from "./api/v1/lease-routes.js";
 import { listRoutes } from "./api/v1/list-routes.js";
@@ -21,14 +21,16 @@ import { expectKnownHost, type HostCheckOptions } from "./auth/host-check.js";
 import { LOGIN, ROOT_ROLE } from "./auth/required-permissions.js";
 import type { Administration } from "./cluster/administration.js";
 import { expectOwnCluster } from "./cluster/cluster-check.js";
+import { ClusterError, outcomeUnknown } from "./cluster/cluster-error.js";
 import { type ClusterKind, SERVER_CLUSTER } from "./cluster/cluster-kind.js";
+import { CLUSTER_ERROR_TYPE, encodeError, fromHttp } from "./cluster/error-codec.js";
 import { LeaderHistory } from "./cluster/leader-history.js";
 import type { LeaderRouter } from "./cluster/leader-router.js";
 import type { AdministeredNode, ServedNode } from "./cluster/served-node.js";
 import { type ServerRuntime, SYSTEM_RUNTIME, sleep } from "./environment/runtime.js";
 import { ConnectionLimiter } from "./net/connection-limiter.js";
 import { refuseForeignPage, withoutDialog } from "./net/http/browsers.js";
-import { HttpError, type HttpErrorName, outcomeUnknown, unavailable } from "./net/http/http-error.js";
+import { HttpError, type HttpErrorName } from "./net/http/http-error.js";
 import { type LocalRequest, type LocalResponse, requestInProcess } from "./net/http/in-process.js";
 import type { HttpRequest, HttpResponse, RequestHandler } from "./net/http/message.js";
 import { RequestContext } from "./net/http/request-context.js";
@@ -86,6 +88,9 @@ export const DEFAULT_REQUEST_TIMEOUT_MS = 5000;
 /** The routes of the port for metrics and health, by name, and how many may be connected to it. */
 const PROBED = ["metrics", "healthz", "livez", "readyz"];
 const PROBE_SLOTS = 64;
+
+/** Not definite: the bug may have come after the command was proposed. */
+const BUG = new ClusterError("internal error", "see the log of this node", false);
 
 export class HttpServer {
   readonly #history = new LeaderHistory(() => this.#runtime.timeOfDay());
@@ -314,20 +319,29 @@ export class HttpServer {
       if (route?.isConditional !== true && context.method !== "GET") refusePreconditions(context);
       return await handle(context);
     } catch (thrown) {
-      const error = thrown instanceof StoppedError ? notRunning(thrown) : thrown;
-      if (error instanceof HttpError) {
-        this.refused(error.error);
-        return withoutDialog(errorResponse(error), context.request);
-      }
-      this.#onError(error);
-      // The error may have come after the command was proposed.
-      return jsonResponse(500, { error: "internal error", message: "see the log of this node", definite: false });
+      return this.#errorResponse(thrown instanceof StoppedError ? notRunning(thrown) : thrown, context);
     }
+  }
+
+  /** In the form that another node has asked for, or else in that of `/v1`. */
+  #errorResponse(error: unknown, context: RequestContext): BufferedResponse {
+    const isForNode = context.header("accept") === CLUSTER_ERROR_TYPE;
+    if (!(error instanceof HttpError || error instanceof ClusterError)) {
+      this.#onError(error);
+      const { code, definite, message } = BUG;
+      return isForNode ? encodeError(BUG, 500) : jsonResponse(500, { error: code, message, definite });
+    }
+    const http = error instanceof ClusterError ? fromCluster(error) : error;
+    this.refused(http.error);
+    if (!isForNode) return withoutDialog(errorResponse(http), context.request);
+    return encodeError(error instanceof ClusterError ? error : fromHttp(error), http.status, http.headers);
   }
 }
 
 /** The API listens before the node has started, and a request can outlast its stop. Neither is a bug. */
-function notRunning({ definite }: StoppedError): HttpError {
+function notRunning({ definite }: StoppedError): ClusterError {
   const reason = "this node is not running";
-  return definite ? unavailable("shutting down", `${reason}: ask another`) : outcomeUnknown(reason, "ask another node");
+  return definite
+    ? new ClusterError("shutting down", `${reason}: ask another`)
+    : outcomeUnknown(reason, "ask another node");
 }

@@ -12,6 +12,7 @@ import type { RequiredPermission } from "../../kv/auth/authorize.js";
 import { StoreError } from "../../kv/errors.js";
 import type { RaftNode } from "../../node/raft-node.js";
 import type { SocketAddress } from "../../transport/address.js";
+import { decodeError } from "../cluster/error-codec.js";
 import { type Forwarder, question } from "../cluster/forwarder.js";
 import { httpAddressOf, isWitness, keepsState } from "../cluster/served-node.js";
 import { type ServerRuntime, SYSTEM_RUNTIME } from "../environment/runtime.js";
@@ -198,11 +199,11 @@ export class RemoteAuthorizer {
     const timeout = caller.authorization === undefined ? RESPONSE_MS : PASSWORD_RESPONSE_MS;
     const outcome = await forwarder.send(address, question(target), timeout, caller);
     if (outcome.kind !== "answer") throw new Error(outcome.reason);
-    const { body, status } = outcome.response;
+    const { status } = outcome.response;
     // The first release has neither this route nor users.
     if (status === 200 || (status === 404 && !memory.hasUsers)) return "allowed";
     if (status !== 401 && status !== 403) throw new Error(`a member responds with ${status}`);
-    const { message } = JSON.parse(body.toString()) as { readonly message?: unknown };
-    return new StoreError(status === 401 ? "ErrInvalidAuthToken" : "ErrPermissionDenied", String(message));
+    const { message } = decodeError(outcome.response);
+    return new StoreError(status === 401 ? "ErrInvalidAuthToken" : "ErrPermissionDenied", message);
   }
 }

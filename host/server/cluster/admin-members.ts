@@ -3,7 +3,7 @@
 import type { MemberBody, MemberChange, MembersBody, NewMember, WantedMember } from "../../client/admin-body.js";
 import { MemberRole } from "../../core/abi.js";
 import type { MemberInfo } from "../../core/configuration.js";
-import { badRequest, HttpError } from "../net/http/http-error.js";
+import { ClusterError } from "./cluster-error.js";
 import { formatMemberAddress, MAX_ADDRESS_BYTES, parseMemberAddress } from "./member-address.js";
 import type { AdministeredNode } from "./served-node.js";
 
@@ -49,7 +49,7 @@ export function withMember(members: readonly Row[], wanted: NewMember): Edited {
     return undefined;
   }
   const message = `node ${id} is a member already, and not as it is described here: change it with PATCH`;
-  throw new HttpError(409, "bad change", message, true);
+  throw new ClusterError("member exists", message);
 }
 
 /** There is no member with this id; it cannot be removed. */
@@ -76,7 +76,8 @@ export function withChange(members: readonly Row[], id: number, change: MemberCh
 /** Exactly these members; what the request omits of an existing member stays as it is. */
 export function exactly(members: readonly Row[], wanted: readonly WantedMember[]): Edited {
   const rows = wanted.map((one, at) => {
-    if (wanted.findIndex(({ id }) => id === one.id) !== at) throw badRequest(`node ${one.id} is there twice`);
+    if (wanted.findIndex(({ id }) => id === one.id) !== at)
+      throw new ClusterError("bad request", `node ${one.id} is there twice`);
     return wantedRow(
       members.find(({ id }) => id === one.id),
       one,
@@ -88,7 +89,8 @@ export function exactly(members: readonly Row[], wanted: readonly WantedMember[]
 
 function wantedRow(there: Row | undefined, { http, id, priority, raft, role }: WantedMember): Row {
   if (there === undefined) {
-    if (raft === undefined) throw badRequest(`node ${id} is not a member yet: say where it is with "raft" and "http"`);
+    if (raft === undefined)
+      throw new ClusterError("bad request", `node ${id} is not a member yet: say where it is with "raft" and "http"`);
     const roles = role === "learner" ? MemberRole.LEARNER : MemberRole.VOTER;
     return { id, roles, priority: priority ?? 0, address: addressOf({ id, raft, http }) };
   }
@@ -113,12 +115,15 @@ function addressOf({
 }) {
   const address = formatMemberAddress({ raft, http });
   if (Buffer.byteLength(address) <= MAX_ADDRESS_BYTES) return address;
-  throw badRequest(`the addresses of node ${id} have more than ${MAX_ADDRESS_BYTES} bytes: use shorter names`);
+  throw new ClusterError(
+    "bad request",
+    `the addresses of node ${id} have more than ${MAX_ADDRESS_BYTES} bytes: use shorter names`,
+  );
 }
 
 function expectMember(members: readonly Row[], id: number): Row {
   const there = members.find((member) => member.id === id);
-  if (there === undefined) throw new HttpError(404, "unknown node", `node ${id} is not a member`, true);
+  if (there === undefined) throw new ClusterError("unknown node", `node ${id} is not a member`);
   return there;
 }
 

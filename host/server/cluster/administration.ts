@@ -17,12 +17,12 @@ import {
   UnknownNodeError,
 } from "../../node/errors.js";
 import { planChange } from "../../node/membership/change-plan.js";
-import { HttpError, type HttpErrorName } from "../net/http/http-error.js";
 import { type Edited, membersBody } from "./admin-members.js";
 import type { Boards } from "./boards.js";
+import { ClusterError, type ClusterErrorCode } from "./cluster-error.js";
 import type { ClusterKind } from "./cluster-kind.js";
 import type { ForwardedRequest } from "./forwarder.js";
-import type { LeaderRouter, Origin, Outcome } from "./leader-router.js";
+import type { LeaderRouter, Origin } from "./leader-router.js";
 import type { AdministeredNode } from "./served-node.js";
 
 const HINT = `GET ${MEMBERS_PATH} tells`;
@@ -33,7 +33,7 @@ export interface AdministrationOptions {
   readonly kind: ClusterKind;
   /** The clock of deadlines. */
   readonly now: () => number;
-  /** Rejects with a {@link HttpError} if one of these nodes does not understand what the log has already. */
+  /** Rejects with a {@link ClusterError} if one of these nodes does not understand what the log has already. */
   readonly expectCapable?: ((newMembers: Rows) => Promise<void>) | undefined;
 }
 
@@ -48,12 +48,12 @@ export interface Asked {
 /** The members after the change. */
 export type Edit = (members: Rows) => Edited;
 
-/** Each method throws a {@link HttpError} if the change was not made, or its outcome is unknown. */
+/** Each method throws a {@link ClusterError} if the change was not made, or its outcome is unknown. */
 export class Administration {
   constructor(private readonly options: AdministrationOptions) {}
 
   /** The members according to the leader. */
-  members(asked: Asked): Promise<Outcome<MembersBody>> {
+  members(asked: Asked): Promise<MembersBody> {
     const { node } = this.options;
     const act = async () => membersBody(node);
     return this.#lead(asked, "none", act, async () => {
@@ -63,7 +63,7 @@ export class Administration {
   }
 
   /** It can be repeated: if the members are already as requested, nothing changes. */
-  change(asked: Asked, edit: Edit, force = false): Promise<Outcome<ChangedBody>> {
+  change(asked: Asked, edit: Edit, force = false): Promise<ChangedBody> {
     const { expectCapable, node } = this.options;
     const change = (submit: (target: NonNullable<Edited>) => Promise<void>) => async (): Promise<ChangedBody> => {
       const { joint, members, pending } = node.configuration();
@@ -86,7 +86,7 @@ export class Administration {
   }
 
   /** Transfers the leadership to a node; to the best one if none is named. */
-  transfer(asked: Asked, to: number | undefined): Promise<Outcome<TransferredBody>> {
+  transfer(asked: Asked, to: number | undefined): Promise<TransferredBody> {
     const { node } = this.options;
     const act = async () => {
       const leader = to === node.status.id ? to : await refusing(() => node.transfer(to));
@@ -105,9 +105,9 @@ export class Administration {
     effect: "none" | "once" | "again",
     act: (remaining: number) => Promise<Result>,
     ask: (boards: Boards, remaining: number) => Promise<Result>,
-  ): Promise<Outcome<Result>> {
+  ): Promise<Result> {
     const { router, kind } = this.options;
-    return router.run({
+    const work = {
       act,
       ask: kind.viaBoard(ask),
       isDoneHere: () => false,
@@ -115,21 +115,22 @@ export class Administration {
       hint: HINT,
       request,
       origin,
-    });
+    };
+    return router.call(work, (json) => json as Result);
   }
 }
 
-/** How each error of the node is answered. If one is missing here, the leader router tries again. */
-const ERRORS: readonly (readonly [new (...args: never[]) => RaftError, number, HttpErrorName])[] = [
-  [ChangePendingError, 409, "change pending"],
-  [NotCaughtUpError, 409, "not caught up"],
-  [TransferFailedError, 409, "transfer failed"],
-  [UnknownNodeError, 404, "unknown node"],
-  [NoQuorumError, 409, "no quorum"],
-  [NoVoterError, 422, "no voter"],
-  [BadChangeError, 422, "bad change"],
-  [BadConfigurationError, 422, "bad change"],
-  [SnapshotError, 409, "snapshot failed"],
+/** The codes of the node's permanent errors. If one is missing here, the leader router tries again. */
+const ERRORS: readonly (readonly [new (...args: never[]) => RaftError, ClusterErrorCode])[] = [
+  [ChangePendingError, "change pending"],
+  [NotCaughtUpError, "not caught up"],
+  [TransferFailedError, "transfer failed"],
+  [UnknownNodeError, "unknown node"],
+  [NoQuorumError, "no quorum"],
+  [NoVoterError, "no voter"],
+  [BadChangeError, "bad change"],
+  [BadConfigurationError, "bad change"],
+  [SnapshotError, "snapshot failed"],
 ];
 
 /** Turns a permanent error of the node into an error of the request. */
@@ -137,8 +138,8 @@ export async function refusing<T>(act: () => Promise<T>): Promise<T> {
   try {
     return await act();
   } catch (error) {
-    for (const [kind, status, name] of ERRORS) {
-      if (error instanceof kind) throw new HttpError(status, name, error.message, error.definite);
+    for (const [kind, code] of ERRORS) {
+      if (error instanceof kind) throw new ClusterError(code, error.message, error.definite);
     }
     throw error;
   }

@@ -6,7 +6,7 @@ import { encodeConfiguration } from "../../core/configuration.js";
 import type { KvMachine } from "../../kv/machine.js";
 import type { EntryPosition } from "../../traits/machine.js";
 import { type ServerRuntime, SYSTEM_RUNTIME } from "../environment/runtime.js";
-import { HttpError } from "../net/http/http-error.js";
+import { ClusterError } from "./cluster-error.js";
 import { IdleLimit } from "./idle-limit.js";
 import { type AdministeredNode, isWitness } from "./served-node.js";
 
@@ -32,23 +32,24 @@ export class BackupSource {
   /**
    * Waits until the node has applied everything that was acknowledged before the request.
    * @param deadline by the runtime's clock
-   * @throws {HttpError} if there is no leader, or the node has no state
+   * @throws {ClusterError} if there is no leader, or the node has no state
    */
   async ready(deadline: number): Promise<void> {
     const { node } = this.options;
-    if (isWitness(node))
-      throw new HttpError(503, "no state", "this node is a witness, which has no state: ask another", true);
+    if (isWitness(node)) throw new ClusterError("no state", "this node is a witness, which has no state: ask another");
     let cancel: (() => void) | undefined;
     const late = new Promise<never>((_, reject) => {
       const reason = "no leader says what is committed: try again, or ask another node";
-      cancel = this.#runtime.after(Math.max(0, deadline - this.#runtime.now()), () => reject(noLeader(reason)));
+      cancel = this.#runtime.after(Math.max(0, deadline - this.#runtime.now()), () =>
+        reject(new ClusterError("no leader", reason)),
+      );
     });
     try {
       await Promise.race([node.read("index"), late]);
     } catch (error) {
-      if (error instanceof HttpError) throw error;
+      if (error instanceof ClusterError) throw error;
       const reason = reasonOf(error);
-      throw noLeader(`${reason}: try again, or ask another node`);
+      throw new ClusterError("no leader", `${reason}: try again, or ask another node`);
     } finally {
       cancel?.();
     }
@@ -61,8 +62,4 @@ export class BackupSource {
     const head = encodeConfiguration(node.configuration().members);
     return { index: applied, term, image: new IdleLimit(concatenated([head], machine.snapshot()), this.#runtime) };
   }
-}
-
-function noLeader(message: string): HttpError {
-  return new HttpError(503, "no leader", message, true);
 }

@@ -32,7 +32,7 @@ import { formatCluster } from "../../transport/tcp/hello.js";
 import type { RequestOptions, RpcClient } from "../../transport/udp/rpc-client.js";
 import { RpcKind, type RpcResponse, RpcStatus } from "../../transport/udp/rpc-format.js";
 import { type ServerRuntime, SYSTEM_RUNTIME, sleep } from "../environment/runtime.js";
-import { HttpError, outcomeUnknown } from "../net/http/http-error.js";
+import { ClusterError, outcomeUnknown } from "./cluster-error.js";
 
 /**
  * How long a board may take for its status before it gets a request, in ms: a dead one must not use up the request's
@@ -143,7 +143,7 @@ export class Boards {
    */
   async propose(command: Uint8Array, decoded: KvCommand, timeout: number): Promise<KvStoreResult> {
     const { code: result, index } = await this.#request({ kind: RpcKind.PROPOSE, payload: command, timeout });
-    if (result === Applied.OVER_LIMIT && index === NOT_PROPOSED) throw new HttpError(507, "full", HOLDS_LESS, true);
+    if (result === Applied.OVER_LIMIT && index === NOT_PROPOSED) throw new ClusterError("full", HOLDS_LESS);
     if (result === Applied.OVER_LIMIT) return { kind: "full", index };
     const reason = `the board answers ${result} to the command`;
     if (CHANGED_NOTHING.has(result)) return { kind: "rejected", index, reason };
@@ -163,7 +163,7 @@ export class Boards {
   /**
    * Lets the leading board change the members from the configuration at `base`. Resolves when this node knows that
    * the change, or a later one, is committed.
-   * @throws {RaftError}, and {HttpError} if this node cannot know the outcome
+   * @throws {RaftError}, and {ClusterError} if this node cannot know the outcome
    */
   async reconfigure({ flags, members }: ChangePlan, base: number, timeout: number): Promise<void> {
     const begun = this.#runtime.now();

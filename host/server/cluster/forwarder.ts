@@ -15,9 +15,9 @@ import {
   type MemberResponse,
 } from "../environment/member-client.js";
 import { type Caller, callerHeaders, FORWARDED_HEADER } from "../net/caller.js";
-import { HttpError, type HttpErrorName } from "../net/http/http-error.js";
 import type { Tracer } from "../net/tracer.js";
 import { clusterHeaders } from "./cluster-check.js";
+import { CLUSTER_ERROR_TYPE, decodeError } from "./error-codec.js";
 
 export { DEFINITE_HEADER, FORWARDED_HEADER, TIMEOUT_HEADER };
 
@@ -52,13 +52,15 @@ export interface ForwardedRequest {
   readonly body: Uint8Array;
   /** The client's idempotency key, if it gave one. */
   readonly idempotencyKey: string | undefined;
+  /** Whether this node reads the response itself, and so asks for typed errors. Otherwise it relays the response to its client. */
+  readonly isCall?: boolean;
 }
 
 const NO_BYTES = new Uint8Array(0);
 
 /** A request of this node itself to another one. */
 export function question(target: string): ForwardedRequest {
-  return { method: "GET", target, body: NO_BYTES, idempotencyKey: undefined };
+  return { method: "GET", target, body: NO_BYTES, idempotencyKey: undefined, isCall: true };
 }
 
 /** With only the headers to forward. */
@@ -92,7 +94,7 @@ export class Forwarder {
    */
   async send(
     to: SocketAddress,
-    { method, target, body, idempotencyKey }: ForwardedRequest,
+    { method, target, body, idempotencyKey, isCall }: ForwardedRequest,
     timeout: number,
     caller: Caller = {},
     watch?: (giveUp: (reason: Error) => void) => () => void,
@@ -105,6 +107,7 @@ export class Forwarder {
       ...(cluster && clusterHeaders(cluster())),
       ...callerHeaders(caller),
       ...(idempotencyKey === undefined ? {} : { [IDEMPOTENCY_HEADER]: idempotencyKey }),
+      ...(isCall === true ? { accept: CLUSTER_ERROR_TYPE } : {}),
       ...span?.headers,
     };
     const { maxResponseBytes } = this;
@@ -114,7 +117,7 @@ export class Forwarder {
     if (outcome.kind !== "answer") return outcome;
     if (outcome.response.status === MISDIRECTED) {
       onMisdirected?.();
-      return { kind: "unreachable", reason: `${to.host}:${to.port}: ${errorOf(outcome.response).message}` };
+      return { kind: "unreachable", reason: `${to.host}:${to.port}: ${decodeError(outcome.response).message}` };
     }
     return { kind: "answer", response: { ...outcome.response, headers: passedOn(outcome.response) } };
   }
@@ -123,26 +126,6 @@ export class Forwarder {
   close(): void {
     this.#client.close();
   }
-}
-
-/** The error that another node has responded with, as that node threw it. */
-export function errorOf({ body, status }: MemberResponse): HttpError {
-  try {
-    const { definite, error, message } = JSON.parse(body.toString()) as Record<string, unknown>;
-    return new HttpError(status, error as HttpErrorName, String(message), definite === true);
-  } catch {
-    const message = `another node's response (${status}) cannot be read: run the same release on all nodes`;
-    return new HttpError(status, "internal error", message, false);
-  }
-}
-
-/**
- * The JSON result of a forwarded request.
- * @throws {HttpError} the other node's error
- */
-export function resultIn<Result>(response: ForwardedResponse): Result {
-  if (response.status !== 200) throw errorOf(response);
-  return JSON.parse(response.body.toString()) as Result;
 }
 
 function passedOn({ headers }: MemberResponse): Record<string, string> {

@@ -1,7 +1,7 @@
 /** The pieces of a backup, for a client that may stop reading. */
 
 import { type ServerRuntime, SYSTEM_RUNTIME } from "../environment/runtime.js";
-import { HttpError } from "../net/http/http-error.js";
+import { ClusterError } from "./cluster-error.js";
 
 /** A client that takes longer for one piece has stopped. */
 const MAX_IDLE_MINUTES = 5;
@@ -24,10 +24,10 @@ export class IdleLimit implements IterableIterator<Uint8Array, undefined> {
     return this;
   }
 
-  /** @throws {HttpError} if the reader comes back too late */
+  /** @throws {ClusterError} if the reader comes back too late */
   next(): IteratorResult<Uint8Array, undefined> {
     if (this.#idleMinutes > MAX_IDLE_MINUTES) {
-      throw new HttpError(408, "too slow", `nothing was read for ${MAX_IDLE_MINUTES} minutes: begin again`, true);
+      throw new ClusterError("too slow", `nothing was read for ${MAX_IDLE_MINUTES} minutes: begin again`);
     }
     this.#idleMinutes = 0;
     const result = this.#pieces?.next();

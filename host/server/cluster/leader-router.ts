@@ -17,8 +17,9 @@ import {
 import type { RaftNode } from "../../node/raft-node.js";
 import { type ServerRuntime, SYSTEM_RUNTIME } from "../environment/runtime.js";
 import type { Caller } from "../net/caller.js";
-import { HttpError, type HttpErrorName, outcomeUnknown, tooLarge, unavailable } from "../net/http/http-error.js";
 import { SilentBoardError } from "./boards.js";
+import { ClusterError, type ClusterErrorCode, commandTooLarge, outcomeUnknown } from "./cluster-error.js";
+import { decodeError } from "./error-codec.js";
 import { DEFINITE_HEADER, type ForwardedRequest, type ForwardedResponse, type Forwarder } from "./forwarder.js";
 import { httpAddressOf } from "./served-node.js";
 
@@ -34,7 +35,7 @@ const BACKOFF_MAX_MS = 100;
  */
 const MIN_ATTEMPT_MS = 200;
 /**
- * ms that a leader has to answer once another one leads. It usually says at once how its requests ended. If its line was cut, nothing
+ * ms that a leader has to answer once another one leads. It usually says at once how its requests ended. If its link was cut, nothing
  * comes, and nothing says so.
  */
 const LAST_WORD_MS = 1000;
@@ -92,7 +93,7 @@ export type Outcome<Result> =
 /** Why an attempt had no known outcome. */
 interface Retry {
   readonly kind: "retry";
-  readonly error: HttpErrorName;
+  readonly error: ClusterErrorCode;
   readonly reason: string;
   /** Whether it may have taken effect, or still may. */
   readonly uncertain: boolean;
@@ -108,14 +109,14 @@ export interface LeaderRouterOptions {
 
 export class LeaderRouter {
   readonly #options: LeaderRouterOptions;
-  readonly #runtime: ServerRuntime;
+  readonly #routetime: ServerRuntime;
   /** Called at each change of the leader. */
   readonly #listeners = new Set<() => void>();
 
   constructor(options: LeaderRouterOptions) {
     const { runtime = SYSTEM_RUNTIME } = options;
     this.#options = options;
-    this.#runtime = runtime;
+    this.#routetime = runtime;
   }
 
   /** For requests to a particular member. */
@@ -128,21 +129,40 @@ export class LeaderRouter {
     for (const listener of [...this.#listeners]) listener();
   }
 
-  /** @throws {HttpError} if it was not done, or the outcome is unknown */
-  async run<Result>(work: Work<Result>): Promise<Outcome<Result>> {
+  /**
+   * Carries out a client's request of `/v1`. The response of another node is for that client, also if it is an error.
+   * @throws {ClusterError} if it was not done, or the outcome is unknown
+   */
+  run<Result>(work: Work<Result>): Promise<Outcome<Result>> {
+    return this.#route(work, false);
+  }
+
+  /**
+   * Carries out a request whose result this node needs.
+   * @param fromLeader makes the result from the JSON of another node
+   * @throws {ClusterError} if it was not done, here or at the leader, or the outcome is unknown
+   */
+  async call<Result>(work: Work<Result>, fromLeader: (json: unknown) => Result | Promise<Result>): Promise<Result> {
+    const outcome = await this.#route(work, true);
+    if (outcome.kind === "applied") return outcome.result;
+    if (outcome.response.status !== 200) throw decodeError(outcome.response);
+    return fromLeader(JSON.parse(outcome.response.body.toString()));
+  }
+
+  async #route<Result>(work: Work<Result>, isCall: boolean): Promise<Outcome<Result>> {
     const { isRemoved } = this.#options;
-    const runtime = this.#runtime;
+    const runtime = this.#routetime;
     const { origin } = work;
     let uncertain = false;
     // Every round waits, and the deadline ends the last one.
     for (let backoff = BACKOFF_MIN_MS; ; backoff = Math.min(2 * backoff, BACKOFF_MAX_MS)) {
-      const attempt = this.#attempt(work, origin.deadline - runtime.now());
+      const attempt = this.#attempt(work, isCall, origin.deadline - runtime.now());
       const outcome: Outcome<Result> | Retry = await (uncertain ? afterUncertain(work, attempt) : attempt);
       if (outcome.kind === "forwarded") return outcome;
       uncertain ||= outcome.uncertain;
       if (outcome.kind === "applied") return { ...outcome, uncertain };
       const { error, reason } = outcome;
-      const errorOf = () => (uncertain ? outcomeUnknown(reason, work.hint) : unavailable(error, reason));
+      const errorOf = () => (uncertain ? outcomeUnknown(reason, work.hint) : new ClusterError(error, reason));
       if (uncertain && work.effect === "again") throw errorOf();
       if (error === "shutting down" || (origin.forwardedBy !== undefined && error !== "busy")) throw errorOf();
       await this.#waitForLeader(backoff * (0.5 + runtime.random() / 2));
@@ -158,14 +178,14 @@ export class LeaderRouter {
         this.#listeners.delete(wake);
         resolve();
       };
-      const cancel = this.#runtime.after(ms, wake);
+      const cancel = this.#routetime.after(ms, wake);
       this.#listeners.add(wake);
     });
   }
 
-  #attempt<Result>(work: Work<Result>, remaining: number): Promise<Outcome<Result> | Retry> {
+  #attempt<Result>(work: Work<Result>, isCall: boolean, remaining: number): Promise<Outcome<Result> | Retry> {
     const isHere = this.#options.node.isLeader || work.isDoneHere();
-    return isHere ? this.#act(work.act, work, remaining) : this.#forward(work, remaining);
+    return isHere ? this.#act(work.act, work, remaining) : this.#forward(work, isCall, remaining);
   }
 
   /** The outcome, if it is known in time. A proposal cannot be withdrawn. */
@@ -178,10 +198,10 @@ export class LeaderRouter {
       const fail = (error: unknown) => {
         const again = retryAfter(error, effect);
         if (again !== undefined) resolve(again);
-        else reject(error instanceof TooLargeError ? tooLarge("the command", error.limit) : error);
+        else reject(error instanceof TooLargeError ? commandTooLarge("the command", error.limit) : error);
       };
       const outcome = origin.admit?.()?.then(() => act(remaining)) ?? act(remaining);
-      const cancel = this.#runtime.after(Math.max(0, Math.ceil(remaining)), () => {
+      const cancel = this.#routetime.after(Math.max(0, Math.ceil(remaining)), () => {
         fail(new OutcomeUnknownError(`no outcome within ${Math.ceil(remaining)} ms`));
       });
       outcome.then(
@@ -197,7 +217,7 @@ export class LeaderRouter {
     });
   }
 
-  async #forward<Result>(work: Work<Result>, remaining: number): Promise<Outcome<Result> | Retry> {
+  async #forward<Result>(work: Work<Result>, isCall: boolean, remaining: number): Promise<Outcome<Result> | Retry> {
     const { forwarder, node } = this.#options;
     const { leader } = node.status;
     const { forwardedBy } = work.origin;
@@ -212,7 +232,8 @@ export class LeaderRouter {
       const reason = `the HTTP address of node ${leader}, the leader, is not known here: has it one in the configuration?`;
       return retry("unreachable leader", reason);
     }
-    const outcome = await forwarder.send(address, work.request, remaining, work.origin.caller, (giveUp) =>
+    const request = { ...work.request, isCall };
+    const outcome = await forwarder.send(address, request, remaining, work.origin.caller, (giveUp) =>
       this.#whenSucceeded(leader, () => giveUp(new Error("another node leads now"))),
     );
     if (outcome.kind === "answer") return this.#answered(work, outcome.response);
@@ -226,7 +247,7 @@ export class LeaderRouter {
     const listener = () => {
       cancel?.();
       const { leader: next } = this.#options.node.status;
-      if (next !== 0 && next !== leader) cancel = this.#runtime.after(LAST_WORD_MS, callback);
+      if (next !== 0 && next !== leader) cancel = this.#routetime.after(LAST_WORD_MS, callback);
     };
     this.#listeners.add(listener);
     return () => {
@@ -246,30 +267,31 @@ export class LeaderRouter {
 
 /**
  * Interprets the response to an attempt if an earlier one may have taken effect. The earlier one may be the reason for
- * a error now, so the error does not say that nothing happened. A conflict may be temporary, and then shows the outcome
+ * an error now, so the error does not say that nothing happened. A conflict may be temporary, and then shows the outcome
  * of the first attempt.
  */
 async function afterUncertain<Result>(
   { request, hint }: Work<Result>,
   attempt: Promise<Outcome<Result> | Retry>,
 ): Promise<Outcome<Result> | Retry> {
-  let refused: { readonly status: number; readonly reason: string };
+  let refused: { readonly isConflict: boolean; readonly reason: string };
   try {
     const outcome = await attempt;
     if (outcome.kind !== "forwarded" || outcome.response.status < 400) return outcome;
     const { status } = outcome.response;
     // The key belongs to another write, so the first attempt was refused as well.
     if (status === KEY_REUSED && request.idempotencyKey !== undefined) return outcome;
-    refused = { status, reason: `the leader answers ${status} to another attempt` };
+    refused = { isConflict: status === CONFLICT, reason: `the leader answers ${status} to another attempt` };
   } catch (error) {
-    if (!(error instanceof HttpError)) throw error;
-    refused = { status: error.status, reason: error.message };
+    // The errors of requests, in each protocol, say whether they are definite. Any other is a bug.
+    if (!(error instanceof Error && "definite" in error)) throw error;
+    refused = { isConflict: error instanceof ClusterError && error.isConflict, reason: error.message };
   }
-  if (refused.status === CONFLICT) return retry("change pending", refused.reason);
+  if (refused.isConflict) return retry("change pending", refused.reason);
   throw outcomeUnknown(`an earlier attempt was not answered, and now ${refused.reason}`, hint);
 }
 
-function retry(error: HttpErrorName, reason: string, uncertain = false): Retry {
+function retry(error: ClusterErrorCode, reason: string, uncertain = false): Retry {
   return { kind: "retry", error, reason, uncertain };
 }
 
@@ -284,7 +306,7 @@ function retryAfter(error: unknown, effect: Work<unknown>["effect"]): Retry | un
   return retry("no leader", error.message, true);
 }
 
-function errorName(error: RaftError): HttpErrorName {
+function errorName(error: RaftError): ClusterErrorCode {
   if (error instanceof BusyError) return "busy";
   if (error instanceof SilentBoardError) return "unreachable leader";
   if (error instanceof NotReadyError) return "not ready";

@@ -10,13 +10,13 @@ import type { RaftNode } from "../../node/raft-node.js";
 import { encodeEnvelope } from "../../session/envelope.js";
 import { LogClock } from "../../session/log-clock.js";
 import { nodeCaller } from "../auth/tokens.js";
-import { errorOf, type ForwardedRequest, question, resultIn } from "../cluster/forwarder.js";
-import type { LeaderRouter, Origin, Outcome, Work } from "../cluster/leader-router.js";
+import { ClusterError, type ClusterErrorCode, WRITE_HINT } from "../cluster/cluster-error.js";
+import { type ForwardedRequest, question } from "../cluster/forwarder.js";
+import type { LeaderRouter, Origin, Work } from "../cluster/leader-router.js";
 import { isLearner, isWitness } from "../cluster/served-node.js";
 import { type ServerRuntime, SYSTEM_RUNTIME } from "../environment/runtime.js";
 import type { Caller } from "../net/caller.js";
 import { LEASE_PATH, REQUESTS_PATH } from "../net/http/forwarded-paths.js";
-import { HttpError, type HttpErrorName, WRITE_HINT } from "../net/http/http-error.js";
 import type { BackendProgress, CallLimits, StoreBackend } from "./backend.js";
 
 export type BackendNode = Pick<
@@ -89,22 +89,23 @@ export class NodeBackend implements StoreBackend {
 
   async propose(request: Uint8Array, limits: CallLimits): Promise<void> {
     const forwarded = { method: "POST", target: REQUESTS_PATH, body: request, idempotencyKey: undefined };
-    const outcome = await this.#run("write", forwarded, limits, () => this.take(request));
-    if (outcome.kind !== "forwarded") return;
-    if (outcome.response.status !== 200) refuse(errorOf(outcome.response));
+    const work = new OwnWork<unknown>("write", forwarded, limits, () => this.take(request), this.#caller);
     // The leader has applied it; this node learns of it with the leader's next message.
-    await this.read("linearizable", limits).catch(() => undefined);
+    const catchUp = () => this.read("linearizable", limits).catch(() => undefined);
+    await this.#options.router.call(work, catchUp).catch(refuse);
   }
 
   stamp(): number {
     return this.#clock.now();
   }
 
-  async leaseLeft(id: bigint, own: () => number | undefined, limits: CallLimits): Promise<number | undefined> {
-    const outcome = await this.#run("question", question(`${LEASE_PATH}?id=${id}`), limits, async () => own());
-    if (outcome.kind === "applied") return outcome.result;
+  leaseLeft(id: bigint, own: () => number | undefined, limits: CallLimits): Promise<number | undefined> {
+    const work = new OwnWork("question", question(`${LEASE_PATH}?id=${id}`), limits, async () => own(), this.#caller);
+    const left = this.#options.router.call(work, (json) => (json as { left?: number }).left);
     // A leader of an older release lacks the route.
-    return outcome.response.status === 200 ? resultIn<{ left?: number }>(outcome.response).left : own();
+    return left.catch((error: unknown) =>
+      error instanceof ClusterError && error.code === "not found" ? own() : refuse(error),
+    );
   }
 
   /** Puts a request, with its guard if it has one, into the log, on the leader. */
@@ -115,20 +116,11 @@ export class NodeBackend implements StoreBackend {
   }
 
   async read(kind: "linearizable" | "lease", limits: CallLimits): Promise<void> {
-    const { node } = this.#options;
+    const { node, router } = this.#options;
     const consistency = kind === "lease" ? "lease" : "index";
     if (node.tryRead(consistency)) return;
-    await this.#run("read", NOT_FORWARDED, limits, () => node.read(consistency));
-  }
-
-  /** @throws {StoreError} */
-  #run<Result>(
-    kind: WorkKind,
-    request: ForwardedRequest,
-    limits: CallLimits,
-    act: () => Promise<Result>,
-  ): Promise<Outcome<Result>> {
-    return this.#options.router.run(new OwnWork(kind, request, limits, act, this.#caller)).catch(refuse);
+    const work = new OwnWork("read", NOT_FORWARDED, limits, () => node.read(consistency), this.#caller);
+    await router.run(work).catch(refuse);
   }
 
   readonly #caller = (): Caller => {
@@ -178,12 +170,12 @@ class OwnWork<Result> implements Work<Result>, Origin {
 }
 
 function refuse(error: unknown): never {
-  if (error instanceof HttpError) throw new StoreError(codeOf(error.error), error.message, error.definite);
+  if (error instanceof ClusterError) throw new StoreError(codeOf(error.code), error.message, error.definite);
   throw error;
 }
 
-function codeOf(name: HttpErrorName): StoreErrorName {
-  switch (name) {
+function codeOf(code: ClusterErrorCode): StoreErrorName {
+  switch (code) {
     case "no leader":
     case "not leader":
     case "unreachable leader":

@@ -15,12 +15,12 @@ import { CLUSTER_VERSION, encodeRequest, IDENTITY_VERSION } from "../../kv/reque
 import type { RaftNode } from "../../node/raft-node.js";
 import type { SocketAddress } from "../../transport/address.js";
 import { RequestKind } from "../../transport/requests/peer-requests.js";
+import { ClusterError } from "../cluster/cluster-error.js";
 import type { ClusterRecord } from "../cluster/cluster-record.js";
 import { type Forwarder, question } from "../cluster/forwarder.js";
 import { httpAddressIn, httpAddressOf } from "../cluster/served-node.js";
 import type { ServerRuntime } from "../environment/runtime.js";
 import { VERSION_PATH } from "../net/http/forwarded-paths.js";
-import { HttpError } from "../net/http/http-error.js";
 import type { BackendNode } from "./node-backend.js";
 
 /** ms between two rounds of questions, until all members understand requests. */
@@ -97,7 +97,7 @@ export class VersionMonitor {
   /**
    * An older release would pass over requests that the log has already, and its state would lack them. One that does
    * not answer may not have started yet.
-   * @throws {HttpError} if one of these nodes is of an older release
+   * @throws {ClusterError} if one of these nodes is of an older release
    */
   async expectCapable(newMembers: readonly Pick<MemberInfo, "id" | "address">[]): Promise<void> {
     const needed = this.#options.version();
@@ -108,7 +108,7 @@ export class VersionMonitor {
         const version = http === undefined ? undefined : await this.#ask(http);
         if (version === undefined || version >= needed) return;
         const problem = `node ${id} runs an older release, which does not understand all that this cluster has stored`;
-        throw new HttpError(422, "bad change", `${problem}: start it with the release of the other members`, true);
+        throw new ClusterError("bad change", `${problem}: start it with the release of the other members`);
       }),
     );
   }

@@ -1,6 +1,7 @@
-/** The store's errors as gRPC statuses. Codes and texts are etcd's, because its clients tell errors apart by them. */
+/** The errors of the store and of the cluster as gRPC statuses. Codes and texts are etcd's, because its clients tell errors apart by them. */
 
 import { StoreError, type StoreErrorName } from "../../../kv/errors.js";
+import { ClusterError } from "../../cluster/cluster-error.js";
 import { Code, RpcError } from "../../net/grpc/status.js";
 import { DecodeError } from "../../net/protobuf/codec.js";
 
@@ -65,6 +66,7 @@ export const ELSEWHERE = new RpcError(UNAVAILABLE, ASK_ANOTHER, "this node has n
 /** @param onFault called with what is a fault of this program */
 export function toRpcError(error: unknown, onFault: (error: unknown) => void): RpcError {
   if (error instanceof RpcError) return error;
+  if (error instanceof ClusterError) return fromCluster(error);
   if (error instanceof StoreError) {
     const { code, message } = error;
     // Here the reason matters more than what clients compare: it says which member keeps the request from being done.
@@ -78,4 +80,24 @@ export function toRpcError(error: unknown, onFault: (error: unknown) => void): R
   }
   onFault(error);
   return new RpcError(Code.INTERNAL, "etcdserver: internal error: see the log of this node");
+}
+
+function fromCluster({ code, message }: ClusterError): RpcError {
+  switch (code) {
+    case "unknown node":
+      return etcdError(NOT_FOUND, "member not found");
+    case "not caught up":
+      return etcdError(FAILED_PRECONDITION, "can only promote a learner member which is in sync with leader");
+    case "no quorum":
+      return etcdError(FAILED_PRECONDITION, "re-configuration failed due to not enough started members");
+    case "transfer failed":
+    case "outcome unknown":
+      return etcdError(...STORE_ERRORS.ErrTimeout);
+    case "no leader":
+    case "not leader":
+    case "unreachable leader":
+      return NO_LEADER;
+    default:
+      return etcdError(FAILED_PRECONDITION, message);
+  }
 }

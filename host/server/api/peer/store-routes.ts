@@ -5,10 +5,11 @@ import { CLUSTER_VERSION, decodeRequest, StoreRequestError } from "../../../kv/r
 import type { AccessControl } from "../../auth/access-control.js";
 import type { RemoteAuthorizer } from "../../auth/remote-authorizer.js";
 import { LOGIN, ROOT_ROLE } from "../../auth/required-permissions.js";
+import { WRITE_HINT } from "../../cluster/cluster-error.js";
 import type { LeaderRouter } from "../../cluster/leader-router.js";
 import type { AdministeredNode } from "../../cluster/served-node.js";
 import { ACCESS_PATH, LEASE_PATH, MEMBER_PATH, REQUESTS_PATH, VERSION_PATH } from "../../net/http/forwarded-paths.js";
-import { badRequest, unavailable, WRITE_HINT } from "../../net/http/http-error.js";
+import { badRequest, unavailable } from "../../net/http/http-error.js";
 import { expectParameters, memberId } from "../../net/http/request-target.js";
 import { type BufferedResponse, jsonResponse } from "../../net/http/response.js";
 import type { RequestContext, Route } from "../../net/http/route.js";
@@ -89,15 +90,16 @@ async function take(
   const body = await context.readBody({ what: "the request", maxBytes: maxCommandBytes });
   checkRequest(body);
   const { method, url } = context;
-  const outcome = await router.run({
+  const work = {
     act: () => backend.take(body),
-    effect: "again",
+    effect: "again" as const,
     isDoneHere: () => false,
     hint: WRITE_HINT,
     request: { method, target: url, body, idempotencyKey: undefined },
     origin: context,
-  });
-  return outcome.kind === "forwarded" ? outcome.response : jsonResponse(200, { index: outcome.result.index });
+  };
+  const { index } = await router.call<{ index: number }>(work, (json) => json as { index: number });
+  return jsonResponse(200, { index });
 }
 
 function checkRequest(body: Uint8Array): void {

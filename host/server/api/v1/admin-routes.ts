@@ -22,7 +22,6 @@ import {
   type Edit,
   refusing,
 } from "../../cluster/administration.js";
-import type { Outcome } from "../../cluster/leader-router.js";
 import { badRequest } from "../../net/http/http-error.js";
 import { describeIssue } from "../../net/http/json-error.js";
 import { expectParameters, memberId } from "../../net/http/request-target.js";
@@ -84,9 +83,7 @@ class AdminRoutes {
         `consistency=${JSON.stringify(consistency)} is not known here: use leader (the default) or local`,
       );
     }
-    return this.#administration
-      .members(asked(context))
-      .then((done) => (done.kind === "forwarded" ? done.response : this.#membersResponse(done.result)));
+    return this.#administration.members(asked(context)).then((members) => this.#membersResponse(members));
   }
 
   /** With the identity, so that a client can tell whether these addresses still lead to this cluster. */
@@ -119,7 +116,7 @@ class AdminRoutes {
   async transfer(context: RequestContext): Promise<BufferedResponse> {
     const [{ to }, body] = await this.#readJson(context, transferSchema);
     expectParameters(context.target.query, []);
-    return answered(this.#administration.transfer(asked(context, body), to));
+    return jsonResponse(200, await this.#administration.transfer(asked(context, body), to));
   }
 
   /** On this node, whether it leads or not. */
@@ -130,14 +127,14 @@ class AdminRoutes {
     return jsonResponse(200, { id: node.status.id, index, term } satisfies SnapshotTakenBody);
   }
 
-  #change(
+  async #change(
     context: RequestContext,
     body: Buffer | undefined,
     edit: Edit,
     parameters: readonly string[] = [],
   ): Promise<BufferedResponse> {
     expectParameters(context.target.query, parameters);
-    return answered(this.#administration.change(asked(context, body), edit, isForced(context)));
+    return jsonResponse(200, await this.#administration.change(asked(context, body), edit, isForced(context)));
   }
 
   async #readJson<Output>(
@@ -152,11 +149,6 @@ class AdminRoutes {
 function asked(context: RequestContext, body: Uint8Array = new Uint8Array(0)): Asked {
   const { method, url } = context;
   return { request: { method, target: url, body, idempotencyKey: undefined }, origin: context };
-}
-
-async function answered(outcome: Promise<Outcome<unknown>>): Promise<BufferedResponse> {
-  const done = await outcome;
-  return done.kind === "forwarded" ? done.response : jsonResponse(200, done.result);
 }
 
 /** Whether a voter may be removed although no majority of the others answers. */

@@ -1,16 +1,10 @@
-/** The errors of the store's service, as HTTP errors. */
+/** The errors of the store's service and of the cluster, as HTTP errors. */
 
 import type { RequiredPermission } from "../../../kv/auth/authorize.js";
 import { StoreError, type StoreErrorName } from "../../../kv/errors.js";
 import type { AccessControl, CallOptions, Permit } from "../../auth/access-control.js";
-import {
-  badRequest,
-  HttpError,
-  type HttpErrorName,
-  outcomeUnknown,
-  unavailable,
-  WRITE_HINT,
-} from "../../net/http/http-error.js";
+import { type ClusterError, type ClusterErrorCode, outcomeUnknown, WRITE_HINT } from "../../cluster/cluster-error.js";
+import { badRequest, HttpError, type HttpErrorName, LIMIT_HEADER, unavailable } from "../../net/http/http-error.js";
 
 const UNAVAILABLE: Readonly<Partial<Record<StoreErrorName, HttpErrorName>>> = {
   ErrNoLeader: "no leader",
@@ -23,8 +17,38 @@ const UNAVAILABLE: Readonly<Partial<Record<StoreErrorName, HttpErrorName>>> = {
   ErrTimeout: "no leader",
 };
 
+const STATUS: Readonly<Record<ClusterErrorCode, number>> = {
+  "bad request": 400,
+  "not logged in": 401,
+  "no permission": 403,
+  "not found": 404,
+  "unknown node": 404,
+  "too slow": 408,
+  "change pending": 409,
+  "not caught up": 409,
+  "transfer failed": 409,
+  "no quorum": 409,
+  "snapshot failed": 409,
+  "member exists": 409,
+  "too large": 413,
+  "wrong cluster": 421,
+  "no voter": 422,
+  "bad change": 422,
+  "internal error": 500,
+  "no leader": 503,
+  "not leader": 503,
+  "unreachable leader": 503,
+  "not ready": 503,
+  transferring: 503,
+  busy: 503,
+  "shutting down": 503,
+  "no state": 503,
+  "outcome unknown": 504,
+  full: 507,
+};
+
 /** Browsers ask for name and password, and send them from then on. Tokens are taken, too. */
-const CHALLENGE = 'Basic realm="metalraft", charset="UTF-8"';
+const CHALLENGE = { "www-authenticate": 'Basic realm="metalraft", charset="UTF-8"' };
 
 /**
  * Does something with the store.
@@ -56,15 +80,23 @@ export function refuse(error: unknown): never {
   throw error instanceof StoreError ? toHttpError(error) : error;
 }
 
+export function fromCluster({ code, definite, limit, message }: ClusterError): HttpError {
+  const headers = {
+    ...(code === "not logged in" && CHALLENGE),
+    ...(limit !== undefined && { [LIMIT_HEADER]: String(limit) }),
+  };
+  return new HttpError(STATUS[code], code === "member exists" ? "bad change" : code, message, definite, headers);
+}
+
 export function toHttpError({ code, definite, message }: StoreError): HttpError {
   const name = UNAVAILABLE[code];
-  if (!definite) return outcomeUnknown(message, WRITE_HINT);
+  if (!definite) return fromCluster(outcomeUnknown(message, WRITE_HINT));
   if (name !== undefined) return unavailable(name, message);
   switch (code) {
     case "ErrUserEmpty":
     case "ErrAuthFailed":
     case "ErrInvalidAuthToken":
-      return new HttpError(401, "not logged in", message, true, { "www-authenticate": CHALLENGE });
+      return new HttpError(401, "not logged in", message, true, CHALLENGE);
     case "ErrPermissionDenied":
       return new HttpError(403, "no permission", message, true);
     case "ErrNotCapable":

@@ -6,8 +6,9 @@
 import type { KvResult } from "../../../kv/machine.js";
 import type { KvStoreResult } from "../../../kv/store.js";
 import { checkIdempotencyKey } from "../../../session/envelope.js";
+import { KEYED_HINT, outcomeUnknown } from "../../cluster/cluster-error.js";
 import { IDEMPOTENCY_HEADER } from "../../cluster/forwarder.js";
-import { badRequest, HttpError, KEYED_HINT, outcomeUnknown } from "../../net/http/http-error.js";
+import { badRequest, HttpError } from "../../net/http/http-error.js";
 import type { BufferedResponse } from "../../net/http/response.js";
 import type { RequestContext } from "../../net/http/route.js";
 

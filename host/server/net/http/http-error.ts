@@ -43,6 +43,9 @@ export type HttpErrorName =
 /** Seconds after which a refused client may try again: about the length of an election. */
 export const RETRY_AFTER_SECONDS = 1;
 
+/** The limit that a request has exceeded, in bytes. */
+export const LIMIT_HEADER = "metalraft-limit";
+
 export class HttpError extends Error {
   override readonly name = "HttpError";
 
@@ -91,32 +94,16 @@ export function noRoom(held: number): HttpError {
 /** 413: more bytes than a log entry has room for. 431: the same of a header. */
 export function tooLarge(what: string, limit: number, status: 413 | 431 = 413): HttpError {
   const message = `${what} is longer than the limit of ${limit} bytes`;
-  return new HttpError(status, "too large", message, true, { "metalraft-limit": String(limit) });
+  return new HttpError(status, "too large", message, true, { [LIMIT_HEADER]: String(limit) });
 }
 
 /** 507: the store would become larger than the cluster's boards can hold. */
 export function storeFull(limit: number): HttpError {
   const message = `the store would have more than the ${limit} bytes that the boards of this cluster hold: delete keys first`;
-  return new HttpError(507, "full", message, true, { "metalraft-limit": String(limit) });
+  return new HttpError(507, "full", message, true, { [LIMIT_HEADER]: String(limit) });
 }
 
 /** 503: it did not happen, and may be tried again. */
 export function unavailable(error: HttpErrorName, message: string): HttpError {
   return new HttpError(503, error, message, true);
 }
-
-const DOUBT = ". It may or may not have taken effect: ";
-
-/**
- * 504: it may have happened, or still may.
- * @param reason may be the message of such an error, of this node or another one
- */
-export function outcomeUnknown(reason: string, hint: string): HttpError {
-  const [cause] = reason.split(DOUBT);
-  return new HttpError(504, "outcome unknown", `${cause}${DOUBT}${hint}`, false);
-}
-
-/** The advice for a write with an unknown outcome. */
-export const WRITE_HINT = "read the key before trying again";
-/** The same for a write with an idempotency key. */
-export const KEYED_HINT = "send it again with the same Idempotency-Key";

@@ -10,11 +10,11 @@ import { guarded } from "../../../kv/guard.js";
 import type { KvResult } from "../../../kv/machine.js";
 import { encodeEnvelope } from "../../../session/envelope.js";
 import type { Permit } from "../../auth/access-control.js";
+import { commandTooLarge, KEYED_HINT, outcomeUnknown, WRITE_HINT } from "../../cluster/cluster-error.js";
 import type { ClusterKind, Feature } from "../../cluster/cluster-kind.js";
 import type { ForwardedRequest } from "../../cluster/forwarder.js";
 import type { LeaderRouter, Origin, Outcome } from "../../cluster/leader-router.js";
 import { keepsState, type ServedNode } from "../../cluster/served-node.js";
-import { KEYED_HINT, outcomeUnknown, tooLarge, WRITE_HINT } from "../../net/http/http-error.js";
 import type { Submitter, Write } from "./submitter.js";
 
 const CONDITION_HINT = "name one entity tag, or If-None-Match: *";
@@ -32,7 +32,7 @@ export class CommandWriter {
 
   /**
    * @param request the same write, as another node takes it
-   * @throws {StoreError | HttpError | KvCommandError} the last if the command breaks a limit of its format
+   * @throws {StoreError | ClusterError | KvCommandError} the last if the command breaks a limit of its format
    */
   write(command: KvCommand, request: ForwardedRequest, origin: Origin): Promise<Outcome<KvResult>> {
     const { node } = this.options;
@@ -73,7 +73,7 @@ export class CommandWriter {
     const { idempotencyKey: key } = request;
     const bytes = this.#encode(command);
     const length = this.#lengthWith(bytes, key);
-    if (length > node.maxCommandBytes) throw tooLarge(`the command, of ${length} bytes,`, node.maxCommandBytes);
+    if (length > node.maxCommandBytes) throw commandTooLarge(`the command, of ${length} bytes,`, node.maxCommandBytes);
     const hint = key === undefined ? WRITE_HINT : KEYED_HINT;
     let denial: StoreError | undefined;
     const outcome = await router.run<KvResult | undefined>({

@@ -146,7 +146,14 @@ test("a learner that has not caught up lets the leader decide, and decides itsel
       send: async (_to, { target }, _timeout, caller) => {
         asked.push(target);
         const status = caller?.authorization === undefined ? 401 : 200;
-        return { kind: "answer", response: { status, headers: {}, body: Buffer.from('{"message":"log in"}') } };
+        return {
+          kind: "answer",
+          response: {
+            status,
+            headers: {},
+            body: Buffer.from('{"error":"not logged in","message":"log in","definite":true}'),
+          },
+        };
       },
     },
     memory,

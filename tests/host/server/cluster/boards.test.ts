@@ -121,7 +121,7 @@ describe("a command that a board proposes", () => {
 
   it("is refused if this server takes the boards' stores for larger than they are", async () => {
     const { boards } = world({ code: 3, index: 0 });
-    const refused = { status: 507, error: "full", message: expect.stringContaining("--store-bytes") };
+    const refused = { code: "full", message: expect.stringContaining("--store-bytes") };
     await expect(boards.propose(new Uint8Array(9), PUT, TIMEOUT)).rejects.toMatchObject(refused);
   });
 
@@ -159,7 +159,7 @@ describe("a change of members", () => {
   it.each<[string, Told, number[]]>([
     ["OutcomeUnknownError", { index: 11 }, [1, 2]],
     // Node 1 would not hear of it.
-    ["HttpError", { index: 11 }, [2]],
+    ["ClusterError", { index: 11 }, [2]],
     ["ChangePendingError", { status: StatusCode.CHANGE_PENDING }, [1, 2]],
     ["NotCaughtUpError", { status: StatusCode.NOT_CAUGHT_UP }, [1, 2]],
     ["NoVoterError", { status: StatusCode.NO_VOTER }, [1, 2]],
@@ -177,8 +177,7 @@ it("a change that node 1 leaves through a joint configuration is one that it doe
   const members = [{ id: 1, roles: MemberRole.OUTGOING }, { id: 2 }];
   const { boards } = world({ index: 11 });
   await expect(boards.reconfigure({ members, flags: 3 }, 10, 5000)).rejects.toMatchObject({
-    name: "HttpError",
-    status: 504,
+    code: "outcome unknown",
   });
 });
 

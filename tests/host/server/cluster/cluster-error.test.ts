@@ -1,7 +1,7 @@
-/** The body of an HTTP error. */
+/** The message of an unknown outcome. */
 
 import { expect, test } from "vitest";
-import { outcomeUnknown } from "../../../../host/server/net/http/http-error.js";
+import { outcomeUnknown } from "../../../../host/server/cluster/cluster-error.js";
 
 test("however many parts pass on that an outcome is unknown, it is said once", () => {
   const first = outcomeUnknown("the leader is gone", "read the key");

@@ -45,7 +45,7 @@ test("a node that was removed does not wait for a leader", async () => {
     request,
     origin: { forwardedBy: undefined, deadline: performance.now() + 60_000, isGone: false },
   });
-  await expect(done).rejects.toMatchObject({ status: 503, error: "no leader" });
+  await expect(done).rejects.toMatchObject({ code: "no leader", definite: true });
 });
 
 test("the caller is checked before each attempt on this node, and a denial ends the request", async () => {
@@ -86,7 +86,7 @@ async function nodeThat(onRequest: RequestListener): Promise<number> {
 test.each([
   { effect: "none", end: { kind: "forwarded" } },
   { effect: "once", end: { kind: "forwarded" } },
-  { effect: "again", end: { status: 504 } },
+  { effect: "again", end: { code: "outcome unknown" } },
 ] as const)(
   "a request with the effect $effect does not wait for a leader that fell silent",
   async ({ effect, end }) => {

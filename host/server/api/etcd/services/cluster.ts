@@ -12,7 +12,6 @@ import type { Draft } from "../../../net/protobuf/codec.js";
 import { etcdError } from "../errors.js";
 import { ClusterService, type Member } from "../messages.js";
 import type { Context } from "./context.js";
-import { resultOf } from "./outcome.js";
 
 /** New members get ids from here on, so that none is taken for one that a person has chosen. */
 const FIRST_ID = 2 ** 16;
@@ -52,12 +51,12 @@ class Cluster {
   }
 
   async change(call: Call, method: string, target: string, body: unknown, edit: Edit): Promise<void> {
-    await resultOf(this.administration.change(this.context.asked(call, method, target, body), edit));
+    await this.administration.change(this.context.asked(call, method, target, body), edit);
   }
 
   /** With all members, as every response has them. */
   async respond(call: Call) {
-    const { members } = await resultOf(this.administration.members(this.context.asked(call, "GET", MEMBERS_PATH)));
+    const { members } = await this.administration.members(this.context.asked(call, "GET", MEMBERS_PATH));
     const { header } = this.context.store.status();
     return {
       header: this.context.header(header),

@@ -3,13 +3,13 @@
 import { TRANSFER_PATH } from "../../../../client/admin-body.js";
 import type { Administration } from "../../../cluster/administration.js";
 import type { BackupSource } from "../../../cluster/backup-source.js";
+import { ClusterError } from "../../../cluster/cluster-error.js";
 import { implement, type Method } from "../../../net/grpc/method.js";
 import { Code, RpcError } from "../../../net/grpc/status.js";
 import { etcdError } from "../errors.js";
 import { AlarmType, DowngradeAction, MaintenanceService } from "../messages.js";
 import { ETCD_CLUSTER_VERSION, ETCD_VERSION } from "../version.js";
 import type { Context } from "./context.js";
-import { resultOf } from "./outcome.js";
 import { nonNegative } from "./requests.js";
 import { snapshot } from "./snapshot.js";
 
@@ -88,8 +88,8 @@ export function maintenanceMethods(context: Context, { administration, backups }
       if (targetID === 0n || targetID >= 2 ** 32) throw badTransferee();
       const to = Number(targetID);
       const asked = context.asked(call, "POST", TRANSFER_PATH, { to });
-      await resultOf(administration.transfer(asked, to)).catch((error: unknown) => {
-        throw error instanceof RpcError && error.code === Code.NOT_FOUND ? badTransferee() : error;
+      await administration.transfer(asked, to).catch((error: unknown) => {
+        throw error instanceof ClusterError && error.code === "unknown node" ? badTransferee() : error;
       });
       return { header: header() };
     },

@@ -9,14 +9,13 @@ import type { Draft } from "../../../net/protobuf/codec.js";
 import type { SnapshotResponse } from "../messages.js";
 import { ETCD_CLUSTER_VERSION } from "../version.js";
 import type { Context } from "./context.js";
-import { refusedAs } from "./outcome.js";
 
 export async function* snapshot(
   context: Context,
   source: BackupSource,
   call: Call,
 ): AsyncGenerator<Draft<SnapshotResponse>> {
-  await refusedAs(source.ready(context.limits(call).deadline));
+  await source.ready(context.limits(call).deadline);
   // The node may have learned of users while it waited.
   await context.admit(call, ROOT_ROLE);
   const { signal } = call;
@@ -39,9 +38,6 @@ export async function* snapshot(
       if (!slicer.hasTime()) await slicer.next();
       if (signal.aborted) return;
     }
-  } catch (error) {
-    // The client has read on too late.
-    await refusedAs(Promise.reject(error));
   } finally {
     image.return();
   }

@@ -1,0 +1,84 @@
+/**
+ * The error of a request that the cluster carries out, on this node or on the leader. It belongs to no protocol: `api/v1/errors.ts` and
+ * `api/etcd/errors.ts` map it for clients, and `error-codec.ts` carries it between nodes.
+ */
+
+/** Nothing happened, and another attempt or another node may succeed. */
+const UNAVAILABLE = [
+  "no leader",
+  "not leader",
+  "unreachable leader",
+  "not ready",
+  "transferring",
+  "busy",
+  "shutting down",
+  "no state",
+] as const;
+/** The cluster's present state does not allow the request. */
+const CONFLICTS = [
+  "change pending",
+  "not caught up",
+  "transfer failed",
+  "no quorum",
+  "snapshot failed",
+  "member exists",
+] as const;
+const OTHERS = [
+  "bad request",
+  "not logged in",
+  "no permission",
+  "not found",
+  "unknown node",
+  "no voter",
+  "bad change",
+  "too large",
+  "too slow",
+  "full",
+  "wrong cluster",
+  "outcome unknown",
+  "internal error",
+] as const;
+
+/** Nodes exchange these names, so they never change. */
+export const CLUSTER_ERROR_CODES = [...UNAVAILABLE, ...CONFLICTS, ...OTHERS] as const;
+export type ClusterErrorCode = (typeof CLUSTER_ERROR_CODES)[number];
+
+export class ClusterError extends Error {
+  override readonly name = "ClusterError";
+
+  constructor(
+    readonly code: ClusterErrorCode,
+    message: string,
+    /** Whether the request changed nothing and never will. */
+    readonly definite = true,
+    /** The limit that was exceeded, in bytes. */
+    readonly limit?: number,
+  ) {
+    super(message);
+  }
+
+  get isConflict(): boolean {
+    return CONFLICTS.some((code) => code === this.code);
+  }
+}
+
+/** A command has more bytes than a log entry has room for. */
+export function commandTooLarge(command: string, limit: number): ClusterError {
+  return new ClusterError("too large", `${command} is longer than the limit of ${limit} bytes`, true, limit);
+}
+
+const DOUBT = ". It may or may not have taken effect: ";
+
+/**
+ * The request may have taken effect, or still may.
+ * @param reason may be the message of such an error, of this node or another one
+ */
+export function outcomeUnknown(reason: string, hint: string): ClusterError {
+  const [cause] = reason.split(DOUBT);
+  return new ClusterError("outcome unknown", `${cause}${DOUBT}${hint}`, false);
+}
+
+/** The hint for a write with an unknown outcome. */
+export const WRITE_HINT = "read the key before trying again";
+/** The same for a write with an idempotency key. */
+export const KEYED_HINT = "send it again with the same Idempotency-Key";
