@@ -4,8 +4,7 @@ import { execFile } from "node:child_process";
 import { cpSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { makeProject } from "../e2e/library/example-cluster.js";
-import { ROOT } from "../support/processes/example.js";
+import { makeProject, ROOT } from "../support/processes/example.js";
 import { freePorts } from "../support/processes/ports.js";
 
 /** What in-memory.mjs returns, and what on-disk.mjs prints. */

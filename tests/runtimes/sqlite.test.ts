@@ -4,8 +4,8 @@ import { cpSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { RUNTIMES, RUNTIMES_DIRECTORY } from "../../host/tools/testing/runtimes.mjs";
-import { compiled, makeProject, startExample } from "../e2e/library/example-cluster.js";
-import { ROOT } from "../support/processes/example.js";
+import { compiled, makeProject, ROOT } from "../support/processes/example.js";
+import { ExampleCluster } from "../support/processes/example-cluster.js";
 import { freePort } from "../support/processes/ports.js";
 import { projectWithPrograms, run } from "./programs.js";
 
@@ -13,17 +13,18 @@ const installed = (...names: string[]) =>
   Object.fromEntries(names.map((name) => [name, join(RUNTIMES_DIRECTORY, "node_modules", name)]));
 
 it("the job queue hands out each job once, although its leader is killed", async () => {
-  const { leader, one, other, restart } = await startExample("job-queue", installed("better-sqlite3"));
-  expect(await leader.type("push water the plants")).toBe("pushed 1");
-  const inFlight = one.type("push feed the cat");
-  await leader.kill();
+  const cluster = await ExampleCluster.start("job-queue", installed("better-sqlite3"));
+  const { leader, one, other } = await cluster.roles();
+  expect(await cluster.type(leader, "push water the plants")).toBe("pushed 1");
+  const inFlight = cluster.type(one, "push feed the cat");
+  await cluster.end(leader, "SIGKILL");
   expect(await inFlight).toBe("pushed 2");
-  expect(await other.type("take")).toBe('took {"id":1,"body":"water the plants"}');
-  const restarted = restart(leader);
-  expect(await restarted.type("take")).toBe('took {"id":2,"body":"feed the cat"}');
-  expect(await one.type("take")).toBe('took "nothing"');
-  expect(await one.type("done 1")).toBe("done");
-  expect(await restarted.type("count")).toBe("1 jobs");
+  expect(await cluster.type(other, "take")).toBe('took {"id":1,"body":"water the plants"}');
+  cluster.start(leader);
+  expect(await cluster.type(leader, "take")).toBe('took {"id":2,"body":"feed the cat"}');
+  expect(await cluster.type(one, "take")).toBe('took "nothing"');
+  expect(await cluster.type(one, "done 1")).toBe("done");
+  expect(await cluster.type(leader, "count")).toBe("1 jobs");
 });
 
 it("the job queue passes its simulation", async () => {

@@ -43,24 +43,16 @@ describe.skipIf(!boardIsBuilt)("with a key for datagrams", () => {
   it(
     "a board without it is not heard, unless the others are told to",
     async () => {
-      const directory = temporaryDirectory();
-      const datagramKey = join(directory, "datagrams.key");
+      const datagramKey = join(temporaryDirectory(), "datagrams.key");
       writeFileSync(datagramKey, newKey());
-      const ports = await freePorts(3);
-      const members = ports.map((port, at) => `${at + 1}=127.0.0.1:${port}`).join(",");
-      const make = (id: number, more: { readonly datagramKey?: string; readonly flags?: readonly string[] }) =>
-        new Board({ id, cluster: 5n, port: ports[id - 1] ?? 0, flash: join(directory, `${id}`), members, ...more });
-      const put = async (boards: readonly Board[]) => {
-        await eventually("a write", async () => {
-          const responses = await Promise.all(boards.map((board) => board.ask("put key value")));
-          return responses.some((response) => response.startsWith("ok")) ? true : undefined;
-        });
-      };
-
-      const sealed = [1, 2].map((id) => make(id, { datagramKey }));
-      const plain = make(3, {});
-      await Promise.all([...sealed, plain].map((board) => board.start()));
-      await put(sealed);
+      const cluster = await ServeCluster.mixed("board", "board", "board");
+      const first = [1, 2, 3];
+      await Promise.all([
+        cluster.start(3, { first }),
+        ...[1, 2].map((id) => cluster.start(id, { first, datagramKey })),
+      ]);
+      const [sealed, plain] = [[1, 2].map((id) => cluster.firmware(id)), cluster.firmware(3)];
+      await cluster.onConsole([1, 2], "put key value");
       expect(await plain.ask("local key")).toBe("none");
       const says = (board: Board, reason: RegExp) =>
         eventually(String(reason), () => (reason.test(board.log) ? true : undefined));
@@ -68,9 +60,8 @@ describe.skipIf(!boardIsBuilt)("with a key for datagrams", () => {
       await Promise.all(sealed.map((board) => says(board, /not encrypted, as this cluster's are/)));
 
       for (const board of sealed) await board.kill();
-      const both = [1, 2].map((id) => make(id, { datagramKey, flags: ["--unsealed-too"] }));
-      await Promise.all(both.map((board) => board.start()));
-      await put([...both, plain]);
+      await Promise.all([1, 2].map((id) => cluster.start(id, { first, datagramKey, flags: ["--unsealed-too"] })));
+      await cluster.onConsole(first, "put key value");
       await eventually("the third board", async () =>
         (await plain.ask("local key")).startsWith("value") ? true : undefined,
       );

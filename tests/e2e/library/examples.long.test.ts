@@ -3,29 +3,32 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, vi } from "vitest";
-import { announced, EXAMPLE_TIMEOUT, ROOT, runExample } from "../../support/processes/example.js";
-import { compiled, startExample } from "./example-cluster.js";
+import { announced, compiled, EXAMPLE_TIMEOUT, ROOT, runExample } from "../../support/processes/example.js";
+import { ExampleCluster } from "../../support/processes/example-cluster.js";
 
 it("the bank moves each amount once", { timeout: EXAMPLE_TIMEOUT }, async () => {
-  const { leader, one, other, restart } = await startExample("bank");
-  expect(await one.type("transfer treasury ada 100")).toBe("transferred");
-  const inFlight = one.type("transfer treasury ada 20");
-  await leader.kill();
+  const cluster = await ExampleCluster.start("bank");
+  const { leader, one, other } = await cluster.roles();
+  expect(await cluster.type(one, "transfer treasury ada 100")).toBe("transferred");
+  const inFlight = cluster.type(one, "transfer treasury ada 20");
+  await cluster.end(leader, "SIGKILL");
   expect(await inFlight).toBe("transferred");
-  expect(await other.type("transfer ada bob 500")).toBe("refused");
-  expect(await other.type("balance ada")).toBe("ada has 120");
-  expect(await restart(leader).type("balance treasury")).toBe("treasury has 880");
+  expect(await cluster.type(other, "transfer ada bob 500")).toBe("refused");
+  expect(await cluster.type(other, "balance ada")).toBe("ada has 120");
+  cluster.start(leader);
+  expect(await cluster.type(leader, "balance treasury")).toBe("treasury has 880");
 });
 
 it("the cron job runs once in each period", { timeout: EXAMPLE_TIMEOUT }, async () => {
-  const { leader, one, other } = await startExample("cron");
+  const cluster = await ExampleCluster.start("cron");
+  const { leader, one, other } = await cluster.roles();
   const wait = { timeout: EXAMPLE_TIMEOUT };
   const numbersOf = (lines: readonly string[]) => lines.map((line) => (line.match(/\d+/g) ?? []).map(Number));
-  await vi.waitUntil(() => [leader, one, other].some(({ lines }) => lines.length > 0), wait);
-  await leader.kill();
-  const before = one.lines.length + other.lines.length;
-  await vi.waitUntil(() => one.lines.length + other.lines.length >= before + 2, wait);
-  const runs = numbersOf([...leader.lines, ...one.lines, ...other.lines]).sort(([a = 0], [b = 0]) => a - b);
+  await vi.waitUntil(() => cluster.lines(leader, one, other).length > 0, wait);
+  await cluster.end(leader, "SIGKILL");
+  const before = cluster.lines(one, other).length;
+  await vi.waitUntil(() => cluster.lines(one, other).length >= before + 2, wait);
+  const runs = numbersOf(cluster.lines(leader, one, other)).sort(([a = 0], [b = 0]) => a - b);
   const [periods, tokens] = [runs.map(([period]) => period), runs.map(([, token = 0]) => token)];
   expect(new Set(periods).size).toBe(periods.length);
   expect(tokens).toEqual(tokens.toSorted((a, b) => a - b));

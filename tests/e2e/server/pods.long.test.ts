@@ -1,145 +1,16 @@
 /** `metalraft pod`: the members of a cluster follow the pods of a StatefulSet. The test plays Kubernetes. */
 
 import { readdirSync, rmSync } from "node:fs";
-import { createServer } from "node:http";
-import type { AddressInfo } from "node:net";
 import { join } from "node:path";
-import { expect, onTestFinished, test, vi } from "vitest";
-import { CliProcess, eventually, jsonOf, QUICK, runCli, temporaryDirectory } from "../../support/processes/harness.js";
-import { freePort } from "../../support/processes/ports.js";
+import { expect, test, vi } from "vitest";
+import { eventually, runCli } from "../../support/processes/harness.js";
+import { PodCluster } from "../../support/processes/pod-cluster.js";
 
 /** A bound on hanging, in ms. */
 vi.setConfig({ testTimeout: 120_000 });
 
-interface Members {
-  readonly joint: boolean;
-  readonly members: readonly { readonly id: number; readonly role: string; readonly raft: string }[];
-}
-
-/** Starts and ends processes as the StatefulSet's controller and a kubelet would, with parallel start. Each pod has a loopback
- * address of its own, since all listen on the same ports. */
-class Pods {
-  readonly directory = temporaryDirectory();
-  readonly #running = new Map<number, CliProcess>();
-  #replicas = 0;
-
-  private constructor(
-    private readonly ports: readonly [number, number],
-    private readonly kubernetes: string,
-    private readonly asked: { replicas: number; isRefused: boolean },
-  ) {}
-
-  static async create(): Promise<Pods> {
-    const asked = { replicas: 0, isRefused: false };
-    const server = createServer((request, response) => {
-      const known = request.url === "/apis/apps/v1/namespaces/default/statefulsets/metalraft";
-      response
-        .writeHead(asked.isRefused ? 403 : known ? 200 : 404)
-        .end(JSON.stringify({ spec: { replicas: asked.replicas } }));
-    });
-    await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
-    onTestFinished(() => void server.close());
-    const { port } = server.address() as AddressInfo;
-    const raft = await freePort(2);
-    return new Pods([raft, raft + 1], `http://127.0.0.1:${port}`, asked);
-  }
-
-  host(ordinal: number): string {
-    return `127.0.1.1${ordinal}`;
-  }
-
-  volume(ordinal: number): string {
-    return join(this.directory, `volume-${ordinal}`);
-  }
-
-  /** Scales to so many pods; resolves when the others have ended. */
-  async scale(replicas: number): Promise<void> {
-    this.asked.replicas = replicas;
-    const ending = [...this.#running.keys()].filter((ordinal) => ordinal >= replicas).map((one) => this.end(one));
-    for (let ordinal = this.#replicas; ordinal < replicas; ordinal++) this.start(ordinal);
-    this.#replicas = replicas;
-    await Promise.all(ending);
-  }
-
-  /** Changes the number of pods that Kubernetes gives, and starts or ends none. */
-  want(replicas: number): void {
-    this.asked.replicas = replicas;
-    this.#replicas = replicas;
-  }
-
-  /** Resolves with the exit code of a pod that ends by itself. */
-  async exited(ordinal: number): Promise<number | null | undefined> {
-    const ended = await this.#running.get(ordinal)?.ended;
-    this.#running.delete(ordinal);
-    return ended?.code;
-  }
-
-  /** The Raft and HTTP addresses of a pod, as `--members` takes them. */
-  addresses(ordinal: number): string {
-    return `${this.host(ordinal)}:${this.ports[0]},http=${this.http(ordinal)}`;
-  }
-
-  /** From now on, Kubernetes does not say how many pods there should be. */
-  refuse(): void {
-    this.asked.isRefused = true;
-  }
-
-  start(ordinal: number, ...more: readonly string[]): void {
-    const [raft, http] = this.ports;
-    const log = join(this.directory, `pod-${ordinal}.log`);
-    const place = ["--data", this.volume(ordinal), "--host", "127.0.1.1{n}", "--listen", this.host(ordinal)];
-    const set = ["--pod", `metalraft-${ordinal}`, "--kubernetes", this.kubernetes];
-    const args = ["pod", "--cluster", "pods", ...place, ...set, "--raft-port", `${raft}`, "--http-port", `${http}`];
-    this.#running.set(ordinal, new CliProcess([...args, ...more, ...QUICK], { log }));
-  }
-
-  async end(ordinal: number, signal: NodeJS.Signals = "SIGTERM"): Promise<void> {
-    const ending = this.#running.get(ordinal);
-    this.#running.delete(ordinal);
-    ending?.kill(signal);
-    const ended = await ending?.ended;
-    if (signal === "SIGTERM") expect(ended).toEqual({ code: 0, signal: null });
-  }
-
-  /** The voters' pods and ids, once there are so many and no change is in flight. */
-  async voters(count: number): Promise<Map<string, number>> {
-    return await eventually(`${count} voters`, async () => {
-      const nodes = [...this.#running.keys()].flatMap((one) => ["--node", this.http(one)]);
-      const args = ["members", "--json", "--timeout", "5", ...nodes];
-      const run = await runCli(args);
-      if (run.code !== 0) return undefined;
-      const { joint, members } = jsonOf<Members>(args, run);
-      if (joint || members.length !== count || members.some(({ role }) => role !== "voter")) return undefined;
-      return new Map(members.map(({ id, raft }) => [raft.split(":")[0] ?? "", id]));
-    });
-  }
-
-  async put(ordinal: number, key: string, value: string): Promise<void> {
-    const { status } = await fetch(`http://${this.http(ordinal)}/v1/kv/${key}`, { method: "PUT", body: value });
-    expect(status).toBe(200);
-  }
-
-  async get(ordinal: number, key: string): Promise<string> {
-    return await this.ask(ordinal, `/v1/kv/${key}`);
-  }
-
-  async ask(ordinal: number, path: string): Promise<string> {
-    // The pod may still be starting.
-    const ask = () =>
-      fetch(`http://${this.http(ordinal)}${path}`).then(
-        (reply) => reply.text(),
-        () => undefined,
-      );
-    return await eventually(`pod ${ordinal} to answer`, ask);
-  }
-
-  http(ordinal: number): string {
-    return `${this.host(ordinal)}:${this.ports[1]}`;
-  }
-}
-
 test("members follow the pods: scaled up and down, to nothing and back, with a volume lost on the way", async () => {
-  const pods = await Pods.create();
+  const pods = await PodCluster.create();
   await pods.scale(3);
   const first = await pods.voters(3);
   await pods.put(2, "kept", "since the beginning");
@@ -167,7 +38,7 @@ test("members follow the pods: scaled up and down, to nothing and back, with a v
 });
 
 test("pods with data start without Kubernetes, and one without answers its probes", async () => {
-  const pods = await Pods.create();
+  const pods = await PodCluster.create();
   await pods.scale(3);
   const before = await pods.voters(3);
   pods.refuse();
@@ -185,7 +56,7 @@ test("pods with data start without Kubernetes, and one without answers its probe
 });
 
 test("a pod that nobody has added yet ends at once", async () => {
-  const pods = await Pods.create();
+  const pods = await PodCluster.create();
   pods.start(1, "--replicas", "2");
   await eventually("the node to wait", async () => (await pods.ask(1, "/readyz")).includes("no leader") || undefined);
   // By then it has asked in vain.
@@ -196,7 +67,7 @@ test("a pod that nobody has added yet ends at once", async () => {
 });
 
 test("a new cluster begins with the state of a backup", async () => {
-  const [before, after] = [await Pods.create(), await Pods.create()];
+  const [before, after] = [await PodCluster.create(), await PodCluster.create()];
   await before.scale(1);
   await before.voters(1);
   await before.put(0, "kept", "in the backup");
@@ -209,8 +80,8 @@ test("a new cluster begins with the state of a backup", async () => {
 });
 
 /** Three pods with the key "kept". */
-async function threePods(): Promise<Pods> {
-  const pods = await Pods.create();
+async function threePods(): Promise<PodCluster> {
+  const pods = await PodCluster.create();
   await pods.scale(3);
   await pods.voters(3);
   await pods.put(0, "kept", "all along");
@@ -226,7 +97,7 @@ test("a first pod that founded a cluster on a lost volume yields to the pods wit
   await pods.scale(1);
   await pods.voters(1);
   await pods.scale(3);
-  expect(await pods.exited(0)).toBe(1);
+  expect((await pods.ended(0)).code).toBe(1);
   expect([1, 2].map((ordinal) => readdirSync(pods.volume(ordinal)))).toEqual(before);
   // As the error says.
   rmSync(pods.volume(0), { recursive: true });

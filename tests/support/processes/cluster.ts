@@ -1,31 +1,26 @@
-/** The harness for clusters of processes on loopback: `metalraft serve` nodes and boards. */
+/** Clusters of `metalraft serve` nodes and boards. */
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { expect } from "vitest";
 import { CLIENT, filesOf } from "../../../host/cli/certs/certs-directory.js";
-import { type AnyBoard, Board, Chip } from "./board.js";
-import {
-  type CliOptions,
-  CliProcess,
-  type Ended,
-  eventually,
-  jsonOf,
-  QUICK,
-  type Ran,
-  runCli,
-  temporaryDirectory,
-} from "./harness.js";
+import type { KvMachine, KvResult } from "../../../host/kv/machine.js";
+import type { RaftNode } from "../../../host/node/raft-node.js";
+import { type AnyBoard, BOARD, Board, Chip } from "./board.js";
+import { type CliOptions, type CliProcess, eventually, jsonOf, QUICK, type Ran } from "./harness.js";
 import { HOST, HttpClient } from "./http-client.js";
+import { LibraryNode } from "./library-node.js";
 import { type Lifetime, untilTestEnds } from "./lifetime.js";
 import { freePort } from "./ports.js";
+import { ProcessCluster } from "./process-cluster.js";
 
 /** Boards know their cluster by a number. */
-const BOARDS_CLUSTER = "0x4d";
+export const BOARDS_CLUSTER = "0x4d";
 /** The number of nodes for which a growing cluster has ports. */
 const MAX_GROWTH = 6;
 
-/** A board is the firmware as a process; a chip is a whole emulated board. */
-export type Kind = "server" | "board" | "chip";
+/** A board is the firmware as a process; a chip is a whole emulated board; a library node stands in for a board. */
+export type Kind = "server" | "board" | "chip" | "library";
 
 export interface ServeMember {
   readonly id: number;
@@ -62,8 +57,10 @@ export interface StartOptions extends CliOptions {
   readonly cluster?: string;
   /** The file of the key that encrypts datagrams. */
   readonly datagramKey?: string;
-  /** Further flags of this server. */
+  /** Further flags of this server or board. */
   readonly flags?: readonly string[];
+  /** Another build of a board than the one that is shipped. */
+  readonly program?: string;
 }
 
 interface Plan {
@@ -82,14 +79,10 @@ export function clientOf(certs: string): { readonly ca: Buffer; readonly cert: B
   return { ca: readFileSync(ca), cert: readFileSync(cert), key: readFileSync(key) };
 }
 
-export class ServeCluster {
-  readonly directory: string;
+export class ServeCluster extends ProcessCluster {
   /** With `--certs` among the flags, it has the client's certificate from that directory. */
   readonly http: HttpClient;
   readonly #plan: Plan;
-  /** The latest process of each server. */
-  readonly #processes = new Map<number, CliProcess>();
-  readonly #running = new Set<number>();
   readonly #boards = new Map<number, AnyBoard>();
   readonly #lastOptions = new Map<number, StartOptions>();
 
@@ -98,9 +91,9 @@ export class ServeCluster {
     plan: Plan,
   ) {
     const { flags, lifetime } = plan;
+    super(lifetime);
     const certs = flags.includes("--certs") ? flags[flags.indexOf("--certs") + 1] : undefined;
     this.#plan = plan;
-    this.directory = temporaryDirectory(lifetime);
     this.http = new HttpClient(certs === undefined ? undefined : clientOf(certs));
     lifetime(() => this.http.close());
   }
@@ -145,11 +138,6 @@ export class ServeCluster {
     return this.members.map(({ id }) => id);
   }
 
-  /** The servers that were started and not ended, whether they are members or not. */
-  get running(): number[] {
-    return [...this.#running];
-  }
-
   /** A node's HTTP port; 0 on a board. */
   port(id: number): number {
     return this.#planned(id).http;
@@ -157,10 +145,6 @@ export class ServeCluster {
 
   data(id: number): string {
     return join(this.directory, `node-${id}`);
-  }
-
-  logFile(id: number): string {
-    return `${this.data(id)}.log`;
   }
 
   /** The address as the configuration has it, and as a board's console takes it. */
@@ -183,29 +167,24 @@ export class ServeCluster {
 
   /** Starts a server's process, and waits for nothing. */
   startNode(id: number, options: StartOptions = {}): CliProcess {
-    return this.#spawn(id, this.arguments(id, options), options);
+    return this.spawn(id, this.arguments(id, options), options);
   }
 
   /** Starts a server by its data directory alone. */
   startAgain(id: number, data = this.data(id)): CliProcess {
-    return this.#spawn(id, ["serve", "--data", data, ...QUICK, ...this.#plan.flags]);
+    return this.spawn(id, ["serve", "--data", data, ...QUICK, ...this.#plan.flags]);
   }
 
   /** Starts a server or a board, by default with the options of its last start. Resolves when it responds. */
   async start(id: number, options: StartOptions = this.#lastOptions.get(id) ?? {}): Promise<void> {
+    const isAsBefore = options === this.#lastOptions.get(id);
     this.#lastOptions.set(id, options);
-    if (this.#isBoard(id)) return await (this.#boards.get(id) ?? this.#createBoard(id, options)).start();
+    if (this.#isBoard(id)) return await (isAsBefore ? this.board(id) : this.#createBoard(id, options)).start();
     const hasEnded = this.startNode(id, options).ended.then(({ code }) => {
       throw new Error(`node ${id} ended with code ${code} at its start`);
     });
     const responds = async () => (await this.http.send(this.port(id), "GET", "/healthz")).kind === "reply" || undefined;
     await Promise.race([eventually(`node ${id} to respond`, responds), hasEnded]);
-  }
-
-  process(id: number): CliProcess {
-    const found = this.#processes.get(id);
-    if (found === undefined) throw new RangeError(`node ${id} is no server that was started`);
-    return found;
   }
 
   board(id: number): AnyBoard {
@@ -214,12 +193,19 @@ export class ServeCluster {
     return found;
   }
 
-  /** Ends a server's process with a signal and waits until it is gone. */
-  async end(id: number, signal: NodeJS.Signals): Promise<Ended> {
-    const ending = this.process(id);
-    this.#running.delete(id);
-    ending.kill(signal);
-    return await ending.ended;
+  /** A board that is the firmware as a process. */
+  firmware(id: number): Board {
+    const found = this.board(id);
+    if (!(found instanceof Board)) throw new RangeError(`node ${id} is not of the kind "board"`);
+    return found;
+  }
+
+  /** The running parts of a library node. */
+  library(id: number): { readonly node: RaftNode<KvResult>; readonly machine: KvMachine } {
+    const found = this.board(id);
+    if (!(found instanceof LibraryNode) || found.node === undefined)
+      throw new RangeError(`node ${id} is no library node that runs`);
+    return { node: found.node, machine: found.machine };
   }
 
   /** Ends a server or a board without notice. */
@@ -229,7 +215,7 @@ export class ServeCluster {
 
   /** Runs a command against the running servers. */
   run(...args: readonly string[]): Promise<Ran> {
-    return runCli([...args, ...this.running.flatMap((id) => ["--node", `${HOST}:${this.port(id)}`])]);
+    return this.runAgainst((id) => `${HOST}:${this.port(id)}`, args);
   }
 
   /**
@@ -256,7 +242,7 @@ export class ServeCluster {
       return status === undefined ? undefined : { ...status, lastIndex: status.last };
     }
     // A request only slows a starting node down. One that joins responds before it serves.
-    if (this.#plan.initial === "all" && this.#processes.get(id)?.isStarting === true) return undefined;
+    if (this.#plan.initial === "all" && this.processes.get(id)?.isStarting === true) return undefined;
     const reply = await this.http.send(this.port(id), "GET", "/v1/status");
     return reply.kind === "reply" && reply.status === 200 ? JSON.parse(reply.body.toString("utf8")) : undefined;
   }
@@ -284,11 +270,33 @@ export class ServeCluster {
     });
   }
 
+  /** Waits until these boards have applied the same entries, and expects equal states. */
+  async sameState(ids: readonly number[] = this.ids): Promise<void> {
+    const digests = await eventually("the boards to apply the same entries", async () => {
+      await this.settled(ids);
+      const states = await Promise.all(ids.map((id) => this.board(id).status()));
+      return new Set(states.map((state) => state?.applied)).size === 1
+        ? states.map((state) => state?.digest)
+        : undefined;
+    });
+    expect(new Set(digests).size).toBe(1);
+  }
+
   /** Types a line on the console of the leading board, until the response is ok. */
   async onConsole(ids: readonly number[], line: string): Promise<void> {
     await eventually(line, async () => {
       const response = await this.board(await this.leader(ids)).ask(line);
       return response.startsWith("ok") || undefined;
+    });
+  }
+
+  /** Hands the leadership to one of these boards. */
+  async transferOnConsole(ids: readonly number[], to: number): Promise<void> {
+    await eventually(`node ${to} to lead`, async () => {
+      const leader = await this.leader(ids);
+      if (leader === to) return true;
+      await this.board(leader).ask(`transfer ${to}`);
+      return undefined;
     });
   }
 
@@ -315,28 +323,24 @@ export class ServeCluster {
     const listen = ["--listen", `${HOST}:${raft}`, "--http", `${HOST}:${http}`];
     if (initial === "given") return [...listen, "--join"];
     if (id === 1) return [...listen, "--bootstrap"];
-    const peers = [...this.#processes.keys()].filter((other) => other !== id);
+    const peers = [...this.processes.keys()].filter((other) => other !== id);
     return [...listen, ...peers.flatMap((other) => ["--join", `${HOST}:${this.port(other)}`])];
   }
 
-  #spawn(id: number, args: readonly string[], options: CliOptions = {}): CliProcess {
-    const started = new CliProcess(args, { log: this.logFile(id), lifetime: this.#plan.lifetime, ...options });
-    this.#processes.set(id, started);
-    this.#running.add(id);
-    return started;
-  }
-
-  #createBoard(id: number, { datagramKey, first }: StartOptions): AnyBoard {
+  #createBoard(id: number, { datagramKey, first, flags = [], program = BOARD }: StartOptions): AnyBoard {
     const { kind, raft } = this.#planned(id);
     const options = {
       id,
       cluster: BigInt(BOARDS_CLUSTER),
       port: raft,
+      flags,
+      program,
       flash: join(this.directory, `${id}.flash`),
       ...(first === undefined ? {} : { members: first.map((other) => `${other}=${this.address(other)}`).join(",") }),
       ...(datagramKey === undefined ? {} : { datagramKey }),
     };
-    const board = kind === "chip" ? new Chip(options) : new Board(options);
+    const board =
+      kind === "chip" ? new Chip(options) : kind === "library" ? new LibraryNode(options) : new Board(options);
     this.#boards.set(id, board);
     return board;
   }

@@ -1,10 +1,11 @@
 /** Runs an example of the documents as its reader would: beside an installed package, with what it prints compared. */
 
 import { execFileSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { transformSync } from "esbuild";
+import { temporaryDirectory } from "./harness.js";
 import { freePort } from "./ports.js";
 
 export const ROOT = fileURLToPath(new URL("../../..", import.meta.url));
@@ -19,6 +20,24 @@ export function announced(source: string): string {
 }
 
 /**
+ * A project with this package installed. It is removed when the test ends.
+ * @param packages further ones: their paths, by name
+ */
+export function makeProject(packages: Readonly<Record<string, string>> = {}, directory = temporaryDirectory()): string {
+  mkdirSync(join(directory, "node_modules/@types"), { recursive: true });
+  for (const [name, path] of Object.entries({ metalraft: ROOT, ...packages }))
+    symlinkSync(path, join(directory, "node_modules", name));
+  writeFileSync(join(directory, "package.json"), JSON.stringify({ type: "module" }));
+  return directory;
+}
+
+/** A file of an example as JavaScript, because Node 20 runs no TypeScript. */
+export function compiled(name: string, file: string): string {
+  const source = readFileSync(join(ROOT, "docs/examples", name, `${file}.ts`), "utf8");
+  return transformSync(source.replace("./machine.ts", "./machine.mjs"), { loader: "ts" }).code;
+}
+
+/**
  * Writes files beside an installed package, and runs one of them.
  * @param files by name
  * @returns what it printed
@@ -29,14 +48,8 @@ export async function runExample(
   flags: readonly string[] = [],
 ): Promise<string> {
   const port = await freePort();
-  const directory = mkdtempSync(join(tmpdir(), "metalraft-example-"));
-  try {
-    mkdirSync(join(directory, "node_modules"));
-    symlinkSync(ROOT, join(directory, "node_modules", "metalraft"));
-    for (const [file, text] of files) writeFileSync(join(directory, file), text.replaceAll(PORT, String(port)));
-    const options = { cwd: directory, encoding: "utf8", timeout: EXAMPLE_TIMEOUT } as const;
-    return execFileSync(process.execPath, [...flags, name], options).trim();
-  } finally {
-    rmSync(directory, { recursive: true, force: true });
-  }
+  const directory = makeProject();
+  for (const [file, text] of files) writeFileSync(join(directory, file), text.replaceAll(PORT, String(port)));
+  const options = { cwd: directory, encoding: "utf8", timeout: EXAMPLE_TIMEOUT } as const;
+  return execFileSync(process.execPath, [...flags, name], options).trim();
 }

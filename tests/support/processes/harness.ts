@@ -1,4 +1,4 @@
-/** Runs the `metalraft` command for tests. cluster.ts builds clusters of its processes. */
+/** Runs the `metalraft` command for tests. process-cluster.ts builds clusters of its processes. */
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, existsSync, mkdtempSync, openSync, readFileSync, rmSync } from "node:fs";
@@ -51,6 +51,8 @@ export interface CliOptions {
   readonly fileBlocks?: number;
   /** How many files and connections the process may have open. Not on Windows. */
   readonly descriptors?: number;
+  /** A script to run in place of the `metalraft` command. It gets no channel to this process. */
+  readonly script?: string;
   /** When it is killed at the latest; when the test ends unless stated. */
   readonly lifetime?: Lifetime;
 }
@@ -65,10 +67,10 @@ export class CliProcess {
   #hasEnded = false;
 
   constructor(args: readonly string[], options: CliOptions = {}) {
-    const { cwd, descriptors, fileBlocks, input = false, lifetime = untilTestEnds, log } = options;
+    const { cwd, descriptors, fileBlocks, input = false, lifetime = untilTestEnds, log, script } = options;
     assertBuilt();
     const stderr = log === undefined ? "pipe" : openSync(log, "a");
-    const node = [process.execPath, MAIN, ...args];
+    const node = [process.execPath, script ?? MAIN, ...args];
     const limits = [
       ...(fileBlocks === undefined ? [] : [`ulimit -f ${fileBlocks};`]),
       ...(descriptors === undefined ? [] : [`ulimit -n ${descriptors};`]),
@@ -77,7 +79,7 @@ export class CliProcess {
     const [program = "", ...rest] = limits.length === 0 ? node : limited;
     // With a channel: should this process be killed, its nodes notice and stop.
     this.#child = spawn(program, rest, {
-      stdio: [input ? "pipe" : "ignore", "pipe", stderr, "ipc"],
+      stdio: [input ? "pipe" : "ignore", "pipe", stderr, ...(script === undefined ? ["ipc" as const] : [])],
       env: { ...process.env, ...options.env },
       ...(cwd === undefined ? {} : { cwd }),
     });
@@ -103,7 +105,7 @@ export class CliProcess {
       await this.ended;
       if (!hasFailed) return;
       const errors = log === undefined ? this.#stderr : readFileSync(log, "utf8");
-      process.stderr.write(`--- metalraft ${args.join(" ")}\n${this.#stdout}${errors}\n`);
+      process.stderr.write(`--- ${script ?? "metalraft"} ${args.join(" ")}\n${this.#stdout}${errors}\n`);
     });
   }
 
