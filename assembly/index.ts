@@ -9,8 +9,8 @@
 import { Flush, Node, NodeFormat, ReadKind, Quiescence, Stage, TimerKind } from "./abi/node";
 import { Plan } from "./abi/plan";
 import { StatusCode } from "./abi/status-code";
+import { HostEffects } from "./effects/effects";
 import { reconfigure as changeMembers } from "./raft/change";
-import { HostEffects } from "./raft/effects";
 import { electionTimeout } from "./raft/election";
 import { flushNode } from "./raft/flush";
 import { brokenInvariant } from "./raft/invariants";

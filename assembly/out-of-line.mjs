@@ -10,9 +10,9 @@
 
 /** Functions by file in assembly/. */
 const OUT_OF_LINE = {
+  "effects/due-flags": ["scheduleHeartbeat"],
+  "effects/events": ["recordEvent"],
   index: ["check"],
-  "raft/due-flags": ["scheduleHeartbeat"],
-  "raft/events": ["recordEvent"],
   "raft/outbox": ["shrinkForWitness"],
   "raft/progress": ["forgetFlight"],
   "raft/quorum": ["contactLimit"],

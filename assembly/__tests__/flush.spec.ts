@@ -9,7 +9,7 @@ import { EventKind } from "../abi/event";
 import { Node, Role, TimerKind } from "../abi/node";
 import { StatusCode } from "../abi/status-code";
 import { StorageResult } from "../abi/storage-result";
-import { HostEffects } from "../raft/effects";
+import { HostEffects } from "../effects/effects";
 import { flushNode } from "../raft/flush";
 import { brokenInvariant } from "../raft/invariants";
 import { propose } from "../raft/replication";

@@ -5,7 +5,7 @@
 
 import { Node } from "../abi/node";
 import { StorageResult } from "../abi/storage-result";
-import { Effects } from "../raft/effects";
+import { Effects } from "../effects/effects";
 
 export class Recorded {
   /** A line an effect. */

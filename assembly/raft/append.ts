@@ -10,17 +10,17 @@ import { Append, Header, InstallSnapshot, MessageFlag, MessageFormat } from "../
 import { Node } from "../abi/node";
 import { Due, Peer } from "../abi/peer";
 import { StatusCode } from "../abi/status-code";
+import { recordEvent } from "../effects/events";
+import { stop } from "../effects/stop";
 import { peerToReplyTo } from "../state/peers";
 import { lowestKnown } from "../state/terms";
 import { hasOtherTerm, hasTerm, lastUpToTerm, removeFrom, sizeOf, termAt } from "../state/window";
 import { commitTo } from "./commit";
-import { recordEvent } from "./events";
 import { appendEncoded, rollBack } from "./membership";
 import { quiesce } from "./quiescence";
 import { askLeader } from "./reads";
 import { becomeFollower } from "./role";
 import { receiveChunk } from "./snapshot";
-import { stop } from "./stop";
 
 /** The next entry in a message. */
 // @ts-ignore: decorator

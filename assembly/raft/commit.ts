@@ -5,8 +5,8 @@
 
 import { EventKind } from "../abi/event";
 import { Node, Role } from "../abi/node";
-import { markAppends } from "./due-flags";
-import { isObserved, recordEvent } from "./events";
+import { markAppends } from "../effects/due-flags";
+import { isObserved, recordEvent } from "../effects/events";
 import { quorumMatch } from "./quorum";
 
 /** Raises the commit index. */

@@ -7,18 +7,18 @@ import { Entry, EntryKind } from "../abi/entry";
 import { Flush, Node, Quiescence, TimerAction, TimerKind } from "../abi/node";
 import { StatusCode } from "../abi/status-code";
 import { StorageResult } from "../abi/storage-result";
+import { Effects } from "../effects/effects";
+import { flushEvents } from "../effects/events";
+import { stop } from "../effects/stop";
 import { at, planOf } from "../state/arena";
 import { low } from "../state/memory";
 import { entryAt, entryWithin, offsetOf, payloadOf, runEnd, sizeOf } from "../state/window";
-import { Effects } from "./effects";
-import { flushEvents } from "./events";
 import { flushMessages } from "./outbox";
 import { wake } from "./quiescence";
 import { outboxEntries, readEntries } from "./read-back";
 import { flushReads } from "./reads";
 import { markDurable } from "./replication";
 import { flushChunk } from "./snapshot";
-import { stop } from "./stop";
 
 /** Most entries applied in one flush: a long backlog must not delay messages and timers, and an entry may be much work. */
 const APPLY_BATCH: u64 = 64;

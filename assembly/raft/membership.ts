@@ -8,11 +8,11 @@ import { Entry, EntryKind } from "../abi/entry";
 import { EventKind } from "../abi/event";
 import { Node, Role } from "../abi/node";
 import { Peer } from "../abi/peer";
+import { recordEvent } from "../effects/events";
 import { at, peerStride, planOf } from "../state/arena";
 import { ownRoles, peerAt } from "../state/peers";
 import { entryAt, payloadOf, pushEncoded } from "../state/window";
 import { firstMember, nextMember } from "../wire/configuration";
-import { recordEvent } from "./events";
 import { beginProgress } from "./progress";
 
 /** Whether a configuration has this member. */

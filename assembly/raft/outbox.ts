@@ -20,14 +20,14 @@ import {
 import { Node, Quiescence, Role } from "../abi/node";
 import { Due, Peer, PeerState } from "../abi/peer";
 import { StatusCode } from "../abi/status-code";
+import { Effects } from "../effects/effects";
+import { recordEvent } from "../effects/events";
 import { at, entryCapacity, planOf } from "../state/arena";
 import { copyWords, low } from "../state/memory";
 import { nextPeer, peerAt, nonMemberOf } from "../state/peers";
 import { knowsTerm, offsetOf, sizeOf, termAt } from "../state/window";
 import { bodyOf, outboxOf, writeAppend, writeHeader } from "../wire/encode";
 import { expireCredit, hasCredit, messageLimit } from "./credit";
-import { Effects } from "./effects";
-import { recordEvent } from "./events";
 import { meanLength, recordSent, messagesInFlight } from "./progress";
 import { durableOn, fullQuorumActive } from "./quorum";
 import { outboxEntries, readBack } from "./read-back";

@@ -7,10 +7,10 @@
 import { EventKind } from "../abi/event";
 import { Node, Quiescence, Role, TimerAction } from "../abi/node";
 import { Due } from "../abi/peer";
+import { scheduleHeartbeat } from "../effects/due-flags";
+import { recordEvent } from "../effects/events";
 import { planOf } from "../state/arena";
 import { peerAt } from "../state/peers";
-import { scheduleHeartbeat } from "./due-flags";
-import { recordEvent } from "./events";
 import { restartElectionTimer } from "./role";
 
 /** Makes the next flush wake a quiescent node. Inputs without a time use this. */

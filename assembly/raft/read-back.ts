@@ -4,11 +4,11 @@ import { Entry, EntryFrame } from "../abi/entry";
 import { MessageFormat } from "../abi/message";
 import { Node } from "../abi/node";
 import { StatusCode } from "../abi/status-code";
+import { Effects } from "../effects/effects";
 import { planOf } from "../state/arena";
 import { low } from "../state/memory";
 import { knowsTerm, sizeOf, termAt } from "../state/window";
 import { outboxOf, writeAppend } from "../wire/encode";
-import { Effects } from "./effects";
 
 /** Where the entries of a message in the outbox begin. */
 // @ts-ignore: decorator

@@ -11,10 +11,10 @@ import { Header, MessageFlag, ReadReply, ReadRequest } from "../abi/message";
 import { Node, ReadKind, Role } from "../abi/node";
 import { Due } from "../abi/peer";
 import { StatusCode } from "../abi/status-code";
+import { Effects } from "../effects/effects";
 import { planOf } from "../state/arena";
 import { findPeer, peerAt, peerToReplyTo } from "../state/peers";
 import { isReady } from "./commit";
-import { Effects } from "./effects";
 import { ago, quorumAcknowledged, quorumRound } from "./quorum";
 
 /** Whether no other leader can have been elected yet. A quorum acknowledged a heartbeat that was sent within the lease. Each of

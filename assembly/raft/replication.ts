@@ -10,6 +10,8 @@ import { AppendReply, Header, MessageFlag, MessageKind, SnapshotReply } from "..
 import { Node, Quiescence, Role } from "../abi/node";
 import { Due, Peer, PeerState } from "../abi/peer";
 import { StatusCode } from "../abi/status-code";
+import { markAppends, scheduleHeartbeat } from "../effects/due-flags";
+import { recordEvent } from "../effects/events";
 import { planOf } from "../state/arena";
 import { isNumber, low } from "../state/memory";
 import { findPeer } from "../state/peers";
@@ -17,8 +19,6 @@ import { entrySize, hasTerm, lastUpToTerm, push, spanFrom } from "../state/windo
 import { bodyOf } from "../wire/encode";
 import { changeByItself } from "./change";
 import { advanceCommit } from "./commit";
-import { markAppends, scheduleHeartbeat } from "./due-flags";
-import { recordEvent } from "./events";
 import { becomePipeline, becomeProbe, beginProgress, recordAcknowledged } from "./progress";
 import { quiesceIfIdle, wakeAtFlush } from "./quiescence";
 import { contactLimit, quorumActive } from "./quorum";

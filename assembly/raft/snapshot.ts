@@ -19,10 +19,10 @@ import { hasOtherTerm, knowsTerm, termAt } from "../state/window";
 import { configurationIsValid } from "../wire/configuration";
 import { bodyOf, outboxOf, writeHeader } from "../wire/encode";
 import { MemberRole } from "../abi/configuration";
+import { Effects } from "../effects/effects";
+import { recordEvent } from "../effects/events";
 import { commitTo } from "./commit";
 import { hasCredit, returnCredit, spendCredit } from "./credit";
-import { Effects } from "./effects";
-import { recordEvent } from "./events";
 import { activate } from "./membership";
 import { forgetFlight } from "./progress";
 

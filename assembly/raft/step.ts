@@ -17,11 +17,11 @@ import {
 } from "../abi/message";
 import { Node, Quiescence, Role } from "../abi/node";
 import { StatusCode } from "../abi/status-code";
+import { recordEvent } from "../effects/events";
 import { bodyOf } from "../wire/encode";
 import { validate } from "../wire/validate";
 import { appendContradicts, receiveAppend, receiveInstall } from "./append";
 import { receiveVoteReply, receiveVoteRequest } from "./election";
-import { recordEvent } from "./events";
 import { wake } from "./quiescence";
 import { receiveReadReply, receiveReadRequest } from "./reads";
 import { receiveReply, replyContradicts } from "./replication";

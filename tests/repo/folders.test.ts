@@ -5,8 +5,6 @@ import { describe, expect, it } from "vitest";
 import { circles, type ImportGraph, importGraph } from "./import-graph.js";
 
 const MAX_FILES = 22;
-/** The files of the algorithm all work on one node and call each other, so no part of them could be a directory below the rest. */
-const LARGER: Readonly<Record<string, number>> = { "assembly/raft": 24 };
 /** Directories that the firmware's tools create. */
 const BUILT = /^(build\w*|managed_components|target)$/;
 /** Directories of tests without sources of the same name: files of a release, and the tests that need a browser. */
@@ -40,7 +38,7 @@ function directoriesIn(directory: string): { directory: string; files: number }[
 }
 
 describe("folders", () => {
-  const files: ImportGraph = new Map([...importGraph("host"), ...importGraph("sim")]);
+  const files: ImportGraph = new Map([...importGraph("assembly"), ...importGraph("host"), ...importGraph("sim")]);
 
   it("side by side import each other in one direction", () => {
     const graph = directoryGraph(files);
@@ -67,7 +65,7 @@ describe("folders", () => {
 
   it(`have at most ${MAX_FILES} files`, () => {
     const all = ["assembly", "firmware", "host", "sim", "tests"].flatMap(directoriesIn);
-    expect(all.filter(({ directory, files: count }) => count > (LARGER[directory] ?? MAX_FILES))).toEqual([]);
+    expect(all.filter(({ files: count }) => count > MAX_FILES)).toEqual([]);
   });
 
   it("of tests mirror those of the sources", () => {

@@ -1,4 +1,4 @@
-/** Messages that are due to all followers. They are only marked here; outbox.ts builds them. */
+/** Messages that are due to all followers. They are only marked here; raft/outbox.ts builds them. */
 
 import { Node, TimerAction } from "../abi/node";
 import { Due } from "../abi/peer";
