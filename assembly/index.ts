@@ -223,7 +223,7 @@ export function read(node: usize, nowLow: u32, nowHigh: u32, kind: u32): i32 {
   const status = check(node, Stage.RUNNING, nowLow, nowHigh);
   if (status != StatusCode.OK) return status;
   if (kind > ReadKind.LEASE) return StatusCode.BAD_ARGUMENT;
-  if (changetype<Node>(node).quiet != Quiescence.AWAKE) wake(changetype<Node>(node));
+  if (changetype<Node>(node).quiescence != Quiescence.AWAKE) wake(changetype<Node>(node));
   return reads.read(changetype<Node>(node), kind);
 }
 

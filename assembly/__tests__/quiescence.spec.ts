@@ -63,10 +63,10 @@ describe("a leader", () => {
       const n = idleLeader(rounds);
       for (let i: u32 = 0; i < rounds; i++) {
         expect(quiesceIfIdle(n)).toBe(false);
-        expect(n.quiet).toBe(Quiescence.AWAKE);
+        expect(n.quiescence).toBe(Quiescence.AWAKE);
       }
       expect(quiesceIfIdle(n)).toBe(true);
-      expect(n.quiet).toBe(Quiescence.QUIESCENT);
+      expect(n.quiescence).toBe(Quiescence.QUIESCENT);
       expect(n.dueToAll).toBe(Due.HEARTBEAT);
       expect(n.timers).toBe(TimerAction.CANCEL_ELECTION | TimerAction.CANCEL_HEARTBEAT);
       freeNode(n);
@@ -105,7 +105,7 @@ describe("a leader", () => {
     quiesce(n);
     n.now = 100000;
     wake(n);
-    expect(n.quiet).toBe(Quiescence.AWAKE);
+    expect(n.quiescence).toBe(Quiescence.AWAKE);
     expect(n.idleRounds).toBe(0);
     expect(n.round).toBe(ROUND + 1);
     expect(n.dueToAll & Due.HEARTBEAT).toBe(Due.HEARTBEAT);
@@ -148,10 +148,10 @@ describe("an input that brings no time", () => {
   it("leaves it to the next flush to wake the node, if it rests", () => {
     const n = idleLeader(1);
     wakeAtFlush(n);
-    expect(n.quiet).toBe(Quiescence.AWAKE);
+    expect(n.quiescence).toBe(Quiescence.AWAKE);
     quiesce(n);
     wakeAtFlush(n);
-    expect(n.quiet).toBe(Quiescence.WAKING);
+    expect(n.quiescence).toBe(Quiescence.WAKING);
     freeNode(n);
   });
 });

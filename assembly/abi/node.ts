@@ -74,8 +74,11 @@ export class Node {
   lastHeard: u64;
   /** Leader: the target of a transfer; 0 if there is none. */
   transferTarget: u32;
-  /** A Quiescence. */
-  quiet: u32;
+  /**
+   * A Quiescence.
+   * @formerly quiet
+   */
+  quiescence: u32;
   /** Where the current configuration lies, in wire form. */
   configurationOffset: u32;
   /** The Peer records: one for each member, then unused ones, then one for a node that is not a member. */

@@ -32,7 +32,7 @@ export function isUpToDate(n: Node, lastTerm: u64, lastIndex: u64): bool {
 
 /** The election timer fired. Messages from a leader do not restart the timer; this function checks when the last one came. */
 export function electionTimeout(n: Node): void {
-  if ((n.role == Role.LEADER) | (n.quiet != Quiescence.AWAKE)) return;
+  if ((n.role == Role.LEADER) | (n.quiescence != Quiescence.AWAKE)) return;
   const waited = n.now - n.electionBase;
   const timeout = effectiveTimeout(n);
   if (waited < timeout) {

@@ -25,7 +25,7 @@ const APPLY_BATCH: u64 = 64;
 
 /** Emits everything that is due. Returns OK, MORE, or why the node stopped. */
 export function flushNode<Sink extends Effects>(n: Node): i32 {
-  if (n.quiet == Quiescence.WAKING) wake(n);
+  if (n.quiescence == Quiescence.WAKING) wake(n);
   let status = flushStorage<Sink>(n);
   if (status == StatusCode.OK) {
     flushChunk<Sink>(n);

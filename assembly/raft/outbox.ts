@@ -294,7 +294,7 @@ function sendChunks<Sink extends Effects>(n: Node, peer: Peer, heartbeat: bool):
 
 /** Sends one Append, with entries from `peer.next` to `until` or without. Followers that need the same one share its encoding.
  * @returns SENT, 0 if storage will have the entries later (the message stays due), or why the node must stop */
-function sendAppend<Sink extends Effects>(n: Node, peer: Peer, withEntries: bool, until: u64, quiet: bool): i32 {
+function sendAppend<Sink extends Effects>(n: Node, peer: Peer, withEntries: bool, until: u64, noReply: bool): i32 {
   let length = n.sharedLength;
   if (!isShared(n, peer, withEntries)) {
     const status = encodeAppend<Sink>(n, peer, withEntries, until);
@@ -308,11 +308,11 @@ function sendAppend<Sink extends Effects>(n: Node, peer: Peer, withEntries: bool
   const body = bodyOf<Append>(header);
   const last = body.prevIndex + body.count;
   header.to = peer.id;
-  header.flags = quiet ? MessageFlag.NO_REPLY : 0;
+  header.flags = noReply ? MessageFlag.NO_REPLY : 0;
   if (withEntries) {
     recordSent(n, peer, length - MessageFormat.APPEND);
     if (peer.state == PeerState.PIPELINE) peer.next = last + 1;
-  } else if (n.quiet != Quiescence.AWAKE) {
+  } else if (n.quiescence != Quiescence.AWAKE) {
     header.flags = MessageFlag.QUIESCE;
   }
   body.sequence = peer.sequenceSent;

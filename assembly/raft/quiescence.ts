@@ -17,12 +17,12 @@ import { restartElectionTimer } from "./role";
 // @ts-ignore: decorator
 @inline
 export function wakeAtFlush(n: Node): void {
-  if (n.quiet != Quiescence.AWAKE) n.quiet = Quiescence.WAKING;
+  if (n.quiescence != Quiescence.AWAKE) n.quiescence = Quiescence.WAKING;
 }
 
 /** Ends the quiescence. */
 export function wake(n: Node): void {
-  n.quiet = Quiescence.AWAKE;
+  n.quiescence = Quiescence.AWAKE;
   n.idleRounds = 0;
   recordEvent(n, EventKind.QUIESCENCE, 0, n.term);
   if (n.role == Role.LEADER) {
@@ -59,7 +59,7 @@ export function quiesceIfIdle(n: Node): bool {
 
 /** Stops the timers. */
 export function quiesce(n: Node): void {
-  n.quiet = Quiescence.QUIESCENT;
+  n.quiescence = Quiescence.QUIESCENT;
   n.timers = TimerAction.CANCEL_ELECTION | TimerAction.CANCEL_HEARTBEAT;
   recordEvent(n, EventKind.QUIESCENCE, 1, n.term);
 }

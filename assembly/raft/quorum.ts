@@ -149,7 +149,7 @@ export function contactLimit(n: Node): u64 {
  */
 export function isInContact(n: Node, peer: Peer): bool {
   const heard = max(peer.lastAck, n.contactBase) > contactLimit(n);
-  return heard | (n.quiet != Quiescence.AWAKE) | (peer.id == planOf(n).id);
+  return heard | (n.quiescence != Quiescence.AWAKE) | (peer.id == planOf(n).id);
 }
 
 /** Whether the full members that were heard from within an election timeout are a quorum. */

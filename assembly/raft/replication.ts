@@ -29,7 +29,7 @@ import { handOverTo, pursueTransfer } from "./transfer";
 
 /** The heartbeat timer fired. A leader that has not heard from a quorum for an election timeout steps down (thesis 6.2). */
 export function heartbeatTimeout(n: Node): void {
-  if ((n.role != Role.LEADER) | (n.quiet != Quiescence.AWAKE)) return;
+  if ((n.role != Role.LEADER) | (n.quiescence != Quiescence.AWAKE)) return;
   const since = contactLimit(n);
   if (n.contactBase >= since || quorumActive(n, since)) {
     pursueTransfer(n);

@@ -33,7 +33,7 @@ import { receiveConsent, receiveTimeoutNow } from "./transfer";
 export function receiveMessage(n: Node, message: usize, length: u32): i32 {
   const status = check(n, message, length);
   if (status == StatusCode.OK) {
-    if (n.quiet != Quiescence.AWAKE) wake(n);
+    if (n.quiescence != Quiescence.AWAKE) wake(n);
     return dispatch(n, changetype<Header>(message));
   }
   recordEvent(n, EventKind.REFUSED, <u32>status, length < offsetof<Header>() ? 0 : changetype<Header>(message).kind);

@@ -671,7 +671,7 @@ typedef struct metalraft_node {
 #define METALRAFT_NODE_OFFSET_READ_TICKET UINT32_C(152)
 #define METALRAFT_NODE_OFFSET_LAST_HEARD UINT32_C(160)
 #define METALRAFT_NODE_OFFSET_TRANSFER_TARGET UINT32_C(168)
-#define METALRAFT_NODE_OFFSET_QUIET UINT32_C(172)
+#define METALRAFT_NODE_OFFSET_QUIESCENCE UINT32_C(172)
 #define METALRAFT_NODE_OFFSET_CONFIGURATION_OFFSET UINT32_C(176)
 #define METALRAFT_NODE_OFFSET_PEERS_OFFSET UINT32_C(180)
 #define METALRAFT_NODE_OFFSET_MAX_PAYLOAD UINT32_C(184)
@@ -720,6 +720,7 @@ typedef struct metalraft_node {
 #define METALRAFT_NODE_OFFSET_READ_TOLD UINT32_C(456)
 #define METALRAFT_NODE_OFFSET_SAVED_COMPACTED UINT32_C(464)
 #define METALRAFT_NODE_OFFSET_ROOM UINT32_C(472)
+#define METALRAFT_NODE_OFFSET_QUIET METALRAFT_NODE_OFFSET_QUIESCENCE /* deprecated */
 #define office_index sole_vote_index /* deprecated */
 #define METALRAFT_NODE_OFFSET_OFFICE_INDEX METALRAFT_NODE_OFFSET_SOLE_VOTE_INDEX /* deprecated */
 METALRAFT_ABI_ASSERT(metalraft_node_magic, offsetof(metalraft_node, magic) == METALRAFT_NODE_OFFSET_MAGIC);
@@ -751,7 +752,7 @@ METALRAFT_ABI_ASSERT(metalraft_node_compacted, offsetof(metalraft_node, compacte
 METALRAFT_ABI_ASSERT(metalraft_node_read_ticket, offsetof(metalraft_node, read_ticket) == METALRAFT_NODE_OFFSET_READ_TICKET);
 METALRAFT_ABI_ASSERT(metalraft_node_last_heard, offsetof(metalraft_node, last_heard) == METALRAFT_NODE_OFFSET_LAST_HEARD);
 METALRAFT_ABI_ASSERT(metalraft_node_transfer_target, offsetof(metalraft_node, transfer_target) == METALRAFT_NODE_OFFSET_TRANSFER_TARGET);
-METALRAFT_ABI_ASSERT(metalraft_node_quiet, offsetof(metalraft_node, quiet) == METALRAFT_NODE_OFFSET_QUIET);
+METALRAFT_ABI_ASSERT(metalraft_node_quiescence, offsetof(metalraft_node, quiet) == METALRAFT_NODE_OFFSET_QUIESCENCE);
 METALRAFT_ABI_ASSERT(metalraft_node_configuration_offset, offsetof(metalraft_node, configuration_offset) == METALRAFT_NODE_OFFSET_CONFIGURATION_OFFSET);
 METALRAFT_ABI_ASSERT(metalraft_node_peers_offset, offsetof(metalraft_node, peers_offset) == METALRAFT_NODE_OFFSET_PEERS_OFFSET);
 METALRAFT_ABI_ASSERT(metalraft_node_max_payload, offsetof(metalraft_node, max_payload) == METALRAFT_NODE_OFFSET_MAX_PAYLOAD);

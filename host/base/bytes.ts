@@ -14,7 +14,7 @@ const INITIAL_CAPACITY = 1024;
  * Larger memory is not kept for the next writer. A writer that has to grow makes a buffer for each doubling, and during a garbage
  * collection each new buffer costs a marking step. The limit therefore covers the longest command of a server.
  */
-const MAX_SPARE_BYTES = 4 << 20;
+const MAX_POOLED_BYTES = 4 << 20;
 const TWO_TO_32 = 2 ** 32;
 /** The high word of the largest number that JavaScript holds exactly. */
 const MAX_HIGH_WORD = 2 ** 21 - 1;
@@ -125,11 +125,11 @@ export class FieldReader {
 }
 
 /** The memory of the last writer that finished: most writers finish before another one begins. */
-let spare: Uint8Array | undefined;
+let pooled: Uint8Array | undefined;
 
-function takeSpare(): Uint8Array {
-  const bytes = spare ?? new Uint8Array(INITIAL_CAPACITY);
-  spare = undefined;
+function takePooled(): Uint8Array {
+  const bytes = pooled ?? new Uint8Array(INITIAL_CAPACITY);
+  pooled = undefined;
   return bytes;
 }
 
@@ -140,7 +140,7 @@ export class FieldWriter {
 
   /** @param capacity how many bytes can be written before memory is taken again */
   constructor(capacity?: number) {
-    this.#bytes = capacity === undefined ? takeSpare() : new Uint8Array(capacity);
+    this.#bytes = capacity === undefined ? takePooled() : new Uint8Array(capacity);
   }
 
   /** The first value that could not be written; undefined if all could. */
@@ -215,7 +215,7 @@ export class FieldWriter {
     const written = this.#bytes.slice(0, this.#length);
     // A copy that was returned before has no room left, and stays its receiver's.
     const hasRoom = this.#bytes.length > this.#length;
-    if (hasRoom && this.#bytes.length <= MAX_SPARE_BYTES) spare = this.#bytes;
+    if (hasRoom && this.#bytes.length <= MAX_POOLED_BYTES) pooled = this.#bytes;
     this.#bytes = written;
     return written;
   }

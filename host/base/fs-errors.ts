@@ -1,7 +1,7 @@
 /** Messages and hints for the system's file errors. All messages about such errors come from here. */
 
 /** By the system's error code. */
-const WAYS_OUT: Readonly<Record<string, string>> = {
+const HINTS: Readonly<Record<string, string>> = {
   ENOSPC: "Free space on this disk, then",
   EDQUOT: "Raise the disk quota or free space, then",
   EIO: "The disk reports a fault: check the system's log, replace the disk if necessary, then",
@@ -35,7 +35,7 @@ export function describeFileError(action: string, file: string, cause: unknown, 
   const message = reasonOf(cause);
   const meaning = SYSTEM_MESSAGE.exec(message)?.[1] ?? message;
   const detail = code === undefined ? meaning : `${meaning} (${code})`;
-  const hint = WAYS_OUT[code ?? ""] ?? DEFAULT_HINT;
+  const hint = HINTS[code ?? ""] ?? DEFAULT_HINT;
   return `cannot ${action} ${file}: ${detail}. ${hint.endsWith("then") ? `${hint} ${next}` : hint}.`;
 }
 

@@ -118,7 +118,7 @@ interface HttpResponse {
  * Sends one request to one node. Rejects if there is no response within `timeout` ms: with an {@link UnsentError} if
  * nothing was sent.
  */
-export type Exchange = (node: SocketAddress, request: HttpRequest, timeout: number) => Promise<HttpResponse>;
+export type AdminTransport = (node: SocketAddress, request: HttpRequest, timeout: number) => Promise<HttpResponse>;
 
 /** The address of a node. One that a user did not name comes with the identity of the cluster that listed it: it may be stale. */
 export interface NodeAddress extends SocketAddress {
@@ -142,7 +142,7 @@ export class AdminClient {
    */
   constructor(
     private readonly nodes: NodeAddress[],
-    private readonly exchange: Exchange = overNewConnection,
+    private readonly exchange: AdminTransport = overNewConnection,
   ) {}
 
   /** Tries one node after the other until one answers or refuses for good. Never rejects. `timeoutMs` is in ms, for each

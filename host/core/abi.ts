@@ -536,6 +536,8 @@ export const Node = {
   /** u32. Leader: the target of a transfer; 0 if there is none. */
   transferTarget: 168,
   /** u32. A Quiescence. */
+  quiescence: 172,
+  /** @deprecated Use `quiescence`. */
   quiet: 172,
   /** u32. Where the current configuration lies, in wire form. */
   configurationOffset: 176,

@@ -166,10 +166,10 @@ export class CoreNode {
       return this.#receive(this.handle, low(now), high(now), address, length);
     }
     // For a node that woke from a rest and has not heard from its leader yet.
-    const wokenClock = this.#heardBefore === undefined || this.quiet ? undefined : this.#electionClock();
+    const wokenClock = this.#heardBefore === undefined || this.quiescent ? undefined : this.#electionClock();
     const status = this.#receive(this.handle, low(now), high(now), address, length);
     // A follower quiesces when its leader says so. Any message wakes it, and its clock is set then as well.
-    if (this.quiet) this.#heardBefore = this.#electionClock();
+    if (this.quiescent) this.#heardBefore = this.#electionClock();
     else if (wokenClock !== undefined && this.#electionClock() !== wokenClock) this.#heardBefore = undefined;
     return status;
   }
@@ -358,8 +358,12 @@ export class CoreNode {
     return this.instance.u32(this.handle + Layout.transferTarget);
   }
   /** Whether the group is quiescent: no timer runs. */
+  get quiescent(): boolean {
+    return this.instance.u32(this.handle + Layout.quiescence) !== 0;
+  }
+  /** @deprecated Use {@link quiescent}. */
   get quiet(): boolean {
-    return this.instance.u32(this.handle + Layout.quiet) !== 0;
+    return this.quiescent;
   }
   /** 0 while the node works, otherwise the status code that says why it stopped. */
   get failure(): number {

@@ -256,8 +256,8 @@ export class GroupHost<Result> {
   #concerns(group: number, peer: NodeId): boolean {
     const placed = this.#groups.get(group);
     if (placed === undefined) return false;
-    const { leader, quiet } = placed.node.status;
-    return !quiet || leader === peer;
+    const { leader, quiescent } = placed.node.status;
+    return !quiescent || leader === peer;
   }
 }
 

@@ -9,7 +9,7 @@ import { createHash } from "node:crypto";
 import { decodeEnvelope, isEnvelope } from "../session/envelope.js";
 import { SESSION_LIMITS } from "../session/limits.js";
 import { SessionMachine, SessionSnapshotError } from "../session/machine.js";
-import type { SessionAnswer } from "../session/responses.js";
+import type { SessionResponse } from "../session/responses.js";
 import type { AppliesInSteps, EntryPosition, MakesRoom, SnapshotSink, StateMachine } from "../traits/machine.js";
 import { isLimited } from "./command.js";
 import { isCurrent, unguarded } from "./guard.js";
@@ -31,7 +31,7 @@ export type KvResult =
   | {
       readonly kind: "session";
       readonly index: number;
-      readonly response: Exclude<SessionAnswer<KvStoreResult>, { readonly kind: "plain" }>;
+      readonly response: Exclude<SessionResponse<KvStoreResult>, { readonly kind: "plain" }>;
     };
 
 /** This machine stores what the boards among the members do not: their states would diverge. */

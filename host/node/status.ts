@@ -30,6 +30,8 @@ export interface NodeStatus {
   /** The target of this leader's transfer; 0 if there is none. */
   readonly transferTarget: NodeId;
   /** Whether the group is quiescent. */
+  readonly quiescent: boolean;
+  /** @deprecated Use {@link quiescent}. */
   readonly quiet: boolean;
   /** Proposals of this node that wait for their outcome. */
   readonly pendingProposals: number;
@@ -81,7 +83,8 @@ export function statusOf(
     changePending: core.configurationIndex > core.commit,
     joint: core.configurationFlags !== 0,
     transferTarget: core.transferTarget,
-    quiet: core.quiet,
+    quiescent: core.quiescent,
+    quiet: core.quiescent,
     pendingProposals,
     diskHangs,
     core: sha256,

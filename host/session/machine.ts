@@ -15,7 +15,7 @@ import type { EntryPosition, RestoresInPieces, SnapshotSink, StateMachine } from
 import { decodeEnvelope, type Envelope, EnvelopeError, isEnvelope } from "./envelope.js";
 import { KeyTable } from "./key-table.js";
 import { SESSION_LIMITS, type SessionLimits } from "./limits.js";
-import { refused, type SessionAnswer } from "./responses.js";
+import { refused, type SessionResponse } from "./responses.js";
 import { type Admission, responseNotKept, SessionTable } from "./session-table.js";
 import { damaged, SessionSnapshotReader, WholeSnapshot } from "./snapshot-reader.js";
 
@@ -47,7 +47,7 @@ const SNAPSHOT_VERSION = 1;
  * const machine = new SessionMachine(inner, codec);
  * const node = new RaftNode({ ...options, machine });
  */
-export class SessionMachine<Result> implements Required<StateMachine<SessionAnswer<Result>>>, RestoresInPieces {
+export class SessionMachine<Result> implements Required<StateMachine<SessionResponse<Result>>>, RestoresInPieces {
   readonly #inner: InnerMachine<Result>;
   readonly #codec: ResultCodec<Result>;
   readonly #limits: SessionLimits;
@@ -81,7 +81,7 @@ export class SessionMachine<Result> implements Required<StateMachine<SessionAnsw
     return this.#keys.size;
   }
 
-  apply(bytes: Uint8Array, position: EntryPosition): SessionAnswer<Result> {
+  apply(bytes: Uint8Array, position: EntryPosition): SessionResponse<Result> {
     if (!isEnvelope(bytes)) return { kind: "plain", result: this.#inner.apply(bytes, position, this.#logTime) };
     let envelope: Envelope;
     try {
@@ -158,7 +158,7 @@ export class SessionMachine<Result> implements Required<StateMachine<SessionAnsw
     this.#keys.expire(time);
   }
 
-  #take(envelope: Envelope, position: EntryPosition): SessionAnswer<Result> {
+  #take(envelope: Envelope, position: EntryPosition): SessionResponse<Result> {
     const now = this.#logTime;
     switch (envelope.kind) {
       case "plain":
@@ -180,7 +180,7 @@ export class SessionMachine<Result> implements Required<StateMachine<SessionAnsw
     }
   }
 
-  #once(admission: Admission, command: Uint8Array, position: EntryPosition): SessionAnswer<Result> {
+  #once(admission: Admission, command: Uint8Array, position: EntryPosition): SessionResponse<Result> {
     if (admission.kind === "refused") return admission;
     if (admission.kind === "answered") return this.#repeated(admission.response);
     const first = this.#inner.apply(command, position, this.#logTime);
@@ -199,7 +199,7 @@ export class SessionMachine<Result> implements Required<StateMachine<SessionAnsw
     }
   }
 
-  #repeated(response: Uint8Array): SessionAnswer<Result> {
+  #repeated(response: Uint8Array): SessionResponse<Result> {
     try {
       return { kind: "applied", result: this.#codec.decode(response), replayed: true };
     } catch {

@@ -1,7 +1,7 @@
-/** Possible answers to a command in an envelope. */
+/** The responses to a command in an envelope. */
 
 /** Why this log entry did not apply its command. */
-export type SessionRefusal =
+export type SessionErrorCode =
   /** The bytes are not a valid envelope. */
   | "malformed"
   /** The session has expired, was closed, or never existed. It is no longer known whether the command was applied while
@@ -23,12 +23,14 @@ export type SessionRefusal =
 
 export interface Refused {
   readonly kind: "refused";
-  readonly refusal: SessionRefusal;
+  readonly code: SessionErrorCode;
+  /** @deprecated Use {@link code}. */
+  readonly refusal: SessionErrorCode;
   readonly reason: string;
 }
 
 /** The responses of a state machine with sessions. */
-export type SessionAnswer<Result> =
+export type SessionResponse<Result> =
   /** A command without an envelope was applied. */
   | { readonly kind: "plain"; readonly result: Result }
   | {
@@ -41,15 +43,23 @@ export type SessionAnswer<Result> =
   | { readonly kind: "alive" | "closed"; readonly session: number }
   | Refused;
 
+/** @deprecated Use {@link SessionResponse}. */
+export type SessionAnswer<Result> = SessionResponse<Result>;
+/** @deprecated Use {@link SessionErrorCode}. */
+export type SessionRefusal = SessionErrorCode;
+
 /** The session or the key of a command prevented its application. */
 export class SessionRefusedError extends Error {
   override readonly name = "SessionRefusedError";
+  /** @deprecated Use {@link code}. */
+  readonly refusal: SessionErrorCode;
 
   constructor(
-    readonly refusal: SessionRefusal,
+    readonly code: SessionErrorCode,
     reason: string,
   ) {
     super(reason);
+    this.refusal = code;
   }
 }
 
@@ -59,12 +69,12 @@ export class SessionRefusedError extends Error {
  * @example
  * const result = resultOf(await node.propose(session.encode(sequence, command, clock.now())));
  */
-export function resultOf<Result>(response: SessionAnswer<Result>): Result {
+export function resultOf<Result>(response: SessionResponse<Result>): Result {
   if (response.kind === "plain" || response.kind === "applied") return response.result;
-  if (response.kind === "refused") throw new SessionRefusedError(response.refusal, response.reason);
+  if (response.kind === "refused") throw new SessionRefusedError(response.code, response.reason);
   throw new TypeError(`"${response.kind}" is the answer to no command`);
 }
 
-export function refused(refusal: SessionRefusal, reason: string): Refused {
-  return { kind: "refused", refusal, reason };
+export function refused(code: SessionErrorCode, reason: string): Refused {
+  return { kind: "refused", code, refusal: code, reason };
 }

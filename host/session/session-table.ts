@@ -18,7 +18,7 @@ interface Session {
   lowest: number;
   /** Encoded answers from `lowest` on, by sequence number, in the order of application; null if a response was not
    * kept. */
-  readonly answers: Map<number, Uint8Array | null>;
+  readonly responses: Map<number, Uint8Array | null>;
   /** Bytes of the stored answers; at most `maxSessionBytes`. */
   bytes: number;
 }
@@ -62,7 +62,7 @@ export class SessionTable {
       this.#sessions.delete(oldest);
     }
     this.#lastUsed = undefined;
-    this.#sessions.set(id, { id, used: now, lowest: 1, answers: new Map(), bytes: 0 });
+    this.#sessions.set(id, { id, used: now, lowest: 1, responses: new Map(), bytes: 0 });
     return undefined;
   }
 
@@ -78,14 +78,14 @@ export class SessionTable {
 
   /** The stored answers of a session, by sequence number; undefined if there is no such session. It does not count as a use. */
   responsesOf(id: number): ReadonlyMap<number, Uint8Array | null> | undefined {
-    return this.#sessions.get(id)?.answers;
+    return this.#sessions.get(id)?.responses;
   }
 
   /** Decides what to do with a command. */
   admit(id: number, sequence: number, lowest: number, now: number): Admission {
     const session = this.#use(id, lowest, now);
     if (session === undefined) return unknownSession(id);
-    const known = session.answers.get(sequence);
+    const known = session.responses.get(sequence);
     if (known !== undefined) return known === null ? responseNotKept() : { kind: "answered", response: known };
     if (sequence < session.lowest) {
       return refused("already acknowledged", `session ${id} has acknowledged everything below ${session.lowest}`);
@@ -100,7 +100,7 @@ export class SessionTable {
 
   /** The sessions as they are now, for `read`, in pieces that can be made later. */
   pieces(): Iterable<Uint8Array> {
-    const all = Array.from(this.#sessions.values(), (session) => ({ ...session, answers: [...session.answers] }));
+    const all = Array.from(this.#sessions.values(), (session) => ({ ...session, responses: [...session.responses] }));
     return inPieces(() => new FieldWriter(), all, writeSession);
   }
 
@@ -112,7 +112,7 @@ export class SessionTable {
         id: reader.u64(),
         used: reader.u64(),
         lowest: reader.u64(),
-        answers: new Map(),
+        responses: new Map(),
         bytes: 0,
       };
       if (session.lowest < 1) reader.fail(`session ${session.id} counts from 0`);
@@ -141,29 +141,31 @@ export class SessionTable {
 
   #keep(session: Session, sequence: number, response: Uint8Array | null): void {
     const kept = response !== null && session.bytes + response.length <= this.#limits.maxSessionBytes ? response : null;
-    session.answers.set(sequence, kept);
+    session.responses.set(sequence, kept);
     session.bytes += kept?.length ?? 0;
   }
 }
 
 function acknowledge(session: Session, lowest: number): void {
   session.lowest = lowest;
-  for (const [sequence, response] of session.answers) {
+  for (const [sequence, response] of session.responses) {
     if (sequence >= lowest) continue;
-    session.answers.delete(sequence);
+    session.responses.delete(sequence);
     session.bytes -= response?.length ?? 0;
   }
 }
 
 /** A session that no longer changes. */
-type FrozenSession = Readonly<Omit<Session, "answers">> & { readonly answers: readonly [number, Uint8Array | null][] };
+type FrozenSession = Readonly<Omit<Session, "responses">> & {
+  readonly responses: readonly [number, Uint8Array | null][];
+};
 
-function writeSession(writer: FieldWriter, { answers, id, lowest, used }: FrozenSession): void {
+function writeSession(writer: FieldWriter, { responses, id, lowest, used }: FrozenSession): void {
   writer.u64(id);
   writer.u64(used);
   writer.u64(lowest);
-  writer.u32(answers.length);
-  for (const [sequence, response] of answers) {
+  writer.u32(responses.length);
+  for (const [sequence, response] of responses) {
     writer.u64(sequence);
     writeResponse(writer, response);
   }
@@ -171,11 +173,11 @@ function writeSession(writer: FieldWriter, { answers, id, lowest, used }: Frozen
 
 function readInto(session: Session, reader: FieldReader): void {
   const sequence = reader.u64();
-  if (sequence < session.lowest || session.answers.has(sequence)) {
+  if (sequence < session.lowest || session.responses.has(sequence)) {
     reader.fail(`session ${session.id} has an impossible answer to sequence ${sequence}`);
   }
   const response = readResponse(reader);
-  session.answers.set(sequence, response);
+  session.responses.set(sequence, response);
   session.bytes += response?.length ?? 0;
 }
 

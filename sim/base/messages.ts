@@ -124,6 +124,8 @@ export interface AppendSpec {
   readonly sent?: number;
   readonly sequence?: number;
   readonly entries?: readonly EntrySpec[];
+  readonly noReply?: boolean;
+  /** @deprecated Use `noReply`. */
   readonly quiet?: boolean;
 }
 
@@ -134,7 +136,7 @@ export interface AppendSpec {
  */
 export function encodeAppend(address: Address, spec: AppendSpec): Uint8Array {
   const entries = encodeEntries(spec.entries ?? []);
-  const flags = spec.quiet === true ? MessageFlag.NO_REPLY : 0;
+  const flags = (spec.noReply ?? spec.quiet) === true ? MessageFlag.NO_REPLY : 0;
   const view = message(MessageKind.APPEND, flags, MessageFormat.APPEND + entries.length, address);
   const fields = ["prevIndex", "prevTerm", "commit", "round", "sent"] as const;
   for (const field of fields) putNumber(view, Header.size + Append[field], spec[field] ?? 0);

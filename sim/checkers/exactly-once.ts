@@ -7,7 +7,7 @@
  * has lost its sessions, for example in a snapshot, is found when it applies what others have applied.
  */
 
-import type { SessionAnswer } from "../../host/session/responses.js";
+import type { SessionResponse } from "../../host/session/responses.js";
 import type { Report } from "../base/violation.js";
 
 const RULE = "exactly once";
@@ -41,7 +41,7 @@ export class ExactlyOnce {
    * A node got a result for an entry with a command; `executed` says whether the machine inside the sessions received
    * it.
    */
-  takes(node: number, index: number, command: CommandName, executed: boolean, response: SessionAnswer<number>): void {
+  takes(node: number, index: number, command: CommandName, executed: boolean, response: SessionResponse<number>): void {
     const told = describe(response);
     const known = this.#outcomes.get(index);
     if (known === undefined) this.#outcomes.set(index, { executed, response: told });
@@ -61,7 +61,7 @@ export class ExactlyOnce {
     this.report(RULE, `${describeCommand(command)} is answered with ${result}, and ${was}`);
   }
 
-  #executes(node: number, index: number, command: CommandName, response: SessionAnswer<number>): void {
+  #executes(node: number, index: number, command: CommandName, response: SessionResponse<number>): void {
     if (response.kind !== "applied" || response.replayed) {
       this.report(RULE, `node ${node} applies ${describeCommand(command)} and answers ${describe(response)}`);
     }
@@ -89,8 +89,8 @@ function describeCommand({ sequence, session }: CommandName): string {
   return `sequence ${sequence} of session ${session}`;
 }
 
-function describe(response: SessionAnswer<number>): string {
-  if (response.kind === "refused") return response.refusal;
+function describe(response: SessionResponse<number>): string {
+  if (response.kind === "refused") return response.code;
   return "result" in response ? `${response.result}` : response.kind;
 }
 

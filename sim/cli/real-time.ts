@@ -6,8 +6,8 @@ import { say, sayJson, tell, UsageError } from "../../host/cli/process/output.js
 import { makeTemporaryDirectory, removeTemporary } from "../../host/cli/process/temporary-directory.js";
 import { type FaultMix, formatFaultMix } from "../index.js";
 import {
-  MOST_REAL_TIME_NODES,
-  MOST_REAL_TIME_SECONDS,
+  MAX_REAL_TIME_NODES,
+  MAX_REAL_TIME_SECONDS,
   REAL_TIME_FAULTS,
   type RealTimeFault,
   type RealTimeRunResult,
@@ -35,15 +35,14 @@ export function realTimeOptions(command: Command): Command {
     .option(
       "--seconds <n>",
       "how long faults are injected in real time",
-      wholeNumber(1, MOST_REAL_TIME_SECONDS),
+      wholeNumber(1, MAX_REAL_TIME_SECONDS),
       DEFAULT_SECONDS,
     );
 }
 
 export async function runInRealTime(flags: RealTimeFlags): Promise<void> {
   const { nodes, seconds, seed, transport } = flags;
-  if (nodes > MOST_REAL_TIME_NODES)
-    throw new UsageError(`a run in real time has at most ${MOST_REAL_TIME_NODES} nodes`);
+  if (nodes > MAX_REAL_TIME_NODES) throw new UsageError(`a run in real time has at most ${MAX_REAL_TIME_NODES} nodes`);
   const mix = faultsOf(flags.faults);
   const directory = makeTemporaryDirectory("real-time");
   const progress = new Progress();

@@ -9,7 +9,7 @@ import {
   type Fault,
   FaultListError,
   type FaultMix,
-  MOST_NODES,
+  MAX_NODES,
   parseFaultMix,
   RARER_FAULTS,
   USUAL_FAULTS,
@@ -67,7 +67,7 @@ export function simCommand(): Command {
   const whole = (min: number) => wholeNumber(min, Number.MAX_SAFE_INTEGER);
   const command = new Command("sim")
     .option("--seed <n>", "the number that determines the run", whole(0), 1)
-    .option("--nodes <n>", "how many nodes", wholeNumber(1, MOST_NODES), 5)
+    .option("--nodes <n>", "how many nodes", wholeNumber(1, MAX_NODES), 5)
     .option("--steps <n>", "how many actions to take (default with --boundaries: 1000)", whole(1), 20_000)
     .option(
       "--faults <list>",

@@ -6,7 +6,7 @@
 
 import { ClientSession } from "../../host/session/client.js";
 import { encodeEnvelope } from "../../host/session/envelope.js";
-import type { SessionAnswer, SessionRefusal } from "../../host/session/responses.js";
+import type { SessionErrorCode, SessionResponse } from "../../host/session/responses.js";
 
 export interface SessionRequest {
   readonly kind: "register" | "command" | "keyed" | "keepAlive" | "close";
@@ -17,7 +17,7 @@ export interface SessionRequest {
   readonly sequence: number;
 }
 
-export type SessionResponse<Result> = Exclude<SessionAnswer<Result>, { readonly kind: "plain" }>;
+export type EnvelopeResponse<Result> = Exclude<SessionResponse<Result>, { readonly kind: "plain" }>;
 
 /** The meaning of a response for the client. */
 export type Reception =
@@ -40,7 +40,7 @@ export interface SessionClientOptions {
   /** Whether the machines keep sessions and keys. If not, they must refuse both. */
   readonly isKept: boolean;
   /** The reasons for which the machines' limits may refuse a command. */
-  readonly allowed: readonly SessionRefusal[];
+  readonly allowed: readonly SessionErrorCode[];
   readonly violate: (rule: string, detail: string) => void;
 }
 
@@ -113,10 +113,10 @@ export class SessionClient {
   }
 
   /** Takes the response to a request that was applied at an index of the log. */
-  receive(request: SessionRequest, index: number, response: SessionResponse<unknown>): Reception {
+  receive(request: SessionRequest, index: number, response: EnvelopeResponse<unknown>): Reception {
     const { kind, sequence, session } = request;
     if (kind === "register") return this.#registered(index, response);
-    const isGone = response.kind === "refused" && response.refusal === "unknown session";
+    const isGone = response.kind === "refused" && response.code === "unknown session";
     if (kind === "close") {
       // It may have expired, or an earlier copy of the request may have closed it.
       if (isGone || (response.kind === "closed" && response.session === session)) return "closed";
@@ -130,7 +130,7 @@ export class SessionClient {
     }
     if (!this.#pending.has(sequence)) return "ignored";
     const reception = this.#commandResponse(response);
-    const isFinal = response.kind === "refused" ? response.refusal === "answer not kept" : true;
+    const isFinal = response.kind === "refused" ? response.code === "answer not kept" : true;
     if (isFinal && reception !== "invalid") this.end(sequence);
     return reception;
   }
@@ -141,9 +141,9 @@ export class SessionClient {
     return "invalid";
   }
 
-  #registered(index: number, response: SessionResponse<unknown>): Reception {
+  #registered(index: number, response: EnvelopeResponse<unknown>): Reception {
     const { isKept } = this.#options;
-    if (!isKept && response.kind === "refused" && response.refusal === "no sessions") return "refused";
+    if (!isKept && response.kind === "refused" && response.code === "no sessions") return "refused";
     if (!isKept || response.kind !== "registered" || response.session !== index) {
       return this.invalid("sessions", `registers at index ${index}, and is answered ${JSON.stringify(response)}`);
     }
@@ -153,11 +153,11 @@ export class SessionClient {
     return "opened";
   }
 
-  #commandResponse(response: SessionResponse<unknown>): Reception {
+  #commandResponse(response: EnvelopeResponse<unknown>): Reception {
     const { allowed, isKept } = this.#options;
     if (response.kind === "refused") {
-      const { reason, refusal } = response;
-      return allowed.includes(refusal) ? "refused" : this.invalid("sessions", `is refused: ${refusal}: ${reason}`);
+      const { reason, code } = response;
+      return allowed.includes(code) ? "refused" : this.invalid("sessions", `is refused: ${code}: ${reason}`);
     }
     if (response.kind !== "applied")
       return this.invalid("answers", `sent a command, and is answered "${response.kind}"`);

@@ -163,9 +163,9 @@ export class SessionDriver {
     this.#options.counts.repeated++;
     const { response, index: at } = outcome.value;
     const isRefused =
-      response.kind === "refused" && ["already acknowledged", "unknown session"].includes(response.refusal);
+      response.kind === "refused" && ["already acknowledged", "unknown session"].includes(response.code);
     const isSame = response.kind === "applied" && response.replayed && isDeepStrictEqual(response.result, result);
-    if (isRefused) this.#options.probe?.(`repeated: ${response.refusal}`);
+    if (isRefused) this.#options.probe?.(`repeated: ${response.code}`);
     else if (!isSame) {
       const what = `has its command of index ${result.index} come again at ${at}, and is answered ${JSON.stringify(response)}`;
       this.#client.invalid("exactly once", what);
@@ -180,7 +180,7 @@ export class SessionDriver {
     this.#client.receive(request, index, response);
     if (response.kind === "refused") {
       counts.refused++;
-      probe?.(`refused: ${response.refusal}`);
+      probe?.(`refused: ${response.code}`);
       return { kind: isUncertain ? "unknown" : "failed" };
     }
     if (response.kind !== "applied") return { kind: "unknown" };

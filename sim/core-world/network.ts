@@ -41,13 +41,13 @@ const SMALLEST_BUFFER_BITS = 7;
 export class EnvelopePool {
   /** Null unless somebody observes the run. */
   observer: MessageObserver | null = null;
-  readonly #spare: Envelope[][] = [];
+  readonly #pool: Envelope[][] = [];
   #serial = 0;
 
   /** An envelope with a copy of the message at an address. */
   fill(from: number, to: number, memory: Region, offset: number, length: number, barrier: boolean): Envelope {
     const bits = Math.max(SMALLEST_BUFFER_BITS, 32 - Math.clz32(length - 1));
-    const envelope = this.#spare[bits]?.pop() ?? newEnvelope(1 << bits);
+    const envelope = this.#pool[bits]?.pop() ?? newEnvelope(1 << bits);
     const start = offset >>> 2;
     for (let i = 0; i < (length + 3) >>> 2; i++) envelope.words[i] = memory.words[start + i] as number;
     envelope.serial = ++this.#serial;
@@ -65,8 +65,8 @@ export class EnvelopePool {
   release(envelope: Envelope): void {
     this.observer?.gone(envelope);
     const bits = 31 - Math.clz32(envelope.bytes.length);
-    const list = this.#spare[bits];
-    if (list === undefined) this.#spare[bits] = [envelope];
+    const list = this.#pool[bits];
+    if (list === undefined) this.#pool[bits] = [envelope];
     else list.push(envelope);
   }
 }

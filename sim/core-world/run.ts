@@ -11,6 +11,7 @@ import { type Membership, type OpenRun, openRun, type SettingsOptions, settle } 
 import type { Tap } from "./step.js";
 
 export {
+  MAX_NODES,
   MEMBERSHIPS,
   type Membership,
   MOST_NODES,

@@ -50,7 +50,9 @@ export const ROOMY_CAPACITY: Capacity = {
 const LEASE_DRIFT = 200;
 
 /** The maximum number of nodes in a run. */
-export const MOST_NODES = 9;
+export const MAX_NODES = 9;
+/** @deprecated Use {@link MAX_NODES}. */
+export const MOST_NODES = MAX_NODES;
 
 /**
  * The first voters: all nodes; all but the last, which is a learner; all, the last one as a witness; or two sets that
@@ -62,7 +64,7 @@ export type Membership = (typeof MEMBERSHIPS)[number];
 export interface SettingsOptions {
   /** An integer of up to 53 bits. */
   readonly seed: number;
-  /** 1 to MOST_NODES; 5 by default. */
+  /** 1 to MAX_NODES; 5 by default. */
   readonly nodes?: number;
   /** Number of actions. */
   readonly steps: number;
@@ -105,7 +107,7 @@ export interface OpenRun {
 export function settle(options: SettingsOptions): { readonly settings: Settings; readonly random: Random } {
   const { seed, steps, nodes = 5, faults = USUAL_FAULTS, weights = weightsFor(faults) } = options;
   checkRange("seed", seed, 0, Number.MAX_SAFE_INTEGER);
-  checkRange("nodes", nodes, 1, MOST_NODES);
+  checkRange("nodes", nodes, 1, MAX_NODES);
   checkRange("steps", steps, 1, Number.MAX_SAFE_INTEGER);
   const random = new Random(seed);
   const drawn = random.oneIn(2) ? TINY_CAPACITY : ROOMY_CAPACITY;

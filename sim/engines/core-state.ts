@@ -41,6 +41,7 @@ export function blankState(): MutableState {
     readTicket: 0,
     lastHeard: 0,
     transferTarget: 0,
+    quiescence: 0,
     quiet: 0,
     failure: 0,
   };
@@ -67,6 +68,7 @@ export function readState(words: Int32Array, node: number, state: MutableState):
   state.readTicket = u64(words, start + (Layout.readTicket >> 2));
   state.lastHeard = u64(words, start + (Layout.lastHeard >> 2));
   state.transferTarget = u32(words, start + (Layout.transferTarget >> 2));
-  state.quiet = u32(words, start + (Layout.quiet >> 2));
+  state.quiescence = u32(words, start + (Layout.quiescence >> 2));
+  state.quiet = state.quiescence;
   state.failure = words[start + (Layout.failure >> 2)] as number;
 }

@@ -75,6 +75,8 @@ export interface CoreState {
   /** The target of this leader's transfer; 0 if there is none. */
   readonly transferTarget: number;
   /** 0 unless the group is quiescent. */
+  readonly quiescence: number;
+  /** @deprecated Use {@link quiescence}. */
   readonly quiet: number;
   /** 0 while the node works, otherwise the status code that says why it stopped. */
   readonly failure: number;

@@ -29,7 +29,7 @@ const CANDIDATES = ["../../build/firmware", "../../../build/firmware"];
 
 interface Process {
   /** Directory of build/firmware/. */
-  readonly folder: string;
+  readonly directory: string;
   readonly image: string;
   readonly command: (image: string) => Command;
 }
@@ -47,12 +47,12 @@ function posix(image: string): Command {
 }
 
 const PROCESSES: Readonly<Record<Exclude<EngineName, "v8">, Process>> = {
-  wamr: { folder: "posix-fast", image: "metalraft-posix", command: posix },
-  "wamr-classic": { folder: "posix-classic", image: "metalraft-posix", command: posix },
-  wasm2c: { folder: "posix-wasm2c", image: "metalraft-posix", command: posix },
-  "rv32-wasm2c": { folder: "qemu-rv32-wasm2c", image: "metalraft-rig.elf", command: emulated },
-  rv32: { folder: "qemu-rv32-fast", image: "metalraft-rig.elf", command: emulated },
-  "rv32-classic": { folder: "qemu-rv32-classic", image: "metalraft-rig.elf", command: emulated },
+  wamr: { directory: "posix-fast", image: "metalraft-posix", command: posix },
+  "wamr-classic": { directory: "posix-classic", image: "metalraft-posix", command: posix },
+  wasm2c: { directory: "posix-wasm2c", image: "metalraft-posix", command: posix },
+  "rv32-wasm2c": { directory: "qemu-rv32-wasm2c", image: "metalraft-rig.elf", command: emulated },
+  rv32: { directory: "qemu-rv32-fast", image: "metalraft-rig.elf", command: emulated },
+  "rv32-classic": { directory: "qemu-rv32-classic", image: "metalraft-rig.elf", command: emulated },
 };
 
 export const ENGINES: readonly EngineName[] = [
@@ -67,7 +67,7 @@ export const ENGINES: readonly EngineName[] = [
 
 /** The path of an image in a directory of build/firmware/; undefined when it was not built, or built with another core than the
  * shipped one. */
-export function firmwareImage({ folder: directory, image }: Pick<Process, "folder" | "image">): string | undefined {
+export function firmwareImage({ directory, image }: Pick<Process, "directory" | "image">): string | undefined {
   const paths = CANDIDATES.map((candidate) =>
     fileURLToPath(new URL(`${candidate}/${directory}/${image}`, import.meta.url)),
   );

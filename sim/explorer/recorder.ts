@@ -247,7 +247,7 @@ export class Recorder implements MessageObserver {
       const { state } = node.core;
       // The current configuration may not have reached the disk yet.
       const offset = disk.written.at(Math.min(state.configurationIndex, disk.written.last));
-      bits |= NodeBit.UP | (state.quiet !== 0 ? NodeBit.QUIET : 0);
+      bits |= NodeBit.UP | (state.quiescence !== 0 ? NodeBit.QUIET : 0);
       row[NodeColumn.ROLE] = state.role;
       row[NodeColumn.TERM] = state.term;
       row[NodeColumn.VOTE] = state.vote;

@@ -5,7 +5,7 @@
 
 import { Configuration, ConfigurationFlag, Member, MemberRole } from "../../host/core/abi.js";
 import { encodeConfiguration } from "../../host/core/configuration.js";
-import { type CheckOptions, MOST_NODES } from "./options.js";
+import { type CheckOptions, MAX_NODES } from "./options.js";
 
 /** VOTER, OUTGOING and LEARNER; a search has no witnesses. */
 const ROLE_BITS = 3;
@@ -23,7 +23,7 @@ export function withRole(roles: number, id: number, role: number): number {
 }
 
 export function isJoint(roles: number): boolean {
-  return idsWith(roles, MOST_NODES, MemberRole.OUTGOING).length > 0;
+  return idsWith(roles, MAX_NODES, MemberRole.OUTGOING).length > 0;
 }
 
 export function idsWith(roles: number, nodes: number, role: number): number[] {

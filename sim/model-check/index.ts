@@ -9,8 +9,8 @@ export {
   MAX_IN_FLIGHT,
   MAX_JOBS,
   MAX_LOG,
+  MAX_NODES,
   MAX_TERM,
-  MOST_NODES,
 } from "./options.js";
 export type { Trace } from "./trace.js";
 export { AssumptionBroken } from "./violation.js";

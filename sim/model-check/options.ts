@@ -1,7 +1,7 @@
 /** The options of a search: the size of the cluster, the possible events, and the limits on time and memory. */
 
 /** Most nodes of a world: there are nodes! ways to name them. */
-export const MOST_NODES = 5;
+export const MAX_NODES = 5;
 /** Highest bound on terms and on the log: far beyond what can be searched. */
 export const MAX_TERM = 15;
 export const MAX_LOG = 12;

@@ -75,9 +75,9 @@ export class Operator {
     for (const wake of this.#waiting) wake();
   }
 
-  async #go(fault: RealTimeFault, quiet: number): Promise<void> {
+  async #go(fault: RealTimeFault, calmMs: number): Promise<void> {
     for (;;) {
-      await this.#pause(quiet);
+      await this.#pause(calmMs);
       if (this.#over) return;
       if (await this.#inject(fault)) this.counts[fault]++;
     }

@@ -39,9 +39,13 @@ const DEFAULT_CLIENTS = 8;
 const LOOK_INTERVAL = 20;
 const MS_PER_SECOND = 1000;
 /** Longest run, in seconds: its records must fit the memory that a process has by default, 2 GB. */
-export const MOST_REAL_TIME_SECONDS = 900;
+export const MAX_REAL_TIME_SECONDS = 900;
 /** Most nodes of a run, which is what the cluster's capacity allows for a configuration. */
-export const MOST_REAL_TIME_NODES = 9;
+export const MAX_REAL_TIME_NODES = 9;
+/** @deprecated Use {@link MAX_REAL_TIME_SECONDS}. */
+export const MOST_REAL_TIME_SECONDS = MAX_REAL_TIME_SECONDS;
+/** @deprecated Use {@link MAX_REAL_TIME_NODES}. */
+export const MOST_REAL_TIME_NODES = MAX_REAL_TIME_NODES;
 
 export interface RealTimeRunOptions {
   readonly nodes: number;

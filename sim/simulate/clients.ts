@@ -14,7 +14,7 @@ import type { Call } from "./plan.js";
 const PAUSE = 100;
 
 export class Clients {
-  readonly answers: Completion[] = [];
+  readonly responses: Completion[] = [];
   /** The member that each call went to. */
   readonly members = new Map<Call, number>();
   /** The last time that each query ran. */
@@ -43,7 +43,7 @@ export class Clients {
   }
 
   queried(response: Completion): void {
-    this.answers.push(response);
+    this.responses.push(response);
     this.latestResponses.set(response.call, response);
   }
 

@@ -38,7 +38,7 @@ class Model {
 
   constructor(
     private readonly run: CheckContext,
-    private readonly answers: readonly Completion[],
+    private readonly responses: readonly Completion[],
   ) {
     const { machine, previous } = run.simulation;
     this.#checked = new CheckedMachine(previous ?? machine, this.#process, {
@@ -55,7 +55,7 @@ class Model {
     let position = await this.#resume(store);
     const interval = store.durability === undefined ? FAULT_INTERVAL.inMemory : FAULT_INTERVAL.durable;
     while (!this.run.isBroken()) {
-      for (const response of this.answers) {
+      for (const response of this.responses) {
         if (response.position !== position || response.version !== version) continue;
         this.#expected = response;
         await invoke(queries, store, response.call, 0, 0);

@@ -120,7 +120,7 @@ class Run {
     this.#queryAllMembers();
     if ((await world.finish(() => clients.pending())) === undefined) return;
     clients.checkRefused();
-    await runModels(this.#context, clients.answers);
+    await runModels(this.#context, clients.responses);
   }
 
   #programOf(process: MemberProcess): Program {
@@ -171,7 +171,7 @@ class Run {
       members: this.#clients.members,
       responses: this.#clients.latestResponses,
       moments: this.#moments,
-      queries: this.#clients.answers.length,
+      queries: this.#clients.responses.length,
       events: steps,
       storeCalls: this.#world.realWork.count,
       virtualMs: milliseconds,

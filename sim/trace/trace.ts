@@ -5,7 +5,7 @@
 import * as v from "#included/valibot";
 import { linesOf } from "../../host/base/text.js";
 import { type Draw, FAULTS, LATER_DRAWS, RARER_FAULTS, WEIGHTS } from "../core-world/faults/faults.js";
-import { MEMBERSHIPS, MOST_NODES, type Settings } from "../core-world/settings.js";
+import { MAX_NODES, MEMBERSHIPS, type Settings } from "../core-world/settings.js";
 import { type Step, stepSchema, type TraceStep } from "../core-world/step.js";
 import {
   capacitySchema,
@@ -46,7 +46,7 @@ function weightOf(draw: Draw) {
 
 const settingsSchema = v.object({
   seed: whole,
-  nodes: v.pipe(positive, v.maxValue(MOST_NODES)),
+  nodes: v.pipe(positive, v.maxValue(MAX_NODES)),
   steps: positive,
   faults: v.array(v.picklist(FAULTS)),
   /** Faults that a trace of an earlier version does not know were not drawn in it. */

@@ -184,8 +184,8 @@ export function harvest(instance: CoreInstance, seed: number): Harvest {
     const sample = new Sample<Uint8Array>(MESSAGES, random);
     const plans = VOTERS.map((id) => ({ ...capacity, cluster: 0x1122334455667788n, group: 3, id }));
     const offer = (delivery: Delivery) => {
-      const { role, quiet } = delivery.member.node;
-      const key = `${shape}/${role}/${quiet}/${kindOf(delivery.message)}`;
+      const { role, quiescent } = delivery.member.node;
+      const key = `${shape}/${role}/${quiescent}/${kindOf(delivery.message)}`;
       states.offer(key, () => stateAt(shape, delivery));
     };
     for (let i = 0; i < CLUSTERS; i++) {

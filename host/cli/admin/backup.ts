@@ -50,7 +50,7 @@ async function runBackup(file: string, flags: AdminFlags): Promise<void> {
     } catch (error) {
       // Another node would not help.
       if (error instanceof StorageError || error instanceof UsageError) throw error;
-      if (error instanceof TransientError) rejection = error.refusal;
+      if (error instanceof TransientError) rejection = error.reason;
       problems.push(`${name}: ${whyUnanswered(error)}`);
       tell(`no backup from ${problems.at(-1)}`);
     }
@@ -99,10 +99,10 @@ function ask(node: SocketAddress, timeoutMs: number): Promise<IncomingMessage> {
 
 /** Another node may not refuse. */
 class TransientError extends Error {
-  override readonly name = "PassingRefusal";
+  override readonly name = "TransientError";
 
-  constructor(readonly refusal: UsageError) {
-    super(refusal.message);
+  constructor(readonly reason: UsageError) {
+    super(reason.message);
   }
 }
 

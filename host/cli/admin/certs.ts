@@ -33,7 +33,7 @@ Given again, it renews the certificates with the authority and for the names tha
 second. Whoever has ca-key.pem can make further nodes: keep it away from them.`;
 
 interface CertsFlags {
-  readonly folder: string;
+  readonly directory: string;
   readonly nodes?: number;
   readonly node?: readonly CertifiedNode[];
   readonly client?: readonly string[];
@@ -43,7 +43,7 @@ interface CertsFlags {
 
 export function certsCommand(): Command {
   return new Command("certs")
-    .option("--folder <folder>", "where the files are, and go", "certs")
+    .option("--folder, --directory <directory>", "where the files are, and go", "certs")
     .option(
       "--nodes <n>",
       `for nodes 1 to n (default: those of the folder, or ${DEFAULT_NODES})`,
@@ -65,7 +65,7 @@ export function certsCommand(): Command {
     .action(runCerts);
 }
 
-function runCerts({ client, days, folder: directory, json, node: named = [], nodes }: CertsFlags): void {
+function runCerts({ client, days, directory, json, node: named = [], nodes }: CertsFlags): void {
   const there = holdersIn(directory);
   const local = Array.from({ length: nodes ?? DEFAULT_NODES }, (_, i): CertifiedNode => {
     return there.nodes.find(({ id }) => id === i + 1) ?? { id: i + 1, hosts: [] };

@@ -68,7 +68,7 @@ class GroupProcess {
     return {
       leads: nodes.filter(({ role }) => role === "LEADER").length,
       led: nodes.filter(({ leader }) => leader !== 0).length,
-      quiet: nodes.filter(({ quiet }) => quiet).length,
+      quiescent: nodes.filter(({ quiescent }) => quiescent).length,
       cpuMicroseconds: system + user,
       rssBytes: process.memoryUsage.rss(),
       emptyRssBytes: this.#emptyRssBytes,

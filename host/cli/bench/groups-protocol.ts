@@ -29,7 +29,7 @@ export interface Status {
   /** Groups whose leader this process knows. */
   readonly led: number;
   /** Groups that rest here. */
-  readonly quiet: number;
+  readonly quiescent: number;
   /** CPU time that the process has used, in microseconds. */
   readonly cpuMicroseconds: number;
   readonly rssBytes: number;

@@ -136,17 +136,17 @@ class GroupProcesses {
 
 /** Runs the benchmark with temporary processes. */
 export async function runGroups(groups: number): Promise<BenchResult[]> {
-  const withRest = new GroupProcesses(groups, GROUP_CAPACITY.quiesceRounds);
+  const withQuiescence = new GroupProcesses(groups, GROUP_CAPACITY.quiesceRounds);
   const rows: BenchResult[] = [];
   try {
-    const elected = await elect(withRest);
+    const elected = await elect(withQuiescence);
     tell(`groups: ${groups} groups have leaders; waiting for them to rest ...`);
-    const rested = await withRest.until("rest", ({ quiet }) => quiet === groups);
-    rows.push(await measureIdle(withRest, "at rest", { ...elected, msUntilAllRest: round(rested) }));
-    rows.push(await measureLoad(withRest, "one", OUTSTANDING_ONE));
-    rows.push(await measureLoad(withRest, "all", OUTSTANDING_ALL));
+    const quiesced = await withQuiescence.until("rest", ({ quiescent }) => quiescent === groups);
+    rows.push(await measureIdle(withQuiescence, "at rest", { ...elected, msUntilAllRest: round(quiesced) }));
+    rows.push(await measureLoad(withQuiescence, "one", OUTSTANDING_ONE));
+    rows.push(await measureLoad(withQuiescence, "all", OUTSTANDING_ALL));
   } finally {
-    await withRest.stop();
+    await withQuiescence.stop();
   }
   const without = new GroupProcesses(groups, 0);
   try {

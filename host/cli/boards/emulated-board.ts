@@ -65,7 +65,7 @@ export function whyNoBoards(interpreter?: Interpreter): string | undefined {
 }
 
 function findImage(interpreter: Interpreter = "classic"): string | undefined {
-  return firmwareImage({ folder: `qemu-rv32-${interpreter}`, image: "metalraft-node.elf" });
+  return firmwareImage({ directory: `qemu-rv32-${interpreter}`, image: "metalraft-node.elf" });
 }
 
 function isOnPath(program: string): boolean {

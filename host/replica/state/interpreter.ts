@@ -216,7 +216,7 @@ export class Interpreter {
 
   #command(entry: Entry, index: number): MaybePromise<void> {
     const admission = this.#sessions.admit(entry.session, entry.sequence, entry.lowest, this.#time);
-    if (admission.kind === "refused" && admission.refusal === "unknown session") {
+    if (admission.kind === "refused" && admission.code === "unknown session") {
       this.#notifications.push(() => this.client?.evicted(entry.session));
     }
     if (admission.kind !== "new") return;

@@ -26,7 +26,7 @@ const MAX_DELAY_MS = 60_000;
 /** ms after which one wrong password is forgotten. */
 const FORGET_MS = 30_000;
 /** The number of wrong passwords that are recognized when they come again. */
-const MAX_RECOGNIZED = 10_000;
+const MAX_REMEMBERED = 10_000;
 const UNKNOWN_ADDRESS = "unknown";
 
 /** All that decides whether a password is right: when the user's hash changes, it is another attempt. */
@@ -60,7 +60,7 @@ export interface Attempt {
 export class LoginThrottle {
   readonly #addresses: FailureCounts;
   readonly #subnets: FailureCounts;
-  readonly #wrong = new Digests(MAX_RECOGNIZED);
+  readonly #wrong = new Digests(MAX_REMEMBERED);
   readonly #known = new LRUCache<string, KnownLogin>({ max: MAX_ADDRESSES });
 
   /** @param now ms of a monotonic clock */

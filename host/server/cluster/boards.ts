@@ -249,11 +249,11 @@ export class Boards {
     if (outcome.kind === "busy" || (outcome.kind === "silent" && outcome.sent === 0)) throw new BusyError();
     if (outcome.kind === "silent") throw new OutcomeUnknownError(`node ${leader}, a board, gave no answer in time`);
     const { response, sent } = outcome;
-    if (response.status !== StatusCode.OK) throw this.#refusal(response, sent, options.payload?.length ?? 0);
+    if (response.status !== StatusCode.OK) throw this.#error(response, sent, options.payload?.length ?? 0);
     return response;
   }
 
-  #refusal({ from, leader, status }: RpcResponse, sent: number, length: number): RaftError {
+  #error({ from, leader, status }: RpcResponse, sent: number, length: number): RaftError {
     switch (status) {
       case RpcStatus.UNKNOWN:
         return new OutcomeUnknownError(`leadership changed before node ${from}, a board, knew what became of it`);

@@ -1,13 +1,13 @@
 /** Lets an `AdminClient` send its requests through a server's `MemberClient`. */
 
-import { type Exchange, MAX_RESPONSE_BYTES, UnsentError } from "../../client/admin-client.js";
+import { type AdminTransport, MAX_RESPONSE_BYTES, UnsentError } from "../../client/admin-client.js";
 import type { MemberClient } from "./member-client.js";
 
 /** @param headers further headers for each request, such as a login */
 export function viaMemberClient(
   client: MemberClient,
   headers: () => Readonly<Record<string, string>> = () => ({}),
-): Exchange {
+): AdminTransport {
   return async (node, request, timeout) => {
     const outcome = await client.request(node, {
       method: request.method,

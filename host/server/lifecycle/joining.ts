@@ -6,7 +6,7 @@
 import type { Logger } from "#included/pino";
 import { UsageError } from "../../base/usage-error.js";
 import { MEMBERS_PATH, membersSchema } from "../../client/admin-body.js";
-import { AdminClient, type Exchange, failureOf, parseBody } from "../../client/admin-client.js";
+import { AdminClient, type AdminTransport, failureOf, parseBody } from "../../client/admin-client.js";
 import type { Runtime } from "../../node/runtime.js";
 import type { Transport } from "../../traits/transport.js";
 import { formatAddress, type SocketAddress } from "../../transport/address.js";
@@ -21,7 +21,7 @@ export interface JoiningOptions {
   readonly log: Logger;
   /** Whether the node has a configuration by now. */
   readonly isMember: () => boolean;
-  readonly exchange?: Exchange;
+  readonly exchange?: AdminTransport;
   readonly runtime?: Runtime;
 }
 

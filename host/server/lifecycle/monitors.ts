@@ -1,6 +1,6 @@
 /** The monitors that run beside a server, and log what its operator should know. */
 
-import type { Exchange } from "../../client/admin-client.js";
+import type { AdminTransport } from "../../client/admin-client.js";
 import type { RaftNode } from "../../node/raft-node.js";
 import type { SocketAddress } from "../../transport/address.js";
 import { formatCluster } from "../../transport/tcp/hello.js";
@@ -25,7 +25,7 @@ export interface MonitorSources {
   readonly http: SocketAddress;
   readonly node: Pick<RaftNode<unknown>, "members" | "status">;
   readonly events: NodeEvents;
-  readonly exchange: Exchange;
+  readonly exchange: AdminTransport;
   readonly credentials: Credentials | undefined;
   readonly diskSpace: (() => Promise<DiskSpace>) | undefined;
   /** Why nothing can be added to the store; undefined while it has room. */

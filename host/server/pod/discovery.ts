@@ -5,7 +5,7 @@
 
 import * as v from "#included/valibot";
 import { UsageError } from "../../base/usage-error.js";
-import { AdminClient, type Exchange, UnsentError } from "../../client/admin-client.js";
+import { AdminClient, type AdminTransport, UnsentError } from "../../client/admin-client.js";
 import { formatAddress, type SocketAddress } from "../../transport/address.js";
 import { NO_IDENTITY } from "../../transport/cluster-identity.js";
 import { clusterHeaders } from "../cluster/cluster-check.js";
@@ -107,7 +107,7 @@ export class Discovery {
     return members.some(({ raft }) => set.ordinalOf(raft) === set.ordinal);
   }
 
-  #exchange(identity: bigint): Exchange {
+  #exchange(identity: bigint): AdminTransport {
     const { client, cluster, login } = this.options;
     return viaMemberClient(client, () => ({ ...login(), ...clusterHeaders({ cluster, identity }) }));
   }

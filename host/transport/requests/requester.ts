@@ -51,7 +51,7 @@ export class Requester {
 
   request(peer: NodeId, kind: number, payload: Uint8Array, options: RequestOptions): Promise<Uint8Array> {
     const { signal, timeout = DEFAULT_TIMEOUT } = options;
-    const error = this.#refusal(payload, signal);
+    const error = this.#error(payload, signal);
     if (error !== undefined) return Promise.reject(error);
     const { fragmentBytes, runtime } = this.#channel;
     const requestId = this.#nextId ?? Math.floor(runtime.random() * MAX_FIRST_ID);
@@ -89,7 +89,7 @@ export class Requester {
     for (const call of this.#calls.values()) this.#fail(call, "closed", "the node has stopped");
   }
 
-  #refusal(payload: Uint8Array, signal: AbortSignal | undefined): PeerRequestError | undefined {
+  #error(payload: Uint8Array, signal: AbortSignal | undefined): PeerRequestError | undefined {
     if (this.#isClosed) return new PeerRequestError("closed", "the node has stopped");
     if (signal?.aborted === true) return new PeerRequestError("aborted", "the request was aborted");
     if (this.#calls.size >= MAX_CALLS) return new PeerRequestError("busy", `${MAX_CALLS} requests are in flight`);

@@ -5,13 +5,13 @@ import { type Channel, EMPTY, isFirst, MAX_PAYLOAD_BYTES, type Outgoing } from "
 import { type Download, STALL_MS } from "./download.js";
 import { type Packet, PacketType, ResponseStatus } from "./format.js";
 
-const MAX_EXCHANGES = 4096;
+const MAX_CONTEXTS = 4096;
 
 /** Returns the response, and must not change it afterwards. The request is the handler's to keep. An error reaches the requester as text. */
 export type RequestHandler = (request: Uint8Array, from: NodeId) => Uint8Array | Promise<Uint8Array>;
 
 /** A request from its first fragment until its response is sent. */
-interface Exchange {
+interface RequestContext {
   readonly key: string;
   readonly peer: NodeId;
   readonly requestId: number;
@@ -26,7 +26,7 @@ interface Exchange {
 export class Responder {
   readonly #channel: Channel;
   readonly #handlers = new Map<number, RequestHandler>();
-  readonly #exchanges = new Map<string, Exchange>();
+  readonly #contexts = new Map<string, RequestContext>();
 
   constructor(channel: Channel) {
     this.#channel = channel;
@@ -40,86 +40,86 @@ export class Responder {
   /** Takes a REQUEST or a FETCH_RESPONSE. */
   receive(packet: Packet): void {
     const key = `${packet.peer}/${packet.requestId}`;
-    const exchange = this.#exchanges.get(key);
+    const context = this.#contexts.get(key);
     if (packet.type === PacketType.FETCH_RESPONSE) {
-      if (exchange?.response === undefined) return;
-      if (packet.offset < exchange.response.payload.length) this.#serve(exchange, exchange.response, packet.offset);
-      else this.#end(exchange);
-    } else if (exchange !== undefined) exchange.download?.add(packet);
+      if (context?.response === undefined) return;
+      if (packet.offset < context.response.payload.length) this.#serve(context, context.response, packet.offset);
+      else this.#end(context);
+    } else if (context !== undefined) context.download?.add(packet);
     else if (isFirst(packet)) this.#begin(key, packet);
   }
 
   close(): void {
-    for (const exchange of this.#exchanges.values()) this.#end(exchange);
+    for (const context of this.#contexts.values()) this.#end(context);
   }
 
   #begin(key: string, first: Packet): void {
     const { code, fragment, peer, requestId, total } = first;
-    const exchange: Exchange = { key, peer, requestId, reserved: 0 };
+    const context: RequestContext = { key, peer, requestId, reserved: 0 };
     const handler = this.#handlers.get(code);
-    if (handler === undefined) this.#finish(exchange, ResponseStatus.UNSUPPORTED);
-    else if (total > MAX_PAYLOAD_BYTES) this.#finish(exchange, ResponseStatus.TOO_LARGE);
-    else if (this.#exchanges.size >= MAX_EXCHANGES || !this.#reserve(exchange, total)) {
-      this.#finish(exchange, ResponseStatus.BUSY);
+    if (handler === undefined) this.#finish(context, ResponseStatus.UNSUPPORTED);
+    else if (total > MAX_PAYLOAD_BYTES) this.#finish(context, ResponseStatus.TOO_LARGE);
+    else if (this.#contexts.size >= MAX_CONTEXTS || !this.#reserve(context, total)) {
+      this.#finish(context, ResponseStatus.BUSY);
     } else {
-      this.#exchanges.set(key, exchange);
-      if (fragment.length === total) void this.#run(exchange, handler, new Uint8Array(fragment));
+      this.#contexts.set(key, context);
+      if (fragment.length === total) void this.#run(context, handler, new Uint8Array(fragment));
       else {
-        exchange.download = this.#channel.download(PacketType.FETCH_REQUEST, first, (request) => {
-          exchange.download = undefined;
-          if (request === undefined) this.#end(exchange);
-          else void this.#run(exchange, handler, request);
+        context.download = this.#channel.download(PacketType.FETCH_REQUEST, first, (request) => {
+          context.download = undefined;
+          if (request === undefined) this.#end(context);
+          else void this.#run(context, handler, request);
         });
       }
     }
   }
 
-  async #run(exchange: Exchange, handler: RequestHandler, request: Uint8Array): Promise<void> {
+  async #run(context: RequestContext, handler: RequestHandler, request: Uint8Array): Promise<void> {
     let status: number = ResponseStatus.OK;
     let payload: Uint8Array;
     try {
-      payload = await handler(request, exchange.peer);
+      payload = await handler(request, context.peer);
     } catch (error) {
       status = ResponseStatus.FAILED;
       const reason = error instanceof Error ? error.message : String(error);
       payload = new TextEncoder().encode(reason).subarray(0, this.#channel.fragmentBytes);
     }
-    if (this.#exchanges.get(exchange.key) !== exchange) return;
-    if (payload.length <= this.#channel.fragmentBytes) this.#finish(exchange, status, payload);
-    else if (payload.length > MAX_PAYLOAD_BYTES) this.#finish(exchange, ResponseStatus.TOO_LARGE);
-    else if (!this.#reserve(exchange, payload.length)) this.#finish(exchange, ResponseStatus.BUSY);
+    if (this.#contexts.get(context.key) !== context) return;
+    if (payload.length <= this.#channel.fragmentBytes) this.#finish(context, status, payload);
+    else if (payload.length > MAX_PAYLOAD_BYTES) this.#finish(context, ResponseStatus.TOO_LARGE);
+    else if (!this.#reserve(context, payload.length)) this.#finish(context, ResponseStatus.BUSY);
     else {
-      exchange.response = this.#response(exchange, status, payload);
-      this.#serve(exchange, exchange.response, 0);
+      context.response = this.#response(context, status, payload);
+      this.#serve(context, context.response, 0);
     }
   }
 
-  #serve(exchange: Exchange, response: Outgoing, offset: number): void {
-    exchange.cancelExpiry?.();
-    exchange.cancelExpiry = this.#channel.runtime.after(STALL_MS, () => this.#end(exchange));
+  #serve(context: RequestContext, response: Outgoing, offset: number): void {
+    context.cancelExpiry?.();
+    context.cancelExpiry = this.#channel.runtime.after(STALL_MS, () => this.#end(context));
     this.#channel.sendFragment(response, offset);
   }
 
   /** Sends a response of one packet. */
-  #finish(exchange: Exchange, status: number, payload: Uint8Array = EMPTY): void {
-    this.#end(exchange);
-    this.#channel.sendFragment(this.#response(exchange, status, payload), 0);
+  #finish(context: RequestContext, status: number, payload: Uint8Array = EMPTY): void {
+    this.#end(context);
+    this.#channel.sendFragment(this.#response(context, status, payload), 0);
   }
 
-  #response({ peer, requestId }: Exchange, code: number, payload: Uint8Array): Outgoing {
+  #response({ peer, requestId }: RequestContext, code: number, payload: Uint8Array): Outgoing {
     return { type: PacketType.RESPONSE, code, peer, requestId, payload, fragmentBytes: this.#channel.fragmentBytes };
   }
 
-  #reserve(exchange: Exchange, bytes: number): boolean {
+  #reserve(context: RequestContext, bytes: number): boolean {
     if (!this.#channel.reserve(bytes)) return false;
-    exchange.reserved += bytes;
+    context.reserved += bytes;
     return true;
   }
 
-  #end(exchange: Exchange): void {
-    this.#exchanges.delete(exchange.key);
-    exchange.download?.cancel();
-    exchange.cancelExpiry?.();
-    this.#channel.release(exchange.reserved);
+  #end(context: RequestContext): void {
+    this.#contexts.delete(context.key);
+    context.download?.cancel();
+    context.cancelExpiry?.();
+    this.#channel.release(context.reserved);
   }
 }

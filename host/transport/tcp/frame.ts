@@ -89,7 +89,7 @@ export class FrameDecoder {
   /** The start of the header of an incomplete frame: the first `#held` bytes. */
   #partial = new Uint8Array(0);
   #held = 0;
-  #refusal: string | undefined;
+  #error: string | undefined;
   #stopped = false;
 
   constructor(maxPayloadBytes: number, sink: FrameSink) {
@@ -104,10 +104,10 @@ export class FrameDecoder {
   push(bytes: Uint8Array): string | undefined {
     const chunk = new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
     let at = 0;
-    while (at < chunk.length && this.#refusal === undefined && !this.#stopped) {
+    while (at < chunk.length && this.#error === undefined && !this.#stopped) {
       at = this.#held > 0 ? this.#collect(chunk, at) : this.#inPlace(chunk, at);
     }
-    return this.#refusal;
+    return this.#error;
   }
 
   /** From now on the sink receives nothing, not even the rest of the current chunk. */
@@ -165,15 +165,15 @@ export class FrameDecoder {
     const magic = readU32(bytes, at);
     const length = readU32(bytes, at + LENGTH_OFFSET);
     if (bytes[at] === TLS_HANDSHAKE && bytes[at + 1] === TLS_MAJOR) {
-      this.#refusal = "TLS, which this node does not speak: give all nodes certificates, or none";
+      this.#error = "TLS, which this node does not speak: give all nodes certificates, or none";
     } else if (magic !== FRAME_MAGIC) {
-      this.#refusal = `bytes 0x${hex(magic)} where a frame must begin with 0x${hex(FRAME_MAGIC)}`;
+      this.#error = `bytes 0x${hex(magic)} where a frame must begin with 0x${hex(FRAME_MAGIC)}`;
     } else if (length === 0) {
-      this.#refusal = "a frame without a kind";
+      this.#error = "a frame without a kind";
     } else if (length - 1 > this.maxPayloadBytes) {
-      this.#refusal = `a frame of ${length - 1} payload bytes; at most ${this.maxPayloadBytes} are accepted`;
+      this.#error = `a frame of ${length - 1} payload bytes; at most ${this.maxPayloadBytes} are accepted`;
     }
-    return this.#refusal === undefined;
+    return this.#error === undefined;
   }
 
   #deliver(bytes: Uint8Array, at: number, size: number): void {
@@ -181,7 +181,7 @@ export class FrameDecoder {
     const stated = readU32(bytes, at + CRC_OFFSET);
     const computed = crc32c(body);
     if (stated !== computed) {
-      this.#refusal = `a frame with checksum 0x${hex(computed)} that states 0x${hex(stated)}`;
+      this.#error = `a frame with checksum 0x${hex(computed)} that states 0x${hex(stated)}`;
       return;
     }
     this.#sink(body[0] ?? 0, body.subarray(1));

@@ -33,7 +33,7 @@ export class SendQueue {
   /** Oldest first, none of them empty. */
   readonly #slabs: Slab[] = [];
   /** A free buffer of SLAB_BYTES. */
-  #spare: Uint8Array | undefined;
+  #pooled: Uint8Array | undefined;
   #messages = 0;
   #bytes = 0;
 
@@ -81,7 +81,7 @@ export class SendQueue {
 
   /** Returns a batch after its bytes have been written and nobody reads them any longer. */
   recycle(batch: Batch): void {
-    this.#keepSpare(batch.bytes);
+    this.#recycle(batch.bytes);
   }
 
   /**
@@ -106,7 +106,7 @@ export class SendQueue {
     this.#bytes -= size;
     if (slab.messages > 0) return;
     this.#slabs.shift();
-    this.#keepSpare(slab.buffer);
+    this.#recycle(slab.buffer);
   }
 
   #slabWithRoom(size: number): Slab {
@@ -117,14 +117,14 @@ export class SendQueue {
     return slab;
   }
 
-  #keepSpare(bytes: Uint8Array): void {
-    if (bytes.buffer.byteLength === SLAB_BYTES) this.#spare = new Uint8Array(bytes.buffer);
+  #recycle(bytes: Uint8Array): void {
+    if (bytes.buffer.byteLength === SLAB_BYTES) this.#pooled = new Uint8Array(bytes.buffer);
   }
 
   #freeBuffer(size: number): Uint8Array {
     if (size > SLAB_BYTES) return new Uint8Array(size);
-    const spare = this.#spare ?? new Uint8Array(SLAB_BYTES);
-    this.#spare = undefined;
-    return spare;
+    const pooled = this.#pooled ?? new Uint8Array(SLAB_BYTES);
+    this.#pooled = undefined;
+    return pooled;
   }
 }

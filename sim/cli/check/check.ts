@@ -14,8 +14,8 @@ import {
   MAX_IN_FLIGHT,
   MAX_JOBS,
   MAX_LOG,
+  MAX_NODES,
   MAX_TERM,
-  MOST_NODES,
   type Trace,
 } from "../../model-check/index.js";
 import { Progress } from "../progress.js";
@@ -27,7 +27,7 @@ Examples:
   metalraft check --nodes 2 --max-term 2 --max-log 1 --crashes 1
   metalraft check --crashes 1                               three nodes, each crashes once
   metalraft check --max-log 3 --membership joint --storage sync
-  metalraft check --max-term 2 --crashes 1 --under-way 1 --no-self-check
+  metalraft check --max-term 2 --crashes 1 --in-flight 1 --no-self-check
   metalraft check --max-term 2 --max-log 2 --crashes 1 --storage sync --no-self-check --jobs 2 --memory 9000
 
 Messages get lost, overtake each other and, with --duplicates any, arrive any number of times: what can happen
@@ -41,7 +41,8 @@ const MIN_MEMORY = 1;
 const MAX_MEMORY = 32_768;
 const MAX_MINUTES = 60 * 24 * 30;
 
-interface CheckFlags extends CheckOptions {
+interface CheckFlags extends Omit<CheckOptions, "underWay"> {
+  readonly inFlight: CheckOptions["underWay"];
   readonly json?: boolean;
   readonly verbose: boolean;
   readonly world?: number;
@@ -64,9 +65,9 @@ export function checkCommand(): Command {
     storage,
     underWay,
   } = DEFAULT_OPTIONS;
-  const voterCount = wholeNumber(1, MOST_NODES);
+  const voterCount = wholeNumber(1, MAX_NODES);
   return new Command("check")
-    .option("--nodes <n>", "how many nodes", wholeNumber(1, MOST_NODES), nodes)
+    .option("--nodes <n>", "how many nodes", wholeNumber(1, MAX_NODES), nodes)
     .option("--max-term <n>", "highest term that anybody campaigns for", wholeNumber(1, MAX_TERM), maxTerm)
     .option("--campaigns <ids>", "the one node that campaigns for each term, with commas between (default: any)", ids)
     .option("--max-log <n>", "longest log", wholeNumber(1, MAX_LOG), maxLog)
@@ -84,8 +85,8 @@ export function checkCommand(): Command {
         .default(storage),
     )
     .option(
-      "--under-way <n>",
-      "with async: most flushes of a node whose writes are under way, or any",
+      "--under-way, --in-flight <n>",
+      "with async: most flushes of a node whose writes are in flight, or any",
       countOrAny(MAX_IN_FLIGHT, 1),
       underWay,
     )
@@ -115,8 +116,12 @@ export function checkCommand(): Command {
     .action(runCheck);
 }
 
-async function runCheck({ json, sum, verbose, world, ...given }: CheckFlags, command: Command): Promise<void> {
+async function runCheck(
+  { inFlight, json, sum, verbose, world, ...bounds }: CheckFlags,
+  command: Command,
+): Promise<void> {
   if (sum !== undefined) return await sumChecks(sum, json === true);
+  const given = { ...bounds, underWay: inFlight };
   const options = world === undefined ? given : { ...given, ...boundsOf(world, command) };
   requireVoters(options);
   requireCampaigns(options);
@@ -216,7 +221,7 @@ function describeTrace({ detail, rule, steps }: Trace): string[] {
 }
 
 function ids(text: string): number[] {
-  return text.split(",").map(wholeNumber(1, MOST_NODES));
+  return text.split(",").map(wholeNumber(1, MAX_NODES));
 }
 
 function countOrAny(max: number, min = 0): (text: string) => number | "any" {

@@ -9,7 +9,7 @@ import type { Random } from "../../base/random.js";
 import type { Report } from "../../base/violation.js";
 import { ExactlyOnce } from "../../checkers/exactly-once.js";
 import type { Operation } from "../../checkers/history.js";
-import { SessionClient, type SessionRequest, type SessionResponse } from "../../clients/session-client.js";
+import { type EnvelopeResponse, SessionClient, type SessionRequest } from "../../clients/session-client.js";
 import type { SimNode } from "../sim-node.js";
 import type { Step } from "../step.js";
 import { KEYS } from "./register-command.js";
@@ -136,7 +136,7 @@ export class SessionClients {
   }
 
   /** A node applied the entry (index, term), and responds. */
-  applied(node: number, index: number, term: number, response: SessionResponse<number>): void {
+  applied(node: number, index: number, term: number, response: EnvelopeResponse<number>): void {
     const attempt = this.#attempts.applied(node, index, term);
     if (attempt === null) return;
     const { sequence, session } = attempt;

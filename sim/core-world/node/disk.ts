@@ -53,7 +53,7 @@ export class Disk {
   done = 0;
   /** Writes in flight, oldest first. */
   readonly pending: Write[] = [];
-  readonly #spare: Write[] = [];
+  readonly #pool: Write[] = [];
   readonly #tree: LogTree;
 
   constructor(tree: LogTree) {
@@ -123,7 +123,7 @@ export class Disk {
     } else {
       this.#extendDurable(write.first, write.tip, this.#tree.index(write.tip));
     }
-    this.#spare.push(write);
+    this.#pool.push(write);
   }
 
   /** The highest index that may be reported as durable: none that a truncation in flight will remove. */
@@ -145,7 +145,7 @@ export class Disk {
       else if (write.kind !== WriteKind.HARD_STATE) touched = Math.min(touched, write.first);
     }
     this.compacted = this.compactedDurably;
-    this.#spare.push(...this.pending);
+    this.#pool.push(...this.pending);
     this.pending.length = 0;
     this.done = this.issued;
     this.written.copyFrom(this.durable, touched);
@@ -158,7 +158,7 @@ export class Disk {
   }
 
   #issue(kind: number, term: number, vote: number, first: number, tip: number): void {
-    const write = this.#spare.pop() ?? { kind, term, vote, first, tip };
+    const write = this.#pool.pop() ?? { kind, term, vote, first, tip };
     write.kind = kind;
     write.term = term;
     write.vote = vote;

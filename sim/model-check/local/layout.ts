@@ -14,7 +14,7 @@ type Struct = Readonly<Record<string, number>>;
 
 const NODE = {
   constant: [
-    "magic stage failure first snapshotIndex snapshotTerm now compacted readTicket transferTarget quiet",
+    "magic stage failure first snapshotIndex snapshotTerm now compacted readTicket transferTarget quiescence",
     "maxPayload inboxOffset peersOffset slotsOffset",
     "bytesOffset outboxOffset baseOffset eventsOffset slotMask termsOffset baseIndex termCount truncateFrom busy",
     "dueToAll timers eventMask eventsPending contactBase idleRounds chunkLength",

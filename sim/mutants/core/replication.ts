@@ -207,7 +207,7 @@ export const REPLICATION_MUTANTS: readonly Mutant[] = [
     name: "quiet-follower-campaigns",
     rule: "A node that rests does not campaign.",
     file: "assembly/raft/election.ts",
-    text: "if ((n.role == Role.LEADER) | (n.quiet != Quiescence.AWAKE)) return;",
+    text: "if ((n.role == Role.LEADER) | (n.quiescence != Quiescence.AWAKE)) return;",
     instead: "if (n.role == Role.LEADER) return;",
   },
   {

@@ -1,12 +1,12 @@
 /** The state machine of all stories: it stores every command, and is wrapped in sessions. */
 
 import { type EntryPosition, SESSION_LIMITS, SessionMachine } from "../../../host/index.js";
-import type { SessionAnswer } from "../../../host/session/responses.js";
+import type { SessionResponse } from "../../../host/session/responses.js";
 import type { SimMachine } from "../../../sim/core-world/machine.js";
 import type { Region } from "../../../sim/engines/core-under-test.js";
 import { Tape, TEXT_RESULTS } from "../../host/session/session-tape.js";
 
-export type Reply = SessionAnswer<string>;
+export type Reply = SessionResponse<string>;
 
 export class StoryMachine extends SessionMachine<string> {
   readonly #tape: Tape;

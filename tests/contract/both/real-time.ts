@@ -68,7 +68,7 @@ export class RealTimeDriver extends Driver {
   node(id: number): NodeView {
     const life = this.cluster.get(id);
     if (life === undefined) return downView(id);
-    const { applied, changePending, commit, joint, lastIndex, leader, quiet, role, snapshotIndex, term } =
+    const { applied, changePending, commit, joint, lastIndex, leader, quiescent, role, snapshotIndex, term } =
       life.node.status;
     return {
       id,
@@ -84,7 +84,7 @@ export class RealTimeDriver extends Driver {
       members: life.node.members(),
       isJoint: joint,
       isChanging: changePending,
-      isQuiescent: quiet,
+      isQuiescent: quiescent,
     };
   }
 

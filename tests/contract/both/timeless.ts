@@ -75,7 +75,7 @@ export class TimelessDriver extends Driver {
   node(id: number): NodeView {
     const node = this.world.node(id);
     if (!node.isUp) return downView(id);
-    const { applied, commit, configurationFlags, configurationIndex, last, leader, quiet, snapshotIndex, term } =
+    const { applied, commit, configurationFlags, configurationIndex, last, leader, quiescence, snapshotIndex, term } =
       node.core.state;
     return {
       id,
@@ -91,7 +91,7 @@ export class TimelessDriver extends Driver {
       members: decodeMembers(node.core.configuration()),
       isJoint: configurationFlags !== 0,
       isChanging: configurationIndex > commit,
-      isQuiescent: quiet !== 0,
+      isQuiescent: quiescence !== 0,
     };
   }
 

@@ -297,7 +297,7 @@ export class Scenario {
 
   /** Whether a node is quiescent, which means that no timer runs. */
   isQuiescent(id: number): boolean {
-    return this.state(id).quiet !== 0;
+    return this.state(id).quiescence !== 0;
   }
 
   /** "LEADER t2 commit=3". */

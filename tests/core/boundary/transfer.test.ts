@@ -31,11 +31,11 @@ function beat(node: TestNode): void {
 /** A leader whose group is quiescent. */
 function restingLeader(): TestNode {
   const node = leader();
-  for (let i = 0; !node.node.quiet; i++) {
+  for (let i = 0; !node.node.quiescent; i++) {
     if (i === 5) throw new Error("the leader does not rest");
     beat(node);
     const sent = node.sent();
-    if (node.node.quiet) break;
+    if (node.node.quiescent) break;
     for (const { to, message } of sent) {
       const round = new DataView(message.buffer).getBigUint64(64, true);
       const header = { from: to, term: node.node.term };
@@ -76,14 +76,14 @@ describe("a transfer", () => {
   it("is refused by a node at rest, which rests on", () => {
     const node = restingLeader();
     expect(node.refusal(() => node.node.transfer(node.now, 9))).toBe(UNKNOWN_NODE);
-    expect(node.node.quiet).toBe(true);
+    expect(node.node.quiescent).toBe(true);
   });
 
   it("wakes a leader at rest when it is taken", () => {
     const node = restingLeader();
     expect(node.node.transfer(node.now, 2)).toBe(OK);
     expect(asked(node)).toEqual([2]);
-    expect(node.node.quiet).toBe(false);
+    expect(node.node.quiescent).toBe(false);
   });
 });
 

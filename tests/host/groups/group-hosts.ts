@@ -124,7 +124,7 @@ export class GroupCluster extends InProcessCluster<HostPart, TickClock> {
   }
 
   allRest(): Promise<boolean> {
-    return this.until(() => this.#groups.every((group) => this.nodes(group).every((node) => node.status.quiet)));
+    return this.until(() => this.#groups.every((group) => this.nodes(group).every((node) => node.status.quiescent)));
   }
 
   /** Proposes at a host, as a client does: goes to the leader that it names, and tries again while there is none. */

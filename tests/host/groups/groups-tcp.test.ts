@@ -54,7 +54,7 @@ describe("many groups over TCP", () => {
       for (const group of GROUPS) await host.add(group, { members, machine: new Recorder() });
     }
     await until(() => GROUPS.every((group) => cluster.nodes(group).some((node) => node.isLeader)));
-    await until(() => GROUPS.every((group) => cluster.nodes(group).every((node) => node.status.quiet)));
+    await until(() => GROUPS.every((group) => cluster.nodes(group).every((node) => node.status.quiescent)));
     for (const { transport } of cluster.running.values()) {
       expect(transport.connected).toHaveLength(2);
       await until(() => transport.openSockets === 2);

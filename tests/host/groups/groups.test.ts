@@ -39,7 +39,7 @@ describe("many groups", () => {
     await resting();
     for (const at of [1, 2, 3]) {
       await cluster.write(at, 7, `from ${at}`);
-      expect(ALL.filter((group) => cluster.nodes(group).some(({ status }) => !status.quiet))).toEqual([7]);
+      expect(ALL.filter((group) => cluster.nodes(group).some(({ status }) => !status.quiescent))).toEqual([7]);
       await cluster.allRest();
     }
     await until(() => cluster.applied(7).every((commands) => commands.length === 3));

@@ -146,7 +146,7 @@ it("comes to the same state, command by command", () => {
         const result = machine.apply(bytes, { index: number + 1, term: 1 });
         expect(found.digest).toBe(digestOf(machine));
         if (result.kind === "session") {
-          const isMalformed = result.response.kind === "refused" && result.response.refusal === "malformed";
+          const isMalformed = result.response.kind === "refused" && result.response.code === "malformed";
           expect(found.response).toBe(isMalformed ? REJECTED : UNKEPT);
           continue;
         }

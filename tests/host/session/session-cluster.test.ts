@@ -6,7 +6,7 @@ import { ClientSession } from "../../../host/session/client.js";
 import { encodeEnvelope } from "../../../host/session/envelope.js";
 import { LogClock } from "../../../host/session/log-clock.js";
 import { SessionMachine } from "../../../host/session/machine.js";
-import { resultOf, type SessionAnswer } from "../../../host/session/responses.js";
+import { resultOf, type SessionResponse } from "../../../host/session/responses.js";
 import { Clock } from "../../support/clocks.js";
 import { InProcessCluster } from "../../support/in-process-cluster.js";
 import { QUICK } from "../../support/memory-cluster.js";
@@ -21,7 +21,7 @@ class Part {
     () => this.machine.logTime,
     () => performance.now(),
   );
-  readonly node: RaftNode<SessionAnswer<string>>;
+  readonly node: RaftNode<SessionResponse<string>>;
 
   constructor(network: MemoryNetwork, id: number) {
     this.node = new RaftNode({
@@ -49,7 +49,7 @@ class SessionCluster extends InProcessCluster<Part> {
   }
 
   /** Proposes until there is a response. The command is encoded anew for each leader. */
-  async insist(encode: (time: number) => Uint8Array): Promise<SessionAnswer<string>> {
+  async insist(encode: (time: number) => Uint8Array): Promise<SessionResponse<string>> {
     for (;;) {
       const { clock, node } = await this.leader();
       try {

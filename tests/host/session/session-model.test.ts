@@ -9,7 +9,7 @@ import { describe, expect, test } from "vitest";
 import { type Envelope, encodeEnvelope } from "../../../host/session/envelope.js";
 import type { SessionLimits } from "../../../host/session/limits.js";
 import { SessionMachine } from "../../../host/session/machine.js";
-import type { SessionAnswer } from "../../../host/session/responses.js";
+import type { SessionResponse } from "../../../host/session/responses.js";
 import { byExtent } from "../../support/extent.js";
 import { snapshotOf, Tape, TEXT_RESULTS, text } from "./session-tape.js";
 
@@ -46,7 +46,7 @@ interface ModelSession {
   answers: { readonly sequence: number; readonly response: string; readonly kept: boolean }[];
 }
 
-type Expected = { readonly refusal: string } | { readonly [field: string]: unknown };
+type Expected = { readonly code: string } | { readonly [field: string]: unknown };
 
 /** What an entry should come to, by the rules as they are written down. */
 class Reference {
@@ -66,7 +66,7 @@ class Reference {
     if (envelope.kind === "register") return this.#register(index);
     if (envelope.kind === "keyed") return this.#keyed(envelope.key, envelope.command);
     const session = this.#sessions.find(({ id }) => id === envelope.session);
-    if (session === undefined) return { refusal: "unknown session" };
+    if (session === undefined) return { code: "unknown session" };
     if (envelope.kind === "close") {
       this.#sessions = this.#sessions.filter((other) => other !== session);
       return { kind: "closed", session: session.id };
@@ -96,10 +96,10 @@ class Reference {
   #command(session: ModelSession, sequence: number, command: Uint8Array): Expected {
     const known = session.answers.find((response) => response.sequence === sequence);
     if (known !== undefined) {
-      return known.kept ? { kind: "applied", result: known.response, replayed: true } : { refusal: "answer not kept" };
+      return known.kept ? { kind: "applied", result: known.response, replayed: true } : { code: "answer not kept" };
     }
-    if (sequence < session.lowest) return { refusal: "already acknowledged" };
-    if (sequence >= session.lowest + this.limits.maxResponses) return { refusal: "too far ahead" };
+    if (sequence < session.lowest) return { code: "already acknowledged" };
+    if (sequence >= session.lowest + this.limits.maxResponses) return { code: "too far ahead" };
     const response = this.#apply(command);
     const held = session.answers.filter(({ kept }) => kept).reduce((sum, kept) => sum + kept.response.length, 0);
     session.answers.push({ sequence, response, kept: held + response.length <= this.limits.maxSessionBytes });
@@ -111,12 +111,12 @@ class Reference {
     const command = new TextDecoder().decode(bytes);
     const known = this.#keys.find((other) => other.key === key);
     if (known !== undefined) {
-      if (known.command !== command) return { refusal: "key reused" };
-      if (known.response.length > maxKeyBytes) return { refusal: "answer not kept" };
+      if (known.command !== command) return { code: "key reused" };
+      if (known.response.length > maxKeyBytes) return { code: "answer not kept" };
       return { kind: "applied", result: known.response, replayed: true };
     }
     if (this.#keys.length === maxKeys) {
-      if (this.#now - (this.#keys[0]?.time ?? 0) < keyPromise) return { refusal: "too many keys" };
+      if (this.#now - (this.#keys[0]?.time ?? 0) < keyPromise) return { code: "too many keys" };
       this.#keys.shift();
     }
     const response = this.#apply(bytes);
@@ -177,8 +177,8 @@ function logOf(drawn: readonly Step[]): Envelope[] {
   return log;
 }
 
-function expectedOf(response: SessionAnswer<string>): Expected {
-  return response.kind === "refused" ? { refusal: response.refusal } : response;
+function expectedOf(response: SessionResponse<string>): Expected {
+  return response.kind === "refused" ? { code: response.code } : response;
 }
 
 function newMachine(limits: SessionLimits) {
@@ -198,7 +198,7 @@ describe.each([
       for (const [at, envelope] of logOf(drawn).entries()) {
         const response = expectedOf(machine.apply(encodeEnvelope(envelope), { index: at + 1, term: 1 }));
         expect(response).toEqual(reference.take(envelope, at + 1));
-        const what = "refusal" in response ? response["refusal"] : `${response["kind"]} ${response["replayed"] ?? ""}`;
+        const what = "code" in response ? response["code"] : `${response["kind"]} ${response["replayed"] ?? ""}`;
         seen.add(`${envelope.kind}: ${what}`);
         expect(machine.sessions).toBeLessThanOrEqual(limits.maxSessions);
         expect(machine.keys).toBeLessThanOrEqual(limits.maxKeys);

@@ -51,8 +51,8 @@ class Log {
   }
 }
 
-function errorOf(reason: Refused["refusal"]) {
-  return expect.objectContaining({ kind: "refused", refusal: reason });
+function errorOf(reason: Refused["code"]) {
+  return expect.objectContaining({ kind: "refused", code: reason });
 }
 
 describe("an envelope", () => {
@@ -115,6 +115,7 @@ describe("an envelope", () => {
     const before = snapshotOf(log.machine);
     expect(log.bytes(Buffer.from(bytes.replaceAll(" ", ""), "hex"))).toEqual({
       kind: "refused",
+      code: "malformed",
       refusal: "malformed",
       reason: expect.stringMatching(reason),
     });
@@ -394,7 +395,7 @@ describe("a client", () => {
     log.bytes(client.close(0));
     const late = () => resultOf(log.bytes(client.encode(sequence, text("c"), 0)));
     expect(late).toThrow(SessionRefusedError);
-    expect(late).toThrow(expect.objectContaining({ refusal: "unknown session" }));
+    expect(late).toThrow(expect.objectContaining({ code: "unknown session", refusal: "unknown session" }));
     expect(() => resultOf({ kind: "registered", session: 1 })).toThrow(TypeError);
   });
 });

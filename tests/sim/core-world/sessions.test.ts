@@ -2,6 +2,7 @@
 
 import { afterEach, describe, expect, it, vi } from "vitest";
 import { decodeEnvelope } from "../../../host/session/envelope.js";
+import { refused as sessionError } from "../../../host/session/responses.js";
 import { SessionTable } from "../../../host/session/session-table.js";
 import { drawSwarm } from "../../../sim/campaign/index.js";
 import { ExactlyOnce } from "../../../sim/checkers/exactly-once.js";
@@ -130,7 +131,7 @@ describe("the rule that a command is applied once", () => {
     rule.takes(1, 5, NAME, true, applied(9, false));
     rule.takes(2, 5, NAME, true, applied(9, false));
     rule.takes(1, 6, NAME, false, applied(9, true));
-    rule.takes(2, 7, NAME, false, { kind: "refused", refusal: "unknown session", reason: "" });
+    rule.takes(2, 7, NAME, false, sessionError("unknown session", ""));
     rule.acknowledged(NAME, 9);
   });
 
@@ -193,5 +194,5 @@ describe("a client with a session", () => {
 });
 
 function errorOf(what: "already acknowledged") {
-  return { kind: "refused", refusal: what, reason: "" } as const;
+  return sessionError(what, "");
 }

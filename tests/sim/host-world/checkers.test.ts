@@ -183,7 +183,7 @@ const forgetful = withMachine((machine) => ({
     const result = machine.apply(command, position);
     if (!isEnvelope(command) || result.kind !== "session" || result.response.kind !== "refused") return result;
     const envelope = decodeEnvelope(command);
-    const isOld = result.response.refusal === "already acknowledged";
+    const isOld = result.response.code === "already acknowledged";
     if (isOld && "command" in envelope) machine.apply(encodePlain(envelope.command), position);
     return result;
   },
@@ -194,8 +194,8 @@ const evasive = withMachine((machine) => ({
   apply: (command, position) => {
     const result = machine.apply(command, position);
     if (result.kind !== "session" || result.response.kind !== "refused") return result;
-    if (result.response.refusal !== "already acknowledged") return result;
-    return { ...result, response: { ...result.response, refusal: "answer not kept" } };
+    if (result.response.code !== "already acknowledged") return result;
+    return { ...result, response: { ...result.response, code: "answer not kept" } };
   },
 }));
 

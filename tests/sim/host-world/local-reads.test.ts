@@ -27,12 +27,12 @@ const RESTFUL = {
 function sleepwalking(instance: CoreInstance): void {
   const { init } = instance.exports;
   const u32 = instance.u32.bind(instance);
-  let quiet = 0;
+  let quiescence = 0;
   instance.exports.init = (arena, ...rest) => {
-    quiet = arena + Node.quiet;
+    quiescence = arena + Node.quiescence;
     return init(arena, ...rest);
   };
-  instance.u32 = (address) => (address === quiet ? 0 : u32(address));
+  instance.u32 = (address) => (address === quiescence ? 0 : u32(address));
 }
 
 /**
@@ -46,7 +46,7 @@ async function checked(settings: Partial<HostSettings>, sabotage: Sabotage = {})
     for (const host of world.hosts) {
       checkAge(world, host);
       const status = host.up?.node.status;
-      if (status?.quiet === true) rested[status.role === "LEADER" ? "LEADER" : "FOLLOWER"]++;
+      if (status?.quiescent === true) rested[status.role === "LEADER" ? "LEADER" : "FOLLOWER"]++;
     }
   };
   const all = hostSettings({ ...RESTFUL, ...settings, sabotage });

@@ -6,7 +6,8 @@ import { describe, expect, it } from "vitest";
 import { KvMachine, type KvResult } from "../../../host/kv/machine.js";
 import { decodeEnvelope, encodePlain } from "../../../host/session/envelope.js";
 import { NO_SESSIONS } from "../../../host/session/limits.js";
-import type { SessionRefusal } from "../../../host/session/responses.js";
+import type { SessionErrorCode } from "../../../host/session/responses.js";
+import { refused } from "../../../host/session/responses.js";
 import { SessionDriver } from "../../../sim/clients/session-driver.js";
 import type { HostMachine } from "../../../sim/host-world/kv/checked-kv-machine.js";
 import { missedBy, noSessionCounts } from "../../../sim/real-time/counts.js";
@@ -41,7 +42,7 @@ const forgetful = changed((result, applyAgain) => {
 
 /** Applies what is acknowledged, and refuses it. */
 const careless = changed((result, applyAgain) => {
-  if (result.response.kind === "refused" && result.response.refusal === "already acknowledged") applyAgain();
+  if (result.response.kind === "refused" && result.response.code === "already acknowledged") applyAgain();
   return result;
 });
 
@@ -103,7 +104,7 @@ describe("clients with sessions in real time", () => {
 const PUT = { kind: "put", index: 5 } as const;
 const APPLIED = { kind: "applied", result: PUT, replayed: false } as const;
 const REPLAYED = { ...APPLIED, replayed: true } as const;
-const refusedWith = (refusal: SessionRefusal) => ({ kind: "refused", refusal, reason: "because" }) as const;
+const refusedWith = (code: SessionErrorCode) => refused(code, "because");
 
 /** A client that is answered what is written down, one after the other. */
 function scripted(isKept: boolean, ...script: readonly (InEnvelope["response"] | "uncertain" | KvResult)[]) {
@@ -133,8 +134,8 @@ describe("a client judges what it is answered", () => {
   it.each([
     ["its own session", true, REGISTERED, []],
     ["a session of another index", true, { kind: "registered", session: 2 }, ["sessions"]],
-    ["a refusal", true, refusedWith("no sessions"), ["sessions"]],
-    ["a refusal where none are kept", false, refusedWith("no sessions"), []],
+    ["an error", true, refusedWith("no sessions"), ["sessions"]],
+    ["an error where none are kept", false, refusedWith("no sessions"), []],
     ["a session where none are kept", false, REGISTERED, ["sessions"]],
     ["a command's answer", true, APPLIED, ["sessions"]],
     ["the answer to what is nobody's", true, PUT, ["answers"]],
@@ -164,7 +165,7 @@ describe("a client judges what it is answered", () => {
     ["its answer", REPLAYED, []],
     ["that it has acknowledged it", refusedWith("already acknowledged"), []],
     ["that the session is not there", refusedWith("unknown session"), []],
-    ["another refusal", refusedWith("answer not kept"), ["exactly once"]],
+    ["another error", refusedWith("answer not kept"), ["exactly once"]],
     ["that it was applied now", APPLIED, ["exactly once"]],
     ["another answer", { ...REPLAYED, result: { ...PUT, index: 4 } }, ["exactly once"]],
   ] as const)("to a write that was answered and comes again: %s", async (_, response, rules) => {

@@ -54,7 +54,7 @@ export function idempotentResponse(
     return response.replayed ? { ...first, headers: { ...first.headers, [REPLAYED_HEADER]: "true" } } : first;
   }
   if (response.kind !== "refused") throw new TypeError(`a command under a key came to "${response.kind}"`);
-  switch (response.refusal) {
+  switch (response.code) {
     case "key reused":
       throw new HttpError(422, "key reused", response.reason, true);
     case "too many keys":
@@ -62,6 +62,6 @@ export function idempotentResponse(
       throw new HttpError(429, "busy", response.reason, true, { "retry-after": String(RETRY_AFTER_SECONDS) });
     default:
       // This program encoded and applied it, so only a bug leads here.
-      throw new HttpError(500, "internal error", `${response.refusal}: ${response.reason}`, false);
+      throw new HttpError(500, "internal error", `${response.code}: ${response.reason}`, false);
   }
 }

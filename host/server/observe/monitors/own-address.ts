@@ -5,7 +5,7 @@
 
 import { isIP } from "node:net";
 import * as v from "#included/valibot";
-import { AdminClient, type Exchange, usable } from "../../../client/admin-client.js";
+import { AdminClient, type AdminTransport, usable } from "../../../client/admin-client.js";
 import { formatAddress, type SocketAddress } from "../../../transport/address.js";
 import { parseMemberAddress } from "../../cluster/member-address.js";
 import { PeriodicMonitor } from "./periodic-monitor.js";
@@ -22,7 +22,7 @@ export interface OwnAddressOptions {
   readonly cluster: string;
   readonly listen: SocketAddress;
   readonly http: SocketAddress;
-  readonly exchange?: Exchange;
+  readonly exchange?: AdminTransport;
   /** This node's address in the configuration; undefined while that may be outdated, or lacks this node. */
   readonly configured: () => string | undefined;
   /** @param command what corrects the address */

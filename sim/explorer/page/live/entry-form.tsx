@@ -2,7 +2,7 @@
 
 import { useEffect, useState } from "preact/hooks";
 import { withLineEndsOf } from "../../line-ends.js";
-import { askUntilAnswered, describeError, Refused } from "./node.js";
+import { describeError, Refused, retryUntilResponse } from "./node.js";
 import { change, type Entry, type Lease, readKey, readLease, sizeOf } from "./store.js";
 
 const CHANGED = "It has changed meanwhile. Look at it again first.";
@@ -42,7 +42,7 @@ export function EntryForm({ name, onEdit, revision }: EntryProps) {
       setEntry(found);
       setProblem(null);
     };
-    return askUntilAnswered(
+    return retryUntilResponse(
       () => readKey(name),
       show,
       (error) => setProblem(`It cannot be read: ${describeError(error)}.`),

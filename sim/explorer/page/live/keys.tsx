@@ -3,7 +3,7 @@
 import { useEffect, useState } from "preact/hooks";
 import { NewEntry } from "./entry-form.js";
 import { FolderRow, KeyRow, nameOf } from "./key-row.js";
-import { askUntilAnswered, describeError, type Login, Refused } from "./node.js";
+import { describeError, type Login, Refused, retryUntilResponse } from "./node.js";
 import { SignIn } from "./sign-in.js";
 import { type Entry, type Listing, listKeys } from "./store.js";
 
@@ -32,7 +32,7 @@ function useListing(prefix: string, limit: number, commit: number, isPaused: boo
       setProblem(null);
       setDenial(null);
     };
-    const stop = askUntilAnswered(
+    const stop = retryUntilResponse(
       () => listKeys(prefix, limit),
       show,
       (error) => {

@@ -19,7 +19,7 @@ import { Trend } from "./trend.js";
 
 export function LiveCluster() {
   const [user, setUser] = useState(NOBODY);
-  const { looks, problem, refusal } = useCluster(user);
+  const { looks, problem, denial } = useCluster(user);
   const cluster = looks.at(-1)?.cluster;
   const own = cluster?.members.find(({ id }) => id === cluster.node)?.status ?? null;
   const signIn = (login: Login | null) => {
@@ -30,7 +30,7 @@ export function LiveCluster() {
     <>
       <Header core={own === null ? null : { sha256: own.core }}>
         <Navigation here="cluster" />
-        {user.name !== null && refusal === null && (
+        {user.name !== null && denial === null && (
           <button type="button" onClick={() => signIn(null)}>{`Sign out ${user.name}`}</button>
         )}
       </Header>
@@ -39,8 +39,8 @@ export function LiveCluster() {
           {problem}
         </p>
       )}
-      {refusal !== null && <SignIn reason={refusal} onSignIn={signIn} />}
-      {cluster === undefined && problem === null && refusal === null && (
+      {denial !== null && <SignIn reason={denial} onSignIn={signIn} />}
+      {cluster === undefined && problem === null && denial === null && (
         <p class="busy" role="status">
           Asking the cluster…
         </p>

@@ -76,7 +76,7 @@ const PAUSE = 1000;
  * Asks until there is a response: a node may be away for a while.
  * @returns what ends it
  */
-export function askUntilAnswered<Reply>(
+export function retryUntilResponse<Reply>(
   question: () => Promise<Reply>,
   onResponse: (response: Reply) => void,
   onProblem: (error: unknown) => void,

@@ -21,10 +21,10 @@ export interface Polled {
   /** Why nothing new is known. */
   readonly problem: string | null;
   /** The error of a node that serves only users. It is not asked again until somebody signs in. */
-  readonly refusal: string | null;
+  readonly denial: string | null;
 }
 
-const NOTHING: Polled = { looks: [], problem: null, refusal: null };
+const NOTHING: Polled = { looks: [], problem: null, denial: null };
 
 async function look(): Promise<Look> {
   const body = await ask(CLUSTER_PATH.slice(1));
@@ -53,7 +53,7 @@ export function useCluster({ attempt }: User): Polled {
       } catch (error) {
         if (isOver) return;
         if (error instanceof Refused && error.asksForUser) {
-          setPolled({ ...NOTHING, refusal: error.message });
+          setPolled({ ...NOTHING, denial: error.message });
           return;
         }
         const problem = `This page has lost its node: ${describeError(error)}.`;

@@ -40,7 +40,7 @@ function askForVote(): void {
 async function rest(): Promise<void> {
   hear(MessageFlag.QUIESCE);
   await turn();
-  expect(node.status.quiet).toBe(true);
+  expect(node.status.quiescent).toBe(true);
 }
 
 beforeEach(async () => {
@@ -89,7 +89,7 @@ it.each([
   wake();
   expect(node.staleness()).toBe(LONG);
   await turn();
-  expect([node.status.quiet, saidInTheFlush, node.staleness()]).toEqual([false, LONG, LONG]);
+  expect([node.status.quiescent, saidInTheFlush, node.staleness()]).toEqual([false, LONG, LONG]);
   timers.advance(10);
   askForVote();
   expect(node.staleness()).toBe(LONG + 10);
@@ -120,7 +120,7 @@ it("goes on when the node is sent to rest and woken within one turn", async () =
 it("is overstated when the leader wakes the node, until its next message", async () => {
   hear();
   await turn();
-  expect([node.status.quiet, node.staleness()]).toEqual([false, LONG]);
+  expect([node.status.quiescent, node.staleness()]).toEqual([false, LONG]);
   timers.advance(1);
   hear();
   expect(node.staleness()).toBe(0);

@@ -86,6 +86,7 @@ export class FakeNode implements ServedNode<KvResult>, AdministeredNode {
       changePending: pending,
       joint,
       transferTarget: 0,
+      quiescent: false,
       quiet: false,
       running: true,
       pendingProposals: 0,
