@@ -58,7 +58,7 @@ function disturb(n: Node, way: i32): void {
 const WAYS = 9;
 
 describe("a leader", () => {
-  it("rests after more idle rounds than the plan says, with a last heartbeat", () => {
+  it("quiesces after more idle rounds than the plan says, with a last heartbeat", () => {
     for (let rounds: u32 = 1; rounds < 6; rounds++) {
       const n = idleLeader(rounds);
       for (let i: u32 = 0; i < rounds; i++) {
@@ -73,7 +73,7 @@ describe("a leader", () => {
     }
   });
 
-  it("never rests if the plan says so", () => {
+  it("never quiesces if the plan says so", () => {
     const n = idleLeader(0);
     for (let i = 0; i < 50; i++) expect(quiesceIfIdle(n)).toBe(false);
     freeNode(n);
@@ -90,7 +90,7 @@ describe("a leader", () => {
     }
   });
 
-  it("at rest lets no timer have an effect", () => {
+  it("while quiescent lets no timer have an effect", () => {
     const n = idleLeader(1);
     quiesce(n);
     n.now = 100000;
@@ -123,7 +123,7 @@ describe("a leader", () => {
 });
 
 describe("a follower", () => {
-  it("at rest does not campaign, and once awake waits for a full timeout, loyal to its leader", () => {
+  it("while quiescent does not campaign, and once awake waits for a full timeout, sticking to its leader", () => {
     const n = idleLeader(1);
     n.role = Role.FOLLOWER;
     n.leader = 2;
@@ -145,7 +145,7 @@ describe("a follower", () => {
 });
 
 describe("an input that brings no time", () => {
-  it("leaves it to the next flush to wake the node, if it rests", () => {
+  it("leaves it to the next flush to wake the node, if it quiesces", () => {
     const n = idleLeader(1);
     wakeAtFlush(n);
     expect(n.quiescence).toBe(Quiescence.AWAKE);

@@ -204,7 +204,7 @@ describe("a follower's question to its leader", () => {
     acknowledge(n, 1);
     expect(findPeer(n, 2)!.due & Due.READ_REPLY).toBe(Due.READ_REPLY);
     expect(findPeer(n, 3)!.due & Due.READ_REPLY).toBe(0);
-    // Nor one that comes before the answer is out: no round was begun for it.
+    // Nor one that comes before the response is out: no round was begun for it.
     expect(request(n, 2, 7)).toBe(StatusCode.STALE);
     expect(findPeer(n, 2)!.readTicket).toBe(5);
     acknowledge(n, 2);
@@ -249,7 +249,7 @@ describe("a follower's tickets", () => {
     freeNode(n);
   });
 
-  it("keep the index that they were answered with until it is applied, however many answers come", () => {
+  it("keep the index that they were answered with until it is applied, however many responses come", () => {
     const n = follower();
     read(n, ReadKind.INDEX);
     expect(reply(n, 1, 12)).toBe(StatusCode.OK);

@@ -105,7 +105,7 @@ describe("a log that begins", () => {
 });
 
 describe("a snapshot of more than is applied", () => {
-  it("takes the log's place, unless the log holds what it covers: for any log, index and term", () => {
+  it("replaces the log, unless the log holds what it covers: for any log, index and term", () => {
     const random = new Random(11);
     let installed = 0;
     let kept = 0;

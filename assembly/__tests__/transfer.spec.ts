@@ -72,7 +72,7 @@ describe("the best successor", () => {
     expect(none).toBeLessThan(2500);
   });
 
-  it("is asked to campaign by a leader that retires", () => {
+  it("is asked to campaign by a leader that steps down", () => {
     const random = new Random(22);
     for (let round = 0; round < 1000; round++) {
       const n = anyLeader(random);

@@ -112,7 +112,7 @@ describe("a witness", () => {
     }
   });
 
-  it("does not share what was made for a full member at the same place, nor the other way round", () => {
+  it("does not share what was made for a full member at the same position, nor the other way round", () => {
     const n = leader();
     for (let i = 0; i < 3; i++) push(n, 1, EntryKind.NORMAL, Recorded.message, 24, 0);
     n.termIndex = 4;

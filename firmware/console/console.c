@@ -62,7 +62,7 @@ static void respond_with(mr_console *console, const char *tag, int32_t status) {
 
 static const mr_kv *store_of(const mr_console *console) { return mr_kv_of(console->node->options.machine); }
 
-/* Takes a request; NULL after a refusal if there is none. */
+/* Takes a request; NULL after an error if there is none. */
 static mr_console_request *open_request(mr_console *console, const char *tag) {
   for (unsigned i = 0; i < MR_NODE_PENDING; i++) {
     mr_console_request *request = &console->requests[i];

@@ -172,7 +172,7 @@ int mr_flash_log_term(mr_flash_log *log, uint64_t index, uint64_t *term) {
   return MR_FLASH_OK;
 }
 
-/* Whether the log does not go through (index, term): 1 or 0, or a refusal. */
+/* Whether the log does not go through (index, term): 1 or 0, or an error. */
 static int is_other_history(mr_flash_log *log, uint64_t index, uint64_t term) {
   uint64_t found = 0;
   if (index <= log->state.compacted) return 0;

@@ -102,7 +102,7 @@ typedef struct mr_flash_log {
   const mr_flash_device *device;
   mr_flash_config config;
   mr_flash_state state;
-  /* The user's word for the cluster's founding; 0 until one is set. */
+  /* The user's word for the cluster's bootstrap; 0 until one is set. */
   uint32_t origin;
   /* Whether erased cells read as noise. Then no cell counts as blank unless it was erased since the log was opened. */
   int is_encrypted;
@@ -165,7 +165,7 @@ int mr_flash_log_truncate(mr_flash_log *log, uint64_t from);
 /* Removes the entries up to `index`; above the last index, the log is empty and goes on at `index` + 1. Never FULL. */
 int mr_flash_log_compact(mr_flash_log *log, uint64_t index);
 
-/* Copies up to `count` whole entries from `index` on, as many as fit. Returns the bytes copied, or a refusal. */
+/* Copies up to `count` whole entries from `index` on, as many as fit. Returns the bytes copied, or an error. */
 int mr_flash_log_read(mr_flash_log *log, uint64_t index, uint32_t count, uint8_t *into, uint32_t capacity);
 
 /* Tells the term of the entry at `index`, which may be the snapshot's. */

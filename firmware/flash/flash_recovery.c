@@ -79,7 +79,7 @@ static int replay(mr_flash_log *log, const flash_record *record, uint32_t addres
 }
 
 /* Whether a partition without a single header may be taken for an empty one: it is blank, but for what an erase and the
- * first header that were cut short can have left at the start of sectors. Returns OK or FOREIGN, or a refusal. */
+ * first header that were cut short can have left at the start of sectors. Returns OK or FOREIGN, or an error. */
 static int expect_empty(const mr_flash_log *log) {
   const uint32_t size = log->device->sector_size;
   for (uint32_t number = 0; number < log->device->sector_count; number++) {
@@ -110,7 +110,7 @@ static int expect_no_record(const mr_flash_log *log) {
   return found > 0 ? MR_FLASH_DAMAGED : found;
 }
 
-/* Finds the newest sector; 0 if there is none. Returns OK or a refusal. */
+/* Finds the newest sector; 0 if there is none. Returns OK or an error. */
 static int find_newest(mr_flash_log *log, flash_header *newest) {
   newest->number = 0;
   int other = MR_FLASH_OK;

@@ -64,7 +64,7 @@ static int record_crc(const mr_flash_log *log, const uint8_t head[FLASH_RECORD_H
   return MR_FLASH_OK;
 }
 
-/* Writes a record at the current position, where there is room for it. Returns OK, RANGE_WORN or a refusal. */
+/* Writes a record at the current position, where there is room for it. Returns OK, RANGE_WORN or an error. */
 static int write_record(mr_flash_log *log, uint32_t kind, uint64_t index, const flash_body *body) {
   uint8_t chunk[CHUNK];
   const flash_record record = {0, body->length, kind, (uint32_t)log->sequence & 0xffu, index};
@@ -122,7 +122,7 @@ static int save_tail(mr_flash_log *log) {
   return MR_FLASH_WORN;
 }
 
-/* Whether the sector at `address` is erased and marked so, with nothing in it. Returns 1 or 0, or a refusal. */
+/* Whether the sector at `address` is erased and marked so, with nothing in it. Returns 1 or 0, or an error. */
 static int is_ready(const mr_flash_log *log, uint32_t address) {
   uint8_t mark[FLASH_MARK_BYTES];
   uint32_t end;
@@ -149,7 +149,7 @@ static int erase(mr_flash_log *log, uint32_t address) {
   return end == address ? program(log, address, mr_flash_mark, FLASH_MARK_BYTES) : RANGE_WORN;
 }
 
-/* Makes the sector after the newest ready to be opened. Returns OK, RANGE_WORN or a refusal. */
+/* Makes the sector after the newest ready to be opened. Returns OK, RANGE_WORN or an error. */
 static int prepare(mr_flash_log *log) {
   if (log->ready) return MR_FLASH_OK;
   const uint32_t next = log->newest + 1;

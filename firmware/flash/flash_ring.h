@@ -44,22 +44,22 @@ int mr_flash_ring_put(mr_flash_log *log, uint32_t kind, uint64_t index, const fl
 /* Continues in a new sector, whose header has the present origin. */
 int mr_flash_ring_open_sector(mr_flash_log *log);
 
-/* Erases the sector after the newest, if it is not ready. Returns OK, or a refusal. */
+/* Erases the sector after the newest, if it is not ready. Returns OK, or an error. */
 int mr_flash_ring_ahead(mr_flash_log *log);
 
 /* Address of the sector of this number. */
 uint32_t mr_flash_sector_address(const mr_flash_log *log, uint32_t number);
 
-/* Reads the header of the sector of this number. Returns 1 if it is there, 0 if not, or a refusal. */
+/* Reads the header of the sector of this number. Returns 1 if it is there, 0 if not, or an error. */
 int mr_flash_read_header(const mr_flash_log *log, uint32_t number, flash_header *header);
 
 /* Begins a walk over a sector whose header has been read. */
 void mr_flash_walk_begin(const mr_flash_log *log, const flash_header *header, uint64_t limit, flash_walk *walk);
 
-/* Finds the next record and where it lies. Returns 1, 0 at the end, or a refusal: DAMAGED when records are missing. */
+/* Finds the next record and where it lies. Returns 1, 0 at the end, or an error: DAMAGED when records are missing. */
 int mr_flash_walk_next(const mr_flash_log *log, flash_walk *walk, flash_record *record, uint32_t *address);
 
-/* Where the last byte that is not blank ends, in [from, to); `from` if all are blank. Returns 0, or a refusal. */
+/* Where the last byte that is not blank ends, in [from, to); `from` if all are blank. Returns 0, or an error. */
 int mr_flash_find_blank(const mr_flash_log *log, uint32_t from, uint32_t to, uint32_t *end);
 
 /* Reads; returns 0 or DEVICE. */

@@ -57,7 +57,7 @@ static uint64_t claimed_sequence(const flash_record *record, uint64_t due) {
   return due + ((record->low_sequence - (uint32_t)due) & 0xffu);
 }
 
-/* Whether a record of the given number lies at `at`. Returns 1 or 0, or a refusal. */
+/* Whether a record of the given number lies at `at`. Returns 1 or 0, or an error. */
 static int check(const mr_flash_log *log, const uint8_t head[FLASH_RECORD_HEADER], const flash_record *record,
                  uint32_t at, uint64_t sequence) {
   uint8_t bytes[CHUNK];
@@ -72,7 +72,7 @@ static int check(const mr_flash_log *log, const uint8_t head[FLASH_RECORD_HEADER
   return crc == record->crc;
 }
 
-/* Looks for a record numbered `due` or later at `at`. Returns 1 and tells record and number, or 0, or a refusal. */
+/* Looks for a record numbered `due` or later at `at`. Returns 1 and tells record and number, or 0, or an error. */
 static int probe(const mr_flash_log *log, uint32_t at, uint32_t end, uint64_t due, flash_record *record,
                  uint64_t *sequence) {
   uint8_t head[FLASH_RECORD_HEADER];

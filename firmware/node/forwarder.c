@@ -17,7 +17,7 @@ static mr_completion not_done(int32_t status) { return (mr_completion){.outcome 
 
 static int leads(const mr_node *node) { return node->core.state->role == METALRAFT_ROLE_LEADER; }
 
-/* Whether a leader's refusal passes by itself. */
+/* Whether a leader's error passes by itself. */
 static int is_transient(int32_t status) {
   return status == METALRAFT_STATUS_NOT_LEADER || status == METALRAFT_STATUS_BUSY ||
          status == METALRAFT_STATUS_TRANSFERRING || status == METALRAFT_STATUS_NOT_READY;

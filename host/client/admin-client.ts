@@ -1,6 +1,6 @@
 /**
  * The HTTP client for a cluster's administration. Any node takes any request, so the given nodes are tried one after the
- * other until one answers.
+ * other until one responds.
  */
 
 import { type ClientRequest, request as httpRequest, type IncomingMessage, type OutgoingHttpHeaders } from "node:http";
@@ -22,7 +22,7 @@ import {
 } from "./admin-body.js";
 import { TIMEOUT_HEADER } from "./headers.js";
 
-/** Longest answer that is read, in bytes: a configuration has at most 64 members of a few hundred bytes. */
+/** Longest response that is read, in bytes: a configuration has at most 64 members of a few hundred bytes. */
 export const MAX_RESPONSE_BYTES = 1 << 20;
 /** ms that a node may take to answer: longer than its default limit for a request. */
 const RESPONSE_TIMEOUT_MS = 10_000;
@@ -235,7 +235,7 @@ export function askNode(
   return new AdminClient([node]).send(asked, timeoutMs);
 }
 
-/** The error that ends a command without a usable answer. */
+/** The error that ends a command without a usable response. */
 export function failureOf(reply: Exclude<AdminReply, { kind: "done" }>): UsageError {
   if (reply.kind === "silent") return new UsageError(reply.reason, "no answer");
   return refusedWith(reply.refusal);

@@ -2,7 +2,7 @@
  * The keys as clients see them, with revisions counted like etcd's. An empty store has revision 1, and every write
  * that changes something makes the next one.
  *
- * A cluster that was founded without revisions begins to count at a fixed log entry (revisions.ts). Earlier writes have revision 1
+ * A cluster that was bootstrapped without revisions begins to count at a fixed log entry (revisions.ts). Earlier writes have revision 1
  * on every member, whichever of them the member has seen.
  */
 

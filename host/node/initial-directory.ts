@@ -1,5 +1,5 @@
 /**
- * The data directory of a node that founds a cluster with the state of a snapshot, as if it had run and been stopped.
+ * The data directory of a node that bootstraps a cluster with the state of a snapshot, as if it had run and been stopped.
  */
 
 import type { MemberInfo } from "../core/configuration.js";

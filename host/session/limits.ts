@@ -11,7 +11,7 @@ export interface SessionLimits {
   /** How far a session's sequence number may be ahead of the lowest one whose response is not acknowledged. A client that
    * never acknowledges is refused at some point. */
   readonly maxResponses: number;
-  /** Bytes of stored answers per session. If a response does not fit, only the fact that its command was applied is
+  /** Bytes of stored responses per session. If a response does not fit, only the fact that its command was applied is
    * stored. */
   readonly maxSessionBytes: number;
   /** Most idempotency keys. */
@@ -21,7 +21,7 @@ export interface SessionLimits {
   /** ms of log time for which a key is never forgotten: new keys are refused while `maxKeys` keys are younger than
    * this. */
   readonly keyPromise: number;
-  /** Bytes of the stored answer per key. For a longer one, only the fact that its command was applied is stored. */
+  /** Bytes of the stored response per key. For a longer one, only the fact that its command was applied is stored. */
   readonly maxKeyBytes: number;
 }
 

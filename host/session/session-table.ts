@@ -16,10 +16,10 @@ interface Session {
   /** Lower sequence numbers are acknowledged; those from here up to `maxResponses` further can be applied. Never goes
    * back. */
   lowest: number;
-  /** Encoded answers from `lowest` on, by sequence number, in the order of application; null if a response was not
+  /** Encoded responses from `lowest` on, by sequence number, in the order of application; null if a response was not
    * kept. */
   readonly responses: Map<number, Uint8Array | null>;
-  /** Bytes of the stored answers; at most `maxSessionBytes`. */
+  /** Bytes of the stored responses; at most `maxSessionBytes`. */
   bytes: number;
 }
 
@@ -27,7 +27,7 @@ interface Session {
 export type Admission =
   /** It was applied before: its response. */
   | { readonly kind: "answered"; readonly response: Uint8Array }
-  /** It must be applied now, and its encoded answer passed to this function, or null if it has none. */
+  /** It must be applied now, and its encoded response passed to this function, or null if it has none. */
   | { readonly kind: "new"; readonly keep: (response: Uint8Array | null) => void }
   | Refused;
 
@@ -76,7 +76,7 @@ export class SessionTable {
     return this.#sessions.delete(id) ? undefined : unknownSession(id);
   }
 
-  /** The stored answers of a session, by sequence number; undefined if there is no such session. It does not count as a use. */
+  /** The stored responses of a session, by sequence number; undefined if there is no such session. It does not count as a use. */
   responsesOf(id: number): ReadonlyMap<number, Uint8Array | null> | undefined {
     return this.#sessions.get(id)?.responses;
   }

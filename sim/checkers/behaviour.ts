@@ -1,6 +1,6 @@
 /**
  * Behavioural invariants, which go beyond safety: which nodes disturb others, when a removed leader leaves, and what is
- * kept of a log and of a snapshot. A core that breaks one of these rules may run for long without a wrong answer, with
+ * kept of a log and of a snapshot. A core that breaks one of these rules may run for long without a wrong response, with
  * needless elections or less on its disk than was agreed. Nothing else notices that. As in invariants.ts, each rule is
  * a class that is told what happens and reports by throwing. Each checks a node only by that node's own clock, term,
  * log and configuration, so no delay, loss or restart elsewhere makes a correct node break it.

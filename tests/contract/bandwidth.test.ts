@@ -34,7 +34,7 @@ describe.each(cores)("bandwidth on $name", ({ make }) => {
     return w;
   }
 
-  it("a leader with much to send over slow lines stays in office, and everything arrives", () => {
+  it("a leader with much to send over slow links keeps its leadership, and everything arrives", () => {
     const w = led();
     w.bandwidth = BANDWIDTH;
     for (let i = 0; i < COMMANDS; i++) expect(w.propose(1, COMMAND)).toBe(OK);
@@ -43,7 +43,7 @@ describe.each(cores)("bandwidth on $name", ({ make }) => {
     for (const id of [2, 3]) expect(w.applied(id)).toBe(w.applied(1));
   });
 
-  it("a leader that has sent much over fast lines stays in office when they become slow", () => {
+  it("a leader that has sent much over fast links keeps its leadership when they become slow", () => {
     const w = led();
     for (let i = 0; i < 4; i++) {
       for (let j = 0; j < COMMANDS; j++) w.propose(1, COMMAND);
@@ -58,7 +58,7 @@ describe.each(cores)("bandwidth on $name", ({ make }) => {
     expect(w.describe(1)).toBe(`LEADER t1 commit=${5 * COMMANDS + 1}`);
   });
 
-  it("a follower that receives a snapshot over a slow line hears from its leader in time", () => {
+  it("a follower that receives a snapshot over a slow link hears from its leader in time", () => {
     // What the snapshot covers has left the window.
     const w = led({ windowEntries: 16 });
     w.isolate(3);
@@ -74,7 +74,7 @@ describe.each(cores)("bandwidth on $name", ({ make }) => {
     expect(w.applied(3)).toBe(w.applied(1));
   });
 
-  describe("on a line whose round trip is nearly half the election timeout", () => {
+  describe("on a link whose round trip is nearly half the election timeout", () => {
     const LATENCY = CAPACITY.electionTimeout / 4 - 2;
 
     /** Commands that commit in so many election timeouts, while more are offered than the window takes. */
@@ -132,7 +132,7 @@ describe.each(cores)("bandwidth on $name", ({ make }) => {
     });
   });
 
-  describe("when an answer takes longer than the time between two heartbeats, and commands keep coming", () => {
+  describe("when a response takes longer than the time between two heartbeats, and commands keep coming", () => {
     const { LEARNER, PROMOTE, VOTER, WITNESS } = MemberRole;
     const old = [{ id: 1 }, { id: 2 }, { id: 3 }];
 

@@ -123,7 +123,7 @@ describe.each(cores)("combinations on $name", ({ make }) => {
       expect(w.read(1, ReadKind.LEASE).status).toBe("READY");
     });
 
-    it("rest: a node that was down while the others compacted and rested is brought up to date, and all rest again", () => {
+    it("quiescence: a node that was down while the others compacted and quiesced is brought up to date, and all quiesce again", () => {
       const w = led({ capacity: { ...SMALL, quiesceRounds: 2 } });
       w.isolate(3);
       w.commitMany(1, MANY);
@@ -250,7 +250,7 @@ describe.each(cores)("combinations on $name", ({ make }) => {
       expect(w.read(1, ReadKind.LEASE).status).toBe(OK);
     });
 
-    it("rest: a leader that is removed from a group at rest is followed by another, and the group rests again", () => {
+    it("quiescence: a leader that is removed from a quiescent group is followed by another, and the group quiesces again", () => {
       const w = led({ capacity: { quiesceRounds: 2 } });
       w.live(LONG);
       expect(w.isQuiescent(1)).toBe(true);
@@ -265,7 +265,7 @@ describe.each(cores)("combinations on $name", ({ make }) => {
       expect(w.members(2)).toBe("2 3");
     });
 
-    it("rest: a learner that waits for its promotion is promoted before the group rests", () => {
+    it("quiescence: a learner that waits for its promotion is promoted before the group quiesces", () => {
       const w = led({
         nodes: [{}, {}, {}, { isStranger: true }],
         members: voters(1, 2, 3),
@@ -354,7 +354,7 @@ describe.each(cores)("combinations on $name", ({ make }) => {
       expect(w.read(1, ReadKind.LEASE).status).toBe("READY");
     });
 
-    it("rest: a witness rests with the others, and a leader's death at rest is survived with its vote", () => {
+    it("quiescence: a witness quiesces with the others, and a leader's death during quiescence is survived with its vote", () => {
       const w = ledWithWitness({ capacity: { quiesceRounds: 2 } });
       w.commit(1, "x");
       w.live(LONG);
@@ -427,7 +427,7 @@ describe.each(cores)("combinations on $name", ({ make }) => {
       expect(w.applied(2)).toBe("2:x");
     });
 
-    it("a lease that a transfer ended does not come back with a rest in the same term", () => {
+    it("a lease that a transfer ended does not come back with quiescence in the same term", () => {
       const w = led({ capacity: { quiesceRounds: 2, leaseDrift: 200 } });
       w.transfer(1, 2);
       w.drop();
@@ -441,7 +441,7 @@ describe.each(cores)("combinations on $name", ({ make }) => {
       expect(w.read(1, ReadKind.LEASE).status).toBe(OK);
     });
 
-    it("a leader at rest that is asked to hand over to a member that fell behind wakes it and brings it up to date", () => {
+    it("a quiescent leader that is asked to hand over to a member that fell behind wakes it and brings it up to date", () => {
       const w = led({ capacity: { quiesceRounds: 2 } });
       w.live(LONG);
       w.isolate(3);
@@ -535,7 +535,7 @@ describe.each(cores)("combinations on $name", ({ make }) => {
       },
     );
 
-    it("a whole group at rest that is restarted node by node keeps its leader or finds one, and its log", () => {
+    it("a whole quiescent group that is restarted node by node keeps its leader or finds one, and its log", () => {
       const w = led({ capacity: { quiesceRounds: 2 } });
       w.commit(1, "a", "b");
       w.live(LONG);

@@ -32,7 +32,7 @@ describe.each(cores)("configurations on $name", ({ make }) => {
     expect(w.inFlight(3)).toEqual([]);
   });
 
-  it("a learner's answers do not keep a leader in office, and its absence does not depose one", () => {
+  it("a learner's responses do not keep a leader from stepping down, and its absence does not depose one", () => {
     const members = [{ id: 1 }, { id: 2 }, { id: 3, roles: LEARNER }];
     const w = new Scenario(make(), { nodes: 3, members });
     w.elect(1);
@@ -136,7 +136,7 @@ describe.each(cores)("configurations on $name", ({ make }) => {
     expect(w.inFlight(4, 2)).toEqual(["4 -> 2 VOTE t2 granted"]);
   });
 
-  it("of two strangers that ask before a flush one is answered, the other asks again", () => {
+  it("of two non-members that ask before a flush one is answered, the other asks again", () => {
     const w = new Scenario(make(), { nodes: 4, members: [{ id: 1 }, { id: 2 }] });
     w.forgetLeaders();
     w.world.autoFlush = false;

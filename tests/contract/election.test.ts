@@ -161,7 +161,7 @@ describe.each(cores)("elections on $name", ({ make }) => {
     expect(w.propose(1, "x")).toBe("NOT_LEADER");
   });
 
-  it("a leader counts contact from when it sent what is answered, not from when the answer comes", () => {
+  it("a leader counts contact from when it sent what is answered, not from when the response comes", () => {
     const w = new Scenario(make(), { nodes: 3 });
     w.elect(1);
     w.isolate(3);
@@ -211,7 +211,7 @@ describe.each(cores)("elections on $name", ({ make }) => {
     expect(w.inFlight(2, 3)).toEqual(["2 -> 3 VOTE t9 granted"]);
   });
 
-  it("a leader is loyal to itself: it keeps its term whoever asks", () => {
+  it("a leader is sticky: it keeps its term for any candidate", () => {
     const w = new Scenario(make(), { nodes: 3 });
     w.elect(1);
     w.forgetLeaders();
@@ -220,7 +220,7 @@ describe.each(cores)("elections on $name", ({ make }) => {
     expect(w.inFlight(1, 3)).toEqual([]);
   });
 
-  it("a node that has just started is loyal too: it may have acknowledged a leader before", () => {
+  it("a node that has just started is sticky too: it may have acknowledged a leader before", () => {
     const w = new Scenario(make(), { nodes: 3 });
     w.forgetLeaders();
     w.crash(2);

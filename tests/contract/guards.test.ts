@@ -46,7 +46,7 @@ function chunkOf(index: number, configuration: Uint8Array, term: number): Uint8A
 }
 
 describe.each(cores)("guards on $name", ({ make }) => {
-  it("a timer that had fired before it was cancelled makes no node that rests campaign", () => {
+  it("a timer that had fired before it was cancelled makes no node that quiesces campaign", () => {
     const w = new Scenario(make(), { nodes: 3, capacity: { quiesceRounds: ROUNDS } });
     w.elect(1);
     for (let i = 0; i < ROUNDS + 3 && !w.isQuiescent(1); i++) w.rounds(1);
@@ -153,7 +153,7 @@ describe.each(cores)("guards on $name", ({ make }) => {
       expect(w.log(3)).toBe(log);
     });
 
-    it("does not take the place of a leader's log, if it was received before that node led", () => {
+    it("does not replace a leader's log, if it was received before that node led", () => {
       const w = led();
       expect(w.inject(chunk(w))).toBe(OK);
       w.deliver(1, 2);
@@ -192,7 +192,7 @@ describe.each(cores)("guards on $name", ({ make }) => {
       return w.inFlight(1, 3).filter((line) => line.includes("CHUNK"));
     }
 
-    it("the answer to a heartbeat in between does not begin it again", () => {
+    it("the response to a heartbeat in between does not begin it again", () => {
       const w = sending();
       w.advance(1, CAPACITY.heartbeat / 2);
       w.deliver(1, 3);
@@ -205,7 +205,7 @@ describe.each(cores)("guards on $name", ({ make }) => {
       expect(chunks(w)).toEqual(second);
     });
 
-    it("an answer about the snapshot before it counts for nothing", () => {
+    it("a response about the snapshot before it counts for nothing", () => {
       const w = sending();
       w.deliver(1, 3);
       const [response] = w.world.network.link(3, 1).messages;

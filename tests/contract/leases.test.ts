@@ -90,7 +90,7 @@ describe.each(cores)("leases on $name", ({ make }) => {
     expect(w.describe(1)).toBe("LEADER t1 commit=1");
   });
 
-  it("a lease counts from when the round was sent, and not from when its answer came", () => {
+  it("a lease counts from when the round was sent, and not from when its response came", () => {
     const w = led();
     w.heartbeat(1);
     w.deliver(1, 2);
@@ -102,7 +102,7 @@ describe.each(cores)("leases on $name", ({ make }) => {
     expect(holds(w)).toBe(false);
   });
 
-  it("a majority is what a lease needs: of five nodes one answer is not enough", () => {
+  it("a majority is what a lease needs: of five nodes one response is not enough", () => {
     const w = led({ nodes: 5 });
     w.advance(1, LEASE);
     w.heartbeat(1);
@@ -208,7 +208,7 @@ describe.each(cores)("leases on $name", ({ make }) => {
       expect(firstLeader).toBeGreaterThan(lastLease);
     });
 
-    it("one voter whose clock runs away cannot be elected: the others are loyal as long as the lease holds", () => {
+    it("one voter whose clock runs away cannot be elected: the others are sticky as long as the lease holds", () => {
       const w = led();
       w.isolate(1);
       for (let ms = 0; ms < LEASE; ms += 10) {
@@ -221,7 +221,7 @@ describe.each(cores)("leases on $name", ({ make }) => {
       expect(w.state(3).term).toBe(1);
     });
 
-    it("a voter that restarts within a lease is still loyal, though it forgot whom it heard from", () => {
+    it("a voter that restarts within a lease is still sticky, though it forgot whom it heard from", () => {
       const w = led();
       // Node 2 has not heard from the leader for a long time; node 3 has, and keeps the lease valid.
       w.mute(1, 2);
@@ -268,7 +268,7 @@ describe.each(cores)("leases on $name", ({ make }) => {
   });
 
   describe("and their end", () => {
-    it("a leader that hears no majority loses the lease first, and its office then", () => {
+    it("a leader that hears no majority loses the lease first, and its leadership then", () => {
       const w = led();
       w.isolate(1);
       w.live(LEASE + 1);
@@ -281,7 +281,7 @@ describe.each(cores)("leases on $name", ({ make }) => {
       expect(w.read(1, ReadKind.LEASE)).toEqual({ status: "NOT_LEADER", state: "refused" });
     });
 
-    it("whoever was asked to campaign is bound by no loyalty: the lease ends when it is asked", () => {
+    it("a node that was asked to campaign is bound by no stickiness: the lease ends when it is asked", () => {
       const w = led();
       expect(holds(w)).toBe(true);
       w.transfer(1, 2);
@@ -335,7 +335,7 @@ describe.each(cores)("leases on $name", ({ make }) => {
       expect(read.state).toBe("answered");
     });
 
-    it("the next term has leases again, for whoever leads in it", () => {
+    it("the next term has leases again, for its leader", () => {
       const w = led();
       w.transfer(1, 2);
       w.deliverAll();
@@ -365,7 +365,7 @@ describe.each(cores)("leases on $name", ({ make }) => {
   });
 
   describe("for followers", () => {
-    it("a follower's read by lease costs one question and one answer", () => {
+    it("a follower's read by lease costs one question and one response", () => {
       const w = led();
       const read = w.read(3, ReadKind.LEASE);
       w.deliverAll();

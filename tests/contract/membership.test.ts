@@ -284,7 +284,7 @@ describe.each(cores)("membership on $name", ({ make }) => {
     expect(w.members(2)).toBe("1 2 3 4");
   });
 
-  it("a configuration outlives its place in the window", () => {
+  it("a configuration outlives its entry in the window", () => {
     const w = led(4, 4, { capacity: { windowEntries: 16 } });
     change(w, 1, voters(1, 2, 3));
     w.commitMany(1, 40);

@@ -15,7 +15,7 @@ const ROUNDS = 3;
 /** Longer than any node waits for anything. */
 const LONG = 10 * CAPACITY.electionTimeout;
 
-describe.each(cores)("rest on $name", ({ make }) => {
+describe.each(cores)("quiescence on $name", ({ make }) => {
   /** Node 1 leads, and all nodes know what is committed. */
   function led(options: Partial<ScenarioOptions> = {}): Scenario {
     const w = new Scenario(make(), { nodes: 3, ...options, capacity: { quiesceRounds: ROUNDS, ...options.capacity } });
@@ -61,20 +61,20 @@ describe.each(cores)("rest on $name", ({ make }) => {
       expect(w.world.nodes.flatMap(({ deadlines }) => deadlines).every((deadline) => deadline === UNARMED)).toBe(true);
     });
 
-    it("a group that was not told to rest does not", () => {
+    it("a group that was not told to quiesce does not", () => {
       const w = led({ capacity: { quiesceRounds: 0 } });
       w.rounds(1, 50);
       expect(resters(w)).toEqual([]);
     });
 
-    it("a group at rest sends nothing, however long, and elects nobody", () => {
+    it("a quiescent group sends nothing, however long, and elects nobody", () => {
       const w = resting();
       w.live(LONG);
       expect(w.transcript()).toBe("");
       expect(w.describe(1)).toBe("LEADER t1 commit=1");
     });
 
-    it("every write puts the rest off by as many rounds as were asked for", () => {
+    it("every write delays quiescence by as many rounds as were asked for", () => {
       const w = led();
       for (let i = 0; i < 5; i++) {
         w.rounds(1, ROUNDS);
@@ -85,14 +85,14 @@ describe.each(cores)("rest on $name", ({ make }) => {
       expect(resters(w)).toEqual([1, 2, 3]);
     });
 
-    it("a single node rests too", () => {
+    it("a single node quiesces too", () => {
       const w = resting({ nodes: 1 });
       w.live(LONG);
       w.commit(1, "x");
       expect(w.applied(1)).toBe("2:x");
     });
 
-    it("a member that cannot be reached keeps the group awake, and it rests when that one is back", () => {
+    it("a member that cannot be reached keeps the group awake, and it quiesces when that one is back", () => {
       const w = led();
       w.isolate(3);
       w.live(LONG);
@@ -121,7 +121,7 @@ describe.each(cores)("rest on $name", ({ make }) => {
       expect(w.describe(1)).toBe("LEADER t1 commit=1");
     });
 
-    it("a follower whose disk is not done does not rest, and keeps its leader awake", () => {
+    it("a follower whose disk is not done does not quiesce, and keeps its leader awake", () => {
       const w = led({ nodes: [{}, {}, { synchronous: false }] });
       w.propose(1, "x");
       for (let i = 0; i < 3 * ROUNDS; i++) {
@@ -149,7 +149,7 @@ describe.each(cores)("rest on $name", ({ make }) => {
       expect(resters(w)).toEqual([1, 2, 3]);
     });
 
-    it("a late last heartbeat does not put a follower to rest that has more by now", () => {
+    it("a late last heartbeat does not quiesce a follower that has more by now", () => {
       const w = led();
       while (!w.isQuiescent(1)) {
         w.deliverAll();
@@ -168,7 +168,7 @@ describe.each(cores)("rest on $name", ({ make }) => {
       expect(w.applied(3)).toBe("2:x");
     });
 
-    it("a late last heartbeat of an earlier term puts nobody to rest", () => {
+    it("a late last heartbeat of an earlier term quiesces nobody", () => {
       const w = led();
       while (!w.isQuiescent(1)) {
         w.deliverAll();
@@ -189,7 +189,7 @@ describe.each(cores)("rest on $name", ({ make }) => {
       expect(w.isQuiescent(3)).toBe(false);
     });
 
-    it("a follower that waits for a read does not rest before it is answered", () => {
+    it("a follower that waits for a read does not quiesce before it is answered", () => {
       const w = led();
       w.rounds(1, ROUNDS);
       const read = w.read(3);
@@ -252,7 +252,7 @@ describe.each(cores)("rest on $name", ({ make }) => {
       expect(resters(w)).toEqual([1, 2, 3]);
     });
 
-    it("a change of members, and the new one rests with the others", () => {
+    it("a change of members, and the new one quiesces with the others", () => {
       const w = led({ nodes: [{}, {}, {}, { isStranger: true }], members: [{ id: 1 }, { id: 2 }, { id: 3 }] });
       idle(w);
       expect(resters(w)).toEqual([1, 2, 3]);
@@ -298,7 +298,7 @@ describe.each(cores)("rest on $name", ({ make }) => {
       expect(resters(w)).toEqual([1, 2, 3]);
     });
 
-    it("a follower that restarts while the others rest finds its leader, and the group rests again", () => {
+    it("a follower that restarts while the others quiesce finds its leader, and the group quiesces again", () => {
       const w = resting();
       w.crash(3);
       w.restart(3);
@@ -309,7 +309,7 @@ describe.each(cores)("rest on $name", ({ make }) => {
       expect(w.describe(3)).toBe("FOLLOWER t1 commit=1");
     });
 
-    it("a leader that restarts while the others rest is followed by a new one, and nothing is lost", () => {
+    it("a leader that restarts while the others quiesce is followed by a new one, and nothing is lost", () => {
       const w = led();
       w.commit(1, "x");
       idle(w);
@@ -323,7 +323,7 @@ describe.each(cores)("rest on $name", ({ make }) => {
       expect(resters(w)).toEqual([1, 2, 3]);
     });
 
-    it("a leader that dies at rest is missed as soon as a host reports that it cannot be reached", () => {
+    it("a leader that dies while quiescent is missed as soon as a host reports that it cannot be reached", () => {
       const w = resting();
       w.crash(1);
       w.live(LONG);
@@ -335,7 +335,7 @@ describe.each(cores)("rest on $name", ({ make }) => {
       w.commit(leaderOf(w), "x");
     });
 
-    it("a leader that dies at rest is missed as soon as somebody reads: the read is refused, and the next one answered", () => {
+    it("a leader that dies while quiescent is missed as soon as somebody reads: the read is refused, and the next one answered", () => {
       const w = resting();
       w.crash(1);
       const read = w.read(2);
@@ -348,7 +348,7 @@ describe.each(cores)("rest on $name", ({ make }) => {
       expect(next.state).toBe("answered");
     });
 
-    it("a node at rest that is asked for its vote wakes, denies it as if it had just heard from the leader, and gives it later", () => {
+    it("a quiescent node that is asked for its vote wakes, denies it as if it had just heard from the leader, and gives it later", () => {
       const w = resting();
       w.crash(1);
       w.unreachable(2, 1);
@@ -361,7 +361,7 @@ describe.each(cores)("rest on $name", ({ make }) => {
       expect(leaderOf(w)).toBeGreaterThan(1);
     });
 
-    it("a leader that was cut off at rest is deposed without knowing, and answers no read", () => {
+    it("a leader that was cut off while quiescent is deposed without knowing, and answers no read", () => {
       const w = resting();
       w.isolate(1);
       w.unreachable(2, 1);
@@ -391,7 +391,7 @@ describe.each(cores)("rest on $name", ({ make }) => {
       expect(w.node(1).leads).toBe(false);
     });
 
-    it("no lease is left after a rest: the first read takes a round, and may be the one that finds another leader", () => {
+    it("no lease is left after quiescence: the first read takes a round, and may be the one that finds another leader", () => {
       const w = resting({ capacity: { quiesceRounds: ROUNDS, leaseDrift: 200 } });
       w.isolate(1);
       w.unreachable(2, 1);
@@ -406,7 +406,7 @@ describe.each(cores)("rest on $name", ({ make }) => {
       expect(read.state).toBe("refused");
     });
 
-    it("a lease that has not run out is still there when the group has just gone to rest", () => {
+    it("a lease that has not run out is still there when the group has just quiesced", () => {
       const w = resting({ capacity: { quiesceRounds: ROUNDS, leaseDrift: 200 } });
       expect(w.read(1, ReadKind.LEASE).status).toBe("READY");
       w.deliverAll();
@@ -425,7 +425,7 @@ describe.each(cores)("rest on $name", ({ make }) => {
       expect(resters(w)).toEqual([1, 2, 3]);
     });
 
-    it("a snapshot that a resting node takes wakes nobody, and the log is compacted", () => {
+    it("a snapshot that a quiescent node takes wakes nobody, and the log is compacted", () => {
       const w = led();
       w.commit(1, "x");
       idle(w);

@@ -74,7 +74,7 @@ describe.each(cores)("reads on $name", ({ make }) => {
       expect(reads.filter(({ state }) => state === "answered")).toHaveLength(100);
     });
 
-    it("a read that comes while a round is under way waits for the next one", () => {
+    it("a read that comes while a round is in flight waits for the next one", () => {
       const w = led();
       const first = w.read(1);
       w.deliver(1, 2);
@@ -453,7 +453,7 @@ describe.each(cores)("reads on $name", ({ make }) => {
       expect(read.state).toBe("answered");
     });
 
-    it("an answer that is lost is asked for again on the next heartbeat", () => {
+    it("a response that is lost is asked for again on the next heartbeat", () => {
       const w = led();
       const read = w.read(3);
       w.deliverUntil(() => w.inFlight(1, 3).some((line) => line.includes("READ")));
@@ -464,7 +464,7 @@ describe.each(cores)("reads on $name", ({ make }) => {
       expect(read.state).toBe("answered");
     });
 
-    it("a request that is repeated while its round is under way does not begin another one", () => {
+    it("a request that is repeated while its round is in flight does not begin another one", () => {
       const w = led();
       const read = w.read(3);
       w.deliver(3, 1);
@@ -483,7 +483,7 @@ describe.each(cores)("reads on $name", ({ make }) => {
       expect(read.state).toBe("answered");
     });
 
-    it("an answer that arrives twice, or out of order, answers nothing that was asked later", () => {
+    it("a response that arrives twice, or out of order, answers nothing that was asked later", () => {
       const w = led();
       const first = w.read(3);
       w.deliverUntil(() => w.inFlight(1, 3).some((line) => line.includes("READ")));
@@ -501,7 +501,7 @@ describe.each(cores)("reads on $name", ({ make }) => {
     });
 
     // Two inputs in one flush: the first ends a round, the second needs more than that round confirms.
-    it("an answer that is due does not take along a read that was asked after its round", () => {
+    it("a response that is due does not take along a read that was asked after its round", () => {
       const w = led({ nodes: 5 });
       const first = w.read(2);
       w.deliver(2, 1);
@@ -527,7 +527,7 @@ describe.each(cores)("reads on $name", ({ make }) => {
     });
 
     // Two inputs in one flush: the response to the first would be sent in the term of the second.
-    it("what is owed to a leader's earlier life does not confirm a read of its next one", () => {
+    it("what is owed to a leader's earlier incarnation does not confirm a read of its next one", () => {
       const w = led();
       w.rounds(1, 5);
       w.heartbeat(1);
@@ -552,7 +552,7 @@ describe.each(cores)("reads on $name", ({ make }) => {
       expect(read.state).toBe("waiting");
     });
 
-    it("a follower that crashed does not take the answer to a read of its earlier life", () => {
+    it("a follower that crashed does not take the response to a read of its earlier incarnation", () => {
       const w = led();
       const lost = w.read(3);
       w.deliverUntil(() => w.inFlight(1, 3).some((line) => line.includes("READ")));
@@ -609,7 +609,7 @@ describe.each(cores)("reads on $name", ({ make }) => {
       expect(next.state).toBe("answered");
     });
 
-    it("an answer of a leader of an earlier term is not taken", () => {
+    it("a response of a leader of an earlier term is not taken", () => {
       const w = led();
       const old = w.read(3);
       w.deliverUntil(() => w.inFlight(1, 3).some((line) => line.includes("READ")));

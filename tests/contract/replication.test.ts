@@ -94,7 +94,7 @@ describe.each(cores)("replication on $name", ({ make }) => {
   });
 
   // Thesis 10.2.1.
-  it("the in-flight window fills, sending pauses, and one acknowledgement frees one place", () => {
+  it("the in-flight window fills, sending pauses, and one acknowledgement frees one slot", () => {
     const w = new Scenario(make(), { nodes: 3, capacity: { inflightMessages: 2 } });
     w.elect(1);
     w.isolate(3);
@@ -190,7 +190,7 @@ describe.each(cores)("replication on $name", ({ make }) => {
   });
 
   // Paper 5.3, end.
-  it("hints find the place where two logs parted in a few rounds, however many terms ago", () => {
+  it("hints find the position where two logs parted in a few rounds, however many terms ago", () => {
     const shared = new Array<number>(4).fill(1);
     const leader = { terms: [...shared, ...Array.from({ length: 10 }, (_, i) => 2 + 2 * i)], term: 30 };
     const follower = { terms: [...shared, ...Array.from({ length: 10 }, (_, i) => 3 + 2 * i)], term: 30 };
@@ -312,7 +312,7 @@ describe.each(cores)("replication on $name", ({ make }) => {
     expect(w.applied(3)).toBe("2:a 3:b");
   });
 
-  it("a leader that comes back into office does not count what somebody held in its earlier one", () => {
+  it("a leader that is elected again does not count what somebody held in its earlier term", () => {
     const w = new Scenario(make(), { nodes: 5 });
     w.elect(1);
     // Only node 2 acknowledges three more entries, which is too few to commit them.
@@ -335,7 +335,7 @@ describe.each(cores)("replication on $name", ({ make }) => {
     expect(w.describe(1)).toBe("LEADER t3 commit=3");
   });
 
-  it("what somebody held in a leader's earlier office, and was replaced since, is looked at anew", () => {
+  it("what somebody held in a leader's earlier term, and was replaced since, is looked at anew", () => {
     const w = new Scenario(make(), { nodes: 5 });
     w.elect(1);
     w.isolate(3, 4, 5);
@@ -365,7 +365,7 @@ describe.each(cores)("replication on $name", ({ make }) => {
     expect(w.applied(2)).toBe("3:x");
   });
 
-  it("an answer that comes very late does not make a leader forget that it has been answered since", () => {
+  it("a response that comes very late does not make a leader forget that it has been answered since", () => {
     const w = new Scenario(make(), { nodes: 3 });
     w.elect(1);
     w.isolate(3);

@@ -153,7 +153,7 @@ describe.each(cores)("snapshots on $name", ({ make }) => {
     expect(w.applied(3)).toBe(w.applied(1));
   });
 
-  it("a chunk that is lost is sent again when the follower answers a later heartbeat, from the same place", () => {
+  it("a chunk that is lost is sent again when the follower answers a later heartbeat, from the same position", () => {
     const w = sending(leaderAhead());
     exchange(w);
     const [second] = chunks(w, 1);
@@ -164,7 +164,7 @@ describe.each(cores)("snapshots on $name", ({ make }) => {
     expect(w.applied(3)).toBe(w.applied(1));
   });
 
-  it("a chunk on a slow line is sent once, however many heartbeats follow it", () => {
+  it("a chunk on a slow link is sent once, however many heartbeats follow it", () => {
     const w = sending(leaderAhead());
     const count = w.node(1).counts.chunksRead;
     for (let i = 0; i < 4; i++) w.heartbeat(1);
@@ -209,7 +209,7 @@ describe.each(cores)("snapshots on $name", ({ make }) => {
     expect(w.applied(3)).toBe(w.applied(1));
   });
 
-  it("an answer to an earlier chunk that comes late does not take the leader back to it", () => {
+  it("a response to an earlier chunk that comes late does not take the leader back to it", () => {
     const w = sending(leaderAhead());
     w.deliver(1, 3);
     const [response] = w.world.network.link(3, 1).messages;
@@ -323,7 +323,7 @@ describe.each(cores)("snapshots on $name", ({ make }) => {
     expect(w.applied(3)).toBe(w.applied(2));
   });
 
-  it("a newer snapshot takes the place of the one that is sent, and what comes late of the old one is not taken", () => {
+  it("a newer snapshot replaces the one that is sent, and what comes late of the old one is not taken", () => {
     const w = sending(leaderAhead());
     exchange(w);
     exchange(w);
@@ -486,7 +486,7 @@ describe.each(cores)("snapshots on $name", ({ make }) => {
     expect(w.applied(3)).toBe(w.applied(1));
   });
 
-  it("a snapshot takes the place of a conflicting log, however long that is", () => {
+  it("a snapshot replaces a conflicting log, however long that is", () => {
     const stray = [1, ...new Array<number>(60).fill(2)];
     const w = new Scenario(make(), {
       nodes: [{ terms: [1, 3] }, { terms: [1, 3] }, { terms: stray }],
@@ -642,7 +642,7 @@ describe.each(cores)("snapshots on $name", ({ make }) => {
     expect(w.applied(1)).toBe(w.applied(2));
   });
 
-  it("two followers get the snapshot side by side, each at its own place", () => {
+  it("two followers get the snapshot side by side, each at its own position", () => {
     const w = new Scenario(make(), { nodes: 5, capacity: SMALL });
     w.elect(1);
     w.isolate(4, 5);
@@ -659,7 +659,7 @@ describe.each(cores)("snapshots on $name", ({ make }) => {
     expect(w.node(4).counts.installs + w.node(5).counts.installs).toBe(2);
   });
 
-  it("a follower that takes chunks keeps its leader in office, and stays loyal to it", () => {
+  it("a follower that takes chunks keeps its leader from stepping down, and sticks to it", () => {
     const w = sending(leaderAhead());
     w.node(3).snapshots.busy = true;
     w.isolate(2);
@@ -699,7 +699,7 @@ describe.each(cores)("snapshots on $name", ({ make }) => {
   });
 
   // Paper 5.4.1: what a snapshot covers counts as part of the log.
-  it("a node whose log is a snapshot denies its vote to whoever lacks what it covers, also after a restart", () => {
+  it("a node whose log is a snapshot denies its vote to a node that lacks what it covers, also after a restart", () => {
     const w = sending(leaderAhead());
     w.deliverAll();
     w.crash(3);
@@ -887,7 +887,7 @@ describe.each(cores)("snapshots on $name", ({ make }) => {
     expect([w.log(2), w.describe(2)]).toEqual([log, `FOLLOWER t1 commit=${LAST}`]);
   });
 
-  it("a node whose whole log is a snapshot votes by the snapshot's place", () => {
+  it("a node whose whole log is a snapshot votes by the snapshot's position", () => {
     const w = leaderAhead();
     w.snapshot(2);
     w.crash(2);

@@ -86,7 +86,7 @@ describe.each(cores)("transfer on $name", ({ make }) => {
       expect(w.applied(2)).toBe("2:a 3:b 4:c");
     });
 
-    it("what was proposed before is under way, and is committed by the new leader", () => {
+    it("what was proposed before is in flight, and is committed by the new leader", () => {
       const w = led();
       w.propose(1, "a");
       w.propose(1, "b");
@@ -244,7 +244,7 @@ describe.each(cores)("transfer on $name", ({ make }) => {
       expect(w.node(2).leads).toBe(true);
     });
 
-    it("a leader that hears no majority gives up its office and the transfer with it", () => {
+    it("a leader that hears no majority gives up its leadership and the transfer with it", () => {
       const w = led();
       w.transfer(1, 2);
       w.drop();
@@ -270,7 +270,7 @@ describe.each(cores)("transfer on $name", ({ make }) => {
       expect(w.propose(1, "x")).toBe(OK);
     });
 
-    it("a second transfer takes the place of the first, and its time begins anew", () => {
+    it("a second transfer replaces the first, and its time begins anew", () => {
       const w = led({ nodes: 5 });
       w.crash(2);
       w.transfer(1, 2);
@@ -348,7 +348,7 @@ describe.each(cores)("transfer on $name", ({ make }) => {
     });
   });
 
-  describe("and loyalty", () => {
+  describe("and leader stickiness", () => {
     it("who has just heard from the leader votes for whom the leader asked, and for nobody else", () => {
       const w = led();
       w.heartbeat(1);
@@ -367,7 +367,7 @@ describe.each(cores)("transfer on $name", ({ make }) => {
       expect(w.inFlight(3, 2)).toEqual(["3 -> 2 VOTE t2 granted"]);
     });
 
-    it("a target whose log is not up to date is not elected, whoever asked it, and nothing committed is lost", () => {
+    it("a target whose log is not up to date is not elected, whichever node asked it, and nothing committed is lost", () => {
       const w = led();
       w.transfer(1, 2);
       // The leader's consent is slow; the leader gave up long ago, and has committed with node 3.

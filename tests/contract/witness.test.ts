@@ -157,7 +157,7 @@ describe.each(cores)("witnesses on $name", ({ make }) => {
     expect([w.applied(1), w.applied(2)]).toEqual(["2:kept", "2:kept"]);
   });
 
-  it("a witness that crashes restarts with its terms, and denies whoever lacks what it acknowledged", () => {
+  it("a witness that crashes restarts with its terms, and denies a node that lacks what it acknowledged", () => {
     const w = led();
     w.crash(2);
     aTimeout(w, 1);
@@ -360,7 +360,7 @@ describe.each(cores)("witnesses on $name", ({ make }) => {
     expect(w.log(3)).toBe(w.log(1));
   });
 
-  it("while the leader is on its way out a witness gets at once what the other full node has acknowledged", () => {
+  it("while the leader is being removed a witness gets at once what the other full node has acknowledged", () => {
     const w = new Scenario(make(), {
       nodes: [{}, {}, { isWitness: true }, {}],
       members: [{ id: 1 }, { id: 2 }, { id: 3, roles: VOTER | WITNESS }, { id: 4 }],

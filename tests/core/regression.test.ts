@@ -70,7 +70,7 @@ describe("the configuration in force", () => {
   });
 });
 
-describe("a leader that is told a made-up place in a snapshot", () => {
+describe("a leader that is told a made-up position in a snapshot", () => {
   it("does not send a message that nobody takes", () => {
     const leader = SCENARIOS.readSnapshot(newInstance());
     leader.flush();

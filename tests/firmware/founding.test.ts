@@ -74,7 +74,7 @@ describe.skipIf(!boardIsBuilt)("boards", { timeout: 60_000 }, () => {
     await logs(b1, "node 2 is refused");
   });
 
-  it("refuse one of an earlier founding with the same members", async () => {
+  it("refuse one of an earlier bootstrap with the same members", async () => {
     const { members, options } = await layout(3);
     const start = (id: number) => started({ ...options(id), members: members(1, 2, 3) });
     const [old, ...others] = await Promise.all([start(1), start(2), start(3)]);

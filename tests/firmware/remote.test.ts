@@ -48,7 +48,7 @@ beforeAll(() => {
 });
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
-describe.each(["wamr", "wamr-classic"] as const)("the driven core on %s", (engine) => {
+describe.each(["wamr", "wamr-classic"] as const)("the remote engine on %s", (engine) => {
   const built = engineIsBuilt(engine);
 
   /** Opens the port with options, until the test ends. */

@@ -39,7 +39,7 @@ describe("the firmware", () => {
   const directories = new Map(FILES.map((path) => [directoryOf(path), [] as string[]]));
   for (const path of FILES) directories.get(directoryOf(path))?.push(...includedBy(path));
 
-  it("has no folders that include each other in a circle", () => {
+  it("has no directories that include each other in a circle", () => {
     expect(directories.get("node")).toContain("flash");
     expect(circles(directories)).toEqual([]);
   });
@@ -48,7 +48,7 @@ describe("the firmware", () => {
     expect([...new Set(directories.get("node"))].sort()).toEqual(["base", "flash", "frame", "include", "net", "seal"]);
   });
 
-  it("has no folder that includes a port, but for the example its component", () => {
+  it("has no directory that includes a port, but for the example its component", () => {
     const users = [...directories].filter(([, used]) => used.some((directory) => directory.startsWith("ports/")));
     expect(users.map(([directory]) => directory)).toEqual(["ports/esp-idf/main"]);
   });

@@ -37,7 +37,7 @@ function directoriesIn(directory: string): { directory: string; files: number }[
   return [{ directory, files: entries.filter((entry) => entry.isFile()).length }, ...inner];
 }
 
-describe("folders", () => {
+describe("directories", () => {
   const files: ImportGraph = new Map([...importGraph("assembly"), ...importGraph("host"), ...importGraph("sim")]);
 
   it("side by side import each other in one direction", () => {

@@ -1,6 +1,6 @@
 /*
  * Hellos. The key-value store admits peers that send none, as older firmware does, and no other machine admits them. The cluster's
- * identity reaches every board, and keeps erased boards from founding the cluster again beside one that has its log.
+ * identity reaches every board, and keeps erased boards from bootstrapping the cluster again beside one that has its log.
  */
 #include <stdio.h>
 
@@ -50,7 +50,7 @@ static uint32_t with_few_hellos(uint32_t from, uint32_t to, const uint8_t *datag
   return without_hellos(from, to, datagram) || ++hellos % 3 == 0;
 }
 
-/* The number of boards that have the first leader's identity on flash, one of which was not there at the founding. */
+/* The number of boards that have the first leader's identity on flash, one of which was not there at the bootstrap. */
 static unsigned identified(void) {
   unsigned count = 0;
   cluster_open();

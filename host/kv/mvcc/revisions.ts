@@ -1,5 +1,5 @@
 /**
- * Maps the numbers of changes to the revisions that clients see. A cluster that was founded without revisions begins to
+ * Maps the numbers of changes to the revisions that clients see. A cluster that was bootstrapped without revisions begins to
  * count them after a change, the origin. Earlier changes have the first revision, and a key that one of them has set
  * counts as set once.
  */

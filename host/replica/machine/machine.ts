@@ -54,7 +54,7 @@ export interface Machine<State = unknown, C = Commands<State>, Q = Queries<State
   readonly commands: C;
   readonly queries: Q;
   /**
-   * Called when a cluster is founded with this version.
+   * Called when a cluster is bootstrapped with this version.
    * @returns the state from then on
    */
   initial?(state: State): MaybePromise<State>;

@@ -74,7 +74,7 @@ export class Forwarder {
 
   /**
    * @param from this node's id
-   * @param maxResponseBytes the longest answer that is accepted
+   * @param maxResponseBytes the longest response that is accepted
    */
   constructor(
     private readonly from: number,

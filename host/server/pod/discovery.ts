@@ -83,7 +83,7 @@ export class Discovery {
 
   /**
    * A pod of another cluster of this StatefulSet that has a leader, and that has another node at this pod's address. So the node on this
-   * volume was founded in place of a lost one, and must not serve beside the cluster that still has the data.
+   * volume was bootstrapped in place of a lost one, and must not serve beside the cluster that still has the data.
    */
   rival(own: OwnView, statuses: readonly PodStatus[]): PodStatus | undefined {
     return statuses.find((status) => {

@@ -2,7 +2,7 @@
  * Says why the operations on a key are not linearizable: the first response that nothing can explain, the longest
  * linearizable history before it, and what could not come next.
  *
- * If a history can be linearized, so can each of its prefixes, in which later answers are unknown. So there is a
+ * If a history can be linearized, so can each of its prefixes, in which later responses are unknown. So there is a
  * first response with which the history stops being linearizable, and bisection finds it.
  */
 import type { Operation, Value } from "../history.js";

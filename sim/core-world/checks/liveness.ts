@@ -100,7 +100,7 @@ class Recovering {
       if (!node.isUp) continue;
       // Hosts flush after they have handed over their inputs.
       world.flush(node);
-      // Hosts notice when other nodes are gone. A group at rest would not notice, and would never elect another
+      // Hosts notice when other nodes are gone. A quiescent group would not notice, and would never elect another
       // leader.
       for (const { id } of lost) world.unreachable(node, id);
     }

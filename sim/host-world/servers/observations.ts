@@ -1,5 +1,5 @@
 /**
- * The observations of all clients of one cluster, from its founding or its restore on, and the rules that they must
+ * The observations of all clients of one cluster, from its bootstrap or its restore on, and the rules that they must
  * satisfy together. Nothing here looks into a server.
  */
 

@@ -21,7 +21,7 @@ describe.skipIf(process.env["METALRAFT_MODULE"] !== undefined)("the modes of the
     expect(titles).toContain("node %d crashes in the middle of it, and comes back: the others did not wait for it");
   });
 
-  it("each story states outcomes of scenarios that there are, and has a title of its own", () => {
+  it("each script states outcomes of scenarios that there are, and has a title of its own", () => {
     expect(stories.flatMap(({ states }) => states).filter((title) => !titles.includes(title))).toEqual([]);
     expect(new Set(stories.map(({ title }) => title)).size).toBe(stories.length);
     expect(stories.length).toBeGreaterThanOrEqual(40);

@@ -18,7 +18,7 @@ const TIMEOUT = 120_000;
 export type Memory = "in memory" | "on disk";
 
 export function tellInRealTime(transport: TransportName, memory: Memory): void {
-  describe.skipIf(IS_MUTANT)(`stories in real time over ${transport}, ${memory}`, () => {
+  describe.skipIf(IS_MUTANT)(`scripts in real time over ${transport}, ${memory}`, () => {
     for (const [subject, stories] of Object.entries(STORIES)) {
       describe(subject, () => {
         for (const story of stories) it.concurrent(story.title, () => tell(story, transport, memory), TIMEOUT);

@@ -5,7 +5,7 @@ import { cores } from "../support/cores.js";
 import { STORIES } from "./stories/index.js";
 import { TimelessDriver } from "./timeless.js";
 
-describe.each(cores)("stories without time on $name", ({ make }) => {
+describe.each(cores)("scripts without time on $name", ({ make }) => {
   for (const [subject, stories] of Object.entries(STORIES)) {
     describe(subject, () => {
       for (const { setting, tell, title } of stories) {

@@ -94,7 +94,7 @@ describe("a chunk of a snapshot", () => {
   });
 });
 
-describe("an answer to a chunk", () => {
+describe("a response to a chunk", () => {
   const node = inRole(Role.LEADER);
   const make = (header: Values, body: Values = {}) =>
     node.message(SNAPSHOT_REPLY, { term: node.node.term, ...header }, { sent: node.now, index: 3, ...body });
@@ -166,7 +166,7 @@ describe("an answer to a chunk", () => {
   });
 });
 
-describe("a leader's wish that a member campaign", () => {
+describe("a leader's request that a member campaign", () => {
   const make = (node: TestNode, header: Values = {}) => node.message(TIMEOUT_NOW, { term: node.node.term, ...header });
 
   it("is refused with any flag and at any other length", () => {
@@ -177,7 +177,7 @@ describe("a leader's wish that a member campaign", () => {
     expect(node.refusal(() => node.receive(padded(make(node), 8)))).toBe(MALFORMED);
   });
 
-  it("is followed once the leader consents, in the next term, against the loyalty of the others", () => {
+  it("is followed once the leader consents, in the next term, against the stickiness of the others", () => {
     const node = followerOf2();
     const { term } = node.node;
     expect(node.receive(make(node))).toBe(OK);
@@ -251,7 +251,7 @@ describe("a follower's question about reads", () => {
   });
 });
 
-describe("an answer about reads", () => {
+describe("a response about reads", () => {
   const asked = () => {
     const node = followerOf2();
     expect(node.node.read(node.now, 0)).toBe(OK);

@@ -130,7 +130,7 @@ describe("a snapshot from a leader", () => {
     ["beyond the log", 9, 3, ["compact", "send"]],
     ["at the log's end in another term", 5, 3, ["compact", "send"]],
     ["in the log in another term", 4, 3, ["truncate", "compact", "send"]],
-  ])("%s takes the log's place", (_, index, term, effects) => {
+  ])("%s replaces the log", (_, index, term, effects) => {
     const node = behind();
     expect(node.snapshot(index, term)).toBe(OK);
     const { first, last, lastTerm, commit, applied, durable, snapshotIndex, snapshotTerm } = node.node;

@@ -73,13 +73,13 @@ describe("a transfer", () => {
     }
   });
 
-  it("is refused by a node at rest, which rests on", () => {
+  it("is refused by a quiescent node, which stays quiescent", () => {
     const node = restingLeader();
     expect(node.refusal(() => node.node.transfer(node.now, 9))).toBe(UNKNOWN_NODE);
     expect(node.node.quiescent).toBe(true);
   });
 
-  it("wakes a leader at rest when it is taken", () => {
+  it("wakes a quiescent leader when it is taken", () => {
     const node = restingLeader();
     expect(node.node.transfer(node.now, 2)).toBe(OK);
     expect(asked(node)).toEqual([2]);

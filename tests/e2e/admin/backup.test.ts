@@ -19,7 +19,7 @@ async function ask(cluster: ServeCluster, method: string, key: string, body = ""
   return reply.kind === "reply" ? `${reply.status} ${reply.body.toString("utf8")}` : reply.kind;
 }
 
-test("a new cluster has what the old one had, and a file or a folder that cannot be used changes nothing", async () => {
+test("a new cluster has what the old one had, and a file or a directory that cannot be used changes nothing", async () => {
   const cluster = await ServeCluster.growing();
   await cluster.start(1);
   await cluster.voters();
@@ -80,7 +80,7 @@ test("a new cluster has what the old one had, and a file or a folder that cannot
   expect(await ask(cluster, "PUT", "key-0", "again")).toMatch(/^200/);
 });
 
-test("a folder whose restoration was interrupted is not started", async () => {
+test("a directory whose restoration was interrupted is not started", async () => {
   const cluster = await ServeCluster.growing();
   const data = cluster.directory;
   writeFileSync(join(data, "node.json"), '{"unfinished": "metalraft restore"}\n');

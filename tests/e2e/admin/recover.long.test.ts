@@ -55,7 +55,7 @@ function contents(directory: string): Map<string, string> {
 describe.each([
   ["with nearly all in its log", []],
   ["with snapshots and a short log", SNAPSHOTS],
-] as const)("a folder %s", (_, flags) => {
+] as const)("a directory %s", (_, flags) => {
   test("goes on alone, with all that it had, and grows again", async () => {
     const cluster = await lostCluster(flags);
     const before = contents(cluster.data(1));
@@ -129,7 +129,7 @@ describe("recovery is refused, and changes nothing", () => {
     expect(stderr).toMatch(/in use by process \d+\. Stop it/);
   });
 
-  test("for what is no folder of a node, or not of this one", async () => {
+  test("for what is no directory of a node, or not of this one", async () => {
     const cluster = await lostCluster([]);
     const absent = await runCli([
       "recover",

@@ -81,7 +81,7 @@ class Lone {
     this.send(encodeRequest({ ...usual, payload: put("k", "v"), ...fields }));
   }
 
-  /** Asks, and waits for one more answer. */
+  /** Asks, and waits for one more response. */
   async asked(fields: Partial<RpcRequest>): Promise<RpcResponse> {
     const { lane = 0, number = 1 } = fields;
     const count = this.answers.length;
@@ -221,7 +221,7 @@ describe.skipIf(!boardIsBuilt)("an ask", () => {
     );
   });
 
-  it("tells how the board is, whoever leads", async () => {
+  it("tells how the board is, whichever member leads", async () => {
     const lone = await Lone.start();
     const response = await lone.asked({ kind: RpcKind.STATUS, term: 0, payload: new Uint8Array(0) });
     expect(JSON.parse(new TextDecoder().decode(response.payload))).toEqual(await lone.board.status());

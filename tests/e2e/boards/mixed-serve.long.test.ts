@@ -29,7 +29,7 @@ interface Members {
 
 describe.skipIf(!boardIsBuilt)("a server and two boards", () => {
   it(
-    "keep what was acknowledged while each is killed in turn, whoever leads",
+    "keep what was acknowledged while each is killed in turn, whichever member leads",
     async () => {
       const cluster = await ServeCluster.mixed("server", "board", "board", "server");
       const kept = new Kept(cluster);
@@ -105,7 +105,7 @@ describe.skipIf(!boardIsBuilt)("a server and two boards", () => {
   );
 
   it(
-    "refuse what would not fit a board, whoever leads",
+    "refuse what would not fit a board, whichever member leads",
     async () => {
       const cluster = await ServeCluster.mixed("server", "board", "board");
       await Promise.all([1, 2, 3].map((id) => cluster.start(id, { first: [1, 2, 3] })));

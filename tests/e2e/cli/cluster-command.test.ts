@@ -159,7 +159,7 @@ longTest("goes on on other ports, also after a snapshot, and returns to its own 
 describe("a cluster that runs", () => {
   const cluster = sharedCluster();
 
-  test("refuses another in its folder, as one refuses a port that is taken", async () => {
+  test("refuses another in its directory, as one refuses a port that is taken", async () => {
     const unused = join(temporaryDirectory(), "data");
     const port = await freePort(3);
     const holder = createServer();

@@ -60,7 +60,7 @@ describe("what the system refuses is explained", () => {
   });
 
   // Node's own way of making directories never returns there.
-  test.runIf(process.platform === "linux")("a folder where none can be made", async () => {
+  test.runIf(process.platform === "linux")("a directory where none can be made", async () => {
     const { code, stderr } = await runCli(serve("/proc/metalraft/1"));
     expect(stderr).toMatch(/cannot create the folder \/proc\/metalraft\/1: .*\(ENOENT\)/);
     expect(code).toBe(1);

@@ -32,7 +32,7 @@ async function killLeaders(cluster: ServeCluster, workload: Workload): Promise<n
   return killed;
 }
 
-test("no acknowledged write is lost, none is made up, and the answers are linearizable", {
+test("no acknowledged write is lost, none is made up, and the responses are linearizable", {
   timeout: TIMEOUT_MS,
 }, async () => {
   const cluster = await ServeCluster.start(3);

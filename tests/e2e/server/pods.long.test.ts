@@ -89,7 +89,7 @@ async function threePods(): Promise<PodCluster> {
   return pods;
 }
 
-test("a first pod that founded a cluster on a lost volume yields to the pods with the data", async () => {
+test("a first pod that bootstrapped a cluster on a lost volume yields to the pods with the data", async () => {
   const pods = await threePods();
   await pods.scale(0);
   const before = [1, 2].map((ordinal) => readdirSync(pods.volume(ordinal)));

@@ -60,7 +60,7 @@ describe("three nodes", () => {
   });
 });
 
-test("without a quorum nothing is acknowledged, and every answer comes in time", async () => {
+test("without a quorum nothing is acknowledged, and every response comes in time", async () => {
   const cluster = await ServeCluster.start(3, [...STEADY, "--request-timeout", "800"]);
   const leader = await cluster.leader();
   expect((await ask(cluster, leader, "PUT", "/v1/kv/a", "1")).status).toBe(200);
@@ -113,7 +113,7 @@ describe("one node", () => {
     },
   );
 
-  test("a data folder has one node", async () => {
+  test("a data directory has one node", async () => {
     const cluster = node();
     const [own] = cluster.members;
     const other = await ServeCluster.plan(1);
@@ -127,7 +127,7 @@ describe("one node", () => {
   });
 });
 
-test("a taken port is named, with a way out", async () => {
+test("a taken port is named, with a hint", async () => {
   const holder = createServer();
   const port = await freePort();
   await new Promise<void>((resolve) => holder.listen(port, HOST, resolve));
@@ -155,7 +155,7 @@ test("a taken port is named, with a way out", async () => {
   expect(raft.stderr).toMatch(/taken|in use/);
 });
 
-test("a data folder that cannot be used is named, with a way out", async () => {
+test("a data directory that cannot be used is named, with a hint", async () => {
   const cluster = await ServeCluster.plan(1);
   const args = cluster.arguments(1);
   const file = join(cluster.directory, "file");

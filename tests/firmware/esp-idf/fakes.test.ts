@@ -134,7 +134,7 @@ describe.skipIf(WAMR === undefined)("on fakes of ESP-IDF", () => {
     expect(await new FakeBoard(newHardware(), "own_project").type("")).toBe("passed");
   });
 
-  it("a board with the defaults founds no cluster", async () => {
+  it("a board with the defaults bootstraps no cluster", async () => {
     const board = new FakeBoard(newHardware());
     expect(await board.type("put a b")).toBe("refused: the member is not started");
     expect(board.log).toContain("this board has no id yet: type setup, or join ADDRESS");

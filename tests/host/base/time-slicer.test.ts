@@ -10,7 +10,7 @@ import { entry } from "../../../sim/conformance/log-model.js";
 
 const COMMANDS = 3000;
 
-test("commands that take long to apply are spread over several turns", async () => {
+test("commands that take long to apply are spread over several ticks", async () => {
   let applied = 0;
   let most = 0;
   /** Each command takes a millisecond. */
@@ -47,7 +47,7 @@ test("commands that take long to apply are spread over several turns", async () 
   expect(most).toBeLessThan(10);
 });
 
-test("after a restart, entries are not read again and again because a turn has time for only a few", async () => {
+test("after a restart, entries are not read again and again because a tick has time for only a few", async () => {
   const count = 2000;
   let applied = 0;
   let read = 0;
@@ -85,7 +85,7 @@ test("after a restart, entries are not read again and again because a turn has t
   expect(read).toBeLessThan(3 * count * bytes.length);
 });
 
-test("a long log is read in several turns when a node starts", async () => {
+test("a long log is read in several ticks when a node starts", async () => {
   const storage = new MemoryStorage();
   await storage.open({ durable: () => undefined, failed: () => undefined });
   storage.writeHardState({ term: 1, vote: 1 });
@@ -114,7 +114,7 @@ test("a long log is read in several turns when a node starts", async () => {
   expect(node.status.lastIndex).toBe(30);
 });
 
-test("all long work together takes a fixed time of a turn, and whoever waits gets some of it", async () => {
+test("all long work together takes a fixed time of a tick, and each waiting task gets some of it", async () => {
   let now = 0;
   let steps = 0;
   const perTurn: number[] = [];
@@ -144,7 +144,7 @@ test("all long work together takes a fixed time of a turn, and whoever waits get
   expect(order[0]).toBe("short");
 });
 
-test("without a clock, a turn has one step of long work", async () => {
+test("without a clock, a tick has one step of long work", async () => {
   const later: (() => void)[] = [];
   const turns = new TimeSlicer((action) => later.push(action));
   let steps = 0;

@@ -68,7 +68,7 @@ describe("reports", () => {
     expect(await read(save('{"runs":1}\n{"runs":2}\n'))).toEqual([{ runs: 1 }, { runs: 2 }]);
   });
 
-  test("one over several lines, as campaigns write it into their folder", async () => {
+  test("one over several lines, as campaigns write it into their directory", async () => {
     expect(await read(JSON.stringify({ runs: 3 }, null, 2))).toEqual([{ runs: 3 }]);
   });
 });

@@ -6,7 +6,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { TIMEOUT_HEADER } from "../../../host/server/cluster/forwarder.js";
 import { complaintOf } from "../cli/complaint.js";
 
-test("a write is not tried again when there is no time for an answer", async () => {
+test("a write is not tried again when there is no time for a response", async () => {
   const granted: number[] = [];
   const leaderless = createServer((request, response) => {
     const isWrite = request.method === "POST";

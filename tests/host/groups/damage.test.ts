@@ -54,7 +54,7 @@ test("damage in an open log stops the groups with the same hint", async () => {
   await wal.close();
 });
 
-test.each([false, true])("the recovery of a single node refuses the folder; damaged: %s", async (isDamaged) => {
+test.each([false, true])("the recovery of a single node refuses the directory; damaged: %s", async (isDamaged) => {
   const { bytes, disk, wal } = await written();
   await wal.close();
   if (isDamaged) bytes().fill(0xa5, 400, 401);

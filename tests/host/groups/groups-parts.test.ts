@@ -161,7 +161,7 @@ describe("the transport of many groups", () => {
     expect(shared.stats).toEqual({ delivered: 2, dropped: 2 });
   });
 
-  test("messages leave when the turn is over, in order and whole; many do not wait", async () => {
+  test("messages leave when the tick is over, in order and whole; many do not wait", async () => {
     const { endTick, first, second, shared, underneath } = await twoGroups();
     const bytes = new Uint8Array([1, 2, 3]);
     first.send(7, bytes);

@@ -46,7 +46,7 @@ class TcpGroups extends InProcessCluster<Part> {
 }
 
 describe("many groups over TCP", () => {
-  test("two hosts have one connection for all groups, and a resting group elects when its leader's host stops", async () => {
+  test("two hosts have one connection for all groups, and a quiescent group elects when its leader's host stops", async () => {
     const cluster = new TcpGroups(3);
     for (const id of cluster.ids) await cluster.start(id);
     const members = [...cluster.running].map(([id, { transport }]) => ({ id, address: transport.address }));

@@ -237,7 +237,7 @@ async function settled(storage: Storage, reports: Reports): Promise<void> {
 }
 
 describe("the log of many groups", () => {
-  test("one sync makes the writes of all groups of a turn durable", async () => {
+  test("one sync makes the writes of all groups of a tick durable", async () => {
     const wal = make(new FaultyDisk());
     await wal.open();
     const reports = Array.from({ length: 100 }, () => new Reports());

@@ -24,7 +24,7 @@ async function resting(groups = GROUPS): Promise<GroupCluster> {
 }
 
 describe("many groups", () => {
-  test("each elects a leader and commits; idle they rest, and no timer is left", async () => {
+  test("each elects a leader and commits; idle they quiesce, and no timer is left", async () => {
     await resting();
     await Promise.all(ALL.map((group) => cluster.write(1 + (group % 3), group, `first of ${group}`)));
     for (const group of ALL) {
@@ -35,7 +35,7 @@ describe("many groups", () => {
     await until(() => [...cluster.running.values()].every(({ clock }) => clock.armed().length === 0));
   });
 
-  test("a write at any host wakes a resting group, and no other one", async () => {
+  test("a write at any host wakes a quiescent group, and no other one", async () => {
     await resting();
     for (const at of [1, 2, 3]) {
       await cluster.write(at, 7, `from ${at}`);
@@ -45,7 +45,7 @@ describe("many groups", () => {
     await until(() => cluster.applied(7).every((commands) => commands.length === 3));
   });
 
-  test("a resting group is woken by a read on a follower", async () => {
+  test("a quiescent group is woken by a read on a follower", async () => {
     await resting(5);
     const follower = cluster.nodes(3).find((node) => !node.isLeader);
     await follower?.read("index");

@@ -196,7 +196,7 @@ test("are not in a snapshot before they are complete", () => {
   expect(KvMachine.restore(Buffer.concat([...pieces])).digest()).toBe(digest);
 });
 
-test("are complete when their answer is kept for a client that repeats them", () => {
+test("are complete when their response is kept for a client that repeats them", () => {
   const { machine } = new Subject();
   machine.apply(encodeEnvelope({ kind: "keyed", time: 1, key: "once", command: DELETION }), { index: 1000, term: 1 });
   expect(machine.isBusy).toBe(false);

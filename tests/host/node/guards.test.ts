@@ -39,7 +39,7 @@ describe("a lease", () => {
 });
 
 describe("a proposal", () => {
-  it("is lost when an entry of a later term is applied, and not when an earlier one takes its place", async () => {
+  it("is lost when an entry of a later term is applied, and not when an earlier one replaces it", async () => {
     const pending = new PendingProposals<string>();
     const outcomes = [6, 7, 8].map((index) => pending.add(index, 3, LONG).catch((error: unknown) => error));
     pending.applied(6, 3, "its own result");

@@ -55,7 +55,7 @@ it("an asynchronous restoration in pieces is told of, too", async () => {
   expect(notices.map(({ message }) => message)).toEqual([expect.stringContaining("restoring().end() of the state")]);
 });
 
-it("a machine without snapshot() is told of if there is a place for snapshots, once", async () => {
+it("a machine without snapshot() is told of if there is a snapshot store, once", async () => {
   const { notices, one } = await started({ apply: () => 1 });
   const { node } = await one.leader();
   expect(await node.propose(text("a"))).toBe(1);

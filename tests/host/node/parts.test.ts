@@ -86,7 +86,7 @@ describe("a planned change", () => {
   });
 });
 
-describe("a change under way", () => {
+describe("a change in flight", () => {
   /** A core in which a change stands at index 5 of term 2. */
   function made(termAt: (index: number) => number | undefined = () => undefined) {
     const core = { configurationIndex: 5, term: 2, commit: 4, configuration: encodeConfiguration([{ id: 1 }]) };
@@ -147,7 +147,7 @@ describe("a change under way", () => {
 });
 
 describe("pending proposals", () => {
-  it("that a snapshot takes the place of have an unknown outcome, the others wait on", async () => {
+  it("that a snapshot replaces have an unknown outcome, the others wait on", async () => {
     const pending = new PendingProposals<string>();
     const outcomes = [5, 6, 7].map((index) => pending.add(index, 2, 60_000).catch((error: unknown) => error));
     pending.covered({ index: 6, term: 2 });

@@ -26,7 +26,7 @@ class CountingStorage extends MemoryStorage {
   }
 }
 
-test("a turn reads only so much, although the follower could take more", async () => {
+test("a tick reads only so much, although the follower could take more", async () => {
   const capacity = { ...QUICK, maxMessage: MAX_MESSAGE, windowBytes: 4 << 20, uncommittedBytes: 2 << 20 };
   const cluster = new MemoryCluster(1, { capacity });
   onTestFinished(() => cluster.stopAll());

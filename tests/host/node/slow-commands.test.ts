@@ -108,7 +108,7 @@ it("the outcome of a command is unknown when the node stops before it is complet
   expect(await slow).toBeInstanceOf(OutcomeUnknownError);
 });
 
-it("an exception in a later turn stops the node, and says why", async () => {
+it("an exception in a later tick stops the node, and says why", async () => {
   const three = await started();
   const { node } = await three.leader();
   const slow = node.propose(text("slow explosion")).catch((error: unknown) => error);

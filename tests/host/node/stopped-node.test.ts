@@ -116,7 +116,7 @@ async function read() {
   }
 }
 
-describe("a cluster goes on from the folder of one of three nodes", () => {
+describe("a cluster goes on from the directory of one of three nodes", () => {
   test("which has a log", async () => {
     await log(5);
     expect(await read()).toEqual({
@@ -177,7 +177,7 @@ describe("a cluster goes on from the folder of one of three nodes", () => {
   });
 });
 
-describe("a folder", () => {
+describe("a directory", () => {
   test("is not changed by being read", async () => {
     await log(5);
     await save(3, 3, "up to 3");

@@ -169,7 +169,7 @@ describe.each([
   });
 });
 
-test("server-sent events of a long revision come over several turns, and only the last has an id", async () => {
+test("server-sent events of a long revision come over several ticks, and only the last has an id", async () => {
   const { client, keys, maxReads } = await filled(3000, 10, "peekKey");
   const text = await client.followDeletion("/v1/watch?prefix=key/", undefined, (piece) => piece.includes("id: "));
   expect(text.match(/key\/\d+/g)).toEqual(keys);
@@ -199,14 +199,14 @@ test("a long message of a watch in JSON is one chunk, which some clients rely on
   expect(pieces.map((piece) => JSON.parse(piece).result.events.length)).toEqual([300]);
 });
 
-test("many single keys in a transaction in JSON come over several turns", async () => {
+test("many single keys in a transaction in JSON come over several ticks", async () => {
   const { client, keys, maxReads } = await filled(48, 200_000);
   const success = keys.map((key) => ({ request_range: { key: Buffer.from(key).toString("base64") } }));
   expect((await client.post("/v3/kv/txn", { success })).responses).toHaveLength(48);
   expect(maxReads()).toBeLessThan(20);
 });
 
-test("long values are compared and sorted over several turns", async () => {
+test("long values are compared and sorted over several ticks", async () => {
   const { client, maxReads, value } = await filled(120, 500_000);
   const compare = [{ ...ALL, target: CompareTarget.VALUE, value }];
   expect((await client.grpc.call(KVService, "Txn", { compare })).succeeded).toBe(true);

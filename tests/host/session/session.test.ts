@@ -148,7 +148,7 @@ describe("a session", () => {
     expect(log.tape.applied).toEqual(["1.3", "2.3", "1.1", "2.1"]);
   });
 
-  test("forgets answers that its client has, and applies none of their commands again", () => {
+  test("forgets responses that its client has, and applies none of their commands again", () => {
     const log = new Log();
     const session = log.register();
     for (let sequence = 1; sequence <= 3; sequence++) log.command(session, sequence);
@@ -196,7 +196,7 @@ describe("a session", () => {
     expect(log.command(three, 2, { time: 100 })).toEqual(errorOf("unknown session"));
   });
 
-  test("keeps so many answers and no more: who never acknowledges is refused", () => {
+  test("keeps so many responses and no more: who never acknowledges is refused", () => {
     const log = new Log({ maxResponses: 3 });
     const session = log.register();
     for (const sequence of [1, 3]) log.command(session, sequence);
@@ -214,14 +214,14 @@ describe("a session", () => {
     log.command(session, 3, { command: "12" });
     expect(log.command(session, 2, { command: "too long" })).toEqual(errorOf("answer not kept"));
     for (const sequence of [1, 3]) expect(log.command(session, sequence)).toMatchObject({ replayed: true });
-    // Acknowledged answers make room.
+    // Acknowledged responses make room.
     log.command(session, 4, { lowest: 4, command: "123456" });
     expect(log.command(session, 4, { lowest: 4 })).toMatchObject({ replayed: true });
     expect(log.tape.applied).toHaveLength(4);
   });
 });
 
-test("an answer that its codec cannot encode or decode is not kept, and stops no node", () => {
+test("a response that its codec cannot encode or decode is not kept, and stops no node", () => {
   const inner = { apply: () => undefined, snapshot: () => new Uint8Array(), restore: () => undefined };
   const json = {
     encode: (result: unknown) => text(JSON.stringify(result)),
@@ -269,7 +269,7 @@ describe("an idempotency key", () => {
     expect(log.tape.applied).toHaveLength(3);
   });
 
-  test("of a command with a long answer keeps that it was applied", () => {
+  test("of a command with a long response keeps that it was applied", () => {
     const log = new Log({ maxKeyBytes: 4 });
     log.keyed("k", { command: "long" });
     expect(log.keyed("k", { command: "long" })).toEqual(errorOf("answer not kept"));
@@ -371,7 +371,7 @@ describe("a snapshot", () => {
 });
 
 describe("a client", () => {
-  test("acknowledges what it has all answers below", () => {
+  test("acknowledges what it has all responses below", () => {
     const client = new ClientSession(9);
     const [one, two, three] = [client.begin(), client.begin(), client.begin()];
     expect([one, two, three, client.lowest]).toEqual([1, 2, 3, 1]);

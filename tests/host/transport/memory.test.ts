@@ -31,7 +31,7 @@ async function join(network: MemoryNetwork, id: number): Promise<{ transport: Me
 }
 
 describe("MemoryTransport", () => {
-  it("delivers in order, in a later turn, a copy of what was sent", async () => {
+  it("delivers in order, in a later tick, a copy of what was sent", async () => {
     const network = manualNetwork();
     const [a, b] = [await join(network, 1), await join(network, 2)];
     const buffer = Buffer.from("one");
@@ -45,7 +45,7 @@ describe("MemoryTransport", () => {
     expect(network.stats).toEqual({ delivered: 2, dropped: 0, filtered: 0 });
   });
 
-  it("uses the event loop's turns by default, so that nodes that answer each other starve nobody", async () => {
+  it("uses the event loop's ticks by default, so that nodes that answer each other starve nobody", async () => {
     const network = new MemoryNetwork();
     const a = new MemoryTransport(network, 1);
     const recorder = new Recorder();
@@ -62,7 +62,7 @@ describe("MemoryTransport", () => {
     expect(network.stats.delivered).toBe(2);
   });
 
-  it("delivers what is sent during a delivery in the turn after", async () => {
+  it("delivers what is sent during a delivery in the tick after", async () => {
     const network = manualNetwork();
     const a = await join(network, 1);
     const b = new MemoryTransport(network, 2);
@@ -93,7 +93,7 @@ describe("MemoryTransport", () => {
   it.each([
     ["messages", { maxMessages: 2 }],
     ["bytes", { maxBytes: 3 }],
-  ])("drops the oldest when an inbox is full of %s, and hints once a turn, later", async (_, options) => {
+  ])("drops the oldest when an inbox is full of %s, and hints once a tick, later", async (_, options) => {
     const network = manualNetwork(options);
     const [a, b] = [await join(network, 1), await join(network, 2)];
     for (const text of ["1", "2", "3", "44"].slice(0, "maxBytes" in options ? 4 : 3))
@@ -164,7 +164,7 @@ describe("MemoryTransport", () => {
     expect(network.stats).toEqual({ delivered: 0, dropped: 0, filtered: 0 });
   });
 
-  it("delivers nothing after stop, not even the rest of the turn, nor to its successor", async () => {
+  it("delivers nothing after stop, not even the rest of the tick, nor to its successor", async () => {
     const network = manualNetwork();
     const a = await join(network, 1);
     const b = new MemoryTransport(network, 2);

@@ -185,7 +185,7 @@ describe("a worker that dies", () => {
     return { script: new URL(`data:text/javascript,${encodeURIComponent(script)}`), data: {} };
   };
 
-  it("costs its seed, and another one takes its place", async () => {
+  it("costs its seed, and another one replaces it", async () => {
     const workers = start(`
       for (let nth = Atomics.add(words, 0, 1); nth < runs; nth = Atomics.add(words, 0, 1)) {
         Atomics.store(words, 2 + worker, 1 + nth);

@@ -34,7 +34,7 @@ function numbersIn(text: string): number[] {
   return (text.match(/\d+/g) ?? []).map(Number);
 }
 
-describe("the rules of conduct", () => {
+describe("the behavioural invariants", () => {
   it("pre-vote: only who is all the voters there are raises the term unasked", () => {
     const rule = new PreVote(report);
     rule.raisesByTimer(1, 2, [[1], []]);
@@ -50,7 +50,7 @@ describe("the rules of conduct", () => {
     }
   });
 
-  it("loyalty: no term is taken over within an election timeout of hearing from a leader, or of the start", () => {
+  it("leader stickiness: no term is taken over within an election timeout of hearing from a leader, or of the start", () => {
     const rule = new LeaderStickiness(report);
     rule.restarts(1, 100, 10);
     expect(() => rule.takesOver(1, 2, 109, 5)).toThrow(/^loyalty: /);
@@ -63,7 +63,7 @@ describe("the rules of conduct", () => {
     rule.takesOver(1, 2, 130, 6);
   });
 
-  it("loyalty: a pre-vote is judged by when its latest request came", () => {
+  it("leader stickiness: a pre-vote is checked by when its latest request came", () => {
     const rule = new LeaderStickiness(report);
     rule.restarts(1, 0, 10);
     rule.asksForPreVote(1, 2, 10, false);
@@ -106,7 +106,7 @@ describe("the rules of conduct", () => {
       expect(() => rule.compacts(1, 1, null, whole, 0)).toThrow(/^compaction: .* without a snapshot/);
     });
 
-    it("keeps what the plan says, unless the snapshot was installed in this life", () => {
+    it("keeps what the plan says, unless the snapshot was installed in this incarnation", () => {
       const rule = new Compaction(report);
       rule.restarts(1);
       rule.compacts(1, 3, snapshot, whole, 2);

@@ -63,7 +63,7 @@ describe("the rules", () => {
     expect(() => rule.truncates(1, true, 4)).toThrow(broken("leader append-only"));
   });
 
-  it("log matching: one place, two contents", () => {
+  it("log matching: one position, two contents", () => {
     const { add } = tree();
     add([{ term: 1, payload: "x" }]);
     add([{ term: 1, payload: "x" }, { term: 1 }]);
@@ -71,7 +71,7 @@ describe("the rules", () => {
     expect(() => add([{ term: 1, payload: "xx" }])).toThrow(broken("log matching"));
   });
 
-  it("log matching: one place, two histories", () => {
+  it("log matching: one position, two histories", () => {
     const { terms } = tree();
     terms(1, 2, 4);
     expect(() => terms(1, 3, 4)).toThrow(broken("log matching"));

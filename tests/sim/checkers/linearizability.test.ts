@@ -200,14 +200,14 @@ describe("histories known to be bad", () => {
 });
 
 describe("what is reported", () => {
-  test("keys are judged apart, and the bad one is named", () => {
+  test("keys are checked apart, and the bad one is named", () => {
     const other = { ...ok(5, 6, read, "b"), key: "other" };
     const result = checkLinearizable([ok(1, 2, write("a")), ok(3, 4, read, "a"), other]);
     expect(result).toMatchObject({ verdict: "not linearizable", keys: 2, operations: 3 });
     expect(result.verdict === "not linearizable" && result.explanation.key).toBe("other");
   });
 
-  test("the first answer that nothing explains, and a longest order before it", () => {
+  test("the first response that nothing explains, and a longest order before it", () => {
     const culprit = ok(9, 12, read, "a");
     const history = [
       ok(1, 2, write("a")),
@@ -384,15 +384,15 @@ describe("the brute-force checker agrees", () => {
     expect(checkLinearizable(history).verdict).toBe(bruteForce(history) ? "linearizable" : "not linearizable");
   };
 
-  test("on operations with arbitrary answers", () => {
+  test("on operations with arbitrary responses", () => {
     fc.assert(fc.property(arbitraryHistory, agrees), { numRuns: byExtent({ quick: 1000, all: 3000 }), seed: 1 });
   });
 
-  test("on histories of a register with answers changed", () => {
+  test("on histories of a register with responses changed", () => {
     fc.assert(fc.property(simulatedHistory, agrees), { numRuns: byExtent({ quick: 2000, all: 10_000 }), seed: 2 });
   });
 
-  test("the explanation's culprit is the first answer that makes the history bad", () => {
+  test("the explanation's culprit is the first response that makes the history bad", () => {
     const known = (history: readonly Operation[], until: number): Operation[] =>
       history
         .filter((operation) => operation.invoked <= until)

@@ -123,7 +123,7 @@ describe("metalraft sim --host", () => {
     [["--nodes", "9"], "up to 7"],
     [["--trace", "/nowhere/x.trace"], "cannot read /nowhere/x.trace"],
     [["--campaign", "--shrink", "x.trace"], "--shrink cannot be used with --host --campaign"],
-  ])("%j is refused with a way out", async (args, message) => {
+  ])("%j is refused with a hint", async (args, message) => {
     const { code, stderr } = await runCli(["sim", "--host", ...args]);
     expect(stderr).toContain(message);
     expect(code).toBe(1);

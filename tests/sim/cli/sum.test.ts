@@ -28,7 +28,7 @@ test("shares have no seed in common, and their sum is that of all", async () => 
   expect(sum).toMatchObject({ seed: 5, runs: 4, actions, failures: [] });
 });
 
-test("what is no report is refused by its place, and so are reports of different cores", async () => {
+test("what is no report is refused by its position, and so are reports of different cores", async () => {
   const { line, report } = await campaign(0);
   const file = join(temporaryDirectory(), "reports");
   writeFileSync(file, `${line}\n{"runs": 1}\n`);

@@ -50,7 +50,7 @@ describe("the simulated disk", () => {
     expect([disk.issued, disk.done]).toEqual([4, 4]);
   });
 
-  it("does not report what a truncation under way will reach", () => {
+  it("does not report what a truncation in flight will reach", () => {
     append(1, 1, 1);
     disk.truncate(2);
     append(1, 1);

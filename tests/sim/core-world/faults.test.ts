@@ -98,7 +98,7 @@ describe("a fault alone", () => {
   const alone = (fault: Fault, seed = calm.seed) => runSimulation({ ...calm, seed, faults: [fault], liveness: true });
 
   it.each(["halves", "alone", "oneway", "version", "kinds", "pause", "slow", "jump", "drift", "swizzle"] as const)(
-    "%s costs leaders their office",
+    "%s costs leaders their leadership",
     (fault) => {
       // Not in every run: a leader may be spared.
       const isCostly = [5, 6, 7, 8].some((seed) => {
@@ -111,7 +111,7 @@ describe("a fault alone", () => {
   );
 
   it.each(["bridge", "ring"] as const)(
-    "%s costs none: a leader hears a majority, and loyal voters no one else",
+    "%s costs none: a leader hears a majority, and sticky voters no one else",
     (fault) => {
       const { actions, commits, elections } = alone(fault);
       expect(actions[fault]).toBeGreaterThan(3);
@@ -466,7 +466,7 @@ describe("processes", () => {
     expect(longestSilence(["pause"])).toBeGreaterThan(2 * TINY_CAPACITY.electionTimeout);
   });
 
-  it("slow: a node gets some turns, and few", () => {
+  it("slow: a node gets some ticks, and few", () => {
     const { agenda, random, world } = open();
     const process = new RandomProcess(world, random, agenda, () => undefined);
     expect(process.slow()).toBe(true);
@@ -551,7 +551,7 @@ describe("clocks that keep to no bound", () => {
     return rules;
   }
 
-  it("make reads by lease stale, which is found when they are judged, and not held against the core", () => {
+  it("make reads by lease stale, which is found when they are checked, and not held against the core", () => {
     expect([...brokenRules(["alone", "query", "drift"], true)]).toEqual(["linearizable reads"]);
     expect(brokenRules(["alone", "query", "drift"], false)).toEqual(new Set());
   });

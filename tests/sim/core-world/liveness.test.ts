@@ -106,7 +106,7 @@ describe("when faults stop", () => {
       [false, 0],
       [true, 2],
       [false, 2],
-    ])("refuses its reads, whether it knows of it or not (%s), with %i rounds until it rests", (knows, rounds) => {
+    ])("refuses its reads, whether it knows of it or not (%s), with %i rounds until it quiesces", (knows, rounds) => {
       const { removed, run } = withOneRemoved(knows, rounds);
       const { answered } = run.clients;
       recover(run);
@@ -131,7 +131,7 @@ describe("when faults stop", () => {
     });
   });
 
-  it("requests that can have no answer any more are given up, and counted by why", () => {
+  it("requests that can have no response any more are given up, and counted by why", () => {
     const sums = { removed: 0, snapshot: 0 };
     const weights = { ...WEIGHTS, giveUp: 1, membership: 20 };
     const isMissing = () => sums.removed === 0 || sums.snapshot === 0;

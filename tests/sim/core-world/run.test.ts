@@ -65,7 +65,7 @@ describe("a run", () => {
     });
   });
 
-  it("reaches snapshots, changes of members, hand-overs, reads and rest often", () => {
+  it("reaches snapshots, changes of members, hand-overs, reads and quiescence often", () => {
     const probes: Record<string, number> = {};
     for (const [nodes, features] of [
       [5, {}],

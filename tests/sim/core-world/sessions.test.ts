@@ -54,7 +54,7 @@ describe("clients with sessions", () => {
       );
   });
 
-  it("are part of traces: replayed to the same digest, with the same answers", () => {
+  it("are part of traces: replayed to the same digest, with the same responses", () => {
     const faults: readonly Fault[] = [...USUAL_FAULTS, "boundary"];
     const { result, trace } = recordRun({ ...RUN, seed: 2, faults });
     const read = parseTrace(formatTrace(trace), "trace");
@@ -126,7 +126,7 @@ describe("the rule that a command is applied once", () => {
     });
   }
 
-  it("takes the same place on other nodes, and retries that are answered as at first", () => {
+  it("takes the same position on other nodes, and retries that are answered as at first", () => {
     const rule = makeRule();
     rule.takes(1, 5, NAME, true, applied(9, false));
     rule.takes(2, 5, NAME, true, applied(9, false));
@@ -146,7 +146,7 @@ describe("the rule that a command is applied once", () => {
     expect(() => rule.takes(2, index, NAME, executed, response)).toThrow(detail);
   });
 
-  it("does not take answers that nobody gave", () => {
+  it("does not take responses that nobody gave", () => {
     const rule = makeRule();
     expect(() => rule.takes(1, 5, NAME, false, applied(9, true))).toThrow("it was never applied");
     expect(() => makeRule().acknowledged(NAME, 9)).toThrow("nobody applied it");

@@ -68,7 +68,7 @@ test("the time line tells of elections, commits and faults, bit by bit as they c
   branch.close();
 });
 
-test("two voters are replaced at once: the new ones learn first, and a story tells it again", () => {
+test("two voters are replaced at once: the new ones learn first, and a scenario replays it", () => {
   const session = new Session(core);
   session.begin({ nodes: 3, seed: 1 });
   session.lead();

@@ -25,7 +25,7 @@ function act(action: Parameters<Session["act"]>[3]): void {
   session.run(0, history.moment(history.length, 0) + 1000);
 }
 
-test("clients' answers are judged as they come: a read that misses a write ends the run", () => {
+test("clients' responses are checked as they come: a read that misses a write ends the run", () => {
   act({ do: "write", node: 1 });
   const { branch } = session.entry(0);
   const written = branch.history.steps.map(({ step }) => step).find((step) => step.do === "PROPOSE");

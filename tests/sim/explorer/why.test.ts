@@ -30,7 +30,7 @@ beforeAll(() => {
   scheduler.run(11_000, 10_000);
 });
 
-test("a leader leads because its patience ended first, and a majority voted for it", () => {
+test("a leader leads because its election timeout ended first, and a majority voted for it", () => {
   const texts = ask(leader, "role");
   expect(texts[0]).toMatch(new RegExp(`^Node ${leader} had heard from no leader for \\d\\.\\d s`));
   expect(texts.at(-1)).toBe("With its own that is 3 of 5 votes, a majority: it leads.");

@@ -49,7 +49,7 @@ describe("votes", () => {
     expect(votes.written(4, { term: 7, vote: 3 }, true)).toMatch(/before it has begun, and had voted for 1 in term 6/);
   });
 
-  it("that were durable are still there in the next life, and those that were not may differ", () => {
+  it("that were durable are still there in the next incarnation, and those that were not may differ", () => {
     const votes = new Votes(1);
     for (const from of [2, 3]) votes.heard(request(from, 5));
     votes.written(1, { term: 5, vote: 2 }, false);
@@ -153,7 +153,7 @@ describe("disks", () => {
     expect(lost).toBeGreaterThan(garbage);
   });
 
-  it("lose power while long writes are under way, more often than chance has it", async () => {
+  it("lose power while long writes are in flight, more often than chance has it", async () => {
     const { faults, probes } = await runHostWorld({
       seed: 3,
       steps: 8000,
@@ -224,7 +224,7 @@ const withoutFallback = withFiles((file, name, fs) => {
   };
 });
 
-describe("the judges notice", () => {
+describe("the checkers notice", () => {
   it.each([
     [
       "an age that is understated",

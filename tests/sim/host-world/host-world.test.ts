@@ -217,7 +217,7 @@ function nodeWorld(settings: Partial<HostSettings>): NodeWorld {
   return world;
 }
 
-describe("a world judges", () => {
+describe("a world checks", () => {
   const text = (command: string) => new TextEncoder().encode(command);
   const broken = (act: (world: NodeWorld) => void) => {
     const world = nodeWorld({});

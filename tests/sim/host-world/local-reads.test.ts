@@ -64,7 +64,7 @@ async function seedThatTells(settings: Partial<HostSettings>): Promise<number> {
   throw new Error(`none of ${MAX_SEEDS} seeds tells`);
 }
 
-describe("the age of a state, where groups rest", () => {
+describe("the age of a state, where groups quiesce", () => {
   it.each([
     ["nodes that come back", { seed: 11, faults: parseHostFaults("kill") }],
     ["nodes that missed what their leader said", { faults: parseHostFaults("drop:3,delay") }],

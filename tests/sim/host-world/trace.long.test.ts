@@ -191,7 +191,7 @@ describe("a run of broken hosts is shrunk", () => {
 describe("a stream", () => {
   const next = (stream: Rng) => [stream.next(), stream.below(1000), stream.oneIn(2)];
 
-  it("is taken to any place of its row", () => {
+  it("is taken to any position of its row", () => {
     const stream = new Rng(7);
     const first = next(stream);
     const second = next(stream);

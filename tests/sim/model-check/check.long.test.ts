@@ -24,7 +24,7 @@ describe("a larger world", () => {
     TIMEOUT,
   );
 
-  it("is the larger the more flushes may be under way, up to as many as there ever are", async () => {
+  it("is the larger the more flushes may be in flight, up to as many as there ever are", async () => {
     const world = { nodes: 2, maxTerm: 1, maxLog: 2, crashes: 1, memory: MEMORY };
     const states: number[] = [];
     for (const underWay of [1, 2, 15, "any"] as const) states.push((await check({ ...world, underWay })).states);

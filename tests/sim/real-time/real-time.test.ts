@@ -78,7 +78,7 @@ describe("a cluster in real time", () => {
     },
   );
 
-  it("keeps logs in folders, and finds them in the next life of the whole cluster", async () => {
+  it("keeps logs in directories, and finds them in the next incarnation of the whole cluster", async () => {
     const place = directory();
     const cluster = await started({ folder: place });
     await add(cluster);
@@ -115,7 +115,7 @@ describe("a cluster in real time", () => {
     await cluster.until("it learns of it", () => cluster.get(leader)?.machine.count === 2);
   });
 
-  it("a new node takes the place of a member, which ends for good", async () => {
+  it("a new node replaces a member, which ends for good", async () => {
     const place = directory();
     const cluster = await started({ folder: place });
     await add(cluster);
@@ -369,15 +369,18 @@ describe("the watch", () => {
 });
 
 describe("a random run in real time", () => {
-  it.each(TRANSPORTS)("over %s: with every fault the answers are linearizable, and it recovers", async (transport) => {
-    const place = directory();
-    const result = await runRealTime({ nodes: 3, seconds: 2, transport, seed: 3, folder: place });
-    expect(result).toMatchObject({ violation: null, explanation: null, recovered: true, transport, storage: "disk" });
-    expect(result.answered + result.failed + result.unknown).toBe(result.operations);
-    expect(result.answered).toBeGreaterThan(0);
-    expect(result.elections).toBeGreaterThan(0);
-    expect(existsSync(join(place, "node-1"))).toBe(true);
-  });
+  it.each(TRANSPORTS)(
+    "over %s: with every fault the responses are linearizable, and it recovers",
+    async (transport) => {
+      const place = directory();
+      const result = await runRealTime({ nodes: 3, seconds: 2, transport, seed: 3, folder: place });
+      expect(result).toMatchObject({ violation: null, explanation: null, recovered: true, transport, storage: "disk" });
+      expect(result.answered + result.failed + result.unknown).toBe(result.operations);
+      expect(result.answered).toBeGreaterThan(0);
+      expect(result.elections).toBeGreaterThan(0);
+      expect(existsSync(join(place, "node-1"))).toBe(true);
+    },
+  );
 
   it.each(["membership", "snapshot"] as const)("%s comes as often as its factor says", async (fault) => {
     const result = await runRealTime({ nodes: 3, seconds: 1, seed: 5, faults: new Map([[fault, 20]]) });

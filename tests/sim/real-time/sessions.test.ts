@@ -127,7 +127,7 @@ function scripted(isKept: boolean, ...script: readonly (InEnvelope["response"] |
   };
 }
 
-describe("a client judges what it is answered", () => {
+describe("a client checks what it is answered", () => {
   const COMMAND = new Uint8Array([1]);
   const REGISTERED = { kind: "registered", session: 3 } as const;
 
@@ -189,7 +189,7 @@ describe("a client judges what it is answered", () => {
     expect(counts).toMatchObject({ opened: 2, reopened: 1, closed: 1 - rules.length });
   });
 
-  it("to a write under a key: an answer where none are kept, and that there are too many keys", async () => {
+  it("to a write under a key: a response where none are kept, and that there are too many keys", async () => {
     const { broken, client, counts } = scripted(false, refusedWith("too many keys"), APPLIED);
     expect((await client.writeKeyed("a", COMMAND)).kind).toBe("failed");
     expect([broken, counts.refused, counts.keyed]).toEqual([[], 1, 1]);

@@ -1,6 +1,6 @@
 /**
  * An owned directory. The owner shows that it runs by changing its lock file every second. A process that waits for the
- * directory removes the file once it has not changed for STILL_MS (folder-lock.ts), and only then reads the directory.
+ * directory removes the file once it has not changed for STILL_MS (directory-lock.ts), and only then reads the directory.
  *
  * So if an owner finds its lock file after one of its writes became durable, the next owner will find that write. The
  * owner may acknowledge it, however long it was paused before. If it does not find the file, it must not acknowledge

@@ -3,7 +3,7 @@
  *
  * A process id alone is not enough: ids are reused, and each container has its own. Together with the start time, boot
  * id and process-id namespace it identifies a process that this one can see. Nobody here can tell whether a process in
- * another container or on another host runs, or a worker thread of any process; folder-lock.ts watches its lock file
+ * another container or on another host runs, or a worker thread of any process; directory-lock.ts watches its lock file
  * instead.
  */
 

@@ -17,7 +17,7 @@ async function backupFrom(status: number, error: string, message: string) {
   return { said: await complaintOf(["backup", "never.backup", ...node, ...node]), asked };
 }
 
-test("a refusal that all nodes share ends it", async () => {
+test("an error that all nodes share ends it", async () => {
   const message = '"ann" may not administer the cluster: that takes the role root';
   expect(await backupFrom(403, "no permission", message)).toEqual({ said: `metalraft: ${message}\n`, asked: 1 });
 });

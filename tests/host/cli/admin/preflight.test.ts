@@ -34,11 +34,11 @@ test("one without HTTP is left to the leader", async () => {
   expect(await adding(undefined)).toBe("none");
 });
 
-test("one that does not run is named, with the way out", async () => {
+test("one that does not run is named, with the hint", async () => {
   expect(await adding(`${HOST}:1`)).toMatch(/node 4 does not answer \(127.0.0.1:1: .*ECONNREFUSED.*start it first/);
 });
 
-test("one of another cluster, another node, and the founder of a cluster of its own are refused", async () => {
+test("one of another cluster, another node, and the initial member of a cluster of its own are refused", async () => {
   expect(await adding(await serving(4, 0xdefn, []))).toMatch(/belongs to cluster 0x0+def, but this is 0x0+abc: start/);
   expect(await adding(await serving(5, 0xabcn, []))).toMatch(/node 5 answers at .*, not node 4: correct the id/);
   const own = [{ id: 4, raft: "h4:1", http: "h4:2" }];

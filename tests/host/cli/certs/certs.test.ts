@@ -69,7 +69,7 @@ test.each(["ca", "CA", "ca-key", "node-1", "node-1-key", "ann-key"])("no client 
   expect(readFileSync(join(authority.directory, "ca-key.pem"), "utf8")).toBe(key);
 });
 
-test("other users can reach what is theirs in the folder", () => {
+test("other users can reach what is theirs in the directory", () => {
   const directory = join(new TestAuthority().directory, "shared");
   makeCertificates(directory, { nodes: [], clients: ["ann"], days: 1 });
   expect(statSync(directory).mode & 0o777).toBe(0o777 & ~process.umask());
@@ -122,7 +122,7 @@ test("an authority is replaced step by step, and each step leaves nodes and clie
   newNode(1, { tls: authority.credentials(1) });
 });
 
-test("whoever may read a file may read the one that replaces it", async () => {
+test("a user who may read a file may read the one that replaces it", async () => {
   const authority = new TestAuthority();
   const { key } = authority.files(1);
   chmodSync(key, 0o640);

@@ -65,7 +65,7 @@ describe("addresses and members", () => {
   test.each(["ftp://a:80", "http://", "http://a"])("%s is none", (text) =>
     expect(errorOf(() => httpAddress(text))).toContain("Write host:port"),
   );
-  test("members are gathered", () => {
+  test("members are collected", () => {
     const first = member("1=a:1,http=a:2");
     expect(member("2=b:1,http=b:2", first)).toEqual([
       { id: 1, raft: "a:1", http: "a:2", witness: false, priority: 0 },

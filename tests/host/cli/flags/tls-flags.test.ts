@@ -50,7 +50,7 @@ test.each([
   expect(sent[0]).toBe(HANDSHAKE);
 });
 
-test("--cert and --key name another certificate than the folder's", () => {
+test("--cert and --key name another certificate than the directory's", () => {
   const [ca, own] = [join("certs", "ca.pem"), { cert: "bob.pem", key: "bob-key.pem" }];
   const files = { ca, cert: join("certs", "client.pem"), key: join("certs", "client-key.pem") };
   expect(credentialFiles({ certs: "certs" }, "client")).toEqual(files);
@@ -60,7 +60,7 @@ test("--cert and --key name another certificate than the folder's", () => {
   expect(() => credentialFiles({ certs: "certs", key: own.key }, "client")).toThrow("give both");
 });
 
-test("a certificate that a folder lacks is named, with the command that makes it", () => {
+test("a certificate that a directory lacks is named, with the command that makes it", () => {
   const { directory: certs } = new TestAuthority();
   expect(credentialFiles({ certs }, "node-4", "nodes")).toMatchObject({ cert: join(certs, "nodes.pem") });
   const way = `metalraft certs --folder ${certs}`;

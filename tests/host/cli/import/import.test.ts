@@ -13,7 +13,7 @@ import { ServedUsers } from "../../server/auth/served-users.js";
 import { TestAuthority } from "../../transport/certificates.js";
 import { complaintOf } from "../complaint.js";
 
-test("names the permission that a user lacks, and the flag for whoever did not log in", async () => {
+test("names the permission that a user lacks, and the flag for a client that did not log in", async () => {
   const served = await ServedUsers.start();
   await served.add("ann", ["READ", "a", "b"]);
   await served.ask("PUT", "/v1/kv/a", { authorization: `Basic ${btoa("root:toor")}` }, "1");

@@ -8,7 +8,7 @@ import { KeyClient } from "../../../../host/client/key-client.js";
 import { AuthService } from "../../../../host/server/api/etcd/messages.js";
 import { AS_ROOT, ServedUsers } from "../../server/auth/served-users.js";
 
-test("whoever may no longer read the keys is told so", async () => {
+test("a client that may no longer read the keys is told so", async () => {
   const served = await ServedUsers.start();
   await served.add("ann", ["READ", "a"]);
   await served.ask("PUT", "/v1/kv/a", AS_ROOT, "1");

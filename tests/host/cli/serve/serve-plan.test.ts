@@ -70,7 +70,7 @@ describe("a node", () => {
   });
 });
 
-describe("a folder", () => {
+describe("a directory", () => {
   const own = { cluster: "0xab", id: 1, origin: "first", transport: "tcp" } as const;
 
   function directory(): string {
@@ -100,7 +100,7 @@ describe("a folder", () => {
     expect(() => checkDirectory(data, other)).toThrow(message);
   });
 
-  test("of a node that was added never founds a cluster", async () => {
+  test("of a node that was added never bootstraps a cluster", async () => {
     const data = directory();
     await writeIdentity(data, { ...own, origin: "joined" });
     expect(() => checkDirectory(data, own)).toThrow("would start a second cluster");
@@ -128,7 +128,7 @@ describe("a folder", () => {
     expectLog(data);
   });
 
-  test("with a file that cannot be read is refused, with a way out", () => {
+  test("with a file that cannot be read is refused, with a hint", () => {
     const data = directory();
     writeFileSync(join(data, "node.json"), "{");
     expect(() => checkDirectory(data, own)).toThrow(/node\.json cannot be read.*write it again/);
@@ -144,7 +144,7 @@ describe("a node that has run before", () => {
   };
   const said = { cluster: "0xff", id: 1, origin: "first", transport: "udp", start } as const;
 
-  test("is who its folder says, unless flags say something", () => {
+  test("is who its directory says, unless flags say something", () => {
     const udp = { ...said, start: { ...start, maxDatagram: 1000 } };
     expect(identify({ data: "d" }, udp)).toEqual({ id: 1, cluster: 255n, transport: "udp", maxDatagram: 1000 });
     expect(identify({ data: "d", id: 2, cluster: 1n, transport: "tcp" }, said)).toEqual({
@@ -190,7 +190,7 @@ describe("a node that has run before", () => {
     });
   });
 
-  test("and whose folder is that of an earlier version needs all flags once more", () => {
+  test("and whose directory is that of an earlier version needs all flags once more", () => {
     const { start: _, ...older } = said;
     expect(() => planStart({ id: 1 }, "d", older)).toThrow("d does not say where its node listens");
     expect(planStart({ id: 1, member: [OWN] }, "d", older)).toMatchObject({ members: [OWN], isOverruled: false });
@@ -220,7 +220,7 @@ describe("a node that has run before", () => {
     });
   });
 
-  test("moves with all others, whether it founded the cluster or was added later", () => {
+  test("moves with all others, whether it bootstrapped the cluster or was added later", () => {
     const member = [at(1, 4), at(2, 5), at(3, 6)];
     expect(planStart({ id: 1, member, moved: true }, "d", said)).toEqual({
       origin: "first",

@@ -20,7 +20,7 @@ test("a change that was sent and not answered may have been made", async () => {
   await expect(changeAuth(flags, "user/add", { name: "ann" })).rejects.toThrow("name one that runs with --node");
 });
 
-test("a refusal names what is missing", async () => {
+test("an error names what is missing", async () => {
   const served = await ServedUsers.start();
   await served.add("ann", ["READ", "app/", "app0"], ["READ", "b"], ["READ", "c", "\0"]);
   const as = (user: string, ...args: string[]) => complaintOf([...args, "--user", user, "--node", served.url]);

@@ -60,7 +60,7 @@ const name = fc
   )
   .map(([beginning, rest]) => beginning + rest);
 
-test("every key is found at its place, however many begin alike", () => {
+test("every key is found at its position, however many begin alike", () => {
   const run = fc.record({ name, count: fc.nat(400), step: fc.constantFrom(1, 7, -1), removes: fc.boolean() });
   fc.assert(
     fc.property(fc.array(run, { minLength: 20, maxLength: 40 }), fc.array(name, { minLength: 9 }), (runs, names) => {

@@ -206,7 +206,7 @@ describe("changes", () => {
   });
 });
 
-describe("refusals", () => {
+describe("errors", () => {
   it("only the leader changes members, and it says who that is", async () => {
     const it = await started(3);
     const { node } = await it.follower();
@@ -285,7 +285,7 @@ describe("refusals", () => {
 });
 
 describe("outcomes", () => {
-  it("a change that another leader's entry took the place of is lost", async () => {
+  it("a change that another leader's entry replaced is lost", async () => {
     const it = await started(3);
     const { node } = await it.leader();
     const { id } = node.status;

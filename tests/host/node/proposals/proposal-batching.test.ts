@@ -31,7 +31,7 @@ function setUp(role: number = Role.LEADER) {
   };
 }
 
-test("a proposal goes out at once if no other is under way", () => {
+test("a proposal goes out at once if no other is in flight", () => {
   const { alarms, core, gathering, propose, takeTurns } = setUp();
   for (let index = 1; index <= 3; index++) {
     propose();
@@ -70,7 +70,7 @@ test("nobody waits for longer than that takes on a good disk", () => {
   expect(takeTurns()).toBe(1);
 });
 
-test("what can be answered is answered, though later entries are under way", () => {
+test("what can be answered is answered, though later entries are in flight", () => {
   const { core, gathering, propose, takeTurns } = setUp();
   propose();
   propose();

@@ -36,7 +36,7 @@ describe("reads", () => {
     }
   });
 
-  it("of one turn share a promise, and those of the next do not", async () => {
+  it("of one tick share a promise, and those of the next do not", async () => {
     const one = await started(1);
     const { node } = one.member(1);
     const first = node.read("index");

@@ -77,7 +77,7 @@ beforeEach(async () => {
 
 afterEach(() => node.stop());
 
-it("goes on while the node rests", () => {
+it("goes on while the node quiesces", () => {
   expect(node.staleness()).toBe(LONG);
 });
 
@@ -99,7 +99,7 @@ it.each([
   expect(node.staleness()).toBe(20);
 });
 
-it("is that of the leader's next message, whoever woke the node before, and unless that came at the same time", async () => {
+it("is that of the leader's next message, whichever node woke the node before, and unless that came at the same time", async () => {
   void node.read("index").catch(() => undefined);
   hear();
   expect(node.staleness()).toBe(LONG);
@@ -108,7 +108,7 @@ it("is that of the leader's next message, whoever woke the node before, and unle
   expect(node.staleness()).toBe(0);
 });
 
-it("goes on when the node is sent to rest and woken within one turn", async () => {
+it("goes on when the node is told to quiesce and woken within one tick", async () => {
   hear();
   timers.advance(1);
   hear(MessageFlag.QUIESCE);
@@ -126,7 +126,7 @@ it("is overstated when the leader wakes the node, until its next message", async
   expect(node.staleness()).toBe(0);
 });
 
-it("is counted from the leader's last word in each rest", async () => {
+it("is counted from the leader's last word in each quiescent period", async () => {
   // Another word of the leader's while the node is quiescent.
   await rest();
   expect(node.staleness()).toBe(0);

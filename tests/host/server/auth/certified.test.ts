@@ -16,7 +16,7 @@ import { bytes } from "./served-users.js";
 
 const HOST = "127.0.0.1";
 
-test("whoever shows a certificate is the user that it names, on every node", async () => {
+test("a client that shows a certificate is the user that it names, on every node", async () => {
   const authority = new TestAuthority();
   makeCertificates(authority.directory, { nodes: [], clients: ["root", "ann", "nobody"], days: 1 });
   const members = await places(3);

@@ -77,7 +77,7 @@ describe("the removal of an unknown member", () => {
     expect(await (await remove(url, { "metalraft-forwarded": "2" })).json()).toEqual(V1_BODY);
   });
 
-  it("keeps its error if the leader runs the last release, which ignores the wish for a typed one", async () => {
+  it("keeps its error if the leader runs the last release, which ignores the request for a typed one", async () => {
     const accepted: unknown[] = [];
     const leader = createServer((request, response) => {
       accepted.push(request.headers.accept);

@@ -4,7 +4,7 @@ import { createServer } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
 import { Forwarder, question } from "../../../../host/server/cluster/forwarder.js";
 
-test("a request without an answer is recalled: the system does not go on sending it", async () => {
+test("a request without a response is recalled: the system does not go on sending it", async () => {
   let end: (how: string) => void = () => undefined;
   const ended = new Promise<string>((resolve) => (end = resolve));
   const server = createServer((socket) => {

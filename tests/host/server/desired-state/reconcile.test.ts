@@ -135,7 +135,7 @@ test("what is waited for is said once, whatever else happens and however its num
   expect(told).toEqual(["no answer within 1500 ms. Trying again for up to 20 s", "node 4 is catching up"]);
 });
 
-test("no answer at all is told with a way out, and so is an answer that is none", async () => {
+test("no response at all is told with a hint, and so is a response that is none", async () => {
   const dead = await deadNode();
   await expect(readMembers(new AdminClient([dead]), new Retrier(1))).rejects.toThrow(
     /no node answers.*name one that runs with --node/,

@@ -5,7 +5,7 @@ import type { Logger } from "#included/pino";
 import { Joining } from "../../../../host/server/lifecycle/joining.js";
 import { HOST, startService } from "../api/v1/http-fixture.js";
 
-test("learns the members from whoever answers, and says once who does not", async () => {
+test("learns the members from any node that responds, and says once who does not", async () => {
   const { port } = await startService({ members: [{ id: 2, raft: "h2:1", http: "h2:2" }] });
   const lines: [object, string][] = [];
   const write = (what: object, text: string) => void lines.push([what, text]);

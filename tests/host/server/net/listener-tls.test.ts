@@ -149,7 +149,7 @@ test("over HTTP/2, too, clients without a certificate may look whether the node 
   expect(statuses).toEqual([200, 200, 299, 200, 200, 401, 401, 401]);
 });
 
-test("too many unfinished handshakes cost the oldest its place", async () => {
+test("too many unfinished handshakes cost the oldest its slot", async () => {
   const own = authority();
   const port = await startSecure(own, { maxHandshakes: 2 });
   const begun = Array.from({ length: 3 }, () => {
@@ -184,7 +184,7 @@ test("speaks HTTP/2 with clients that offer it, and HTTP/1.1 with all others", a
   expect(await Promise.all(offers.map(chosen))).toEqual(["h2", "h2", "http/1.1"]);
 });
 
-test("an answer to a client that has just gone does no harm", async () => {
+test("a response to a client that has just gone does no harm", async () => {
   const own = authority();
   let sent: Promise<void> | undefined;
   const port = await startSecure(own, {

@@ -107,7 +107,7 @@ test("a header that is too long is refused", async () => {
   expect(await raw(port, `GET / HTTP/1.1\r\nhost: x\r\n${header}\r\n\r\n`)).toMatch(/^HTTP\/1.1 431/);
 });
 
-test("a client that keeps its connection idle makes room for another, and one that waits for an answer does not", async () => {
+test("a client that keeps its connection idle makes room for another, and one that waits for a response does not", async () => {
   const limiter = new ConnectionLimiter(2);
   const { port } = await startListener({
     limiter,
@@ -129,7 +129,7 @@ test("a client that keeps its connection idle makes room for another, and one th
   expect(waits.heard + next.heard).toBe("");
 });
 
-test("so does an idle connection of HTTP/2, but not while anything is under way", async () => {
+test("so does an idle connection of HTTP/2, but not while anything is in flight", async () => {
   const { port } = await startListener({
     limiter: new ConnectionLimiter(2),
     onRequest: (request, response) => {
@@ -154,7 +154,7 @@ test("so does an idle connection of HTTP/2, but not while anything is under way"
   expect(waits.destroyed).toBe(false);
 });
 
-test("closing finishes what is under way over HTTP/2, and begins nothing", async () => {
+test("closing finishes what is in flight over HTTP/2, and begins nothing", async () => {
   const responses: HttpResponse[] = [];
   let asked: () => void = () => undefined;
   const begun = new Promise<void>((resolve) => (asked = resolve));
@@ -194,7 +194,7 @@ function socketFrom(address: string): Socket {
   return Object.defineProperty(new Socket(), "remoteAddress", { value: address });
 }
 
-test("one address cannot take all places, except on this machine", () => {
+test("one address cannot take all slots, except on this machine", () => {
   const limiter = new ConnectionLimiter(8);
   const busy = (remoteAddress: string) => {
     const taken = socketFrom(remoteAddress);

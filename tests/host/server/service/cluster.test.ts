@@ -58,7 +58,7 @@ test("a restarted follower reports the time that a lease has left on the leader"
   expect((await restarted.leaseTimeToLive(id)).ttl).toBeLessThanOrEqual(atLeader);
 });
 
-test("a node that finds no leader says so: clients try that again, and take other refusals for final", async () => {
+test("a node that finds no leader says so: clients try that again, and take other errors for final", async () => {
   const nodes = new Nodes(await places(3));
   const { store } = await nodes.start(1);
   await expect(store.put({ key: bytes("k"), value: bytes("v") })).rejects.toMatchObject({

@@ -56,12 +56,12 @@ test.each([
   ],
   ["a deletion", 10, () => store.deleteRange(ALL)],
   ["a comparison with a range", 10, () => store.txn({ compare: [COMPARISON], success: [], failure: [] })],
-] as const)("%s of a large store takes at least %i turns", async (_, least, work) => {
+] as const)("%s of a large store takes at least %i ticks", async (_, least, work) => {
   await work();
   expect(turns).toBeGreaterThanOrEqual(least);
 });
 
-test("the end of a stream with many watches takes several turns, and leaves none", async () => {
+test("the end of a stream with many watches takes several ticks, and leaves none", async () => {
   const stream = store.watch();
   for (let watch = 0; watch < 1000; watch++) stream.create(ALL);
   expect(store.watchers).toBe(1000);
@@ -71,7 +71,7 @@ test("the end of a stream with many watches takes several turns, and leaves none
   expect(turns).toBeGreaterThan(5);
 });
 
-test("many ranges that come at once take turns, too", async () => {
+test("many ranges that come at once alternate, too", async () => {
   const all = await Promise.all(Array.from({ length: 20 }, () => store.range(ALL)));
   expect(all.map(({ kvs }) => kvs.length)).toEqual(all.map(() => KEYS));
   // Each has ten steps.

@@ -55,7 +55,7 @@ async function following(allocator?: Allocator) {
   };
 }
 
-test("whoever needs keys or leases is sent to another node, until the snapshot is loaded", async () => {
+test("a client that needs keys or leases is sent to another node, until the snapshot is loaded", async () => {
   const { load, machine, miss, store } = await following();
   const { id } = await store.leaseGrant({ ttl: 60 });
   const { header } = await store.put({ key: KEY, value: Buffer.from("old"), lease: id });

@@ -33,7 +33,7 @@ function trailOf() {
 
 const pass = (ms: number) => vi.advanceTimersByTimeAsync(ms);
 
-test("a slow disk, a slow line and a follower that says nothing can be told apart", async () => {
+test("a slow disk, a slow link and a follower that says nothing can be told apart", async () => {
   const { ended, log, request, spans, trail } = trailOf();
   let settle: () => void = () => undefined;
   trail.proposed(request, 7, 2, new Promise<void>((resolve) => (settle = resolve)));

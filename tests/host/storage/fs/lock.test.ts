@@ -60,7 +60,7 @@ describe("one owner at a time", () => {
     await second.close();
   });
 
-  test("another process is refused, and told who has the folder", () => {
+  test("another process is refused, and told who has the directory", () => {
     lockFolder(directory, otherIdentity());
     expect(() => lockFolder(directory)).toThrow(`the folder ${directory} is in use by process ${other.pid}`);
     expect(readdirSync(directory)).toHaveLength(1);
@@ -118,7 +118,7 @@ describe("a worker thread", () => {
     expect(readdirSync(directory)).toEqual([]);
   });
 
-  test("that shows that it runs keeps the folder", async () => {
+  test("that shows that it runs keeps the directory", async () => {
     const lock = lockFolder(directory, worker());
     // It is not waited for as one in a container that is being replaced.
     const refused = lockDirectoryWhenFree(directory);
@@ -145,7 +145,7 @@ describe("an owner in another container or on another host", () => {
     expect(readdirSync(directory)).toEqual([]);
   });
 
-  test("that does not end in time is an error with the way out", async () => {
+  test("that does not end in time is an error with the hint", async () => {
     const lock = lockFolder(directory, elsewhere());
     await expect(lockDirectoryWhenFree(directory, { patience: 100 })).rejects.toThrow(
       "has not ended within 0.1 s. Stop it",
@@ -175,7 +175,7 @@ describe("an owner in another container or on another host", () => {
     step.value.release();
   });
 
-  test("that took the folder over keeps the one before it from acknowledging anything", async () => {
+  test("that took the directory over keeps the one before it from acknowledging anything", async () => {
     const storage = new WalStorage({ folder: directory });
     const reports = new Reports();
     await storage.open(reports);
@@ -200,7 +200,7 @@ describe("an owner in another container or on another host", () => {
   });
 });
 
-describe("the owner of a folder", () => {
+describe("the owner of a directory", () => {
   test.each([
     ["on a disk of this machine", true],
     ["elsewhere", false],

@@ -27,7 +27,7 @@ test("whenever power fails there is the old file or the new one, and the new one
   }
 });
 
-test("a disk that fails is told with the way out, and the old file stays", async () => {
+test("a disk that fails is told with the hint, and the old file stays", async () => {
   for (const call of ["open", "write", "sync", "rename"]) {
     const disk = FaultyDisk.of(new Map([[FILE, new TextEncoder().encode(OLD)]]));
     disk.fault = (name) => (name === call ? "ENOSPC" : undefined);

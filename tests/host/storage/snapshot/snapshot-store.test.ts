@@ -105,7 +105,7 @@ describe.each([
 });
 
 describe("files", () => {
-  test("share a folder with others, and leftovers of a life that ended are removed", async () => {
+  test("share a directory with others, and leftovers of a incarnation that ended are removed", async () => {
     writeFileSync(join(directory, "wal-0000000001.log"), "a log");
     const first = new DiskSnapshotStore({ folder: directory });
     await first.open();
@@ -160,7 +160,7 @@ describe("files", () => {
     await store.close();
   });
 
-  test("a disk that fails is told, with the way out, and the snapshot before stays", async () => {
+  test("a disk that fails is told, with the hint, and the snapshot before stays", async () => {
     for (const call of ["open", "write", "sync", "rename", "syncFolder"]) {
       const disk = new FaultyDisk();
       const store = new DiskSnapshotStore({ folder: DIRECTORY, fileSystem: disk.mount() });

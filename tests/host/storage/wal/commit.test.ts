@@ -39,7 +39,7 @@ function segments(disk: FaultyDisk): number[] {
 }
 
 describe("group commit", () => {
-  test("100 appends in one turn take one fdatasync and one write", async () => {
+  test("100 appends in one tick take one fdatasync and one write", async () => {
     const { disk, storage, reports } = await opened();
     await turns();
     const { syncs, bytes } = storage.stats;
@@ -61,7 +61,7 @@ describe("group commit", () => {
     await storage.close();
   });
 
-  test("what is written while a sync is under way goes into the next one", async () => {
+  test("what is written while a sync is in flight goes into the next one", async () => {
     const { disk, storage, reports } = await opened();
     await turns();
     disk.hold();
@@ -132,7 +132,7 @@ describe("group commit", () => {
     await storage.close();
   });
 
-  test("what is written while a sync is under way stays where it is until it is asked for", async () => {
+  test("what is written while a sync is in flight stays where it is until it is asked for", async () => {
     const { disk, storage, reports } = await opened();
     await turns();
     disk.hold();
@@ -264,7 +264,7 @@ describe("segments", () => {
     await storage.close();
   });
 
-  test("one is not left while its last mark is under way", async () => {
+  test("one is not left while its last mark is in flight", async () => {
     const { disk, storage, reports } = await opened(400);
     await turns();
     disk.hold();

@@ -217,7 +217,7 @@ describe("a log that was closed", () => {
     expect(furthest).toBe(history.length - 1);
   });
 
-  test("names the file, the offset and the way out", async () => {
+  test("names the file, the offset and the hint", async () => {
     const { closed } = await build();
     const { error } = await open(flipped(closed, file(2), 100));
     expect(error).toMatchObject({ file: file(2), offset: SEGMENT_HEADER_BYTES });
@@ -344,7 +344,7 @@ describe("files that do not belong together", () => {
     expect(error?.message).toMatch(/has format version 2, .* Start the node with the program that wrote it/);
   });
 
-  test("other files in the folder are left alone, and an unfinished segment is removed", async () => {
+  test("other files in the directory are left alone, and an unfinished segment is removed", async () => {
     const { closed, history } = await build();
     const files = new Map(closed)
       .set(`${DIRECTORY}/notes.txt`, new Uint8Array(3))

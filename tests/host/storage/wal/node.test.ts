@@ -35,7 +35,7 @@ afterEach(() => {
   rmSync(directory, { recursive: true });
 });
 
-test("a path that is no folder is refused, with the way out", async () => {
+test("a path that is no directory is refused, with the hint", async () => {
   const file = join(directory, "file");
   writeFileSync(file, "mine");
   for (const path of [file, join(file, "below")]) {
@@ -47,7 +47,7 @@ test("a path that is no folder is refused, with the way out", async () => {
   expect(readFileSync(file, "utf8")).toBe("mine");
 });
 
-test("a torn tail is cut off the file, a damaged file is left as it is and the folder unlocked", async () => {
+test("a torn tail is cut off the file, a damaged file is left as it is and the directory unlocked", async () => {
   const first = new WalStorage({ folder: directory });
   await first.open(new Reports());
   first.writeHardState({ term: 1, vote: 1 });
@@ -131,7 +131,7 @@ test.runIf(isLocal(tmpdir()))(
   },
 );
 
-test("the folder is made, with those above it, and holds nothing but segments and the checkpoint when it is closed", async () => {
+test("the directory is made, with those above it, and holds nothing but segments and the checkpoint when it is closed", async () => {
   const path = join(directory, "a", "b", "c");
   const storage = new WalStorage({ folder: path });
   await storage.open(new Reports());
@@ -140,7 +140,7 @@ test("the folder is made, with those above it, and holds nothing but segments an
   expect(readdirSync(path)).toEqual(["checkpoint", "wal-0000000001.log"]);
 });
 
-test("what is new is for the user who runs the node alone; a folder that exists keeps its mode", async () => {
+test("what is new is for the user who runs the node alone; a directory that exists keeps its mode", async () => {
   const modeOf = (path: string) => statSync(path).mode & 0o777;
   const [own, given] = [join(directory, "above", "own"), join(directory, "given")];
   mkdirSync(given);

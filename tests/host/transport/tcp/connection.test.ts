@@ -63,7 +63,7 @@ afterEach(() => {
 });
 
 describe("Connection", () => {
-  it("lets no answers pile up for a peer that pings but never reads", async () => {
+  it("lets no responses pile up for a peer that pings but never reads", async () => {
     const socket = new UnreadSocket();
     const { connection } = accept(socket);
     socket.push(helloFrame(2));
@@ -117,7 +117,7 @@ describe("Connection", () => {
     expect(timers.size).toBe(0);
   });
 
-  it("tells its owner once when it ends, and whoever greeted it nothing", async () => {
+  it("tells its owner once when it ends, and nothing to a node that greeted it", async () => {
     const socket = new UnreadSocket();
     const { connection, greeter, owner } = accept(socket);
     socket.push(helloFrame(2));

@@ -42,7 +42,7 @@ async function maxPerTick(count: () => number, total: number): Promise<number> {
 }
 
 describe("PacedSocket", () => {
-  it("writes long bytes a part in each turn, and later ones after them", async () => {
+  it("writes long bytes a part in each tick, and later ones after them", async () => {
     const { pace, socket } = paced();
     const lengths: number[] = [];
     const done = () => lengths.push(socket.all.length);
@@ -83,7 +83,7 @@ describe("PacedSocket", () => {
     expect(socket.writableFinished).toBe(true);
   });
 
-  it("reads a part in each turn", async () => {
+  it("reads a part in each tick", async () => {
     const { socket, taken } = paced();
     for (let at = 0; at < LONG.length; at += SHORT.length) socket.push(LONG.subarray(at, at + SHORT.length));
     expect(await maxPerTick(() => Buffer.concat(taken).length, LONG.length)).toBeLessThanOrEqual(2 * TICK_BYTES);

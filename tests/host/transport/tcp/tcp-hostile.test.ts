@@ -155,7 +155,7 @@ describe("bytes that do not belong", () => {
     await expectFriendUnharmed();
   });
 
-  it("leaves a dialled peer that answers with anything but a hello, then messages and answers to pings", async () => {
+  it("leaves a dialled peer that answers with anything but a hello, then messages and responses to pings", async () => {
     const peer = await BareServer.listen();
     node.transport.addPeer(4, peer.address);
     (await peer.connection()).write(messageFrame("before the hello"));
@@ -183,7 +183,7 @@ describe("bytes that do not belong", () => {
   });
 });
 
-describe("connections that hold a place", () => {
+describe("connections that hold a slot", () => {
   it("closes one that says no hello in time, though it drips bytes", async () => {
     const guarded = await startNode(7, { helloTimeoutMs: 20 });
     const socket = BareSocket.dial(guarded.transport.address);

@@ -90,7 +90,7 @@ describe("two transports", () => {
     await untilHolds(() => nodes[0].transport.seenAt("localhost") === undefined);
   });
 
-  it.each([1, 2])("find each other again when node %i starts anew, whoever knows whom", async (restarted) => {
+  it.each([1, 2])("find each other again when node %i starts anew, whichever knows the other", async (restarted) => {
     for (const knows of ["both", "the one that stays", "the one that starts anew"]) {
       let nodes: readonly [TestNode, TestNode] = [await startNode(1), await startNode(2)];
       const addresses = nodes.map(({ transport }) => transport.address);
@@ -126,7 +126,7 @@ describe("two transports", () => {
     await expectOneConnection([a, later], [1, 2]);
   });
 
-  it("keep theirs beside strangers that say nothing", async () => {
+  it("keep theirs beside unknown peers that say nothing", async () => {
     const nodes = [await startNode(1), await startNode(2)] as const;
     meet(nodes, [1, 2]);
     await expectOneConnection(nodes, [1, 2]);

@@ -51,7 +51,7 @@ describe("delivery", () => {
     expect(b.recorder.messages).toEqual(["join"]);
   });
 
-  it("writes the small messages of a turn together, whole and in order", async () => {
+  it("writes the small messages of a tick together, whole and in order", async () => {
     const [a, b] = [await startNode(1), await startNode(2)];
     await link(a, 2, b.transport.address);
     const sent = numbers(0, 4000);
@@ -63,7 +63,7 @@ describe("delivery", () => {
     expect(writes).toBe(Math.ceil(bytesOut / (64 << 10)));
   });
 
-  it("keeps the order over many turns", async () => {
+  it("keeps the order over many ticks", async () => {
     const [a, b] = [await startNode(1), await startNode(2)];
     await link(a, 2, b.transport.address);
     const sent = numbers(0, 500);
@@ -213,7 +213,7 @@ describe("send queue", () => {
     expect(got.at(-1)).toBe(sent - 1);
   });
 
-  it("does not send a message longer than the limit, and says so after the turn", async () => {
+  it("does not send a message longer than the limit, and says so after the tick", async () => {
     const [a, b] = [await startNode(1, { maxMessageBytes: 10 }), await startNode(2)];
     await link(a, 2, b.transport.address);
     a.transport.send(2, bytesOf("x".repeat(11)));
@@ -287,7 +287,7 @@ describe("peers", () => {
 });
 
 describe("start and stop", () => {
-  it("names a port that is taken, and the way out", async () => {
+  it("names a port that is taken, and the hint", async () => {
     const a = await startNode(1);
     const b = newNode(2, { port: portOf(a.transport.address) });
     const failure = await b.transport.start(b.recorder).catch((error: unknown) => error);

@@ -85,7 +85,7 @@ test("two nodes that ask each other at the same moment agree", () => {
   expect(pair.heard.sort()).toEqual(["1: both", "2: both"]);
 });
 
-test("an answer that takes longer than the next question counts", () => {
+test("a response that takes longer than the next question counts", () => {
   const pair = new Pair();
   const [one, two] = pair.ends;
   const question = one?.seal(2, bytesOf("slow")) ?? new Uint8Array();
@@ -121,7 +121,7 @@ test("of 100,000 forged, changed, cut, repeated and outdated datagrams none gets
   expect(pair.heard).toContain("1: five");
 });
 
-test("a new key takes the place of the old one without a pause", () => {
+test("a new key replaces the old one without a pause", () => {
   const keys = [{ current: [KEY] }, { current: [KEY] }];
   const pair = new Pair(keys);
   pair.send(0, "old");

@@ -145,7 +145,7 @@ describe("an ask", () => {
     expect(board.done).toEqual(["a"]);
   });
 
-  it("is repeated while it is under way, and done once", async () => {
+  it("is repeated while it is in flight, and done once", async () => {
     const board = new FakeBoard();
     board.prompt = false;
     const outcome = board.propose("slow");
@@ -211,7 +211,7 @@ describe("an ask", () => {
     expect((await outcome).kind).toBe("silent");
   });
 
-  it("takes no answer that is another's", async () => {
+  it("takes no response that is another's", async () => {
     const board = new FakeBoard();
     board.prompt = false;
     const outcome = board.propose("a", 1000);
@@ -238,7 +238,7 @@ describe("an ask", () => {
   });
 });
 
-it("an answer is read field by field", () => {
+it("a response is read field by field", () => {
   const ask = new Uint8Array(56);
   const view = new DataView(ask.buffer);
   view.setUint16(0, 0x514d, true);

@@ -95,7 +95,7 @@ it("has the bytes that the firmware has", () => {
   expect(decodeDatagram(known, 4)).toEqual(new Uint8Array(Buffer.from("raft")));
 });
 
-it("judges every datagram that is not whole", () => {
+it("checks every datagram that is not whole", () => {
   const whole = encodeDatagram(message(2, "hello"));
   for (let length = 0; length < whole.length; length++) {
     expect(decodeDatagram(whole.subarray(0, length), 1000)).toBeTypeOf("string");
@@ -213,7 +213,7 @@ it("does not send what is too long, and says so to the core, though never from i
   expect(a.transport.stats).toMatchObject({ dropped: 1, messagesOut: 1 });
 });
 
-it("names the way out of a wrong address, a name that is not found, and a port that is taken", async () => {
+it("names the hint of a wrong address, a name that is not found, and a port that is taken", async () => {
   const a = await new TestNode(1).start();
   a.transport.addPeer(2, "no address");
   expect(a.notices[0]?.message).toContain("is not an address: write host:port");

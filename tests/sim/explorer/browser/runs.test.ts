@@ -89,7 +89,7 @@ test("a run that breaks a rule opens at the fault, and the command's last line s
   await page.context().close();
 });
 
-test("a link tells a story again", async () => {
+test("a link replays a scenario", async () => {
   const page = await explorer().open();
   await elect(page);
   await pause(page);

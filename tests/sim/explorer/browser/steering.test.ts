@@ -87,7 +87,7 @@ test("all faults end at once, and the cluster has to recover", async () => {
   await page.context().close();
 });
 
-test("a timer fires when somebody says so, and a snapshot takes the place of entries", async () => {
+test("a timer fires when somebody says so, and a snapshot replaces entries", async () => {
   const page = await explorer().open("#nodes=3");
   const leader = await elect(page);
   await pause(page);

@@ -70,7 +70,7 @@ describe("keys", () => {
     expect(parts.at(-1)).toMatchObject({ more: false, header: { revision: 301n } });
   });
 
-  test("come in one answer, however many there are", async () => {
+  test("come in one response, however many there are", async () => {
     const { client, store } = await serveEtcd();
     for (let at = 0; at < 5000; at += 100) {
       const success = Array.from({ length: 100 }, (_, number) => {
@@ -243,7 +243,7 @@ test("leases are granted, kept alive, listed with their keys, and revoked", asyn
   expect(await client.call(KVService, "Range", { key: bytes("a") })).toMatchObject({ count: 0n });
 });
 
-test("calls are counted by what came of them, and refusals by their reason", async () => {
+test("calls are counted by what came of them, and errors by their reason", async () => {
   const calls: unknown[] = [];
   const refused: string[] = [];
   const store = memoryStore({ quotaBytes: 10 });

@@ -77,7 +77,7 @@ test("messages with the same events are taken together, but none before its watc
   store.close();
 });
 
-test("watches that a client asks for at once begin in several turns", async () => {
+test("watches that a client asks for at once begin in several ticks", async () => {
   const { client, store } = await serveEtcd();
   const hasTime = vi.spyOn(TIME_SLICER, "hasTime").mockReturnValue(false);
   onTestFinished(() => hasTime.mockRestore());

@@ -198,7 +198,7 @@ describe("as JSON", () => {
     expect(body.kvs).toEqual([{ key: "YQ==", create_revision: "2", mod_revision: "2", version: "1", value: "MQ==" }]);
   });
 
-  test("a long answer is whole", async () => {
+  test("a long response is whole", async () => {
     for (let at = 0; at < 3; at++) {
       const success = Array.from({ length: 100 }, (_, number) => ({
         request_put: { key: Buffer.from(`${at}/${number}`).toString("base64") },
@@ -282,7 +282,7 @@ test("a key that is longer than /v1 writes can be read there, and deleted", asyn
   expect(await txn({ delete: { key } })).toMatchObject({ results: [{ deleted: 1 }] });
 });
 
-test("a server stops at once, whoever keeps leases alive or watches", async () => {
+test("a server stops at once, even while clients keep leases alive or watch", async () => {
   // It waits for requests for as long as they may take.
   const stopping = await startServer({ requestTimeout: 3_600_000 });
   const user = new GrpcClient(stopping.url);

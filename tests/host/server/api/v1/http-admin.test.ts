@@ -116,7 +116,7 @@ describe("members", () => {
     expect(node.changes).toHaveLength(2);
   });
 
-  test("stay as they are while a change is under way", async () => {
+  test("stay as they are while a change is in flight", async () => {
     const { node, url } = await startService({ members: THREE });
     for (const state of ["pending", "joint"] as const) {
       node[state] = true;
@@ -171,7 +171,7 @@ describe("what the node refuses", () => {
     expect((await fetch(`${url}/v1/members/2`, { method: "DELETE" })).status).toBe(200);
   });
 
-  test("a stranger is not removed", async () => {
+  test("a node that is no member is not removed", async () => {
     const { url } = await startService({ members: THREE });
     const reply = await fetch(`${url}/v1/members/9`, { method: "DELETE" });
     expect(await refused(reply)).toEqual([404, "unknown node", true]);

@@ -197,7 +197,7 @@ describe("the service itself sends again", () => {
     expect(leader.requests.map(({ headers }) => headers["idempotency-key"])).toEqual(["k", "k", "k", "k"]);
   });
 
-  test("and a refusal after that does not say that nothing happened, unless the key is another write's", async () => {
+  test("and an error after that does not say that nothing happened, unless the key is another write's", async () => {
     for (const [status, expected] of [
       [429, { status: 504, definite: "false" }],
       [422, { status: 422, definite: "true" }],

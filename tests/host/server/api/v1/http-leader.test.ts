@@ -134,7 +134,7 @@ describe("without a leader", () => {
 });
 
 describe("on a follower", () => {
-  test("a request is passed on, and the answer passed back", async () => {
+  test("a request is passed on, and the response passed back", async () => {
     const leader = await startService({ id: 2 });
     const members = [{ id: 2, raft: `${HOST}:1`, http: `${HOST}:${leader.port}` }];
     const { node, url } = await startService({ members });
@@ -220,7 +220,7 @@ describe("on a follower", () => {
     expect(Number(peer.requests[0]?.headers["metalraft-timeout"])).toBeLessThan(300);
   });
 
-  test("an answer that is cut short leaves the outcome open", async () => {
+  test("a response that is cut short leaves the outcome open", async () => {
     const peer = await startPeer((request, response) => {
       response.writeHead(200, { "content-length": 10 });
       response.write("1", () => request.socket.destroy());
@@ -261,7 +261,7 @@ describe("on a follower", () => {
 });
 
 describe("closing", () => {
-  test("requests under way are finished first", async () => {
+  test("requests in flight are finished first", async () => {
     const { node, service, url } = await startService();
     node.leader = 0;
     const waiting = fetch(`${url}/v1/kv/a`, put());

@@ -333,7 +333,7 @@ describe("headers", () => {
     expect((await fetch(`${url}/v1/txn`, { method: "HEAD" })).status).toBe(405);
   });
 
-  test("nothing may be kept by a cache, and whoever is sent away is told when to come back", async () => {
+  test("nothing may be kept by a cache, and a client that is sent away is told when to come back", async () => {
     const { node, url } = await startService();
     for (const path of ["/v1/kv/a", "/v1/status", "/healthz", "/nothing"]) {
       expect((await fetch(url + path)).headers.get("cache-control")).toBe("no-store");
@@ -371,7 +371,7 @@ describe("requests that are none of these", () => {
 });
 
 describe("connections", () => {
-  test("requests that come at once are answered in their order, and a refusal ends nothing", async () => {
+  test("requests that come at once are answered in their order, and an error ends nothing", async () => {
     const { port, url } = await startService();
     await fetch(`${url}/v1/kv/b`, { method: "PUT", body: "two" });
     const head = (line: string, length: number) => `${line} HTTP/1.1\r\nHost: x\r\nContent-Length: ${length}\r\n`;

@@ -31,7 +31,7 @@ test.each([
   expect(node.proposed).toBe(0);
 });
 
-test("a request before a broken one gets its own answer", async () => {
+test("a request before a broken one gets its own response", async () => {
   let respond: () => void = () => undefined;
   const answering = new Promise<void>((resolve) => {
     respond = resolve;

@@ -25,7 +25,7 @@ test.each([
   expect(JSON.parse(body)).toMatchObject({ url, headers: { host: "there:1" } });
 });
 
-test("a client that is slow to read gets all answers whole", async () => {
+test("a client that is slow to read gets all responses whole", async () => {
   const { node, port, url } = await startService();
   node.maxCommandBytes = 16 << 20;
   const value = Buffer.alloc(8 << 20, "0123456789").toString();

@@ -130,7 +130,7 @@ const REQUESTS: readonly Asked[] = [
   get("/version"),
 ];
 
-test("requests over HTTP/2 get the answers that they get over HTTP/1.1", async () => {
+test("requests over HTTP/2 get the responses that they get over HTTP/1.1", async () => {
   const [one, two] = [await serveAll(), await serveAll()];
   const [ask1, ask2] = [over1(one.port), over2(connect2(two.port))];
   for (const asked of REQUESTS) {
@@ -146,7 +146,7 @@ test("requests over HTTP/2 get the answers that they get over HTTP/1.1", async (
   }
 });
 
-test("requests without a socket get the same answers", async () => {
+test("requests without a socket get the same responses", async () => {
   const [one, two] = [await serveAll(), await serveAll()];
   for (const { path: url, ...asked } of REQUESTS) {
     const { body, status } = await over1(one.port)({ path: url, ...asked });
@@ -208,7 +208,7 @@ test("a body that is too long is refused before it has come, and costs nothing e
   expect((await over2(client)(get("/healthz"))).status).toBe(200);
 });
 
-test("a long answer waits for its client, and nobody waits for it", async () => {
+test("a long response waits for its client, and nobody waits for it", async () => {
   const long = "l".repeat(5_000_000);
   const listener = new ClientListener({
     onRequest: (request, response) => response.end(request.url === "/long" ? long : "short"),

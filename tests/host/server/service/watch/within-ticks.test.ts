@@ -39,13 +39,13 @@ async function threeSteps(
 
 const EVENTS = ["step 0", "sent", "step 1", "sent", "step 2", "sent"];
 
-test("steps that take no time share a turn, and each one waits for what the one before started", async () => {
+test("steps that take no time share a tick, and each one waits for what the one before started", async () => {
   const { events, turns } = await threeSteps(60_000);
   expect(events).toEqual(EVENTS);
   expect(new Set(turns).size).toBe(1);
 });
 
-test("a step that has used up the time is followed by one in a later turn", async () => {
+test("a step that has used up the time is followed by one in a later tick", async () => {
   const { events, turns } = await threeSteps(1);
   expect(events).toEqual(EVENTS);
   expect(new Set(turns).size).toBeGreaterThan(1);
